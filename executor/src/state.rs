@@ -155,6 +155,7 @@ impl State {
             functions: self.host.functions(),
             searched: Some(&self.searched),
             largest: Some(&self.largest),
+            case_operand: None,
         }
     }
 

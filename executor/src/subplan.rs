@@ -98,12 +98,40 @@ impl Cx<'_> {
         any: bool,
         question: &Question,
     ) -> ExecResult<Datum> {
-        let rows = self.tested_rows(sub, test, question).await?;
-        Ok(match rows.find(test, any, &question.args, &self.state.env())? {
-            (Some(_), _) => Datum::Bool(any),
-            (None, true) => Datum::Null,
-            (None, false) => Datum::Bool(!any),
+        let found = match sub.has_own_rows() {
+            true => self.first_deciding(sub, test, any, question).await?,
+            false => self
+                .tested_rows(sub, test, question)
+                .await?
+                .find(test, any, &question.args, &self.state.env())
+                .map(|(place, has_null)| (place.is_some(), has_null))?,
+        };
+        Ok(match found {
+            (true, _) => Datum::Bool(any),
+            (false, true) => Datum::Null,
+            (false, false) => Datum::Bool(!any),
         })
+    }
+
+    /// Runs a subquery up to the row that decides. Answers whether there is one, and whether a test was NULL.
+    async fn first_deciding(
+        &mut self,
+        sub: &SubPlan,
+        test: &Test,
+        any: bool,
+        question: &Question,
+    ) -> ExecResult<(bool, bool)> {
+        let (mark, mut operator) = (self.state.memory_mark(), build(&sub.node));
+        let (mut is_decided, mut has_null) = (false, false);
+        while !is_decided && let Some(batch) = operator.next(&sub.node, self).await? {
+            let env = self.state.env();
+            let rows = SubqueryRows::new(vec![batch], test, question.args.len(), &env)?;
+            let (place, is_null) = rows.find(test, any, &question.args, &env)?;
+            (is_decided, has_null) = (place.is_some(), has_null || is_null);
+        }
+
+        self.state.memory_reset(mark);
+        Ok((is_decided, has_null))
     }
 
     /// The rows that a test is about. They are read once for equal outer values.
@@ -126,7 +154,7 @@ impl Cx<'_> {
         if outer.is_empty() {
             self.state.charge(rows.memory())?;
         }
-        if outer.is_empty() || !sub.is_volatile {
+        if !sub.has_own_rows() {
             self.state.answers.keep_rows(question.at, outer, &rows)?;
         }
         Ok(rows)

@@ -1,6 +1,8 @@
 //! The binary. It owns sockets, threads, settings, metrics, HTTP and the command line, and connects
 //! the other crates with each other. Rules about data belong into those crates.
 
+// The future of a connection nests too deeply for the default.
+#![recursion_limit = "256"]
 #![expect(
     clippy::disallowed_methods,
     reason = "the binary is where time, chance, threads and sockets enter"

@@ -2,8 +2,9 @@
 
 use crate::Binder;
 use crate::deparse::tree::Form;
-use crate::query::Clause;
+use crate::make::function_call;
 use crate::scope::Scope;
+use plan::expr::case_operand::{BIND, OPERAND};
 use plan::expr::{Expr, ExprKind};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
@@ -40,7 +41,9 @@ impl Binder<'_> {
         let (mut results, ty) = self.unify_placed(results, &places, "CASE")?;
         let last = results.remove(0);
         let otherwise = (!last.is_null_const()).then(|| Box::new(last.clone()));
-        let whens: Vec<_> = whens.into_iter().zip(results).collect();
+        let bind =
+            once.map(|value| (function_call(&BIND, vec![value], SqlType::BOOL), Expr::null(ty)));
+        let whens: Vec<_> = bind.into_iter().chain(whens.into_iter().zip(results)).collect();
 
         // The plan compares the operand in each WHEN. The printer shows it once, as it was written.
         let form = match operand.filter(|_| self.is_recording()) {
@@ -68,7 +71,7 @@ impl Binder<'_> {
             None => self.condition(&when.condition, "CASE/WHEN", scope),
             Some(operand) => {
                 let a = match once {
-                    Some(value) => value.clone(),
+                    Some(value) => function_call(&OPERAND, vec![value.clone()], value.ty),
                     None => self.expr(operand, scope)?,
                 };
                 let b = self.expr(&when.condition, scope)?;
@@ -91,12 +94,11 @@ impl Binder<'_> {
         Ok(Form::Case { operand, whens: whens.collect(), otherwise })
     }
 
-    /// The operand of a CASE that would be another one for each WHEN, as a column of its own: `CASE
+    /// The operand of a CASE that would be another one for each WHEN: `CASE
     /// (random() * 2)::int WHEN 0 THEN … WHEN 1 THEN …`. `None` for all others.
     fn computed_once(&mut self, operand: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Option<Expr>> {
-        let is_selected = self.levels.last().is_some_and(|level| level.clause == Clause::Select);
         // Without a call, the operand has the same value in each WHEN.
-        if !is_selected || self.is_recording() || !operand.to_string().contains('(') {
+        if self.is_recording() || !operand.to_string().contains('(') {
             return Ok(None);
         }
         let marks = self.level_marks();
@@ -108,12 +110,7 @@ impl Binder<'_> {
             return Ok(None);
         }
 
-        let value = self.decided(bound)?;
-        let (column, ty) = (self.new_column("?case?", value.ty), value.ty);
-        if let Some(level) = self.levels.last_mut() {
-            level.computed.push((column, value));
-        }
-        Ok(Some(Expr::column(column, ty)))
+        self.decided(bound).map(Some)
     }
 }
 

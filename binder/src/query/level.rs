@@ -16,8 +16,6 @@ pub(crate) struct Level {
     pub groupings: Vec<(ColId, Vec<Expr>)>,
     pub windows: Vec<WindowCall>,
     pub sets: Vec<(ColId, FunctionSource, Vec<Expr>)>,
-    /// What is computed once for each row, and used several times.
-    pub computed: Vec<(ColId, Expr)>,
     pub named_windows: Vec<ast::NamedWindowDefinition>,
     pub clause: Clause,
 }

@@ -6,7 +6,7 @@ use super::output_reference::Place;
 use super::select_list::OutputExpr;
 use super::sets::{SortItems, split_used, with_sets, with_windows};
 use super::window::in_order;
-use super::{BoundQuery, Clause, Level, with_columns};
+use super::{BoundQuery, Clause, Level};
 use crate::Binder;
 use crate::columns::column_ids;
 use crate::deparse::record::query::SelectParts;
@@ -206,18 +206,12 @@ impl Binder<'_> {
         // order. DISTINCT compares these values, so it cannot come first.
         let Clauses { outputs, named, keys, distinct_on, .. } = &mut clauses;
         if !sets.is_empty() && !matches!(select.distinct, Some(ast::Distinct::Distinct)) {
-            let computed = level.computed.iter().map(|c| c.0);
-            let later = sets.iter().map(|set| set.0).chain(computed).collect();
+            let later = sets.iter().map(|set| set.0).collect();
             let outputs: Vec<(ColId, Expr)> =
                 named.iter().zip(outputs).map(|((id, _), o)| (*id, o.expr.clone())).collect();
             rel = self.sorted_before_sets(rel, &later, &outputs, keys, distinct_on)?;
         }
-        rel = with_sets(rel, sets);
-        // One may be made of another: the operand of a CASE is a CASE itself.
-        for column in level.computed {
-            rel = with_columns(rel, vec![column]);
-        }
-        Ok((rel, clauses))
+        Ok((with_sets(rel, sets), clauses))
     }
 
     /// Groups the rows. Above the aggregation there are only groups and the results of aggregates, so
@@ -247,7 +241,6 @@ impl Binder<'_> {
         for (_, _, args) in &mut level.sets {
             args.iter_mut().try_for_each(|a| grouping.apply(a))?;
         }
-        level.computed.iter_mut().try_for_each(|(_, expr)| grouping.apply(expr))?;
 
         let aggregates = std::mem::take(&mut level.aggregates);
         grouping.finish(rel, aggregates, std::mem::take(&mut level.groupings))

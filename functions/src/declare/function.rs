@@ -28,7 +28,7 @@ pub struct Function {
 
 impl Function {
     /// A strict, immutable scalar function.
-    pub(crate) const fn new(
+    pub const fn new(
         name: &'static str,
         args: &'static [Oid],
         returns: Oid,
@@ -108,7 +108,7 @@ impl Function {
         Function { volatility: Volatility::Stable, ..self }
     }
 
-    pub(crate) const fn volatile(self) -> Function {
+    pub const fn volatile(self) -> Function {
         Function { volatility: Volatility::Volatile, ..self }
     }
 

@@ -47,6 +47,8 @@ pub struct Env<'a> {
     pub searched: Option<&'a SearchedArrays>,
     /// Learns how large the results of calls are.
     pub largest: Option<&'a Largest>,
+    /// Of the innermost CASE that has a volatile one.
+    pub case_operand: Option<&'a Datum>,
 }
 
 impl<'a> Env<'a> {
@@ -54,7 +56,16 @@ impl<'a> Env<'a> {
     pub fn bare(settings: &'a Settings) -> Env<'a> {
         let functions = &functions::NoEnv;
         let answers = &NO_ANSWERS;
-        Env { params: &[], outer: &[], answers, settings, functions, searched: None, largest: None }
+        Env {
+            params: &[],
+            outer: &[],
+            answers,
+            settings,
+            functions,
+            searched: None,
+            largest: None,
+            case_operand: None,
+        }
     }
 
     /// Asked in long loops, with the number of the round: fails once the statement should end.

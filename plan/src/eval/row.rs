@@ -3,6 +3,7 @@
 use super::invoke::invoke;
 use super::values::flat_array;
 use super::{Env, Row};
+use crate::expr::case_operand::{BIND, OPERAND};
 use crate::expr::{Callee, Expr, ExprKind};
 use functions::{Operator, cast_value};
 use std::cmp::Ordering;
@@ -120,6 +121,12 @@ fn call<R: Row + ?Sized>(
     row: &R,
     env: &Env<'_>,
 ) -> Result<Datum> {
+    if let Some(operand) = env.case_operand
+        && callee.is(&OPERAND)
+    {
+        return Ok(operand.clone());
+    }
+
     // Most calls have one or two arguments: no allocation for those.
     match args {
         [a] => invoke(callee, &[eval_row(a, row, env)?], &[a.ty], ty, env),
@@ -248,6 +255,13 @@ fn case<R: Row + ?Sized>(
     row: &R,
     env: &Env<'_>,
 ) -> Result<Datum> {
+    if let [(Expr { kind: ExprKind::Call(callee, args), .. }, _), rest @ ..] = whens
+        && callee.is(&BIND)
+    {
+        let operand = eval_row(&args[0], row, env)?;
+        return case(rest, otherwise, row, &Env { case_operand: Some(&operand), ..*env });
+    }
+
     for (when, then) in whens {
         if eval_condition(when, row, env)? {
             return eval_row(then, row, env);

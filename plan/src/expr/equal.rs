@@ -1,10 +1,9 @@
 //! Structural equality of expressions: what makes two of them the same group or sort key.
 
 use super::{Callee, Expr, ExprKind};
-use functions::Volatility;
 use types::{Datum, compare};
 
-/// True when both compute the same thing from the same columns.
+/// True when both compute the same thing from the same columns. As in PostgreSQL, volatile calls may be the same too.
 pub fn same_expr(a: &Expr, b: &Expr) -> bool {
     use ExprKind as K;
 
@@ -38,10 +37,7 @@ pub fn same_expr(a: &Expr, b: &Expr) -> bool {
         }
         (K::Subscript(x, i), K::Subscript(y, j)) => same_expr(x, y) && all_same(i, j),
         (K::Field(x, i), K::Field(y, j)) => i == j && same_expr(x, y),
-        // Two calls of a volatile function may have different results.
-        (K::Host(f, x), K::Host(g, y)) => {
-            f == g && f.volatility != Volatility::Volatile && all_same(x, y)
-        }
+        (K::Host(f, x), K::Host(g, y)) => f == g && all_same(x, y),
         // The same text may read other columns, for example a column `a` of another table.
         (K::Subquery(x), K::Subquery(y)) => x.text == y.text && a.columns() == b.columns(),
         _ => same_test(&a.kind, &b.kind),

@@ -1,6 +1,7 @@
 //! Scalar expressions, typed and resolved. The binder makes them over [`ColId`]s; lowering turns
 //! those into slots of an operator's input.
 
+pub mod case_operand;
 pub mod equal;
 pub mod parts;
 

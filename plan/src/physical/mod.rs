@@ -350,6 +350,13 @@ pub struct SubPlan {
     pub reads: Vec<usize>,
 }
 
+impl SubPlan {
+    /// True if its rows serve only one row around it.
+    pub fn has_own_rows(&self) -> bool {
+        self.is_volatile && !self.params.is_empty()
+    }
+}
+
 /// What a subquery in an expression makes of its rows. Tests are over the arguments, then the
 /// subquery's columns.
 #[derive(Debug)]

@@ -16,6 +16,7 @@ mod reduce_outer_joins;
 mod restrict;
 mod run_condition;
 mod selectivity;
+mod shared_effects;
 mod unnest;
 
 pub use constants::constant_error;
@@ -60,6 +61,7 @@ impl Optimizer<'_> {
         ors::take_out(&mut rel);
         partial_columns::substitute(&mut rel, partial, self.settings);
         prune_columns::prune(&mut rel);
+        shared_effects::share(&mut rel);
         let rel = unnest::unnest(rel);
         self.go_on()?;
         Ok(settle(rel))

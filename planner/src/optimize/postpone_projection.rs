@@ -119,6 +119,8 @@ fn lift(rel: &mut LogicalPlan) {
     let mut readers = Readers::default();
     rel.own_exprs(&mut |expr| readers.add(expr));
 
+    // The parts of a condition are computed in any order.
+    readers.is_conditional &= !matches!(rel, LogicalPlan::Join { .. } | LogicalPlan::Filter { .. });
     let late = match rel {
         LogicalPlan::Join { kind, left, right, on, lateral } => {
             readers
@@ -171,16 +173,22 @@ fn lift_into(rel: &mut LogicalPlan, mut readers: Readers) {
                 .extend(aggregation.groups.iter().filter_map(|(_, expr)| expr.as_column()));
             take(&mut aggregation.input, &readers, false)
         }
-        LogicalPlan::Window { input, .. } => {
-            readers.fixed = readers.all.clone();
-            let late = take(input, &readers, false);
-            return extend(rel, late);
+        LogicalPlan::Window { input, calls } => {
+            let keys = calls.iter().flat_map(|call| {
+                call.partition.iter().chain(call.order.iter().map(|key| &key.expr))
+            });
+            readers.fixed.extend(read_by(keys));
+            take(input, &readers, false)
         }
+        LogicalPlan::ProjectSet { input, .. } => take(input, &readers, false),
         LogicalPlan::Update(update) if readers.is_conditional => copy(&mut update.input, &readers),
         LogicalPlan::Merge(merge) => copy(&mut merge.input, &readers),
         _ => return,
     };
     rel.own_exprs_mut(&mut |expr| substitute(expr, &late));
+    if matches!(rel, LogicalPlan::Window { .. } | LogicalPlan::ProjectSet { .. }) {
+        extend(rel, late);
+    }
 }
 
 /// How the expressions of an operator read the columns of its input.
@@ -189,6 +197,7 @@ struct Readers {
     all: BTreeSet<ColId>,
     /// Those that have to stay columns.
     fixed: BTreeSet<ColId>,
+    in_subqueries: BTreeSet<ColId>,
     /// Some part is not computed for every row.
     is_conditional: bool,
 }
@@ -197,8 +206,8 @@ impl Readers {
     fn add(&mut self, expr: &Expr) {
         expr.free_columns(&mut self.all);
         expr.visit(&mut |part| match &part.kind {
-            ExprKind::Subquery(sub) => self.fixed.extend(sub.rel.free_columns()),
-            ExprKind::Case { .. } | ExprKind::Coalesce(_) | ExprKind::And(_) | ExprKind::Or(_) => {
+            ExprKind::Subquery(sub) => self.in_subqueries.extend(sub.rel.free_columns()),
+            ExprKind::Case { .. } | ExprKind::Coalesce(_) | ExprKind::Or(_) | ExprKind::And(_) => {
                 self.is_conditional = true
             }
             _ => {}
@@ -206,7 +215,12 @@ impl Readers {
     }
 
     fn can_take(&self, id: ColId, expr: &Expr) -> bool {
-        let can_copy = || !expr.has_subquery() && nodes_of(expr) <= COPIED_NODES_MAX;
+        // With subqueries a copy may cost much, and only pays where it may be passed over.
+        let is_cheap = match self.in_subqueries.contains(&id) {
+            true => self.is_conditional && !expr.waits(),
+            false => self.is_conditional || !expr.has_subquery(),
+        };
+        let can_copy = || is_cheap && nodes_of(expr) <= COPIED_NODES_MAX;
         !self.fixed.contains(&id) && (!self.all.contains(&id) || can_copy())
     }
 }

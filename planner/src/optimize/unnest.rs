@@ -67,6 +67,16 @@ pub fn decorrelate_lateral(
     right: Box<LogicalPlan>,
     on: Expr,
 ) -> LogicalPlan {
+    // `LATERAL (SELECT a + 1)` only adds columns.
+    if let LogicalPlan::Project { input, exprs } = &*right
+        && matches!(**input, LogicalPlan::Unit)
+        && matches!(kind, JoinKind::Inner | JoinKind::Left)
+        && on.is_true_const()
+        && is_pure(&right)
+    {
+        return LogicalPlan::Extend { input: left, exprs: exprs.clone() };
+    }
+
     let given = left.column_set();
     let outer = outer_columns(&right, &given);
     let mut conditions = vec![on];

@@ -23,12 +23,13 @@ impl PhysicalPlanner<'_> {
     ) -> SqlResult<PhysicalPlan> {
         let below = with_read(needed, keys.iter().map(|key| &key.expr));
         let is_pipeline = driven_fraction(&input).is_some();
+        let reads_all = has_calls_in_from(&input);
         let mut node = self.rel(input, &below)?;
         let keys = sort_slots(&keys, &node.columns)?;
         let columns = node.columns.clone();
 
         // An index in this order saves the sort, or leaves only short runs of rows to sort.
-        let presorted = presort(&mut node, &keys, is_pipeline);
+        let presorted = if reads_all { 0 } else { presort(&mut node, &keys, is_pipeline) };
         if presorted == 0 {
             // Shards need to send only the first rows of each stretch.
             if let Some(limit) = &limit {
@@ -153,6 +154,22 @@ impl PhysicalPlanner<'_> {
         let columns = node.columns.clone();
         self.node(Op::Limit { input: Box::new(node), bounds, ties }, columns, rows)
     }
+}
+
+/// Whether a subquery without an order makes volatile calls. A sort around it gets all of its rows, as in PostgreSQL.
+fn has_calls_in_from(mut rel: &LogicalPlan) -> bool {
+    let is_call = |e: &Expr| matches!(e.kind, ExprKind::Host(..)) && is_volatile(e);
+    let mut found = false;
+    while let LogicalPlan::Project { input, .. }
+    | LogicalPlan::Extend { input, .. }
+    | LogicalPlan::Filter { input, .. } = rel
+    {
+        rel = input;
+        if let LogicalPlan::Project { exprs, .. } = rel {
+            found |= exprs.iter().any(|(_, expr)| expr.any(&is_call));
+        }
+    }
+    found && !matches!(rel, LogicalPlan::Sort { .. })
 }
 
 pub(super) fn sort_slots(keys: &[SortKey], layout: &[ColId]) -> SqlResult<Vec<SortSlot>> {

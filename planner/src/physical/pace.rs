@@ -64,7 +64,10 @@ pub(super) fn pace(root: &PhysicalPlan, awaited: &[Awaited], nodes: usize) -> Ve
     // A subquery stands behind those inside it, so all readers of a WITH query are seen before it.
     for awaited in awaited {
         if let Awaited::Query(sub) = awaited {
-            let stops = matches!(sub.kind, SubPlanKind::Exists);
+            let stops = match sub.kind {
+                SubPlanKind::Any(_) | SubPlanKind::All(_) => sub.has_own_rows(),
+                _ => matches!(sub.kind, SubPlanKind::Exists),
+            };
             pacer.visit(&sub.node, Demand::of(if stops { Pace::Rows } else { Pace::Batches }));
         }
     }
