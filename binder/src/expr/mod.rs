@@ -64,7 +64,12 @@ impl Binder<'_> {
             A::Interval(interval) => self.interval(interval, scope),
             A::BinaryOp { left, op, right } => self.binary(ast, left, op, right, scope),
             A::UnaryOp { op, expr } => self.unary(*op, expr, scope),
-            A::Cast { kind, expr, data_type, .. } => self.cast(kind, expr, data_type, scope),
+            A::Cast { kind, expr, data_type, format, .. } => {
+                if format.is_some() {
+                    self.context.catalog.warn("FORMAT in a cast has no effect");
+                }
+                self.cast(kind, expr, data_type, scope)
+            }
             A::Collate { expr, collation } => self.collate(expr, collation, scope),
             A::Function(function) => self.function(function, scope),
             A::Case { operand, conditions, else_result, .. } => {

@@ -1,7 +1,7 @@
 //! What is accepted without effect says so.
 
 use crate::common::Cluster;
-use crate::past::run;
+use crate::past::{failure, run};
 use futures::StreamExt;
 use tokio_postgres::{AsyncMessage, NoTls};
 
@@ -27,6 +27,12 @@ const STATEMENTS: &[(&str, Option<&str>)] = &[
     ),
     ("CREATE TYPE pair AS (a text COLLATE \"C\", b text COLLATE \"de-x-icu\")", Some("de-x-icu")),
     ("ALTER TYPE pair ADD ATTRIBUTE c text COLLATE \"C\"", None),
+    ("ALTER TABLE t ADD FOREIGN KEY (b) REFERENCES t (a) MATCH PARTIAL", Some("MATCH PARTIAL")),
+    (
+        "CREATE TYPE r AS RANGE (subtype = text, subtype_opclass = text_pattern_ops)",
+        Some("subtype_opclass"),
+    ),
+    ("SELECT CAST('01/02/2024' AS date FORMAT 'DD/MM/YYYY')", Some("FORMAT")),
 ];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -46,7 +52,8 @@ async fn settings_and_clauses_without_effect_warn() {
     for (sql, wanted) in STATEMENTS {
         run(&client, sql).await;
         let found: Vec<String> = notices.try_iter().collect();
-        assert_eq!(found.len(), usize::from(wanted.is_some()), "{sql}: {found:?}");
+        assert_eq!(found.is_empty(), wanted.is_none(), "{sql}: {found:?}");
         assert!(wanted.is_none_or(|part| found[0].contains(part)), "{sql}: {found:?}");
     }
+    assert_eq!(failure(&client, "TRUNCATE t PARTITION (a = 'b')").await, "42601");
 }

@@ -121,7 +121,7 @@ const TRANSACTIONS: &[&str] = &[
     "BEGIN; INSERT INTO t VALUES (31), (30); DELETE FROM t WHERE id = 31; PREPARE TRANSACTION 'x'",
     "INSERT INTO t VALUES (32)",
     "COMMIT PREPARED 'x'",
-    "INSERT INTO bare VALUES (1, repeat('long', 200000)), (2, 'short')",
+    "INSERT INTO low VALUES (1, repeat('long', 200000)), (2, 'short')",
     "COPY t FROM STDIN",
     "BEGIN; TRUNCATE bare",
     "COPY bare FROM STDIN",

@@ -14,6 +14,13 @@ use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn truncate(&mut self, truncate: &Truncate) -> SqlResult<()> {
+        // The clause of other databases would empty the whole table.
+        if truncate.partitions.is_some() {
+            return Err(SqlError::new(
+                sqlstate::SYNTAX_ERROR,
+                "syntax error at or near \"PARTITION\"",
+            ));
+        }
         let mut tables = self.named_tables(truncate)?;
 
         // `TRUNCATE a, b` may name a table and what refers to it, so this waits for the whole list.

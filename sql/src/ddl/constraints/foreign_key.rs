@@ -51,6 +51,12 @@ impl Ddl<'_> {
         let (is_deferrable, initially_deferred) = modes(key.characteristics.as_ref());
         let on_delete_columns = set_columns(key, &own, table)?;
         check_generated(key, &own)?;
+        if matches!(key.match_kind, Some(ConstraintReferenceMatchKind::Partial)) {
+            self.warn(
+                sqlstate::WARNING,
+                "MATCH PARTIAL is not supported, so MATCH SIMPLE is used".into(),
+            );
+        }
 
         let oid = self.new_oid().await?;
         let new = ForeignKey {

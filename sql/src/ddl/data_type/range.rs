@@ -35,7 +35,9 @@ impl Ddl<'_> {
                 UserDefinedTypeRangeOption::SubtypeDiff(name) => difference = Some(name),
                 UserDefinedTypeRangeOption::Collation(name) => collation = Some(name),
                 // Values have one order each.
-                UserDefinedTypeRangeOption::SubtypeOpClass(_) => {}
+                UserDefinedTypeRangeOption::SubtypeOpClass(class) => {
+                    self.warn(sqlstate::WARNING, format!("subtype_opclass {class} has no effect"));
+                }
                 UserDefinedTypeRangeOption::Canonical(_) => {
                     return Err(SqlError::not_supported(
                         "canonical functions of range types are not supported",
