@@ -32,7 +32,13 @@ fn targets(workload: Workload) -> &'static [(&'static str, &'static str)] {
         Workload::HotRows => &[("tally", "n")],
         Workload::Bids | Workload::Templates => &[("bid", "n"), ("rival_bid", "n")],
         Workload::Snapshots => &[("stock", "item")],
-        Workload::Orders => &[("orders", "n"), ("line", "of_order"), ("invoice", "of_order")],
+        Workload::Orders => &[
+            ("orders", "n"),
+            ("orders", "n"),
+            ("invoice", "of_order"),
+            ("invoice", "of_order"),
+            ("line", "of_order"),
+        ],
     }
 }
 
@@ -50,5 +56,10 @@ async fn strike(connection: &mut Connection, workload: Workload) -> SqlResult<()
         5 if workload == Workload::Orders => return orders::detach(connection).await,
         _ => format!("ALTER TABLE {table} ALTER {column} TYPE int USING {column} + 0"),
     };
-    connection.run(&statement).await
+    connection.run(&statement).await?;
+
+    match workload {
+        Workload::Orders => orders::write_after_ddl(connection, table).await,
+        _ => Ok(()),
+    }
 }

@@ -15,8 +15,8 @@ pub(super) const TABLES: &str = "
 /// One operation, with its name.
 pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, SqlResult<()>) {
     let order = connection.world().pick(&[1, 2, 3]);
-    let statement = match connection.world().pick(&[0, 1, 1, 2, 3, 3, 4, 5, 6, 6]) {
-        0 => format!("INSERT INTO line VALUES ({id}, {order})"),
+    let statement = match connection.world().pick(&[0, 0, 1, 2, 3, 3, 4, 5, 5, 6, 6, 6]) {
+        0 => format!("INSERT INTO line VALUES ({id}, {order}); SELECT pg_sleep(1)"),
         1 => format!("INSERT INTO invoice VALUES ({id}, {order})"),
         2 => format!("UPDATE line SET id = -id WHERE of_order = {order}"),
         3 => format!("DELETE FROM invoice WHERE of_order = {order}"),
@@ -33,6 +33,19 @@ pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, 
         audit(connection).await
     };
     ("order", done.await)
+}
+
+/// Right after DDL on a table, writes what a check on its abandoned keys would miss.
+pub(super) async fn write_after_ddl(connection: &mut Connection, table: &str) -> SqlResult<()> {
+    let statement = match table {
+        "invoice" => {
+            "INSERT INTO invoice SELECT id, id FROM orders FOR KEY SHARE SKIP LOCKED ON CONFLICT DO NOTHING"
+        }
+        _ => {
+            "DELETE FROM invoice; DELETE FROM orders WHERE id IN (SELECT id FROM orders FOR UPDATE SKIP LOCKED LIMIT 2)"
+        }
+    };
+    connection.run(statement).await
 }
 
 /// Takes a partition away for a while, if no row refers to it.
