@@ -13,6 +13,9 @@
 //! **The same seed and the same code make the same run**, step by step: whatever is found can be
 //! replayed. `SEED=n` runs one seed, `TRACE=1` prints what happens in it.
 
+// The futures of a session nest too deeply for the proof that they are `Send`.
+#![recursion_limit = "256"]
+
 mod bell;
 mod checks;
 mod clients;
