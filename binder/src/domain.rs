@@ -115,6 +115,7 @@ pub fn bind_domain_condition(
     context: &BindContext<'_>,
 ) -> SqlResult<Expr> {
     let mut binder = Binder::new(context);
+    binder.is_stored = true;
     let scope = binder.domain_value(base);
     binder.push_level(Clause::Stored(Stored::Check));
     let bound = binder.condition(ast, "CHECK", &scope)?;

@@ -164,6 +164,15 @@ impl Binder<'_> {
         }
     }
 
+    /// Notes a literal whose objects are kept by name: they get their schemas.
+    pub(crate) fn note_names(&self, text: &str, value: &Datum, ty: SqlType) {
+        if let Some(span) = self.literal_span(text) {
+            self.note(span, span, || {
+                Meaning::Literal(self.context.catalog.qualified_text(value, ty))
+            });
+        }
+    }
+
     /// Notes the types of users in the name of a type.
     pub(crate) fn note_type(&self, ty: &ast::DataType) {
         if self.notes.is_none() {

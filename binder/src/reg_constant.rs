@@ -119,6 +119,8 @@ impl Binder<'_> {
                 *value = resolve_reg_constant(self.context.catalog, element, name)?;
             }
         }
-        Ok(Expr::constant(Datum::Array(Arc::new(objects)), to))
+        let value = Datum::Array(Arc::new(objects));
+        self.note_names(text, &value, to);
+        Ok(Expr::constant(value, to))
     }
 }

@@ -49,7 +49,7 @@ impl Binder<'_> {
             return Err(SqlError::not_supported(message));
         }
         if let Some(own) = self
-            .recorded_system_column(first, name)
+            .recorded_system_column(first, name, &item.name)
             .or_else(|| self.told_by_rows(name, table, first))
         {
             return Ok(Some(own));

@@ -56,11 +56,15 @@ impl Binder<'_> {
             let value = resolve_reg_constant(self.context.catalog, to.oid, text)?;
 
             // A kept text has to mean the same relation when that gets another name.
-            if let (oid::REGCLASS, Datum::Oid(relation)) = (to.oid, &value) {
-                self.note_relation(text, *relation);
-            }
-            if let (oid::REGCONFIG | oid::REGDICTIONARY, Datum::Oid(object)) = (to.oid, &value) {
-                self.note_search_object(text, *object);
+            match (to.oid, &value) {
+                (oid::REGCLASS, Datum::Oid(relation)) => self.note_relation(text, *relation),
+                (oid::REGCONFIG | oid::REGDICTIONARY, Datum::Oid(object)) => {
+                    self.note_search_object(text, *object)
+                }
+                (_, Datum::Oid(object)) if *object > types::BUILT_IN_MAX => {
+                    self.note_names(text, &value, to)
+                }
+                _ => {}
             }
             return Ok(Expr::constant(value, to));
         }

@@ -52,7 +52,7 @@ pub use query::Sample;
 pub use reference::{
     References, column_reference, function_reference, plain_name, referenced_column,
     referenced_columns, referenced_object, renumbered, type_reference, with_names, with_oids,
-    with_operators,
+    with_operators, with_relations,
 };
 pub use relations::relations_read;
 pub use statement::{copy_condition, is_header_match, is_move};

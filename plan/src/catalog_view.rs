@@ -112,6 +112,10 @@ pub trait CatalogView: Send + Sync {
     /// Resolves the text of a `regclass`, `regtype`, `regproc`, `regrole` or `regnamespace`
     /// constant to an oid.
     fn reg_oid(&self, reg_type: Oid, text: &str) -> Option<Oid>;
+    /// The text of a value that names objects, such that any search path finds them.
+    fn qualified_text(&self, value: &types::Datum, ty: SqlType) -> String {
+        types::descriptor_text(value, ty)
+    }
     /// What is wrong with such a text, apart from that there is no object of the name.
     fn reg_problem(&self, _reg_type: Oid, _text: &str) -> Option<SqlError> {
         None

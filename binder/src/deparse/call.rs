@@ -21,6 +21,9 @@ impl Printer<'_> {
     pub(super) fn call(&mut self, name: &str, args: &[Expr]) {
         match args {
             [value, bounds @ ..] if name == ARRAY_SLICE.name => self.slice(value, bounds),
+            [value, key] if name == "hstore.fetchval" => {
+                self.element(value, std::slice::from_ref(key))
+            }
             // `days => 3`
             [label, value] if name == LABELLED.name => {
                 if let ExprKind::Const(Datum::Text(label)) = &label.kind {

@@ -308,7 +308,7 @@ impl Printer<'_> {
     }
 
     /// `a[1][2]`.
-    fn element(&mut self, value: &Expr, indexes: &[Expr]) {
+    pub(super) fn element(&mut self, value: &Expr, indexes: &[Expr]) {
         self.subscripted(value);
         for index in indexes {
             self.out.push('[');

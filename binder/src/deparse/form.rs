@@ -6,6 +6,7 @@ use super::tree::{Form, Special};
 use functions::quote_identifier as quoted;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::FunctionSource;
+use schema::Collation;
 use types::{Datum, SqlType, oid};
 
 impl Printer<'_> {
@@ -39,11 +40,19 @@ impl Printer<'_> {
                 self.words("ROW", &right);
                 self.out.push(')');
             }
+            Form::RowSubquery(tests, subquery) => self.in_parentheses(|printer| {
+                let (symbol, left, _) = printer.sides(tests);
+                printer.arguments(&left);
+                printer.out.push_str(&format!(" {symbol} "));
+                printer.expr(subquery, false);
+            }),
             // A column of USING that has the values of one side.
             Form::Same(column) => self.column(*column, is_output),
             // A column of USING that belongs to neither side, for example in a FULL JOIN.
             Form::Merged(name) => self.identifier(name),
-            Form::System(member, name) => {
+            Form::System(member, name, table) => {
+                // A table without columns has none that would tell its name.
+                self.columns.entry(*member).or_insert_with(|| (Some(table.clone()), String::new()));
                 self.qualifier(*member);
                 self.out.push_str(name);
             }
@@ -52,11 +61,17 @@ impl Printer<'_> {
         }
     }
 
-    fn collated(&mut self, arg: &Expr, collation: &str) {
+    fn collated(&mut self, arg: &Expr, collation: &Collation) {
         self.enclosed(|printer| {
             printer.operand(arg);
-            printer.out.push_str(&format!(" COLLATE {collation}"));
+            printer.collate_clause(collation);
         });
+    }
+
+    pub(super) fn collate_clause(&mut self, collation: &Collation) {
+        let names = self.style.settings.names.as_ref();
+        let name = names.and_then(|names| names.0.object_name(oid::REGCOLLATION, collation.oid));
+        self.out.push_str(&format!(" COLLATE {}", name.unwrap_or_else(|| quoted(&collation.name))));
     }
 
     /// `t.*`; as an output it needs its type, or it would stand for all columns one by one.

@@ -178,7 +178,7 @@ impl Printer<'_> {
         self.list(definitions, |printer, column| {
             let (name, ty) = (quoted(&column.name), printer.type_name(column.ty));
             printer.out.push_str(&format!("{name} {ty}"));
-            printer.out.extend(column.collation.iter().map(|name| format!(" COLLATE {name}")));
+            column.collation.iter().for_each(|collation| printer.collate_clause(collation));
         });
         self.out.push(')');
     }

@@ -26,7 +26,7 @@ impl Printer<'_> {
         self.ctes(query);
         match &query.body {
             Body::Select(select) => self.select(select, names, shows_names),
-            Body::Values(rows) => self.values(rows, names),
+            Body::Values(rows, _) => self.values(rows, names),
             Body::SetOp { .. } => self.set_operation(&query.body, names, shows_names),
         }
 
@@ -35,7 +35,18 @@ impl Printer<'_> {
             match &query.body {
                 // PostgreSQL prints `ORDER BY 1` here, as only output columns can be meant.
                 Body::SetOp { columns, .. } => self.by_number(&query.order, columns),
-                _ => self.sort_keys(&query.order),
+                Body::Values(_, columns) => {
+                    let outer = self.columns.clone();
+                    self.columns.extend(
+                        columns
+                            .iter()
+                            .zip(1..)
+                            .map(|(id, at)| (*id, (None, format!("column{at}")))),
+                    );
+                    self.sort_keys(&query.order);
+                    self.columns = outer;
+                }
+                Body::Select(_) => self.sort_keys(&query.order),
             }
         }
         self.limit(query);
@@ -87,6 +98,7 @@ impl Printer<'_> {
         self.condition(select.filter.as_ref());
         if !select.groups.is_empty() {
             self.clause(" GROUP BY ", 1);
+            self.out.push_str(if select.has_distinct_sets { "DISTINCT " } else { "" });
             self.list(&select.groups, |printer, group| printer.group(group));
         }
         if let Some(having) = &select.having {
@@ -146,7 +158,7 @@ impl Printer<'_> {
                 self.column(id, true);
                 has_name |= match self.written.forms.get(&id) {
                     Some(Form::Merged(_) | Form::Same(_)) | None => self.own_name(id) == name,
-                    Some(Form::System(_, own)) => own == name,
+                    Some(Form::System(_, own, _)) => own == name,
                     Some(_) => false,
                 };
             }

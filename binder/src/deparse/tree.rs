@@ -3,6 +3,7 @@
 use plan::expr::{ColId, Expr};
 use plan::logical::{AggregateCall, FunctionSource, JoinKind, SetOpKind, SortKey, WindowCall};
 use rustc_hash::FxHashMap;
+use schema::Collation;
 use std::sync::Arc;
 use types::{Oid, RowType, SqlType};
 
@@ -46,15 +47,17 @@ pub(crate) enum Form {
     /// `CASE operand WHEN value THEN result`.
     Case { operand: Expr, whens: Vec<(Expr, Expr)>, otherwise: Expr },
     /// `a COLLATE "C"`.
-    Collate(Expr, String),
+    Collate(Expr, Arc<Collation>),
     /// `a IS [NOT] UNKNOWN`.
     Unknown { arg: Expr, negated: bool },
     /// An operator of a user, which is a call in the plan, and the OID of its function.
     Operator(String, Vec<Expr>, Oid),
     /// `(a, b) < (c, d)`, as `a < c` and `b < d`.
     Rows(Vec<Expr>),
-    /// A system column of the table reference with this first column.
-    System(ColId, String),
+    /// `(a, b) < (SELECT …)`, likewise, and the subquery.
+    RowSubquery(Vec<Expr>, Expr),
+    /// A system column of the table reference with this first column: its name, and that of the reference.
+    System(ColId, String, String),
     /// The column that FULL JOIN USING makes of two.
     Merged(String),
     /// The column that another join makes of two of different types: it shows this one.
@@ -104,7 +107,7 @@ impl Query {
     pub(crate) fn width(&self) -> usize {
         match &self.body {
             Body::Select(select) => select.outputs.len(),
-            Body::Values(rows) => rows.first().map_or(0, Vec::len),
+            Body::Values(_, columns) => columns.len(),
             Body::SetOp { columns, .. } => columns.len(),
         }
     }
@@ -133,7 +136,7 @@ pub(crate) enum CtePart {
 #[derive(Clone, Debug)]
 pub(crate) enum Body {
     Select(Box<Select>),
-    Values(Vec<Vec<Expr>>),
+    Values(Vec<Vec<Expr>>, Vec<ColId>),
     SetOp { kind: SetOpKind, all: bool, left: Box<Query>, right: Box<Query>, columns: Vec<ColId> },
 }
 
@@ -144,6 +147,8 @@ pub(crate) struct Select {
     pub(crate) from: Vec<FromItem>,
     pub(crate) filter: Option<Expr>,
     pub(crate) groups: Vec<Group>,
+    /// GROUP BY DISTINCT.
+    pub(crate) has_distinct_sets: bool,
     pub(crate) having: Option<Expr>,
     /// Named windows, with a call over each.
     pub(crate) windows: Vec<(String, ColId)>,
@@ -235,7 +240,7 @@ pub(crate) enum Source {
 pub(crate) struct ColumnDefinition {
     pub(crate) name: String,
     pub(crate) ty: SqlType,
-    pub(crate) collation: Option<String>,
+    pub(crate) collation: Option<Arc<Collation>>,
 }
 
 /// A function of ROWS FROM. The fields are as in [`Source::Function`].

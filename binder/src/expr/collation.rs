@@ -32,8 +32,9 @@ impl Binder<'_> {
 
         // The printer has to know the collation.
         if self.is_recording() {
-            let shown = self.shown_collation(&collation);
-            return Ok(self.formed(arg.clone(), || Form::Collate(arg, shown)));
+            // The same value under another collation is another expression.
+            let marked = crate::deparse::record::labelled(collation.oid.to_string(), arg.clone());
+            return Ok(self.formed(marked, || Form::Collate(arg, collation)));
         }
         self.has_collations.set(true);
         let ty = arg.ty;

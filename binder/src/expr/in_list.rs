@@ -1,6 +1,6 @@
 //! IN, ANY and ALL: comparisons with several values.
 
-use super::operator::{place_at, schema_of, symbol};
+use super::operator::{place_at, schema_of, symbol, text_operator};
 use super::rows::is_written_row;
 use crate::common::common_type;
 use crate::errors::unsupported_operator;
@@ -191,12 +191,10 @@ impl Binder<'_> {
 
         let element = quantified_element(array.ty.oid).map_err(|e| place_at(e, position))?;
 
-        // The pattern operators of `citext` are those of `text` that ignore case.
-        let ignores_case = types::base_oid(arg.ty.oid) == oid::CITEXT
-            && matches!(symbol.as_str(), "~" | "!~" | "~~" | "!~~")
-            && self.user_operator(schema_of(op), &symbol, arg.ty.oid, element).is_some();
-        let symbol = if ignores_case { symbol + "*" } else { symbol };
-        self.quantify(&symbol, arg, (array, element), all).map_err(|e| place_at(e, position))
+        let is_own = self.is_stored
+            || self.user_operator(schema_of(op), &symbol, arg.ty.oid, element).is_some();
+        let symbol = if is_own { text_operator(&symbol, arg.ty.oid) } else { symbol.as_str() };
+        self.quantify(symbol, arg, (array, element), all).map_err(|e| place_at(e, position))
     }
 
     /// `arg op ANY (array)` or `arg op ALL (array)`.

@@ -100,6 +100,9 @@ impl Binder<'_> {
             return Ok(self.as_written(call, symbol, function));
         }
         let (a, b) = (self.comparable(schema, a)?, self.comparable(schema, b)?);
+
+        // The conditions of domains are bound without the extension's operators.
+        let symbol = if self.is_stored { text_operator(symbol, a.ty.oid) } else { symbol };
         let op = self.built_in_operator(symbol, a.ty.oid, b.ty.oid)?;
         // `*=` and its kin compare the bytes of fields, so they need nothing of the types.
         if (op.left, op.right) == (oid::RECORD, oid::RECORD) && !symbol.starts_with('*') {
@@ -190,6 +193,18 @@ impl Binder<'_> {
             }
             Some(ty) => self.implicit(arg, SqlType::new(ty)),
         }
+    }
+}
+
+/// The pattern operators of `citext` are those of `text` that ignore case.
+pub(super) fn text_operator(symbol: &str, left: Oid) -> &str {
+    match symbol {
+        _ if types::base_oid(left) != oid::CITEXT => symbol,
+        "~" => "~*",
+        "!~" => "!~*",
+        "~~" => "~~*",
+        "!~~" => "!~~*",
+        other => other,
     }
 }
 

@@ -97,7 +97,16 @@ impl Binder<'_> {
         if row.len() != found.len() {
             return Err(subquery_width(found.len(), row.len()));
         }
-        self.compare_rows((schema, symbol), row.into_iter().zip(found).collect()).map(Some)
+
+        let pairs: Vec<_> = row.into_iter().zip(found).collect();
+        if self.is_recording()
+            && let Some((_, Expr { kind: ExprKind::Field(subquery, _), .. })) = pairs.first()
+        {
+            let tests = self.field_tests((schema, symbol), &pairs)?;
+            let all = Expr::new(ExprKind::And(tests.clone()), SqlType::BOOL);
+            return Ok(Some(self.formed(all, || Form::RowSubquery(tests, Expr::clone(subquery)))));
+        }
+        self.compare_rows((schema, symbol), pairs).map(Some)
     }
 
     /// Compares rows given as pairs of fields.

@@ -188,7 +188,7 @@ fn product(a: &[Vec<usize>], b: &[Vec<usize>]) -> Vec<Vec<usize>> {
 }
 
 /// The grouping sets that an item stands for; those inside of GROUPING SETS come in its place.
-fn sets_of(item: &ast::Expr) -> SqlResult<Vec<Vec<ast::Expr>>> {
+pub(crate) fn sets_of(item: &ast::Expr) -> SqlResult<Vec<Vec<ast::Expr>>> {
     match item {
         ast::Expr::Rollup(lists) => Ok(rollup(lists)),
         ast::Expr::Cube(lists) => cube(lists),

@@ -5,7 +5,7 @@ mod cte;
 mod direct;
 mod from;
 mod from_function;
-mod group;
+pub(crate) mod group;
 mod join;
 mod level;
 mod limit;

@@ -36,7 +36,7 @@ impl Binder<'_> {
         // The rows are turned into columns and back: each column has one type for all rows.
         let output = self.unified_columns(&mut rows)?;
 
-        self.record_body(|| Body::Values(rows.clone()));
+        self.record_body(|| Body::Values(rows.clone(), column_ids(&output)));
         let columns = column_ids(&output);
         let rel = for_each_given(given, LogicalPlan::Values { columns, rows });
         Ok(BoundQuery { rel, output })

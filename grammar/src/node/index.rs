@@ -36,7 +36,7 @@ pub fn storage_options_of_key(options: &[IndexOption]) -> Vec<SqlOption> {
 fn option_in_comment(option: &IndexOption) -> Option<SqlOption> {
     let IndexOption::Comment(text) = option else { return None };
     let (key, value) = text.split_once('=')?;
-    Some(SqlOption::KeyValue { key: name_of_word(key), value: word_expr(value) })
+    Some(SqlOption::KeyValue { key: name_of_word(key), value: word_expr(value.trim_matches('\'')) })
 }
 
 /// The tree has a place for comments only.

@@ -70,8 +70,13 @@ fn cycle(parser: &mut Parser<'_>) -> Parsed<Cycle> {
 
 /// `value DEFAULT value`: the mark of a row that comes again, and that of the others.
 fn mark_values(parser: &mut Parser<'_>) -> Parsed<(Expr, Expr)> {
-    // PostgreSQL takes constants only.
-    let to = parser.parse_prefix()?;
+    let to = mark_value(parser)?;
     parser.need("default")?;
-    Ok((to, parser.parse_prefix()?))
+    Ok((to, mark_value(parser)?))
+}
+
+/// PostgreSQL takes constants only, but prints them with a cast.
+fn mark_value(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    let value = parser.parse_prefix()?;
+    if parser.consume_token(&Token::DoubleColon) { parser.parse_pg_cast(value) } else { Ok(value) }
 }

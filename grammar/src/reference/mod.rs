@@ -206,6 +206,46 @@ pub fn with_names(stored: &str, named: impl Fn(u32, &str) -> String) -> String {
     out
 }
 
+/// A stored statement without its list of operators, in which relations are called as `by_name` and `by_oid` say. The
+/// first gets each unqualified name where a table reference may begin, the second each `regclass` constant.
+pub fn with_relations(
+    stored: &str,
+    by_name: impl Fn(&str) -> Option<String>,
+    by_oid: impl Fn(u32) -> String,
+) -> String {
+    const BEFORE_TABLE: [&str; 6] = ["FROM", "JOIN", "INTO", "UPDATE", "USING", "ONLY"];
+    let (tokens, locator) = (tokens_as_written(stored).unwrap_or_default(), Locator::new(stored));
+    let (mut out, mut copied, mut is_table) = (String::new(), 0, false);
+
+    for (at, token) in tokens.iter().enumerate() {
+        let behind = &tokens[at + 1..];
+        let new = match &token.token {
+            _ if listed_operator(&tokens[at..]).is_some() => {
+                return out + &stored[copied..locator.byte(token.span.start)];
+            }
+            Token::Whitespace(_) => continue,
+            Token::SingleQuotedString(oid) if is_relation(behind) => oid.parse().ok().map(&by_oid),
+            Token::Word(word)
+                if is_table && behind.first().is_none_or(|next| next.token != Token::Period) =>
+            {
+                match word.quote_style {
+                    None => by_name(&word.value.to_ascii_lowercase()),
+                    Some(_) => by_name(&word.value),
+                }
+            }
+            _ => None,
+        };
+        is_table = BEFORE_TABLE.contains(&token.token.to_string().to_ascii_uppercase().as_str());
+
+        if let Some(new) = new {
+            out += &stored[copied..locator.byte(token.span.start)];
+            out += &new;
+            copied = locator.byte(token.span.end);
+        }
+    }
+    out + &stored[copied..]
+}
+
 /// The tokens of a stored text with their places; strings keep their escapes.
 fn tokens_as_written(stored: &str) -> Option<Vec<TokenWithSpan>> {
     Tokenizer::new(&Postgres, stored).with_unescape(false).tokenize_with_location().ok()

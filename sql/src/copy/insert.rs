@@ -47,8 +47,9 @@ impl Target {
 
         // As in PostgreSQL, COPY stores the given values of identity columns, even with GENERATED
         // ALWAYS.
+        let list = if names.is_empty() { String::new() } else { format!("({names})") };
         let sql = format!(
-            "INSERT INTO {target} ({names}) OVERRIDING SYSTEM VALUE SELECT {names} FROM {source} \
+            "INSERT INTO {target} {list} OVERRIDING SYSTEM VALUE SELECT {names} FROM {source} \
              RETURNING 1"
         );
         (view, sql)
@@ -84,13 +85,17 @@ pub(super) fn insert_plan(
     // GENERATED ALWAYS.
     let has_identity = columns.iter().any(|c| c.identity.is_some());
 
-    let sql = format!(
-        "INSERT INTO {} ({}) {}VALUES ({})",
-        view.display_name(table.oid),
-        name_list(table, positions),
-        if has_identity { "OVERRIDING SYSTEM VALUE " } else { "" },
-        params.join(", ")
-    );
+    let target = view.display_name(table.oid);
+    let sql = if positions.is_empty() {
+        format!("INSERT INTO {target} DEFAULT VALUES")
+    } else {
+        format!(
+            "INSERT INTO {target} ({}) {}VALUES ({})",
+            name_list(table, positions),
+            if has_identity { "OVERRIDING SYSTEM VALUE " } else { "" },
+            params.join(", ")
+        )
+    };
 
     let statement = grammar::parse_statement(&sql)?;
     let planned = plan_single(view, &statement, &sql, &types, &shared.settings())?;

@@ -49,7 +49,13 @@ impl Ddl<'_> {
             // It stands in the way of the domain's default.
             Some(Constant::Null) => types::domain_of(ty.oid).map(|_| "NULL".to_owned()),
             Some(Constant::Text(text)) => Some(text),
-            None => Some(self.stored_text(expr, None, ty)?),
+            None => {
+                // A literal that has stayed as it was needs its type, or it would be printed as `text`.
+                let text = self.stored_text(expr, None, ty)?;
+                let is_bare =
+                    types::is_reg(ty.oid) && matches!(expr, Expr::Value(_)) && text.ends_with('\'');
+                Some(if is_bare { format!("{text}::{ty}") } else { text })
+            }
         })
     }
 }
@@ -118,14 +124,14 @@ fn number(text: &str) -> Constant {
 
 /// A literal of a type.
 fn literal(text: &str, ty: SqlType, view: &Arc<StatementContext>) -> SqlResult<Option<Constant>> {
-    // The names of objects are not kept as text.
-    if types::is_reg(ty.oid) {
+    // The binder knows how the name of an object is kept.
+    if types::is_reg(types::base_oid(ty.oid)) {
         return Ok(None);
     }
     let base = SqlType::new(ty.oid);
     let names = Some(types::Names(view.clone()));
     let value = types::text::parse(base, text, &Settings { names, ..view.shared.settings() })?;
-    let shown = types::text::to_string(&value, base, &Settings::default());
+    let shown = view.qualified_text(&value, base);
     Ok(Some(Constant::Text(labelled(&shown, ty))))
 }
 

@@ -51,6 +51,8 @@ impl Ddl<'_> {
         }
         constraints.extend(create.constraints.iter().cloned());
 
+        self.view = Arc::new(self.view().with_new_table(&table));
+
         // None of the new names is in the catalog yet, so this set keeps them apart.
         let mut taken = BTreeSet::from([table.name.clone()]);
         let mut sequences = self.finish_columns(&mut table, &plans, &mut taken).await?;

@@ -137,6 +137,12 @@ impl CatalogView for StatementContext {
         }
     }
 
+    fn qualified_text(&self, value: &types::Datum, ty: types::SqlType) -> String {
+        let pathless = StatementContext::new(self.shared.clone(), self.catalog.clone(), Vec::new());
+        let names = Some(types::Names(Arc::new(pathless)));
+        types::text::to_string(value, ty, &types::Settings { names, ..Default::default() })
+    }
+
     fn reg_oid(&self, reg_type: Oid, text: &str) -> Option<Oid> {
         self.noted_reg_oid(reg_type, text)
     }

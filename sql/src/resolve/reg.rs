@@ -94,7 +94,17 @@ fn relation(view: &StatementContext, text: &str) -> Option<Oid> {
         }
         _ => return None,
     };
-    view.find(schema, name).map(catalog::Relation::oid).or_else(|| {
+
+    let new = view.new_table.as_deref().filter(|(own_schema, own, _)| {
+        own == name
+            && match schema {
+                Some(schema) => {
+                    view.schema_named(schema).is_some_and(|found| found.oid == *own_schema)
+                }
+                None => view.path.contains(own_schema),
+            }
+    });
+    view.find(schema, name).map(catalog::Relation::oid).or(new.map(|new| new.2)).or_else(|| {
         let found = view.find_type(schema, name)?;
         composite(view.catalog.object(found)?)
     })

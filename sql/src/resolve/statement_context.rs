@@ -39,6 +39,8 @@ pub(crate) struct StatementContext {
     /// In a transaction with one snapshot: the catalog as it was there, which relations of the catalog show.
     /// What the transaction does goes by the newest one.
     pub before: Option<Arc<StatementContext>>,
+    /// Schema, name and OID of the table that is being created: its own defaults and checks may name it.
+    pub(super) new_table: Option<Arc<(Oid, String, Oid)>>,
     /// Rules do not act: rows are copied.
     pub(super) ignores_rules: bool,
     /// Set while a statement is planned.
@@ -104,6 +106,7 @@ impl StatementContext {
             acting,
             transition: None,
             before: None,
+            new_table: None,
             ignores_rules: false,
             notes: None,
         };
@@ -113,6 +116,12 @@ impl StatementContext {
             view.leave_out_forbidden();
         }
         view
+    }
+
+    /// The same, where `regclass` constants also find a table that is not in the catalog yet.
+    pub(crate) fn with_new_table(&self, table: &catalog::Table) -> StatementContext {
+        let new_table = Some(Arc::new((table.schema, table.name.clone(), table.oid)));
+        StatementContext { new_table, ..self.without_notes() }
     }
 
     /// The catalog that its relations show.
@@ -152,6 +161,7 @@ impl StatementContext {
             row_security: self.row_security,
             acting: self.acting.clone(),
             before: self.before.clone(),
+            new_table: self.new_table.clone(),
             ignores_rules: self.ignores_rules,
             notes: None,
         }

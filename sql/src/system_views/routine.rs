@@ -380,6 +380,9 @@ fn listed_names(list: &str) -> Vec<String> {
 /// The body of a function; as it was written, if it has a form that cannot be printed.
 pub(super) fn shown_body(view: &StatementContext, function: &Function) -> String {
     printed(view, function).unwrap_or_else(|_| match function.written_body.as_str() {
+        _ if view.path_names != function.search_path => {
+            super::rule_text::unprinted(view, &function.body, &function.sources)
+        }
         // Earlier programs kept the body as it was.
         "" => function.body.clone(),
         written => written.to_owned(),

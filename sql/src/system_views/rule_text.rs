@@ -131,9 +131,22 @@ fn shown(
         printed.ok()
     };
 
-    // The kept text refers to functions and types by OID.
-    let named = |oid: Oid, name: &str| present_name(view, oid, name);
-    print().unwrap_or_else(|| grammar::with_names(&text.query, named))
+    print().unwrap_or_else(|| unprinted(view, &text.query, &text.sources))
+}
+
+/// A kept statement of a form that the printer does not know, with names that the session's search path finds.
+pub(super) fn unprinted(
+    view: &StatementContext,
+    text: &str,
+    sources: &[catalog::ViewSource],
+) -> String {
+    let by_name = |name: &str| {
+        let source = sources.iter().find(|own| own.qualifier.is_none() && own.name == name)?;
+        Some(view.display_name(source.oid))
+    };
+    let text =
+        grammar::with_relations(text, by_name, |oid| quote::literal(&view.display_name(oid)));
+    grammar::with_names(&text, |oid, name| present_name(view, oid, name))
 }
 
 /// The name that an object has now, with its schema; the kept one if the catalog does not have it.

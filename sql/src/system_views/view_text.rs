@@ -1,5 +1,6 @@
 //! The query of a view as SQL text, with the names that everything has now.
 
+use super::rule_text::unprinted;
 use crate::resolve::statement_context::StatementContext;
 use crate::resolve::stored::with_style;
 use binder::BindContext;
@@ -23,7 +24,10 @@ pub(super) fn view_definition(
         return format!("{};", found.query);
     }
     let text = printed(view, found, is_pretty, wrap);
-    format!("{};", text.unwrap_or_else(|_| format!(" {}", found.query)))
+    format!(
+        "{};",
+        text.unwrap_or_else(|_| format!(" {}", unprinted(view, &found.query, &found.sources)))
+    )
 }
 
 fn printed(

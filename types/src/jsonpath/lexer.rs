@@ -187,9 +187,17 @@ fn escaped(rest: &str) -> SqlResult<(char, &str)> {
 
             // A character beyond 16 bits may be written in two halves.
             if (0xD800..0xDC00).contains(&code) {
-                let behind = after.strip_prefix("\\u").ok_or_else(shown)?;
+                let unpaired = || {
+                    SqlError::new(
+                        sqlstate::INVALID_TEXT_REPRESENTATION,
+                        "invalid input syntax for type jsonpath",
+                    )
+                    .with_detail("Unicode low surrogate must follow a high surrogate.")
+                };
+                let behind = after.strip_prefix("\\u").ok_or_else(unpaired)?;
                 let (low, behind) = self::code('u', behind)?;
-                let low = low.checked_sub(0xDC00).filter(|low| *low < 0x400).ok_or_else(shown)?;
+                let low =
+                    low.checked_sub(0xDC00).filter(|low| *low < 0x400).ok_or_else(unpaired)?;
                 let whole = 0x10000 + ((code - 0xD800) << 10) + low;
                 return Ok((char::from_u32(whole).ok_or_else(shown)?, behind));
             }

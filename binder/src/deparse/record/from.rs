@@ -230,7 +230,7 @@ impl Binder<'_> {
                 let (ty, mut shown) = (self.data_type(ty)?, None);
                 if let Some(name) = collate_clause(column) {
                     let collation = self.collation_named(name)?;
-                    shown = Some(self.shown_collation(&collation));
+                    shown = Some(collation);
                 }
                 definitions.push(ColumnDefinition {
                     name: fold(&column.name),

@@ -66,10 +66,16 @@ impl Binder<'_> {
     }
 
     /// What stands for a system column of the table reference with this first column, if the query is recorded.
-    pub(crate) fn recorded_system_column(&mut self, first: ColId, name: &str) -> Option<Expr> {
+    pub(crate) fn recorded_system_column(
+        &mut self,
+        first: ColId,
+        name: &str,
+        table: &str,
+    ) -> Option<Expr> {
         let mut forms = self.recorder.as_ref()?.written.forms.iter();
-        let known = forms
-            .find(|(_, form)| matches!(form, Form::System(of, own) if *of == first && own == name));
+        let known = forms.find(
+            |(_, form)| matches!(form, Form::System(of, own, _) if *of == first && own == name),
+        );
         let ty = SqlType::new(match name {
             "tableoid" => oid::OID,
             "ctid" => oid::TID,
@@ -77,7 +83,7 @@ impl Binder<'_> {
         });
 
         let id = known.map(|(id, _)| *id).unwrap_or_else(|| self.new_column("?form?", ty));
-        self.record_form(id, || Form::System(first, name.to_owned()));
+        self.record_form(id, || Form::System(first, name.to_owned(), table.to_owned()));
         Some(Expr::column(id, ty))
     }
 
@@ -249,7 +255,7 @@ impl WrittenArgs {
 }
 
 /// An argument with words in front of it.
-fn labelled(label: String, value: Expr) -> Expr {
+pub(crate) fn labelled(label: String, value: Expr) -> Expr {
     if label.is_empty() {
         return value;
     }

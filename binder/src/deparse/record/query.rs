@@ -64,6 +64,7 @@ impl Binder<'_> {
             from,
             filter,
             groups,
+            has_distinct_sets: matches!(&parts.select.group_by, ast::GroupByExpr::Expressions(_, modifiers) if modifiers.iter().any(grammar::node::is_distinct_sets)),
             having,
             windows: self.named_windows(parts.select),
         };
@@ -88,9 +89,10 @@ impl Binder<'_> {
         for item in items {
             // The printer needs the words. The plan has only the sets that they stand for.
             let (words, sets) = match item {
-                ast::Expr::GroupingSets(sets) => (GROUPING_SETS, sets),
-                ast::Expr::Rollup(sets) => ("ROLLUP(", sets),
-                ast::Expr::Cube(sets) => ("CUBE(", sets),
+                ast::Expr::GroupingSets(_) => (GROUPING_SETS, crate::query::group::sets_of(item)?),
+                ast::Expr::Rollup(sets) => ("ROLLUP(", sets.clone()),
+                ast::Expr::Cube(sets) => ("CUBE(", sets.clone()),
+                ast::Expr::Tuple(items) if items.is_empty() => ("(", Vec::new()),
                 // `GROUP BY (a, b)` means the same as `GROUP BY a, b`.
                 ast::Expr::Tuple(items) => {
                     let items = self.written_group(items, parts)?;
