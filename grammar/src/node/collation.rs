@@ -1,6 +1,5 @@
 //! Operator classes and collations where the tree has no place for them.
 
-use crate::parts::last_ident;
 use sqlparser::ast::{Expr, Ident, ObjectName, ObjectNamePart};
 
 /// In front of an operator class where the tree has a place for a collation only.
@@ -19,9 +18,11 @@ fn marked_collate(expr: Expr, mark: &str, mut name: ObjectName) -> Expr {
 }
 
 /// The same apart: the element, and the name of its operator class.
-pub fn class_of(expr: &Expr) -> (&Expr, Option<&Ident>) {
+pub fn class_of(expr: &Expr) -> (&Expr, Option<ObjectName>) {
     match expr {
-        Expr::Collate { expr, collation } if is_class(collation) => (expr, last_ident(collation)),
+        Expr::Collate { expr, collation } if is_class(collation) => {
+            (expr, Some(ObjectName(collation.0[1..].to_vec())))
+        }
         _ => (expr, None),
     }
 }

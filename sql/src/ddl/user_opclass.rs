@@ -11,7 +11,8 @@ use crate::depend::{Address, OPERATOR_CLASS};
 use crate::resolve::statement_context::StatementContext;
 use catalog::{CatalogSnapshot, Header, IndexMethod, NameKind, Object, Oid, OperatorClass};
 use sqlparser::ast::{
-    CreateOperatorClass, DataType, DropBehavior, DropOperatorClass, ObjectName, OperatorClassItem,
+    CreateOperatorClass, DataType, DropBehavior, DropOperatorClass, Ident, ObjectName,
+    OperatorClassItem,
 };
 use std::sync::Arc;
 use types::{SqlError, SqlResult, oid, sqlstate};
@@ -69,6 +70,12 @@ impl Ddl<'_> {
 
         let cascade = matches!(drop.drop_behavior, Some(DropBehavior::Cascade));
         self.drop_with_dependents(&named, cascade).await
+    }
+
+    pub(super) fn existing_class(&mut self, name: &ObjectName, method: &Ident) -> SqlResult<Oid> {
+        let method = named_method(&fold(method))?;
+        let found = self.written_class(method, name)?;
+        found.map(|class| class.oid).ok_or_else(|| no_class(method, &name.to_string()))
     }
 
     /// An operator class of a user by name.
@@ -174,7 +181,10 @@ impl Ddl<'_> {
             OperatorClassItem::Function {
                 support_number, function_name, argument_types, ..
             } => (*support_number, function_name, argument_types),
-            OperatorClassItem::Storage { .. } => {
+            OperatorClassItem::Storage { storage_type } => {
+                if binder::data_type(storage_type, &*self.view())?.oid == class.input {
+                    return Ok(());
+                }
                 let method = class.method.name();
                 let message = format!(
                     "storage type cannot be different from data type for access method \"{method}\""

@@ -3,13 +3,15 @@
 
 use super::cell::array;
 use super::describe::expression;
+use super::sql_names::with_schema;
 use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
 use catalog::{
-    BoundKind, BoundValue, CatalogSnapshot, Oid, PartitionBound, PartitionKey, PartitionKeyPart,
-    PartitionStrategy, Table,
+    BoundKind, BoundValue, CatalogSnapshot, Object, Oid, OperatorClass, PartitionBound,
+    PartitionKey, PartitionKeyPart, PartitionStrategy, Table,
 };
 use functions::PARTITION_SEED;
+use grammar::utility::definition::DefinedKind;
 use grammar::{column_reference, function_reference, renumbered};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -147,8 +149,41 @@ pub(crate) fn key_text(view: &StatementContext, table: &Table) -> Option<String>
         None => quote::identifier(table.column(part.column).map_or("", |column| &column.name)),
         Some(stored) => key_expression(view, table, stored),
     };
-    let parts: Vec<String> = key.parts.iter().map(part).collect();
+    let parts: Vec<String> =
+        key.parts.iter().map(|own| part(own) + &key_options(view, table, own)).collect();
     Some(format!("{strategy} ({})", parts.join(", ")))
+}
+
+/// The collation and the operator class of a part of the key, where they are not those of its column.
+fn key_options(view: &StatementContext, table: &Table, part: &PartitionKeyPart) -> String {
+    let mut out = String::new();
+    if part.collation != 0
+        && table.column(part.column).is_none_or(|column| column.collation != part.collation)
+    {
+        let shown = view.shown_defined(DefinedKind::Collation, part.collation);
+        out.extend(shown.map(|name| format!(" COLLATE {name}")));
+    }
+
+    if let Some(class) = hash_class(view, part) {
+        out.push(' ');
+        out += &match view.path.contains(&class.schema) {
+            true => quote::identifier(&class.name),
+            false => with_schema(view, class.schema, &class.name),
+        };
+    }
+    out
+}
+
+/// The user-defined operator class that hashes a part of the key.
+pub(super) fn hash_class<'v>(
+    view: &'v StatementContext,
+    part: &PartitionKeyPart,
+) -> Option<&'v Arc<OperatorClass>> {
+    let function = Some(part.hash).filter(|oid| *oid != 0)?;
+    view.catalog
+        .referencing(function)
+        .filter_map(OperatorClass::of)
+        .find(|class| class.hash == function)
 }
 
 fn key_expression(view: &StatementContext, table: &Table, stored: &str) -> String {

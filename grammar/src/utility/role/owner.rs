@@ -6,7 +6,7 @@ use crate::utility::comment::operator_with_operands;
 use crate::utility::function::{FunctionName, RoutineKind, function_name};
 use crate::utility::pieces::altered_object;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{DataType, ObjectName, ObjectType};
+use sqlparser::ast::{DataType, Ident, ObjectName, ObjectType};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
@@ -23,6 +23,8 @@ pub enum Owned {
     Function(RoutineKind, FunctionName),
     /// With its left and right operand; a prefix operator has no left one.
     Operator(ObjectName, Option<DataType>, DataType),
+    /// With its access method.
+    OperatorClass(ObjectName, Ident),
 }
 
 impl Owned {
@@ -30,6 +32,7 @@ impl Owned {
         match self {
             Owned::Object { tag, .. } => tag,
             Owned::Operator(..) => "ALTER OPERATOR",
+            Owned::OperatorClass(..) => "ALTER OPERATOR CLASS",
             Owned::Function(RoutineKind::Function, _) => "ALTER FUNCTION",
             Owned::Function(RoutineKind::Procedure, _) => "ALTER PROCEDURE",
             Owned::Function(RoutineKind::Routine, _) => "ALTER ROUTINE",
@@ -58,9 +61,7 @@ const FUNCTIONS: &[(&str, RoutineKind)] = &[
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<RoleCommand>> {
     // Other forms of ALTER are read elsewhere, so nothing is taken before OWNER TO is found.
-    let is_of_class = parser.is_ahead(1, "operator")
-        && (parser.is_ahead(2, "class") || parser.is_ahead(2, "family"));
-    if !parser.is_ahead(0, "alter") || is_of_class || !is_next(parser) {
+    if !parser.is_ahead(0, "alter") || parser.are_ahead(1, "operator family") || !is_next(parser) {
         return Ok(None);
     }
     let what = if let Some((kind, tag)) = parser.take_one(OBJECTS) {
@@ -71,6 +72,10 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<RoleCommand>> {
         Owned::Object { kind, tag, name, if_exists }
     } else if let Some(kind) = parser.take_one(FUNCTIONS) {
         Owned::Function(kind, function_name(parser)?)
+    } else if parser.take("alter operator class") {
+        let (_, name) = altered_object(parser)?;
+        parser.need("using")?;
+        Owned::OperatorClass(name, parser.name()?)
     } else if parser.take("alter operator") {
         let (name, left, right) = operator_with_operands(parser)?;
         Owned::Operator(name, left, right)
@@ -88,6 +93,10 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<RoleCommand>> {
 
 /// True when `OWNER TO` follows the name of the object.
 fn is_next(parser: &Parser<'_>) -> bool {
+    if parser.are_ahead(1, "operator class") {
+        return parser.are_ahead(parser.end_of_name(3) + 2, "owner to");
+    }
+
     // What may stand in front of the name, then the name with its schema.
     let mut at = if parser.is_ahead(1, "materialized") { 3 } else { 2 };
     if parser.are_ahead(at, "if exists") {

@@ -8,9 +8,7 @@ use binder::Stored;
 use catalog::{
     IndexMethod, PartitionKey, PartitionKeyPart, PartitionStrategy, Table, UnknownFields,
 };
-use sqlparser::ast::{
-    Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, ObjectName,
-};
+use sqlparser::ast::{Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, ObjectName};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// Most parts of a partition key.
@@ -80,14 +78,17 @@ impl Ddl<'_> {
         &mut self,
         part: &mut PartitionKeyPart,
         method: IndexMethod,
-        class: Option<&Ident>,
+        class: Option<ObjectName>,
     ) -> SqlResult<()> {
-        if let Some(class) = class {
-            let name = ObjectName::from(vec![class.clone()]);
+        if let Some(name) = class {
             match self.written_class(method, &name)? {
                 Some(written) => part.hash = written.hash,
                 None => {
-                    self.class_of(method, part.ty, Some(&fold(class)))?;
+                    self.class_of(
+                        method,
+                        part.ty,
+                        crate::common::names::parts(&name).last().map(String::as_str),
+                    )?;
                 }
             }
         }

@@ -20,6 +20,7 @@ impl Ddl<'_> {
                 let operands = (self.operand(left.as_ref())?, self.operand(Some(right))?);
                 self.operator_named(name, operands)?.oid
             }
+            Owned::OperatorClass(name, method) => self.existing_class(name, method)?,
             Owned::Object { kind: ObjectType::Schema, name, .. } => {
                 existing_schema(&self.view(), &plain_name(name))?.oid
             }

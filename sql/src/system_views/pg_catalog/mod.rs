@@ -3,6 +3,7 @@
 pub(crate) mod comments;
 mod pg_aggregate;
 mod pg_am;
+mod pg_amproc;
 mod pg_attrdef;
 mod pg_attribute;
 mod pg_auth_members;
@@ -33,6 +34,7 @@ mod pg_largeobject_metadata;
 mod pg_locks;
 mod pg_matviews;
 mod pg_namespace;
+mod pg_opclass;
 mod pg_operator;
 mod pg_partitioned_table;
 mod pg_policies;

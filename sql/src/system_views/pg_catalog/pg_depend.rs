@@ -1,6 +1,7 @@
 //! `pg_depend`: what needs what.
 
-use crate::depend::{Address, EXTENSION, Edge, Graph, Kind};
+use super::{pg_amproc, pg_opclass};
+use crate::depend::{Address, EXTENSION, Edge, Graph, Kind, OPERATOR_CLASS};
 use crate::resolve::statement_context::StatementContext;
 use crate::system_views::cell::{id, int4, letter};
 use crate::system_views::own;
@@ -27,6 +28,22 @@ source! {
 fn rows(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Row> {
     let row = |edge: Edge| (edge.dependent, kind_letter(edge.kind), edge.on);
     let mut out: Vec<Row> = edges(view, wanted).into_iter().map(row).collect();
+
+    // By these rows pg_dump finds the functions of an operator class.
+    let classes = match wanted.oids("objid").or_else(|| wanted.oids("refobjid")) {
+        Some(oids) => oids
+            .iter()
+            .filter_map(|oid| view.catalog.get::<catalog::OperatorClass>(*oid))
+            .cloned()
+            .collect(),
+        None => pg_opclass::written(view, wanted),
+    };
+    let listed = classes
+        .iter()
+        .filter(|class| pg_amproc::has_row(class) && own::schema(view, class.schema).is_some());
+    out.extend(listed.map(|class| {
+        (Address::new(pg_amproc::CLASS, class.oid), 'i', Address::new(OPERATOR_CLASS, class.oid))
+    }));
 
     // An object may need another one for several reasons.
     let mut known = FxHashSet::default();

@@ -4,8 +4,9 @@ use crate::ddl::default_class;
 use crate::resolve::statement_context::StatementContext;
 use crate::system_views::cell::{id, int2, letter, opt_text, vector};
 use crate::system_views::own;
+use crate::system_views::partition_text::hash_class;
 use crate::system_views::source::{Items, ScanRequest, source};
-use catalog::{IndexMethod, OperatorClass, PartitionKeyPart, PartitionStrategy, Table};
+use catalog::{IndexMethod, PartitionKeyPart, PartitionStrategy, Table};
 use std::sync::Arc;
 use types::{Datum, SqlType, oid};
 
@@ -46,9 +47,8 @@ fn class(view: &StatementContext, table: &Table, part: &PartitionKeyPart) -> cat
     if table.partition_key.as_ref().is_none_or(|key| key.strategy != PartitionStrategy::Hash) {
         return default_class(IndexMethod::Btree, part.ty);
     }
-    if part.hash != 0 {
-        let own = view.catalog.all::<OperatorClass>().find(|class| class.hash == part.hash);
-        return own.map_or(0, |class| class.oid);
+    if let Some(class) = hash_class(view, part) {
+        return class.oid;
     }
 
     // `enum_ops` makes pg_dump load the rows through the root. Arrays and ranges of enums need that too.

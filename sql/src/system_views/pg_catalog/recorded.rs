@@ -36,10 +36,10 @@ static PG_RANGE: Builtin = with_written("pg_range", &pg_range::SOURCE);
 static PG_DESCRIPTION: Builtin = with_written("pg_description", &pg_description::SOURCE);
 static PG_LANGUAGE: Builtin = builtin("pg_language");
 static PG_AM: Builtin = with_written("pg_am", &super::pg_am::SOURCE);
-static PG_OPCLASS: Builtin = builtin("pg_opclass");
+static PG_OPCLASS: Builtin = with_written("pg_opclass", &super::pg_opclass::SOURCE);
 static PG_OPFAMILY: Builtin = builtin("pg_opfamily");
 static PG_AMOP: Builtin = builtin("pg_amop");
-static PG_AMPROC: Builtin = builtin("pg_amproc");
+static PG_AMPROC: Builtin = with_written("pg_amproc", &super::pg_amproc::SOURCE);
 
 static PG_CONVERSION: Builtin = builtin("pg_conversion");
 static PG_TS_CONFIG: Builtin = with_written("pg_ts_config", &super::pg_ts_config::SOURCE);
