@@ -152,7 +152,7 @@ const PROBES: &str = "
         SELECT format('SELECT %I(%s)::text', proname, string_agg(
             CASE WHEN typname ~ '^(oid|reg)' THEN quote_literal('?') ELSE quote_literal(1) END || '::' || t.oid::regtype, ', ' ORDER BY n)) AS query
         FROM pg_proc p, unnest(proargtypes::oid[]) WITH ORDINALITY a(ty, n), pg_type t
-        WHERE t.oid = ty AND prokind = 'f' AND pronamespace = 11 AND proname !~ '^(lo_|hash|binary_upgrade)|send$'
+        WHERE t.oid = ty AND prokind = 'f' AND pronamespace = 11 AND proname !~ '^(lo_|hash|binary_upgrade|pg_tablespace_size)|send$'
         GROUP BY p.oid, proname HAVING bool_or(typname ~ '^(oid|reg)')
     UNION ALL
         SELECT format('SELECT * FROM %I WHERE %I = ?', relname, attname) FROM pg_attribute JOIN pg_class c ON c.oid = attrelid

@@ -2,6 +2,7 @@
 
 use crate::bank::Bank;
 use crate::common::{Cluster, connect_to, eventually, rows, value};
+use futures::TryStreamExt;
 use std::process::Command;
 use std::time::Duration;
 use tokio_postgres::Client;
@@ -259,10 +260,13 @@ async fn reading_the_past_is_a_privilege() {
         run(client, "SET ROLE ann").await;
         assert_eq!(rows(client, "SELECT a, length(lo_get(2)) FROM own").await, [["1", "1"]]);
         let reads = "TABLE erased; TABLE v; TABLE s; SELECT f(); TABLE moved; TABLE reassigned; TABLE whole;
-            SELECT lo_get(1); EXECUTE early; COPY erased TO STDOUT; EXPLAIN ANALYZE TABLE erased";
+            SELECT lo_get(1); EXECUTE early; EXPLAIN ANALYZE TABLE erased";
         for sql in reads.split(';') {
             assert_eq!(failure(client, sql).await, "42501", "{sql}");
         }
+        let copy =
+            async { client.copy_out("COPY erased TO STDOUT").await?.try_collect::<Vec<_>>().await };
+        assert_eq!(copy.await.expect_err("refused").code().map(|code| code.code()), Some("42501"));
     }
 
     let bob = client_of(&cluster, 0, "bob").await;

@@ -84,7 +84,8 @@ source! {
 /// Those of them that a query may ask about.
 fn written(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Arc<Function>> {
     if let Some(oids) = wanted.oids("oid") {
-        return oids.iter().filter_map(|oid| view.catalog.get::<Function>(*oid).cloned()).collect();
+        let own = oids.iter().filter(|oid| !view.is_in_other_database(**oid));
+        return own.filter_map(|oid| view.catalog.get::<Function>(*oid).cloned()).collect();
     }
     own_functions(view).cloned().collect()
 }
