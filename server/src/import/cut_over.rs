@@ -77,15 +77,20 @@ impl Import {
         let present = self.target.column(&format!("SELECT {NAME} FROM {RELATIONS}")).await?;
         let present: BTreeSet<String> = present.into_iter().collect();
 
+        // The source's planner inlines the functions in indexes, which may rely on a search path.
+        let schemas = "SELECT quote_ident(nspname) FROM pg_namespace WHERE nspname NOT LIKE 'pg\\_%' AND has_schema_privilege(oid, 'USAGE') ORDER BY oid";
+        let schemas = self.source.column(schemas).await?;
+        self.set_search_path(&schemas).await?;
+
         for [table, columns] in &tables {
             if self.skips_unsupported && !present.contains(table) {
                 continue;
             }
             let hash = format!(
-                "('x' || left(md5(convert_to(ROW({columns})::text, 'UTF8')), 15))::bit(60)::int8"
+                "pg_catalog.concat('x', pg_catalog.left(pg_catalog.md5(pg_catalog.convert_to(ROW({columns})::text, 'UTF8')), 15))::bit(60)::int8"
             );
             let query = format!(
-                "SELECT count(*) || ' rows, checksum ' || coalesce(sum({hash}), 0) FROM ONLY {table}"
+                "SELECT pg_catalog.concat(pg_catalog.count(*), ' rows, checksum ', coalesce(pg_catalog.sum({hash}), 0)) FROM ONLY {table}"
             );
             let (there, here) = tokio::join!(self.source.value(&query), self.target.value(&query));
             match (there?, here) {
@@ -97,7 +102,17 @@ impl Import {
             }
             compared += 1;
         }
+        self.set_search_path(&[]).await?;
         Ok((compared, differing))
+    }
+
+    /// On both sides, so that they show the names of objects alike.
+    async fn set_search_path(&mut self, schemas: &[String]) -> SqlResult<()> {
+        let set = schemas
+            .iter()
+            .fold("SET search_path = pg_catalog".to_owned(), |set, name| set + ", " + name);
+        self.source.query(&set).await?;
+        self.target.query(&set).await.map(drop)
     }
 
     async fn set_sequences(&mut self) -> SqlResult<usize> {

@@ -109,11 +109,15 @@ impl Attempt<'_> {
         let kind =
             publisher.value(&format!("SELECT relkind FROM pg_class WHERE oid = {class}")).await?;
         let only = if kind == "p" { "" } else { "ONLY" };
-        publisher
-            .begin_copy(&format!("COPY (SELECT {columns} FROM {only} {name} {filter}) TO STDOUT"))
-            .await?;
+        let list = if columns.is_empty() { String::new() } else { format!("({columns})") };
 
-        let list = if columns.is_empty() { columns } else { format!("({columns})") };
+        // To plan a query, the publisher reads the functions in indexes, which may rely on a search path.
+        let rows = match kind == "r" && filter.is_empty() {
+            true => format!("{name} {list}"),
+            false => format!("(SELECT {columns} FROM {only} {name} {filter})"),
+        };
+        publisher.begin_copy(&format!("COPY {rows} TO STDOUT")).await?;
+
         let mut client = OwnClient { source: Some(publisher), ..OwnClient::default() };
         Box::pin(
             self.session
