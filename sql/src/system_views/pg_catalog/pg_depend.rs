@@ -33,6 +33,7 @@ fn rows(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Row> {
     let classes = match wanted.oids("objid").or_else(|| wanted.oids("refobjid")) {
         Some(oids) => oids
             .iter()
+            .filter(|oid| !view.is_in_other_database(**oid))
             .filter_map(|oid| view.catalog.get::<catalog::OperatorClass>(*oid))
             .cloned()
             .collect(),
