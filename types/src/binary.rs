@@ -43,7 +43,7 @@ fn decode_plain(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
         oid::JSONB => Datum::Jsonb(Arc::new(decode_jsonb(input)?)),
         oid::CHAR => Datum::Char(fixed::<1>(input)?[0]),
         oid::BYTEA => Datum::Bytea(Bytes::copy_from_slice(input)),
-        oid::TID => Datum::Bytea(tid::decode(input).into()),
+        oid::TID => Datum::Bytea(tid::decode(input)?.into()),
         oid::DATE => Datum::Date(datetime::check_date(i32::from_be_bytes(fixed(input)?))?),
         oid::TIME => Datum::Time(datetime::check_time(i64::from_be_bytes(fixed(input)?))?),
         oid::TIMETZ => Datum::Bytea(datetime::decode_timetz(input)?.to_bytes().into()),

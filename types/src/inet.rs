@@ -181,7 +181,13 @@ pub(crate) fn decode(input: &[u8], type_oid: Oid) -> SqlResult<Vec<u8>> {
     let address = address.ok_or_else(|| {
         SqlError::bad_binary(format!("invalid address in external \"{name}\" value"))
     })?;
-    Ok(Inet { address, bits: *bits }.to_bytes())
+
+    let found = Inet { address, bits: *bits };
+    if type_oid == oid::CIDR && found.network() != found {
+        return Err(SqlError::bad_binary("invalid external \"cidr\" value")
+            .with_detail("Value has bits set to right of mask."));
+    }
+    Ok(found.to_bytes())
 }
 
 pub(crate) fn encode(bytes: &[u8], type_oid: Oid, out: &mut Vec<u8>) {

@@ -15,8 +15,12 @@ pub fn compare(a: &[u8], b: &[u8]) -> Ordering {
 }
 
 /// Binary input: a page and a line have six bytes, and every key is longer.
-pub(crate) fn decode(input: &[u8]) -> Vec<u8> {
-    if input.len() == 6 { [&PAGE[..], input].concat() } else { input.to_vec() }
+pub(crate) fn decode(input: &[u8]) -> SqlResult<Vec<u8>> {
+    match input.len() {
+        0..6 => Err(crate::binary::short()),
+        6 => Ok([&PAGE[..], input].concat()),
+        _ => Ok(input.to_vec()),
+    }
 }
 
 pub(crate) fn encode(tid: &[u8], out: &mut Vec<u8>) {
@@ -39,7 +43,7 @@ pub(crate) fn parse(input: &str) -> SqlResult<Vec<u8>> {
     }
 
     // Without a comma it is the key of a row, in hex.
-    let bytes = digits.filter(|digits| !digits.is_empty()).and_then(bytea::decode_digits);
+    let bytes = digits.and_then(bytea::decode_digits).filter(|key| key.len() > 6);
     bytes.ok_or_else(|| SqlError::invalid_text("tid", input))
 }
 

@@ -36,6 +36,6 @@ fn rules_file() {
                 rules.iter().all(|rule| rule.row().kind != "hostssl" || !rule.matches(&applicant))
             );
         }
-        true
+        !rules.is_empty()
     });
 }

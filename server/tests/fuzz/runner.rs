@@ -115,6 +115,10 @@ impl Runner<'_> {
         let report = format!("# {cause}: {:.200}\n{input}", detail.replace(char::is_control, " "));
         let known = self.failures.entry((input.variant.clone(), cause)).or_default();
         if known.is_empty() || report.len() < known.len() {
+            // The process may not live to see the end.
+            if known.is_empty() {
+                println!("{report}");
+            }
             *known = report;
         }
         false

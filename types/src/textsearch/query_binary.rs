@@ -97,6 +97,9 @@ fn decode_word(rest: &mut &[u8]) -> SqlResult<Node> {
     if weights > 0xf {
         return Err(invalid("invalid weight bitmap"));
     }
+    if word.is_empty() {
+        return Err(invalid("empty operand"));
+    }
     if word.len() > WORD_MAX {
         return Err(invalid("operand too long"));
     }

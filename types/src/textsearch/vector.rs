@@ -234,6 +234,10 @@ pub(super) fn decode(mut input: &[u8]) -> SqlResult<TsVector> {
         let word = binary::utf8(word)?.to_owned();
         let places = take_u16(rest).ok_or_else(binary::short)?;
 
+        // Neither an empty lexeme nor position 0 has a text form, so a dump with them would not restore.
+        if word.is_empty() {
+            return Err(SqlError::internal("invalid tsvector: empty lexeme"));
+        }
         if word.len() > WORD_MAX {
             return Err(SqlError::internal("invalid tsvector: lexeme too long"));
         }
@@ -249,7 +253,7 @@ pub(super) fn decode(mut input: &[u8]) -> SqlResult<TsVector> {
             let at = number & POSITION_MAX;
 
             // Text input sorts the positions, but a message must have them in order.
-            if positions.last().is_some_and(|last| last.at >= at) {
+            if positions.last().map_or(0, |last| last.at) >= at {
                 return Err(SqlError::internal("position information is misordered"));
             }
             positions.push(Position { at, weight: Weight::from_number(number >> 14) });

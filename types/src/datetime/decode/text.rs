@@ -38,7 +38,7 @@ pub(in crate::datetime) fn parse_time_text(text: &str) -> Result<TimeText, Probl
     };
 
     // PostgreSQL accepts second 60. Intervals are read here too, so the hours may be many.
-    if time.minute > 59 || time.second > 60 || time.hour > i64::from(i32::MAX) {
+    if time.minute > 59 || time.second > 60 {
         return Err(Problem::Field);
     }
     Ok(time)

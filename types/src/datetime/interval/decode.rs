@@ -128,7 +128,9 @@ impl Reader<'_> {
         let seconds = time
             .hour
             .checked_mul(3600)
-            .and_then(|hours| hours.checked_add(time.minute * 60 + time.second))
+            .and_then(|hours| {
+                hours.checked_add(time.minute.checked_mul(60)?)?.checked_add(time.second)
+            })
             .ok_or(Problem::Field)?;
         let micros = seconds
             .checked_mul(1_000_000)

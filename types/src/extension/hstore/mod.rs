@@ -239,11 +239,7 @@ fn take_text<'a>(rest: &mut &'a [u8]) -> SqlResult<Option<&'a str>> {
     let Ok(length) = usize::try_from(take_length(rest)?) else { return Ok(None) };
     let (text, tail) = rest.split_at_checked(length).ok_or_else(too_short)?;
     *rest = tail;
-    let invalid = |_| {
-        let message = "invalid byte sequence for encoding \"UTF8\"";
-        SqlError::new(sqlstate::CHARACTER_NOT_IN_REPERTOIRE, message)
-    };
-    from_utf8(text).map(Some).map_err(invalid)
+    crate::binary::utf8(text).map(Some)
 }
 
 fn too_short() -> SqlError {
