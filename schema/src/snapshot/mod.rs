@@ -4,7 +4,7 @@
 
 use crate::descriptor::{
     Cast, Database, DbRoleSetting, Descriptor, EventTrigger, Extension, Function, Index, Object,
-    Oid, Operator, Role, SYSTEM, Schema, Sequence, Table, TableKind, TypeBody, View,
+    Oid, Operator, Publication, Role, SYSTEM, Schema, Sequence, Table, TableKind, TypeBody, View,
 };
 use crate::fence::{Fence, FenceOwner, is_in_the_way};
 use crate::map::Map;
@@ -157,8 +157,8 @@ impl CatalogSnapshot {
             Descriptor::EventTrigger(trigger) => trigger.database,
             Descriptor::Publication(publication) => publication.database,
             Descriptor::Subscription(subscription) => subscription.database,
-            Descriptor::PublishedTable(own) => self.database_of(self.object(own.publication)?)?,
-            Descriptor::PublishedSchema(own) => self.database_of(self.object(own.publication)?)?,
+            Descriptor::PublishedTable(own) => self.get::<Publication>(own.publication)?.database,
+            Descriptor::PublishedSchema(own) => self.get::<Publication>(own.publication)?.database,
             // All others are in a schema, or in no database.
             other => self.schema(other.header().schema)?.database,
         };
