@@ -21,8 +21,9 @@ const INTENTS_MAX: usize = 16_384;
 /// Most intents that are gathered to ask about their transactions.
 const BLOCKED_MAX: usize = 256;
 
-pub(super) async fn run(call: &Call, request: ChangesRequest) -> KvResult<ChangesResponse> {
+pub(super) async fn run(call: &Call, mut request: ChangesRequest) -> KvResult<ChangesResponse> {
     base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
+    request.limit_bytes = request.limit_bytes.min(call.config().page_bytes_max as u64);
     let descriptor = call.descriptor()?;
     let end = &descriptor.span.end;
 
