@@ -78,7 +78,9 @@ impl Ddl<'_> {
         self.note_needs(&mut new);
         let replaced = store::replace(&mut self.tx.txn, &mut self.tx.changes, old, new).await;
         self.tx.changed();
-        replaced.map_err(|error| self.catalog_error(error))
+        let new = replaced.map_err(|error| self.catalog_error(error))?;
+        self.follow_fields(old, &new).await?;
+        Ok(new)
     }
 
     /// Replaces a locked table.

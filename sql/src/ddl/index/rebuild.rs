@@ -1,11 +1,14 @@
 //! Builds an index anew from the rows of its table.
 
 use crate::ddl::Ddl;
+use crate::ddl::columns::is_made_of;
 use crate::ddl::rename::quoted_names;
 use crate::ddl::rewrite::{CHUNK_BYTES, NoChange};
 use crate::state::errors::catalog_changed;
+use base::BoxFuture;
 use catalog::layout::{RowReader, row_key, row_span};
-use catalog::{Index, IndexState, Oid, Table, next_index_number};
+use catalog::{Descriptor, Index, IndexState, Oid, Table, TypeBody, next_index_number};
+use std::collections::BTreeSet;
 use txn::TxnScan;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -41,12 +44,44 @@ impl Ddl<'_> {
 
     /// The rows themselves are the entries of the primary key. They are written anew if one lies under a wrong key.
     pub(in crate::ddl) async fn rebuild_primary_key(&mut self, table: &Table) -> SqlResult<()> {
-        if !self.has_misplaced_row(table).await? {
-            return Ok(());
+        match self.has_misplaced_row(table).await? {
+            true => self.rewrite_keys(table.oid).await,
+            false => Ok(()),
         }
+    }
 
-        self.fence(table.oid).await?;
-        let old = self.lock_table(table.oid).await?;
+    /// A key holds all fields of a composite value. So when a type or table gains or loses one, the tables with such keys are
+    /// rewritten.
+    pub(in crate::ddl) fn follow_fields<'f>(
+        &'f mut self,
+        old: &'f Descriptor,
+        new: &'f Descriptor,
+    ) -> BoxFuture<'f, SqlResult<()>> {
+        Box::pin(async move {
+            let Some(ty) = reshaped_type(old, new) else { return Ok(()) };
+            let mut keyed = BTreeSet::new();
+            let view = self.view();
+            for table in view.catalog.tables_with_column(|column| is_made_of(column, ty)) {
+                let keys = table.indexes.iter().flat_map(|index| &index.columns);
+                let has_key = keys
+                    .filter_map(|key| table.column(key.column))
+                    .any(|column| is_made_of(column.ty.oid, ty));
+                if has_key && table.has_rows() && table.oid != new.oid() {
+                    keyed.insert(table.oid);
+                }
+            }
+
+            for table in keyed {
+                self.rewrite_keys(table).await?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Writes the rows and all indexes of a table to new storage.
+    async fn rewrite_keys(&mut self, table: Oid) -> SqlResult<()> {
+        self.fence(table).await?;
+        let old = self.lock_table(table).await?;
         let mut new = (*old).clone();
         self.move_storage(&mut new).await?;
         let new = self.replace_table(&old, new).await?;
@@ -109,4 +144,18 @@ impl Ddl<'_> {
         index.quantizer = Box::pin(self.train(table, &index)).await?;
         Ok(Index { id, state, ..index })
     }
+}
+
+/// The composite type that gains or loses fields by this change of a descriptor.
+fn reshaped_type(old: &Descriptor, new: &Descriptor) -> Option<Oid> {
+    let shape = |object: &Descriptor| match object {
+        Descriptor::Table(table) => Some((table.row_type, table.visible_columns().count())),
+        Descriptor::Type(ty) => match &ty.body {
+            TypeBody::Composite(body) => Some((ty.oid, body.attributes.len())),
+            _ => None,
+        },
+        _ => None,
+    };
+    let ((ty, before), (_, after)) = (shape(old)?, shape(new)?);
+    (before != after).then_some(ty)
 }
