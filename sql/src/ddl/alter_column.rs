@@ -181,7 +181,7 @@ impl Ddl<'_> {
             }
         };
         let expr = self.row_expression(old, &format!("({text})"))?;
-        let mut change = NewColumn { expr, to: column.ty, settings: self.shared.settings() };
+        let mut change = NewColumn { expr, to: column.ty, settings: self.view().cast_settings() };
 
         // Other sessions read the old rows until the commit, so the new ones get storage of their own.
         let mut table = (**new).clone();

@@ -131,7 +131,9 @@ impl Ddl<'_> {
         let change: Box<dyn RowChange> = match using {
             Some(expr) => Box::new(self.using(old, position, to, expr)?),
             None if !is_assignable(from, to) => return Err(not_assignable(column, to)),
-            None => Box::new(CastColumn { position, from, to, settings: self.shared.settings() }),
+            None => {
+                Box::new(CastColumn { position, from, to, settings: self.view().cast_settings() })
+            }
         };
         self.check_type_readers(old, column)?;
         check_generated_readers(old, column, self.keeps_expressions(old, new))?;
@@ -161,7 +163,7 @@ impl Ddl<'_> {
             .with_hint("You might need to add an explicit cast."));
         }
 
-        let settings = self.shared.settings();
+        let settings = self.view().cast_settings();
 
         // A text constant has no type yet: it becomes one of the new type. Where that has a length, the cast would
         // cut the text, so it is left to what the row's column takes.

@@ -15,6 +15,11 @@ impl StatementContext {
         Context { settings: Settings { names: Some(Names(host.clone())), ..settings }, host }
     }
 
+    /// The settings under which DDL casts stored values.
+    pub(super) fn cast_settings(self: &Arc<Self>) -> Settings {
+        self.execution_context(self.shared.settings()).settings
+    }
+
     /// Plans an expression as a query would write it.
     pub(crate) fn row_expression(
         self: &Arc<Self>,
