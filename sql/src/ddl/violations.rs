@@ -96,13 +96,30 @@ pub(crate) fn duplicate_keys(
     ))
 }
 
-/// The pairs of rows that an exclusion constraint forbids, in both orders.
+/// The rows that an exclusion constraint forbids, each with a row that it conflicts with.
 pub(crate) fn conflicting_rows(
     view: &StatementContext,
     table: &Table,
     index: &Index,
 ) -> SqlResult<String> {
     let (rows, names) = indexed_rows(view, table, index)?;
+
+    // A join compares all pairs that the equalities leave. The index finds the partners of each row.
+    if index.is_readable() && index.exclusion.iter().any(|operator| operator != "=") {
+        let elements = elements(view, table, index)?;
+        let tests = elements.iter().zip(operators(view, table, index)).zip(&names);
+        let tests: Vec<String> = tests
+            .map(|((element, operator), name)| format!("{element} {operator} a.{name}"))
+            .collect();
+        return Ok(format!(
+            "SELECT {}, b.* FROM {rows} a, LATERAL (SELECT {} FROM ONLY {} other WHERE ({}) AND {} AND ctid::text <> a.place LIMIT 1) b",
+            list(&names, ", ", |name| format!("a.{name}::text")),
+            list(&elements, ", ", |element| format!("{element}::text")),
+            view.display_name(table.oid),
+            predicate(view, table, index)?,
+            tests.join(" AND ")
+        ));
+    }
 
     // Two rows conflict only if all operators hold for them. A row does not conflict with itself.
     let conflicts = names
@@ -127,16 +144,20 @@ fn indexed_rows(
     let names: Vec<String> = (0..elements.len()).map(|at| format!("c{at}")).collect();
     let named: Vec<String> =
         elements.iter().zip(&names).map(|(key, name)| format!("{key} AS {name}")).collect();
-    let condition = match &index.predicate {
-        Some(predicate) => expression_text(view, predicate, Some(table), false)?,
-        None => "true".to_owned(),
-    };
+    let condition = predicate(view, table, index)?;
 
     let (named, table) = (named.join(", "), view.display_name(table.oid));
     Ok((
         format!("(SELECT ctid::text AS place, {named} FROM ONLY {table} WHERE {condition})"),
         names,
     ))
+}
+
+fn predicate(view: &StatementContext, table: &Table, index: &Index) -> SqlResult<String> {
+    match &index.predicate {
+        Some(predicate) => expression_text(view, predicate, Some(table), false),
+        None => Ok("true".to_owned()),
+    }
 }
 
 fn list(names: &[String], separator: &str, text: impl Fn(&String) -> String) -> String {
