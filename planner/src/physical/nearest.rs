@@ -48,6 +48,24 @@ impl PhysicalPlanner<'_> {
         limit: Option<&Expr>,
         offset: Option<&Expr>,
     ) -> bool {
+        // Without ORDER BY, ranked rows come in the order of their ranks.
+        if let LogicalPlan::Window { input, calls } = &*rel
+            && let Some(call) = calls.first().filter(|_| has_vector_index(input))
+        {
+            let key = SortKey {
+                expr: Expr::column(call.column, call.ty),
+                desc: false,
+                nulls_first: false,
+                rules: None,
+            };
+            let mut sorted = LogicalPlan::Sort { input: Box::new(rel.clone()), keys: vec![key] };
+            let is_served = self.find_nearest(&mut sorted, limit, offset);
+            if is_served {
+                *rel = sorted;
+            }
+            return is_served;
+        }
+
         match (rel, limit) {
             (LogicalPlan::Project { input, .. }, _) => self.find_nearest(input, limit, offset),
             (LogicalPlan::Sort { input, keys }, Some(limit)) => {

@@ -115,6 +115,8 @@ async fn filters_joins_and_ranks_lose_no_rows() {
     ] {
         assert_exact(&client, &format!("SELECT id {from} {nearest} OFFSET 1")).await;
     }
+    assert_exact(&client, "SELECT id, row_number() OVER (ORDER BY e <-> '[0,0]') FROM v LIMIT 3")
+        .await;
     assert_eq!(value(&client, &format!("SELECT count(*) OVER () FROM v {nearest}")).await, "2000");
 
     run(&client, "DROP INDEX near; CREATE INDEX near ON v USING ivfflat (e) WHERE id > 9").await;
