@@ -249,7 +249,8 @@ impl Binder<'_> {
             return Err(no_deferrable());
         }
 
-        if found.is_empty() {
+        // A dump creates a function before the index that its body needs.
+        if found.is_empty() && self.notes.is_none() {
             return Err(no_matching_constraint());
         }
         Ok(found)
