@@ -2,7 +2,9 @@
 
 import socket
 import threading
+from collections.abc import Callable
 from contextlib import suppress
+from functools import cache
 
 import psutil
 
@@ -19,6 +21,8 @@ class Network:
         self.cut_links: set[Link] = set()
         self.changed = threading.Condition()
         self.stalls = 0
+        self.callers: dict[bytes, Node] = {}
+        self.searching = threading.Lock()
         for node in nodes:
             if node.advertised != node.rpc_port:
                 listener = socket.create_server(("127.0.0.1", node.advertised))
@@ -37,16 +41,23 @@ class Network:
 
     def relay(self, inbound: socket.socket, node: Node) -> None:
         with suppress(OSError), inbound, socket.create_connection(("127.0.0.1", node.rpc_port)) as outbound:
+            greeting, ends = inbound.recv(256, socket.MSG_PEEK), (inbound.getpeername(), inbound.getsockname())
             # The command line is no node, and is never cut off.
-            caller = self.caller_of(inbound) or node
-            answers = threading.Thread(target=self.pump, args=(outbound, inbound, (node, caller)), daemon=True)
+            caller = cache(lambda: self.caller_of(greeting, ends) or node)
+            answers = threading.Thread(target=self.pump, args=(outbound, inbound, lambda: (node, caller())), daemon=True)
             answers.start()
-            self.pump(inbound, outbound, (caller, node))
+            self.pump(inbound, outbound, lambda: (caller(), node))
             answers.join()
 
-    def caller_of(self, inbound: socket.socket) -> Node | None:
+    def caller_of(self, greeting: bytes, ends: object) -> Node | None:
+        """A search takes so long that handshakes would time out. But a node names itself alike in each greeting."""
+        with self.searching:
+            if greeting not in self.callers and (owner := self.owner_of(ends)):
+                self.callers[greeting] = owner
+            return self.callers.get(greeting)
+
+    def owner_of(self, ends: object) -> Node | None:
         """All nodes have the same host address, so only their open sockets tell them apart."""
-        ends = (inbound.getpeername(), inbound.getsockname())
         for node in self.nodes:
             with suppress(psutil.Error):
                 process = node.process
@@ -55,7 +66,7 @@ class Network:
                     return node
         return None
 
-    def pump(self, source: socket.socket, sink: socket.socket, link: Link) -> None:
+    def pump(self, source: socket.socket, sink: socket.socket, link: Callable[[], Link]) -> None:
         with suppress(OSError):
             sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := source.recv(1 << 16):
@@ -67,7 +78,10 @@ class Network:
         with suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)
 
-    def await_link(self, link: Link) -> None:
+    def await_link(self, find_link: Callable[[], Link]) -> None:
+        if not self.cut_links:
+            return
+        link = find_link()
         with self.changed:
             self.stalls += link in self.cut_links
             self.changed.wait_for(lambda: link not in self.cut_links)
