@@ -90,6 +90,8 @@ pub(crate) fn format_type(args: Args<'_>, context: Context<'_, '_>) -> SqlResult
         // `regtype` shows a type that the database does not have as a number.
         return text_result(if name.starts_with(|c: char| c.is_ascii_digit()) {
             "???".to_owned()
+        } else if let Datum::Int4(modifier) = args[1] {
+            with_modifier(&name, types::SqlType::with_typmod(type_oid, modifier))
         } else {
             name
         });
@@ -111,6 +113,13 @@ pub(crate) fn format_type(args: Args<'_>, context: Context<'_, '_>) -> SqlResult
         BIT | BIT_ARRAY if modifier < 0 => name.replace("bit", "\"bit\""),
         _ => name,
     })
+}
+
+/// The name of a type of an extension, or of its arrays, with the modifier in it: `public.vector(3)[]`.
+pub fn with_modifier(name: &str, ty: types::SqlType) -> String {
+    let own = name.trim_end_matches("[]");
+    let modifier = types::typmod::display(types::element_of(ty.oid).unwrap_or(ty.oid), ty.typmod);
+    format!("{own}{}{}", modifier.unwrap_or_default().0, &name[own.len()..])
 }
 
 /// A number made of all the values of a row and its stamp, for the system column `xmin`. Like the transaction ids that clients expect it is a positive int4 and none of the

@@ -41,13 +41,7 @@ impl Printer<'_> {
     pub(super) fn type_name(&self, ty: SqlType) -> String {
         let names = self.style.settings.names.as_ref();
         match names.and_then(|names| names.0.object_name(oid::REGTYPE, ty.oid)) {
-            Some(name) => {
-                // Types of extensions have modifiers too: `vector(3)[]`.
-                let own = name.trim_end_matches("[]");
-                let modifier =
-                    types::typmod::display(types::element_of(ty.oid).unwrap_or(ty.oid), ty.typmod);
-                format!("{own}{}{}", modifier.unwrap_or_default().0, &name[own.len()..])
-            }
+            Some(name) => functions::with_modifier(&name, ty),
             // Without quotes it is bit(1).
             None if ty.oid == oid::BIT && ty.typmod < 0 => "\"bit\"".to_owned(),
             None => ty.to_string(),

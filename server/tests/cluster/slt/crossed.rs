@@ -1,7 +1,7 @@
 //! The scripts where features meet: with every table and index split, with pages of one row, and with spills from the
 //! first byte. No answer may differ, `sharddb.check()` must find nothing, and [`copies`] of the database must be equal.
 //!
-//! Each script has a cluster of its own. `skipif crossed` marks a record that counts ranges, pages or rows read.
+//! Each script has a cluster of its own.
 
 use super::keys::Splitter;
 use super::{all_files, choose, copies, files, fresh_database, open, records, stem};
@@ -11,7 +11,7 @@ use sqllogictest::{Record, Runner};
 use std::path::{Path, PathBuf};
 
 /// What `make test` runs.
-const SAMPLE: &str = "copied_oids,dumped_definitions,views,expression_index,partial_index,current_of,domain,triggers_of_partitions";
+const SAMPLE: &str = "copied_oids,dumped_definitions,views,expression_index,partial_index,current_of,vector,triggers_of_partitions";
 
 /// Scripts that run at once. They spend most of their time waiting for the sweeper.
 const AT_ONCE: usize = 8;
@@ -123,7 +123,6 @@ async fn run_script(mode: Mode, cluster: &Cluster, url: &str, file: &Path) -> Ve
     let (admin, mut splitter) = (cluster.client(0).await, Splitter::default());
     let mut runner = Runner::new(|| open(url.to_owned()));
     runner.add_label("sharddb");
-    runner.add_label("crossed");
 
     let mut failures = Vec::new();
     for record in records(file) {
