@@ -185,6 +185,7 @@ fn lift_into(rel: &mut LogicalPlan, mut readers: Readers) {
         LogicalPlan::Merge(merge) => copy(&mut merge.input, &readers),
         _ => return,
     };
+
     rel.own_exprs_mut(&mut |expr| substitute(expr, &late));
     if matches!(rel, LogicalPlan::Window { .. } | LogicalPlan::ProjectSet { .. }) {
         extend(rel, late);
