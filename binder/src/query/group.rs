@@ -90,6 +90,11 @@ impl Binder<'_> {
             });
         }
 
+        // `GROUP BY ()` makes one group of all rows.
+        if plain.is_empty() && !items.is_empty() {
+            sets.get_or_insert_with(|| vec![Vec::new()]);
+        }
+
         // Plain items belong to every set.
         groups.sets = sets.map(|sets| product(&[plain], &sets));
 
