@@ -121,6 +121,7 @@ impl Check {
         let planned =
             Arc::new(plan_single(view, &grammar::parse_statement(sql)?, sql, &[], &settings)?);
         let mut run = planned.start_unchecked(Arc::new([]), settings);
+
         loop {
             let batch = run.execution.next_batch(&mut *self.tx).await;
             let Some(batch) = batch.map_err(|error| self.failed(error))? else { return Ok(()) };
