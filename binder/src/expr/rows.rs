@@ -6,11 +6,13 @@ use super::operator::{OperatorName, place_at};
 use crate::Binder;
 use crate::deparse::tree::Form;
 use crate::errors::{subquery_width, syntax_error};
+use crate::make::function_call;
 use crate::scope::Scope;
 use crate::syntax::is_word;
+use plan::expr::case_operand::{BIND, OPERAND};
 use plan::expr::{Expr, ExprKind};
 use sqlparser::ast::{self, Spanned};
-use types::{SqlError, SqlResult, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     /// `(a, b) op (c, d)`: column by column for (in)equality, the first difference decides else.
@@ -33,7 +35,7 @@ impl Binder<'_> {
             let args = first.into_iter().chain(second).collect();
             return self.call_named("overlaps", args, left.span()).map(Some);
         }
-        self.compare_rows((schema, symbol), pairs).map(Some)
+        self.compare_once((schema, symbol), pairs).map(Some)
     }
 
     /// The fields of two written rows in pairs; `None` if one of the values is not written as a row.
@@ -106,7 +108,41 @@ impl Binder<'_> {
             let all = Expr::new(ExprKind::And(tests.clone()), SqlType::BOOL);
             return Ok(Some(self.formed(all, || Form::RowSubquery(tests, Expr::clone(subquery)))));
         }
-        self.compare_rows((schema, symbol), pairs).map(Some)
+        self.compare_once((schema, symbol), pairs).map(Some)
+    }
+
+    /// Compares rows so that a volatile field is computed once, and only if all before it are equal.
+    fn compare_once(
+        &mut self,
+        (schema, symbol): OperatorName<'_>,
+        mut pairs: Vec<(Expr, Expr)>,
+    ) -> SqlResult<Expr> {
+        let is_volatile = pairs.iter().any(|(a, b)| a.has_volatile() || b.has_volatile());
+        let needs_case = is_volatile && is_ordering(symbol) && !self.is_recording();
+        let Some((a, b)) = pairs.pop_if(|_| needs_case) else {
+            return self.compare_rows((schema, symbol), pairs);
+        };
+
+        let mut rest = self.operator_in(schema, symbol, a, b)?;
+        for (mut a, mut b) in pairs.into_iter().rev() {
+            let bind = self.bind_operands([&mut a, &mut b]);
+            let equal = self.operator_in(schema, "=", a.clone(), b.clone())?;
+            let whens = vec![(bind, Expr::null(SqlType::BOOL)), (equal, rest)];
+            let otherwise = Some(Box::new(self.operator_in(schema, symbol, a, b)?));
+            rest = Expr::new(ExprKind::Case { whens, otherwise }, SqlType::BOOL);
+        }
+        Ok(rest)
+    }
+
+    /// The first WHEN of a CASE, which computes the volatile operands. These then read its values.
+    fn bind_operands(&mut self, operands: [&mut Expr; 2]) -> Expr {
+        let mut values: Vec<Expr> = Vec::new();
+        for operand in operands.into_iter().filter(|operand| operand.has_volatile()) {
+            let at = Expr::new(ExprKind::Const(Datum::Int4(values.len() as i32)), SqlType::INT4);
+            values.push(operand.clone());
+            *operand = function_call(&OPERAND, vec![operand.clone(), at], operand.ty);
+        }
+        function_call(&BIND, vec![self.unnamed_record(values)], SqlType::BOOL)
     }
 
     /// Compares rows given as pairs of fields.
@@ -121,9 +157,7 @@ impl Binder<'_> {
         let kind = match symbol {
             "=" => ExprKind::And(self.field_tests((schema, "="), &pairs)?),
             "<>" => ExprKind::Or(self.field_tests((schema, "<>"), &pairs)?),
-            "<" | "<=" | ">" | ">=" | "~<~" | "~<=~" | "~>~" | "~>=~" => {
-                return self.ordered_rows((schema, symbol), &pairs);
-            }
+            _ if is_ordering(symbol) => return self.ordered_rows((schema, symbol), &pairs),
             other => return self.compared_alone((schema, other), &pairs),
         };
 
@@ -206,6 +240,10 @@ pub(super) fn is_written_row(expr: &ast::Expr) -> bool {
 fn is_row(call: &ast::Function) -> bool {
     let [name] = call.name.0.as_slice() else { return false };
     name.as_ident().is_some_and(|name| is_word(name, "row"))
+}
+
+fn is_ordering(symbol: &str) -> bool {
+    matches!(symbol, "<" | "<=" | ">" | ">=" | "~<~" | "~<=~" | "~>~" | "~>=~")
 }
 
 /// `a < x OR (a = x AND (b < y OR …))`.

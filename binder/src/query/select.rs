@@ -207,9 +207,9 @@ impl Binder<'_> {
         let Clauses { outputs, named, keys, distinct_on, .. } = &mut clauses;
         if !sets.is_empty() && !matches!(select.distinct, Some(ast::Distinct::Distinct)) {
             let later = sets.iter().map(|set| set.0).collect();
-            let outputs: Vec<(ColId, Expr)> =
-                named.iter().zip(outputs).map(|((id, _), o)| (*id, o.expr.clone())).collect();
-            rel = self.sorted_before_sets(rel, &later, &outputs, keys, distinct_on)?;
+            let mut outputs: Vec<(ColId, &mut Expr)> =
+                named.iter().zip(outputs).map(|((id, _), o)| (*id, &mut o.expr)).collect();
+            rel = self.sorted_before_sets(rel, &later, &mut outputs, keys, distinct_on)?;
         }
         Ok((with_sets(rel, sets), clauses))
     }

@@ -20,7 +20,6 @@ use functions::Volatility;
 use plan::expr::equal::same_expr;
 use plan::expr::{ColId, Expr};
 use plan::logical::{FunctionSource, LogicalPlan, SortKey, WindowCall};
-use plan::volatility::is_volatile;
 use sqlparser::ast;
 use std::collections::BTreeSet;
 use types::SqlResult;
@@ -90,23 +89,22 @@ impl Binder<'_> {
         &mut self,
         mut rel: LogicalPlan,
         later: &BTreeSet<ColId>,
-        outputs: &[(ColId, Expr)],
+        outputs: &mut [(ColId, &mut Expr)],
         keys: &mut SortItems,
         distinct_on: &mut Option<Vec<Place>>,
     ) -> SqlResult<LogicalPlan> {
         let expr = |place: &Place| match place {
             Place::Hidden(expr) => Some(expr.clone()),
             Place::Output(id) => {
-                outputs.iter().find(|(output, _)| output == id).map(|(_, expr)| expr.clone())
+                outputs.iter().find(|(output, _)| output == id).map(|(_, expr)| Expr::clone(expr))
             }
         };
         let by: Option<Vec<Expr>> = keys.iter().map(|(place, _)| expr(place)).collect();
         let on: Option<Vec<Expr>> = distinct_on.iter().flatten().map(expr).collect();
         let (Some(by), Some(on)) = (by, on) else { return Ok(rel) };
 
-        // The keys must be known before the sets run. A volatile expression would be computed a
-        // second time and give another value than the one that is shown.
-        let is_known = |expr: &Expr| !expr.any(&is_volatile) && expr.columns().is_disjoint(later);
+        // The keys must be known before the sets run.
+        let is_known = |expr: &Expr| expr.columns().is_disjoint(later);
 
         // DISTINCT ON takes the first row of each group, so its expressions have to be the leading
         // keys, in any order.
@@ -116,7 +114,7 @@ impl Binder<'_> {
             return Ok(rel);
         }
 
-        let (computed, sort) = self.computed_keys(by, keys)?;
+        let (computed, sort) = self.computed_keys(by, keys, outputs)?;
         let leading = computed.iter().take(on.len()).map(|(id, _)| *id).collect();
         rel = LogicalPlan::Sort { input: Box::new(with_columns(rel, computed)), keys: sort };
 
@@ -132,14 +130,23 @@ impl Binder<'_> {
         &mut self,
         by: Vec<Expr>,
         keys: &mut SortItems,
+        outputs: &mut [(ColId, &mut Expr)],
     ) -> SqlResult<(Vec<(ColId, Expr)>, Vec<SortKey>)> {
         let mut computed = Vec::with_capacity(by.len());
         let mut sort = Vec::with_capacity(by.len());
-        for (expr, (_, options)) in by.into_iter().zip(keys.drain(..)) {
+        for (expr, (place, options)) in by.into_iter().zip(keys.drain(..)) {
             let expr = self.decided(expr)?;
             let (id, ty) = (self.new_column("?sort?", expr.ty), expr.ty);
             sort.push(sort_key(Expr::column(id, ty), &options));
             computed.push((id, expr));
+
+            // A volatile output shows the value that was sorted by.
+            if let Place::Output(output) = place
+                && let Some((_, shown)) = outputs.iter_mut().find(|(own, _)| *own == output)
+                && shown.has_volatile()
+            {
+                **shown = Expr::column(id, ty);
+            }
         }
         Ok((computed, sort))
     }

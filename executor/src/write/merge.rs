@@ -74,7 +74,7 @@ impl Step for MergeOp {
                     work.apply(plan, &step.action, matched, &here, cx).await?;
 
                     // Functions that make the next row may look for this one.
-                    if cx.state.plan.row_by_row && plan.spread.is_none() {
+                    if cx.state.plan.row_by_row {
                         Box::pin(work.write(plan, cx)).await?;
                     }
                 }
@@ -198,6 +198,8 @@ pub(super) struct Work {
     new: Vec<Vec<Datum>>,
     /// Those that were added to a single table.
     added: Vec<Vec<Datum>>,
+    /// What was written to several tables, for the triggers of the named one.
+    seen: InheritedRows,
     /// Rows that were updated or deleted, or would have been but for a trigger.
     touched: BTreeSet<Key>,
     /// How many were.
@@ -243,7 +245,14 @@ impl Work {
     pub(super) fn new(plan: &MergeNode) -> Work {
         let count = plan.spread.as_ref().map_or(1, |spread| spread.holders.len());
         let parts = std::iter::repeat_with(Part::default).take(count).collect();
-        Work { parts, new: Vec::new(), added: Vec::new(), touched: BTreeSet::new(), affected: 0 }
+        Work {
+            parts,
+            new: Vec::new(),
+            added: Vec::new(),
+            seen: InheritedRows::default(),
+            touched: BTreeSet::new(),
+            affected: 0,
+        }
     }
 
     pub(super) async fn apply(
@@ -394,24 +403,30 @@ impl Work {
     /// Writes everything and notes what it means for foreign keys and triggers. `trigger_ops`: what the clauses do,
     /// for triggers.
     pub(super) async fn finish(
-        self,
+        mut self,
         plan: &MergeNode,
         trigger_ops: Vec<TriggerOp<'_>>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        let Some(spread) = &plan.spread else {
+        self.write(plan, cx).await?;
+        if plan.spread.is_none() {
             return self.finish_one(plan, trigger_ops, cx).await;
-        };
-        let outer = std::mem::take(&mut cx.state.seen);
-        self.finish_inherited(spread, &plan.target, cx).await?;
-        let seen = std::mem::replace(&mut cx.state.seen, outer);
+        }
 
         // Triggers for rows ran with the tables that hold them.
-        triggers::note_after(&plan.target, &last_first(trigger_ops, &seen), cx).await
+        triggers::note_after(&plan.target, &last_first(trigger_ops, &self.seen), cx).await
     }
 
-    /// Hands the changes of a single table so far to the transaction.
+    /// Hands the changes so far to the transaction.
     async fn write(&mut self, plan: &MergeNode, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let Some(spread) = &plan.spread else { return self.write_one(plan, cx).await };
+        std::mem::swap(&mut cx.state.seen, &mut self.seen);
+        let written = self.write_inherited(spread, &plan.target, cx).await;
+        std::mem::swap(&mut cx.state.seen, &mut self.seen);
+        written
+    }
+
+    async fn write_one(&mut self, plan: &MergeNode, cx: &mut Cx<'_>) -> ExecResult<()> {
         let target = &plan.target;
         let mut ids = RowIds::of(&target.table, self.new.len(), cx).await?;
         let mut changes = std::mem::take(&mut self.parts[0].changes);
@@ -438,7 +453,6 @@ impl Work {
         trigger_ops: Vec<TriggerOp<'_>>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        self.write(plan, cx).await?;
         let (target, part, new) = (&plan.target, self.parts.pop().unwrap_or_default(), self.added);
         cx.state.affected += self.affected + new.len() as u64;
 
@@ -459,8 +473,8 @@ impl Work {
         triggers::note_after(target, &last_first(trigger_ops, &seen), cx).await
     }
 
-    async fn finish_inherited(
-        mut self,
+    async fn write_inherited(
+        &mut self,
         spread: &InheritedMerge,
         named: &Arc<WriteTarget>,
         cx: &mut Cx<'_>,
@@ -472,11 +486,12 @@ impl Work {
         }
 
         let mut moving = Vec::new();
-        for (part, holder) in self.parts.into_iter().zip(&spread.holders) {
+        for (part, holder) in self.parts.iter_mut().zip(&spread.holders) {
             moving.extend(part.moved.iter().map(|(_, shown)| shown.clone()));
-            part.note(&holder.target, spread, cx).await?;
+            std::mem::take(part).note(&holder.target, spread, cx).await?;
         }
-        cx.state.affected += self.affected;
+        cx.state.affected += std::mem::take(&mut self.affected);
+        let inserted = std::mem::take(&mut self.new);
 
         // A row that has moved was updated, for the triggers of the statement.
         if let Some(routes) = &spread.routes {
@@ -487,15 +502,15 @@ impl Work {
             let pairs = moved.into_iter().map(|(at, new)| (Some(old[at].clone()), Some(new)));
             cx.state.seen.updated.extend(pairs);
 
-            let added = routed::insert(routes, self.new, (false, false), cx).await?;
+            let added = routed::insert(routes, inserted, (false, false), cx).await?;
             cx.state.affected += added.len() as u64;
             return Ok(());
         }
 
         // Without partitions, new rows go to the named table itself.
         let own = spread.holders.iter().find(|own| own.target.table.oid == named.table.oid);
-        if let Some(own) = own.filter(|_| !self.new.is_empty()) {
-            let added = Inserter::new(&own.target, None, false).write(self.new, cx).await?;
+        if let Some(own) = own.filter(|_| !inserted.is_empty()) {
+            let added = Inserter::new(&own.target, None, false).write(inserted, cx).await?;
             cx.state.affected += added.len() as u64;
         }
         Ok(())

@@ -124,7 +124,10 @@ fn call<R: Row + ?Sized>(
     if let Some(operand) = env.case_operand
         && callee.is(&OPERAND)
     {
-        return Ok(operand.clone());
+        return Ok(match args.get(1).map(|at| &at.kind) {
+            Some(ExprKind::Const(Datum::Int4(at))) => field(operand, *at as usize),
+            _ => operand.clone(),
+        });
     }
 
     // Most calls have one or two arguments: no allocation for those.

@@ -5,6 +5,7 @@
 //! ```
 //!
 //! The evaluator knows both functions. The argument of the second only tells the collation, and is never computed.
+//! Several operands are bound as a record, and a second argument gives the position of one.
 
 use super::Callee;
 use functions::{EvalContext, Function};

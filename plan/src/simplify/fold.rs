@@ -15,7 +15,8 @@ use crate::expr::{Callee, Expr, ExprKind};
 use crate::walk::deep;
 use functions::{self, Operator, Volatility};
 use std::sync::Arc;
-use types::{Array, Datum, Settings, SqlType};
+use types::oid::RECORD;
+use types::{Array, Datum, RowType, Settings, SqlType};
 
 /// Folds an expression, operands first.
 pub fn fold_expr(expr: &mut Expr, settings: &Settings) {
@@ -77,6 +78,11 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
         {
             compute(expr, settings);
         }
+        ExprKind::IsNull(arg, is_not) => {
+            if let Some(tests) = null_tests(arg, *is_not) {
+                *expr = tests;
+            }
+        }
         ExprKind::Not(arg) => {
             if let Some(opposite) = negated(arg) {
                 *expr = opposite;
@@ -92,6 +98,18 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
         }
         _ => {}
     }
+}
+
+/// `ROW(f(), g()) IS NULL` field by field: volatile calls after the field that decides are not made.
+fn null_tests(row: &Expr, is_not: bool) -> Option<Expr> {
+    let ExprKind::Row(_, fields) = &row.kind else { return None };
+    let test = |field: &Expr| {
+        // A field that is a row of NULLs is not NULL itself, so each stays inside a row.
+        let row_type = Arc::new(RowType::unnamed(std::iter::once(field.ty)));
+        let alone = Expr::new(ExprKind::Row(row_type, vec![field.clone()]), SqlType::new(RECORD));
+        Expr::new(ExprKind::IsNull(Box::new(alone), is_not), SqlType::BOOL)
+    };
+    (fields.len() > 1 && row.has_volatile()).then(|| Expr::and(fields.iter().map(test).collect()))
 }
 
 /// `NOT (a > 5)` as `a <= 5`, which an index can serve. `None` if NOT has to stay in front of the whole condition.

@@ -14,8 +14,8 @@
 //! (a WHERE a.n = 'x' OR a.n = 'y') JOIN (b WHERE b.n = 'y' OR b.n = 'x') ON the same
 //! ```
 //!
-//! Neither holds for a condition that gives another value each time (`random() < 0.5`), nor for one
-//! that waits for something: it would be asked more often than it was written.
+//! Neither holds for a condition that waits for something: it would be asked more often than it was written.
+//! A volatile one is never copied, but as in PostgreSQL it is asked once if all arms have it.
 
 use plan::expr::equal::same_expr;
 use plan::expr::{Expr, ExprKind};
@@ -52,7 +52,7 @@ fn factored(arms: Vec<Expr>) -> Expr {
     let mut common = Vec::new();
     for part in first {
         let is_in = |arm: &Vec<Expr>| arm.iter().any(|other| same_expr(other, &part));
-        if can_move(&part) && arms.iter().all(is_in) {
+        if (can_move(&part) || part.has_volatile()) && arms.iter().all(is_in) {
             arms.iter_mut().for_each(|arm| arm.retain(|other| !same_expr(other, &part)));
             common.push(part);
         }

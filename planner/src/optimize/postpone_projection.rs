@@ -35,8 +35,8 @@ fn above_sorts(rel: LogicalPlan) -> LogicalPlan {
                     let (sorted, outputs) = sort(*input, keys, true);
                     let is_volatile = outputs.iter().flatten().any(|(_, expr)| expr.has_volatile());
 
-                    // Effects also happen for the rows that OFFSET passes.
-                    let (sorted, outputs) = if is_volatile && offset.is_some() {
+                    // Effects also happen for the rows that OFFSET passes, and for the first that is no tie.
+                    let (sorted, outputs) = if is_volatile && (offset.is_some() || ties > 0) {
                         (shown(sorted, outputs), None)
                     } else {
                         (sorted, outputs)

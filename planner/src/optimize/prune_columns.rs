@@ -93,9 +93,7 @@ fn finds_one(rel: &LogicalPlan, condition: &Expr) -> bool {
         .indexes
         .iter()
         .filter(|index| index.is_unique && index.predicate.is_none() && index.is_readable());
-    get.lock.is_none()
-        && !condition.has_volatile()
-        && (is_named(&get.table.key) || unique.any(|index| is_named(&index.columns)))
+    get.lock.is_none() && (is_named(&get.table.key) || unique.any(|index| is_named(&index.columns)))
 }
 
 /// The columns of a table that a condition wants to be equal to something of the other side.
@@ -107,7 +105,8 @@ fn equated_columns(get: &Get, condition: &Expr) -> Vec<u32> {
         let id = column.as_column().filter(|_| value.columns().is_disjoint(&own))?;
         Some(get.table_column(id)?.id)
     };
-    let equalities = condition.and_parts().iter().filter_map(Expr::as_equality);
+    let steady = condition.and_parts().iter().filter(|part| !part.has_volatile());
+    let equalities = steady.filter_map(Expr::as_equality);
     equalities.filter_map(|(a, b)| named(a, b).or_else(|| named(b, a))).collect()
 }
 
