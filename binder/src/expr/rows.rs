@@ -112,7 +112,7 @@ impl Binder<'_> {
     }
 
     /// Compares rows so that a volatile field is computed once, and only if all before it are equal.
-    fn compare_once(
+    pub(super) fn compare_once(
         &mut self,
         (schema, symbol): OperatorName<'_>,
         mut pairs: Vec<(Expr, Expr)>,
@@ -146,7 +146,7 @@ impl Binder<'_> {
     }
 
     /// Compares rows given as pairs of fields.
-    pub(super) fn compare_rows(
+    fn compare_rows(
         &mut self,
         (schema, symbol): OperatorName<'_>,
         pairs: Vec<(Expr, Expr)>,

@@ -154,7 +154,7 @@ impl Binder<'_> {
             .zip(&bound.output)
             .map(|(a, (id, column))| (a, Expr::column(*id, column.ty)))
             .collect();
-        let test = self.compare_rows((schema, symbol), pairs).map_err(|e| place_at(e, position))?;
+        let test = self.compare_once((schema, symbol), pairs).map_err(|e| place_at(e, position))?;
         let test = Box::new(test);
         let kind = if all { SubqueryKind::All(test) } else { SubqueryKind::Any(test) };
         let text = format!("{left} {symbol} {query}");

@@ -104,12 +104,16 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
 fn null_tests(row: &Expr, is_not: bool) -> Option<Expr> {
     let ExprKind::Row(_, fields) = &row.kind else { return None };
     let test = |field: &Expr| {
+        if is_const(field) {
+            return Expr::bool(field.is_null_const() != is_not);
+        }
+
         // A field that is a row of NULLs is not NULL itself, so each stays inside a row.
         let row_type = Arc::new(RowType::unnamed(std::iter::once(field.ty)));
         let alone = Expr::new(ExprKind::Row(row_type, vec![field.clone()]), SqlType::new(RECORD));
         Expr::new(ExprKind::IsNull(Box::new(alone), is_not), SqlType::BOOL)
     };
-    (fields.len() > 1 && row.has_volatile()).then(|| Expr::and(fields.iter().map(test).collect()))
+    (fields.len() > 1 && row.has_volatile()).then(|| fold_and(fields.iter().map(test).collect()))
 }
 
 /// `NOT (a > 5)` as `a <= 5`, which an index can serve. `None` if NOT has to stay in front of the whole condition.

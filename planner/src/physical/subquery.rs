@@ -2,6 +2,7 @@
 
 use super::join::is_hashable;
 use super::{NeededColumns, PhysicalPlanner};
+use plan::expr::case_operand::unbind;
 use plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use plan::logical::LogicalPlan;
 use plan::physical::{Awaited, PhysicalPlan, SubPlan, SubPlanKind, Test};
@@ -146,6 +147,7 @@ impl PhysicalPlanner<'_> {
 
         // This part reads the subquery's rows, but its operands may not.
         if !test.columns().is_disjoint(own) {
+            unbind(test, &mut |operand| self.take_operands(operand, own, args));
             test.children_mut(&mut |child| self.take_operands(child, own, args));
             return;
         }
