@@ -4,6 +4,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 from torture.client import Client
@@ -47,7 +48,12 @@ def restart(run: Run, node: Node, binary: Path) -> None:
 def await_progress(run: Run) -> None:
     """Waits until each workload has begun and committed a transaction."""
     goals = {name: run.outcomes[name][Outcome.OK] + 2 for name in run.options.workloads}
-    await_condition(run, "commits of all workloads", lambda: all(run.outcomes[name][Outcome.OK] >= goals[name] for name in goals))
+
+    def has_reached_goal(name: str) -> bool:
+        return run.outcomes[name][Outcome.OK] >= goals[name]
+
+    for name in goals:
+        await_condition(run, f"commits of {name}", partial(has_reached_goal, name))
 
 
 def await_condition(run: Run, what: str, holds: Callable[[], bool]) -> None:

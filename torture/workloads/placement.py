@@ -6,7 +6,7 @@ from contextlib import suppress
 import psycopg
 
 from torture.client import Client
-from torture.log import BEGUN
+from torture.log import BEGUN, log
 from torture.run import Run
 from torture.workloads.workload import Step, Workload
 
@@ -22,7 +22,7 @@ class Placement(Workload):
         self.events: dict[int, str] = {}
 
     def clients(self) -> list[tuple[Step, float]]:
-        return [(self.reshape, 2.0)]
+        return [(self.reshape, 2.0), (self.log_stalls, 5.0)]
 
     def reshape(self, client: Client) -> None:
         size = 64 << 20 if (time.monotonic() - BEGUN) % 60 > 20 else self.SETTINGS["range.max_bytes"]
@@ -32,6 +32,16 @@ class Placement(Workload):
             number, replicas = client.random.choice(client.sql("SELECT range_id, replicas FROM sharddb.ranges"))
             [node] = client.random.choice(client.sql("SELECT node_id FROM sharddb.nodes"))
             client.sql(f"SELECT sharddb.{'transfer_leader' if node in replicas else 'move_range'}({number}, {node})")
+
+    def log_stalls(self, client: Client) -> None:
+        """Shows who waits for whom once a transaction has outlasted any single fault."""
+        sessions = client.sql(
+            "SELECT extract(epoch FROM now() - coalesce(xact_start, query_start))::int, pid, state, wait_event,"
+            " pg_blocking_pids(pid), left(query, 100) FROM pg_stat_activity WHERE state <> 'idle'"
+        )
+        slow = [session for session in sessions if (session[0] or 0) > 2]
+        if any(seconds > 20 for seconds, *_ in slow):
+            log(f"stalled: {slow}")
 
     def read_events(self, client: Client) -> None:
         for number, action in client.sql("SELECT event_id, action FROM sharddb.events WHERE error IS NULL"):
