@@ -7,6 +7,7 @@ use plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use plan::logical::LogicalPlan;
 use plan::physical::{Awaited, PhysicalPlan, SubPlan, SubPlanKind, Test};
 use plan::volatility::{is_pure, is_volatile};
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use types::{SqlError, SqlResult, SqlType};
 
@@ -147,8 +148,13 @@ impl PhysicalPlanner<'_> {
 
         // This part reads the subquery's rows, but its operands may not.
         if !test.columns().is_disjoint(own) {
-            unbind(test, &mut |operand| self.take_operands(operand, own, args));
-            test.children_mut(&mut |child| self.take_operands(child, own, args));
+            // What reads an operand that was taken stays too: one argument cannot read another.
+            let mut inner = Cow::Borrowed(own);
+            unbind(test, &mut |operand| {
+                self.take_operands(operand, own, args);
+                inner.to_mut().extend(operand.as_column());
+            });
+            test.children_mut(&mut |child| self.take_operands(child, &inner, args));
             return;
         }
 
