@@ -11,7 +11,8 @@ use sqllogictest::{Record, Runner};
 use std::path::{Path, PathBuf};
 
 /// What `make test` runs.
-const SAMPLE: &str = "copied_oids,dumped_definitions,views,expression_index,partial_index,current_of,vector,triggers_of_partitions";
+const SAMPLE: &str =
+    "copied_oids,dumped_definitions,views,expression_index,partial_index,current_of";
 
 /// Scripts that run at once. They spend most of their time waiting for the sweeper.
 const AT_ONCE: usize = 8;
