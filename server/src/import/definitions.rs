@@ -118,9 +118,9 @@ fn restricts(statement: &str) -> bool {
     match words[..] {
         // These kinds of objects cannot exist here.
         _ if ["FOREIGN", "SERVER", "LARGE"].iter().any(|word| words.contains(word)) => false,
-        ["REVOKE", ..] => !text.contains(" pg_catalog."),
         ["ALTER", "DEFAULT", ..] => words.contains(&"REVOKE"),
-        ["CREATE", "ROLE", ..]
+        ["REVOKE", ..]
+        | ["CREATE", "ROLE", ..]
         | ["ALTER", .., "OWNER", "TO", _]
         | ["ALTER", .., "LEVEL", "SECURITY"]
         | ["ALTER", .., "SECURITY", "INVOKER"]
