@@ -18,8 +18,8 @@ impl Version {
     /// Row locks pass on at proposal, and the store has a log of its own. Transactions can be prepared, and the catalog has
     /// collations, objects of text search, and GiST and vector indexes with entries.
     pub const SPILL: Version = Version(6);
-    /// Storage has a lifetime that readers and commits check, replicas can be compared, and slots keep the order of a
-    /// transaction's changes.
+    /// Intents keep the strength of their locks, moved rows leave forwarding entries, and transactions log their changes of
+    /// published tables.
     pub const INTEGRITY: Version = Version(7);
     /// The highest version that this program knows.
     pub const LATEST: Version = Version::INTEGRITY;

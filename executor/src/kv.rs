@@ -180,11 +180,11 @@ pub(crate) fn is_changed(locked: &TxnLocked) -> bool {
 
 impl Kv for Txn {
     fn get<'a>(&'a mut self, keys: &'a [Key]) -> BoxFuture<'a, KvResult<Vec<Option<Bytes>>>> {
-        Box::pin(Txn::get(self, keys))
+        Txn::get(self, keys)
     }
 
     fn scan(&mut self, request: TxnScan) -> BoxFuture<'_, KvResult<TxnScanPage>> {
-        Box::pin(Txn::scan(self, request))
+        Txn::scan(self, request)
     }
 
     fn probe(&mut self, spans: Vec<Span>) -> BoxFuture<'_, KvResult<Vec<(Key, Bytes)>>> {
@@ -205,7 +205,7 @@ impl Kv for Txn {
         strength: LockStrength,
         wait: LockWait,
     ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
-        Box::pin(Txn::lock_rows(self, keys, strength, wait))
+        Txn::lock_rows(self, keys, strength, wait)
     }
 
     fn follow_rows(
@@ -235,7 +235,7 @@ impl Kv for Txn {
         strength: LockStrength,
         is_blind: bool,
     ) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
-        Box::pin(Txn::lock_point(self, key, strength, is_blind))
+        Txn::lock_point(self, key, strength, is_blind)
     }
 
     fn confirm(&mut self) -> BoxFuture<'_, KvResult<()>> {
@@ -243,7 +243,7 @@ impl Kv for Txn {
     }
 
     fn hold(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<()>> {
-        Box::pin(Txn::hold(self, keys))
+        Txn::hold(self, keys)
     }
 
     fn read_newest(&mut self) -> BoxFuture<'_, KvResult<()>> {

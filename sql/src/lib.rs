@@ -36,7 +36,7 @@ pub use common::api::{
     BindParams, ClientCertificate, ConnectParams, HbaRule, PortalDescription, StatementDescription,
     TlsInfo, TxnStatus,
 };
-pub use common::sink::{CopyFormat, CopyInput, Field, Format, RowSink};
+pub use common::sink::{Backpressure, CopyFormat, CopyInput, Field, Format, RowSink};
 pub use functions::Charset;
 pub use logical::sender::Sender;
 pub use session::Session;

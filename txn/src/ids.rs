@@ -5,7 +5,7 @@ use crate::backoff::{Backoff, within};
 use crate::client::TxnEnv;
 use crate::meta_client::{MetaClient, mismatch};
 use base::meta_api::{IdKind, MetaRequest, MetaResponse};
-use base::{KvError, KvResult, TxnId};
+use base::{BoxFuture, KvError, KvResult, TxnId};
 use parking_lot::Mutex;
 use std::ops::Range;
 use std::sync::Arc;
@@ -51,14 +51,17 @@ impl TxnIds {
 }
 
 /// Allocates consecutive ids and returns the first.
-pub(crate) async fn allocate(
+#[inline(never)]
+pub(crate) fn allocate(
     meta: &MetaClient,
     backoff: Backoff,
     kind: IdKind,
     count: u64,
-) -> KvResult<u64> {
-    match meta.call_with(backoff, MetaRequest::AllocateIds { kind, count }).await? {
-        MetaResponse::Ids { first } => Ok(first),
-        _ => Err(mismatch("an allocation of ids")),
-    }
+) -> BoxFuture<'_, KvResult<u64>> {
+    Box::pin(async move {
+        match meta.call_with(backoff, MetaRequest::AllocateIds { kind, count }).await? {
+            MetaResponse::Ids { first } => Ok(first),
+            _ => Err(mismatch("an allocation of ids")),
+        }
+    })
 }

@@ -10,7 +10,7 @@ use crate::view::View;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::api::{RangeOp, RangeResponse};
 use base::codec::Since;
-use base::{FingerMap, Key, KvError, KvResult, Span, Timestamp, TxnId};
+use base::{BoxFuture, FingerMap, Key, KvError, KvResult, Span, Timestamp, TxnId};
 use bytes::Bytes;
 
 /// Keys that are locked between two pauses: some milliseconds of work.
@@ -20,41 +20,48 @@ impl Txn {
     /// Locks keys and returns their newest committed values, or the transaction's own writes, in
     /// the order of the keys. Empty keys are locked too: [`Txn::lock_rows`] leaves them to others.
     /// REPEATABLE READ and SERIALIZABLE fail with `WriteConflict` if a value is newer than the snapshot.
-    pub async fn lock(
+    #[inline(never)]
+    pub fn lock(
         &mut self,
         keys: Vec<Key>,
         strength: LockStrength,
         wait: LockWait,
-    ) -> KvResult<Vec<TxnLocked>> {
-        self.confirm().await?;
-        self.prepare_view(&keys).await?;
-        let locked = self.lock_newest(self.to_lock(&keys, strength), strength, wait).await?;
+    ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+        Box::pin(async move {
+            self.confirm().await?;
+            self.prepare_view(&keys).await?;
+            let locked = self.lock_newest(self.to_lock(&keys, strength), strength, wait).await?;
 
-        let mut answers = Vec::with_capacity(keys.len());
-        for key in &keys {
-            answers.push(match (self.buffer.get(key), locked.get(key)) {
-                (Some(slot), _) => {
-                    TxnLocked::Held { value: slot.change.value().cloned(), changed: false }
-                }
-                (None, Some(LockedValue::Held { value, observed })) => TxnLocked::Held {
-                    value: value.as_ref().map(|value| value.0.clone()),
-                    changed: self.has_changed(key, *observed)?,
-                },
-                // `SKIP LOCKED`: another transaction holds the row.
-                (None, _) => TxnLocked::Skipped,
-            });
-        }
-        Ok(answers)
+            let mut answers = Vec::with_capacity(keys.len());
+            for key in &keys {
+                answers.push(match (self.buffer.get(key), locked.get(key)) {
+                    (Some(slot), _) => {
+                        TxnLocked::Held { value: slot.change.value().cloned(), changed: false }
+                    }
+                    (None, Some(LockedValue::Held { value, observed })) => TxnLocked::Held {
+                        value: value.as_ref().map(|value| value.0.clone()),
+                        changed: self.has_changed(key, *observed)?,
+                    },
+                    // `SKIP LOCKED`: another transaction holds the row.
+                    (None, _) => TxnLocked::Skipped,
+                });
+            }
+            Ok(answers)
+        })
     }
 
     /// Locks a key that the transaction has not written, and returns its newest committed value, whatever
     /// the snapshot shows. For rows that others write on the transaction's behalf, as those of fences.
-    pub async fn lock_past_snapshot(&mut self, key: Key) -> KvResult<Option<Bytes>> {
-        let locked = self.lock_newest(vec![key], LockStrength::Exclusive, LockWait::Block).await?;
-        match locked.into_iter().next() {
-            Some((_, LockedValue::Held { value, .. })) => Ok(value.map(|value| value.0)),
-            _ => Err(mismatch("a locking read")),
-        }
+    #[inline(never)]
+    pub fn lock_past_snapshot(&mut self, key: Key) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
+        Box::pin(async move {
+            let locked =
+                self.lock_newest(vec![key], LockStrength::Exclusive, LockWait::Block).await?;
+            match locked.into_iter().next() {
+                Some((_, LockedValue::Held { value, .. })) => Ok(value.map(|value| value.0)),
+                _ => Err(mismatch("a locking read")),
+            }
+        })
     }
 
     /// The keys for which a lock of this strength has to be taken.
@@ -71,18 +78,21 @@ impl Txn {
     /// is for writes that are right only if no other transaction has even read the keys. For
     /// example, DELETE of a referenced row first searches for references. A transaction that
     /// inserts one locks the referenced row, which leaves no version behind.
-    pub async fn hold(&mut self, mut keys: Vec<Key>) -> KvResult<()> {
-        // No other transaction can have read a row that this one has inserted.
-        keys.retain(|key| !self.buffer.is_own_insert(key));
-        let is_held = |key: &Key| {
-            let held = self.locks.get(key);
-            held.is_some_and(|held| held.strength == LockStrength::Exclusive)
-        };
+    #[inline(never)]
+    pub fn hold(&mut self, mut keys: Vec<Key>) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(async move {
+            // No other transaction can have read a row that this one has inserted.
+            keys.retain(|key| !self.buffer.is_own_insert(key));
+            let is_held = |key: &Key| {
+                let held = self.locks.get(key);
+                held.is_some_and(|held| held.strength == LockStrength::Exclusive)
+            };
 
-        let missing = keys.iter().filter(|key| !is_held(key)).cloned().collect();
-        self.lock_newest(missing, LockStrength::Exclusive, LockWait::Block).await?;
-        keys.iter().for_each(|key| self.locks.need(key));
-        Ok(())
+            let missing = keys.iter().filter(|key| !is_held(key)).cloned().collect();
+            self.lock_newest(missing, LockStrength::Exclusive, LockWait::Block).await?;
+            keys.iter().for_each(|key| self.locks.need(key));
+            Ok(())
+        })
     }
 
     /// Locks and checks the keys of inserts that were not checked yet. Called at the end of a
@@ -100,30 +110,33 @@ impl Txn {
             }
 
             // In a box, the rest takes no room in the futures of statements that insert nothing.
-            Box::pin(self.check_free(keys)).await?;
+            self.check_free(keys).await?;
         }
     }
 
     /// Locks keys and fails if one of them holds a value.
-    async fn check_free(&mut self, keys: Vec<Key>) -> KvResult<()> {
-        let locked = self.lock_newest(keys, LockStrength::Exclusive, LockWait::Block).await?;
-        for (done, (key, value)) in locked.into_iter().enumerate() {
-            self.pause_after(done).await;
-            match value {
-                LockedValue::Held { value: None, .. } => self.buffer.set_checked(&key),
-                _ => {
-                    // If the key was free when the transaction looked for it, the client must begin
-                    // again, and not take the error for its own mistake.
-                    self.check_reads().await?;
+    #[inline(never)]
+    fn check_free(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(async move {
+            let locked = self.lock_newest(keys, LockStrength::Exclusive, LockWait::Block).await?;
+            for (done, (key, value)) in locked.into_iter().enumerate() {
+                self.pause_after(done).await;
+                match value {
+                    LockedValue::Held { value: None, .. } => self.buffer.set_checked(&key),
+                    _ => {
+                        // If the key was free when the transaction looked for it, the client must begin
+                        // again, and not take the error for its own mistake.
+                        self.check_reads().await?;
 
-                    // The client learns from the error that the key exists, even if it rolls the
-                    // insert back. For SERIALIZABLE that is a read.
-                    self.note_observed(std::slice::from_ref(&key)).await?;
-                    return Err(KvError::KeyExists { key });
+                        // The client learns from the error that the key exists, even if it rolls the
+                        // insert back. For SERIALIZABLE that is a read.
+                        self.note_observed(std::slice::from_ref(&key)).await?;
+                        return Err(KvError::KeyExists { key });
+                    }
                 }
             }
-        }
-        Ok(())
+            Ok(())
+        })
     }
 
     /// SERIALIZABLE: fails if something that the transaction has read has changed since.

@@ -10,51 +10,54 @@ use crate::view::View;
 use base::api::lock::{LockRequest, LockStrength, LockWait};
 use base::codec::Since;
 use base::zoo::Bug;
-use base::{Key, KvError, KvResult, Timestamp, Version};
+use base::{BoxFuture, Key, KvError, KvResult, Timestamp, Version};
 use bytes::Bytes;
 use futures::future::join;
 
 impl Txn {
     /// Like [`Txn::lock_rows`] for one row. `is_blind`: its value goes nowhere but into its next version, or the
     /// caller confirms first.
-    pub async fn lock_point(
+    #[inline(never)]
+    pub fn lock_point(
         &mut self,
         key: Key,
         strength: LockStrength,
         is_blind: bool,
-    ) -> KvResult<Option<Bytes>> {
-        let takes_newest =
-            self.isolation == Isolation::ReadCommitted && matches!(self.view, View::Open);
-        let is_new =
-            self.locks.get(&key).is_none() && !self.buffer.contains(&key) && !self.has_spilled();
-        if !takes_newest || !is_new || self.is_read_only {
-            return match Box::pin(self.lock_rows(vec![key], strength, LockWait::Block)).await?.pop()
-            {
-                Some(TxnLocked::Held { value, .. }) => Ok(value),
-                _ => Ok(None),
+    ) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
+        Box::pin(async move {
+            let takes_newest =
+                self.isolation == Isolation::ReadCommitted && matches!(self.view, View::Open);
+            let is_new = self.locks.get(&key).is_none()
+                && !self.buffer.contains(&key)
+                && !self.has_spilled();
+            if !takes_newest || !is_new || self.is_read_only {
+                return match self.lock_rows(vec![key], strength, LockWait::Block).await?.pop() {
+                    Some(TxnLocked::Held { value, .. }) => Ok(value),
+                    _ => Ok(None),
+                };
+            }
+
+            // With another node as the leader, the draw for the commit need not be a round trip of its own.
+            let core = self.core.clone();
+            let transport = &core.env.transport;
+            let is_remote = || {
+                core.router
+                    .cached(&key)
+                    .is_some_and(|route| route.leader != Some(transport.local_node()))
             };
-        }
+            let draws = self.is_alone && self.locks.is_empty() && is_remote();
+            let draw = async { if draws { Box::pin(core.oracle.now()).await.ok() } else { None } };
 
-        // With another node as the leader, the draw for the commit need not be a round trip of its own.
-        let core = self.core.clone();
-        let transport = &core.env.transport;
-        let is_remote = || {
-            core.router
-                .cached(&key)
-                .is_some_and(|route| route.leader != Some(transport.local_node()))
-        };
-        let draws = self.is_alone && self.locks.is_empty() && is_remote();
-        let draw = async { if draws { Box::pin(core.oracle.now()).await.ok() } else { None } };
+            let accepts_proposed = Since(is_blind && transport.active_version() >= Version::SPILL);
+            let (keys, wait) = (vec![key.clone()], LockWait::Block);
+            let request = LockRequest { keys, strength, wait, rows_only: true, accepts_proposed };
+            let (locked, drawn) = join(self.send_lock(request), draw).await;
 
-        let accepts_proposed = Since(is_blind && transport.active_version() >= Version::SPILL);
-        let (keys, wait) = (vec![key.clone()], LockWait::Block);
-        let request = LockRequest { keys, strength, wait, rows_only: true, accepts_proposed };
-        let (locked, drawn) = join(self.send_lock(request), draw).await;
-
-        // It serves if it lies above the commits of all earlier holders.
-        self.early_ts =
-            drawn.filter(|drawn| self.locks.get(&key).is_some_and(|held| *drawn > held.since));
-        Ok(locked?.get(&key).and_then(newest).and_then(|(value, _)| value))
+            // It serves if it lies above the commits of all earlier holders.
+            self.early_ts =
+                drawn.filter(|drawn| self.locks.get(&key).is_some_and(|held| *drawn > held.since));
+            Ok(locked?.get(&key).and_then(newest).and_then(|(value, _)| value))
+        })
     }
 
     /// The version under a key that was just locked is only proposed.
@@ -67,31 +70,35 @@ impl Txn {
 
     /// Waits until the proposed versions that the transaction has read are committed. `WriteConflict` if one is not.
     pub async fn confirm(&mut self) -> KvResult<()> {
-        if self.unconfirmed.is_empty() { Ok(()) } else { Box::pin(self.confirm_all()).await }
+        if self.unconfirmed.is_empty() { Ok(()) } else { self.confirm_all().await }
     }
 
-    async fn confirm_all(&mut self) -> KvResult<()> {
-        // A return to a savepoint may have undone the lock, and the write with it.
-        let locks = &self.locks;
-        self.unconfirmed
-            .retain(|(key, ts)| locks.get(key).is_some_and(|held| held.observed == *ts));
-        self.is_doomed = false;
+    #[inline(never)]
+    fn confirm_all(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(async move {
+            // A return to a savepoint may have undone the lock, and the write with it.
+            let locks = &self.locks;
+            self.unconfirmed
+                .retain(|(key, ts)| locks.get(key).is_some_and(|held| held.observed == *ts));
+            self.is_doomed = false;
 
-        let keys = self.unconfirmed.iter().map(|(key, _)| key.clone()).collect();
-        let locked = self.lock_newest(keys, LockStrength::NoKeyExclusive, LockWait::Block).await?;
-        for (key, ts) in &self.unconfirmed {
-            let newer =
-                locked.get(key).and_then(newest).map(|(_, newer)| newer).unwrap_or_default();
+            let keys = self.unconfirmed.iter().map(|(key, _)| key.clone()).collect();
+            let locked =
+                self.lock_newest(keys, LockStrength::NoKeyExclusive, LockWait::Block).await?;
+            for (key, ts) in &self.unconfirmed {
+                let newer =
+                    locked.get(key).and_then(newest).map(|(_, newer)| newer).unwrap_or_default();
 
-            // An own intent has no timestamp. The range has checked the version when it took that.
-            let is_spilled = self.has_spilled() && newer == Timestamp::ZERO;
-            if newer != *ts && !is_spilled {
-                self.is_doomed = true;
-                return Err(KvError::WriteConflict { key: key.clone(), newer });
+                // An own intent has no timestamp. The range has checked the version when it took that.
+                let is_spilled = self.has_spilled() && newer == Timestamp::ZERO;
+                if newer != *ts && !is_spilled {
+                    self.is_doomed = true;
+                    return Err(KvError::WriteConflict { key: key.clone(), newer });
+                }
             }
-        }
-        self.unconfirmed.clear();
-        Ok(())
+            self.unconfirmed.clear();
+            Ok(())
+        })
     }
 
     /// True if it has built on a version that was not committed, so that no statement can succeed by running again.

@@ -7,7 +7,7 @@
 use crate::txn::{Isolation, Txn, TxnLocked};
 use crate::view::View;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
-use base::{FingerMap, Key, KvResult, Timestamp};
+use base::{BoxFuture, FingerMap, Key, KvResult, Timestamp};
 use bytes::Bytes;
 
 /// A row whose newest version is younger than the snapshot.
@@ -22,54 +22,57 @@ impl Txn {
     /// Locks the rows under keys and returns their newest committed values, or the transaction's own
     /// writes, in the order of the keys. Empty keys stay unlocked. REPEATABLE READ and SERIALIZABLE
     /// fail with `WriteConflict` if a row of the snapshot was changed since.
-    pub async fn lock_rows(
+    #[inline(never)]
+    pub fn lock_rows(
         &mut self,
         keys: Vec<Key>,
         strength: LockStrength,
         wait: LockWait,
-    ) -> KvResult<Vec<TxnLocked>> {
-        self.confirm().await?;
-        self.prepare_view(&keys).await?;
-        let request = |keys| LockRequest {
-            keys,
-            strength,
-            wait,
-            rows_only: true,
-            accepts_proposed: Default::default(),
-        };
-        let mut locked = self.send_lock(request(self.to_lock(&keys, strength))).await?;
-
-        // Rows that were committed while the request was under way may have to be locked as well.
-        let missed = self.missed(&locked).await?;
-        locked.extend(self.send_lock(request(missed)).await?);
-
-        let mut answers = Vec::with_capacity(keys.len());
-        let mut younger = Vec::new();
-        for key in keys {
-            self.pause_after(answers.len()).await;
-            if let Some(slot) = self.buffer.get(&key) {
-                let value = slot.change.value().cloned();
-                answers.push(TxnLocked::Held { value, changed: false });
-                continue;
-            }
-            let Some((value, observed)) = locked.get(&key).and_then(newest) else {
-                // `SKIP LOCKED`: another transaction holds the row.
-                answers.push(TxnLocked::Skipped);
-                continue;
+    ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+        Box::pin(async move {
+            self.confirm().await?;
+            self.prepare_view(&keys).await?;
+            let request = |keys| LockRequest {
+                keys,
+                strength,
+                wait,
+                rows_only: true,
+                accepts_proposed: Default::default(),
             };
+            let mut locked = self.send_lock(request(self.to_lock(&keys, strength))).await?;
 
-            // `FOR KEY SHARE` allows others to change the other columns of the row.
-            let keeps_key = strength == LockStrength::KeyShared && value.is_some();
-            let is_younger = self.view.ts().is_some_and(|ts| observed > ts);
-            let changed = !is_younger && !keeps_key && self.has_changed(&key, observed)?;
-            if is_younger {
-                younger.push(NewerRow { place: answers.len(), key, observed });
+            // Rows that were committed while the request was under way may have to be locked as well.
+            let missed = self.missed(&locked).await?;
+            locked.extend(self.send_lock(request(missed)).await?);
+
+            let mut answers = Vec::with_capacity(keys.len());
+            let mut younger = Vec::new();
+            for key in keys {
+                self.pause_after(answers.len()).await;
+                if let Some(slot) = self.buffer.get(&key) {
+                    let value = slot.change.value().cloned();
+                    answers.push(TxnLocked::Held { value, changed: false });
+                    continue;
+                }
+                let Some((value, observed)) = locked.get(&key).and_then(newest) else {
+                    // `SKIP LOCKED`: another transaction holds the row.
+                    answers.push(TxnLocked::Skipped);
+                    continue;
+                };
+
+                // `FOR KEY SHARE` allows others to change the other columns of the row.
+                let keeps_key = strength == LockStrength::KeyShared && value.is_some();
+                let is_younger = self.view.ts().is_some_and(|ts| observed > ts);
+                let changed = !is_younger && !keeps_key && self.has_changed(&key, observed)?;
+                if is_younger {
+                    younger.push(NewerRow { place: answers.len(), key, observed });
+                }
+                answers.push(TxnLocked::Held { value, changed });
             }
-            answers.push(TxnLocked::Held { value, changed });
-        }
 
-        self.compare_with_snapshot(younger, strength, &mut answers).await?;
-        Ok(answers)
+            self.compare_with_snapshot(younger, strength, &mut answers).await?;
+            Ok(answers)
+        })
     }
 
     /// Keys that were empty when their ranges looked at them, but hold a row in the snapshot. Ranges

@@ -10,7 +10,7 @@ use crate::txn::{Isolation, Txn};
 use crate::view::View;
 use base::api::get::{GetRequest, GetResponse};
 use base::api::{RangeOp, RangeResponse, ReadAt};
-use base::{Key, KvError, KvResult, Span, Timestamp};
+use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp};
 use bytes::Bytes;
 
 /// The snapshot of one read.
@@ -52,30 +52,33 @@ impl Txn {
 
     /// Returns the values under keys, in the same order. The transaction sees its own buffered
     /// writes, except hidden ones.
-    pub async fn get(&mut self, keys: &[Key]) -> KvResult<Vec<Option<Bytes>>> {
-        self.confirm().await?;
-        let mut values: Vec<Option<Bytes>> = vec![None; keys.len()];
-        let mut missing: Vec<(Key, usize)> = Vec::with_capacity(keys.len());
+    #[inline(never)]
+    pub fn get<'a>(&'a mut self, keys: &'a [Key]) -> BoxFuture<'a, KvResult<Vec<Option<Bytes>>>> {
+        Box::pin(async move {
+            self.confirm().await?;
+            let mut values: Vec<Option<Bytes>> = vec![None; keys.len()];
+            let mut missing: Vec<(Key, usize)> = Vec::with_capacity(keys.len());
 
-        // The ranges do not know the transaction's own writes yet.
-        for (i, key) in keys.iter().enumerate() {
-            match self.buffer.seen(key, self.visibility()) {
-                Some(change) => values[i] = change.value().cloned(),
-                None => missing.push((key.clone(), i)),
+            // The ranges do not know the transaction's own writes yet.
+            for (i, key) in keys.iter().enumerate() {
+                match self.buffer.seen(key, self.visibility()) {
+                    Some(change) => values[i] = change.value().cloned(),
+                    None => missing.push((key.clone(), i)),
+                }
             }
-        }
 
-        // Ranges get sorted keys. The numbers lead the values back to their places.
-        missing.sort();
-        let sorted: Vec<Key> = missing.iter().map(|(key, _)| key.clone()).collect();
-        if let (Some(first), Some(last)) = (sorted.first(), sorted.last()) {
-            let span = Span::new(first.clone(), last.after());
-            let mut found = self.get_sorted(sorted, &span).await?.into_iter();
-            for (_, i) in &missing {
-                values[*i] = found.next().flatten();
+            // Ranges get sorted keys. The numbers lead the values back to their places.
+            missing.sort();
+            let sorted: Vec<Key> = missing.iter().map(|(key, _)| key.clone()).collect();
+            if let (Some(first), Some(last)) = (sorted.first(), sorted.last()) {
+                let span = Span::new(first.clone(), last.after());
+                let mut found = self.get_sorted(sorted, &span).await?.into_iter();
+                for (_, i) in &missing {
+                    values[*i] = found.next().flatten();
+                }
             }
-        }
-        Ok(values)
+            Ok(values)
+        })
     }
 
     /// Reads one key at once, like [`TxnClient::read_now`], for a statement that begins with this.
@@ -155,15 +158,18 @@ impl Txn {
     /// Replaces the snapshot that one range's leader has picked by a drawn one, which is valid in
     /// all ranges. Fails with `WriteConflict` if something that was already read has changed in
     /// between.
-    pub(crate) async fn move_view_up(&mut self) -> KvResult<Timestamp> {
-        self.reads_widely = true;
-        let to = self.core.oracle.now().await?;
-        if let View::Picked { ts, reads, .. } = &self.view {
-            let moved = refresh::run(&self.core, self.reading(), reads.spans(), *ts, to).await;
-            moved.map_err(Txn::outrun)?;
-        }
-        self.view = View::Drawn(self.core.snapshots.pin(to));
-        Ok(to)
+    #[inline(never)]
+    pub(crate) fn move_view_up(&mut self) -> BoxFuture<'_, KvResult<Timestamp>> {
+        Box::pin(async move {
+            self.reads_widely = true;
+            let to = self.core.oracle.now().await?;
+            if let View::Picked { ts, reads, .. } = &self.view {
+                let moved = refresh::run(&self.core, self.reading(), reads.spans(), *ts, to).await;
+                moved.map_err(Txn::outrun)?;
+            }
+            self.view = View::Drawn(self.core.snapshots.pin(to));
+            Ok(to)
+        })
     }
 
     /// The same. The answer is false if something has changed.

@@ -6,7 +6,7 @@ use crate::run_to_end::RunToEnd;
 use crate::sender::SendOptions;
 use base::api::RangeOp;
 use base::api::lock::{LockStrength, UnlockRequest};
-use base::{Key, KvError, TxnId};
+use base::{BoxFuture, Key, KvError, TxnId};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -68,37 +68,40 @@ enum ReleaseKind {
 
 /// Releases locks. The caller waits for a limited time, and then the release goes on in the
 /// background. Returns true if all locks are released.
-async fn unlock(core: &Arc<Core>, txn: TxnId, keys: Vec<Key>, how: ReleaseKind) -> bool {
-    let is_last = how == ReleaseKind::Last;
-    let keep = match how {
-        ReleaseKind::Keep(strength) => Some(strength),
-        ReleaseKind::Last | ReleaseKind::Some => None,
-    };
-    let clock = core.env.clock.clone();
-    let task = {
-        let core = core.clone();
-        async move {
-            let sending = SendOptions::to_each_range(txn, core.env.config.outage);
-            let make = |keys: &[Key], _| {
-                RangeOp::Unlock(UnlockRequest { keys: keys.to_vec(), is_last, keep })
-            };
+#[inline(never)]
+fn unlock(core: &Arc<Core>, txn: TxnId, keys: Vec<Key>, how: ReleaseKind) -> BoxFuture<'_, bool> {
+    Box::pin(async move {
+        let is_last = how == ReleaseKind::Last;
+        let keep = match how {
+            ReleaseKind::Keep(strength) => Some(strength),
+            ReleaseKind::Last | ReleaseKind::Some => None,
+        };
+        let clock = core.env.clock.clone();
+        let task = {
+            let core = core.clone();
+            async move {
+                let sending = SendOptions::to_each_range(txn, core.env.config.outage);
+                let make = |keys: &[Key], _| {
+                    RangeOp::Unlock(UnlockRequest { keys: keys.to_vec(), is_last, keep })
+                };
 
-            let begun = core.env.clock.now();
-            while let Some(error) = core.scatter(keys.clone(), sending, make).await.error {
-                // A transaction that continues may take the same locks again. A late copy of the
-                // release would remove them.
-                let is_outage = matches!(error, KvError::Unavailable(_));
-                let waited = core.env.clock.now().since(begun);
-                if !is_last || !is_outage || waited >= LAST_RELEASE_MAX {
-                    tracing::debug!(%txn, %error, "locks were not released");
-                    return false;
+                let begun = core.env.clock.now();
+                while let Some(error) = core.scatter(keys.clone(), sending, make).await.error {
+                    // A transaction that continues may take the same locks again. A late copy of the
+                    // release would remove them.
+                    let is_outage = matches!(error, KvError::Unavailable(_));
+                    let waited = core.env.clock.now().since(begun);
+                    if !is_last || !is_outage || waited >= LAST_RELEASE_MAX {
+                        tracing::debug!(%txn, %error, "locks were not released");
+                        return false;
+                    }
                 }
+                true
             }
-            true
-        }
-    };
+        };
 
-    let task = RunToEnd::new(clock.clone(), Box::pin(task));
-    let wait = if is_last { LAST_RELEASE_WAIT } else { RELEASE_WAIT };
-    crate::backoff::within(&*clock, wait, Box::pin(task)).await.unwrap_or(false)
+        let task = RunToEnd::new(clock.clone(), Box::pin(task));
+        let wait = if is_last { LAST_RELEASE_WAIT } else { RELEASE_WAIT };
+        crate::backoff::within(&*clock, wait, Box::pin(task)).await.unwrap_or(false)
+    })
 }

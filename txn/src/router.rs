@@ -6,7 +6,9 @@ use crate::client::TxnEnv;
 use crate::meta_client::{MetaClient, mismatch};
 use crate::range_map::RangeMap;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
-use base::{Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, ReplicaKind, Span};
+use base::{
+    BoxFuture, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, ReplicaKind, Span,
+};
 use parking_lot::RwLock;
 use std::sync::Arc;
 
@@ -132,10 +134,13 @@ impl Router {
     }
 
     /// Sends a lookup to meta.
-    async fn fetch(&self, request: MetaRequest) -> KvResult<Vec<RangeStatus>> {
-        match self.meta.call(request).await? {
-            MetaResponse::Ranges(ranges) => Ok(ranges),
-            _ => Err(mismatch("a lookup of ranges")),
-        }
+    #[inline(never)]
+    fn fetch(&self, request: MetaRequest) -> BoxFuture<'_, KvResult<Vec<RangeStatus>>> {
+        Box::pin(async move {
+            match self.meta.call(request).await? {
+                MetaResponse::Ranges(ranges) => Ok(ranges),
+                _ => Err(mismatch("a lookup of ranges")),
+            }
+        })
     }
 }

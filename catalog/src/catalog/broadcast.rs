@@ -74,18 +74,28 @@ pub trait CatalogBroadcast: Send + Sync {
 impl Catalog {
     /// Adopts a change here and everywhere else. `Err` means that some process could not be
     /// reached and might still work under the old version.
-    pub async fn announce(&self, at: Timestamp, drain: Option<Drain>) -> Result<(), CatalogError> {
-        self.adopt(at, drain).await?;
-        let value = Some(at.0.to_le_bytes().to_vec().into());
-        self.client.meta(MetaRequest::SetSetting { name: CATALOG_VERSION.into(), value }).await?;
+    #[inline(never)]
+    pub fn announce(
+        &self,
+        at: Timestamp,
+        drain: Option<Drain>,
+    ) -> BoxFuture<'_, Result<(), CatalogError>> {
+        Box::pin(async move {
+            self.adopt(at, drain).await?;
+            let value = Some(at.0.to_le_bytes().to_vec().into());
+            self.client
+                .meta(MetaRequest::SetSetting { name: CATALOG_VERSION.into(), value })
+                .await?;
 
-        // Every lease that begins from now on includes the change.
-        let noted = self.clock.now();
-        let mut others = self.client.nodes().await?;
-        others
-            .retain(|node| node.descriptor.is_proxy && node.descriptor.node != self.client.node());
-        try_join_all(others.iter().map(|node| self.tell(node, at, drain, noted))).await?;
-        Ok(())
+            // Every lease that begins from now on includes the change.
+            let noted = self.clock.now();
+            let mut others = self.client.nodes().await?;
+            others.retain(|node| {
+                node.descriptor.is_proxy && node.descriptor.node != self.client.node()
+            });
+            try_join_all(others.iter().map(|node| self.tell(node, at, drain, noted))).await?;
+            Ok(())
+        })
     }
 
     /// Returns when another process has adopted a change, or can do nothing more without it.

@@ -3,8 +3,8 @@
 use super::Catalog;
 use crate::changes::{self, News};
 use crate::{CatalogError, bootstrap, fence, statistics, store};
-use base::Timestamp;
 use base::layout::FIRST_USER_OID;
+use base::{BoxFuture, Timestamp};
 use schema::descriptor::{Descriptor, Oid};
 use schema::map::Map;
 use schema::{CatalogSnapshot, Fence, Statistics, builtin_roles};
@@ -21,50 +21,53 @@ pub(super) struct LoadedCatalog {
 }
 
 impl Catalog {
-    pub(super) async fn load(&self, at_least: Timestamp) -> Result<(), CatalogError> {
-        // One load at a time. After waiting here, the process may know the change already.
-        let mut log = self.log.lock().await;
-        let known = self.current.read().clone();
-        if known.at >= at_least {
-            return Ok(());
-        }
-
-        // All reads are at one snapshot.
-        let mut txn = self.client.begin(Isolation::RepeatableRead, true);
-        let at = txn.snapshot().await?;
-        let page = log.read(&mut txn, known.at).await?;
-        let next = match page.news() {
-            Some(news) if is_complete(&known.snapshot, news, &mut txn).await? => {
-                changed(known, news, &mut txn, at).await?
+    #[inline(never)]
+    pub(super) fn load(&self, at_least: Timestamp) -> BoxFuture<'_, Result<(), CatalogError>> {
+        Box::pin(async move {
+            // One load at a time. After waiting here, the process may know the change already.
+            let mut log = self.log.lock().await;
+            let known = self.current.read().clone();
+            if known.at >= at_least {
+                return Ok(());
             }
-            // Also the first load, and one so late that rows of the log are deleted already.
-            _ => self.whole(&mut txn, at).await?,
-        };
-        txn.rollback().await;
 
-        let has_counts = page.news().is_none_or(|news| !news.analysed.is_empty());
-        // Not earlier: after a load that has failed, the same rows have to be read again.
-        log.has_seen(page);
+            // All reads are at one snapshot.
+            let mut txn = self.client.begin(Isolation::RepeatableRead, true);
+            let at = txn.snapshot().await?;
+            let page = log.read(&mut txn, known.at).await?;
+            let next = match page.news() {
+                Some(news) if is_complete(&known.snapshot, news, &mut txn).await? => {
+                    changed(known, news, &mut txn, at).await?
+                }
+                // Also the first load, and one so late that rows of the log are deleted already.
+                _ => self.whole(&mut txn, at).await?,
+            };
+            txn.rollback().await;
 
-        {
-            let mut current = self.current.write();
-            let mut history = self.history.lock();
-            history.note(&current.snapshot, &next.snapshot, at);
-            history.trim(self.client.oldest_snapshot().min(at));
-            self.last_change.store(history.last_change().0, Ordering::Release);
+            let has_counts = page.news().is_none_or(|news| !news.analysed.is_empty());
+            // Not earlier: after a load that has failed, the same rows have to be read again.
+            log.has_seen(page);
 
-            self.current_id.store(next.snapshot.id(), Ordering::Release);
-            *current = next;
-            self.counts_id.fetch_add(u64::from(has_counts), Ordering::AcqRel);
-        }
+            {
+                let mut current = self.current.write();
+                let mut history = self.history.lock();
+                history.note(&current.snapshot, &next.snapshot, at);
+                history.trim(self.client.oldest_snapshot().min(at));
+                self.last_change.store(history.last_change().0, Ordering::Release);
 
-        // The caller needs the new version alone, so old rows of the log are deleted in the
-        // background.
-        if let Some(old) = log.take_old(at) {
-            let client = self.client.clone();
-            self.clock.spawn(Box::pin(async move { changes::trim(&client, old).await }));
-        }
-        Ok(())
+                self.current_id.store(next.snapshot.id(), Ordering::Release);
+                *current = next;
+                self.counts_id.fetch_add(u64::from(has_counts), Ordering::AcqRel);
+            }
+
+            // The caller needs the new version alone, so old rows of the log are deleted in the
+            // background.
+            if let Some(old) = log.take_old(at) {
+                let client = self.client.clone();
+                self.clock.spawn(Box::pin(async move { changes::trim(&client, old).await }));
+            }
+            Ok(())
+        })
     }
 
     /// Reads everything.

@@ -8,44 +8,50 @@ mod scan;
 mod text;
 
 use crate::{ExecError, ExecResult, Execution, Kv, SortUse};
-use base::{NodeId, RangeId};
+use base::{BoxFuture, NodeId, RangeId};
 use node::PlanNode;
 use plan::Batch;
 use plan::batch::BatchBuilder;
 use types::{Datum, SqlError, SqlType};
 
 /// Explains a plan, after running it for ANALYZE.
-pub async fn run(execution: &mut Execution, txn: &mut dyn Kv) -> ExecResult<Batch> {
-    let plan = execution.plan().clone();
-    let Some(options) = plan.explain else {
-        return Err(ExecError::Sql(SqlError::internal("not an EXPLAIN")));
-    };
-    let mut micros = 0;
-    if options.analyze {
-        let before = execution.state().host.functions().clock_timestamp();
-        // The statement runs to its end for the numbers, and its rows are dropped.
-        execution.reopen();
-        while execution.pull(txn).await?.is_some() {}
-        micros = execution.state().host.functions().clock_timestamp() - before;
-    }
+#[inline(never)]
+pub fn run<'a>(
+    execution: &'a mut Execution,
+    txn: &'a mut dyn Kv,
+) -> BoxFuture<'a, ExecResult<Batch>> {
+    Box::pin(async move {
+        let plan = execution.plan().clone();
+        let Some(options) = plan.explain else {
+            return Err(ExecError::Sql(SqlError::internal("not an EXPLAIN")));
+        };
+        let mut micros = 0;
+        if options.analyze {
+            let before = execution.state().host.functions().clock_timestamp();
+            // The statement runs to its end for the numbers, and its rows are dropped.
+            execution.reopen();
+            while execution.pull(txn).await?.is_some() {}
+            micros = execution.state().host.functions().clock_timestamp() - before;
+        }
 
-    // Without ANALYZE nothing was read.
-    let touched = if options.analyze { txn.touched() } else { Vec::new() };
-    let mut tree = PlanNode::of_plan(&plan, execution.state());
-    let host = execution.state().host.clone();
-    tree.find_ranges(&*host).await;
+        // Without ANALYZE nothing was read.
+        let touched = if options.analyze { txn.touched() } else { Vec::new() };
+        let mut tree = PlanNode::of_plan(&plan, execution.state());
+        let host = execution.state().host.clone();
+        tree.find_ranges(&*host).await;
 
-    let lines = if options.json {
-        vec![json::render(&tree, options, micros, &touched)]
-    } else {
-        text::render(&tree, options, micros, &touched)
-    };
+        let lines = if options.json {
+            vec![json::render(&tree, options, micros, &touched)]
+        } else {
+            text::render(&tree, options, micros, &touched)
+        };
 
-    let mut out = BatchBuilder::new(&[SqlType::TEXT]);
-    for line in lines {
-        out.push([Datum::Text(line.into())]);
-    }
-    Ok(out.finish())
+        let mut out = BatchBuilder::new(&[SqlType::TEXT]);
+        for line in lines {
+            out.push([Datum::Text(line.into())]);
+        }
+        Ok(out.finish())
+    })
 }
 
 /// `r1 (n1), r2 (n3)`.

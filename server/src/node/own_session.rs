@@ -2,6 +2,7 @@
 //! command line, ANALYZE and subscriptions.
 
 use crate::remote::Connection;
+use base::BoxFuture;
 use sql::{CopyFormat, CopyInput, Engine, Field, Format, RowSink};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
@@ -58,10 +59,6 @@ impl RowSink for OwnClient<'_> {
 
     fn parameter_status(&mut self, _: &str, _: &str) {}
 
-    async fn ready(&mut self) -> SqlResult<()> {
-        Ok(())
-    }
-
     fn mark(&self) -> usize {
         0
     }
@@ -70,25 +67,29 @@ impl RowSink for OwnClient<'_> {
         true
     }
 
-    async fn begin_copy_in(&mut self, _: &CopyFormat) -> SqlResult<()> {
-        self.source.as_ref().map(drop).ok_or_else(|| {
-            SqlError::new(sqlstate::FEATURE_NOT_SUPPORTED, "COPY is not possible here")
+    fn begin_copy_in<'a>(&'a mut self, _: &'a CopyFormat) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move {
+            self.source.as_ref().map(drop).ok_or_else(|| {
+                SqlError::new(sqlstate::FEATURE_NOT_SUPPORTED, "COPY is not possible here")
+            })
         })
     }
 
-    async fn copy_data(&mut self) -> SqlResult<CopyInput> {
-        let mut piece = Vec::new();
-        while let Some(source) = self.source.as_mut().filter(|_| piece.len() < PIECE_BYTES) {
-            match source.copy_data().await? {
-                Some(data) => piece.extend(data),
-                None => {
-                    source.finish().await?;
-                    self.source = None;
+    fn copy_data(&mut self) -> BoxFuture<'_, SqlResult<CopyInput>> {
+        Box::pin(async move {
+            let mut piece = Vec::new();
+            while let Some(source) = self.source.as_mut().filter(|_| piece.len() < PIECE_BYTES) {
+                match source.copy_data().await? {
+                    Some(data) => piece.extend(data),
+                    None => {
+                        source.finish().await?;
+                        self.source = None;
+                    }
                 }
             }
-        }
-        self.copied += piece.len() as u64;
-        Ok(if piece.is_empty() { CopyInput::Done } else { CopyInput::Data(piece.into()) })
+            self.copied += piece.len() as u64;
+            Ok(if piece.is_empty() { CopyInput::Done } else { CopyInput::Data(piece.into()) })
+        })
     }
 
     fn begin_copy_out(&mut self, _: &CopyFormat) {}

@@ -254,7 +254,11 @@ impl Client {
 
     /// Sends the output if much has gathered.
     pub(super) async fn flush_if_large(&mut self) -> io::Result<()> {
-        if self.out.len() >= FLUSH_BYTES { self.flush().await } else { Ok(()) }
+        if self.is_output_large() { self.flush().await } else { Ok(()) }
+    }
+
+    pub(super) fn is_output_large(&self) -> bool {
+        self.out.len() >= FLUSH_BYTES
     }
 }
 

@@ -3,8 +3,9 @@
 use super::client::{Client, Shape};
 use super::errors;
 use super::value::{self, Form};
+use base::BoxFuture;
 use plan::Batch;
-use sql::{Charset, CopyFormat, CopyInput, Field, Format, Returned, RowSink};
+use sql::{Backpressure, Charset, CopyFormat, CopyInput, Field, Format, Returned, RowSink};
 use std::borrow::Cow;
 use std::sync::Arc;
 use types::memory::OutOfMemory;
@@ -75,8 +76,11 @@ impl RowSink for Client {
         }
     }
 
-    async fn ready(&mut self) -> SqlResult<()> {
-        self.flush_if_large().await.map_err(|_| gone())
+    fn ready(&mut self) -> Backpressure<'_> {
+        match self.is_output_large() {
+            true => Backpressure::Right(Box::pin(async { self.flush().await.map_err(|_| gone()) })),
+            false => Backpressure::Left(std::future::ready(Ok(()))),
+        }
     }
 
     fn mark(&self) -> usize {
@@ -87,34 +91,40 @@ impl RowSink for Client {
         self.take_back(mark)
     }
 
-    async fn begin_copy_in(&mut self, format: &CopyFormat) -> SqlResult<()> {
-        self.out.copy_in_response(copy_format(format)?);
-        self.input.enter_copy_in();
-        self.flush().await.map_err(|_| gone())
+    fn begin_copy_in<'a>(&'a mut self, format: &'a CopyFormat) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move {
+            self.out.copy_in_response(copy_format(format)?);
+            self.input.enter_copy_in();
+            self.flush().await.map_err(|_| gone())
+        })
     }
 
-    async fn copy_data(&mut self) -> SqlResult<CopyInput> {
-        loop {
-            match self.next_event() {
-                Ok(Some(FrontendEvent::CopyData(data))) => return Ok(CopyInput::Data(data)),
-                Ok(Some(FrontendEvent::CopyDone)) => return Ok(CopyInput::Done),
-                Ok(Some(FrontendEvent::CopyFail(reason))) => return Ok(CopyInput::Fail(reason)),
-                // The input gives no other events during COPY.
-                Ok(Some(_)) => return Err(gone()),
-                Err(error) => {
-                    let message = error.fields.message.into_owned();
-                    return Err(SqlError::new(sqlstate::PROTOCOL_VIOLATION, message));
-                }
-                Ok(None) => {
-                    let failed = |error: std::io::Error| {
-                        error.downcast::<OutOfMemory>().map_or_else(|_| gone(), SqlError::from)
-                    };
-                    if !self.read().await.map_err(failed)? {
-                        return Err(gone());
+    fn copy_data(&mut self) -> BoxFuture<'_, SqlResult<CopyInput>> {
+        Box::pin(async move {
+            loop {
+                match self.next_event() {
+                    Ok(Some(FrontendEvent::CopyData(data))) => return Ok(CopyInput::Data(data)),
+                    Ok(Some(FrontendEvent::CopyDone)) => return Ok(CopyInput::Done),
+                    Ok(Some(FrontendEvent::CopyFail(reason))) => {
+                        return Ok(CopyInput::Fail(reason));
+                    }
+                    // The input gives no other events during COPY.
+                    Ok(Some(_)) => return Err(gone()),
+                    Err(error) => {
+                        let message = error.fields.message.into_owned();
+                        return Err(SqlError::new(sqlstate::PROTOCOL_VIOLATION, message));
+                    }
+                    Ok(None) => {
+                        let failed = |error: std::io::Error| {
+                            error.downcast::<OutOfMemory>().map_or_else(|_| gone(), SqlError::from)
+                        };
+                        if !self.read().await.map_err(failed)? {
+                            return Err(gone());
+                        }
                     }
                 }
             }
-        }
+        })
     }
 
     fn begin_copy_out(&mut self, format: &CopyFormat) {

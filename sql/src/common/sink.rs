@@ -1,8 +1,11 @@
 //! What a connection does for its session: takes rows, tags and notices, gives COPY data.
 
 use ::functions::Charset;
+use base::BoxFuture;
 use bytes::Bytes;
+use futures::future::Either;
 use plan::Batch;
+use std::future::{Ready, ready};
 use std::sync::Arc;
 use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
 
@@ -56,6 +59,9 @@ pub enum CopyInput {
     Fail(String),
 }
 
+/// A wait for the client. It is asked for after every row, so only a real one is boxed.
+pub type Backpressure<'a> = Either<Ready<SqlResult<()>>, BoxFuture<'a, SqlResult<()>>>;
+
 /// The session's way to its client. Messages are buffered in order; `ready` lets them out.
 pub trait RowSink: Send {
     /// Rows of this shape follow. `announce`: send a RowDescription first (simple query). `formats`
@@ -103,7 +109,9 @@ pub trait RowSink: Send {
 
     /// Back-pressure: ends once little enough is buffered. May send. An error means that the
     /// client is gone.
-    fn ready(&mut self) -> impl Future<Output = SqlResult<()>> + Send;
+    fn ready(&mut self) -> Backpressure<'_> {
+        Either::Left(ready(Ok(())))
+    }
 
     /// Where the buffered output ends now, for `rewind`.
     fn mark(&self) -> usize;
@@ -113,10 +121,10 @@ pub trait RowSink: Send {
     fn rewind(&mut self, mark: usize) -> bool;
 
     /// CopyInResponse, flushed.
-    fn begin_copy_in(&mut self, format: &CopyFormat) -> impl Future<Output = SqlResult<()>> + Send;
+    fn begin_copy_in<'a>(&'a mut self, format: &'a CopyFormat) -> BoxFuture<'a, SqlResult<()>>;
 
     /// The next COPY message of the client (Flush and Sync in between are skipped).
-    fn copy_data(&mut self) -> impl Future<Output = SqlResult<CopyInput>> + Send;
+    fn copy_data(&mut self) -> BoxFuture<'_, SqlResult<CopyInput>>;
 
     /// CopyOutResponse.
     fn begin_copy_out(&mut self, format: &CopyFormat);
@@ -145,17 +153,18 @@ macro_rules! forward_sink {
             fn suspended(&mut self) {}
             fn notice(&mut self, _: &types::SqlError) {}
             fn parameter_status(&mut self, _: &str, _: &str) {}
-            async fn ready(&mut self) -> Result<(), types::SqlError> {
-                Ok(())
+            fn begin_copy_in<'a>(
+                &'a mut self,
+                _: &'a $crate::common::sink::CopyFormat,
+            ) -> base::BoxFuture<'a, Result<(), types::SqlError>> {
+                Box::pin(async move {
+                    Err(types::SqlError::internal("COPY has no client here"))
+                })
             }
-            async fn begin_copy_in(
-                &mut self,
-                _: &$crate::common::sink::CopyFormat,
-            ) -> Result<(), types::SqlError> {
-                Err(types::SqlError::internal("COPY has no client here"))
-            }
-            async fn copy_data(&mut self) -> Result<$crate::common::sink::CopyInput, types::SqlError> {
-                Err(types::SqlError::internal("COPY has no client here"))
+            fn copy_data(&mut self) -> base::BoxFuture<'_, Result<$crate::common::sink::CopyInput, types::SqlError>> {
+                Box::pin(async move {
+                    Err(types::SqlError::internal("COPY has no client here"))
+                })
             }
             fn begin_copy_out(&mut self, _: &$crate::common::sink::CopyFormat) {}
             fn copy_out(&mut self, _: &[u8]) -> types::SqlResult<()> {

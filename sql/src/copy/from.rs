@@ -18,12 +18,12 @@ use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Reads rows from the client into the table; how many.
-pub(super) async fn copy_in<S: RowSink>(
+pub(super) async fn copy_in(
     shared: &Arc<SessionState>,
     tx: &mut Transaction,
     target: Target,
     options: &CopyOptions,
-    sink: &mut S,
+    sink: &mut dyn RowSink,
 ) -> SqlResult<u64> {
     let format =
         CopyFormat { is_binary: options.form == CopyForm::Binary, columns: target.positions.len() };

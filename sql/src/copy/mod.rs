@@ -18,61 +18,65 @@ use crate::resolve::statement_context::statement_view;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use ::functions::Charset;
+use base::BoxFuture;
 use options::CopyOptions;
 use sqlparser::ast::{CopyOption, CopySource, CopyTarget, SetExpr, Statement};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Runs COPY; the command tag.
-pub(crate) async fn run<S: RowSink>(
-    shared: &Arc<SessionState>,
-    tx: &mut Transaction,
-    statement: &Statement,
-    sql: &str,
-    sink: &mut S,
-) -> SqlResult<String> {
-    let Statement::Copy { source, to, target, options, payload, .. } = statement else {
-        return Err(SqlError::internal("not COPY"));
-    };
+#[inline(never)]
+pub(crate) fn run<'a>(
+    shared: &'a Arc<SessionState>,
+    tx: &'a mut Transaction,
+    statement: &'a Statement,
+    sql: &'a str,
+    sink: &'a mut dyn RowSink,
+) -> BoxFuture<'a, SqlResult<String>> {
+    Box::pin(async move {
+        let Statement::Copy { source, to, target, options, payload, .. } = statement else {
+            return Err(SqlError::internal("not COPY"));
+        };
 
-    check_places(source, target)?;
+        check_places(source, target)?;
 
-    // The parser has no other place for the condition of COPY FROM … WHERE.
-    let condition = grammar::copy_condition(payload);
-    if *to && condition.is_some() {
-        let message = "WHERE clause not allowed with COPY TO";
-        return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
-    }
+        // The parser has no other place for the condition of COPY FROM … WHERE.
+        let condition = grammar::copy_condition(payload);
+        if *to && condition.is_some() {
+            let message = "WHERE clause not allowed with COPY TO";
+            return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
+        }
 
-    let encoding = shared.guc.lock().show("client_encoding")?;
-    let options = options_of(options, *to, Charset::named(&encoding))?;
+        let encoding = shared.guc.lock().show("client_encoding")?;
+        let options = options_of(options, *to, Charset::named(&encoding))?;
 
-    let view = Arc::new(statement_view(shared, Some(tx)));
-    let count = match (source, to) {
-        (source, true) => out::copy_out(shared, tx, &view, source, &options, sql, sink).await?,
-        (CopySource::Table { table_name, columns }, false) => {
-            let columns = columns.as_slice();
-            let target =
-                target_table::Target::new(shared, tx, &view, table_name, columns, condition)
-                    .await?;
-            options.check_columns(&target.table, &target.positions)?;
-            tx.copied_keys = target.key_lines();
-            let count = from::copy_in(shared, tx, target, &options, sink).await;
+        let view = Arc::new(statement_view(shared, Some(tx)));
+        let count = match (source, to) {
+            (source, true) => out::copy_out(shared, tx, &view, source, &options, sql, sink).await?,
+            (CopySource::Table { table_name, columns }, false) => {
+                let columns = columns.as_slice();
+                let target =
+                    target_table::Target::new(shared, tx, &view, table_name, columns, condition)
+                        .await?;
+                options.check_columns(&target.table, &target.positions)?;
+                tx.copied_keys = target.key_lines();
+                let count = from::copy_in(shared, tx, target, &options, sink).await;
 
-            // Outside of a block it is the commit that checks the keys.
-            if tx.has_run {
-                tx.copied_keys = None;
+                // Outside of a block it is the commit that checks the keys.
+                if tx.has_run {
+                    tx.copied_keys = None;
+                }
+                count?
             }
-            count?
-        }
-        (CopySource::Query(_), false) => {
-            return Err(SqlError::new(
-                sqlstate::SYNTAX_ERROR,
-                "COPY query is only allowed with TO",
-            ));
-        }
-    };
-    Ok(format!("COPY {count}"))
+            (CopySource::Query(_), false) => {
+                return Err(SqlError::new(
+                    sqlstate::SYNTAX_ERROR,
+                    "COPY query is only allowed with TO",
+                ));
+            }
+        };
+        Ok(format!("COPY {count}"))
+    })
 }
 
 fn check_places(source: &CopySource, target: &CopyTarget) -> SqlResult<()> {

@@ -19,14 +19,14 @@ use types::memory::reserve_output;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Sends the rows of a table or query to the client; how many.
-pub(super) async fn copy_out<S: RowSink>(
+pub(super) async fn copy_out(
     shared: &Arc<SessionState>,
     tx: &mut Transaction,
     view: &Arc<StatementContext>,
     source: &CopySource,
     options: &CopyOptions,
     sql: &str,
-    sink: &mut S,
+    sink: &mut dyn RowSink,
 ) -> SqlResult<u64> {
     let settings = shared.settings();
     let planned = plan(shared, view, source, options, sql, &settings)?;
@@ -169,7 +169,7 @@ fn readable(found: &Relation) -> SqlResult<&Arc<Table>> {
 // The data of COPY TO: what stands before the rows, each row, and the end.
 
 impl Writer {
-    fn flush<S: RowSink>(&mut self, sink: &mut S) -> SqlResult<()> {
+    fn flush(&mut self, sink: &mut dyn RowSink) -> SqlResult<()> {
         if self.line.is_empty() {
             return Ok(());
         }

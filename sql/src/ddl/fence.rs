@@ -13,7 +13,7 @@ use crate::transaction::Transaction;
 use crate::transaction::info::{AwaitedLock, Wait};
 use crate::transaction::prepared;
 use base::meta_api::LeaseEpoch;
-use base::{KvError, MonoTime, Timestamp};
+use base::{BoxFuture, KvError, MonoTime, Timestamp};
 use catalog::{
     CatalogChanges, Drain, Fence, FenceOwner, Oid, Pin, Table, TableLock, changes, fence,
 };
@@ -42,7 +42,7 @@ impl Ddl<'_> {
         let is_kept = has_storage_of(new, old) && new.children.len() >= old.children.len();
         match is_kept || !self.tx.fences.has(old.oid) {
             true => Ok(()),
-            false => Box::pin(self.fence_as(old.oid, TableLock::Definition)).await,
+            false => self.fence_as(old.oid, TableLock::Definition).await,
         }
     }
 
@@ -93,38 +93,43 @@ impl Ddl<'_> {
         }
     }
 
-    async fn fence_one(&mut self, table: Oid, mut lock: TableLock) -> SqlResult<()> {
-        if self.is_own(table) || self.has_fenced(table, lock) {
-            return Ok(());
-        }
-
-        // Who has written to the table keeps out others that want it to stay as it is.
-        if lock == TableLock::Share && self.tx.locks_on(table).contains(&TableLock::RowExclusive) {
-            lock = TableLock::ShareRowExclusive;
-        }
-
-        self.tx.fences.claim(table, lock);
-        self.take_turn(table, lock).await?;
-
-        // It does not have to wait for itself. The row of the fence has these locks now.
-        if lock > TableLock::ShareUpdateExclusive {
-            let epoch = self.fence_epoch()?;
-            for pin in self.tx.pins.on(table).filter(|pin| pin.epoch() == epoch) {
-                self.tx.fences.set_taken(table, pin.lock());
+    #[inline(never)]
+    fn fence_one(&mut self, table: Oid, mut lock: TableLock) -> BoxFuture<'_, SqlResult<()>> {
+        Box::pin(async move {
+            if self.is_own(table) || self.has_fenced(table, lock) {
+                return Ok(());
             }
-            self.tx.pins.release(table);
-        }
 
-        // A transaction that is waited for may take a fence itself, which goes first.
-        self.drain(table, lock).await?;
-        while self.wait_for_those_ahead(table, lock).await? {
+            // Who has written to the table keeps out others that want it to stay as it is.
+            if lock == TableLock::Share
+                && self.tx.locks_on(table).contains(&TableLock::RowExclusive)
+            {
+                lock = TableLock::ShareRowExclusive;
+            }
+
+            self.tx.fences.claim(table, lock);
+            self.take_turn(table, lock).await?;
+
+            // It does not have to wait for itself. The row of the fence has these locks now.
+            if lock > TableLock::ShareUpdateExclusive {
+                let epoch = self.fence_epoch()?;
+                for pin in self.tx.pins.on(table).filter(|pin| pin.epoch() == epoch) {
+                    self.tx.fences.set_taken(table, pin.lock());
+                }
+                self.tx.pins.release(table);
+            }
+
+            // A transaction that is waited for may take a fence itself, which goes first.
             self.drain(table, lock).await?;
-        }
+            while self.wait_for_those_ahead(table, lock).await? {
+                self.drain(table, lock).await?;
+            }
 
-        self.tx.fences.set_taken(table, lock);
-        // Rows that others have committed meanwhile are to be seen.
-        self.tx.txn.begin_statement(false);
-        Ok(())
+            self.tx.fences.set_taken(table, lock);
+            // Rows that others have committed meanwhile are to be seen.
+            self.tx.txn.begin_statement(false);
+            Ok(())
+        })
     }
 
     /// Takes a fence as soon as no other session keeps it out.
@@ -267,23 +272,26 @@ impl Ddl<'_> {
 // Waits of statements that need no fence of their own, and who goes first in a cycle.
 
 /// Waits until no other session keeps a lock on a table out.
-pub(crate) async fn wait(
-    shared: &Arc<SessionState>,
-    transaction: &mut Transaction,
+#[inline(never)]
+pub(crate) fn wait<'a>(
+    shared: &'a Arc<SessionState>,
+    transaction: &'a mut Transaction,
     table: Oid,
     lock: TableLock,
-) -> SqlResult<()> {
-    let mut waiting = FenceWaiter::new(shared);
-    let _shown = shared.transaction.wait_for(AwaitedLock::Table(table, lock));
-    let wanted = Fence { owner: shared.fence_owner(), lock };
+) -> BoxFuture<'a, SqlResult<()>> {
+    Box::pin(async move {
+        let mut waiting = FenceWaiter::new(shared);
+        let _shown = shared.transaction.wait_for(AwaitedLock::Table(table, lock));
+        let wanted = Fence { owner: shared.fence_owner(), lock };
 
-    // A transaction with a fence on the table has already waited for the others.
-    while !transaction.fences.has(table) {
-        let (catalog, held) = (shared.engine.catalog().current(), transaction.locks_on(table));
-        let Some(owner) = catalog.in_the_way_of(table, wanted, &held) else { break };
-        waiting.look_or_pass(transaction, table, lock, owner).await?;
-    }
-    Ok(())
+        // A transaction with a fence on the table has already waited for the others.
+        while !transaction.fences.has(table) {
+            let (catalog, held) = (shared.engine.catalog().current(), transaction.locks_on(table));
+            let Some(owner) = catalog.in_the_way_of(table, wanted, &held) else { break };
+            waiting.look_or_pass(transaction, table, lock, owner).await?;
+        }
+        Ok(())
+    })
 }
 
 /// To wait for a table would be a deadlock. As in PostgreSQL, the transaction goes before sessions that

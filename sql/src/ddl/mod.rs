@@ -106,6 +106,7 @@ pub(crate) use temporary::end_temporary;
 use crate::resolve::statement_context::{StatementContext, make_view};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
+use base::BoxFuture;
 use binder::{BindContext, Stored};
 use catalog::{Oid, Table};
 use grammar::Utility;
@@ -130,23 +131,25 @@ pub(crate) struct Ddl<'a> {
 }
 
 /// Runs a DDL statement; the command tag.
-pub(crate) async fn run(
-    shared: &Arc<SessionState>,
-    tx: &mut Transaction,
-    statement: &Statement,
-    sql: &str,
-) -> SqlResult<String> {
-    Ddl::new(shared, tx, sql).statement(statement).await
+#[inline(never)]
+pub(crate) fn run<'a>(
+    shared: &'a Arc<SessionState>,
+    tx: &'a mut Transaction,
+    statement: &'a Statement,
+    sql: &'a str,
+) -> BoxFuture<'a, SqlResult<String>> {
+    Box::pin(async move { Ddl::new(shared, tx, sql).statement(statement).await })
 }
 
 /// Runs a DDL statement without a node in `sqlparser`'s tree.
-pub(crate) async fn run_utility(
-    shared: &Arc<SessionState>,
-    tx: &mut Transaction,
-    utility: &Utility,
-    sql: &str,
-) -> SqlResult<()> {
-    Ddl::new(shared, tx, sql).utility(utility).await
+#[inline(never)]
+pub(crate) fn run_utility<'a>(
+    shared: &'a Arc<SessionState>,
+    tx: &'a mut Transaction,
+    utility: &'a Utility,
+    sql: &'a str,
+) -> BoxFuture<'a, SqlResult<()>> {
+    Box::pin(async move { Ddl::new(shared, tx, sql).utility(utility).await })
 }
 
 impl<'a> Ddl<'a> {

@@ -17,7 +17,7 @@ use crate::transaction::id::{Outcome, TransactionId};
 use crate::transaction::misplaced::warning;
 use crate::transaction::referential::{self, ConstraintModes};
 use crate::transaction::{Transaction, begin, prepared, prepared_reads};
-use base::{KvError, Timestamp};
+use base::{BoxFuture, KvError, Timestamp};
 use catalog::{CatalogChanges, CatalogSnapshot, changes};
 use std::sync::Arc;
 use txn::Isolation;
@@ -131,64 +131,68 @@ pub(super) async fn run_deferred(
 }
 
 /// Commits, then does what DDL has left to be done.
-pub(crate) async fn commit(
+#[inline(never)]
+pub(crate) fn commit(
     shared: &Arc<SessionState>,
     mut transaction: Box<Transaction>,
-) -> SqlResult<()> {
-    let (has_ddl, draw) = match finish(shared, &mut transaction).await {
-        Ok(finished) => finished,
-        Err(error) => {
-            Box::pin(roll_back(shared, transaction)).await;
-            return Err(error);
-        }
-    };
-
-    let copied_keys = transaction.copied_keys.take();
-    let Transaction { mut txn, changes, pins, mut fences, has_garbage, is_read_only, id, .. } =
-        *transaction;
-    let id = id.lock().take();
-    if has_ddl {
-        // Fences go only once the tables certainly are as they were.
-        txn.require_outcome();
-    }
-    let (token, clock) = (shared.cancel.clone(), shared.engine.clock().clone());
-
-    let result = match txn.commit_unless(interruption(&token, &clock)).await {
-        Ok(at) => {
-            // A transaction that has written nothing has no time of its own.
-            let outcome = Outcome::Committed(at.unwrap_or_default());
-            id.into_iter().for_each(|id| id.end(outcome));
-            fences.forget_removed();
-            shared.count_in_database(Counter::Commits);
-            shared.guc.lock().commit();
-
-            // No fence has to wait for this transaction any more.
-            drop(pins);
-
-            let changed_at = at.filter(|_| has_ddl).map(|at| (draw, at));
-            tell_others(shared, changed_at, is_read_only).await;
-            release_fences(fences).await;
-            Ok(())
-        }
-        Err(error) => {
-            // If it was committed, this node must not go on with the old definitions.
-            if let Some(draw) = draw.filter(|_| error.is_ambiguous()) {
-                shared.engine.catalog().publish_later(draw);
+) -> BoxFuture<'_, SqlResult<()>> {
+    Box::pin(async move {
+        let (has_ddl, draw) = match finish(shared, &mut transaction).await {
+            Ok(finished) => finished,
+            Err(error) => {
+                roll_back(shared, transaction).await;
+                return Err(error);
             }
+        };
 
-            // The release of the fences may have to wait, and others need not wait for the pins meanwhile.
-            drop(pins);
-            let changes = has_ddl.then_some(changes);
-            let line = copied_keys.and_then(|keys| keys.context(&error));
-            let error = Box::pin(after_failure(shared, error, id, fences, changes)).await;
-            Err(line.into_iter().fold(error, SqlError::with_context))
+        let copied_keys = transaction.copied_keys.take();
+        let Transaction {
+            mut txn, changes, pins, mut fences, has_garbage, is_read_only, id, ..
+        } = *transaction;
+        let id = id.lock().take();
+        if has_ddl {
+            // Fences go only once the tables certainly are as they were.
+            txn.require_outcome();
         }
-    };
+        let (token, clock) = (shared.cancel.clone(), shared.engine.clock().clone());
 
-    // The transaction's advisory locks go with its end, even if the commit has failed.
-    advisory::end_transaction(shared).await;
-    sweep(shared, has_garbage);
-    result
+        let result = match txn.commit_unless(interruption(&token, &clock)).await {
+            Ok(at) => {
+                // A transaction that has written nothing has no time of its own.
+                let outcome = Outcome::Committed(at.unwrap_or_default());
+                id.into_iter().for_each(|id| id.end(outcome));
+                fences.forget_removed();
+                shared.count_in_database(Counter::Commits);
+                shared.guc.lock().commit();
+
+                // No fence has to wait for this transaction any more.
+                drop(pins);
+
+                let changed_at = at.filter(|_| has_ddl).map(|at| (draw, at));
+                tell_others(shared, changed_at, is_read_only).await;
+                release_fences(fences).await;
+                Ok(())
+            }
+            Err(error) => {
+                // If it was committed, this node must not go on with the old definitions.
+                if let Some(draw) = draw.filter(|_| error.is_ambiguous()) {
+                    shared.engine.catalog().publish_later(draw);
+                }
+
+                // The release of the fences may have to wait, and others need not wait for the pins meanwhile.
+                drop(pins);
+                let changes = has_ddl.then_some(changes);
+                let line = copied_keys.and_then(|keys| keys.context(&error));
+                let error = Box::pin(after_failure(shared, error, id, fences, changes)).await;
+                Err(line.into_iter().fold(error, SqlError::with_context))
+            }
+        };
+
+        // The transaction's advisory locks go with its end, even if the commit has failed.
+        advisory::end_transaction(shared).await;
+        sweep(shared, has_garbage);
+        result
+    })
 }
 
 /// Undoes what the session keeps beside a transaction whose commit has failed; the error for the
@@ -318,17 +322,23 @@ pub(super) fn require_lease(
 }
 
 /// Rolls a transaction back and gives up what it holds.
-pub(crate) async fn roll_back(shared: &Arc<SessionState>, transaction: Box<Transaction>) {
-    let Transaction { txn, pins, fences, has_garbage, id, .. } = *transaction;
-    txn.rollback().await;
-    shared.count_in_database(Counter::Rollbacks);
-    drop(id.lock().take());
-    drop(pins);
-    shared.guc.lock().rollback();
-    notify::after_rollback(shared);
-    release_fences(fences).await;
-    advisory::end_transaction(shared).await;
-    sweep(shared, has_garbage);
+#[inline(never)]
+pub(crate) fn roll_back(
+    shared: &Arc<SessionState>,
+    transaction: Box<Transaction>,
+) -> BoxFuture<'_, ()> {
+    Box::pin(async move {
+        let Transaction { txn, pins, fences, has_garbage, id, .. } = *transaction;
+        txn.rollback().await;
+        shared.count_in_database(Counter::Rollbacks);
+        drop(id.lock().take());
+        drop(pins);
+        shared.guc.lock().rollback();
+        notify::after_rollback(shared);
+        release_fences(fences).await;
+        advisory::end_transaction(shared).await;
+        sweep(shared, has_garbage);
+    })
 }
 
 /// Keys may have been left to be deleted.
@@ -353,7 +363,7 @@ pub(crate) async fn commit_within_budget(
     let _reserved = match types::memory::reserve(transaction.txn.commit_bytes()) {
         Ok(reserved) => reserved,
         Err(refusal) => {
-            Box::pin(roll_back(shared, transaction)).await;
+            roll_back(shared, transaction).await;
             return Err(refusal.into());
         }
     };

@@ -96,12 +96,12 @@ impl Job<'_> {
 
 // The work of a job in an open transaction.
 
-pub(crate) async fn work<S: RowSink>(
+pub(crate) async fn work(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     job: &mut Job<'_>,
     is_alone: bool,
-    sink: &mut S,
+    sink: &mut dyn RowSink,
 ) -> SqlResult<JobResult> {
     match job {
         Job::Plan { statement, planned, params, output, snapshot } => {
@@ -201,17 +201,17 @@ pub(crate) async fn open(
     Ok(Box::new(Reading { run, reader }))
 }
 
-async fn command<S: RowSink>(
+async fn command(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     statement: &Statement,
-    sink: &mut S,
+    sink: &mut dyn RowSink,
 ) -> SqlResult<String> {
     shared.check_read_at()?;
 
     match statement.command() {
         Some(Command::Node(ast)) if statement.class == Class::Copy => {
-            Box::pin(copy::run(shared, transaction, ast, &statement.sql, sink)).await
+            copy::run(shared, transaction, ast, &statement.sql, sink).await
         }
         Some(command) => {
             sending_notices(

@@ -17,7 +17,7 @@ const AT_ONCE: usize = 1_000;
 /// Runs work that does not use the sink.
 pub(crate) fn sending_notices<T>(
     shared: &SessionState,
-    sink: &mut impl RowSink,
+    sink: &mut dyn RowSink,
     mut work: Pin<&mut impl Future<Output = T>>,
 ) -> impl Future<Output = T> {
     let mut due: Option<BoxFuture<'static, ()>> = None;
@@ -42,7 +42,7 @@ pub(crate) fn sending_notices<T>(
     })
 }
 
-fn send(shared: &SessionState, sink: &mut impl RowSink) {
+fn send(shared: &SessionState, sink: &mut dyn RowSink) {
     let sent = shared.notices_sent.load(Ordering::Relaxed);
     let mut unsent: Vec<_> =
         shared.notices.lock().iter().skip(sent).take(AT_ONCE).cloned().collect();

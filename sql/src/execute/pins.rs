@@ -155,7 +155,7 @@ pub(crate) async fn pin_table(
     let wanted = Fence { owner: shared.fence_owner(), lock };
     let held = transaction.locks_on(table);
     if snapshot.in_the_way_of(table, wanted, &held).is_some() {
-        Box::pin(fence::wait(shared, transaction, table, lock)).await?;
+        fence::wait(shared, transaction, table, lock).await?;
         return Err(catalog_changed());
     }
 
@@ -201,7 +201,7 @@ pub(crate) async fn pin_to_read(
         }
         // The table may be another one by then.
         Err(_) => {
-            Box::pin(fence::wait(shared, transaction, table, lock)).await?;
+            fence::wait(shared, transaction, table, lock).await?;
             Err(catalog_changed())
         }
     }

@@ -19,13 +19,13 @@ use txn::Txn;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Runs a plan to its end; the command tag.
-pub(crate) async fn run_plan<S: RowSink>(
+pub(crate) async fn run_plan(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     mut run: Run,
     output: Output<'_>,
     is_alone: bool,
-    sink: &mut S,
+    sink: &mut dyn RowSink,
 ) -> SqlResult<String> {
     prepare_write(shared, transaction, &run.planned).await?;
     let has_rows = run.planned.fields.is_some();
@@ -107,7 +107,7 @@ fn put_off(
 }
 
 /// Sends the rows of queries that rules have added to a statement.
-async fn tell<S: RowSink>(run: &mut Run, sink: &mut S) -> SqlResult<()> {
+async fn tell(run: &mut Run, sink: &mut dyn RowSink) -> SqlResult<()> {
     for told in run.execution.take_rule_results() {
         let fields = told.columns.iter().map(field_of).collect();
         sink.begin_rows(&fields, &[], &run.settings, true);

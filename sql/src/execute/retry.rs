@@ -130,12 +130,12 @@ pub(crate) async fn finish_spills(
 
 /// Runs a job in an open transaction, again after conflicts as far as that is allowed. `attempt` counts how often
 /// the statement has been begun.
-pub(crate) async fn run_with_retries<S: RowSink>(
+pub(crate) async fn run_with_retries(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     job: &mut Job<'_>,
     attempt: &mut u32,
-    sink: &mut S,
+    sink: &mut dyn RowSink,
 ) -> SqlResult<JobResult> {
     let clock = shared.engine.clock().clone();
     let mark = sink.mark();

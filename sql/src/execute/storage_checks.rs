@@ -7,7 +7,7 @@ use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::zoo::Bug;
-use base::{KvError, Timestamp};
+use base::{BoxFuture, KvError, Timestamp};
 use catalog::{Catalog, CatalogError, Fence, Oid, Pin, Table, TableKind, TableLock};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ pub(super) async fn before_reading(
     let doubtful = doubtful(shared, transaction, planned, snapshot.unwrap_or(Timestamp::MAX));
     match doubtful.is_empty() {
         true => Ok(()),
-        false => Box::pin(check_snapshot(shared, transaction, planned, &doubtful)).await,
+        false => check_snapshot(shared, transaction, planned, &doubtful).await,
     }
 }
 
@@ -77,36 +77,39 @@ fn is_shared(transaction: &Transaction, table: &Table) -> bool {
 }
 
 /// Compares tables with their stored descriptors at the snapshot.
-async fn check_snapshot(
-    shared: &SessionState,
-    transaction: &mut Transaction,
-    planned: &CachedPlan,
-    tables: &[&Arc<Table>],
-) -> SqlResult<()> {
-    let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
-    let failed = |error| errors::from_catalog(error, known);
+#[inline(never)]
+fn check_snapshot<'a>(
+    shared: &'a SessionState,
+    transaction: &'a mut Transaction,
+    planned: &'a CachedPlan,
+    tables: &'a [&'a Arc<Table>],
+) -> BoxFuture<'a, SqlResult<()>> {
+    Box::pin(async move {
+        let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
+        let failed = |error| errors::from_catalog(error, known);
 
-    // A leader would pick the time of its last write, which in abandoned storage lies before the DDL.
-    let stays = transaction.txn.drawn_snapshot().is_some();
-    let at = transaction.txn.snapshot().await.map_err(|error| errors::from_kv(error, known))?;
-    for table in tables {
-        if fits(catalog, transaction, table, at).await.map_err(failed)? {
-            continue;
-        }
-        if transaction.stored.catalog_at(at).is_some() {
-            return Err(concurrent_ddl(&table.name));
-        }
+        // A leader would pick the time of its last write, which in abandoned storage lies before the DDL.
+        let stays = transaction.txn.drawn_snapshot().is_some();
+        let at = transaction.txn.snapshot().await.map_err(|error| errors::from_kv(error, known))?;
+        for table in tables {
+            if fits(catalog, transaction, table, at).await.map_err(failed)? {
+                continue;
+            }
+            if transaction.stored.catalog_at(at).is_some() {
+                return Err(concurrent_ddl(&table.name));
+            }
 
-        // The next plan goes by the newest catalog, and by the exact one of a snapshot that stays.
-        catalog.adopt(at, None).await.map_err(failed)?;
-        if stays {
-            let whole = catalog.as_of(at).await.map_err(failed)?;
-            transaction.stored.at(at).whole = Some(Box::new(whole));
-            transaction.changed();
+            // The next plan goes by the newest catalog, and by the exact one of a snapshot that stays.
+            catalog.adopt(at, None).await.map_err(failed)?;
+            if stays {
+                let whole = catalog.as_of(at).await.map_err(failed)?;
+                transaction.stored.at(at).whole = Some(Box::new(whole));
+                transaction.changed();
+            }
+            return Err(catalog_changed());
         }
-        return Err(catalog_changed());
-    }
-    Ok(())
+        Ok(())
+    })
 }
 
 /// True if a snapshot finds its rows of a table under this descriptor.

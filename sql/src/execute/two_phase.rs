@@ -33,7 +33,7 @@ pub(crate) async fn prepare(
     let entry = match list(shared, &mut transaction, identifier).await {
         Ok(entry) => entry,
         Err(error) => {
-            Box::pin(roll_back(shared, transaction)).await;
+            roll_back(shared, transaction).await;
             return Err(error);
         }
     };

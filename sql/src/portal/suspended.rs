@@ -145,13 +145,13 @@ pub(crate) trait TakeRow: Send {
 }
 
 /// Rows go to the client.
-pub(crate) struct Sender<'a, S> {
-    pub sink: &'a mut S,
+pub(crate) struct Sender<'a> {
+    pub sink: &'a mut dyn RowSink,
     /// How many columns it sees: more may follow.
     pub columns: usize,
 }
 
-impl<S: RowSink> TakeRow for Sender<'_, S> {
+impl TakeRow for Sender<'_> {
     fn take(&mut self, row: &[Datum]) -> SqlResult<()> {
         self.sink.row(&row[..self.columns.min(row.len())])
     }

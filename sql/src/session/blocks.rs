@@ -13,6 +13,7 @@ use crate::transaction::failed::Failed;
 use crate::transaction::misplaced::{NO_TRANSACTION, failed_block, outside_block, warning};
 use crate::transaction::{Savepoint, State, Transaction, begin};
 use crate::utility::Command;
+use base::BoxFuture;
 use futures::channel::oneshot;
 use futures::future::{Either, select};
 use grammar::Utility;
@@ -45,48 +46,51 @@ impl Session {
     }
 
     /// Carries out a statement of the class [`Class::Transaction`].
-    pub(super) async fn run_transaction_command<S: RowSink>(
-        &mut self,
-        statement: &ast::Statement,
-        sink: &mut S,
-    ) -> SqlResult<()> {
-        let tag = match statement {
-            ast::Statement::StartTransaction { modes, begin, modifier, .. } => {
-                refuse_modifier(modifier.as_ref())?;
-                self.begin_block(modes)?;
-                if *begin { "BEGIN" } else { "START TRANSACTION" }
-            }
-            _ if let Some(identifier) = grammar::node::first_phase_in(statement) => {
-                self.prepare_block(identifier).await?
-            }
-            ast::Statement::Commit { chain, modifier, .. } => {
-                refuse_modifier(modifier.as_ref())?;
-                self.commit_block(*chain).await?
-            }
-            ast::Statement::Rollback { chain, savepoint: None } => {
-                self.roll_back_block(*chain).await?
-            }
-            ast::Statement::Rollback { savepoint: Some(name), .. } => {
-                self.roll_back_to(&names::fold(name)).await?;
-                "ROLLBACK"
-            }
-            ast::Statement::Savepoint { name } => {
-                self.set_savepoint(names::fold(name))?;
-                "SAVEPOINT"
-            }
-            ast::Statement::ReleaseSavepoint { name } => {
-                self.release_savepoint(&names::fold(name))?;
-                "RELEASE"
-            }
-            other => {
-                return Err(SqlError::internal(format!("not a transaction command: {other}")));
-            }
-        };
+    #[inline(never)]
+    pub(super) fn run_transaction_command<'a>(
+        &'a mut self,
+        statement: &'a ast::Statement,
+        sink: &'a mut dyn RowSink,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move {
+            let tag = match statement {
+                ast::Statement::StartTransaction { modes, begin, modifier, .. } => {
+                    refuse_modifier(modifier.as_ref())?;
+                    self.begin_block(modes)?;
+                    if *begin { "BEGIN" } else { "START TRANSACTION" }
+                }
+                _ if let Some(identifier) = grammar::node::first_phase_in(statement) => {
+                    self.prepare_block(identifier).await?
+                }
+                ast::Statement::Commit { chain, modifier, .. } => {
+                    refuse_modifier(modifier.as_ref())?;
+                    self.commit_block(*chain).await?
+                }
+                ast::Statement::Rollback { chain, savepoint: None } => {
+                    self.roll_back_block(*chain).await?
+                }
+                ast::Statement::Rollback { savepoint: Some(name), .. } => {
+                    self.roll_back_to(&names::fold(name)).await?;
+                    "ROLLBACK"
+                }
+                ast::Statement::Savepoint { name } => {
+                    self.set_savepoint(names::fold(name))?;
+                    "SAVEPOINT"
+                }
+                ast::Statement::ReleaseSavepoint { name } => {
+                    self.release_savepoint(&names::fold(name))?;
+                    "RELEASE"
+                }
+                other => {
+                    return Err(SqlError::internal(format!("not a transaction command: {other}")));
+                }
+            };
 
-        // The client hears of changed parameters before the command is complete.
-        self.send_reports(sink);
-        sink.complete(tag);
-        Ok(())
+            // The client hears of changed parameters before the command is complete.
+            self.send_reports(sink);
+            sink.complete(tag);
+            Ok(())
+        })
     }
 
     fn begin_block(&mut self, modes: &[TransactionMode]) -> SqlResult<()> {
@@ -303,28 +307,33 @@ const UNDO_WAIT: Duration = Duration::from_millis(30);
 
 impl Session {
     /// A statement has failed: its transaction fails with it.
-    pub(super) async fn statement_failed(&mut self) {
-        match std::mem::take(&mut self.state) {
-            State::Idle => self.shared.guc.lock().rollback(),
-            State::Implicit(open) => {
-                self.end_portals();
-                Box::pin(self.roll_back(open)).await;
+    #[inline(never)]
+    pub(super) fn statement_failed(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            match std::mem::take(&mut self.state) {
+                State::Idle => self.shared.guc.lock().rollback(),
+                State::Implicit(open) => {
+                    self.end_portals();
+                    Box::pin(self.roll_back(open)).await;
+                }
+                // Without savepoints the block cannot go on, so all of it is undone now.
+                State::Block(open) if open.savepoints.is_empty() => {
+                    self.end_portals();
+                    Box::pin(self.roll_back(open)).await;
+                    self.state = State::Failed(Failed::RolledBack);
+                }
+                State::Block(open) => {
+                    let failed = match self.shared.interrupted() {
+                        Some(_) => self.undo_spawned(open).await,
+                        None => {
+                            Failed::AtSavepoint(Box::pin(undo(self.shared.clone(), open)).await)
+                        }
+                    };
+                    self.state = State::Failed(failed);
+                }
+                failed => self.state = failed,
             }
-            // Without savepoints the block cannot go on, so all of it is undone now.
-            State::Block(open) if open.savepoints.is_empty() => {
-                self.end_portals();
-                Box::pin(self.roll_back(open)).await;
-                self.state = State::Failed(Failed::RolledBack);
-            }
-            State::Block(open) => {
-                let failed = match self.shared.interrupted() {
-                    Some(_) => self.undo_spawned(open).await,
-                    None => Failed::AtSavepoint(Box::pin(undo(self.shared.clone(), open)).await),
-                };
-                self.state = State::Failed(failed);
-            }
-            failed => self.state = failed,
-        }
+        })
     }
 
     /// Returns to the last savepoint in another task. The client has cancelled the statement, and

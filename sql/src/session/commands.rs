@@ -8,6 +8,7 @@ use crate::locks::advisory;
 use crate::portal::cursors;
 use crate::prepare::prepared::Statement;
 use crate::state::{notify, past};
+use base::BoxFuture;
 use bytestring::ByteString;
 use grammar::{ParsedStatement, is_move};
 use sqlparser::ast::{self, DiscardObject, Set};
@@ -16,50 +17,55 @@ use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// Carries out a statement of the class [`crate::prepare::classify::Class::Session`].
-    pub(super) async fn run_session_command<S: RowSink>(
-        &mut self,
-        statement: &Statement,
-        ast: &ast::Statement,
-        params: &Arc<[Datum]>,
-        output: Output<'_>,
+    #[inline(never)]
+    pub(super) fn run_session_command<'a>(
+        &'a mut self,
+        statement: &'a Statement,
+        ast: &'a ast::Statement,
+        params: &'a Arc<[Datum]>,
+        output: Output<'a>,
         alone: bool,
-        sink: &mut S,
-    ) -> SqlResult<()> {
-        let tag = match ast {
-            ast::Statement::Set(Set::SetTransaction { snapshot: Some(snapshot), .. }) => {
-                let identifier = snapshot.value.clone().into_string().unwrap_or_default();
-                self.import_snapshot(&identifier).await?;
-                "SET".to_owned()
-            }
-            ast::Statement::Set(set) => self.set_and_follow(set).await?,
-            ast::Statement::Reset(reset) => self.reset(&reset.reset)?,
-            ast::Statement::ShowVariable { variable } => {
-                let name = variable.iter().map(names::fold).collect::<Vec<_>>();
-                self.show(&name, output, sink)?
-            }
-            ast::Statement::Discard { object_type } => self.discard(object_type).await?,
-            ast::Statement::Prepare { name, data_types, statement: inner } => {
-                self.prepare_command(statement, name, data_types, inner)?
-            }
-            // The prepared statement sends its own tag.
-            ast::Statement::Execute { name: Some(name), parameters, .. } => {
-                let name = names::simple(name);
-                let sql = &statement.sql;
-                return self.execute_command(&name, parameters, sql, output, alone, sink).await;
-            }
-            ast::Statement::Deallocate { name, .. } => self.deallocate(name)?,
-            ast::Statement::Declare { stmts, .. } => self.declare(statement, stmts, params).await?,
-            ast::Statement::Fetch { name, direction, position, .. } => {
-                let is_move = is_move(position);
-                return self.fetch(&names::fold(name), direction, is_move, output, sink).await;
-            }
-            ast::Statement::Close { cursor } => cursors::close(&self.shared, cursor)?,
-            other => return Err(SqlError::not_supported(format!("{other} is not supported"))),
-        };
+        sink: &'a mut dyn RowSink,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move {
+            let tag = match ast {
+                ast::Statement::Set(Set::SetTransaction { snapshot: Some(snapshot), .. }) => {
+                    let identifier = snapshot.value.clone().into_string().unwrap_or_default();
+                    self.import_snapshot(&identifier).await?;
+                    "SET".to_owned()
+                }
+                ast::Statement::Set(set) => self.set_and_follow(set).await?,
+                ast::Statement::Reset(reset) => self.reset(&reset.reset)?,
+                ast::Statement::ShowVariable { variable } => {
+                    let name = variable.iter().map(names::fold).collect::<Vec<_>>();
+                    self.show(&name, output, sink)?
+                }
+                ast::Statement::Discard { object_type } => self.discard(object_type).await?,
+                ast::Statement::Prepare { name, data_types, statement: inner } => {
+                    self.prepare_command(statement, name, data_types, inner)?
+                }
+                // The prepared statement sends its own tag.
+                ast::Statement::Execute { name: Some(name), parameters, .. } => {
+                    let name = names::simple(name);
+                    let sql = &statement.sql;
+                    return self.execute_command(&name, parameters, sql, output, alone, sink).await;
+                }
+                ast::Statement::Deallocate { name, .. } => self.deallocate(name)?,
+                ast::Statement::Declare { stmts, .. } => {
+                    self.declare(statement, stmts, params).await?
+                }
+                ast::Statement::Fetch { name, direction, position, .. } => {
+                    let is_move = is_move(position);
+                    return self.fetch(&names::fold(name), direction, is_move, output, sink).await;
+                }
+                ast::Statement::Close { cursor } => cursors::close(&self.shared, cursor)?,
+                other => return Err(SqlError::not_supported(format!("{other} is not supported"))),
+            };
 
-        self.send_reports(sink);
-        sink.complete(&tag);
-        Ok(())
+            self.send_reports(sink);
+            sink.complete(&tag);
+            Ok(())
+        })
     }
 
     async fn discard(&mut self, what: &DiscardObject) -> SqlResult<String> {

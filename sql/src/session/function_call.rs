@@ -4,8 +4,9 @@
 use super::Session;
 use crate::common::api::BindParams;
 use crate::common::quote;
-use crate::common::sink::{CopyFormat, CopyInput, Field, Format, RowSink};
+use crate::common::sink::{Backpressure, CopyFormat, CopyInput, Field, Format, RowSink};
 use crate::transaction::misplaced::failed_block;
+use base::BoxFuture;
 use catalog::{FunctionKind, ParameterMode};
 use functions::postgres::{ProcKind, proc_by_oid};
 use std::sync::Arc;
@@ -35,11 +36,11 @@ struct Callee {
 
 impl Session {
     /// FunctionCall: calls a function. It is a transaction by itself unless one is open.
-    pub async fn call_function<S: RowSink>(
+    pub async fn call_function(
         &mut self,
         function: Oid,
         arguments: BindParams,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<Returned> {
         self.follow_read_at().await;
         let result = self.called(function, arguments, sink).await;
@@ -61,11 +62,11 @@ impl Session {
         Err(failed)
     }
 
-    async fn called<S: RowSink>(
+    async fn called(
         &mut self,
         function: Oid,
         arguments: BindParams,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<Returned> {
         if self.is_failed() {
             return Err(failed_block());
@@ -143,12 +144,12 @@ impl Session {
 }
 
 /// Keeps the value of the only row, and lets the client have what else there is to say.
-struct ValueSink<'s, S> {
-    sink: &'s mut S,
+struct ValueSink<'s> {
+    sink: &'s mut dyn RowSink,
     value: Datum,
 }
 
-impl<S: RowSink> RowSink for ValueSink<'_, S> {
+impl RowSink for ValueSink<'_> {
     fn row(&mut self, row: &[Datum]) -> SqlResult<()> {
         self.value = row.first().cloned().unwrap_or(Datum::Null);
         Ok(())
@@ -162,8 +163,8 @@ impl<S: RowSink> RowSink for ValueSink<'_, S> {
         self.sink.parameter_status(name, value);
     }
 
-    async fn ready(&mut self) -> SqlResult<()> {
-        self.sink.ready().await
+    fn ready(&mut self) -> Backpressure<'_> {
+        self.sink.ready()
     }
 
     fn mark(&self) -> usize {
@@ -174,12 +175,12 @@ impl<S: RowSink> RowSink for ValueSink<'_, S> {
         self.sink.rewind(mark)
     }
 
-    async fn begin_copy_in(&mut self, _: &CopyFormat) -> SqlResult<()> {
-        Err(SqlError::internal("a function call reads no COPY data"))
+    fn begin_copy_in<'a>(&'a mut self, _: &'a CopyFormat) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move { Err(SqlError::internal("a function call reads no COPY data")) })
     }
 
-    async fn copy_data(&mut self) -> SqlResult<CopyInput> {
-        Err(SqlError::internal("a function call reads no COPY data"))
+    fn copy_data(&mut self) -> BoxFuture<'_, SqlResult<CopyInput>> {
+        Box::pin(async move { Err(SqlError::internal("a function call reads no COPY data")) })
     }
 
     fn begin_rows(&mut self, _: &Arc<[Field]>, _: &[Format], _: &Settings, _: bool) {}

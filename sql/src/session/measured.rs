@@ -32,13 +32,13 @@ pub(super) struct Begun {
 
 impl Session {
     /// Runs one statement to its end and says so to the sink.
-    pub(super) async fn run<S: RowSink>(
+    pub(super) async fn run(
         &mut self,
         statement: &Statement,
         params: &Arc<[Datum]>,
         output: Output<'_>,
         alone: bool,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
         let begun = self.begin_measuring(statement, params, output.announce);
         let result = match begun.logging.lock_waits {

@@ -28,17 +28,17 @@
 //!     pub async fn connect(self: &Arc<Self>, params: ConnectParams) -> SqlResult<Session>;
 //! }
 //! impl Session {
-//!     pub async fn simple_query<S: RowSink>(&mut self, sql: &str, sink: &mut S) -> SqlResult<()>;
+//!     pub async fn simple_query(&mut self, sql: &str, sink: &mut dyn RowSink) -> SqlResult<()>;
 //!     pub async fn parse(&mut self, name: &str, sql: &str, params: &[Oid]) -> SqlResult<()>;
 //!     pub async fn bind(&mut self, portal: &str, statement: &str, params: BindParams)
 //!         -> SqlResult<()>;
 //!     pub async fn describe_statement(&mut self, name: &str) -> SqlResult<StatementDescription>;
 //!     pub fn describe_portal(&mut self, name: &str) -> SqlResult<PortalDescription>;
-//!     pub async fn execute<S: RowSink>(&mut self, portal: &str, max_rows: u64,
-//!         sync_follows: bool, sink: &mut S) -> SqlResult<()>;
+//!     pub async fn execute(&mut self, portal: &str, max_rows: u64,
+//!         sync_follows: bool, sink: &mut dyn RowSink) -> SqlResult<()>;
 //!     pub fn close_statement(&mut self, name: &str);
 //!     pub fn close_portal(&mut self, name: &str);
-//!     pub async fn sync<S: RowSink>(&mut self, sink: &mut S) -> SqlResult<()>;
+//!     pub async fn sync(&mut self, sink: &mut dyn RowSink) -> SqlResult<()>;
 //!     pub fn status(&self) -> TxnStatus;
 //!     pub fn parameters(&self) -> Vec<(String, String)>;
 //!     pub fn cancel_token(&self) -> Arc<CancelToken>;
@@ -98,7 +98,7 @@ use crate::state::listed_session::SessionInfo;
 use crate::state::notify::Arrived;
 use crate::state::session_state::SessionState;
 use crate::transaction::State;
-use base::Clock;
+use base::{BoxFuture, Clock};
 use catalog::notifications::Notification;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -189,23 +189,26 @@ impl Session {
     }
 
     /// The client is gone: rolls back and drops temporary tables.
-    pub async fn close(mut self) {
-        self.shared.cancel.begin_close();
-        self.shared.portals.retain(|_| false);
-        self.roll_back_open().await;
-        self.move_to(None);
-        if let Err(error) = advisory::unlock_all(&self.shared).await {
-            // A session that wants them finds them abandoned once this one is gone.
-            tracing::warn!(%error, "advisory locks could not be given back");
-        }
-        if self.shared.has_slots.load(Ordering::Relaxed)
-            && let Err(error) = logical::drop_temporary_slots(&self.shared).await
-        {
-            tracing::warn!(%error, "temporary replication slots stay for now");
-        }
-        if let Err(error) = self.drop_temporary_schema().await {
-            tracing::warn!(%error, "temporary tables could not be dropped");
-        }
+    #[inline(never)]
+    pub fn close(mut self) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            self.shared.cancel.begin_close();
+            self.shared.portals.retain(|_| false);
+            self.roll_back_open().await;
+            self.move_to(None);
+            if let Err(error) = advisory::unlock_all(&self.shared).await {
+                // A session that wants them finds them abandoned once this one is gone.
+                tracing::warn!(%error, "advisory locks could not be given back");
+            }
+            if self.shared.has_slots.load(Ordering::Relaxed)
+                && let Err(error) = logical::drop_temporary_slots(&self.shared).await
+            {
+                tracing::warn!(%error, "temporary replication slots stay for now");
+            }
+            if let Err(error) = self.drop_temporary_schema().await {
+                tracing::warn!(%error, "temporary tables could not be dropped");
+            }
+        })
     }
 
     fn engine(&self) -> &Arc<Engine> {
@@ -280,7 +283,7 @@ impl Session {
     }
 
     /// Sends notices that have gathered, in the character set that the client may have asked for.
-    fn send_reports<S: RowSink>(&mut self, sink: &mut S) {
+    fn send_reports(&mut self, sink: &mut dyn RowSink) {
         let mut notices = std::mem::take(&mut *self.shared.notices.lock());
         notices.drain(..self.shared.notices_sent.swap(0, Ordering::Relaxed).min(notices.len()));
 
@@ -306,7 +309,7 @@ impl Session {
     }
 
     /// The same, and parameters that have changed: ReadyForQuery follows.
-    fn send_last_reports<S: RowSink>(&mut self, sink: &mut S) {
+    fn send_last_reports(&mut self, sink: &mut dyn RowSink) {
         self.send_reports(sink);
         for (name, value) in self.shared.guc.lock().take_reports() {
             // `pg_stat_activity` shows this name to other sessions.

@@ -12,6 +12,7 @@ use crate::state::guc::Guc;
 use crate::state::listed_session::SessionInfo;
 use crate::state::session_state::{Random, SessionSequences, SessionState};
 use crate::transaction::State;
+use base::BoxFuture;
 use catalog::{CatalogSnapshot, Database, Oid, Role};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -73,10 +74,13 @@ fn shared_of(
 
 impl Engine {
     /// Starts a session. Errors are FATAL: the connection ends with them.
-    pub async fn connect(self: &Arc<Engine>, params: ConnectParams) -> SqlResult<Session> {
-        let catalog = self.catalog().current();
-        let opened = Session::open(self.clone(), &catalog, params);
-        opened.map_err(|error| error.with_severity(Severity::Fatal))
+    #[inline(never)]
+    pub fn connect(self: &Arc<Engine>, params: ConnectParams) -> BoxFuture<'_, SqlResult<Session>> {
+        Box::pin(async move {
+            let catalog = self.catalog().current();
+            let opened = Session::open(self.clone(), &catalog, params);
+            opened.map_err(|error| error.with_severity(Severity::Fatal))
+        })
     }
 
     /// Starts a session for the server's own work. It needs no login: it is that of the oldest superuser, whatever the

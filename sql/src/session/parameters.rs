@@ -220,11 +220,11 @@ fn timestamp(identifier: &str) -> Option<Timestamp> {
 }
 
 impl Session {
-    pub(super) fn show<S: RowSink>(
+    pub(super) fn show(
         &mut self,
         words: &[String],
         output: Output<'_>,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<String> {
         let settings = self.settings();
         if words == ["all"] {

@@ -16,13 +16,13 @@ use types::{Datum, SqlResult};
 
 impl Session {
     /// True when the statement has been answered; false: it has to go the long way.
-    pub(super) fn read_point<S: RowSink>(
+    pub(super) fn read_point(
         &mut self,
         planned: &Arc<CachedPlan>,
         params: &Arc<[Datum]>,
         output: Output<'_>,
         alone: bool,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<bool> {
         // Only a query for a single row by its key can be answered here.
         let (Some(point), Some(fields)) = (PointRead::of(&planned.plan), &planned.fields) else {

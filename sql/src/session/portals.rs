@@ -35,12 +35,12 @@ impl Session {
     }
 
     /// Execute: runs a portal to its end or for `max_rows` rows (0: no limit).
-    pub async fn execute<S: RowSink>(
+    pub async fn execute(
         &mut self,
         portal: &str,
         max_rows: u64,
         sync_follows: bool,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
         self.shared.cancel.begin_message();
         self.follow_read_at().await;
@@ -52,12 +52,12 @@ impl Session {
         result
     }
 
-    async fn execute_portal<S: RowSink>(
+    async fn execute_portal(
         &mut self,
         name: &str,
         max_rows: u64,
         sync_follows: bool,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
         // The portal is taken out while it runs, because its statement uses the session.
         let Some(mut portal) = self.shared.portals.take(name) else { return Err(no_portal(name)) };
@@ -90,7 +90,7 @@ impl Session {
                 portal.progress = Progress::Done;
                 self.run(&statement, &portal.params, output, alone, sink).await
             }
-            _ => Box::pin(self.execute_part(&mut portal, max_rows, sink)).await,
+            _ => self.execute_part(&mut portal, max_rows, sink).await,
         };
 
         self.end_activity();
@@ -102,42 +102,45 @@ impl Session {
     }
 
     /// Runs a query for some rows and keeps the rest for later.
-    async fn execute_part<S: RowSink>(
-        &mut self,
-        portal: &mut Portal,
+    #[inline(never)]
+    fn execute_part<'a>(
+        &'a mut self,
+        portal: &'a mut Portal,
         max_rows: u64,
-        sink: &mut S,
-    ) -> SqlResult<()> {
-        self.start_statement();
-        // What writes is run, and measured, as a whole.
-        let is_first =
-            matches!(portal.progress, Progress::Fresh) && portal.statement.class == Class::Plan;
-        let is_measured =
-            is_first && portal.statement.plan(&self.view(), &self.settings())?.only_reads();
-        let begun =
-            is_measured.then(|| self.begin_measuring(&portal.statement, &portal.params, false));
-        if let Some(fields) = &portal.fields {
-            let settings = self.output_settings();
-            sink.begin_rows(fields, &portal.formats, &settings, false);
-        }
+        sink: &'a mut dyn RowSink,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move {
+            self.start_statement();
+            // What writes is run, and measured, as a whole.
+            let is_first =
+                matches!(portal.progress, Progress::Fresh) && portal.statement.class == Class::Plan;
+            let is_measured =
+                is_first && portal.statement.plan(&self.view(), &self.settings())?.only_reads();
+            let begun =
+                is_measured.then(|| self.begin_measuring(&portal.statement, &portal.params, false));
+            if let Some(fields) = &portal.fields {
+                let settings = self.output_settings();
+                sink.begin_rows(fields, &portal.formats, &settings, false);
+            }
 
-        // 0 means all rows.
-        let limit = if max_rows == 0 { u64::MAX } else { max_rows };
-        let mut sent = 0;
+            // 0 means all rows.
+            let limit = if max_rows == 0 { u64::MAX } else { max_rows };
+            let mut sent = 0;
 
-        let mut sender = Sender { sink, columns: portal.columns() };
-        let (tag, is_done) = advance(self, portal, limit, &mut sent, &mut sender).await?;
-        if let Some(begun) = begun {
-            self.rows = sent;
-            self.end_measuring(begun, &portal.statement, &portal.params, None);
-        }
-        if is_done {
-            self.send_reports(sink);
-            sink.complete(&tag);
-        } else {
-            sink.suspended();
-        }
-        Ok(())
+            let mut sender = Sender { sink, columns: portal.columns() };
+            let (tag, is_done) = advance(self, portal, limit, &mut sent, &mut sender).await?;
+            if let Some(begun) = begun {
+                self.rows = sent;
+                self.end_measuring(begun, &portal.statement, &portal.params, None);
+            }
+            if is_done {
+                self.send_reports(sink);
+                sink.complete(&tag);
+            } else {
+                sink.suspended();
+            }
+            Ok(())
+        })
     }
 }
 
@@ -246,13 +249,13 @@ impl Session {
     }
 
     /// FETCH; MOVE when the rows are not wanted.
-    pub(super) async fn fetch<S: RowSink>(
+    pub(super) async fn fetch(
         &mut self,
         name: &str,
         direction: &FetchDirection,
         is_move: bool,
         output: Output<'_>,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
         let shared = self.shared.clone();
         let Fetched { moved, fields, formats, columns } =

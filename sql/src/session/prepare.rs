@@ -45,14 +45,14 @@ impl Session {
         Ok("PREPARE".to_owned())
     }
 
-    pub(super) async fn execute_command<S: RowSink>(
+    pub(super) async fn execute_command(
         &mut self,
         name: &str,
         arguments: &[ast::Expr],
         sql: &str,
         output: Output<'_>,
         alone: bool,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
         let statement = self.statement(name)?;
 

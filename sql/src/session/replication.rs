@@ -18,10 +18,10 @@ use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Session {
     /// Query on a replication connection. After START_REPLICATION the caller streams what the answer gives.
-    pub async fn replication_query<S: RowSink>(
+    pub async fn replication_query(
         &mut self,
         text: &ByteString,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<Option<Sender>> {
         let Some(command) = Command::parse(text).transpose() else {
             return self.simple_query(text, sink).await.map(|()| None);
@@ -58,10 +58,10 @@ impl Session {
         self.end_activity();
     }
 
-    async fn replication_command<S: RowSink>(
+    async fn replication_command(
         &mut self,
         command: Command,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<Option<Sender>> {
         if matches!(self.state, State::Failed(_)) {
             return Err(failed_block());
@@ -141,7 +141,7 @@ impl Session {
         Err(misplaced(&format!("CREATE_REPLICATION_SLOT ... (SNAPSHOT {problem}")))
     }
 
-    fn answer<S: RowSink>(&self, names: [&str; 4], row: [Datum; 4], sink: &mut S) -> SqlResult<()> {
+    fn answer(&self, names: [&str; 4], row: [Datum; 4], sink: &mut dyn RowSink) -> SqlResult<()> {
         let ty = |value: &Datum| {
             if matches!(value, Datum::Int4(_)) { SqlType::INT4 } else { SqlType::TEXT }
         };

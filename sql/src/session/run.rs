@@ -13,6 +13,7 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::State;
 use crate::transaction::misplaced::failed_block;
+use base::BoxFuture;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,13 +25,13 @@ const LEASE_PATIENCE: Duration = Duration::from_secs(10);
 
 impl Session {
     /// Runs any statement but those of the class [`Class::Session`] and [`Class::Transaction`].
-    pub(super) async fn run_in_transaction<S: RowSink>(
+    pub(super) async fn run_in_transaction(
         &mut self,
         statement: &Statement,
         params: &Arc<[Datum]>,
         output: Output<'_>,
         alone: bool,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
         self.check_place(statement, output.announce, alone)?;
         self.unreachable_past.clone().map_or(Ok(()), Err)?;
@@ -52,7 +53,7 @@ impl Session {
             _ => Job::Command { statement },
         };
 
-        if let JobResult::Tag(tag) = Box::pin(self.run_job(job, alone, sink)).await? {
+        if let JobResult::Tag(tag) = self.run_job(job, alone, sink).await? {
             self.rows = tag.rsplit(' ').next().and_then(|count| count.parse().ok()).unwrap_or(0);
             self.send_reports(sink);
             sink.complete(&tag);
@@ -61,33 +62,36 @@ impl Session {
     }
 
     /// Runs a job. `alone`: in a transaction of its own that is committed before this returns.
-    pub(super) async fn run_job<S: RowSink>(
-        &mut self,
-        mut job: Job<'_>,
+    #[inline(never)]
+    pub(super) fn run_job<'a>(
+        &'a mut self,
+        mut job: Job<'a>,
         alone: bool,
-        sink: &mut S,
-    ) -> SqlResult<JobResult> {
-        if !self.has_lease() {
-            wait_for_lease(self.shared.clone()).await?;
-            // The catalog may have changed meanwhile.
-            job.plan_again();
-        }
-        let result = match alone {
-            true => self.run_autocommit(job, sink).await,
-            false => self.run_inside(job, sink).await,
-        };
+        sink: &'a mut dyn RowSink,
+    ) -> BoxFuture<'a, SqlResult<JobResult>> {
+        Box::pin(async move {
+            if !self.has_lease() {
+                wait_for_lease(self.shared.clone()).await?;
+                // The catalog may have changed meanwhile.
+                job.plan_again();
+            }
+            let result = match alone {
+                true => self.run_autocommit(job, sink).await,
+                false => self.run_inside(job, sink).await,
+            };
 
-        let in_bulk = self.shared.sequences.lock().end_statement();
-        if !in_bulk.is_empty() {
-            Box::pin(sequence::end_bulk(&self.shared.engine, in_bulk)).await;
-        }
-        result
+            let in_bulk = self.shared.sequences.lock().end_statement();
+            if !in_bulk.is_empty() {
+                Box::pin(sequence::end_bulk(&self.shared.engine, in_bulk)).await;
+            }
+            result
+        })
     }
 
-    async fn run_autocommit<S: RowSink>(
+    async fn run_autocommit(
         &mut self,
         mut job: Job<'_>,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<JobResult> {
         tracing::trace!(target: "statement", "Session::run_autocommit");
 
@@ -149,10 +153,10 @@ impl Session {
         }
     }
 
-    async fn run_inside<S: RowSink>(
+    async fn run_inside(
         &mut self,
         mut job: Job<'_>,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<JobResult> {
         // The session gets the transaction back once the work is done.
         let (mut transaction, is_block) = match std::mem::take(&mut self.state) {

@@ -19,10 +19,10 @@ use types::{Datum, SqlResult};
 
 impl Session {
     /// Query: runs all statements of a query string. Without BEGIN they are one transaction.
-    pub async fn simple_query<S: RowSink>(
+    pub async fn simple_query(
         &mut self,
         sql: &ByteString,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
         tracing::trace!(target: "statement", "Session::simple_query");
         self.begin_activity(sql);
@@ -40,7 +40,7 @@ impl Session {
         result
     }
 
-    async fn query_string<S: RowSink>(&mut self, sql: &ByteString, sink: &mut S) -> SqlResult<()> {
+    async fn query_string(&mut self, sql: &ByteString, sink: &mut dyn RowSink) -> SqlResult<()> {
         self.note_time();
 
         // The unnamed statement and portal do not survive a simple query.
@@ -68,11 +68,11 @@ impl Session {
 
     /// Runs the statements of a query string. A single one commits by itself, several are one
     /// transaction.
-    async fn run_all<S: RowSink>(
+    async fn run_all(
         &mut self,
         sql: &ByteString,
         parsed: Vec<Parsed>,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
         let is_single = parsed.len() == 1;
         let index = (!is_single).then(|| Arc::new(TextIndex::new(sql)));
@@ -113,13 +113,13 @@ impl Session {
     }
 
     /// Runs one statement to its end and says so to the sink. [`Session::run`] measures it.
-    pub(super) async fn run_unmeasured<S: RowSink>(
+    pub(super) async fn run_unmeasured(
         &mut self,
         statement: &Statement,
         params: &Arc<[Datum]>,
         output: Output<'_>,
         alone: bool,
-        sink: &mut S,
+        sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
         self.start_statement();
         if statement.is_empty() {
@@ -130,12 +130,9 @@ impl Session {
         match (statement.class, &statement.ast) {
             // The futures of these commands are large, so they do not lie inside of that of every
             // query.
-            (Class::Transaction, Some(ast)) => {
-                Box::pin(self.run_transaction_command(ast, sink)).await
-            }
+            (Class::Transaction, Some(ast)) => self.run_transaction_command(ast, sink).await,
             (Class::Session, Some(ast)) => {
-                Box::pin(self.run_session_command(statement, ast, params, output, alone, sink))
-                    .await
+                self.run_session_command(statement, ast, params, output, alone, sink).await
             }
             _ => self.run_in_transaction(statement, params, output, alone, sink).await,
         }
@@ -179,7 +176,7 @@ impl Session {
     }
 
     /// Sync: the end of an implicit transaction, which may fail only now.
-    pub async fn sync<S: RowSink>(&mut self, sink: &mut S) -> SqlResult<()> {
+    pub async fn sync(&mut self, sink: &mut dyn RowSink) -> SqlResult<()> {
         let result = self.end_implicit().await;
         if result.is_err() {
             self.statement_failed().await;

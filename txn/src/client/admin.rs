@@ -11,7 +11,7 @@ use base::api::stats::{StatsRequest, StatsResponse};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::codec::{Needs, Since};
 use base::meta_api::{IdKind, MetaRequest, RangeReport};
-use base::{Key, KvResult, NodeId, RangeDescriptor, RangeId, Span, Timestamp};
+use base::{BoxFuture, Key, KvResult, NodeId, RangeDescriptor, RangeId, Span, Timestamp};
 use std::time::Duration;
 
 /// Shortest pause between two pages of garbage collection.
@@ -19,8 +19,9 @@ const GC_PAUSE_MIN: Duration = Duration::from_millis(1);
 
 impl TxnClient {
     /// Sends a cluster operation (transfer, gc…) to the leader of a range.
-    pub async fn admin(&self, range: RangeId, op: RangeOp) -> KvResult<RangeResponse> {
-        self.administer(range, self.core.env.config.outage, op).await
+    #[inline(never)]
+    pub fn admin(&self, range: RangeId, op: RangeOp) -> BoxFuture<'_, KvResult<RangeResponse>> {
+        Box::pin(async move { self.administer(range, self.core.env.config.outage, op).await })
     }
 
     /// The same with another time limit for one attempt.

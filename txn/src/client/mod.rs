@@ -24,7 +24,9 @@ use base::api::get::GetRequest;
 use base::api::increment::{IncrementOp, IncrementRequest, IncrementResponse};
 use base::api::{RangeOp, RangeRequest, RangeResponse, ReadAt};
 use base::meta_api::{IdKind, MetaRequest, MetaResponse};
-use base::{Clock, Key, KvError, KvResult, NodeId, Pushdown, Timestamp, Transport, TxnId};
+use base::{
+    BoxFuture, Clock, Key, KvError, KvResult, NodeId, Pushdown, Timestamp, Transport, TxnId,
+};
 use bytes::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -119,8 +121,9 @@ impl TxnClient {
     }
 
     /// Draws a timestamp from the oracle: greater than every timestamp used before the call.
-    pub async fn now(&self) -> KvResult<Timestamp> {
-        self.core.oracle.now().await
+    #[inline(never)]
+    pub fn now(&self) -> BoxFuture<'_, KvResult<Timestamp>> {
+        Box::pin(async move { self.core.oracle.now().await })
     }
 
     /// Allocates `count` consecutive ids and returns the first.
@@ -136,17 +139,20 @@ impl TxnClient {
     }
 
     /// The same with a timestamp that the caller has just drawn. The counter's new version lies at or above it.
-    pub async fn increment_at(
+    #[inline(never)]
+    pub fn increment_at(
         &self,
         key: Key,
         op: IncrementOp,
         ts: Timestamp,
-    ) -> KvResult<IncrementResponse> {
-        let make = || RangeOp::Increment(IncrementRequest { key: key.clone(), op, ts });
-        match self.at_key(&key, make).await? {
-            RangeResponse::Increment(response) => Ok(response),
-            _ => Err(mismatch("an increment")),
-        }
+    ) -> BoxFuture<'_, KvResult<IncrementResponse>> {
+        Box::pin(async move {
+            let make = || RangeOp::Increment(IncrementRequest { key: key.clone(), op, ts });
+            match self.at_key(&key, make).await? {
+                RangeResponse::Increment(response) => Ok(response),
+                _ => Err(mismatch("an increment")),
+            }
+        })
     }
 
     /// Returns the router, which knows the ranges and their leaders.
@@ -191,8 +197,9 @@ impl TxnClient {
     }
 
     /// Sends a request to the leader of the meta group.
-    pub async fn meta(&self, request: MetaRequest) -> KvResult<MetaResponse> {
-        self.core.meta.call(request).await
+    #[inline(never)]
+    pub fn meta(&self, request: MetaRequest) -> BoxFuture<'_, KvResult<MetaResponse>> {
+        Box::pin(async move { self.core.meta.call(request).await })
     }
 
     /// Sends an operation to the range that holds a key, and repeats it if the range is split or

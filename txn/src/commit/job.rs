@@ -15,7 +15,7 @@ use crate::snapshots::PinnedSnapshot;
 use base::api::{Write, WriteOp};
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
-use base::{Key, KvError, KvResult, Timestamp, TxnId};
+use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -109,19 +109,22 @@ pub(super) struct CommitJob {
 
 impl CommitJob {
     /// Runs the commit. The result says what the transaction still holds.
-    pub(super) async fn run(mut self) -> Done {
-        let result = self.attempts().await;
-        let locks = std::mem::take(&mut self.locks);
+    #[inline(never)]
+    pub(super) fn run(mut self) -> BoxFuture<'static, Done> {
+        Box::pin(async move {
+            let result = self.attempts().await;
+            let locks = std::mem::take(&mut self.locks);
 
-        // The cleanup removes the intents under the old id, so the next run needs another id.
-        if self.has_intents {
-            return Done { result, next: Next::BeginAnew(locks) };
-        }
+            // The cleanup removes the intents under the old id, so the next run needs another id.
+            if self.has_intents {
+                return Done { result, next: Next::BeginAnew(locks) };
+            }
 
-        // With a successful commit the ranges have released the locks.
-        let locks = if result.is_ok() { LockSet::default() } else { locks };
-        let kept = Kept { core: self.core.clone(), txn: self.txn, locks };
-        Done { result, next: Next::GoOn(kept) }
+            // With a successful commit the ranges have released the locks.
+            let locks = if result.is_ok() { LockSet::default() } else { locks };
+            let kept = Kept { core: self.core.clone(), txn: self.txn, locks };
+            Done { result, next: Next::GoOn(kept) }
+        })
     }
 
     /// Tries commit timestamps until one is accepted.

@@ -34,7 +34,7 @@ use crate::run_to_end::RunToEnd;
 use crate::txn::{Isolation, Txn};
 use base::api::lock::{LockStrength, LockWait};
 use base::zoo::Bug;
-use base::{Key, KvError, KvResult, Timestamp, TxnId};
+use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId};
 pub(crate) use batches::Batches;
 use futures::future::{Either, join, select};
 use job::{CommitJob, Done, Next};
@@ -58,8 +58,9 @@ const OUTCOME_WAIT: Duration = Duration::from_millis(100);
 impl Txn {
     /// Commits the transaction and returns its timestamp, or `None` if it wrote nothing. Once
     /// polled, the commit runs to its end even if the future is dropped.
-    pub async fn commit(self) -> KvResult<Option<Timestamp>> {
-        self.commit_unless(pending()).await
+    #[inline(never)]
+    pub fn commit(self) -> BoxFuture<'static, KvResult<Option<Timestamp>>> {
+        Box::pin(async move { self.commit_unless(pending()).await })
     }
 
     /// Commits the transaction, but stops waiting when `interrupt` completes. `Cancelled` then
@@ -78,7 +79,7 @@ impl Txn {
         }
 
         if self.has_spilled() {
-            match select(Box::pin(self.spill_rest()), interrupt.as_mut()).await {
+            match select(self.spill_rest(), interrupt.as_mut()).await {
                 Either::Left((spilled, _)) => spilled?,
                 Either::Right(_) => return Err(KvError::Cancelled),
             }
@@ -116,7 +117,7 @@ impl Txn {
             }
 
             // The wait for the lock can be cancelled, unlike the commit.
-            let waiting = Box::pin(self.wait_to_commit(key, done.next));
+            let waiting = self.wait_to_commit(key, done.next);
             match select(waiting, interrupt.as_mut()).await {
                 Either::Left((id, _)) => txn = id?,
                 Either::Right(_) => return Err(KvError::Cancelled),
@@ -161,7 +162,7 @@ impl Txn {
         };
 
         let clock = self.core.env.clock.clone();
-        let running = RunToEnd::new(clock, Box::pin(job.run()));
+        let running = RunToEnd::new(clock, job.run());
         let outcome = OpenOutcome::new(&self.core, &stage);
 
         let done = match select(running, interrupt).await {
@@ -205,28 +206,31 @@ impl Txn {
     }
 
     /// Waits for the lock that blocked the commit. Returns the transaction id for the next run.
-    async fn wait_to_commit(&mut self, key: Key, next: Next) -> KvResult<TxnId> {
-        match next {
-            Next::GoOn(locks) => {
-                self.locks = locks.take();
-                // Another transaction is in the way, so this lock was lost. Taking it again would hide that.
-                if self.locks.get(&key).is_some_and(|held| held.is_needed) {
-                    return Err(KvError::WriteConflict { key, newer: Timestamp::ZERO });
+    #[inline(never)]
+    fn wait_to_commit(&mut self, key: Key, next: Next) -> BoxFuture<'_, KvResult<TxnId>> {
+        Box::pin(async move {
+            match next {
+                Next::GoOn(locks) => {
+                    self.locks = locks.take();
+                    // Another transaction is in the way, so this lock was lost. Taking it again would hide that.
+                    if self.locks.get(&key).is_some_and(|held| held.is_needed) {
+                        return Err(KvError::WriteConflict { key, newer: Timestamp::ZERO });
+                    }
+                }
+                Next::BeginAnew(lost) => {
+                    // The intents of the last run are abandoned. The next run uses a new id, for which
+                    // nothing was sent.
+                    (self.id, self.kept) = (None, None);
+                    self.take_again(&key, lost).await?;
                 }
             }
-            Next::BeginAnew(lost) => {
-                // The intents of the last run are abandoned. The next run uses a new id, for which
-                // nothing was sent.
-                (self.id, self.kept) = (None, None);
-                self.take_again(&key, lost).await?;
-            }
-        }
 
-        // A key that is only checked keeps its strength: a stronger lock would wait for more.
-        let held = self.locks.get(&key).filter(|_| !self.buffer.contains(&key));
-        let strength = held.map_or(LockStrength::Exclusive, |held| held.strength);
-        self.lock_newest(vec![key], strength, LockWait::Block).await?;
-        self.ensure_id().await
+            // A key that is only checked keeps its strength: a stronger lock would wait for more.
+            let held = self.locks.get(&key).filter(|_| !self.buffer.contains(&key));
+            let strength = held.map_or(LockStrength::Exclusive, |held| held.strength);
+            self.lock_newest(vec![key], strength, LockWait::Block).await?;
+            self.ensure_id().await
+        })
     }
 
     /// Takes the locks again that were lost with the old id. Keeps what was read under the old

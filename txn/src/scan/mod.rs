@@ -9,7 +9,7 @@ use crate::sender::Failed;
 use crate::stretches::part_at;
 use crate::txn::Txn;
 use base::api::ReadAt;
-use base::{Key, KvResult, NodeId, RangeId, Span};
+use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
 use futures::stream::{StreamExt, iter};
 use scanner::{Scanner, request_part};
 
@@ -18,20 +18,23 @@ const PAGE_BYTES: u64 = 4 << 20;
 
 impl Txn {
     /// One page of a span, own buffered writes merged in. Loop while `resume` is set.
-    pub async fn scan(&mut self, request: TxnScan) -> KvResult<TxnScanPage> {
-        if request.span.is_empty() {
-            return Ok(TxnScanPage { more: request.also, ..TxnScanPage::default() });
-        }
-        self.confirm().await?;
-        let page = if request.scatter && !request.reverse {
-            self.scan_scattered(request).await?
-        } else {
-            self.scan_page(request).await?.0
-        };
-        for (range, node) in page.ranges.iter().zip(&page.nodes) {
-            self.touched.add(*range, *node);
-        }
-        Ok(page)
+    #[inline(never)]
+    pub fn scan(&mut self, request: TxnScan) -> BoxFuture<'_, KvResult<TxnScanPage>> {
+        Box::pin(async move {
+            if request.span.is_empty() {
+                return Ok(TxnScanPage { more: request.also, ..TxnScanPage::default() });
+            }
+            self.confirm().await?;
+            let page = if request.scatter && !request.reverse {
+                self.scan_scattered(request).await?
+            } else {
+                self.scan_page(request).await?.0
+            };
+            for (range, node) in page.ranges.iter().zip(&page.nodes) {
+                self.touched.add(*range, *node);
+            }
+            Ok(page)
+        })
     }
 
     /// The next page that is not empty, or the end; and where the rest may be parted.

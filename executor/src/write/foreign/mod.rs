@@ -30,7 +30,7 @@ use crate::host::{Firing, Surroundings, TriggerEvent};
 use crate::kv::Kv;
 use crate::state::Cx;
 use crate::{Context, ExecError};
-use base::Key;
+use base::{BoxFuture, Key};
 use parents::RemovedKey;
 use plan::Plan;
 use plan::physical::WriteTarget;
@@ -220,43 +220,46 @@ impl<'a> QueueRun<'a> {
 
     /// Looks at everything, and at what comes of it; answers what waits for the end of the
     /// transaction.
-    async fn run(&mut self, mut queue: VecDeque<Event>) -> ExecResult<Deferred> {
-        let mut later = Deferred::default();
-        while let Some(event) = queue.pop_front() {
-            // ON DELETE CASCADE may reach many tables, so it must be possible to cancel it.
-            if let Some(error) = self.host.interrupted() {
-                return Err(ExecError::Sql(error));
-            }
-            match event {
-                Event::Wanted { target, number, wanted } => {
-                    self.check_wanted(&target, number, wanted).await?;
+    #[inline(never)]
+    fn run(&mut self, mut queue: VecDeque<Event>) -> BoxFuture<'_, ExecResult<Deferred>> {
+        Box::pin(async move {
+            let mut later = Deferred::default();
+            while let Some(event) = queue.pop_front() {
+                // ON DELETE CASCADE may reach many tables, so it must be possible to cancel it.
+                if let Some(error) = self.host.interrupted() {
+                    return Err(ExecError::Sql(error));
                 }
-                Event::Written { target, number, written } => {
-                    self.check_written(&target, number, written).await?;
-                }
-                Event::Single { target, index, keys } => {
-                    self.check_single(&target, index, keys).await?;
-                }
-                Event::Apart { target, index, rows } => {
-                    self.check_apart(&target, index, rows).await?;
-                }
-                Event::Left { target, number, left } => {
-                    // What an action has changed is looked at after all that waits already.
-                    let more = self.settle_left(&target, number, left).await?;
-                    join(&mut queue, more.now);
-                    later.append(more.later);
-                }
-                Event::Fired { target, number, event, old, new, tables } => {
-                    let Some(trigger) = trigger_at(&target, number) else { continue };
-                    let firing =
-                        Firing { old, new, tables, ..Firing::new(&target, trigger, event) };
+                match event {
+                    Event::Wanted { target, number, wanted } => {
+                        self.check_wanted(&target, number, wanted).await?;
+                    }
+                    Event::Written { target, number, written } => {
+                        self.check_written(&target, number, written).await?;
+                    }
+                    Event::Single { target, index, keys } => {
+                        self.check_single(&target, index, keys).await?;
+                    }
+                    Event::Apart { target, index, rows } => {
+                        self.check_apart(&target, index, rows).await?;
+                    }
+                    Event::Left { target, number, left } => {
+                        // What an action has changed is looked at after all that waits already.
+                        let more = self.settle_left(&target, number, left).await?;
+                        join(&mut queue, more.now);
+                        later.append(more.later);
+                    }
+                    Event::Fired { target, number, event, old, new, tables } => {
+                        let Some(trigger) = trigger_at(&target, number) else { continue };
+                        let firing =
+                            Firing { old, new, tables, ..Firing::new(&target, trigger, event) };
 
-                    let host = self.host.clone();
-                    host.fire(&firing, self.txn).await?;
+                        let host = self.host.clone();
+                        host.fire(&firing, self.txn).await?;
+                    }
                 }
             }
-        }
 
-        Ok(later)
+            Ok(later)
+        })
     }
 }

@@ -7,6 +7,7 @@ use crate::time_slices::in_time_slices;
 use axum::Json;
 use axum::extract::{ConnectInfo, State};
 use axum::http::{HeaderMap, StatusCode};
+use base::BoxFuture;
 use serde::{Deserialize, Serialize};
 use sql::{
     BindParams, CancelToken, ConnectParams, CopyFormat, CopyInput, Field, Format, RowSink, Session,
@@ -286,10 +287,6 @@ impl RowSink for Answer {
 
     fn parameter_status(&mut self, _: &str, _: &str) {}
 
-    async fn ready(&mut self) -> SqlResult<()> {
-        Ok(())
-    }
-
     fn mark(&self) -> usize {
         self.results.len()
     }
@@ -300,12 +297,12 @@ impl RowSink for Answer {
         true
     }
 
-    async fn begin_copy_in(&mut self, _: &CopyFormat) -> SqlResult<()> {
-        Err(no_copy())
+    fn begin_copy_in<'a>(&'a mut self, _: &'a CopyFormat) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move { Err(no_copy()) })
     }
 
-    async fn copy_data(&mut self) -> SqlResult<CopyInput> {
-        Err(no_copy())
+    fn copy_data(&mut self) -> BoxFuture<'_, SqlResult<CopyInput>> {
+        Box::pin(async move { Err(no_copy()) })
     }
 
     fn begin_copy_out(&mut self, _: &CopyFormat) {}

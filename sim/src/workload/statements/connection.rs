@@ -5,7 +5,7 @@ use crate::clients::Clients;
 use crate::executor::Executor;
 use crate::model::{Fate, Model};
 use crate::scenario::Theme;
-use base::{KvError, KvResult};
+use base::{BoxFuture, KvError, KvResult};
 use sql::{
     ConnectParams, CopyFormat, CopyInput, Engine, Field, Format, RowSink, Session, TxnStatus,
 };
@@ -181,16 +181,12 @@ impl RowSink for Numbers {
         true
     }
 
-    async fn ready(&mut self) -> SqlResult<()> {
-        Ok(())
+    fn begin_copy_in<'a>(&'a mut self, _: &'a CopyFormat) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move { Ok(()) })
     }
 
-    async fn begin_copy_in(&mut self, _: &CopyFormat) -> SqlResult<()> {
-        Ok(())
-    }
-
-    async fn copy_data(&mut self) -> SqlResult<CopyInput> {
-        Ok(CopyInput::Done)
+    fn copy_data(&mut self) -> BoxFuture<'_, SqlResult<CopyInput>> {
+        Box::pin(async move { Ok(CopyInput::Done) })
     }
 
     fn copy_out(&mut self, _: &[u8]) -> SqlResult<()> {

@@ -22,7 +22,7 @@ use crate::watch::TxnWatch;
 use base::api::push::{PushRequest, PushResponse};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, Write};
 use base::zoo::Bug;
-use base::{Key, KvError, KvResult, Span, Timestamp, Version};
+use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp, Version};
 use batch::{AT_ONCE_MAX, Batch};
 use cover::Cover;
 use listed::ListedKeys;
@@ -123,21 +123,24 @@ impl Txn {
         self.send_spill(writes).await
     }
 
-    pub(crate) async fn send_spill(&mut self, writes: Vec<Write>) -> KvResult<()> {
-        // The writes are nowhere else any more. If the caller stops waiting, the transaction must not commit.
-        let was_losing = std::mem::replace(&mut self.is_losing_writes, true);
-        let writes = in_order(writes)?;
-        if let Some(first) = writes.first() {
-            if self.spilled.is_none() {
-                self.spilled = Some(self.begin_spilling(&first.key).await?);
+    #[inline(never)]
+    pub(crate) fn send_spill(&mut self, writes: Vec<Write>) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(async move {
+            // The writes are nowhere else any more. If the caller stops waiting, the transaction must not commit.
+            let was_losing = std::mem::replace(&mut self.is_losing_writes, true);
+            let writes = in_order(writes)?;
+            if let Some(first) = writes.first() {
+                if self.spilled.is_none() {
+                    self.spilled = Some(self.begin_spilling(&first.key).await?);
+                }
+                let (core, limit) = (self.core.clone(), self.lock_wait());
+                if let Some(spilled) = &mut self.spilled {
+                    spilled.send(core, writes, limit).await?;
+                }
             }
-            let (core, limit) = (self.core.clone(), self.lock_wait());
-            if let Some(spilled) = &mut self.spilled {
-                spilled.send(core, writes, limit).await?;
-            }
-        }
-        self.is_losing_writes = was_losing;
-        Ok(())
+            self.is_losing_writes = was_losing;
+            Ok(())
+        })
     }
 
     async fn begin_spilling(&mut self, first: &Key) -> KvResult<Box<Spilled>> {
@@ -201,19 +204,22 @@ impl Txn {
     }
 
     /// Before COMMIT: the rest goes the same way, since a prewrite knows nothing of earlier intents.
-    pub(super) async fn spill_rest(&mut self) -> KvResult<()> {
-        if self.spilled.as_ref().is_some_and(|spilled| spilled.listed.is_none()) {
-            let writes = self.buffer.take_from(&Key::MIN);
-            let mut writes = self.locks.add_checks(writes);
-            self.locks.hand_over(&mut writes);
-            self.spill(writes).await?;
-        }
+    #[inline(never)]
+    pub(super) fn spill_rest(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(async move {
+            if self.spilled.as_ref().is_some_and(|spilled| spilled.listed.is_none()) {
+                let writes = self.buffer.take_from(&Key::MIN);
+                let mut writes = self.locks.add_checks(writes);
+                self.locks.hand_over(&mut writes);
+                self.spill(writes).await?;
+            }
 
-        // Intents have to be there before the record says that they count.
-        match Bug::SpillNotAwaited.is_planted() {
-            true => Ok(()),
-            false => self.settle_spilled().await,
-        }
+            // Intents have to be there before the record says that they count.
+            match Bug::SpillNotAwaited.is_planted() {
+                true => Ok(()),
+                false => self.settle_spilled().await,
+            }
+        })
     }
 
     /// Turns all writes and locks into intents. `anchor`: where the record lies if there are none.
