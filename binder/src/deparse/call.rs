@@ -5,9 +5,26 @@ use super::simple::Parent;
 use super::tree::Form;
 use functions::{ARRAY_SLICE, LABELLED, quote_identifier as quoted};
 use plan::HostFunction;
+use plan::expr::equal::same_expr;
 use plan::expr::{Expr, ExprKind};
-use plan::logical::{AggregateCall, WindowCall};
+use plan::logical::{AggregateCall, SortKey, WindowCall};
 use types::{Datum, oid};
+
+/// With DISTINCT a sort key has to read like its argument, whose implicit cast is shown.
+fn printed_order(call: &AggregateCall) -> Vec<SortKey> {
+    let mut order = call.order.clone();
+    for key in order.iter_mut().filter(|_| call.distinct) {
+        if let Some(arg) = call.args.iter().find(|arg| is_conversion_of(arg, &key.expr)) {
+            key.expr = arg.clone();
+        }
+    }
+    order
+}
+
+fn is_conversion_of(expr: &Expr, value: &Expr) -> bool {
+    same_expr(expr, value)
+        || matches!(&expr.kind, ExprKind::Cast { arg, explicit: false } if is_conversion_of(arg, value))
+}
 
 /// The arguments of an aggregate of a user, which are gathered as rows.
 fn row_values(args: &[Expr]) -> Vec<Expr> {
@@ -169,7 +186,7 @@ impl Printer<'_> {
             } else {
                 " ORDER BY "
             });
-            self.sort_keys(&call.order);
+            self.sort_keys(&printed_order(call));
         }
 
         self.filter(call.filter.as_ref());

@@ -182,8 +182,7 @@ impl Printer<'_> {
     /// conditions.
     fn name_outside(&mut self, columns: &[Column], table: &str) {
         for column in columns {
-            let (id, outer) =
-                (self.shown(column.id), (Some(table.to_owned()), column.name.clone()));
+            let (id, outer) = (column.id, (Some(table.to_owned()), column.name.clone()));
             if let Some(inner) = self.columns.insert(id, outer) {
                 self.inner.insert(id, inner);
             }

@@ -46,8 +46,6 @@ impl Printer<'_> {
                 printer.out.push_str(&format!(" {symbol} "));
                 printer.expr(subquery, false);
             }),
-            // A column of USING that has the values of one side.
-            Form::Same(column) => self.column(*column, is_output),
             // A column of USING that belongs to neither side, for example in a FULL JOIN.
             Form::Merged(name) => self.identifier(name),
             Form::System(member, name, table) => {

@@ -272,7 +272,7 @@ impl Printer<'_> {
     }
 
     fn join_alias(&mut self, alias: &JoinAlias) {
-        let first = alias.columns.first().map(|(id, _)| self.shown(*id));
+        let first = alias.columns.first().map(|(id, _)| *id);
         let name = first.and_then(|id| self.columns.get(&id)?.0.clone());
         let name = name.unwrap_or_else(|| alias.name.clone());
         self.alias(&name, true);

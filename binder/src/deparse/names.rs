@@ -45,23 +45,13 @@ impl Printer<'_> {
         let given = || self.columns.get(&column).map(|(_, name)| name.clone());
         match self.written.forms.get(&column) {
             Some(Form::Merged(name)) => given().unwrap_or_else(|| name.clone()),
-            Some(Form::Same(other)) => self.own_name(*other),
             _ => given().unwrap_or_default(),
-        }
-    }
-
-    /// The column of a table that stands for one that USING has merged.
-    pub(super) fn shown(&self, column: ColId) -> ColId {
-        match self.written.forms.get(&column) {
-            Some(Form::Same(other)) => self.shown(*other),
-            _ => column,
         }
     }
 
     /// Swaps the names that the columns of a join with an alias have outside and inside of it.
     pub(super) fn turn(&mut self, columns: &[(ColId, String)]) {
         for (id, _) in columns {
-            let id = &self.shown(*id);
             if let (Some(outer), Some(inner)) = (self.columns.get_mut(id), self.inner.get_mut(id)) {
                 std::mem::swap(outer, inner);
             }

@@ -157,7 +157,7 @@ impl Printer<'_> {
             ExprKind::Column(id, _) => {
                 self.column(id, true);
                 has_name |= match self.written.forms.get(&id) {
-                    Some(Form::Merged(_) | Form::Same(_)) | None => self.own_name(id) == name,
+                    Some(Form::Merged(_)) | None => self.own_name(id) == name,
                     Some(Form::System(_, own, _)) => own == name,
                     Some(_) => false,
                 };

@@ -58,10 +58,8 @@ pub(crate) enum Form {
     RowSubquery(Vec<Expr>, Expr),
     /// A system column of the table reference with this first column: its name, and that of the reference.
     System(ColId, String, String),
-    /// The column that FULL JOIN USING makes of two.
+    /// The column that USING computes: in a FULL JOIN, or by a conversion.
     Merged(String),
-    /// The column that another join makes of two of different types: it shows this one.
-    Same(ColId),
     /// All columns of a table reference as one value, by one of them.
     Row(ColId, SqlType),
 }

@@ -274,7 +274,7 @@ impl Binder<'_> {
                     JoinConstraint::UsingAlias(_, alias) => Some(fold(alias)),
                     _ => None,
                 };
-                (None, self.using_columns(kind, items, merged, computed), alias)
+                (None, self.using_columns(items, merged, computed), alias)
             }
         };
         self.record_join(|left, right| Join {
@@ -291,7 +291,6 @@ impl Binder<'_> {
     /// The columns that USING has merged, each with those of the two sides.
     fn using_columns(
         &mut self,
-        kind: JoinKind,
         items: &[Item],
         merged: &Item,
         computed: &[(ColId, Expr)],
@@ -308,16 +307,9 @@ impl Binder<'_> {
                 column: column.id,
             });
 
-            // A column of neither side shows the one that has its type, if there is one.
+            // A converted value may look unlike that of either side: 1 and 1.00.
             if computed.iter().any(|(id, _)| *id == column.id) {
-                let shows_right = kind == JoinKind::Right
-                    || (kind == JoinKind::Inner && left.ty.oid != column.ty.oid);
-                let (shown, name) = (if shows_right { right } else { left }, column.name.clone());
-                self.record_form(column.id, || match kind {
-                    JoinKind::Full => Form::Merged(name),
-                    _ if shown.ty.oid != column.ty.oid => Form::Merged(name),
-                    _ => Form::Same(shown.id),
-                });
+                self.record_form(column.id, || Form::Merged(column.name.clone()));
             }
         }
         using
