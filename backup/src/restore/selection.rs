@@ -5,9 +5,10 @@
 
 use super::Restore;
 use super::contents::Contents;
+use crate::{KeyLayout, displaced_oids};
 use base::layout::{FIRST_USER_OID, PRIMARY_INDEX, split_key, table_of};
 use base::meta_api::IdKind;
-use base::{Key, Span};
+use base::{Key, Span, Version};
 use bytes::Bytes;
 use catalog::large_objects::LargeObject;
 use catalog::layout::{
@@ -15,7 +16,7 @@ use catalog::layout::{
 };
 use catalog::record::{get_field, record};
 use catalog::wire::Wire;
-use catalog::{Catalog, CatalogSnapshot, Database, Descriptor, Oid, Table, UnknownFields};
+use catalog::{Catalog, CatalogSnapshot, Database, Descriptor, Oid, UnknownFields};
 use jobs::{JobError, JobResult};
 use std::collections::{BTreeMap, BTreeSet};
 use txn::{Isolation, TxnClient, TxnScan};
@@ -30,9 +31,11 @@ pub(super) struct Selection {
     /// Those that were found by their names.
     pub existing: Vec<Oid>,
     pub storages: Vec<Storage>,
+    /// The [`displaced_oids`], if keys name objects. Since [`Version::INTEGRITY`].
+    displaced: Vec<(Oid, Oid)>,
     unknown: UnknownFields,
 }
-record!(Selection { 1: databases, 2: roles, 3: numbers, 4: existing, 5: storages });
+record!(Selection { 1: databases, 2: roles, 3: numbers, 4: existing, 5: storages, 6: displaced });
 
 /// The keys of a table.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -43,9 +46,11 @@ pub(super) struct Storage {
     is_rewritten: bool,
     /// The columns that name objects.
     references: Vec<u32>,
+    /// The indexes with such columns in their keys. Since [`Version::INTEGRITY`].
+    layouts: Vec<KeyLayout>,
     unknown: UnknownFields,
 }
-record!(Storage { 1: id, 2: indexes, 3: is_rewritten, 4: references });
+record!(Storage { 1: id, 2: indexes, 3: is_rewritten, 4: references, 5: layouts });
 
 impl Selection {
     /// Fails if the cluster has something in the way.
@@ -91,8 +96,11 @@ impl Selection {
             .filter_map(|oid| Some(contents.large_objects.get(oid)?.highest))
             .max();
         numbers.extend(allocate(client, &oids, highest.unwrap_or(0)).await?);
-        selection.numbers = numbers.into_iter().collect();
-        selection.storages = selection.storages(contents)?;
+        selection.numbers = numbers.iter().map(|(old, new)| (*old, *new)).collect();
+        selection.storages = selection.storages(contents, client.active_version())?;
+        if selection.storages.iter().any(|storage| !storage.layouts.is_empty()) {
+            selection.displaced = displaced_oids(&numbers);
+        }
         Ok(selection)
     }
 
@@ -134,18 +142,25 @@ impl Selection {
         Ok(oids)
     }
 
-    fn storages(&self, contents: &Contents) -> JobResult<Vec<Storage>> {
+    fn storages(&self, contents: &Contents, active: Version) -> JobResult<Vec<Storage>> {
         let is_renumbered =
             self.numbers.iter().any(|(old, new)| old != new && *old >= FIRST_USER_OID);
         let mut storages = Vec::new();
         for object in contents.objects_in(&self.databases) {
             let Descriptor::Table(table) = object else { continue };
-            let references = if is_renumbered {
-                contents.catalog.columns_naming_objects(table)
-            } else {
-                Vec::new()
-            };
-            check_not_indexed(table, &references)?;
+            let (mut references, mut layouts) = (Vec::new(), Vec::new());
+            if is_renumbered {
+                references = contents.catalog.columns_naming_objects(table);
+                layouts = KeyLayout::of(&contents.catalog, table, &references)?;
+            }
+            // Older nodes would load the keys as they are.
+            if !layouts.is_empty() && active < Version::INTEGRITY {
+                let message = format!(
+                    "table \"{}\" names objects in an index: run \"sharddb cluster upgrade\" before it is restored",
+                    table.name
+                );
+                return Err(JobError::new(sqlstate::FEATURE_NOT_SUPPORTED, message));
+            }
 
             let has_types = table.stored_columns().any(|column| column.ty.oid >= FIRST_USER_OID);
             storages.push(Storage {
@@ -158,6 +173,7 @@ impl Selection {
                     .collect(),
                 is_rewritten: is_renumbered && has_types || !references.is_empty(),
                 references,
+                layouts,
                 ..Storage::default()
             });
         }
@@ -167,11 +183,11 @@ impl Selection {
 
     /// The OID in the cluster.
     pub(super) fn number(&self, old: Oid) -> Oid {
-        self.find(old).unwrap_or(old)
+        self.find(old).or_else(|| paired(&self.displaced, old)).unwrap_or(old)
     }
 
     fn find(&self, old: Oid) -> Option<Oid> {
-        self.numbers.binary_search_by_key(&old, |(old, _)| *old).ok().map(|at| self.numbers[at].1)
+        paired(&self.numbers, old)
     }
 
     /// False if a file with these keys has nothing that is restored.
@@ -197,7 +213,7 @@ impl Selection {
             return Ok(None);
         }
 
-        let mut key = key.to_vec();
+        let mut key = KeyLayout::renumber(&storage.layouts, key, &|oid| self.number(oid))?;
         key[1..5].copy_from_slice(&self.number(table).to_be_bytes());
 
         // The entries of GIN indexes have no value.
@@ -328,14 +344,6 @@ async fn allocate(
     })
 }
 
-/// Keys would need another order.
-fn check_not_indexed(table: &Table, references: &[u32]) -> JobResult<()> {
-    let Some(column) = table.first_indexed(references) else {
-        return Ok(());
-    };
-    let message = format!(
-        "column \"{}\" of table \"{}\" names objects and has an index: it can be restored only into a new cluster",
-        column.name, table.name
-    );
-    Err(JobError::new(sqlstate::FEATURE_NOT_SUPPORTED, message))
+fn paired(pairs: &[(Oid, Oid)], old: Oid) -> Option<Oid> {
+    pairs.binary_search_by_key(&old, |(old, _)| *old).ok().map(|at| pairs[at].1)
 }

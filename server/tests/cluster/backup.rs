@@ -1,6 +1,7 @@
 //! Backup and restore.
 
 mod guarantees;
+mod object_keys;
 
 use crate::bank::Bank;
 use crate::common::{Cluster, connect_to, eventually, fails, one_line, rows, succeeds, value};

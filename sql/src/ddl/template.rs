@@ -1,10 +1,11 @@
-//! CREATE DATABASE … TEMPLATE: every object gets a twin with new OIDs, and its keys are copied as they are.
+//! CREATE DATABASE … TEMPLATE: every object gets a twin with new OIDs, and its keys are copied.
 //!
 //! Sessions may enter the template meanwhile. Its rows are read from one snapshot, and the copy fails if a descriptor has
 //! changed, so it is of one moment.
 
 use super::Ddl;
 use crate::state::errors::catalog_changed;
+use backup::{KeyLayout, displaced_oids};
 use base::Key;
 use base::api::increment::{Counter, IncrementOp};
 use base::layout::{PRIMARY_INDEX, index_span};
@@ -52,6 +53,8 @@ impl Ddl<'_> {
         for old in oids {
             numbers.0.insert(old, self.new_oid().await?);
         }
+        let displaced = displaced_oids(&numbers.0);
+        numbers.0.extend(displaced);
 
         let mut source = self.shared.engine.client().begin(Isolation::RepeatableRead, true);
         let mut counters = Vec::new();
@@ -106,13 +109,7 @@ impl Ddl<'_> {
         let references = catalog.columns_naming_objects(old);
         let is_rewritten = !references.is_empty()
             || old.stored_columns().any(|column| column.ty.oid > BUILT_IN_MAX);
-        if let Some(column) = old.first_indexed(&references) {
-            let message = format!(
-                "column \"{}\" of table \"{}\" names objects and has an index: it cannot be copied",
-                column.name, old.name
-            );
-            return Err(SqlError::not_supported(message));
-        }
+        let layouts = KeyLayout::of(catalog, old, &references)?;
 
         let mut load = self.sorted_load();
         for index in
@@ -125,7 +122,7 @@ impl Ddl<'_> {
                     .await
                     .map_err(|error| self.kv(error))?;
                 for (key, value) in page.rows {
-                    let mut key = key.to_vec();
+                    let mut key = KeyLayout::renumber(&layouts, &key, &|oid| numbers.of(oid))?;
                     key[1..5].copy_from_slice(&new.storage_id.to_be_bytes());
                     let value = match is_rewritten && !value.is_empty() {
                         true => {
