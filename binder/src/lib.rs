@@ -60,7 +60,7 @@ pub use domain::{bind_domain_condition, check_domain_value, parts_of_domain_cond
 pub use expr::Parameters;
 pub use fields::FieldOf;
 pub use names::output_name;
-pub use reg_constant::{folded_name, no_such_object, resolve_reg_constant};
+pub use reg_constant::{folded_name, no_such_object, referenced_reg_type, resolve_reg_constant};
 pub use resolve::returned;
 pub use statement::{bind_definition, bind_in_function, bind_statement};
 pub use stored::{Stored, StoredPart, check_stored, parts_of};

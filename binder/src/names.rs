@@ -14,6 +14,8 @@ fn name_of(expr: &Expr) -> Option<(String, u8)> {
     let strong = |name: &str| Some((name.to_owned(), 2));
 
     match expr {
+        // A reference stands for a literal, which has no name.
+        Expr::Identifier(ident) if grammar::referenced_object(&ident.value).is_some() => None,
         Expr::Identifier(ident) => Some((fold(ident), 2)),
         Expr::CompoundIdentifier(idents) => idents.last().map(|i| (fold(i), 2)),
         // `(t).a[1]` is called `a`.

@@ -2,9 +2,22 @@
 
 use crate::Binder;
 use crate::errors::{undefined_collation, undefined_schema};
-use plan::expr::Expr;
+use crate::notes::Meaning;
+use plan::expr::{Expr, ExprKind};
 use std::sync::Arc;
 use types::{Array, Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
+
+/// A stored text keeps these constants as references, whose names tell their types: `[f:16390:"::regproc"]`.
+const REFERENCES: [(Oid, &str); 3] = [
+    (oid::REGTYPE, "::regtype"),
+    (oid::REGPROC, "::regproc"),
+    (oid::REGPROCEDURE, "::regprocedure"),
+];
+
+/// The type of the constant that a reference with this name stands for.
+pub fn referenced_reg_type(name: &str) -> Option<Oid> {
+    REFERENCES.iter().find(|(_, own)| *own == name).map(|(ty, _)| *ty)
+}
 
 /// Turns the text of a `regclass` (or its kin) into an oid: digits are taken as they are.
 pub fn resolve_reg_constant(
@@ -105,6 +118,36 @@ fn shown_name(reg_type: Oid, text: &str) -> String {
 }
 
 impl Binder<'_> {
+    /// Notes a constant that names an object of a user: a type or function by its OID, others by name.
+    pub(crate) fn note_object(&self, text: &str, object: Oid, ty: SqlType) {
+        let Some(span) = self.literal_span(text).filter(|_| self.notes.is_some()) else { return };
+        let name = REFERENCES.iter().find(|(own, _)| *own == ty.oid).map(|(_, name)| *name);
+
+        match (name, self.context.catalog.reg_type_of(object)) {
+            (Some(name), Some(oid::REGTYPE)) if ty.oid == oid::REGTYPE => {
+                self.note(span, span, || Meaning::Type(object, name.to_owned()))
+            }
+            (Some(name), Some(oid::REGPROC)) if ty.oid != oid::REGTYPE => {
+                self.note(span, span, || Meaning::Function(object, name.to_owned()))
+            }
+            _ => self.note_names(text, &Datum::Oid(object), ty),
+        }
+    }
+
+    /// In `regtype 'mood'` no reference can replace the string. The first note on a place counts.
+    pub(crate) fn note_typed_string(&self, literal: &Expr, ty: SqlType) {
+        let ty = types::base_type(ty);
+        if self.notes.is_some()
+            && types::is_reg(ty.oid)
+            && ty.oid != oid::REGCLASS
+            && let ExprKind::Const(Datum::Text(text)) = &literal.kind
+            && let Ok(Datum::Oid(object)) = resolve_reg_constant(self.context.catalog, ty.oid, text)
+            && object > types::BUILT_IN_MAX
+        {
+            self.note_names(text, &Datum::Oid(object), ty);
+        }
+    }
+
     /// `'{a,b}'::regclass[]`: each element names an object.
     pub(crate) fn reg_array(&self, text: &str, element: Oid, to: SqlType) -> SqlResult<Expr> {
         let names = SqlType::new(oid::TEXT_ARRAY);

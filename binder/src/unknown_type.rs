@@ -62,7 +62,7 @@ impl Binder<'_> {
                     self.note_search_object(text, *object)
                 }
                 (_, Datum::Oid(object)) if *object > types::BUILT_IN_MAX => {
-                    self.note_names(text, &value, to)
+                    self.note_object(text, *object, to)
                 }
                 _ => {}
             }

@@ -105,9 +105,10 @@ impl Binder<'_> {
     }
 
     fn identifier(&mut self, ident: &ast::Ident, scope: &Scope<'_>) -> SqlResult<Expr> {
-        // A stored text names a configuration of text search.
+        // A stored text names a type, a function or an object of text search.
         if let Some(object) = grammar::referenced_object(&ident.value)
-            && let Some(ty) = self.context.catalog.reg_type_of(object)
+            && let Some(ty) = crate::referenced_reg_type(grammar::plain_name(&ident.value))
+                .or_else(|| self.context.catalog.reg_type_of(object))
         {
             return Ok(Expr::constant(types::Datum::Oid(object), SqlType::new(ty)));
         }

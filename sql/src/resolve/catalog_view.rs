@@ -75,10 +75,14 @@ impl CatalogView for StatementContext {
     }
 
     fn reg_type_of(&self, object: Oid) -> Option<Oid> {
-        match self.catalog.object(object)? {
+        match self.catalog.object_with(object)? {
             catalog::Descriptor::SearchConfiguration(_) => Some(types::oid::REGCONFIG),
             catalog::Descriptor::SearchDictionary(_) => Some(types::oid::REGDICTIONARY),
-            _ => None,
+            // Older nodes cannot read the references that stand for other constants.
+            _ if self.shared.engine.client().active_version() < base::Version::INTEGRITY => None,
+            _ if self.is_in_other_database(object) => None,
+            catalog::Descriptor::Function(_) => Some(types::oid::REGPROC),
+            _ => self.type_name(object).map(|_| types::oid::REGTYPE),
         }
     }
 

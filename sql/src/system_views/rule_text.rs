@@ -151,6 +151,10 @@ pub(super) fn unprinted(
 
 /// The name that an object has now, with its schema; the kept one if the catalog does not have it.
 fn present_name(view: &StatementContext, oid: Oid, kept: &str) -> String {
+    if let Some(ty) = binder::referenced_reg_type(kept) {
+        let name = crate::resolve::reg::name(view, ty, oid);
+        return quote::literal(&name.unwrap_or_else(|| oid.to_string()));
+    }
     match view.catalog.object_with(oid).filter(|object| object.oid() == oid) {
         Some(object) => with_schema(view, object.header().schema, object.name()),
         None => quote::identifier(kept),
