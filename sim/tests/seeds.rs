@@ -22,7 +22,6 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
     (Bug::LateCheckIntent, Scenario::References, 200),
     (Bug::RefreshShortCut, Scenario::Serializable, 30),
     (Bug::AdvisoryLockNotChecked, Scenario::Locks, 120),
-    (Bug::ForgottenMeansAborted, Scenario::References, 150),
     (Bug::NoLockMark, Scenario::Locks, 100),
     (Bug::NoDrain, Scenario::Schema, 100),
     (Bug::StalePlanReads, Scenario::Schema, 100),

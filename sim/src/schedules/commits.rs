@@ -24,6 +24,33 @@ pub(super) async fn crash_during_cleanup(script: Script) -> Verdict {
     require(script.read(1).await == Some(1), "an acknowledged commit is lost")
 }
 
+/// A read moves the STAGING record, so the coordinator has to decide. Others commit and forget the transaction before it does.
+pub(super) async fn decision_after_the_record_is_forgotten(script: Script) -> Verdict {
+    script.split(2).await;
+    let mut txn = script.writer(1, 1);
+    txn.put_unconditional(key(2), number(1));
+
+    let [staging, decision] =
+        [Step::Staging, Step::Decision].map(|step| script.trap(step, Moment::Sending));
+    let others = async {
+        let staging = staging.await;
+        script.read(1).await;
+        drop(staging);
+
+        let _decision = decision.await;
+        assert_eq!(script.read(1).await, Some(1), "recovery commits");
+        for _ in 0..2 {
+            script.sleep(200).await;
+            script.collect_garbage().await;
+        }
+    };
+    let (told, ()) = futures::future::join(txn.commit(), others).await;
+    require(
+        told.err().is_none_or(|error| error.is_ambiguous()),
+        "a committed transaction is reported as failed",
+    )
+}
+
 pub(super) async fn read_below_the_safe_point(script: Script) -> Verdict {
     let mut reader = script.begin(2);
     assert_eq!(get(&mut reader, 1).await, Ok(Some(0)));

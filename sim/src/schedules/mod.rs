@@ -55,6 +55,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leaders::merge_with_a_lagging_replica => Some(Bug::MergeDoesNotWait),
         leaders::hot_row_beside_merges => Some(Bug::MergeRefusesCommits),
         commits::crash_during_cleanup => Some(Bug::ResolveBeforeRecord),
+        commits::decision_after_the_record_is_forgotten => Some(Bug::ForgottenMeansAborted),
         commits::read_below_the_safe_point => Some(Bug::SafePointIgnored),
         commits::write_after_a_collected_delete => None,
         commits::serializable_beside_a_reader => None,
