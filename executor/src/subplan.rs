@@ -106,6 +106,7 @@ impl Cx<'_> {
                 .find(test, any, &question.args, &self.state.env())
                 .map(|(place, has_null)| (place.is_some(), has_null))?,
         };
+
         Ok(match found {
             (true, _) => Datum::Bool(any),
             (false, true) => Datum::Null,

@@ -98,5 +98,6 @@ pub(super) async fn properties(source: &mut Connection, name: &str) -> SqlResult
              FROM aclexplode((SELECT datacl FROM {OWN} AND cardinality(datacl) > 0))"
         ),
     ];
+
     source.column(&queries.join("; ")).await
 }

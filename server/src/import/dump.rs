@@ -116,6 +116,7 @@ pub(super) fn translate(statement: &str) -> Option<Translation> {
         ["ALTER", "TABLE", ..] | ["CREATE", "DOMAIN", ..] => own.replace_uuids(),
         _ => {}
     }
+
     (own.sql != statement).then_some(own)
 }
 

@@ -114,6 +114,7 @@ impl Target {
             .filter(|(column, _)| column.generated.is_none())
             .map(|(column, value)| (identifier(&column.name), statement.parameter(column, value)))
             .unzip();
+
         statement.sql = match names.is_empty() {
             true => format!("INSERT INTO {} DEFAULT VALUES", self.name),
             false => format!(

@@ -20,6 +20,7 @@ pub(super) fn of(view: &StatementContext, node: &LogicalPlan) -> BTreeSet<Oid> {
                 search.referenced(table, None);
             }
             LogicalPlan::Delete(_) => search.referencing(table, None),
+
             _ => {
                 let columns = if let LogicalPlan::Update(update) = node {
                     changed_columns(update)

@@ -126,6 +126,7 @@ impl TxnClient {
             is_exact: false,
             locks: LockSet::default(),
             wait: core.env.config.outage,
+
             spilled: None,
             has_intents: false,
             begun: None,
