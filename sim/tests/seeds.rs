@@ -39,7 +39,6 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
     (Bug::DeadSpanNotCut, Scenario::Mixed, 30),
     (Bug::DeadSpanTooYoung, Scenario::Mixed, 30),
     (Bug::LogNotSynced, Scenario::Mixed, 30),
-    (Bug::FrozenRangeServes, Scenario::Mixed, 100),
 ];
 
 /// Seeds of each other theme in a run that names none.

@@ -64,6 +64,13 @@ pub(super) async fn merge_with_a_lagging_replica(script: Script) -> Verdict {
     require(script.cluster.alive() == script.cluster.ids(), "a node could not apply the merge")
 }
 
+/// The left range takes the keys as they were at the freeze, so it could miss a later write.
+pub(super) async fn commit_to_a_frozen_range(script: Script) -> Verdict {
+    script.split(2).await;
+    script.freeze(2).await;
+    require(script.writer(2, 1).commit().await.is_err(), "a frozen range has acknowledged a write")
+}
+
 pub(super) async fn hot_row_beside_merges(script: Script) -> Verdict {
     let bounds = 2..14;
     for row in bounds.clone() {

@@ -53,6 +53,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leaders::commit_across_a_merge => Some(Bug::MergeForgetsReads),
         leaders::transfer_after_a_failed_one => Some(Bug::StaleLocksInherited),
         leaders::merge_with_a_lagging_replica => Some(Bug::MergeDoesNotWait),
+        leaders::commit_to_a_frozen_range => Some(Bug::FrozenRangeServes),
         leaders::hot_row_beside_merges => Some(Bug::MergeRefusesCommits),
         commits::crash_during_cleanup => Some(Bug::ResolveBeforeRecord),
         commits::decision_after_the_record_is_forgotten => Some(Bug::ForgottenMeansAborted),

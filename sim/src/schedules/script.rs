@@ -167,9 +167,19 @@ impl Script {
 
     /// Merges the range that begins at a row into its left neighbour.
     pub(super) async fn merge(&self, row: u32) -> KvResult<()> {
+        self.merge_step(row, MergeStep::Absorb, row - 1).await
+    }
+
+    /// Freezes the range that begins at a row, as a merge does before it takes the keys.
+    pub(super) async fn freeze(&self, row: u32) {
+        let left = self.range_of(row - 1).await.range;
+        self.merge_step(row, MergeStep::Freeze { left }, row).await.expect("a freeze");
+    }
+
+    async fn merge_step(&self, row: u32, step: MergeStep, sent_to: u32) -> KvResult<()> {
         let RangeDescriptor { range: right, epoch, .. } = self.range_of(row).await;
-        let request = MergeRequest { step: MergeStep::Absorb, right, epoch, needs: Needs };
-        self.admin(row - 1, RangeOp::Merge(request)).await
+        let request = MergeRequest { step, right, epoch, needs: Needs };
+        self.admin(sent_to, RangeOp::Merge(request)).await
     }
 
     pub(super) async fn transfer(&self, row: u32, node: u64) -> KvResult<()> {
