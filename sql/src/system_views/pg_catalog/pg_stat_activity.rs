@@ -23,7 +23,11 @@ source! {
         })),
         client_port => told(found, view, found.client.map(|client| int4(client.port()))),
         backend_start => told(found, view, Some(moment(found.started))),
-        xact_start => told(found, view, (found.state != "idle").then_some(Datum::Timestamptz(found.transaction_started))),
+        xact_start => told(found, view, (found.state != "idle").then(|| match found.transaction_started {
+            // Its statement has not begun the transaction yet.
+            0 => moment(found.query_started.max(found.started)),
+            started => Datum::Timestamptz(started),
+        })),
         wait_event_type => told(found, view, wait(found).map(|wait| text(wait.0))),
         wait_event => told(found, view, wait(found).map(|wait| text(wait.1))),
         backend_xid => told(found, view, found.txn.map(|txn| id(txn.unique() as u32))),
