@@ -29,9 +29,6 @@ fn is_right(scenario: &Scenario, mut words: Vec<String>) -> bool {
         words.truncate(lost);
     }
     let expected = scenario.differs.as_ref().unwrap_or(&scenario.reference);
-
-    // On a busy machine the node may first notice that the client has left, and cancel the COPY.
-    words.pop_if(|word| word.ends_with(":57014") && expected.ends_with("G open"));
     let ending = if expected.ends_with("closed") { "closed" } else { "open" };
     loop {
         let ours = words.iter().map(String::as_str).chain([ending]).collect::<Vec<_>>().join(" ");

@@ -53,7 +53,7 @@ async fn pgbench_goes_through_three_nodes_and_back() {
         );
     }
     let mut load = program("pgbench")
-        .args(["-n", "-c", "2", "-R", "25", "-T", "600", &first.url()])
+        .args(["-n", "-c", "2", "-R", "100", "-T", "600", &first.url()])
         .spawn()
         .expect("runs");
 
