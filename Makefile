@@ -79,18 +79,18 @@ crossed: deps rocksdb
 	cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture --test-threads 1 slt::crossed
 
 VENV := $(TARGET)/venv
-TORTURE := $(VENV)/bin/python -m torture $(SHARDDB) --seed $(or $(SEED),1)
+TORTURE := PYTHONPATH=tools $(VENV)/bin/python -m torture $(SHARDDB) --seed $(or $(SEED),1)
 
-$(VENV)/installed: torture/requirements.txt
+$(VENV)/installed: tools/torture/requirements.txt
 	@.ci/install python
 	python3 -m venv $(VENV)
 	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
 	touch $@
 
 python-lints: $(VENV)/installed
-	$(VENV)/bin/ruff format --no-cache --check torture
-	$(VENV)/bin/ruff check --no-cache torture
-	$(VENV)/bin/mypy --strict --cache-dir $(VENV)/mypy torture
+	$(VENV)/bin/ruff format --no-cache --check tools/torture
+	$(VENV)/bin/ruff check --no-cache tools/torture
+	$(VENV)/bin/mypy --strict --cache-dir $(VENV)/mypy tools/torture
 
 torture: build $(VENV)/installed
 	$(TORTURE) --time $(or $(TIME),1800) $(ARGS)

@@ -104,35 +104,35 @@ fn the_flags_of_start_are_listed() {
 #[test]
 fn cluster_settings_are_listed() {
     // The list names each setting by a constant of `base`, or by a literal.
-    let list = declared("sql/src", "const SETTINGS: &[Setting] =", "];");
+    let list = declared("sql/session/src", "const SETTINGS: &[Setting] =", "];");
     let names = list.split("name:").skip(1).flat_map(|rest| {
         let name = rest.split(',').next().expect("a name").trim();
         match name.trim_end_matches(".name") {
             name if name.starts_with('"') => literals(name),
-            name => literals(&declared("base/src", &format!("const {name}: "), ";")),
+            name => literals(&declared("cluster/base/src", &format!("const {name}: "), ";")),
         }
     });
     assert_eq!(documented_names("Cluster settings"), names.collect());
 
-    let seconds = declared("meta/src", "gc_retention: Duration::from_secs(", ")");
+    let seconds = declared("cluster/meta/src", "gc_retention: Duration::from_secs(", ")");
     assert_eq!(documented("Cluster settings", 1)["gc.retention_ms"], format!("{seconds}000"));
 }
 
 #[test]
 fn session_parameters_are_listed() {
     let is_name = |name: &str| name.chars().all(|c| c.is_ascii_lowercase() || c == '_');
-    let names = sources(Path::new("sql/src"))
+    let names = sources(Path::new("sql/session/src"))
         .into_iter()
         .filter(|path| path.iter().any(|part| part == "guc"))
         .flat_map(|path| literals(&read(path)))
         .filter(|text| text.strip_prefix("sharddb.").is_some_and(|n| !n.is_empty() && is_name(n)));
     assert_eq!(documented_names("Session parameters"), names.collect());
 
-    let shift = declared("sql/src", "const TRANSACTION_BYTES_MAX: usize = 1 << ", ";");
+    let shift = declared("sql/session/src", "const TRANSACTION_BYTES_MAX: usize = 1 << ", ";");
     let bytes = 1_u64 << shift.parse::<u32>().expect("a number");
     let defaults = documented("Session parameters", 1);
     assert_eq!(defaults["sharddb.transaction_bytes_max"], bytes.to_string());
 
-    let mebibytes = declared("sql/src/state/guc", "const SPILL_BYTES: usize = ", " << 20;");
+    let mebibytes = declared("sql/session/src/state/guc", "const SPILL_BYTES: usize = ", " << 20;");
     assert_eq!(defaults["sharddb.transaction_spill_bytes"], format!("{mebibytes}MB"));
 }

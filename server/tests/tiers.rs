@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-/// The folders of `sql/src`, lowest tier first. ARCHITECTURE.md says what they hold.
+/// The folders of `sql/session/src`, lowest tier first. ARCHITECTURE.md says what they hold.
 const TIERS: &[&[&str]] = &[
     &["common", "auth"],
     &["state", "transaction", "resolve", "locks", "monitor", "access", "depend"],
@@ -47,9 +47,9 @@ fn tier_of(folder: &str) -> Option<usize> {
     TIERS.iter().position(|tier| tier.contains(&folder))
 }
 
-/// All source files below a folder of `sql/src`, by their paths from there.
+/// All source files below a folder of `sql/session/src`, by their paths from there.
 fn sources(folder: &str) -> Vec<(String, String)> {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../sql/src").join(folder);
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../sql/session/src").join(folder);
     let mut found = Vec::new();
     for entry in fs::read_dir(path).expect("a readable folder") {
         let entry = entry.expect("a directory entry");

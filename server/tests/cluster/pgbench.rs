@@ -1,4 +1,4 @@
-//! `server/perf/pgbench.sh`, short: the built-in scripts in all query modes with 16 clients, no
+//! `tools/perf/pgbench.sh`, short: the built-in scripts in all query modes with 16 clients, no
 //! failed transaction, sums that agree.
 
 use crate::common::Cluster;
@@ -9,7 +9,7 @@ async fn run(nodes: usize) {
     assert!(is_installed, "pgbench is not installed (see .ci/install)");
     let cluster = Cluster::start(nodes).await;
     let address = format!("127.0.0.1:{}", cluster.nodes[nodes - 1].sql);
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/perf/pgbench.sh");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../tools/perf/pgbench.sh");
     let output = Command::new(script).args(["1", "1", &address]).output().expect("bash runs");
     let (shown, errors) =
         (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));

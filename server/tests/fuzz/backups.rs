@@ -1,6 +1,6 @@
 //! The files of a backup. They are changed beneath their compression and checksum, which would stop nearly all else.
 
-#[path = "../../../backup/src/rows.rs"]
+#[path = "../../../jobs/backup/src/rows.rs"]
 #[expect(dead_code, reason = "only the reader is fuzzed")]
 mod rows;
 

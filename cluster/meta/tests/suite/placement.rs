@@ -1,0 +1,284 @@
+//! Placement on a model in which every step succeeds: golden scripts under `testdata/placement`, and
+//! random clusters that have to come to rest.
+
+use base::placement::{Action, PlacementMode, Step};
+use base::{NodeId, RangeId};
+use meta::placement::{Goal, Health, Layout, NodeView, Pending, RangeView, plan};
+use proptest::prelude::*;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+struct Model {
+    layout: Layout,
+    goal: Goal,
+    next_range: u64,
+}
+
+impl Model {
+    fn new() -> Model {
+        let goal = Goal {
+            mode: PlacementMode::Balance,
+            factor: 3,
+            range_bytes_max: 1000,
+            range_load_max: 1000,
+        };
+        Model { layout: Layout::default(), goal, next_range: 0 }
+    }
+
+    /// Adds the next node.
+    fn add_node(&mut self, zone: &str) {
+        self.layout.nodes.push(NodeView {
+            id: NodeId(self.layout.nodes.len() as u64 + 1),
+            zone: zone.into(),
+            health: Health::Live,
+            is_draining: false,
+            is_damaged: false,
+            holds_ranges: true,
+            holds_meta: true,
+            free_bytes: 1 << 40,
+        });
+    }
+
+    fn node(&mut self, id: u64) -> &mut NodeView {
+        &mut self.layout.nodes[id as usize - 1]
+    }
+
+    /// Adds the next group, led by its first voter. The first one is meta.
+    fn add_range(&mut self, voters: Vec<NodeId>, bytes: u64) {
+        let (range, leader) = (self.new_id(), voters[0]);
+        self.layout.ranges.push(RangeView {
+            range,
+            epoch: 1,
+            voters,
+            is_changing: false,
+            load: 0,
+            is_quiet: false,
+            may_merge: false,
+            partner: None,
+            leader,
+            bytes,
+        });
+    }
+
+    fn new_id(&mut self) -> RangeId {
+        self.next_range += 1;
+        RangeId(self.next_range - 1)
+    }
+
+    fn place(&self, range: RangeId) -> usize {
+        let (ranges, usual) = (&self.layout.ranges, range.0 as usize);
+        let is_at = |place: &usize| ranges.get(*place).is_some_and(|own| own.range == range);
+        std::iter::once(usual).chain(0..ranges.len()).find(is_at).expect("the range exists")
+    }
+
+    /// Plans, takes the steps, and returns them as text.
+    fn round(&mut self) -> Vec<String> {
+        let nodes = &self.layout.nodes;
+        let is_up = |node: &NodeId| {
+            matches!(nodes[node.0 as usize - 1].health, Health::Live | Health::Starting)
+        };
+        for range in self.layout.ranges.iter_mut().filter(|range| !is_up(&range.leader)) {
+            range.leader = range.voters.iter().copied().find(is_up).unwrap_or(range.leader);
+        }
+
+        let steps = plan(&self.layout, &self.goal, &Pending::default());
+        let show = |(step, reason): (Step, _)| {
+            self.take(&step);
+            format!("{} {}: {reason}", step.range, step.action)
+        };
+        steps.into_iter().map(show).collect()
+    }
+
+    fn take(&mut self, step: &Step) {
+        let place = self.place(step.range);
+        let range = &mut self.layout.ranges[place];
+        assert_eq!((range.epoch, range.leader), (step.epoch, step.leader), "one step a range");
+        match &step.action {
+            Action::Change { add, remove } => {
+                let least = range.voters.len().min(self.goal.factor);
+                assert!(add.iter().all(|node| !range.voters.contains(node)));
+                range.voters.retain(|node| !remove.contains(node));
+                range.voters.extend(add);
+                assert!(range.voters.len() >= least, "{step:?} loses a voter");
+                range.epoch += 1;
+                if remove.contains(&range.leader) {
+                    range.leader = range.voters[0];
+                }
+            }
+            Action::Transfer(node) => range.leader = *node,
+            Action::Split { .. } | Action::SplitByLoad => {
+                (range.bytes, range.load) = (range.bytes / 2, range.load / 2);
+                let right = RangeView { may_merge: true, ..range.clone() };
+                let range = self.new_id();
+                self.layout.ranges.insert(place + 1, RangeView { range, ..right });
+            }
+            Action::Merge { right, .. } => {
+                let (gone, left) =
+                    (self.layout.ranges.remove(place + 1), &mut self.layout.ranges[place]);
+                assert!(
+                    gone.range == *right
+                        && gone.voters.iter().all(|node| left.voters.contains(node))
+                );
+                left.bytes += gone.bytes;
+            }
+        }
+    }
+
+    /// Takes steps until there are none. Returns the numbers of rounds and steps.
+    fn settle(&mut self) -> (usize, usize) {
+        let rounds: Vec<usize> =
+            (0..100_000).map(|_| self.round().len()).take_while(|steps| *steps > 0).collect();
+        assert!(rounds.len() < 100_000, "it does not come to rest");
+        (rounds.len(), rounds.iter().sum())
+    }
+
+    /// Replicas and leaders of each node.
+    fn counts(&self) -> BTreeMap<NodeId, (usize, usize)> {
+        let mut counts: BTreeMap<_, _> =
+            self.layout.nodes.iter().map(|node| (node.id, (0, 0))).collect();
+        for range in &self.layout.ranges[1..] {
+            range.voters.iter().for_each(|node| counts.entry(*node).or_default().0 += 1);
+            counts.entry(range.leader).or_default().1 += 1;
+        }
+        counts
+    }
+}
+
+fn number(text: &str) -> u64 {
+    text.parse().unwrap_or_else(|_| panic!("{text} is no number"))
+}
+
+fn ids(list: &str) -> Vec<NodeId> {
+    list.split(',').map(|id| NodeId(number(id))).collect()
+}
+
+fn run(model: &mut Model, words: &[&str]) -> String {
+    match words {
+        ["nodes", zones @ ..] => {
+            zones.iter().for_each(|zone| model.add_node(zone.trim_matches('-')))
+        }
+        ["meta", voters] => model.add_range(ids(voters), 0),
+        ["ranges", count, "on", voters, "of", bytes] => {
+            (0..number(count)).for_each(|_| model.add_range(ids(voters), number(bytes)));
+        }
+        ["node", id, state] => {
+            let node = model.node(number(id));
+            match *state {
+                "live" => node.health = Health::Live,
+                "starting" => node.health = Health::Starting,
+                "silent" => node.health = Health::Silent,
+                "dead" => node.health = Health::Dead,
+                "draining" => node.is_draining = true,
+                "damaged" => node.is_damaged = true,
+                "full" => node.free_bytes = 0,
+                "without-meta" => node.holds_meta = false,
+                other => panic!("unknown state {other}"),
+            }
+        }
+        ["range", list, facts @ ..] => {
+            for id in list.split(',') {
+                let place = model.place(RangeId(number(id)));
+                let range = &mut model.layout.ranges[place];
+                match facts {
+                    ["load", load] => range.load = number(load),
+                    ["quiet"] => range.is_quiet = true,
+                    ["automatic"] => range.may_merge = true,
+                    ["partner", first] => range.partner = Some(RangeId(number(first))),
+                    ["leader", node] => range.leader = NodeId(number(node)),
+                    other => panic!("unknown facts {other:?}"),
+                }
+            }
+        }
+        ["factor", factor] => model.goal.factor = number(factor) as usize,
+        ["mode", mode] => model.goal.mode = PlacementMode::parse(mode.as_bytes()).expect("a mode"),
+        ["round"] => {
+            let steps = model.round();
+            return if steps.is_empty() { "nothing".into() } else { steps.join("\n") };
+        }
+        ["settle"] => {
+            let steps = model.settle().1;
+            let show = |(node, (replicas, leaders))| format!("{node} {replicas}/{leaders}");
+            let counts: Vec<String> = model.counts().into_iter().map(show).collect();
+            let meta: Vec<u64> = model.layout.ranges[0].voters.iter().map(|node| node.0).collect();
+            return format!("{steps} steps; replicas/leaders {}; meta {meta:?}", counts.join(", "));
+        }
+        words => panic!("unknown command {words:?}"),
+    }
+    String::new()
+}
+
+#[test]
+fn scripts() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../testdata/placement");
+    testkit::run_scripts(&folder, Model::new, run);
+}
+
+proptest! {
+    #[test]
+    fn any_cluster_comes_to_rest_with_its_voters_in_as_many_zones_as_there_are(
+        zones in prop::collection::vec("[a-d]?", 4..9),
+        ranges in prop::collection::vec((0..9_usize, prop::sample::select(&[1_usize, 3][..]), 0..3000_u64), 1..40),
+        leaving in 0..9_usize,
+uses in prop::collection::vec((any::<bool>(), 0..3000_u64), 40),
+    ) {
+        let mut model = Model::new();
+        zones.iter().for_each(|zone| model.add_node(zone));
+        for (first, count, bytes) in ranges {
+            let voters = (first..first + count).map(|at| NodeId((at % zones.len()) as u64 + 1));
+            model.add_range(voters.collect(), if model.layout.ranges.is_empty() { 0 } else { bytes });
+        }
+        for (range, (is_quiet, load)) in model.layout.ranges.iter_mut().skip(1).zip(uses) {
+            (range.is_quiet, range.may_merge, range.load) = (is_quiet, true, if is_quiet { 0 } else { load });
+            range.bytes /= if is_quiet { 20 } else { 1 };
+        }
+        let leaving = NodeId((leaving % zones.len()) as u64 + 1);
+        model.node(leaving.0).is_draining = true;
+        model.settle();
+
+        let zones_of = |nodes: &[NodeId]| {
+            let zone = |node: &NodeId| match &zones[node.0 as usize - 1] {
+                zone if zone.is_empty() => node.to_string(),
+                zone => zone.clone(),
+            };
+            nodes.iter().map(zone).collect::<std::collections::BTreeSet<_>>().len()
+        };
+        let staying: Vec<NodeId> = model.counts().into_keys().filter(|node| *node != leaving).collect();
+        for range in &model.layout.ranges {
+            prop_assert!(range.voters.len() == 3 && !range.voters.contains(&leaving) && range.bytes <= 1000);
+            prop_assert_eq!(zones_of(&range.voters), zones_of(&staying).min(3));
+        }
+    }
+}
+
+/// The figures of `docs/performance.md`.
+#[test]
+#[ignore = "a model of 200 nodes: `make placement`"]
+#[expect(clippy::disallowed_methods, reason = "it measures")]
+fn a_large_cluster() {
+    let mut model = Model::new();
+    (0..190).for_each(|node| model.add_node(["a", "b", "c", "d", "e"][node % 5]));
+    for range in 0..=100_000_u64 {
+        model.add_range((0..3).map(|at| NodeId((range + at) % 190 + 1)).collect(), 500);
+    }
+
+    let settle = |model: &mut Model, what: &str| {
+        let start = std::time::Instant::now();
+        let (rounds, steps) = model.settle();
+        println!(
+            "{what}: {steps} steps in {rounds} rounds of {:?}",
+            start.elapsed() / (rounds as u32 + 1)
+        );
+    };
+    settle(&mut model, "at rest");
+    model.node(7).health = Health::Dead;
+    settle(&mut model, "a node is dead");
+    (0..10).for_each(|node| model.add_node(["a", "b", "c", "d", "e"][node % 5]));
+    settle(&mut model, "ten nodes join");
+
+    let counts: Vec<_> = model.counts().into_values().filter(|counts| counts.0 > 0).collect();
+    let (replicas, leaders) = (100_000 * 3 / 199, 100_000 / 199);
+    assert_eq!(counts.len(), 199);
+    assert!(counts.iter().all(
+        |own| own.0.abs_diff(replicas) < replicas / 4 && own.1.abs_diff(leaders) < leaders / 4
+    ));
+}
