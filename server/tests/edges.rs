@@ -7,8 +7,9 @@ use std::process::Command;
 
 /// Crate, and the crates of ours that it may import. The binary and the simulator come last.
 const EDGES: &[(&str, &[&str])] = &[
-    ("base", &[]),
-    ("types", &["base"]),
+    ("primitives", &[]),
+    ("base", &["primitives"]),
+    ("types", &["primitives"]),
     ("wire", &[]),
     ("testkit", &[]),
     ("migrate", &[]),
@@ -24,7 +25,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("backup", &["jobs", "catalog", "txn", "types", "base"]),
     ("replication", &["jobs", "catalog", "txn", "types", "base"]),
     ("grammar", &["types"]),
-    ("functions", &["grammar", "types", "base"]),
+    ("functions", &["grammar", "types"]),
     ("plan", &["functions", "grammar", "schema", "types", "base"]),
     ("binder", &["plan", "functions", "grammar", "schema", "types", "base"]),
     ("planner", &["plan", "functions", "grammar", "schema", "types", "base"]),

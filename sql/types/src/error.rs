@@ -266,8 +266,8 @@ impl fmt::Display for SqlError {
 
 impl std::error::Error for SqlError {}
 
-impl From<base::codec::CodecError> for SqlError {
-    fn from(error: base::codec::CodecError) -> Self {
+impl From<primitives::codec::CodecError> for SqlError {
+    fn from(error: primitives::codec::CodecError) -> Self {
         Self::new(crate::sqlstate::DATA_CORRUPTED, error.to_string())
     }
 }

@@ -60,7 +60,6 @@ mod uuid;
 pub mod xml;
 
 pub use array::{Array, ArrayDimension};
-pub use base::codec::Direction;
 pub use datetime::Interval;
 pub use datum::Datum;
 pub use domain::{DomainChecker, about_domain, check_domain, null_of, set_domain_checker};
@@ -73,6 +72,7 @@ pub use jsonb::Jsonb;
 pub use numeric::Numeric;
 pub use oid::Oid;
 pub use parse_cache::ParseCache;
+pub use primitives::codec::Direction;
 pub use range::{Bound, Range};
 pub use record::{Field, Record, RowType, map_fields};
 pub use reg::{descriptor_text, is_reg};

@@ -1,6 +1,8 @@
-//! The memory budget ([`base::memory`]), and what work on values asks of it.
+//! The memory budget ([`primitives::memory`]), and what work on values asks of it.
 
-pub use base::memory::{OutOfMemory, Reservation, SMALL_BYTES, check, is_short, need, reserve};
+pub use primitives::memory::{
+    OutOfMemory, Reservation, SMALL_BYTES, check, is_short, need, reserve,
+};
 
 use crate::size_limits::LARGE_BYTES;
 use crate::{Datum, Jsonb, SqlError, SqlResult, SqlType, oid, sqlstate, text};

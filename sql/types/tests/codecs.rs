@@ -1,6 +1,6 @@
 //! Keys sort as their values compare, rows read back what was written, damaged bytes are refused.
 
-use base::codec::KeyReader;
+use primitives::codec::KeyReader;
 use proptest::prelude::*;
 use std::sync::Arc;
 use types::oid::*;

@@ -84,9 +84,9 @@ impl Rules {
 
         let mut key = Vec::with_capacity(text.len() * 2 + 8);
         let Ok(()) = self.collator().write_sort_key_to(text, &mut key);
-        base::codec::put_bytes(out, &key);
+        primitives::codec::put_bytes(out, &key);
         if self.is_deterministic() {
-            base::codec::put_bytes(out, text.as_bytes());
+            primitives::codec::put_bytes(out, text.as_bytes());
         }
     }
 

@@ -7,7 +7,7 @@
 
 use super::{DEPTH_MAX, Jsonb};
 use crate::numeric;
-use base::codec::{CodecError, KeyReader, put_bytes};
+use primitives::codec::{CodecError, KeyReader, put_bytes};
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 

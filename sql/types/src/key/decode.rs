@@ -5,7 +5,7 @@ use crate::oid::{self, Oid};
 use crate::{
     Array, ArrayDimension, Bound, Datum, Direction, Interval, Range, SqlType, jsonb, numeric,
 };
-use base::codec::{CodecError, KeyReader};
+use primitives::codec::{CodecError, KeyReader};
 use std::sync::Arc;
 
 fn read_range(type_oid: Oid, reader: &mut KeyReader<'_>, depth: u32) -> Result<Range, CodecError> {

@@ -13,7 +13,7 @@ pub use decode::read;
 use crate::collation::{self, Rules};
 use crate::oid::{self, Oid};
 use crate::{Array, Datum, Direction, Range, Record, SqlType, compare, jsonb, numeric};
-use base::codec::{put_bytes, put_f64, put_i16, put_i32, put_i64, put_null, put_present};
+use primitives::codec::{put_bytes, put_f64, put_i16, put_i32, put_i64, put_null, put_present};
 
 /// Markers within arrays and records. The end is lower than all elements, and NULL is higher.
 const END: u8 = 0x00;

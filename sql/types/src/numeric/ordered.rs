@@ -10,7 +10,7 @@
 //! values all bytes after the class are inverted.
 
 use super::{Decimal, Numeric};
-use base::codec::{CodecError, KeyReader};
+use primitives::codec::{CodecError, KeyReader};
 
 const NEG_INFINITY: u8 = 0x01;
 const NEGATIVE: u8 = 0x02;

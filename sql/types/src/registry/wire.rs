@@ -7,7 +7,7 @@ use super::{Composite, Domain, EnumLabel, is_defined};
 use crate::oid::Oid;
 use crate::tuple::{put_row_type, put_sized, put_varint, take_row_type, take_sized, take_varint};
 use crate::{SqlType, tuple};
-use base::codec::CodecError;
+use primitives::codec::CodecError;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -3,7 +3,7 @@
 use super::payload::tag;
 use super::raw::RawValue;
 use super::read::{Fit, Place};
-use base::codec::CodecError;
+use primitives::codec::CodecError;
 use std::sync::Arc;
 
 const ENDS_EARLY: CodecError = CodecError("row: it ends early");

@@ -3,7 +3,7 @@
 use super::payload::{put_numeric, read_numeric};
 use super::varint::{put_framed, put_sized, put_varint, take, take_count, take_sized, take_str};
 use crate::jsonb::Jsonb;
-use base::codec::CodecError;
+use primitives::codec::CodecError;
 
 pub(super) fn put_jsonb(out: &mut Vec<u8>, value: &Jsonb) {
     match value {

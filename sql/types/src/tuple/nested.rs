@@ -6,7 +6,7 @@ use super::varint::{
 };
 use crate::registry::{Composite, composite};
 use crate::{Array, ArrayDimension, Bound, Datum, Field, Range, Record, RowType, SqlType};
-use base::codec::CodecError;
+use primitives::codec::CodecError;
 use std::sync::Arc;
 
 pub(super) fn put_array(out: &mut Vec<u8>, array: &Array) {

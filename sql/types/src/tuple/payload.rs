@@ -8,8 +8,8 @@ use super::nested::{
 use super::varint::{put_framed, put_varint, take, take_array, take_sized, take_varint};
 use crate::registry::composite_of;
 use crate::{Datum, Interval, Numeric};
-use base::codec::CodecError;
 use bytes::Bytes;
+use primitives::codec::CodecError;
 use std::sync::Arc;
 use tag::*;
 

@@ -2,7 +2,7 @@
 
 use super::payload::{NOT_UTF8, read_payload, tag};
 use crate::Datum;
-use base::codec::CodecError;
+use primitives::codec::CodecError;
 
 /// A column's value, not decoded yet.
 #[derive(Clone, Copy, Debug)]

@@ -6,7 +6,7 @@ use super::raw::RawValue;
 use super::varint::take_varint;
 use super::{FIRST_ID, NARROW, WIDE};
 use crate::Datum;
-use base::codec::CodecError;
+use primitives::codec::CodecError;
 use std::sync::Arc;
 
 const ENDS_EARLY: CodecError = CodecError("row: it ends early");

@@ -5,7 +5,7 @@ use super::payload::{is_variable, width};
 use super::varint::{put_sized, put_varint, take, take_count, take_sized, take_varint};
 use super::{FIRST_ID, NARROW, WIDE, put_row_type, take_row_type};
 use crate::Oid;
-use base::codec::CodecError;
+use primitives::codec::CodecError;
 
 /// Deepest nesting that is followed.
 const DEPTH_MAX: u32 = 256;

@@ -1,6 +1,6 @@
 //! Integers of variable length, and bytes with their length in front.
 
-use base::codec::CodecError;
+use primitives::codec::CodecError;
 
 /// Writes what the closure appends with its length in front.
 pub(super) fn put_framed(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
