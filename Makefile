@@ -7,7 +7,7 @@
 # make check     the quick loop: format, and all tests that need neither RocksDB nor a server
 # make simulate  the simulator's long run (docs/reliability.md)
 # make crossed   all SQL scripts with splits, pages of one row and spills, then dumped, restored and copied
-# make deny compose   checks licences and docker-compose.yml, with tools that micromamba installs; CI runs both
+# make deny compose   checks dependencies and docker-compose.yml, with tools that micromamba installs; CI runs both
 # make torture   real processes under faults, for TIME seconds (docs/reliability.md)
 # make upgrade   a rolling upgrade under load from the last release, which it builds unless OLD names its binary
 # make fuzz      a long run of the fuzzer of our parsers (docs/reliability.md)
@@ -61,9 +61,10 @@ clippy:
 edges:
 	cargo test $(QUICKER) --release --locked --workspace --test edges
 
-# Licences, sources and banned crates (deny.toml).
+# Licences, sources, banned crates and advisories (deny.toml).
 deny:
 	.ci/with-tool cargo-deny cargo deny check bans licenses sources
+	.ci/with-tool cargo-deny .ci/advisories
 
 compose: deps rocksdb
 	.ci/with-tool docker-compose cargo test $(QUICKER) --release --locked --workspace --test compose -- --ignored

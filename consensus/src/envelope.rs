@@ -158,6 +158,35 @@ mod tests {
         }
     }
 
+    const RAFT_HEADER: &[u8] = b"\x01\x01\x2a\0\0\0\0\0\0\0";
+
+    #[test]
+    fn an_append_keeps_its_bytes() {
+        let mut message = eraftpb::Message { to: 2, from: 1, term: 7, ..Default::default() };
+        message.set_msg_type(eraftpb::MessageType::MsgAppend);
+        let entry = eraftpb::Entry { term: 7, index: 300, data: "x".into(), ..Default::default() };
+        message.entries.push(entry);
+        let envelope = Envelope { stamp: 42, payload: Payload::Raft(Box::new(message)) };
+
+        let body = b"\x08\x03\x10\x02\x18\x01\x20\x07\x3a\x08\x10\x07\x18\xac\x02\x22\x01x";
+        let bytes = [RAFT_HEADER, body].concat();
+        assert_eq!(envelope.encode(), bytes);
+        assert_eq!(Envelope::decode(&bytes), Ok(envelope));
+    }
+
+    /// Why `deny.toml` may ignore RUSTSEC-2024-0437: the decoder does not descend into groups.
+    #[test]
+    fn nested_groups_are_refused() {
+        // The tags that begin and end a group in the unknown field 20.
+        let groups = |depth| [[0xa3, 1].repeat(depth), [0xa4, 1].repeat(depth)].concat();
+        for depth in [1, 2, 1_000_000] {
+            let body: Vec<u8> = groups(depth);
+            assert_eq!(Envelope::decode(&[RAFT_HEADER, &body].concat()).is_ok(), depth == 1);
+            assert_eq!(eraftpb::Entry::parse_from_bytes(&body).is_ok(), depth == 1);
+            assert_eq!(eraftpb::ConfChangeV2::parse_from_bytes(&body).is_ok(), depth == 1);
+        }
+    }
+
     #[test]
     fn refuses_what_is_cut_or_foreign() {
         let bytes = Envelope::plain(Payload::Hibernate { term: 1, commit: 2 }).encode();

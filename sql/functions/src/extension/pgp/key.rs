@@ -1,9 +1,11 @@
 //! Keys of OpenPGP: those made of a password, and the subkeys for encryption, RSA or ElGamal.
 
-use super::packet::{self, Reader, corrupt, packets, put_number};
+use super::packet::{self, Reader, corrupt, number_of, packets, put_number};
 use super::{Context, Options, cipher, cipher_of, random};
 use crate::extension::cipher::failure;
-use num_bigint::BigUint;
+use crypto_bigint::BoxedUint;
+use crypto_bigint::modular::{BoxedMontyForm, BoxedMontyParams};
+use ctutils::{Choice, CtEq, CtGt, CtSelect};
 use sha1::digest::DynDigest;
 use sha1::{Digest, Sha1};
 use types::SqlResult;
@@ -100,9 +102,9 @@ pub(super) struct Key {
     pub(super) id: Vec<u8>,
     algorithm: u8,
     /// The modulus, and then RSA's exponent, or ElGamal's generator and power.
-    public: Vec<BigUint>,
+    public: Vec<BoxedUint>,
     /// The secret exponent.
-    secret: BigUint,
+    secret: BoxedUint,
 }
 
 fn checksum(bytes: &[u8]) -> [u8; 2] {
@@ -125,14 +127,14 @@ impl Key {
         let public = (0..if algorithm == ELGAMAL { 3 } else { 2 })
             .map(|_| rest.number())
             .collect::<SqlResult<Vec<_>>>()?;
-        if public[0].bits() < 512 {
+        if public[0].bit_width_vartime() < 512 {
             return Err(failure("Public key too short"));
         }
         let own = &body[..body.len() - rest.0.len()];
         let id = Sha1::digest([&[0x99][..], &(own.len() as u16).to_be_bytes(), own].concat())[12..]
             .to_vec();
         Ok((
-            Key { id, algorithm, public, secret: BigUint::ZERO },
+            Key { id, algorithm, public, secret: BoxedUint::zero() },
             (*tag == packet::SECRET_SUBKEY).then_some(rest.0),
         ))
     }
@@ -181,8 +183,8 @@ impl Key {
         context: Context<'_, '_>,
     ) -> SqlResult<Vec<u8>> {
         let (modulus, mut out) =
-            (&self.public[0], [&[3][..], &self.id, &[self.algorithm]].concat());
-        let bytes = modulus.bits().div_ceil(8) as usize;
+            (self.modulus()?, [&[3][..], &self.id, &[self.algorithm]].concat());
+        let bytes = self.modulus_bytes();
 
         // As PKCS #1 pads it.
         let padding: Vec<u8> = std::iter::repeat_with(|| random(8, context))
@@ -194,42 +196,68 @@ impl Key {
         if padding.len() < 8 {
             return Err(failure("Failed to generate strong random bits"));
         }
-        let plain = BigUint::from_bytes_be(
-            &[&[2][..], &padding, &[0, cipher], session, &checksum(session)].concat(),
-        );
+        let plain =
+            number_of(&[&[2][..], &padding, &[0, cipher], session, &checksum(session)].concat());
+        let plain = residue(&plain, &modulus);
         if self.algorithm == ELGAMAL {
-            let exponent = BigUint::from_bytes_be(&random(bytes - 1, context));
-            put_number(&self.public[1].modpow(&exponent, modulus), &mut out);
-            put_number(&(self.public[2].modpow(&exponent, modulus) * plain % modulus), &mut out);
+            let exponent = number_of(&random(bytes - 1, context));
+            let power = |base| residue(base, &modulus).pow(&exponent);
+            put_number(&power(&self.public[1]).retrieve(), &mut out);
+            put_number(&(power(&self.public[2]) * plain).retrieve(), &mut out);
         } else {
-            put_number(&plain.modpow(&self.public[1], modulus), &mut out);
+            put_number(&plain.pow(&self.public[1]).retrieve(), &mut out);
         }
         Ok(out)
     }
 
     /// The number of the cipher and the key in such a body; `None` if it is for another key.
     pub(super) fn open(&self, body: &[u8]) -> SqlResult<Option<(u8, Vec<u8>)>> {
-        let (modulus, mut rest) = (&self.public[0], Reader(body));
+        let (modulus, mut rest) = (self.modulus()?, Reader(body));
         let id = &rest.take(10)?[1..9];
         if id != self.id && id != [0; 8] {
             return Ok(None);
         }
-        let mut plain = rest.number()?.modpow(&self.secret, modulus);
+        let mut plain = residue(&rest.number()?, &modulus).pow(&self.secret);
         if self.algorithm == ELGAMAL {
-            plain = plain.modinv(modulus).ok_or_else(corrupt)? * rest.number()? % modulus;
+            let inverse = plain.invert().into_option().ok_or_else(corrupt)?;
+            plain = inverse * residue(&rest.number()?, &modulus);
         }
 
-        let plain = plain.to_bytes_be();
-        match plain
-            .iter()
-            .position(|byte| *byte == 0)
-            .filter(|end| *end > 8 && plain[0] == 2)
-            .map(|end| &plain[end + 1..])
-        {
-            Some([cipher, key @ .., high, low]) if checksum(key) == [*high, *low] => {
-                Ok(Some((*cipher, key.to_vec())))
-            }
+        let plain = plain.retrieve().to_be_bytes();
+        match unpad(&plain[plain.len() - self.modulus_bytes()..]) {
+            Some([cipher, key @ ..]) => Ok(Some((*cipher, key.to_vec()))),
             _ => Err(failure("Wrong key")),
         }
     }
+
+    fn modulus(&self) -> SqlResult<BoxedMontyParams> {
+        let odd = self.public[0].to_odd().into_option();
+        odd.map(BoxedMontyParams::new_vartime).ok_or_else(|| failure("Math operation failed"))
+    }
+
+    fn modulus_bytes(&self) -> usize {
+        self.public[0].bit_width_vartime().div_ceil(8) as usize
+    }
+}
+
+fn residue(number: &BoxedUint, modulus: &BoxedMontyParams) -> BoxedMontyForm {
+    BoxedMontyForm::new(number.rem(modulus.modulus().as_nz_ref()), modulus)
+}
+
+/// The cipher and key of `0 | 2 | padding | 0 | cipher | key | checksum`. All faults take the same time:
+/// whoever can tell bad padding from a bad checksum can decrypt (Bleichenbacher's attack).
+fn unpad(block: &[u8]) -> Option<&[u8]> {
+    let [zero, kind, body @ .., high, low] = block else { return None };
+    let (mut is_message, mut is_key) = (Choice::FALSE, Choice::FALSE);
+    let (mut start, mut sum) = (0u32, 0u16);
+    for byte in body {
+        sum = sum.wrapping_add(0u16.ct_select(&u16::from(*byte), is_key));
+        start = start.wrapping_add(1u32.ct_select(&0, is_message));
+        is_key = is_message;
+        is_message |= byte.ct_eq(&0u8);
+    }
+
+    let is_padded = zero.ct_eq(&0u8) & kind.ct_eq(&2u8) & start.ct_gt(&8u32) & is_key;
+    let is_valid = is_padded & sum.ct_eq(&u16::from_be_bytes([*high, *low]));
+    is_valid.to_bool().then(|| &body[start as usize..])
 }

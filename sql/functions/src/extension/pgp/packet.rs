@@ -1,7 +1,7 @@
 //! The packets of OpenPGP.
 
 use crate::extension::cipher::failure;
-use num_bigint::BigUint;
+use crypto_bigint::BoxedUint;
 use types::{SqlError, SqlResult};
 
 pub(super) const PUBLIC_SESSION_KEY: u8 = 1;
@@ -32,16 +32,21 @@ impl<'a> Reader<'a> {
         Ok(self.take(bytes)?.iter().fold(0, |length, byte| length << 8 | usize::from(*byte)))
     }
 
-    pub(super) fn number(&mut self) -> SqlResult<BigUint> {
+    pub(super) fn number(&mut self) -> SqlResult<BoxedUint> {
         let bits =
             Some(self.length(2)?).filter(|bits| *bits <= NUMBER_BITS_MAX).ok_or_else(corrupt)?;
-        Ok(BigUint::from_bytes_be(self.take(bits.div_ceil(8))?))
+        Ok(number_of(self.take(bits.div_ceil(8))?))
     }
 }
 
-pub(super) fn put_number(number: &BigUint, out: &mut Vec<u8>) {
-    out.extend((number.bits() as u16).to_be_bytes());
-    out.extend(number.to_bytes_be());
+/// The time of operations on it depends on the length of `bytes` alone.
+pub(super) fn number_of(bytes: &[u8]) -> BoxedUint {
+    BoxedUint::from_be_slice_truncated(bytes, 8 * bytes.len().max(1) as u32)
+}
+
+pub(super) fn put_number(number: &BoxedUint, out: &mut Vec<u8>) {
+    out.extend((number.bit_width_vartime() as u16).to_be_bytes());
+    out.extend(number.to_be_bytes_trimmed_vartime());
 }
 
 /// Each with its tag.
