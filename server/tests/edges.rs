@@ -49,6 +49,10 @@ const EDGES: &[(&str, &[&str])] = &[
         ],
     ),
     (
+        "cli",
+        &["base", "types", "grammar", "rpc", "meta", "jobs", "backup", "replication", "migrate"],
+    ),
+    (
         "server",
         &[
             "base",
@@ -71,7 +75,7 @@ const EDGES: &[(&str, &[&str])] = &[
             "planner",
             "executor",
             "sql",
-            "migrate",
+            "cli",
         ],
     ),
     (
@@ -99,7 +103,7 @@ const EDGES: &[(&str, &[&str])] = &[
 ];
 
 /// Sockets, threads and timers: only these crates may.
-const RUNTIME_CRATES: &[&str] = &["rpc", "server"];
+const RUNTIME_CRATES: &[&str] = &["rpc", "cli", "server"];
 /// The dependencies that bring them.
 const RUNTIMES: &[&str] = &["tokio", "tokio-util", "async-std", "smol", "mio", "socket2", "axum"];
 
@@ -155,7 +159,7 @@ fn the_table_names_every_crate_once() {
 }
 
 #[test]
-fn only_rpc_and_server_touch_sockets_and_threads_of_a_runtime() {
+fn only_rpc_cli_and_server_touch_sockets_and_threads_of_a_runtime() {
     for (name, dependencies) in dependencies() {
         if RUNTIME_CRATES.contains(&name.as_str()) {
             continue;

@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 
 /// The events that stop this process in an orderly way. Created early at the start: a signal that
 /// arrives during the start is not lost.
-pub(crate) struct StopSignal {
+pub struct StopSignal {
     signals: Vec<Signal>,
     /// Completes when the parent process has exited.
     orphaned: Option<oneshot::Receiver<()>>,
@@ -16,12 +16,12 @@ pub(crate) struct StopSignal {
 
 impl StopSignal {
     /// Stops at SIGINT or SIGTERM.
-    pub(crate) fn by_signal() -> Result<StopSignal, Failure> {
+    pub fn by_signal() -> Result<StopSignal, Failure> {
         StopSignal::by(&[SignalKind::interrupt(), SignalKind::terminate()])
     }
 
     /// Stops at SIGINT or SIGTERM, or when the terminal is closed.
-    pub(crate) fn by_signal_or_hangup() -> Result<StopSignal, Failure> {
+    pub fn by_signal_or_hangup() -> Result<StopSignal, Failure> {
         StopSignal::by(&[SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()])
     }
 
@@ -32,7 +32,7 @@ impl StopSignal {
 
     /// Stops also when standard input ends. The parent process holds the other end of it, so it
     /// ends with the parent, even if that is killed.
-    pub(crate) fn or_with_parent(mut self) -> Result<StopSignal, Failure> {
+    pub fn or_with_parent(mut self) -> Result<StopSignal, Failure> {
         let (sender, receiver) = oneshot::channel();
         // Read on a thread outside of the runtime: the runtime could not end before the read
         // returns.
@@ -48,7 +48,7 @@ impl StopSignal {
     }
 
     /// Waits for the first of these events.
-    pub(crate) async fn received(&mut self) {
+    pub async fn received(&mut self) {
         let signals = select_all(self.signals.iter_mut().map(|signal| Box::pin(signal.recv())));
         match &mut self.orphaned {
             Some(orphaned) => tokio::select! {
@@ -61,7 +61,7 @@ impl StopSignal {
 }
 
 /// SIGHUP, which from now on no longer ends the process.
-pub(crate) fn hangups() -> Result<Signal, Failure> {
+pub fn hangups() -> Result<Signal, Failure> {
     watch(SignalKind::hangup())
 }
 
@@ -70,7 +70,7 @@ fn watch(kind: SignalKind) -> Result<Signal, Failure> {
 }
 
 /// Asks a child process to stop.
-pub(crate) fn terminate(pid: u32) {
+pub fn terminate(pid: u32) {
     if let Some(pid) = i32::try_from(pid).ok().and_then(rustix::process::Pid::from_raw) {
         // Sending fails if the process has exited already.
         let _ = rustix::process::kill_process(pid, rustix::process::Signal::TERM);

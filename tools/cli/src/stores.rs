@@ -30,7 +30,7 @@ const S3_OPTIONS: [&str; 7] = [
 const RETRY_FOR: Duration = Duration::from_secs(20);
 
 /// The stores of a node.
-pub(crate) struct NodeStores(pub(crate) ClusterId);
+pub struct NodeStores(pub ClusterId);
 
 impl Stores for NodeStores {
     fn open(&self, url: &str) -> SqlResult<Arc<dyn Store>> {
@@ -43,7 +43,7 @@ impl Stores for NodeStores {
 }
 
 /// Checks the URL. Errors do not repeat it, because it may hold keys.
-pub(crate) fn open(url: &str) -> SqlResult<Arc<dyn Store>> {
+pub fn open(url: &str) -> SqlResult<Arc<dyn Store>> {
     let url = Url::parse(url)
         .map_err(|error| invalid(format!("{error}; it begins with file:/// or s3://")))?;
     if !url.username().is_empty()

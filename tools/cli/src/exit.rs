@@ -6,11 +6,11 @@ use std::io::Write;
 /// The reason why a command failed, in one line.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct Failure(String);
+pub struct Failure(String);
 
 impl Failure {
     /// A failure with this text. Line breaks become spaces.
-    pub(crate) fn new(line: impl Into<String>) -> Failure {
+    pub fn new(line: impl Into<String>) -> Failure {
         Failure(line.into().replace('\n', " "))
     }
 }
@@ -35,7 +35,7 @@ impl From<jobs::JobError> for Failure {
 }
 
 /// The first paragraph of an error text of `clap`. The rest holds tips and usage.
-pub(crate) fn first_paragraph(text: &str) -> String {
+pub fn first_paragraph(text: &str) -> String {
     let lines = text.lines().map(str::trim).take_while(|line| !line.is_empty());
     let line = lines.collect::<Vec<_>>().join(" ");
 
@@ -44,14 +44,14 @@ pub(crate) fn first_paragraph(text: &str) -> String {
 }
 
 /// Prints a line on standard output at once: scripts wait for it.
-pub(crate) fn print_line(line: &str) {
+pub fn print_line(line: &str) {
     let mut out = std::io::stdout().lock();
     // If the reader has closed the pipe, the server goes on.
     let _ = writeln!(out, "{line}").and_then(|()| out.flush());
 }
 
 /// Prints a line on standard error.
-pub(crate) fn print_error(line: &str) {
+pub fn print_error(line: &str) {
     // If standard error is closed, there is no other place for the message.
     let _ = writeln!(std::io::stderr(), "sharddb: {line}");
 }

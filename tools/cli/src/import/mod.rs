@@ -13,7 +13,7 @@ mod roles;
 mod source;
 mod start;
 
-use crate::cli::ServerArgs;
+use crate::args::ServerArgs;
 use crate::exit::{Failure, print_line};
 use crate::remote::{Address, Connection, identifier, literal};
 use clap::Args;
@@ -22,7 +22,7 @@ use std::time::Duration;
 use types::{SqlError, SqlResult};
 
 /// The beginning of the names of the subscription, its slot and its publications.
-pub(crate) const PREFIX: &str = "sharddb_import_";
+pub const PREFIX: &str = "sharddb_import_";
 
 /// Both servers write values alike.
 const FORMATS: [(&str, &str); 2] = [("TimeZone", "UTC"), ("bytea_output", "hex")];

@@ -1,6 +1,6 @@
 //! `sharddb backup`. The cluster creates and restores; the other actions read the files themselves.
 
-use crate::cli::ServerArgs;
+use crate::args::ServerArgs;
 use crate::exit::{Failure, print_line};
 use crate::remote::{Address, literal};
 use crate::stores;

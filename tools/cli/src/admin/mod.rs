@@ -1,23 +1,26 @@
 //! `sharddb status` and `sharddb cluster …`: shows and changes a cluster by asking one of its
 //! nodes.
 
-mod ask;
+pub(crate) mod control;
 mod membership;
 mod show;
 
-use crate::cli::{ClusterAction, ClusterArgs, TargetArgs};
+use crate::Daemon;
+use crate::args::{ClusterAction, ClusterArgs, TargetArgs};
 use crate::exit::{Failure, print_line};
-use crate::node::control::{ControlRequest, ControlResponse};
-use ask::Cluster;
 use base::api::RangeOp;
 use base::api::admin::TransferLeaderRequest;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::{Key, KvError, NodeId, RangeId};
+use control::{Control, unexpected};
 use meta::Roster;
 
+/// A cluster, reached through one of its nodes.
+type Cluster = dyn Control;
+
 /// Shows nodes, ranges and leaders.
-pub(crate) async fn status(args: &TargetArgs) -> Result<(), Failure> {
-    let cluster = Cluster::at(args).await?;
+pub(crate) async fn status(args: &TargetArgs, daemon: &dyn Daemon) -> Result<(), Failure> {
+    let cluster = &*daemon.connect(args).await?;
     let roster = cluster.roster().await?;
     print_line(&show::nodes(&roster));
     print_line("");
@@ -29,33 +32,33 @@ pub(crate) async fn status(args: &TargetArgs) -> Result<(), Failure> {
 }
 
 /// Carries out one cluster operation.
-pub(crate) async fn cluster(args: &ClusterArgs) -> Result<(), Failure> {
-    let cluster = Cluster::at(&args.target).await?;
+pub(crate) async fn cluster(args: &ClusterArgs, daemon: &dyn Daemon) -> Result<(), Failure> {
+    let cluster = &*daemon.connect(&args.target).await?;
     match &args.action {
         ClusterAction::Nodes => print_line(&show::nodes(&cluster.roster().await?)),
         ClusterAction::Drain { node, cancel: false } => {
-            membership::drain(&cluster, NodeId(*node)).await?
+            membership::drain(cluster, NodeId(*node)).await?
         }
         ClusterAction::Drain { node, cancel: true } => {
-            membership::cancel_drain(&cluster, NodeId(*node)).await?
+            membership::cancel_drain(cluster, NodeId(*node)).await?
         }
-        ClusterAction::Remove { node } => membership::remove(&cluster, NodeId(*node)).await?,
+        ClusterAction::Remove { node } => membership::remove(cluster, NodeId(*node)).await?,
         ClusterAction::Upgrade => membership::upgrade(&cluster).await?,
         ClusterAction::Ranges => print_line(&show::ranges(&cluster.ranges().await?)),
         // Without the values of a primary key, the first argument is a key in hex.
         ClusterAction::Split { key_or_table, at } if at.is_empty() => {
-            split_at_key(&cluster, key_or_table).await?;
+            split_at_key(cluster, key_or_table).await?;
         }
         ClusterAction::Split { key_or_table, at } => {
-            split_table(&cluster, key_or_table, at).await?;
+            split_table(cluster, key_or_table, at).await?;
         }
         ClusterAction::Move { range, node, from } => {
-            move_range(&cluster, RangeId(*range), NodeId(*node), from.map(NodeId)).await?;
+            move_range(cluster, RangeId(*range), NodeId(*node), from.map(NodeId)).await?;
         }
         ClusterAction::Transfer { range, node } => {
             let (range, target) = (RangeId(*range), NodeId(*node));
             let op = RangeOp::TransferLeader(TransferLeaderRequest { target });
-            cluster.ask(ControlRequest::Admin { range, op }).await?;
+            cluster.admin(range, op).await?;
             print_line(&format!("range {} is led by node {}", range.0, target.0));
         }
     }
@@ -65,8 +68,7 @@ pub(crate) async fn cluster(args: &ClusterArgs) -> Result<(), Failure> {
 
 /// Splits a table before the row with these primary key values.
 async fn split_table(cluster: &Cluster, table: &str, at: &[String]) -> Result<(), Failure> {
-    let request = ControlRequest::SplitTable { table: table.to_owned(), at: at.to_vec() };
-    cluster.ask(request).await?;
+    cluster.split_table(table.to_owned(), at.to_vec()).await?;
     print_line(&format!("table {table} is split at ({})", at.join(", ")));
     Ok(())
 }
@@ -75,13 +77,12 @@ async fn split_table(cluster: &Cluster, table: &str, at: &[String]) -> Result<()
 async fn split_at_key(cluster: &Cluster, text: &str) -> Result<(), Failure> {
     let key = hex(text)
         .ok_or_else(|| Failure::new("split takes a key in hex, or a table and key values"))?;
-    match cluster.ask(ControlRequest::SplitKey { key: key.clone() }).await? {
-        ControlResponse::Split(Some((left, right))) => print_line(&format!(
+    match cluster.split_key(key.clone()).await? {
+        Some((left, right)) => print_line(&format!(
             "range {} is split at {key}; the right side is range {}",
             left.0, right.0
         )),
-        ControlResponse::Split(None) => print_line(&format!("a range starts at {key} already")),
-        _ => return Err(unexpected()),
+        None => print_line(&format!("a range starts at {key} already")),
     }
     Ok(())
 }
@@ -93,13 +94,9 @@ async fn move_range(
     to: NodeId,
     from: Option<NodeId>,
 ) -> Result<(), Failure> {
-    match cluster.ask(ControlRequest::Move { range, to, from }).await? {
-        ControlResponse::Moved { from } => {
-            print_line(&format!("range {} moved from node {} to node {}", range.0, from.0, to.0));
-            Ok(())
-        }
-        _ => Err(unexpected()),
-    }
+    let from = cluster.move_replica(range, to, from).await?;
+    print_line(&format!("range {} moved from node {} to node {}", range.0, from.0, to.0));
+    Ok(())
 }
 
 /// Decodes a key from hex digits; `None` if the text is something else.
@@ -123,18 +120,6 @@ impl Cluster {
             _ => Err(unexpected()),
         }
     }
-
-    /// Sends a request to the leader of the meta group.
-    async fn meta(&self, request: MetaRequest) -> Result<MetaResponse, Failure> {
-        match self.ask(ControlRequest::Meta(request)).await? {
-            ControlResponse::Meta(response) => Ok(response),
-            _ => Err(unexpected()),
-        }
-    }
-}
-
-fn unexpected() -> Failure {
-    Failure::new("the node gave an unexpected answer")
 }
 
 #[cfg(test)]

@@ -11,16 +11,20 @@ use x509_parser::time::ASN1Time;
 const WARNING_DAYS: i64 = 30;
 
 impl Certificates {
-    pub(crate) fn warn_of_expiry(&self) {
+    pub fn warn_of_expiry(&self) {
         let days = (self.current().end - ASN1Time::now().timestamp()) / 86_400;
         if days < WARNING_DAYS {
-            tracing::warn!("the node's certificate or its authority ends in {days} days");
+            // Log filters name the program, not this crate.
+            tracing::warn!(
+                target: "sharddb::tls::expiry",
+                "the node's certificate or its authority ends in {days} days"
+            );
         }
     }
 }
 
 #[derive(Debug)]
-pub(crate) struct ExpiryMetric(pub(crate) Arc<Certificates>);
+pub struct ExpiryMetric(pub Arc<Certificates>);
 
 impl Collector for ExpiryMetric {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {

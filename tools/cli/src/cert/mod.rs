@@ -3,7 +3,7 @@
 mod authority;
 mod output;
 
-use crate::cli::CreateCertArgs;
+use crate::args::CreateCertArgs;
 use crate::exit::{Failure, print_line};
 use crate::tls::Description;
 use crate::tls::files::{self, AUTHORITIES, invalid};

@@ -8,7 +8,7 @@ mod target;
 mod tpcc;
 mod workload;
 
-use crate::cli::{BenchArgs, Workload};
+use crate::args::{BenchArgs, Workload};
 use crate::exit::{Failure, print_line};
 use client::{Client, Work};
 use report::Report;

@@ -1,6 +1,6 @@
 //! The sizes of the tables, and the random inputs of the transactions.
 
-use crate::cli::BenchArgs;
+use crate::args::BenchArgs;
 use rand::Rng;
 
 /// Districts of a warehouse.

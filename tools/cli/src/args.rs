@@ -2,12 +2,12 @@
 
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
-use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use clap::{Args, FromArgMatches, Parser, Subcommand, ValueEnum};
 use std::path::PathBuf;
 
 /// A PostgreSQL-compatible distributed SQL database.
 #[derive(Debug, Parser)]
-#[command(name = "sharddb", version, about, arg_required_else_help = true)]
+#[command(name = "sharddb", about, arg_required_else_help = true)]
 pub(crate) struct Cli {
     /// The subcommand.
     #[command(subcommand)]
@@ -19,8 +19,8 @@ pub(crate) struct Cli {
 
 impl Cli {
     /// Parses the command line of the process.
-    pub(crate) fn read() -> Result<Cli, clap::Error> {
-        let matches = Cli::command().try_get_matches()?;
+    pub(crate) fn read(definition: clap::Command) -> Result<Cli, clap::Error> {
+        let matches = definition.try_get_matches()?;
         let cli = Cli::from_arg_matches(&matches)?;
 
         // The variable may be meant for other commands, but the flag is not.
@@ -75,7 +75,7 @@ pub(crate) enum Command {
 
 /// `sharddb start`. Flags win over SHARDDB_* variables, those over the file, that over defaults.
 #[derive(Args, Clone, Debug, Default)]
-pub(crate) struct StartArgs {
+pub struct StartArgs {
     /// Where the data lives [default: ./sharddb-data].
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
@@ -114,7 +114,7 @@ pub(crate) struct StartArgs {
 /// A part that a process plays in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Role {
+pub enum Role {
     /// Votes in the meta group.
     Meta,
     /// Holds replicas of ranges.
@@ -139,7 +139,7 @@ pub(crate) struct DemoArgs {
 
 /// The arguments of `sharddb recover`.
 #[derive(Args, Clone, Debug)]
-pub(crate) struct RecoverArgs {
+pub struct RecoverArgs {
     /// The node's data directory. Copy it first.
     #[arg(long, value_name = "DIR")]
     pub data_dir: PathBuf,
@@ -150,7 +150,7 @@ pub(crate) struct RecoverArgs {
 
 /// Which cluster to ask.
 #[derive(Args, Clone, Debug)]
-pub(crate) struct TargetArgs {
+pub struct TargetArgs {
     /// RPC addresses of nodes; the first one that answers is asked.
     #[arg(
         long,

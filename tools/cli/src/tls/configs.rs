@@ -20,18 +20,18 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// The name of PostgreSQL's protocol in the handshake.
-pub(crate) const ALPN_SQL: &[u8] = b"postgresql";
+pub const ALPN_SQL: &[u8] = b"postgresql";
 
 /// What was made of one reading of the folder.
 #[derive(Debug)]
-pub(crate) struct Configs {
+pub struct Configs {
     pub(super) certificate: CertificateDer<'static>,
     pub(super) rpc_server: Arc<ServerConfig>,
     pub(super) rpc_client: Arc<ClientConfig>,
     /// A client may show a certificate. The rules decide whether it has to.
-    pub(crate) sql: Arc<ServerConfig>,
-    pub(crate) http: Arc<ServerConfig>,
-    pub(crate) description: Description,
+    pub sql: Arc<ServerConfig>,
+    pub http: Arc<ServerConfig>,
+    pub description: Description,
     /// When the first certificate of the chain up to the authority ends, in seconds since 1970.
     pub(super) end: i64,
 }
@@ -64,7 +64,7 @@ impl Configs {
 }
 
 #[expect(deprecated, reason = "ring has no post-quantum key exchange, but builds without cmake")]
-pub(crate) fn provider() -> Arc<CryptoProvider> {
+pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 

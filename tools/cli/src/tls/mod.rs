@@ -15,9 +15,9 @@ mod node_verifier;
 mod tests;
 
 use crate::exit::Failure;
-pub(crate) use configs::{ALPN_SQL, Configs, provider};
-pub(crate) use description::Description;
-pub(crate) use expiry::ExpiryMetric;
+pub use configs::{ALPN_SQL, Configs, provider};
+pub use description::Description;
+pub use expiry::ExpiryMetric;
 use parking_lot::RwLock;
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, ServerConfig};
@@ -25,11 +25,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 /// The first byte that a client of TLS sends.
-pub(crate) const HANDSHAKE_RECORD: u8 = 22;
+pub const HANDSHAKE_RECORD: u8 = 22;
 
 /// The contents of a folder of certificates. Connections keep what they began with when it is read again.
 #[derive(Debug)]
-pub(crate) struct Certificates {
+pub struct Certificates {
     dir: PathBuf,
     configs: RwLock<Arc<Configs>>,
     /// The name under which other nodes reach this one.
@@ -38,14 +38,14 @@ pub(crate) struct Certificates {
 
 impl Certificates {
     /// Reads and checks the files of a folder.
-    pub(crate) fn load(dir: &Path) -> Result<Arc<Certificates>, Failure> {
+    pub fn load(dir: &Path) -> Result<Arc<Certificates>, Failure> {
         let configs = RwLock::new(Arc::new(Configs::read(dir)?));
         Ok(Arc::new(Certificates { dir: dir.to_owned(), configs, host: OnceLock::new() }))
     }
 
     /// Demands that the certificate and its successors are valid for a host. Otherwise the other nodes would refuse
     /// this one, each with a line in its own log.
-    pub(crate) fn require_host(&self, host: &str) -> Result<(), Failure> {
+    pub fn require_host(&self, host: &str) -> Result<(), Failure> {
         self.host.get_or_init(|| host.to_owned());
         self.check_host(&self.current())
     }
@@ -61,7 +61,7 @@ impl Certificates {
     }
 
     /// Reads the files again. After a failure the old contents stay.
-    pub(crate) fn reload(&self) -> Result<(), Failure> {
+    pub fn reload(&self) -> Result<(), Failure> {
         let configs = Arc::new(Configs::read(&self.dir)?);
         self.check_host(&configs)?;
         *self.configs.write() = configs;
@@ -69,7 +69,7 @@ impl Certificates {
     }
 
     /// What a new connection uses.
-    pub(crate) fn current(&self) -> Arc<Configs> {
+    pub fn current(&self) -> Arc<Configs> {
         self.configs.read().clone()
     }
 }

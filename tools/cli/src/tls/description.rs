@@ -8,26 +8,26 @@ use x509_parser::signature_algorithm::SignatureAlgorithm;
 
 /// The fields of a certificate that are used. Nothing in it is verified.
 #[derive(Clone, Debug)]
-pub(crate) struct Description {
+pub struct Description {
     /// In the form of `pg_stat_ssl`: `/O=Shop/CN=alice`.
-    pub(crate) subject: String,
-    pub(crate) issuer: String,
+    pub subject: String,
+    pub issuer: String,
     /// In decimal.
-    pub(crate) serial: String,
-    pub(crate) common_name: Option<String>,
+    pub serial: String,
+    pub common_name: Option<String>,
     /// The DNS names and IP addresses.
-    pub(crate) hosts: Vec<String>,
+    pub hosts: Vec<String>,
     /// It names the usage serverAuth.
-    pub(crate) is_for_servers: bool,
-    pub(crate) start: ASN1Time,
-    pub(crate) end: ASN1Time,
+    pub is_for_servers: bool,
+    pub start: ASN1Time,
+    pub end: ASN1Time,
     /// The channel binding `tls-server-end-point` (RFC 5929). Signatures such as Ed25519 have none.
-    pub(crate) end_point: Option<Vec<u8>>,
+    pub end_point: Option<Vec<u8>>,
 }
 
 impl Description {
     /// `None` if the bytes are no certificate.
-    pub(crate) fn of(der: &[u8]) -> Option<Description> {
+    pub fn of(der: &[u8]) -> Option<Description> {
         let (_, certificate) = X509Certificate::from_der(der).ok()?;
         let names = certificate.subject_alternative_name().ok()?;
         let names = names.iter().flat_map(|names| &names.value.general_names);
@@ -48,12 +48,12 @@ impl Description {
     }
 
     /// True for a node's certificate. Those of SQL users come from the same authority, and must not pass.
-    pub(crate) fn is_of_node(&self) -> bool {
+    pub fn is_of_node(&self) -> bool {
         self.is_for_servers && !self.hosts.is_empty()
     }
 
     /// Fails outside of the time of validity.
-    pub(crate) fn check_time(&self) -> Result<(), String> {
+    pub fn check_time(&self) -> Result<(), String> {
         let now = ASN1Time::now();
         if now > self.end {
             return Err(format!("the certificate {} expired on {}", self.subject, self.end));

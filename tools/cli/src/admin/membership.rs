@@ -1,7 +1,6 @@
 //! `sharddb cluster upgrade`, `drain` and `remove`.
 
-use super::ask::Cluster;
-use super::show;
+use super::{Cluster, show};
 use crate::exit::{Failure, print_line};
 use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse};

@@ -3,7 +3,7 @@
 
 mod shop;
 
-use crate::cli::DemoArgs;
+use crate::args::DemoArgs;
 use crate::exit::{Failure, print_line};
 use crate::signals::{self, StopSignal};
 use crate::tls::Certificates;

@@ -7,9 +7,7 @@ mod tls;
 mod verifier;
 
 pub(crate) use address::Address;
-pub(crate) use postgres_protocol::escape::{
-    escape_identifier as identifier, escape_literal as literal,
-};
+pub use postgres_protocol::escape::{escape_identifier as identifier, escape_literal as literal};
 
 use base::BoxFuture;
 use bytes::{Buf, Bytes, BytesMut};
@@ -28,7 +26,7 @@ const READ_BYTES: usize = 64 << 10;
 const MESSAGE_BYTES_MAX: usize = 256 << 20;
 
 /// Values come in a form that every server reads back exactly, and names mean what they say.
-pub(crate) const SETTINGS: [(&str, &str); 12] = [
+pub const SETTINGS: [(&str, &str); 12] = [
     ("client_encoding", "UTF8"),
     ("standard_conforming_strings", "on"),
     ("DateStyle", "ISO"),
@@ -48,30 +46,30 @@ trait Socket: AsyncRead + AsyncWrite + Unpin + Send + Sync {}
 impl<T: AsyncRead + AsyncWrite + Unpin + Send + Sync> Socket for T {}
 
 /// A session on another server.
-pub(crate) struct Connection {
+pub struct Connection {
     socket: Box<dyn Socket>,
     input: BytesMut,
 }
 
 impl Connection {
     /// The rows of all statements in the text.
-    pub(crate) async fn query(&mut self, sql: &str) -> SqlResult<Rows> {
+    pub async fn query(&mut self, sql: &str) -> SqlResult<Rows> {
         self.send(|out| frontend::query(sql, out)).await?;
         self.finish().await
     }
 
     /// The first column of each row.
-    pub(crate) async fn column(&mut self, sql: &str) -> SqlResult<Vec<String>> {
+    pub async fn column(&mut self, sql: &str) -> SqlResult<Vec<String>> {
         Ok(self.query(sql).await?.into_iter().filter_map(|row| row.into_iter().next()?).collect())
     }
 
     /// The first value; empty if there is none.
-    pub(crate) async fn value(&mut self, sql: &str) -> SqlResult<String> {
+    pub async fn value(&mut self, sql: &str) -> SqlResult<String> {
         Ok(self.column(sql).await?.into_iter().next().unwrap_or_default())
     }
 
     /// Rows of so many columns; NULL is empty.
-    pub(crate) async fn rows<const N: usize>(&mut self, sql: &str) -> SqlResult<Vec<[String; N]>> {
+    pub async fn rows<const N: usize>(&mut self, sql: &str) -> SqlResult<Vec<[String; N]>> {
         let fit = |mut row: Vec<Option<String>>| {
             std::array::from_fn(|at| row.get_mut(at).and_then(Option::take).unwrap_or_default())
         };
@@ -79,7 +77,7 @@ impl Connection {
     }
 
     /// Begins COPY TO STDOUT or START_REPLICATION.
-    pub(crate) async fn begin_copy(&mut self, sql: &str) -> SqlResult<()> {
+    pub async fn begin_copy(&mut self, sql: &str) -> SqlResult<()> {
         self.send(|out| frontend::query(sql, out)).await?;
         match self.message().await? {
             (b'H' | b'W', _) => Ok(()),
@@ -88,7 +86,7 @@ impl Connection {
     }
 
     /// `None` at the end, which [`Connection::finish`] reads. The future may be dropped.
-    pub(crate) async fn copy_data(&mut self) -> SqlResult<Option<Bytes>> {
+    pub async fn copy_data(&mut self) -> SqlResult<Option<Bytes>> {
         match self.message().await? {
             (b'd', data) => Ok(Some(data)),
             (b'c' | b'C', _) => Ok(None),
@@ -96,12 +94,12 @@ impl Connection {
         }
     }
 
-    pub(crate) async fn send_copy_data(&mut self, data: &[u8]) -> SqlResult<()> {
+    pub async fn send_copy_data(&mut self, data: &[u8]) -> SqlResult<()> {
         self.send(|out| frontend::CopyData::new(data).map(|message| message.write(out))).await
     }
 
     /// Runs COPY FROM STDIN with the data of the COPY that `source` has begun. After an error both are of no more use.
-    pub(crate) async fn copy_from(&mut self, sql: &str, source: &mut Connection) -> SqlResult<()> {
+    pub async fn copy_from(&mut self, sql: &str, source: &mut Connection) -> SqlResult<()> {
         self.send(|out| frontend::query(sql, out)).await?;
         match self.message().await? {
             (b'G', _) => {}
@@ -131,7 +129,7 @@ impl Connection {
     }
 
     /// Switches off the time limits that only newer servers have.
-    pub(crate) async fn lift_timeouts(&mut self) -> SqlResult<()> {
+    pub async fn lift_timeouts(&mut self) -> SqlResult<()> {
         let limits = "name IN ('transaction_timeout', 'idle_session_timeout') AND setting <> '0'";
         self.query(&format!("SELECT set_config(name, '0', false) FROM pg_settings WHERE {limits}"))
             .await
@@ -139,7 +137,7 @@ impl Connection {
     }
 
     /// Reads until the server is ready, also behind an error.
-    pub(crate) async fn finish(&mut self) -> SqlResult<Rows> {
+    pub async fn finish(&mut self) -> SqlResult<Rows> {
         let mut outcome = Ok(Rows::new());
         loop {
             match (self.frame().await, &mut outcome) {
@@ -155,12 +153,12 @@ impl Connection {
     }
 
     /// True if a whole message has been received.
-    pub(crate) fn has_message(&self) -> bool {
+    pub fn has_message(&self) -> bool {
         self.length().is_some_and(|length| self.input.len() > length)
     }
 
     /// Without this PostgreSQL logs that the client was lost.
-    pub(crate) async fn close(mut self) {
+    pub async fn close(mut self) {
         let _ = self.socket.write_all(b"X\0\0\0\x04").await;
         let _ = self.socket.shutdown().await;
     }
@@ -232,7 +230,7 @@ fn error(body: &[u8]) -> SqlError {
 }
 
 /// The error of a connection that is of no more use.
-pub(crate) fn lost(reason: impl Display) -> SqlError {
+pub fn lost(reason: impl Display) -> SqlError {
     SqlError::new(sqlstate::CONNECTION_FAILURE, reason.to_string())
 }
 
@@ -244,13 +242,18 @@ fn unexpected(tag: u8) -> SqlError {
 }
 
 /// Opens a replication connection. The name is for the publisher's views.
-pub(crate) async fn publisher(connection: &str, name: &str) -> SqlResult<Connection> {
-    let opened = Address::parse(connection)?.connect(&[("replication", "database")], name).await;
-    opened.map_err(|error| lost(format!("could not connect to the publisher: {}", error.message)))
+#[inline(never)]
+pub fn publisher<'a>(connection: &'a str, name: &'a str) -> BoxFuture<'a, SqlResult<Connection>> {
+    Box::pin(async move {
+        let opened =
+            Address::parse(connection)?.connect(&[("replication", "database")], name).await;
+        opened
+            .map_err(|error| lost(format!("could not connect to the publisher: {}", error.message)))
+    })
 }
 
 /// How DDL reaches publishers.
-pub(crate) struct Network;
+pub struct Network;
 
 impl Publishers for Network {
     fn check(&self, connection: &str) -> SqlResult<()> {

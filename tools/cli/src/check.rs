@@ -1,6 +1,6 @@
 //! `sharddb check`: runs `sharddb.check()` in every database.
 
-use crate::cli::ServerArgs;
+use crate::args::ServerArgs;
 use crate::exit::{Failure, print_line};
 use crate::remote::{Address, literal};
 use clap::Args;
