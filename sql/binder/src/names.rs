@@ -14,8 +14,10 @@ fn name_of(expr: &Expr) -> Option<(String, u8)> {
     let strong = |name: &str| Some((name.to_owned(), 2));
 
     match expr {
-        // A reference stands for a literal, which has no name.
-        Expr::Identifier(ident) if grammar::referenced_object(&ident.value).is_some() => None,
+        // A reference stands for a literal, which has a name only behind its type.
+        Expr::Identifier(ident) if grammar::referenced_object(&ident.value).is_some() => {
+            grammar::plain_name(&ident.value).strip_suffix("::").map(|ty| (ty.to_owned(), 1))
+        }
         Expr::Identifier(ident) => Some((fold(ident), 2)),
         Expr::CompoundIdentifier(idents) => idents.last().map(|i| (fold(i), 2)),
         // `(t).a[1]` is called `a`.

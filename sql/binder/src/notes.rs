@@ -123,7 +123,8 @@ impl Binder<'_> {
             // `(t).a` is a column too, and its name begins with the parenthesis.
             let text = self.context.sql;
             let Some(named) = text.get(place.clone()) else { return };
-            let closed = named.chars().take_while(|c| *c != '"').filter(|c| *c == ')');
+            let closed =
+                named.chars().take_while(|c| !matches!(c, '"' | '\'')).filter(|c| *c == ')');
             for _ in 0..closed.count() {
                 place.start = text[..place.start].rfind('(').unwrap_or(place.start);
             }

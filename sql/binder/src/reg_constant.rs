@@ -3,20 +3,30 @@
 use crate::Binder;
 use crate::errors::{undefined_collation, undefined_schema};
 use crate::notes::Meaning;
+use crate::syntax::idents;
 use plan::expr::{Expr, ExprKind};
+use sqlparser::ast;
 use std::sync::Arc;
 use types::{Array, Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// A stored text keeps these constants as references, whose names tell their types: `[f:16390:"::regproc"]`.
-const REFERENCES: [(Oid, &str); 3] = [
-    (oid::REGTYPE, "::regtype"),
-    (oid::REGPROC, "::regproc"),
-    (oid::REGPROCEDURE, "::regprocedure"),
+/// One that was written `regproc 'f'` gives its column a name, and is `[f:16390:"regproc::"]`.
+///
+/// Each type is listed with what [`plan::CatalogView::reg_type_of`] says of its objects.
+const REFERENCES: [(Oid, &str, Oid); 7] = [
+    (oid::REGTYPE, "regtype", oid::REGTYPE),
+    (oid::REGPROC, "regproc", oid::REGPROC),
+    (oid::REGPROCEDURE, "regprocedure", oid::REGPROC),
+    (oid::REGNAMESPACE, "regnamespace", oid::REGNAMESPACE),
+    (oid::REGOPER, "regoper", oid::REGOPER),
+    (oid::REGOPERATOR, "regoperator", oid::REGOPER),
+    (oid::REGCOLLATION, "regcollation", oid::REGCOLLATION),
 ];
 
 /// The type of the constant that a reference with this name stands for.
 pub fn referenced_reg_type(name: &str) -> Option<Oid> {
-    REFERENCES.iter().find(|(_, own)| *own == name).map(|(ty, _)| *ty)
+    let name = name.strip_prefix("::").or_else(|| name.strip_suffix("::"))?;
+    REFERENCES.iter().find(|(_, own, _)| *own == name).map(|(ty, ..)| *ty)
 }
 
 /// Turns the text of a `regclass` (or its kin) into an oid: digits are taken as they are.
@@ -118,25 +128,35 @@ fn shown_name(reg_type: Oid, text: &str) -> String {
 }
 
 impl Binder<'_> {
-    /// Notes a constant that names an object of a user: a type or function by its OID, others by name.
+    /// Notes a constant that names an object of a user, by its OID where that is possible.
     pub(crate) fn note_object(&self, text: &str, object: Oid, ty: SqlType) {
         let Some(span) = self.literal_span(text).filter(|_| self.notes.is_some()) else { return };
-        let name = REFERENCES.iter().find(|(own, _)| *own == ty.oid).map(|(_, name)| *name);
-
-        match (name, self.context.catalog.reg_type_of(object)) {
-            (Some(name), Some(oid::REGTYPE)) if ty.oid == oid::REGTYPE => {
-                self.note(span, span, || Meaning::Type(object, name.to_owned()))
-            }
-            (Some(name), Some(oid::REGPROC)) if ty.oid != oid::REGTYPE => {
-                self.note(span, span, || Meaning::Function(object, name.to_owned()))
-            }
-            _ => self.note_names(text, &Datum::Oid(object), ty),
+        match self.reg_reference(object, ty, |name| format!("::{name}")) {
+            Some(reference) => self.note(span, span, || reference),
+            None => self.note_names(text, &Datum::Oid(object), ty),
         }
     }
 
-    /// In `regtype 'mood'` no reference can replace the string. The first note on a place counts.
-    pub(crate) fn note_typed_string(&self, literal: &Expr, ty: SqlType) {
-        let ty = types::base_type(ty);
+    fn reg_reference(
+        &self,
+        object: Oid,
+        ty: SqlType,
+        label: fn(&str) -> String,
+    ) -> Option<Meaning> {
+        let (_, name, kind) = *REFERENCES.iter().find(|(own, ..)| *own == ty.oid)?;
+        let meaning = if kind == oid::REGPROC { Meaning::Function } else { Meaning::Type };
+        (self.context.catalog.reg_type_of(object) == Some(kind))
+            .then(|| meaning(object, label(name)))
+    }
+
+    /// In `regtype 'mood'` a reference can only replace both words. The first note on a place counts.
+    pub(crate) fn note_typed_string(
+        &self,
+        typed: &ast::TypedString,
+        literal: &Expr,
+        written: SqlType,
+    ) {
+        let ty = types::base_type(written);
         if self.notes.is_some()
             && types::is_reg(ty.oid)
             && ty.oid != oid::REGCLASS
@@ -144,6 +164,13 @@ impl Binder<'_> {
             && let Ok(Datum::Oid(object)) = resolve_reg_constant(self.context.catalog, ty.oid, text)
             && object > types::BUILT_IN_MAX
         {
+            if let ast::DataType::Custom(name, _) = &typed.data_type
+                && let Some(first) = idents(name).next()
+                && let Some(reference) =
+                    self.reg_reference(object, written, |name| format!("{name}::"))
+            {
+                self.note(first.span, typed.value.span, || reference);
+            }
             self.note_names(text, &Datum::Oid(object), ty);
         }
     }

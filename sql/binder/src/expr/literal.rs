@@ -91,7 +91,7 @@ impl Binder<'_> {
     pub(super) fn typed_string(&mut self, typed: &ast::TypedString) -> SqlResult<Expr> {
         let to = self.data_type(&typed.data_type)?;
         let literal = self.value(&typed.value)?;
-        self.note_typed_string(&literal, to);
+        self.note_typed_string(typed, &literal, to);
         self.explicit(literal, to).map_err(|e| self.place(e, typed.value.span))
     }
 

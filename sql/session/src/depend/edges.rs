@@ -85,9 +85,10 @@ impl Edges<'_> {
     }
 
     pub(super) fn add(&mut self, dependent: Address, kind: Kind, on: Address) {
-        // Stored texts name collations and objects of text search as they name types.
+        // Stored texts name schemas, operators, collations and objects of text search as they name types.
         let class = self.catalog.object(on.oid).map(Descriptor::class).filter(|class| {
-            [super::COLLATION, super::CONFIGURATION, super::DICTIONARY].contains(class)
+            [SCHEMA, OPERATOR, super::COLLATION, super::CONFIGURATION, super::DICTIONARY]
+                .contains(class)
         });
         self.out.push(Edge {
             dependent,

@@ -82,6 +82,9 @@ impl CatalogView for StatementContext {
             _ if self.shared.engine.client().active_version() < base::Version::INTEGRITY => None,
             _ if self.is_in_other_database(object) => None,
             catalog::Descriptor::Function(_) => Some(types::oid::REGPROC),
+            catalog::Descriptor::Schema(_) => Some(types::oid::REGNAMESPACE),
+            catalog::Descriptor::Operator(_) => Some(types::oid::REGOPER),
+            catalog::Descriptor::Collation(_) => Some(types::oid::REGCOLLATION),
             _ => self.type_name(object).map(|_| types::oid::REGTYPE),
         }
     }
