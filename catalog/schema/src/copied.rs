@@ -1,6 +1,6 @@
 //! A descriptor as a copy of its database gets it, by a restore or from a TEMPLATE.
 //!
-//! Rows are copied into the partitions that they came from, so a value must hash in the copy as in the original.
+//! Rows stay in their partitions unless the key names objects, so an enum value must hash in the copy as in the original.
 
 use crate::descriptor::{
     BoundKind, Descriptor, Oid, PartitionStrategy, Table, Trigger, Type, TypeBody,
@@ -121,7 +121,7 @@ impl CatalogSnapshot {
         }
     }
 
-    fn first_parent(&self, table: &Table) -> Option<&Arc<Table>> {
+    pub(crate) fn first_parent(&self, table: &Table) -> Option<&Arc<Table>> {
         self.table(*table.parents.first()?)
     }
 }

@@ -3,7 +3,20 @@
 use crate::descriptor::{Column, ColumnId, Descriptor, Oid, Table};
 use crate::layout::entry_columns;
 use crate::snapshot::CatalogSnapshot;
+use std::sync::Arc;
 use types::DefinitionKind;
+
+/// An expression with one of these words may compute with the OID of an object.
+const OID_WORDS: [&str; 8] = [
+    "regclass",
+    "regcollation",
+    "regnamespace",
+    "regoper",
+    "regproc",
+    "regrole",
+    "regtype",
+    "tableoid",
+];
 
 /// The types that a type is made of.
 pub(crate) enum Parts {
@@ -21,6 +34,43 @@ impl CatalogSnapshot {
             .filter(|column| self.has_part(column.ty.oid, &types::is_reg))
             .map(|column| column.id)
             .collect()
+    }
+
+    /// True if new OIDs may change the table's keys, its computed values or the partitions of its rows.
+    pub fn needs_rebuild(&self, table: &Table) -> bool {
+        let references = self.columns_naming_objects(table);
+        let predicates = table.indexes.iter().filter_map(|index| index.predicate.as_deref());
+        let mut indexed =
+            table.computed_columns().filter_map(|own| own.generated.as_deref()).chain(predicates);
+        let mut generated = table.visible_columns().filter_map(|own| own.generated.as_deref());
+
+        // The expression of an index may read the whole row.
+        table.has_rows()
+            && (table.first_indexed(&references).is_some()
+                || indexed.any(|text| !references.is_empty() || self.reads_oids(table, text))
+                || generated.any(|text| self.reads_oids(table, text))
+                || self.ancestor_partitioned_by_oids(table).is_some())
+    }
+
+    /// True if a stored expression has a column or a constant that may name an object.
+    pub fn reads_oids(&self, table: &Table, stored: &str) -> bool {
+        let (numbers, text) = (grammar::referenced_columns(stored), stored.to_ascii_lowercase());
+        let mut read = table.visible_columns().filter(|column| numbers.contains(&column.attnum));
+        read.any(|column| self.has_part(column.ty.oid, &types::is_reg))
+            || OID_WORDS.iter().any(|word| text.contains(word))
+    }
+
+    /// The highest table above a partition whose partition key changes with the OIDs.
+    pub fn ancestor_partitioned_by_oids(&self, table: &Table) -> Option<&Arc<Table>> {
+        let is_such = |above: &&Arc<Table>| {
+            above.partition_key.iter().flat_map(|key| &key.parts).any(|part| {
+                self.has_part(part.ty.oid, &types::is_reg)
+                    || part.expression.as_ref().is_some_and(|text| self.reads_oids(above, text))
+            })
+        };
+        std::iter::successors(self.first_parent(table), |table| self.first_parent(table))
+            .filter(is_such)
+            .last()
     }
 
     /// As [`types::has_part`], for types that the process need not know, such as those of a backup.
@@ -65,7 +115,10 @@ impl Table {
     pub fn first_indexed(&self, columns: &[ColumnId]) -> Option<&Column> {
         let is_indexed = |id: &&ColumnId| {
             self.is_key_column(**id)
-                || self.indexes.iter().any(|index| entry_columns(self, index).contains(id))
+                || self
+                    .indexes
+                    .iter()
+                    .any(|index| index.has_column(**id) || entry_columns(self, index).contains(id))
         };
         self.column(*columns.iter().find(is_indexed)?)
     }

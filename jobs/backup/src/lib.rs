@@ -21,7 +21,6 @@ mod chain;
 mod create;
 mod export;
 mod manifest;
-mod object_keys;
 mod reader;
 mod restore;
 mod rows;
@@ -33,8 +32,7 @@ pub use archive::{Archive, Location};
 pub use chain::{covered, shown};
 pub use create::Backup;
 pub use manifest::Layer;
-pub use object_keys::{KeyLayout, displaced_oids};
-pub use restore::{Restore, created_roles};
+pub use restore::{PendingRestore, Rebuilder, Restore, created_roles, displaced_oids};
 pub use store::{Listed, MemoryStore, Store, Stores};
 pub use upkeep::Pruned;
 
@@ -56,11 +54,17 @@ const LOAD: &str = "restore load";
 struct Env {
     stores: Arc<dyn Stores>,
     catalog: Arc<Catalog>,
+    rebuilder: Arc<dyn Rebuilder>,
 }
 
 /// Lets a process run backups and restores.
-pub fn register(runner: &Runner, stores: Arc<dyn Stores>, catalog: Arc<Catalog>) {
-    let env = Arc::new(Env { stores, catalog });
+pub fn register(
+    runner: &Runner,
+    stores: Arc<dyn Stores>,
+    catalog: Arc<Catalog>,
+    rebuilder: Arc<dyn Rebuilder>,
+) {
+    let env = Arc::new(Env { stores, catalog, rebuilder });
     [BACKUP, EXPORT, RESTORE, LOAD].into_iter().for_each(|kind| runner.register(kind, env.clone()));
 }
 

@@ -5,11 +5,11 @@ use super::selection::{Selection, is_of_cluster, system_key};
 use super::{Progress, Restore, Stage};
 use crate::Env;
 use base::layout::PRIMARY_INDEX;
-use base::{Span, Version};
+use base::{BoxFuture, Span, Version};
 use catalog::layout::LARGE_OBJECT_TABLE;
 use catalog::wire::Wire;
 use catalog::{
-    Catalog, CatalogChanges, Descriptor, Garbage, Role, changes, garbage, statistics, store,
+    Catalog, CatalogChanges, Descriptor, Garbage, Oid, Role, changes, garbage, statistics, store,
 };
 use futures::channel::oneshot;
 use jobs::{Claim, Job, JobError, JobResult, JobState, rows};
@@ -23,6 +23,23 @@ const CREATED_ROLES: &str = "roles created without login, password or attributes
 /// The notice about roles in the description of a restore that has ended.
 pub fn created_roles(description: &str) -> Option<&str> {
     description.find(CREATED_ROLES).map(|at| &description[at..])
+}
+
+/// The last transaction of a restore, with all descriptors written.
+pub struct PendingRestore {
+    pub txn: Txn,
+    pub changes: CatalogChanges,
+    /// Their rows have the new OIDs in their values, and the old ones in their keys.
+    pub tables: Vec<Oid>,
+    pub claim: Claim,
+    /// The change of the job that has to commit with the transaction.
+    pub end: Box<dyn FnOnce(&mut Job) + Send>,
+}
+
+/// Evaluates expressions for a restore, which takes an SQL engine.
+pub trait Rebuilder: Send + Sync {
+    /// Rebuilds the tables in new storage, and commits. After a failure the loaded rows are as they were.
+    fn commit(&self, restore: PendingRestore) -> BoxFuture<'static, JobResult<()>>;
 }
 
 pub(super) async fn run(
@@ -45,6 +62,8 @@ pub(super) async fn run(
             .await?;
     }
 
+    let tables: Vec<Oid> =
+        selection.rebuilt(&contents).into_iter().map(|old| selection.number(old)).collect();
     for (table, mut found) in contents.statistics {
         if changes.has_created(selection.number(table))
             && selection.numbers.binary_search_by_key(&table, |(old, _)| *old).is_ok()
@@ -54,12 +73,13 @@ pub(super) async fn run(
         }
     }
 
-    let end = |job: &mut Job| {
+    let active = client.active_version();
+    let end = move |job: &mut Job| {
         job.done = job.total;
         if !created.is_empty() {
             job.description += &format!("; {CREATED_ROLES}{}", created.join(", "));
         }
-        match client.active_version() >= Version::INTEGRITY {
+        match active >= Version::INTEGRITY {
             true => {
                 job.checkpoint =
                     Progress { stage: Stage::Committed, ..Progress::default() }.to_bytes()
@@ -67,6 +87,11 @@ pub(super) async fn run(
             false => job.state = JobState::Succeeded,
         }
     };
+    if !tables.is_empty() {
+        let pending = PendingRestore { txn, changes, tables, claim, end: Box::new(end) };
+        env.rebuilder.commit(pending).await?;
+        return Ok(env.catalog.publish_all().await?);
+    }
     claim.save_in(&mut txn, end).await?;
 
     // All nodes have to hear of the objects, even if this future is dropped.

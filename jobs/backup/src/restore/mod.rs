@@ -3,7 +3,8 @@
 //! 1. It reads the catalog of the moment, and gives what is to be restored OIDs of this cluster ([`selection`]).
 //! 2. All nodes check files. Nothing has changed so far.
 //! 3. All nodes load the full layer into storage that no descriptor names; then the job applies the later layers.
-//! 4. One transaction writes the descriptors ([`commit`]). The job ends when all nodes know them.
+//! 4. One transaction writes the descriptors ([`commit`]), and rebuilds the tables whose keys depend on OIDs.
+//!    The job ends when all nodes know them.
 //!
 //! **A restore is there as a whole or not at all.** Rows are written on the condition of [`Claim::fence`].
 //!
@@ -14,9 +15,10 @@ mod contents;
 mod load;
 mod selection;
 
-pub use commit::created_roles;
 pub(crate) use commit::revert;
+pub use commit::{PendingRestore, Rebuilder, created_roles};
 pub(crate) use load::run_part;
+pub use selection::displaced_oids;
 
 use crate::archive::missing;
 use crate::chain::Chain;

@@ -5,7 +5,6 @@
 
 use super::Restore;
 use super::contents::Contents;
-use crate::{KeyLayout, displaced_oids};
 use base::layout::{FIRST_USER_OID, PRIMARY_INDEX, split_key, table_of};
 use base::meta_api::IdKind;
 use base::{Key, Span, Version};
@@ -31,7 +30,7 @@ pub(super) struct Selection {
     /// Those that were found by their names.
     pub existing: Vec<Oid>,
     pub storages: Vec<Storage>,
-    /// The [`displaced_oids`], if keys name objects. Since [`Version::INTEGRITY`].
+    /// The [`displaced_oids`], if tables are rebuilt. Since [`Version::INTEGRITY`].
     displaced: Vec<(Oid, Oid)>,
     unknown: UnknownFields,
 }
@@ -46,11 +45,9 @@ pub(super) struct Storage {
     is_rewritten: bool,
     /// The columns that name objects.
     references: Vec<u32>,
-    /// The indexes with such columns in their keys. Since [`Version::INTEGRITY`].
-    layouts: Vec<KeyLayout>,
     unknown: UnknownFields,
 }
-record!(Storage { 1: id, 2: indexes, 3: is_rewritten, 4: references, 5: layouts });
+record!(Storage { 1: id, 2: indexes, 3: is_rewritten, 4: references });
 
 impl Selection {
     /// Fails if the cluster has something in the way.
@@ -98,7 +95,8 @@ impl Selection {
         numbers.extend(allocate(client, &oids, highest.unwrap_or(0)).await?);
         selection.numbers = numbers.iter().map(|(old, new)| (*old, *new)).collect();
         selection.storages = selection.storages(contents, client.active_version())?;
-        if selection.storages.iter().any(|storage| !storage.layouts.is_empty()) {
+        if client.active_version() >= Version::INTEGRITY && !selection.rebuilt(contents).is_empty()
+        {
             selection.displaced = displaced_oids(&numbers);
         }
         Ok(selection)
@@ -142,19 +140,33 @@ impl Selection {
         Ok(oids)
     }
 
+    fn is_renumbered(&self) -> bool {
+        self.numbers.iter().any(|(old, new)| old != new && *old >= FIRST_USER_OID)
+    }
+
+    /// The tables whose rows are loaded under their old keys, and then handed to the [`Rebuilder`](crate::Rebuilder).
+    pub(super) fn rebuilt(&self, contents: &Contents) -> BTreeSet<Oid> {
+        let is_renumbered = self.is_renumbered();
+        let is_rebuilt = |object: &&Descriptor| {
+            is_renumbered
+                && matches!(object, Descriptor::Table(table) if contents.catalog.needs_rebuild(table))
+        };
+        contents.objects_in(&self.databases).filter(is_rebuilt).map(Descriptor::oid).collect()
+    }
+
     fn storages(&self, contents: &Contents, active: Version) -> JobResult<Vec<Storage>> {
-        let is_renumbered =
-            self.numbers.iter().any(|(old, new)| old != new && *old >= FIRST_USER_OID);
+        let (is_renumbered, rebuilt) = (self.is_renumbered(), self.rebuilt(contents));
         let mut storages = Vec::new();
         for object in contents.objects_in(&self.databases) {
             let Descriptor::Table(table) = object else { continue };
-            let (mut references, mut layouts) = (Vec::new(), Vec::new());
-            if is_renumbered {
-                references = contents.catalog.columns_naming_objects(table);
-                layouts = KeyLayout::of(&contents.catalog, table, &references)?;
-            }
-            // Older nodes would load the keys as they are.
-            if !layouts.is_empty() && active < Version::INTEGRITY {
+            let references = match is_renumbered {
+                true => contents.catalog.columns_naming_objects(table),
+                false => Vec::new(),
+            };
+
+            // An older node that takes the job over would commit the keys as they were loaded.
+            let needs_entries = active < Version::INTEGRITY || !rebuilt.contains(&table.oid);
+            if active < Version::INTEGRITY && table.first_indexed(&references).is_some() {
                 let message = format!(
                     "table \"{}\" names objects in an index: run \"sharddb cluster upgrade\" before it is restored",
                     table.name
@@ -168,12 +180,12 @@ impl Selection {
                 indexes: table
                     .indexes
                     .iter()
+                    .filter(|_| needs_entries)
                     .map(|index| index.id)
                     .chain([PRIMARY_INDEX])
                     .collect(),
                 is_rewritten: is_renumbered && has_types || !references.is_empty(),
                 references,
-                layouts,
                 ..Storage::default()
             });
         }
@@ -213,7 +225,7 @@ impl Selection {
             return Ok(None);
         }
 
-        let mut key = KeyLayout::renumber(&storage.layouts, key, &|oid| self.number(oid))?;
+        let mut key = key.to_vec();
         key[1..5].copy_from_slice(&self.number(table).to_be_bytes());
 
         // The entries of GIN indexes have no value.
@@ -342,6 +354,21 @@ async fn allocate(
     numbers.collect::<Option<_>>().ok_or_else(|| {
         JobError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "all object ids are used up")
     })
+}
+
+/// The pairs that make a permutation of `numbers`, ascending. A value whose object is gone may equal the new OID of
+/// another object, and gets an OID that has become free.
+pub fn displaced_oids(numbers: &BTreeMap<Oid, Oid>) -> Vec<(Oid, Oid)> {
+    let former: BTreeMap<Oid, Oid> = numbers.iter().map(|(old, new)| (*new, *old)).collect();
+    let mut pairs = Vec::new();
+    for &taken in former.keys().filter(|new| !numbers.contains_key(*new)) {
+        let mut free = taken;
+        while let Some(old) = former.get(&free) {
+            free = *old;
+        }
+        pairs.push((taken, free));
+    }
+    pairs
 }
 
 fn paired(pairs: &[(Oid, Oid)], old: Oid) -> Option<Oid> {

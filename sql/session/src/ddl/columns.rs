@@ -245,8 +245,9 @@ impl Ddl<'_> {
             ColumnOption::Collation(name) => {
                 plan.column.collation = self.collation_of(name, plan.column.ty)?;
             }
-            // All texts are in UTF-8.
-            ColumnOption::CharacterSet(_) => {}
+            ColumnOption::CharacterSet(name) => {
+                self.warn(sqlstate::WARNING, format!("CHARACTER SET {name} has no effect"));
+            }
             ColumnOption::Comment(text) => plan.column.comment = Some(text.clone()),
             other => {
                 if is_not_enforced(other) {

@@ -220,8 +220,7 @@ impl Ddl<'_> {
         self.shared.transaction.wait_for(AwaitedLock::Table(table, lock))
     }
 
-    /// Fences a table that no other session knows yet. It keeps out none of them, so there is nothing to
-    /// wait for.
+    /// Fences a table that no other session knows yet. Only an earlier run of the same restore can be in the way.
     pub(super) async fn fence_own(&mut self, table: Oid) -> SqlResult<()> {
         let lock = TableLock::Definition;
         if self.tx.fences.has(table) {
@@ -229,9 +228,7 @@ impl Ddl<'_> {
         }
 
         self.tx.fences.claim(table, lock);
-        if self.try_fence(table, lock).await?.is_some() {
-            return Err(SqlError::internal("another session has locked a new table"));
-        }
+        self.take_turn(table, lock).await?;
         self.tx.fences.set_taken(table, lock);
         Ok(())
     }

@@ -137,6 +137,7 @@ fn accepted(ty: SqlType) -> Vec<Oid> {
         oid::VARCHAR => out.push(oid::TEXT),
         oid::CITEXT => out.push(oid::TEXT),
         oid::CIDR => out.push(oid::INET),
+        _ if types::is_reg(base) => out.push(oid::OID),
         _ => {}
     }
 

@@ -115,7 +115,7 @@ impl Ddl<'_> {
     }
 }
 
-fn check_not_null(schema: &str, table: &Table, row: &[Datum]) -> SqlResult<()> {
+pub(super) fn check_not_null(schema: &str, table: &Table, row: &[Datum]) -> SqlResult<()> {
     for (column, value) in table.columns.iter().zip(row) {
         if column.is_not_null && !column.is_dropped && matches!(value, Datum::Null) {
             return Err(contains_nulls(schema, table, &column.name));

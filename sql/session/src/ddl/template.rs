@@ -4,8 +4,9 @@
 //! changed, so it is of one moment.
 
 use super::Ddl;
+use super::copied_rows::RowSource;
 use crate::state::errors::catalog_changed;
-use backup::{KeyLayout, displaced_oids};
+use backup::displaced_oids;
 use base::Key;
 use base::api::increment::{Counter, IncrementOp};
 use base::layout::{PRIMARY_INDEX, index_span};
@@ -57,7 +58,7 @@ impl Ddl<'_> {
         numbers.0.extend(displaced);
 
         let mut source = self.shared.engine.client().begin(Isolation::RepeatableRead, true);
-        let mut counters = Vec::new();
+        let (mut counters, mut storages) = (Vec::new(), BTreeMap::new());
         for old in &objects {
             let active = self.shared.engine.client().active_version();
             let mut new = catalog.renumbered(old.clone(), &|oid| numbers.of(oid), active)?;
@@ -65,7 +66,12 @@ impl Ddl<'_> {
             match (old, &new) {
                 (Descriptor::Table(old), Descriptor::Table(new)) => {
                     self.note_storage(new.storage_id);
-                    self.copy_template_rows(&mut source, (old, new), &numbers, &catalog).await?;
+                    if catalog.needs_rebuild(old) {
+                        storages.insert(new.oid, old.storage_id);
+                    } else {
+                        self.copy_template_rows(&mut source, (old, new), &numbers, &catalog)
+                            .await?;
+                    }
                     counters.extend(
                         old.row_id()
                             .map(|_| (row_id_key(old.storage_id), row_id_key(new.storage_id))),
@@ -81,6 +87,9 @@ impl Ddl<'_> {
             self.tx.changed();
             created.map_err(|error| self.catalog_error(error))?;
         }
+
+        let rows = RowSource { txn: &mut source, storages, numbers: &numbers.0 };
+        self.rebuild_copies(rows, Some(template.oid)).await?;
 
         self.copy_defaults(template.oid, &|oid| numbers.of(oid)).await?;
         self.copy_counters(counters).await?;
@@ -109,7 +118,6 @@ impl Ddl<'_> {
         let references = catalog.columns_naming_objects(old);
         let is_rewritten = !references.is_empty()
             || old.stored_columns().any(|column| column.ty.oid > BUILT_IN_MAX);
-        let layouts = KeyLayout::of(catalog, old, &references)?;
 
         let mut load = self.sorted_load();
         for index in
@@ -122,7 +130,7 @@ impl Ddl<'_> {
                     .await
                     .map_err(|error| self.kv(error))?;
                 for (key, value) in page.rows {
-                    let mut key = KeyLayout::renumber(&layouts, &key, &|oid| numbers.of(oid))?;
+                    let mut key = key.to_vec();
                     key[1..5].copy_from_slice(&new.storage_id.to_be_bytes());
                     let value = match is_rewritten && !value.is_empty() {
                         true => {

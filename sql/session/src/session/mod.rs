@@ -82,6 +82,7 @@ mod portals;
 mod prepare;
 mod read_at;
 mod replication;
+mod restore;
 mod run;
 mod simple;
 

@@ -4,73 +4,17 @@ use super::login;
 use super::{Session, ViewKey};
 use crate::common::api::ConnectParams;
 use crate::monitor::counters::Counter;
-use crate::portal::Portals;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::cancel::CancelToken;
 use crate::state::engine::Engine;
 use crate::state::guc::Guc;
-use crate::state::listed_session::SessionInfo;
-use crate::state::session_state::{Random, SessionSequences, SessionState};
+use crate::state::session_state::{SessionState, oldest_superuser};
 use crate::transaction::State;
 use base::BoxFuture;
-use catalog::{CatalogSnapshot, Database, Oid, Role};
-use parking_lot::Mutex;
+use catalog::{CatalogSnapshot, Database, Role};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32};
 use types::Severity;
 use types::{SqlError, SqlResult, sqlstate};
-
-/// The state of a session that begins.
-fn shared_of(
-    engine: Arc<Engine>,
-    database: &Database,
-    login: Oid,
-    info: &Arc<SessionInfo>,
-    guc: Guc,
-) -> SessionState {
-    // Sessions that begin at the same time differ in their ids, and those of other nodes in the
-    // node.
-    let seed = engine.clock().now().0 ^ (info.id << 32);
-    let sequence = engine.clock().wall_millis() ^ (engine.node().0 << 48);
-
-    SessionState {
-        engine,
-        database: database.oid,
-        database_name: database.name.clone(),
-        login,
-        process_id: info.process_id,
-        session_id: info.id,
-        cancel: info.cancel.clone(),
-        guc: Mutex::new(guc),
-        sequences: Mutex::new(SessionSequences::default()),
-        notices: Mutex::new(Vec::new()),
-        random: Mutex::new(Random::new(seed, sequence)),
-        statements: Mutex::default(),
-        cursors: Arc::default(),
-        happened: Mutex::default(),
-        modes: Mutex::default(),
-        portals: Portals::default(),
-        transaction: info.transaction.clone(),
-        pending: Mutex::default(),
-        inbox: Arc::default(),
-        current_rows: Mutex::default(),
-        orders: Mutex::default(),
-        large_objects: Mutex::default(),
-        constraints: Mutex::default(),
-        trigger_depth: AtomicU32::new(0),
-        has_commit_actions: AtomicBool::new(false),
-        code_depth: AtomicU32::new(0),
-        temp_bytes: Arc::default(),
-        drafts: types::Drafts::default(),
-        past: Mutex::default(),
-        is_replication: false,
-        info: info.clone(),
-        notices_sent: Default::default(),
-        sizes: Mutex::default(),
-        has_slots: AtomicBool::new(false),
-        copy_checkpoint: Mutex::default(),
-    }
-}
 
 impl Engine {
     /// Starts a session. Errors are FATAL: the connection ends with them.
@@ -86,9 +30,16 @@ impl Engine {
     /// Starts a session for the server's own work. It needs no login: it is that of the oldest superuser, whatever the
     /// role or the database allow, and of their settings it has only the search path, on which functions may rely.
     pub fn connect_internally(self: &Arc<Engine>, database: &str) -> SqlResult<Session> {
-        let catalog = self.catalog().current();
-        let role = catalog.roles().filter(|role| role.is_superuser).min_by_key(|role| role.oid);
-        let role = role.ok_or_else(|| crate::access::refused("there is no superuser"))?;
+        self.connect_with(self.catalog().current(), database)
+    }
+
+    /// The same for a database that only this catalog may have.
+    pub(super) fn connect_with(
+        self: &Arc<Engine>,
+        catalog: Arc<CatalogSnapshot>,
+        database: &str,
+    ) -> SqlResult<Session> {
+        let role = oldest_superuser(&catalog)?;
         let params = ConnectParams {
             user: role.name.clone(),
             database: database.into(),
@@ -145,7 +96,7 @@ impl Session {
         let is_replication = params.is_replication();
         let shared = Arc::new(SessionState {
             is_replication,
-            ..shared_of(engine, database, role.oid, &info, guc)
+            ..SessionState::new(engine, database, role.oid, &info, guc)
         });
 
         let warnings = shared.guc.lock().warnings();

@@ -69,7 +69,7 @@ pub struct Engine {
     pub(crate) ended_counters: Mutex<counters::Counters>,
     pub(crate) statement_statistics: StatementStatistics,
     jobs: Arc<Runner>,
-    stores: OnceLock<Arc<dyn Stores>>,
+    pub(crate) stores: OnceLock<Arc<dyn Stores>>,
     publishers: OnceLock<Arc<dyn Publishers>>,
     temp: Arc<dyn TempSpace>,
     pub(crate) hba_rules: OnceLock<Box<dyn Fn() -> Vec<HbaRule> + Send + Sync>>,
@@ -157,15 +157,6 @@ impl Engine {
     /// Names the reader of the files of text search. Only the first call counts.
     pub fn set_search_files(&self, read: SearchFiles) {
         let _ = self.search_files.set(read);
-    }
-
-    /// Lets the process make and restore backups. Only the first call counts.
-    pub fn set_stores(&self, stores: Arc<dyn Stores>) {
-        backup::register(
-            &self.jobs,
-            self.stores.get_or_init(|| stores).clone(),
-            self.catalog.clone(),
-        );
     }
 
     /// Lets its views ask the whole cluster. Only the first call counts.

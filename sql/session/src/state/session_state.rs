@@ -14,7 +14,7 @@ use crate::prepare::prepared::Statement;
 use crate::routine::user_ordering::Orders;
 use crate::transaction::info::TransactionInfo;
 use crate::transaction::referential::ConstraintModes;
-use catalog::{BULK_VALUES, DdlEvent, FenceOwner, Oid, Sequence};
+use catalog::{BULK_VALUES, CatalogSnapshot, Database, DdlEvent, FenceOwner, Oid, Role, Sequence};
 use executor::spill::ResourceLimits;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
-use types::{Datum, Drafts, Settings, SqlError};
+use types::{Datum, Drafts, Settings, SqlError, SqlResult};
 
 /// Functions called one by the other from which on none pauses.
 pub(crate) const PAUSING_DEPTH_MAX: u32 = 8;
@@ -213,7 +213,84 @@ impl SessionSequences {
     }
 }
 
+/// The role that does the server's own work.
+pub(crate) fn oldest_superuser(catalog: &CatalogSnapshot) -> SqlResult<&Arc<Role>> {
+    let role = catalog.roles().filter(|role| role.is_superuser).min_by_key(|role| role.oid);
+    role.ok_or_else(|| crate::access::refused("there is no superuser"))
+}
+
 impl SessionState {
+    /// The state of a session that begins.
+    pub(crate) fn new(
+        engine: Arc<Engine>,
+        database: &Database,
+        login: Oid,
+        info: &Arc<SessionInfo>,
+        guc: Guc,
+    ) -> SessionState {
+        // Sessions that begin at the same time differ in their ids, and those of other nodes in the
+        // node.
+        let seed = engine.clock().now().0 ^ (info.id << 32);
+        let sequence = engine.clock().wall_millis() ^ (engine.node().0 << 48);
+
+        SessionState {
+            engine,
+            database: database.oid,
+            database_name: database.name.clone(),
+            login,
+            process_id: info.process_id,
+            session_id: info.id,
+            cancel: info.cancel.clone(),
+            guc: Mutex::new(guc),
+            sequences: Mutex::new(SessionSequences::default()),
+            notices: Mutex::new(Vec::new()),
+            random: Mutex::new(Random::new(seed, sequence)),
+            statements: Mutex::default(),
+            cursors: Arc::default(),
+            happened: Mutex::default(),
+            modes: Mutex::default(),
+            portals: Portals::default(),
+            transaction: info.transaction.clone(),
+            pending: Mutex::default(),
+            inbox: Arc::default(),
+            current_rows: Mutex::default(),
+            orders: Mutex::default(),
+            large_objects: Mutex::default(),
+            constraints: Mutex::default(),
+            trigger_depth: AtomicU32::new(0),
+            has_commit_actions: AtomicBool::new(false),
+            code_depth: AtomicU32::new(0),
+            temp_bytes: Arc::default(),
+            drafts: Drafts::default(),
+            past: Mutex::default(),
+            is_replication: false,
+            info: info.clone(),
+            notices_sent: Default::default(),
+            sizes: Mutex::default(),
+            has_slots: AtomicBool::new(false),
+            copy_checkpoint: Mutex::default(),
+        }
+    }
+
+    /// The state for the server's own work in a database that this session's transaction is making. Functions may rely
+    /// on the search path, which is that of the database `settings_of`.
+    pub(crate) fn in_database(
+        &self,
+        catalog: &CatalogSnapshot,
+        database: &Database,
+        settings_of: Oid,
+    ) -> SqlResult<Arc<SessionState>> {
+        let role = oldest_superuser(catalog)?;
+        let mut guc = Guc::new(role.oid, &role.name, true);
+        let settings = catalog.db_role_settings(settings_of).flat_map(|own| &own.settings);
+        for setting in settings.filter(|own| own.name == "search_path") {
+            guc.set_initial(&setting.name, &setting.value)?;
+        }
+
+        let state = SessionState::new(self.engine.clone(), database, role.oid, &self.info, guc);
+        Ok(Arc::new(SessionState { drafts: self.drafts.clone(), ..state }))
+    }
+
     /// Whether the statement should let others run first. Deep in calls it goes on: after a pause all
     /// of them are polled again from the outermost one, which may take longer than a time slice.
     pub(crate) fn is_time_slice_over(&self) -> bool {

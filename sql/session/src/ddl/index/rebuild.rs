@@ -28,7 +28,7 @@ impl Ddl<'_> {
     }
 
     /// Checks the constraints that entries do not enforce by themselves.
-    pub(super) async fn validate_index(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+    pub(in crate::ddl) async fn validate_index(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
         let view = self.view();
         let table = view.catalog.table(table).ok_or_else(catalog_changed)?;
         let index = table.index_by_oid(index).ok_or_else(catalog_changed)?;
