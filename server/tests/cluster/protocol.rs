@@ -64,6 +64,25 @@ async fn a_node_answers_as_postgresql_does() {
 
 const STARTUP: &[u8] = b"\0\0\0\x17\0\x03\0\0user\0postgres\0\0";
 
+/// As PostgreSQL answers with `client_connection_check_interval` set. No handler catches the error, and
+/// the next query does not run.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lost_client_ends_its_session() {
+    let cluster = Cluster::start(1).await;
+    let query = |sql: &str| {
+        [&b"Q"[..], &(sql.len() as u32 + 5).to_be_bytes(), sql.as_bytes(), b"\0"].concat()
+    };
+    for sql in [
+        "SELECT pg_sleep(3600)",
+        "DO $$ BEGIN LOOP END LOOP; END $$",
+        "DO $$ BEGIN LOOP END LOOP; EXCEPTION WHEN OTHERS THEN END $$",
+    ] {
+        let bytes = [STARTUP, &query(sql), &query("SELECT 1")].concat();
+        let words = answer(cluster.nodes[0].sql, &bytes);
+        assert_eq!(words.last().expect("an answer"), "E:FATAL:08006", "{sql}: {words:?}");
+    }
+}
+
 /// Reads until the node is ready for the next statement.
 fn until_ready(stream: &mut TcpStream) -> Vec<u8> {
     let (mut sent, mut piece) = (Vec::new(), vec![0; 1 << 20]);

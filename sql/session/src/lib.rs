@@ -41,7 +41,7 @@ pub use functions::Charset;
 pub use logical::sender::Sender;
 pub use session::Session;
 pub use session::function_call::Returned;
-pub use state::cancel::{CLIENT_CHECK_INTERVAL, CancelToken};
+pub use state::cancel::{CLIENT_CHECK_INTERVAL, CLIENT_GRACE_INTERVALS, CancelToken};
 pub use state::changed_rows::StaleTable;
 pub use state::engine::{Engine, EngineEnv};
 pub use state::guc::TcpSettings;

@@ -4,7 +4,7 @@ use crate::memory::Busy;
 use crate::pg::client::{Client, LONG_MESSAGE_BYTES};
 use crate::pg::presence::Presence;
 use crate::time_slices::TimeSlices;
-use sql::{Arrived, CLIENT_CHECK_INTERVAL, CancelToken, Session};
+use sql::{Arrived, CLIENT_CHECK_INTERVAL, CLIENT_GRACE_INTERVALS, CancelToken, Session};
 use std::convert::Infallible;
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -57,25 +57,32 @@ impl Watch {
         tokio::select! {
             biased;
             done = poll_fn(|cx| slice(cx, Instant::now())) => done,
-            never = self.cancel_if_gone(now) => match never {},
+            never = self.cancel_if_gone() => match never {},
         }
     }
 
     /// Cancels the running work when the client disconnects.
-    async fn cancel_if_gone(&self, begun: Instant) -> Infallible {
+    async fn cancel_if_gone(&self) -> Infallible {
+        let grace = CLIENT_CHECK_INTERVAL * u32::from(CLIENT_GRACE_INTERVALS);
+        let begun = Instant::now();
+
         // No timer runs while the client is silent: hundreds of sessions may wait for one row, and each
         // would wake up again and again.
         self.presence.wait_for_change().await;
 
         // A client that only closes its sending side still gets the answer to a short statement.
-        tokio::time::sleep_until((begun + CLIENT_CHECK_INTERVAL).into()).await;
+        let mut waited = begun.elapsed();
+        while waited < grace {
+            tokio::time::sleep(CLIENT_CHECK_INTERVAL).await;
+            waited += CLIENT_CHECK_INTERVAL;
+        }
 
         // The socket stays readable if the client has sent more messages, so only a timer helps now.
         loop {
             if self.presence.is_over() {
-                self.token.cancel();
+                self.token.lose_client();
             }
-            tokio::time::sleep(CLIENT_CHECK_INTERVAL).await;
+            tokio::time::sleep(grace).await;
         }
     }
 }

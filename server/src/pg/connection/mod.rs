@@ -218,7 +218,9 @@ async fn measured(
     }
 
     // The statement's error has told the client that its session ends.
-    if failure == Some(ADMIN_SHUTDOWN) { Next::Close } else { next }
+    let is_fatal =
+        failure.is_some_and(|code| code == ADMIN_SHUTDOWN || watch.token.is_client_lost());
+    if is_fatal { Next::Close } else { next }
 }
 
 /// Answers a violation of the protocol. Returns true if the connection ends.

@@ -19,6 +19,8 @@ impl Condition {
     pub fn fits(&self, error: &SqlError) -> bool {
         let code = error.code.0;
         match self {
+            // The session ends, whatever its code wants.
+            _ if error.severity == types::Severity::Fatal => false,
             // Only a handler that names these two gets them, so that a query can be cancelled inside a block.
             Condition::Others => {
                 !matches!(error.code, sqlstate::QUERY_CANCELED | sqlstate::ASSERT_FAILURE)

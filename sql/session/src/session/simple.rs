@@ -7,7 +7,6 @@ use crate::execute::job::Output;
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::Statement;
 use crate::prepare::text::missing_parameter;
-use crate::state::errors::cancelled_by_user;
 use crate::state::offload::Trees;
 use crate::transaction::State;
 use binder::TextIndex;
@@ -90,9 +89,7 @@ impl Session {
             let statement = Trees::new(&self.shared, statement.text.len(), statement);
 
             // Statements such as SET never look for a cancel request themselves.
-            if self.shared.cancel.is_cancelled() {
-                return Err(cancelled_by_user());
-            }
+            self.shared.cancel.check_cancelled()?;
 
             // After an error, a block takes only the statements that end it.
             self.check_not_failed(&statement)?;

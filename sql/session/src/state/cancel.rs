@@ -17,9 +17,13 @@ use types::{Severity, SqlError, SqlResult, sqlstate};
 const RUNNING: u8 = 0;
 const CANCEL: u8 = 1;
 const TERMINATE: u8 = 2;
+const CLIENT_LOST: u8 = 3;
 
 /// Interval of the checks whether the client of a running statement is still connected.
-pub const CLIENT_CHECK_INTERVAL: Duration = Duration::from_millis(70);
+pub const CLIENT_CHECK_INTERVAL: Duration = Duration::from_millis(10);
+/// So many intervals pass before the first check: a client that only closes its sending side still gets
+/// the answer to a short statement. They are counted, so that a stall of the process uses up only one.
+pub const CLIENT_GRACE_INTERVALS: u8 = 7;
 
 /// Shared between a session and all that may interrupt it.
 #[derive(Default)]
@@ -32,6 +36,8 @@ pub struct CancelToken {
     is_client_gone: OnceLock<Box<dyn Fn() -> bool + Send + Sync>>,
     /// Nanoseconds of [`MonoTime`] when it is asked next; 0 at the start of a message.
     next_client_check: AtomicU64,
+    /// The intervals of grace that this message has begun.
+    grace_used: AtomicU8,
 }
 
 impl CancelToken {
@@ -45,6 +51,22 @@ impl CancelToken {
     pub fn terminate(&self) {
         self.request.store(TERMINATE, Ordering::Release);
         self.waker.wake();
+    }
+
+    /// Ends the running statement with 08006.
+    pub fn lose_client(&self) {
+        let _ = self.request.compare_exchange(
+            RUNNING,
+            CLIENT_LOST,
+            Ordering::AcqRel,
+            Ordering::Acquire,
+        );
+        self.waker.wake();
+    }
+
+    /// True if the client was found gone during this message.
+    pub fn is_client_lost(&self) -> bool {
+        self.request.load(Ordering::Acquire) == CLIENT_LOST
     }
 
     /// Lets statements that compute without a pause find out that their client has disconnected.
@@ -62,8 +84,11 @@ impl CancelToken {
         }
 
         self.next_client_check.store((now + CLIENT_CHECK_INTERVAL).0, Ordering::Relaxed);
-        if next != 0 && is_gone() {
-            self.cancel();
+        let used = if next == 0 { 0 } else { self.grace_used.load(Ordering::Relaxed) };
+        if used < CLIENT_GRACE_INTERVALS {
+            self.grace_used.store(used + 1, Ordering::Relaxed);
+        } else if is_gone() {
+            self.lose_client();
         }
     }
 
@@ -84,7 +109,8 @@ impl CancelToken {
     /// A message of the client begins: an earlier cancel request came too late. A later one holds for
     /// the whole message, also if it comes between two statements of a query string.
     pub(crate) fn begin_message(&self) {
-        let _ = self.request.compare_exchange(CANCEL, RUNNING, Ordering::AcqRel, Ordering::Acquire);
+        let forget = |request| matches!(request, CANCEL | CLIENT_LOST).then_some(RUNNING);
+        let _ = self.request.fetch_update(Ordering::AcqRel, Ordering::Acquire, forget);
         self.clear_deadline();
         self.next_client_check.store(0, Ordering::Relaxed);
     }
@@ -108,9 +134,13 @@ impl CancelToken {
         self.deadline.store(0, Ordering::Relaxed);
     }
 
-    /// True if a cancel request has come during this message.
-    pub(crate) fn is_cancelled(&self) -> bool {
-        self.request.load(Ordering::Acquire) == CANCEL
+    /// Fails if a cancel request has come during this message, or the client was lost.
+    pub(crate) fn check_cancelled(&self) -> SqlResult<()> {
+        match self.request.load(Ordering::Acquire) {
+            CANCEL => Err(cancelled_by_user()),
+            CLIENT_LOST => Err(client_lost()),
+            _ => Ok(()),
+        }
     }
 
     /// The error to end with, once there is a reason.
@@ -118,6 +148,7 @@ impl CancelToken {
         self.check_client(clock);
         match self.request.load(Ordering::Acquire) {
             CANCEL => return Some(cancelled_by_user()),
+            CLIENT_LOST => return Some(client_lost()),
             TERMINATE => return Some(terminated_by_administrator().with_severity(Severity::Fatal)),
             _ => {}
         }
@@ -193,6 +224,11 @@ async fn until_cancelled<T>(
 pub(crate) async fn interruption(token: &CancelToken, clock: &Arc<dyn Clock>) {
     // The caller asks for the reason itself when it gives up.
     let _ = until_cancelled(token, clock, std::future::pending::<SqlResult<()>>()).await;
+}
+
+fn client_lost() -> SqlError {
+    SqlError::new(sqlstate::CONNECTION_FAILURE, "connection to client lost")
+        .with_severity(Severity::Fatal)
 }
 
 fn timed_out() -> SqlError {
