@@ -18,7 +18,7 @@ pub(crate) const PAYLOAD_BYTES_MAX: usize = 1024;
 
 /// The first message of a client. It says which cluster and node the client expects.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct Hello {
+pub struct Hello {
     magic: u64,
     version: u8,
     cluster: Option<ClusterId>,
@@ -29,14 +29,14 @@ pub(crate) struct Hello {
 
 /// The server's introduction, when it accepts the client.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct Welcome {
+pub struct Welcome {
     cluster: Option<ClusterId>,
     node: NodeId,
 }
 
 /// The reason why the server refuses a client.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Refusal {
+pub enum Refusal {
     /// It belongs to another cluster.
     #[error("{0}")]
     OtherCluster(String),
@@ -55,7 +55,7 @@ impl From<String> for Refusal {
 }
 
 impl Hello {
-    pub(crate) fn new(local: &LocalIdentity, to: NodeId) -> Hello {
+    pub fn new(local: &LocalIdentity, to: NodeId) -> Hello {
         Hello { magic: MAGIC, version: VERSION, cluster: local.cluster(), from: local.node(), to }
     }
 
@@ -64,7 +64,7 @@ impl Hello {
     }
 
     /// The client, as the server's policy sees it.
-    pub(crate) fn party(
+    fn party(
         &self,
         local: &LocalIdentity,
         versions: Versions,
@@ -74,8 +74,20 @@ impl Hello {
         Party { node: if is_member { self.from } else { NodeId(0) }, versions, certificate }
     }
 
-    /// Decides on the server whether to accept this client.
-    pub(crate) fn check(&self, local: &LocalIdentity) -> Result<Caller, Refusal> {
+    /// Decides on the server whether to accept this client. `id` is that of its frame.
+    pub fn admit(
+        &self,
+        local: &LocalIdentity,
+        id: u64,
+        certificate: Option<Fingerprint>,
+    ) -> Result<(Caller, Party), Refusal> {
+        // The policy comes first: the other refusals name the cluster and the node.
+        let party = self.party(local, versions_in(id), certificate);
+        local.policy().check(&party).map_err(Refusal::Denied)?;
+        Ok((self.check(local)?, party))
+    }
+
+    fn check(&self, local: &LocalIdentity) -> Result<Caller, Refusal> {
         if self.magic != MAGIC {
             return Err("this is not the internal protocol of ShardDB".to_owned().into());
         }
@@ -109,7 +121,7 @@ impl Hello {
 }
 
 impl Welcome {
-    pub(crate) fn new(local: &LocalIdentity) -> Welcome {
+    pub fn new(local: &LocalIdentity) -> Welcome {
         Welcome { cluster: local.cluster(), node: local.node() }
     }
 

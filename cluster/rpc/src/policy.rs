@@ -26,7 +26,7 @@ pub struct Terms {
 
 /// The process at the other end of a connection.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Party {
+pub struct Party {
     /// 0 unless it has named itself a node of this cluster.
     pub(crate) node: NodeId,
     pub(crate) versions: Versions,

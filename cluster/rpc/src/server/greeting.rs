@@ -78,11 +78,7 @@ async fn shake_hands(
         }
     })?;
 
-    // The policy comes first: the other refusals name the cluster and the node.
-    let party = hello.party(local, handshake::versions_in(id), certificate);
-    policy.check(&party).map_err(Refusal::Denied)?;
-    let caller = hello.check(local)?;
-
+    let (caller, party) = hello.admit(local, id, certificate)?;
     let versions = handshake::id_of(policy.terms().versions);
     link.send(Kind::Welcome, versions, &to_message(&Welcome::new(local)))
         .map_err(|_| "the connection was lost".to_owned())?;
