@@ -96,7 +96,9 @@ python-lints: $(VENV)/installed
 torture: build $(VENV)/installed
 	$(TORTURE) --time $(or $(TIME),1800) $(ARGS)
 
+# The last release. server/tests/release.rs demands a higher version of Cargo.toml.
 RELEASED := cd3c2558
+RELEASED_VERSION := 0.1.0
 OLD ?= $(TARGET)/$(RELEASED)/sharddb
 
 $(TARGET)/$(RELEASED)/sharddb:

@@ -47,7 +47,7 @@ struct Server;
 
 impl Daemon for Server {
     fn version(&self) -> &'static str {
-        env!("CARGO_PKG_VERSION")
+        concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("BUILD_COMMIT"), ")")
     }
 
     fn runtime(&self) -> Result<Runtime, Failure> {

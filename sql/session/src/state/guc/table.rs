@@ -258,7 +258,7 @@ pub(super) const TABLE: &[Parameter] = &[
     p("segment_size", Int(131072, 131072, "8kB"), Internal, "131072", false, "Preset Options", "Shows the number of pages per disk file."),
     p("seq_page_cost", Real(0.0, 1.79769e+308), User, "1", false, "Query Tuning / Planner Cost Constants", "Sets the planner's estimate of the cost of a sequentially fetched disk page."),
     p("server_encoding", Text, Internal, "UTF8", true, "Preset Options", "Shows the server (database) character set encoding."),
-    p("server_version", Text, Internal, "15.8 (ShardDB 0.1.0)", true, "Preset Options", "Shows the server version."),
+    p("server_version", Text, Internal, concat!("15.8 (ShardDB ", env!("CARGO_PKG_VERSION"), ")"), true, "Preset Options", "Shows the server version."),
     p("server_version_num", Int(150020, 150020, ""), Internal, "150008", false, "Preset Options", "Shows the server version as an integer."),
     p("session_authorization", Role, User, "", true, "Ungrouped", "Sets the session user name."),
     p("session_preload_libraries", Text, Superuser, "", false, "Client Connection Defaults / Shared Library Preloading", "Lists shared libraries to preload into each backend."),

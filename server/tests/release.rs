@@ -1,0 +1,25 @@
+//! Releases can be told apart.
+
+use std::process::Command;
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+fn numbers(version: &str) -> Vec<u32> {
+    version.split(['.', '-', '+']).take(3).map(|part| part.parse().expect(version)).collect()
+}
+
+#[test]
+fn the_version_is_above_the_last_release() {
+    let mut lines = include_str!("../../Makefile").lines();
+    let released = lines.find_map(|line| line.strip_prefix("RELEASED_VERSION := "));
+    let released = released.expect("the Makefile names the last release");
+    assert!(numbers(VERSION) > numbers(released), "{released} is released: raise it in Cargo.toml");
+}
+
+/// `dist/build` names its packages by the second word.
+#[test]
+fn the_binary_names_its_version_and_commit() {
+    let output = Command::new(env!("CARGO_BIN_EXE_sharddb")).arg("--version").output();
+    let line = String::from_utf8(output.expect("sharddb runs").stdout).expect("text");
+    assert_eq!(line, format!("sharddb {VERSION} (commit {})\n", env!("BUILD_COMMIT")));
+}
