@@ -120,6 +120,16 @@ pub enum Bug {
     MergeRefusesCommits,
     /// A statement that has waited for a row takes it for deleted if its primary key has changed.
     MovedRowSkipped,
+    /// The foreign key checks of one row commit one after the other.
+    ChecksNotShared,
+    /// An exclusive lock does not wait for a foreign key check that is being replicated.
+    RunningCheckIgnored,
+    /// A new leader does not look for check intents.
+    NewLeaderForgetsChecks,
+    /// A merged range does not know the check intents of its right half.
+    MergeForgetsChecks,
+    /// Recovery does not count check intents.
+    RecoveryMissesChecks,
 }
 
 #[cfg(feature = "zoo")]

@@ -147,7 +147,8 @@ impl Store {
             let (seen, gained) = (replica.seen(), safe_point.millis().saturating_sub(own.millis()));
             let is_worth_it = 4 * gained >= seen.millis().saturating_sub(safe_point.millis());
             let has_records = safe_point > own && seen >= own && is_worth_it;
-            let is_due = has_records || !spans.is_empty() || !replica.intents.is_zero(term);
+            let has_intents = !replica.intents.is_zero(term) || !replica.checks.is_empty();
+            let is_due = has_records || !spans.is_empty() || has_intents;
             is_due.then_some(Collection { range: replica.range, spans })
         };
         self.ranges.all().into_iter().filter_map(of).collect()

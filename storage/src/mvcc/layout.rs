@@ -3,7 +3,7 @@
 use super::version::RawVersion;
 use crate::{Keyspace, StorageError, StorageResult};
 use base::api::TxnAnchor;
-use base::{Key, Span, Timestamp};
+use base::{Key, Span, Timestamp, TxnId};
 use bytes::Bytes;
 
 /// Length of the inverted timestamp after a version's key. It is inverted so that newer versions
@@ -13,6 +13,8 @@ pub(crate) const TIMESTAMP_LEN: usize = 8;
 pub(super) const INTENT: u8 = 0x01;
 /// First byte of a transaction record's key.
 pub(super) const RECORD: u8 = 0x02;
+/// First byte of a check intent's key.
+pub(super) const CHECK: u8 = 0x03;
 /// Bytes of the transaction id behind a record's anchor.
 pub(super) const TXN_LEN: usize = 16;
 
@@ -20,7 +22,7 @@ pub(super) const TXN_LEN: usize = 16;
 /// records. Snapshots of a range, its destruction and its statistics use this list.
 pub fn range_parts(span: &Span) -> Vec<(Keyspace, Vec<u8>, Vec<u8>)> {
     let mut parts = vec![(Keyspace::Data, span.start.to_vec(), span.end.to_vec())];
-    for tag in [INTENT, RECORD] {
+    for tag in [INTENT, RECORD, CHECK] {
         let (lower, upper) = lock_bounds(tag, span);
         parts.push((Keyspace::Locks, lower, upper));
     }
@@ -41,6 +43,13 @@ pub(super) fn intent_key(key: &[u8]) -> Vec<u8> {
 pub(super) fn record_key(anchor: &TxnAnchor) -> Vec<u8> {
     let mut out = tagged(RECORD, &anchor.anchor);
     out.extend_from_slice(&anchor.txn.to_bytes());
+    out
+}
+
+/// The key of a transaction's check intent.
+pub(super) fn check_key(key: &[u8], txn: TxnId) -> Vec<u8> {
+    let mut out = tagged(CHECK, key);
+    out.extend_from_slice(&txn.to_bytes());
     out
 }
 

@@ -204,7 +204,7 @@ pub fn remove_record(batch: &mut WriteBatch, anchor: &TxnAnchor) {
     batch.delete(Keyspace::Locks, &record_key(anchor));
 }
 
-fn split_record_key(entry: &[u8]) -> StorageResult<TxnAnchor> {
+pub(super) fn split_record_key(entry: &[u8]) -> StorageResult<TxnAnchor> {
     let (head, txn) = entry
         .split_last_chunk::<TXN_LEN>()
         .ok_or_else(|| StorageError::Corrupt("transaction record's key is too short".into()))?;

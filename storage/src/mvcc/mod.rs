@@ -5,16 +5,18 @@
 //! Data    key ++ !ts (u64 BE)                 version byte, flags, [requested ts], value
 //! Locks   01 ++ key                           Intent
 //!         02 ++ anchor key ++ txn (u128 BE)   TxnRecord
+//!         03 ++ key ++ txn (u128 BE)          Intent that only checks the key
 //! ```
 //!
 //! The inverted timestamp puts the newest version of a key first, so a read at a snapshot is one
 //! seek to `key ++ !snapshot`. Keys are prefix-free (see [`base::Key`]), so appending to a key never
 //! moves it past another key, and a key's versions stand together. Everything that belongs to a
-//! range lies in the three stretches that [`range_parts`] names.
+//! range lies in the four stretches that [`range_parts`] names.
 //!
 //! All functions read a [`crate::Snapshot`] or add to a [`WriteBatch`]; none decides anything.
 
 mod alike;
+mod check_intents;
 mod count;
 mod cuts;
 pub mod gc;
@@ -37,6 +39,7 @@ pub use crate::dead_spans::{note_deleted, without_deleted};
 #[cfg(feature = "rocksdb")]
 pub(crate) use alike::Alike;
 pub use alike::IntentRun;
+pub use check_intents::{check_intent, check_intents};
 pub use count::count;
 pub use cuts::cuts;
 pub use history::History;

@@ -4,7 +4,7 @@ use crate::command::Effect;
 use crate::locks::table::WrittenRow;
 use base::api::TxnAnchor;
 use base::codec::Blob;
-use base::{Key, Timestamp};
+use base::{Key, Timestamp, TxnId};
 use bytes::BytesMut;
 use storage::mvcc::{Entry, Intent, TxnRecord};
 use storage::{BatchOp, Keyspace, WriteBatch};
@@ -84,6 +84,20 @@ impl Effects {
 
     pub(crate) fn remove_intent(&mut self, key: &Key) {
         self.entry.set_intent_key(key);
+        self.remove_lock_entry();
+    }
+
+    pub(super) fn put_check_intent(&mut self, key: &Key, intent: &Intent) {
+        self.entry.set_check_intent(key, intent);
+        self.put_entry(Keyspace::Locks);
+    }
+
+    pub(super) fn remove_check_intent(&mut self, key: &Key, txn: TxnId) {
+        self.entry.set_check_intent_key(key, txn);
+        self.remove_lock_entry();
+    }
+
+    fn remove_lock_entry(&mut self) {
         let key = stored(&mut self.block, &self.entry.key, self.list.len());
         self.list.push(Effect { keyspace: Keyspace::Locks as u8, key, value: None });
     }

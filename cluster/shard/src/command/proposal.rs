@@ -9,6 +9,7 @@ use crate::command::effects::Effects;
 use crate::command::{Command, Trigger};
 use crate::locks::table::Reign;
 use crate::replica::Replica;
+use crate::replica::check_index::CheckId;
 use base::codec::Blob;
 use base::{BoxFuture, Clock, Key, KvError, KvResult, Span, Timestamp, TxnId};
 use futures::FutureExt;
@@ -33,6 +34,9 @@ pub(crate) struct Plan {
     pub(crate) intents_removed: usize,
     /// What the effects leave of intents that transactions have shared.
     pub(crate) shared_intents: BTreeMap<Key, Option<Intent>>,
+    /// The check intents that the range gains, and those that it loses.
+    pub(crate) checks_added: Vec<CheckId>,
+    pub(crate) checks_removed: Vec<CheckId>,
     /// The row locks that are released.
     pub(crate) unlock: Unlock,
     /// The rows, with their new values, whose locks [`Unlock::All`] may pass on before the command is applied.
@@ -45,6 +49,17 @@ impl Plan {
     /// A command that changes nothing but the range itself.
     pub(crate) fn of(trigger: Trigger) -> Plan {
         Plan { trigger: Some(trigger), ..Plan::default() }
+    }
+
+    /// Writes a check intent that is not stored yet.
+    pub(crate) fn add_check(&mut self, key: &Key, intent: &Intent) {
+        self.effects.put_check_intent(key, intent);
+        self.checks_added.push((key.clone(), intent.anchor.txn));
+    }
+
+    pub(crate) fn remove_check(&mut self, key: &Key, txn: TxnId) {
+        self.effects.remove_check_intent(key, txn);
+        self.checks_removed.push((key.clone(), txn));
     }
 
     /// Takes a transaction's part out of a stored intent, and returns it. One command may do so for several
@@ -103,6 +118,8 @@ pub(crate) async fn replicate<L: Send + 'static>(
     if added > 0 {
         replica.intents.add(term, added);
     }
+    let (checks_added, checks_removed) = (plan.checks_added, plan.checks_removed);
+    replica.checks.add(term, &checks_added);
 
     let mut proposal = replica.replication.propose(command);
     let (removed, unlock, max_ts) = (plan.intents_removed, plan.unlock, plan.max_ts);
@@ -129,13 +146,18 @@ pub(crate) async fn replicate<L: Send + 'static>(
                     owner.locks().applied(fresh);
                 }
                 owner.intents.remove(term, removed);
+                owner.checks.remove(term, &checks_removed);
                 if let Some(span) = &shrunk_to {
+                    owner.checks.retain(term, span);
                     owner.intents.set(term, owner.count_intents(span));
                 }
             }
             // The intents may have been written, so the count stays.
             Err(KvError::Ambiguous(_)) => {}
-            Err(_) => owner.intents.remove(term, added),
+            Err(_) => {
+                owner.intents.remove(term, added);
+                owner.checks.remove(term, &checks_added);
+            }
         }
 
         // Release the latches first: a request that wakes up because of the locks needs them.

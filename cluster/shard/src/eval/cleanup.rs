@@ -1,15 +1,15 @@
 //! Cleanup: the decisions, resolutions and removed records of many transactions in one command. Touches what each
 //! step would touch by itself.
 
+use super::key_checks::latch_to_resolve;
 use super::{end_txn, resolve};
 use crate::call::{Call, View};
 use crate::command::proposal::{Plan, Unlock, replicate};
 use crate::replica::record_slot;
-use crate::sequencer::latches::LatchSpans;
 use base::api::TxnStatus;
 use base::api::cleanup::{CleanupRequest, CleanupResponse, CleanupStep};
 use base::codec::Needs;
-use base::{Key, KvError, KvResult, Timestamp, TxnId};
+use base::{Key, KvError, KvResult, TxnId};
 
 pub(super) async fn run(call: &Call, request: CleanupRequest) -> KvResult<CleanupResponse> {
     let rows: Vec<Vec<Key>> =
@@ -18,12 +18,12 @@ pub(super) async fn run(call: &Call, request: CleanupRequest) -> KvResult<Cleanu
         CleanupStep::EndTxn(end) => Some(record_slot(&end.anchor)),
         CleanupStep::Resolve(_) => None,
     });
-    let mut touched: Vec<Key> = rows.iter().flatten().cloned().chain(records).collect();
-    touched.sort_unstable();
-    touched.dedup();
+    let records: Vec<Key> = records.collect();
+    let touched: Vec<(TxnId, &[Key])> =
+        request.steps.iter().map(txn_of).zip(rows.iter().map(Vec::as_slice)).collect();
 
     let term = call.leading().await?;
-    let latch = call.replica.sequencer.write(LatchSpans::keys(&touched), Timestamp::MAX).await;
+    let latch = latch_to_resolve(call, term, &touched, &records).await?;
     let view = call.pin(term).await?;
 
     let (mut plan, mut resolved, mut statuses) = (Plan::default(), Vec::new(), Vec::new());

@@ -9,7 +9,7 @@
 
 use super::latched::Latched;
 use super::write::{self, Newest, TimestampChoice};
-use super::{foreign_locks, lock_marks};
+use super::{foreign_locks, key_checks, lock_marks};
 use crate::call::{Call, View};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, Unlock, replicate};
@@ -47,7 +47,7 @@ pub(super) async fn run(call: &Call, request: Commit1PcRequest) -> KvResult<Comm
 /// Repeats the evaluation until no intent or lock of another transaction blocks it.
 async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcResponse> {
     write::check_disk(call, &request.writes)?;
-    let latched = Latched::of(&request.writes, None);
+    let latched = Latched::of(&request.writes, key_checks::is_key_check);
 
     let mut conflicts = Conflicts::default();
     let foreign = foreign_locks::find(call, &request.writes);
@@ -66,7 +66,7 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
     loop {
         let term = call.leading().await?;
 
-        let latch = call.replica.sequencer.write(latched.latch_spans(), request.commit_ts).await;
+        let latch = latched.acquire(call, request.commit_ts).await;
         let view = call.pin(term).await?;
 
         match evaluate(call, &view, request)? {
@@ -118,7 +118,7 @@ async fn done_before(
     let term = call.leading().await?;
 
     // The first attempt may still be running.
-    call.replica.sequencer.settle(latched.latch_spans(), Timestamp::MAX).await;
+    call.replica.sequencer.settle(latched.written.latch_spans(), Timestamp::MAX).await;
 
     let view = call.pin(term).await?;
     view.check_keys(request.writes.iter().map(|write| &write.key))?;
@@ -165,7 +165,7 @@ fn evaluate(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Ev
     }
 
     let intents = write::intents(view, writes)?;
-    let foreign = write::foreign(call, writes, &intents);
+    let foreign = write::foreign(call, view, writes, &intents)?;
     if !foreign.is_empty() {
         return Ok(Evaluated::Blocked(foreign));
     }
@@ -198,6 +198,7 @@ fn allow(
     let found = writes
         .iter()
         .zip(intents)
+        .filter(|(write, _)| !key_checks::is_key_check(write))
         .filter_map(|(write, intent)| intent.clone().map(|intent| (write.key.clone(), intent)));
     Evaluated::Allowed { floor: floor.max(newest.unwrap_or_default()), intents: found.collect() }
 }

@@ -7,12 +7,12 @@
 //! lie above all readers that were allowed to pass. If it does not, the answer is `Pending`,
 //! nothing is written, and the coordinator may try a higher timestamp, or leave it to the leader.
 
+use super::key_checks::latch_to_resolve;
 use super::resolve;
 use super::write::{self, TimestampChoice};
 use crate::call::{Call, View};
 use crate::command::proposal::{Plan, Unlock, replicate};
 use crate::replica::record_slot;
-use crate::sequencer::latches::LatchSpans;
 use base::api::TxnStatus;
 use base::api::end_txn::{EndTxnAction, EndTxnRequest, EndTxnResponse};
 use base::zoo::Bug;
@@ -32,11 +32,9 @@ pub(super) async fn run(call: &Call, mut request: EndTxnRequest) -> KvResult<End
     }
 
     let beside = keys_beside(call, &request)?;
-    let mut touched = beside.clone();
-    touched.push(record_slot(&request.anchor));
-
+    let record = [record_slot(&request.anchor)];
     let term = call.leading().await?;
-    let latch = call.replica.sequencer.write(LatchSpans::keys(&touched), Timestamp::MAX).await;
+    let latch = latch_to_resolve(call, term, &[(request.anchor.txn, &beside[..])], &record).await?;
 
     // Under the latch no reader can pass.
     let movable = match &mut request.action {

@@ -1,5 +1,6 @@
 //! The row locks of other transactions that stand in the way of a write.
 
+use super::key_checks;
 use super::write::check_held;
 use crate::call::Call;
 use crate::locks::wait::Taken;
@@ -26,7 +27,9 @@ pub(super) fn find_unless_own(
     snapshot: &Snapshot,
     writes: &[Write],
 ) -> Vec<(Key, LockStrength)> {
-    let own = |key: &Key| mvcc::intent(snapshot, key).ok()??.part_of(call.txn?);
+    let part = |key: &Key| mvcc::intent(snapshot, key).ok()??.part_of(call.txn?);
+    let own =
+        |key: &Key| part(key).or_else(|| key_checks::own(call, snapshot, key, call.txn?).ok()?);
     let mut foreign = find(call, writes);
     foreign.retain(|(key, strength)| own(key).is_none_or(|own| own.strength() < *strength));
     foreign

@@ -5,7 +5,7 @@
 //! It also looks after abandoned transactions: it resolves the intents that no request has met, and
 //! forgets the records that no request has asked about for as long.
 
-use super::{end_txn, lock_marks};
+use super::{end_txn, key_checks, lock_marks};
 use crate::call::Call;
 use crate::command::Trigger;
 use crate::command::effects::Effects;
@@ -72,6 +72,7 @@ async fn remove_versions(
 
 async fn settle_abandoned(call: &Call, safe_point: Timestamp) -> KvResult<()> {
     settle_intents(call).await?;
+    settle_checks(call).await?;
     settle_records(call, safe_point).await
 }
 
@@ -101,6 +102,16 @@ async fn settle_intents(call: &Call) -> KvResult<()> {
         }
         base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
     }
+}
+
+/// The same for check intents.
+async fn settle_checks(call: &Call) -> KvResult<()> {
+    let term = call.leading().await?;
+    let view = call.pin(term).await?;
+    let checks =
+        key_checks::read(&view.snapshot, call.replica.checks.within(&view.descriptor.span))?;
+    drop(view);
+    Conflicts::default().ask(call, checks, Purpose::Write).await.map(drop)
 }
 
 async fn settle_records(call: &Call, safe_point: Timestamp) -> KvResult<()> {

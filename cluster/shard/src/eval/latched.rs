@@ -1,43 +1,84 @@
 //! The keys that a write latches.
 
-use crate::sequencer::latches::LatchSpans;
+use crate::call::Call;
+use crate::sequencer::LatchGuard;
+use crate::sequencer::latches::{Access, LatchSpans};
 use base::api::Write;
-use base::{Key, Span};
+use base::{Key, Span, Timestamp};
 
 /// From so many keys on, a request latches everything between its first and its last one. Others in
 /// between wait a little longer, but a load of many rows does not enter each of them into the latches.
 const SPANNED_KEYS_MIN: usize = 256;
 
+/// The write latch of a request, and its shared one.
+pub(super) type Guards = (LatchGuard, Option<LatchGuard>);
+
 /// What a writing request latches.
+#[derive(Default)]
 pub(super) struct Latched {
-    keys: Vec<Key>,
+    pub(super) written: KeyCover,
+    /// Other requests may check these rows at the same time.
+    pub(super) checked: KeyCover,
+}
+
+/// The keys and spans of one latch.
+#[derive(Default)]
+pub(super) struct KeyCover {
+    pub(super) keys: Vec<Key>,
     spans: Vec<Span>,
 }
 
 impl Latched {
-    /// The keys of some writes, and one more.
-    pub(super) fn of(writes: &[Write], more: Option<Key>) -> Latched {
-        let (mut keys, mut spans) = (Vec::new(), Vec::new());
-        let is_ascending = || writes.is_sorted_by(|a, b| a.key < b.key);
-        match (writes.first(), writes.last()) {
-            (Some(first), Some(last)) if writes.len() >= SPANNED_KEYS_MIN && is_ascending() => {
-                // One latch on a span costs less than latches on many keys in a row.
-                spans.push(Span::new(first.key.clone(), last.key.after()));
-            }
-            _ => keys.extend(writes.iter().map(|write| write.key.clone())),
+    /// The keys of some writes.
+    pub(super) fn of(writes: &[Write], is_shared: impl Fn(&Write) -> bool) -> Latched {
+        let mut latched = Latched::default();
+        for (cover, shared) in [(&mut latched.written, false), (&mut latched.checked, true)] {
+            let own = writes.iter().filter(|write| is_shared(write) == shared);
+            cover.add(own.map(|write| &write.key));
         }
-        keys.extend(more);
-        Latched { keys, spans }
+        latched
     }
 
-    /// These keys, which are sorted.
+    /// These keys, all to be written.
     pub(super) fn of_keys(keys: &[Key]) -> Latched {
-        match (keys.first(), keys.last()) {
-            (Some(first), Some(last)) if keys.len() >= SPANNED_KEYS_MIN => {
-                Latched { keys: Vec::new(), spans: vec![Span::new(first.clone(), last.after())] }
-            }
-            _ => Latched { keys: keys.to_vec(), spans: Vec::new() },
+        let mut latched = Latched::default();
+        latched.written.add(keys.iter());
+        latched
+    }
+
+    pub(super) fn dedup(&mut self) {
+        for keys in [&mut self.written.keys, &mut self.checked.keys] {
+            keys.sort_unstable();
+            keys.dedup();
         }
+    }
+
+    /// Takes the latches for a request that writes nothing below `min_ts`.
+    pub(super) async fn acquire(&self, call: &Call, min_ts: Timestamp) -> Guards {
+        let (sequencer, written) = (&call.replica.sequencer, self.written.latch_spans());
+        if self.checked.is_empty() {
+            return (sequencer.write(written, min_ts).await, None);
+        }
+        let both = [(written, Access::Write(min_ts)), (self.checked.latch_spans(), Access::Check)];
+        let (written, checked) = sequencer.latch_both(both).await;
+        (written, Some(checked))
+    }
+}
+
+impl KeyCover {
+    pub(super) fn add<'a>(&mut self, mut keys: impl DoubleEndedIterator<Item = &'a Key> + Clone) {
+        let count = keys.clone().count();
+        if count < SPANNED_KEYS_MIN || !keys.clone().is_sorted_by(|a, b| a < b) {
+            self.keys.reserve(count);
+            self.keys.extend(keys.cloned());
+        } else if let (Some(first), Some(last)) = (keys.next(), keys.next_back()) {
+            // One latch on a span costs less than latches on many keys in a row.
+            self.spans.push(Span::new(first.clone(), last.after()));
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.keys.is_empty() && self.spans.is_empty()
     }
 
     pub(super) fn latch_spans(&self) -> LatchSpans<'_> {

@@ -54,6 +54,8 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
     claim_next(call, &mut taken, term, &request, &mut claims).await?;
     if accepts_proposed
         && claims[0] == Claim::Held
+        && (request.strength < LockStrength::Exclusive
+            || call.replica.checks.of_rows(keys).is_empty())
         && let Some(response) = proposed(call, &mut taken, &keys[0])
     {
         return Ok(response);
@@ -66,7 +68,11 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
         let from = if is_complete { 0 } else { checked };
         let wanted = wanted(&keys[from..], &claims[from..]);
         let since = call.replica.locks().moment();
-        call.replica.sequencer.settle(LatchSpans::keys(&wanted), Timestamp::MAX).await;
+        if request.strength == LockStrength::Exclusive && !Bug::RunningCheckIgnored.is_planted() {
+            call.replica.sequencer.drain(LatchSpans::keys(&wanted)).await;
+        } else {
+            call.replica.sequencer.settle(LatchSpans::keys(&wanted), Timestamp::MAX).await;
+        }
         let view = call.pin(term).await?;
 
         let mut found = intents.find(&view, &wanted)?;
@@ -138,7 +144,7 @@ async fn claim_next(
             claims.push(Claim::Held);
         } else if earlier > 0
             && request.wait == LockWait::Block
-            && !call.replica.intents.is_zero(term)
+            && !(call.replica.intents.is_zero(term) && call.replica.checks.is_empty())
         {
             break;
         } else {

@@ -3,6 +3,7 @@
 //! **A write of another transaction is passed only as a read would pass it**: after that transaction was made to
 //! commit above a fresh timestamp. So the answer misses no acknowledged commit.
 
+use super::key_checks;
 use crate::call::{Call, View};
 use crate::conflict::group::Alive;
 use crate::conflict::{Conflicts, IntentVisibility, Purpose};
@@ -43,6 +44,15 @@ impl<'a> IntentCheck<'a> {
     }
 
     pub(super) fn find(&self, view: &View, keys: &[Key]) -> KvResult<FoundIntents> {
+        let mut found = self.find_ordinary(view, keys)?;
+        if self.request.strength == LockStrength::Exclusive {
+            found.blocking.extend(key_checks::foreign(self.call, &view.snapshot, keys)?);
+            found.blocking.sort_by(|a, b| a.0.cmp(&b.0));
+        }
+        Ok(found)
+    }
+
+    fn find_ordinary(&self, view: &View, keys: &[Key]) -> KvResult<FoundIntents> {
         // The leader counts the intents of its range, so most requests need not search for them.
         let mut found = FoundIntents::default();
         if view.is_free_of_intents {

@@ -96,7 +96,7 @@ pub(super) async fn collect(
     keys.dedup();
     let term = call.leading().await?;
     let latched = Latched::of_keys(&keys);
-    let latch = call.replica.sequencer.write(latched.latch_spans(), Timestamp::MAX).await;
+    let latch = latched.acquire(call, Timestamp::MAX).await;
     let view = call.pin(term).await?;
 
     // A commit may have renewed a mark since it was found.

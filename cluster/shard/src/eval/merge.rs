@@ -108,6 +108,10 @@ async fn complete(
 
     let latch = replica.sequencer.write(LatchSpans::spans(&[Span::all()]), Timestamp::MAX).await;
     let view = call.pin(term).await?;
+    let checks_added = match Bug::MergeForgetsChecks.is_planted() {
+        true => Vec::new(),
+        false => storage::mvcc::check_intents(&view.snapshot, &right.span)?,
+    };
     if !Bug::MergeForgetsReads.is_planted() {
         replica.sequencer.reset(drawn);
     }
@@ -128,7 +132,8 @@ async fn complete(
     let intents_added =
         replica.count_intents(&right.span).map_or(COUNTLESS, |count| count as usize);
     let trigger = Trigger::Merge { merged: merged.clone(), right: right.range, needs: Needs };
-    replicate(replica, &view, latch, Plan { intents_added, ..Plan::of(trigger) }).await?;
+    replicate(replica, &view, latch, Plan { intents_added, checks_added, ..Plan::of(trigger) })
+        .await?;
     Ok(merged)
 }
 

@@ -27,6 +27,7 @@ pub(crate) mod get;
 mod increment;
 mod ingest;
 mod intent_rows;
+mod key_checks;
 mod latched;
 mod lock;
 mod lock_intents;

@@ -6,6 +6,7 @@ use crate::call::Call;
 use crate::replica::intent_slot;
 use crate::sequencer::latches::LatchSpans;
 use base::api::query_intent::{QueryIntentRequest, QueryIntentResponse};
+use base::zoo::Bug;
 use base::{Key, KvResult};
 use storage::{Snapshot, mvcc};
 
@@ -14,7 +15,9 @@ pub(super) async fn run(call: &Call, request: QueryIntentRequest) -> KvResult<Qu
 
     // From now on, a missing intent cannot be written at or below this timestamp. A prewrite that has
     // not seen the slot holds its latches already, and the read waits for it.
-    call.replica.sequencer.record([&intent_slot(request.txn)], request.ts);
+    let slot = [intent_slot(request.txn)];
+    call.replica.sequencer.record(&slot, request.ts);
+    call.replica.sequencer.settle(LatchSpans::keys(&slot), request.ts).await;
     call.replica.sequencer.read(LatchSpans::keys(&request.keys), request.ts, None).await;
     let view = call.pin(term).await?;
     view.check_keys(&request.keys)?;
@@ -34,6 +37,10 @@ fn is_present(snapshot: &Snapshot, key: &Key, request: &QueryIntentRequest) -> K
     {
         return Ok(part.ts <= request.ts);
     }
+    if let Some(check) = mvcc::check_intent(snapshot, key, request.txn)? {
+        return Ok(check.ts <= request.ts && !Bug::RecoveryMissesChecks.is_planted());
+    }
+
     // Timestamps are unique: a version there can only be this transaction's.
     Ok(mvcc::get(snapshot, key, request.ts)?.is_some_and(|version| version.ts == request.ts))
 }

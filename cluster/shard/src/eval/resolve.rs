@@ -1,7 +1,7 @@
 //! Resolve: turns the intents of a finished transaction into versions, or removes them. Touches the
 //! keys. Reads need not wait: they find either the intent or the version.
 
-use super::latched::Latched;
+use super::key_checks::latch_to_resolve;
 use crate::admission::admit;
 use crate::call::{Call, View, cut};
 use crate::command::effects::Effects;
@@ -57,6 +57,10 @@ async fn first_inside(
     span: &Span,
 ) -> KvResult<Option<Key>> {
     let term = call.leading().await?;
+    let checks = call.replica.checks.within(span).into_iter();
+    let checked = checks.filter_map(|(key, checker)| (checker == txn).then_some(key)).collect();
+    under(call, txn, status, checked).await?;
+
     let view = call.pin(term).await?;
     if view.is_free_of_intents {
         return Ok(None);
@@ -103,8 +107,7 @@ async fn under(call: &Call, txn: TxnId, status: TxnStatus, mut keys: Vec<Key>) -
 /// Resolves the first of these keys with one command. Returns how many keys that were.
 async fn first_of(call: &Call, txn: TxnId, status: TxnStatus, keys: &[Key]) -> KvResult<usize> {
     let term = call.leading().await?;
-    let latched = Latched::of_keys(keys);
-    let latch = call.replica.sequencer.write(latched.latch_spans(), Timestamp::MAX).await;
+    let latch = latch_to_resolve(call, term, &[(txn, keys)], &[]).await?;
     let view = call.pin(term).await?;
     view.check_keys(keys)?;
 
@@ -145,6 +148,37 @@ pub(super) fn add(
 ) -> KvResult<usize> {
     let commit_ts = commit_ts(status)?;
     plan.max_ts = plan.max_ts.max(commit_ts.unwrap_or_default());
+    let seen = add_intents(call, view, plan, txn, commit_ts, keys)?;
+    if call.replica.checks.is_empty() {
+        return Ok(seen);
+    }
+
+    let mut bytes = 0;
+    for (done, key) in keys[..seen].iter().enumerate() {
+        if bytes >= call.config().command_bytes_max {
+            return Ok(done);
+        }
+        if call.replica.checks.contains(key, txn) {
+            bytes += key.len();
+            plan.remove_check(key, txn);
+            // The row must not be deleted below the commit.
+            if let Some(ts) = commit_ts {
+                call.replica.sequencer.record([key], ts);
+            }
+        }
+    }
+    Ok(seen)
+}
+
+/// The same without check intents.
+fn add_intents(
+    call: &Call,
+    view: &View,
+    plan: &mut Plan,
+    txn: TxnId,
+    commit_ts: Option<Timestamp>,
+    keys: &[Key],
+) -> KvResult<usize> {
     if view.is_free_of_intents {
         return Ok(keys.len());
     }

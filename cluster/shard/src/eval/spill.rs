@@ -23,11 +23,11 @@ pub(super) async fn run(call: &Call, request: SpillRequest) -> KvResult<()> {
     write::check_disk(call, writes)?;
     admit(call, bytes_of(writes)).await;
 
-    let latched = Latched::of(writes, None);
+    let latched = Latched::of(writes, |_| false);
     let (mut conflicts, mut taken) = (Conflicts::default(), Vec::new());
     loop {
         let term = call.leading().await?;
-        let latch = call.replica.sequencer.write(latched.latch_spans(), request.ts).await;
+        let latch = latched.acquire(call, request.ts).await;
         let view = call.pin(term).await?;
         view.check_keys(writes.iter().map(|write| &write.key))?;
         if call.replica.finished.contains(txn) {
@@ -44,7 +44,7 @@ pub(super) async fn run(call: &Call, request: SpillRequest) -> KvResult<()> {
         let intents = write::intents(&view, writes)?;
         let strengths = strengths(call, &request);
         let locks = writes.iter().map(|write| &write.key).zip(strengths.iter().copied());
-        let foreign = write::conflicting(call, locks, &intents);
+        let foreign = write::conflicting(call, &view, locks, &intents)?;
         if !foreign.is_empty() {
             drop((latch, view));
             // The owner of an intent may need its lock again.

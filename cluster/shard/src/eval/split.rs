@@ -13,7 +13,7 @@ use crate::call::Call;
 use crate::command::Trigger;
 use crate::command::proposal::{Plan, replicate};
 use crate::replica::handover::{FrozenLocks, bequeath};
-use crate::sequencer::latches::LatchSpans;
+use crate::sequencer::latches::{Access, LatchSpans};
 use base::api::admin::{SplitRequest, SplitResponse};
 use base::codec::Since;
 use base::{KvError, KvResult, RangeDescriptor, RangeId, Span, Timestamp};
@@ -25,9 +25,9 @@ pub(super) async fn run(call: &Call, request: SplitRequest) -> KvResult<SplitRes
 
     let left = [Span::new(before.span.start.clone(), request.key.clone())];
     let right = [Span::new(request.key.clone(), before.span.end.clone())];
-    let writes = (LatchSpans::spans(&left), Timestamp::MAX);
-    let all = (LatchSpans::spans(&right), Timestamp::ZERO);
-    let latches = call.replica.sequencer.write_both(writes, all).await;
+    let writes = (LatchSpans::spans(&left), Access::Write(Timestamp::MAX));
+    let all = (LatchSpans::spans(&right), Access::Write(Timestamp::ZERO));
+    let latches = call.replica.sequencer.latch_both([writes, all]).await;
 
     let term = call.leading().await?;
     let view = call.pin(term).await?;

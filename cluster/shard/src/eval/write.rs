@@ -1,6 +1,7 @@
 //! The common steps of all conditional writes: what lies under their keys, conditions, and the
 //! choice of the timestamp.
 
+use super::key_checks;
 use crate::call::{Call, View};
 use base::api::lock::LockStrength;
 use base::api::{Write, WriteCondition, WriteOp};
@@ -119,29 +120,33 @@ pub(super) fn own(txn: TxnId, intents: &[Option<Intent>]) -> Vec<Option<Intent>>
     intents.iter().map(|intent| intent.as_ref()?.part_of(txn)).collect()
 }
 
-/// The parts of other transactions in the intents found that conflict with the writes.
+/// What other transactions have in the way of the writes: parts of the intents found, and check intents.
 pub(super) fn foreign(
     call: &Call,
+    view: &View,
     writes: &[Write],
     intents: &[Option<Intent>],
-) -> Vec<(Key, Intent)> {
-    conflicting(call, writes.iter().map(|write| (&write.key, strength(write))), intents)
+) -> KvResult<Vec<(Key, Intent)>> {
+    conflicting(call, view, writes.iter().map(|write| (&write.key, strength(write))), intents)
 }
 
 /// The same for locks of these strengths.
 pub(super) fn conflicting<'a>(
     call: &Call,
-    locks: impl Iterator<Item = (&'a Key, LockStrength)>,
+    view: &View,
+    locks: impl Iterator<Item = (&'a Key, LockStrength)> + Clone,
     intents: &[Option<Intent>],
-) -> Vec<(Key, Intent)> {
-    let mut found = Vec::new();
+) -> KvResult<Vec<(Key, Intent)>> {
+    let exclusive = locks.clone().filter(|(_, strength)| *strength == LockStrength::Exclusive);
+    let mut found = key_checks::foreign(call, &view.snapshot, exclusive.map(|(key, _)| key))?;
+
     for ((key, strength), intent) in locks.zip(intents) {
         let Some(intent) = intent else { continue };
         let others = intent.parts().filter(|part| call.txn != Some(part.anchor.txn));
         let others = others.filter(|part| part.strength().conflicts_with(strength));
         found.extend(others.map(|part| (key.clone(), part)));
     }
-    found
+    Ok(found)
 }
 
 /// The weakest lock that the intent of a write can stand for.

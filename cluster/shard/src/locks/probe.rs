@@ -102,7 +102,8 @@ pub(crate) async fn release_ended(
     };
 
     for txn in holders {
-        if (has_intent || txn.coordinator() == own) && has_ended(call, txn).await {
+        let is_committing = has_intent || replica.checks.contains(key, txn);
+        if (is_committing || txn.coordinator() == own) && has_ended(call, txn).await {
             replica.with_locks(|locks| ((), locks.release(txn, key)));
         }
     }

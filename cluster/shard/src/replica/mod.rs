@@ -1,6 +1,7 @@
 //! A replica for the evaluation of requests: the data that a range's leader keeps in memory.
 //! [`crate::raft`] holds the other half, the replicated log.
 
+pub(crate) mod check_index;
 pub(crate) mod garbage;
 pub(crate) mod handover;
 pub(crate) mod heartbeats;
@@ -66,6 +67,7 @@ pub(crate) struct Replica {
     pub(crate) replication: Arc<dyn Replication>,
     pub(crate) leadership: Leadership,
     pub(crate) sequencer: Arc<Sequencer>,
+    pub(crate) checks: check_index::CheckIndex,
     pub(crate) intents: IntentCount,
     /// When they may be counted again, if their count is unknown.
     next_recount: Mutex<base::MonoTime>,
@@ -120,6 +122,7 @@ impl Replica {
             store,
             sequencer,
             leadership: Leadership::default(),
+            checks: check_index::CheckIndex::default(),
             intents: IntentCount::default(),
             next_recount: Mutex::new(base::MonoTime(0)),
             finished: RecentTxns::default(),
@@ -189,7 +192,7 @@ pub(crate) fn record_slot(anchor: &base::api::TxnAnchor) -> Key {
 /// The key that represents all intents of a transaction in the timestamp cache. Recovery reads it, so
 /// that no missing intent is written at the staged timestamp afterwards. The keys of the rows would not
 /// do for intents that only check: reads of a row do not move those, or each foreign key to a busy row
-/// would delay its commit.
+/// would delay its commit. Commands that write or remove its check intents latch it.
 pub(crate) fn intent_slot(txn: TxnId) -> Key {
     [&[0xff, 0xff][..], &txn.to_bytes()].concat().into()
 }

@@ -10,6 +10,9 @@ use storage::mvcc;
 /// Pause before a new leader asks the oracle again.
 const ORACLE_PAUSE: Duration = Duration::from_millis(50);
 
+/// Pause before it reads the store again.
+const STORE_PAUSE: Duration = Duration::from_secs(1);
+
 impl Replica {
     /// Prepares a new leader. The timestamp cache starts at a newly drawn timestamp, which is above
     /// every read that earlier leaders have served.
@@ -28,6 +31,23 @@ impl Replica {
             }
         };
 
+        // Without the check intents it would let referenced rows be deleted.
+        let checks = loop {
+            let stored = mvcc::check_intents(
+                &self.env.engine.snapshot(),
+                &self.replication.descriptor().span,
+            );
+            match stored {
+                Ok(_) if Bug::NewLeaderForgetsChecks.is_planted() => break Vec::new(),
+                Ok(checks) => break checks,
+                Err(error) => tracing::error!(range = %self.range, %error, "cannot read intents"),
+            }
+            self.env.clock.sleep(STORE_PAUSE).await;
+            if !self.leadership.is_leading(term) {
+                return;
+            }
+        };
+
         // Only leaders know the number of intents, in memory, so a new one must count.
         let intents = self.count_intents(&self.replication.descriptor().span);
         self.leadership.serve(term, || {
@@ -37,6 +57,7 @@ impl Replica {
             self.note_lock_mark(low_water);
             self.saw(low_water);
             self.intents.set(term, intents);
+            self.checks.set(term, checks);
             self.garbage.suspect_all(low_water);
             if !Bug::JournalOutlivesTerm.is_planted() {
                 self.journal.raise_floor(low_water);

@@ -34,16 +34,21 @@ pub enum Access {
     Read(Timestamp),
     /// Writes them, at or above this timestamp.
     Write(Timestamp),
+    /// Relies on their rows being there, as any number of requests may at once.
+    Check,
+    /// Waits for all writes and checks, and holds no read up.
+    Drain,
 }
 
 impl Access {
     fn conflicts(self, other: Access) -> bool {
         match (self, other) {
-            (Access::Read(_), Access::Read(_)) => false,
             (Access::Read(at), Access::Write(min)) | (Access::Write(min), Access::Read(at)) => {
                 min <= at
             }
-            (Access::Write(_), Access::Write(_)) => true,
+            (Access::Write(_), _) | (_, Access::Write(_)) => true,
+            (Access::Check, Access::Drain) | (Access::Drain, Access::Check) => true,
+            _ => false,
         }
     }
 }
@@ -107,9 +112,26 @@ struct Latch {
 impl Latches {
     /// Requests a latch. It waits for all earlier requests that it conflicts with.
     pub fn acquire(&mut self, latch_spans: LatchSpans<'_>, access: Access) -> Latched {
+        self.acquire_after(self.next, latch_spans, access)
+    }
+
+    /// Requests two latches for one request. They may overlap: neither waits for the other.
+    pub fn acquire_both(&mut self, both: [(LatchSpans<'_>, Access); 2]) -> [Latched; 2] {
+        let first = self.next;
+        both.map(|(latch_spans, access)| self.acquire_after(first, latch_spans, access))
+    }
+
+    /// Requests a latch that waits only for those with ids below `bound`.
+    fn acquire_after(
+        &mut self,
+        bound: LatchId,
+        latch_spans: LatchSpans<'_>,
+        access: Access,
+    ) -> Latched {
         let id = self.next;
         self.next += 1;
-        let blockers = self.conflicting(latch_spans, access);
+        let mut blockers = self.conflicting(latch_spans, access);
+        blockers.retain(|blocker| *blocker < bound);
 
         // The last of them to end wakes this request.
         for blocker in &blockers {
@@ -173,13 +195,16 @@ impl Latches {
     /// True if a read at the timestamp `at` conflicts with a running write. Writes that wait
     /// themselves do not count: they will find the read in the timestamp cache.
     pub fn blocks_read(&self, latch_spans: LatchSpans<'_>, at: Timestamp) -> bool {
-        if self.writes == 0 {
+        self.writes > 0 && self.blocks(latch_spans, Access::Read(at))
+    }
+
+    /// True if the access conflicts with a latch that is held.
+    pub fn blocks(&self, latch_spans: LatchSpans<'_>, access: Access) -> bool {
+        if self.latches.is_empty() {
             return false;
         }
         let blocks = |id: &LatchId| {
-            self.latches
-                .get(id)
-                .is_some_and(|l| l.blockers == 0 && l.access.conflicts(Access::Read(at)))
+            self.latches.get(id).is_some_and(|l| l.blockers == 0 && l.access.conflicts(access))
         };
 
         let mut is_blocked = false;

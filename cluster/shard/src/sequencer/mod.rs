@@ -94,6 +94,13 @@ impl Sequencer {
         }
     }
 
+    /// Waits until the running writes and checks of these keys are done.
+    pub(crate) async fn drain(self: &Arc<Self>, latch_spans: LatchSpans<'_>) {
+        if self.state.lock().latches.blocks(latch_spans, Access::Drain) {
+            drop(self.latch(latch_spans, Access::Drain).await);
+        }
+    }
+
     /// True while a write to these keys is running, or waits for its latch.
     pub(crate) fn is_being_written(&self, latch_spans: LatchSpans<'_>) -> bool {
         self.state.lock().latches.blocks_read(latch_spans, Timestamp::MAX)
@@ -108,21 +115,14 @@ impl Sequencer {
         self.latch(latch_spans, Access::Write(min_ts)).await
     }
 
-    /// Takes two write latches in one step. If another request could come in between, it might wait
+    /// Takes two latches in one step. If another request could come in between, it might wait
     /// for the first while the second waits for it.
-    pub(crate) async fn write_both(
+    pub(crate) async fn latch_both(
         self: &Arc<Self>,
-        first: (LatchSpans<'_>, Timestamp),
-        second: (LatchSpans<'_>, Timestamp),
+        both: [(LatchSpans<'_>, Access); 2],
     ) -> (LatchGuard, LatchGuard) {
-        let (a, b) = {
-            let mut state = self.state.lock();
-            let mut ask =
-                |(latch_spans, min_ts)| state.latches.acquire(latch_spans, Access::Write(min_ts));
-            (ask(first), ask(second))
-        };
-
-        let (a, b) = (self.guard(a), self.guard(b));
+        let latched = self.state.lock().latches.acquire_both(both);
+        let [a, b] = latched.map(|latched| self.guard(latched));
         (a.held().await, b.held().await)
     }
 

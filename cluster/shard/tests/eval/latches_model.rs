@@ -43,7 +43,12 @@ fn ts() -> impl Strategy<Value = Timestamp> {
 }
 
 fn access() -> impl Strategy<Value = Access> {
-    prop_oneof![ts().prop_map(Access::Read), ts().prop_map(Access::Write)]
+    prop_oneof![
+        ts().prop_map(Access::Read),
+        ts().prop_map(Access::Write),
+        Just(Access::Check),
+        Just(Access::Drain)
+    ]
 }
 
 fn step() -> impl Strategy<Value = Step> {
@@ -70,6 +75,8 @@ fn conflict(a: Access, b: Access) -> bool {
         (Access::Read(at), Access::Write(min)) | (Access::Write(min), Access::Read(at)) => {
             min <= at
         }
+        (Access::Read(_), _) | (_, Access::Read(_)) => false,
+        _ => a != b,
     }
 }
 

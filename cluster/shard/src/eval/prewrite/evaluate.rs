@@ -1,6 +1,7 @@
 //! Checks a prewrite on one state of the data.
 
 use crate::call::{Call, View};
+use crate::eval::key_checks::{self, is_key_check};
 use crate::eval::write::{self, Newest};
 use crate::eval::{end_txn, lock_marks};
 use crate::replica::{intent_slot, record_slot};
@@ -48,7 +49,12 @@ impl Allowed {
 }
 
 /// Checks the request on one state of the data. The caller holds the latches.
-pub(super) fn evaluate(call: &Call, view: &View, request: &PrewriteRequest) -> KvResult<Evaluated> {
+pub(super) fn evaluate(
+    call: &Call,
+    view: &View,
+    request: &PrewriteRequest,
+    shares_checks: bool,
+) -> KvResult<Evaluated> {
     let writes = &request.writes;
     view.check_keys(writes.iter().map(|write| &write.key))?;
 
@@ -64,10 +70,16 @@ pub(super) fn evaluate(call: &Call, view: &View, request: &PrewriteRequest) -> K
     }
 
     let stored = write::intents(view, writes)?;
-    let intents = write::own(request.anchor.txn, &stored);
-    let foreign = blocking(call, writes, &stored);
+    let foreign = blocking(call, view, writes, &stored, shares_checks)?;
     if !foreign.is_empty() {
         return Ok(Evaluated::Blocked(foreign));
+    }
+
+    let mut intents = write::own(request.anchor.txn, &stored);
+    for (write, own) in writes.iter().zip(&mut intents) {
+        if own.is_none() && is_key_check(write) {
+            *own = key_checks::own(call, &view.snapshot, &write.key, request.anchor.txn)?;
+        }
     }
 
     let newest = write::newest(call, view, writes, request.ts)?;
@@ -99,15 +111,17 @@ pub(super) fn evaluate(call: &Call, view: &View, request: &PrewriteRequest) -> K
 }
 
 /// The parts of other transactions for which the request has to wait.
-fn blocking(call: &Call, writes: &[Write], stored: &[Option<Intent>]) -> Vec<(Key, Intent)> {
-    // It shares no more intents than one command can carry.
-    let mut bytes = 0;
-    let locks = writes.iter().zip(stored).map(|(write, intent)| {
-        let is_full = bytes >= call.config().command_bytes_max;
-        bytes += write::copied_bytes(write, intent.as_ref());
-        (&write.key, if is_full { LockStrength::Exclusive } else { write::strength(write) })
-    });
-    write::conflicting(call, locks, stored)
+fn blocking(
+    call: &Call,
+    view: &View,
+    writes: &[Write],
+    stored: &[Option<Intent>],
+    shares_checks: bool,
+) -> KvResult<Vec<(Key, Intent)>> {
+    // A check that joined the intent of an update would copy its value into the command.
+    let least = if shares_checks { LockStrength::KeyShared } else { LockStrength::Shared };
+    let locks = writes.iter().map(|write| (&write.key, write::strength(write).max(least)));
+    write::conflicting(call, view, locks, stored)
 }
 
 /// Looks whether the transaction has ended while this request was on its way. Returns its timestamp
@@ -145,7 +159,7 @@ fn allow(
 ) -> Allowed {
     let writes = &request.writes;
     let same = |(write, intent): (&Write, &Option<Intent>)| {
-        intent.as_ref().is_some_and(|intent| intent.op == write.op)
+        intent.as_ref().is_some_and(|intent| intent.op == write.op || is_key_check(write))
     };
 
     let stands: Vec<bool> = writes.iter().zip(intents).map(same).collect();

@@ -17,16 +17,17 @@ use crate::call::Call;
 use crate::command::proposal::replicate;
 use crate::conflict::{Conflicts, Purpose};
 use crate::eval::foreign_locks;
+use crate::eval::key_checks::is_key_check;
 use crate::eval::latched::Latched;
 use crate::eval::prewrite::evaluate::{Evaluated, evaluate};
 use crate::eval::prewrite::plan::plan;
 use crate::eval::write::{self, TimestampChoice};
 use crate::locks::wait::Taken;
-use crate::replica::record_slot;
+use crate::replica::{intent_slot, record_slot};
 use base::api::TxnStatus;
 use base::api::lock::LockStrength;
 use base::api::prewrite::{PrewriteRequest, PrewriteResponse};
-use base::{Key, KvError, KvResult};
+use base::{Key, KvError, KvResult, Version};
 use storage::Snapshot;
 use storage::mvcc;
 
@@ -35,7 +36,12 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
     admit(call, bytes_of(&request.writes)).await;
 
     let record = request.staging.as_ref().map(|_| record_slot(&request.anchor));
-    let latched = Latched::of(&request.writes, record);
+    let shares_checks = call.replica.env.peers.active_version() >= Version::INTEGRITY;
+    let mut latched = Latched::of(&request.writes, |write| shares_checks && is_key_check(write));
+    latched.written.keys.extend(record);
+    if !latched.checked.is_empty() {
+        latched.written.keys.push(intent_slot(request.anchor.txn));
+    }
 
     let mut conflicts = Conflicts::default();
     let foreign = blocking_locks(call, &request)?;
@@ -44,10 +50,10 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
     loop {
         let term = call.leading().await?;
 
-        let latch = call.replica.sequencer.write(latched.latch_spans(), request.ts).await;
+        let latch = latched.acquire(call, request.ts).await;
         let view = call.pin(term).await?;
 
-        match evaluate(call, &view, &request)? {
+        match evaluate(call, &view, &request, shares_checks)? {
             Evaluated::Blocked(intents) => {
                 drop((latch, view));
                 // The owner of an intent may need its lock again.
@@ -73,7 +79,8 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
                 assert!(ts > floor, "an intent at {ts} would change what was read at {floor}");
 
                 let (at, begun) = (ts.max(allowed.standing_ts), call.now());
-                replicate(&call.replica, &view, latch, plan(call, &request, allowed, ts)).await?;
+                let plan = plan(call, &request, allowed, ts, shares_checks);
+                replicate(&call.replica, &view, latch, plan).await?;
 
                 // Without a staging record, small writes may be the rest of a load.
                 if request.staging.is_some() {

@@ -3,6 +3,7 @@
 use crate::call::Call;
 use crate::command::effects::Effects;
 use crate::command::proposal::Plan;
+use crate::eval::key_checks::is_key_check;
 use crate::eval::prewrite::evaluate::Allowed;
 use crate::eval::{lock_marks, write};
 use base::Timestamp;
@@ -16,30 +17,39 @@ pub(super) fn plan(
     request: &PrewriteRequest,
     allowed: Allowed,
     ts: Timestamp,
+    shares_checks: bool,
 ) -> Plan {
-    let mut effects = Effects::with_capacity(request.writes.len() + 1);
+    let mut plan = Plan {
+        effects: Effects::with_capacity(request.writes.len() + 1),
+        max_ts: ts,
+        ..Plan::default()
+    };
     let all = request.writes.iter().zip(&allowed.stored).zip(&allowed.stands);
     let fresh = all.filter(|(_, stands)| !**stands).map(|(found, _)| found);
     for (write, stored) in fresh.clone() {
         let mut intent = Intent::new(request.anchor.clone(), ts, write.op.clone());
+        if shares_checks && is_key_check(write) {
+            plan.add_check(&write.key, &intent.with_strength(write::strength(write)));
+            continue;
+        }
+
         if let Some(stored) = stored.as_ref().filter(|stored| stored.has_strength()) {
             intent = stored.with(intent.with_strength(write::strength(write)));
         }
-        effects.put_intent(&write.key, &intent);
+        plan.effects.put_intent(&write.key, &intent);
+        plan.intents_added += usize::from(stored.is_none());
     }
 
     // An intent does not tell how its row was locked. If the transaction aborts, a mark fails only those
     // that have lost their lock.
-    lock_marks::leave(call, &mut effects, fresh.map(|(write, _)| write), ts);
+    lock_marks::leave(call, &mut plan.effects, fresh.map(|(write, _)| write), ts);
 
     if let Some(staging) = &request.staging {
         // This becomes the commit timestamp. An intent above it would not count.
         let at = staging.ts.max(ts).max(allowed.standing_ts);
-        effects.put_record(&request.anchor, &staged(staging, at, allowed.record));
+        plan.effects.put_record(&request.anchor, &staged(staging, at, allowed.record));
     }
-
-    let intents_added = allowed.stored.iter().filter(|stored| stored.is_none()).count();
-    Plan { effects, max_ts: ts, intents_added, ..Plan::default() }
+    plan
 }
 
 /// The STAGING record.
