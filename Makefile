@@ -13,6 +13,7 @@
 # make fuzz      a long run of the fuzzer of our parsers (docs/reliability.md)
 # make import-18 PG18_BIN=…  an import from PostgreSQL 18, whose programs are in that folder
 # make s3        backup and restore against a real server of S3, which micromamba installs
+# make perf-speed, -tpcc, -tpch, -trips, -growth, -endurance, -idle   benchmarks; they take SHARDDB=binary and ARGS (docs/performance.md)
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
 
@@ -88,15 +89,29 @@ $(VENV)/installed: tools/torture/requirements.txt
 	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
 	touch $@
 
+PYTHON_PACKAGES := tools/torture tools/perf/compare
+
 python-lints: $(VENV)/installed
-	$(VENV)/bin/ruff format --no-cache --check tools/torture
-	$(VENV)/bin/ruff check --no-cache tools/torture
-	$(VENV)/bin/mypy --strict --cache-dir $(VENV)/mypy tools/torture
+	$(VENV)/bin/ruff format --no-cache --check $(PYTHON_PACKAGES)
+	$(VENV)/bin/ruff check --no-cache $(PYTHON_PACKAGES)
+	$(VENV)/bin/mypy --strict --cache-dir $(VENV)/mypy $(PYTHON_PACKAGES)
 
 torture: build $(VENV)/installed
 	$(TORTURE) --time $(or $(TIME),1800) $(ARGS)
 
 # The last release. server/tests/release.rs demands a higher version of Cargo.toml.
+$(VENV)/perf-installed: tools/perf/requirements.txt $(VENV)/installed
+	@.ci/install perf
+	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
+	touch $@
+
+PERF := $(addprefix perf-,speed tpcc tpch trips growth endurance idle)
+.PHONY: $(PERF)
+
+# Nothing is built if the command line names a binary.
+$(PERF): perf-%: $(if $(filter file,$(origin SHARDDB)),build) $(VENV)/perf-installed
+	@PYTHONPATH=tools/perf $(VENV)/bin/python -m compare $* $(SHARDDB) $(ARGS)
+
 RELEASED := cd3c2558
 RELEASED_VERSION := 0.1.0
 OLD ?= $(TARGET)/$(RELEASED)/sharddb

@@ -1,0 +1,107 @@
+"""Compares ShardDB with PostgreSQL on this machine. Tables go to standard output, progress to standard error."""
+
+import argparse
+import math
+import signal
+import sys
+from pathlib import Path
+
+import psycopg
+
+from compare import idle, scale, speed, tpcc, tpch
+from compare.launch import Launcher
+from compare.server import BenchmarkError
+from compare.shop import Shop
+
+
+def count(text: str) -> int:
+    if int(text) < 1:
+        raise ValueError(text)
+    return int(text)
+
+
+def factor(text: str) -> float:
+    if not 0 < float(text) < math.inf:
+        raise ValueError(text)
+    return float(text)
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="compare", description=__doc__)
+    commands = parser.add_subparsers(dest="command", required=True)
+
+    def add(name: str, summary: str, nodes: list[int] | None = None, seconds: int | None = None) -> argparse.ArgumentParser:
+        formatter = argparse.ArgumentDefaultsHelpFormatter
+        command = commands.add_parser(name, help=summary, description=summary, formatter_class=formatter)
+        command.add_argument("binary", type=Path, help="of ShardDB")
+        command.add_argument("--port", type=count, default=27100, help="the first port; PostgreSQL and each node take ten")
+        command.add_argument("--dir", type=Path, default="/var/tmp", help="a folder on the disk to measure")
+        command.add_argument("--pg-bin", type=Path, default="/usr/lib/postgresql/15/bin", help="PostgreSQL's programs")
+        if nodes:
+            command.add_argument("--nodes", type=count, nargs="+", default=nodes, help="cluster sizes")
+        if seconds:
+            command.add_argument("--seconds", type=count, default=seconds, help="length of one run")
+        return command
+
+    command = add("speed", "29 everyday workloads", nodes=[1, 3], seconds=2)
+    command.add_argument("--rounds", type=count, default=1, help="runs of each workload; the median counts")
+    command.add_argument("--scale", type=count, default=5, help="size of the data, in 100,000 rows")
+    command.add_argument("--parts", nargs="+", choices=speed.PARTS, default=list(speed.PARTS), help="what to run")
+
+    command = add("tpcc", "the transactions of TPC-C", nodes=[1], seconds=8)
+    command.add_argument("--warehouses", type=count, default=2, help="about 70 MB each")
+    command.add_argument("--clients", type=count, default=8, help="connections")
+
+    command = add("tpch", "the queries of TPC-H on one node, cold and warm")
+    command.add_argument("--scale", type=factor, default=0.3, help="scale factor")
+
+    add("idle", "start time, and what an idle node uses", seconds=5)
+
+    trips = add("trips", "network round trips per transaction on three nodes")
+    trips.add_argument("--transactions", type=count, default=25, help="of each kind, through each node")
+    growth = add("growth", "processor time per transaction, by cluster size", nodes=[1, 3, 9], seconds=3)
+    endurance = add("endurance", "rate, p99 and disk use of one node under constant updates", seconds=5)
+    endurance.add_argument("--rounds", type=count, default=12, help="runs on each server")
+    for command in (trips, growth, endurance):
+        command.add_argument("--customers", type=count, default=400, help="per tenant")
+        command.add_argument("--declare", type=Path, help="a file of SQL that only ShardDB runs, before the load")
+        command.add_argument("--affinity", action="store_true", help="each node's clients keep to their own tenants")
+    return parser.parse_args()
+
+
+def run(args: argparse.Namespace) -> None:
+    launcher = Launcher(args.binary.absolute(), args.pg_bin.absolute(), args.dir.absolute(), args.port)
+
+    def shop() -> Shop:
+        return Shop(args.customers, args.affinity, args.declare.read_text() if args.declare else "")
+
+    match args.command:
+        case "speed":
+            speed.measure(launcher, args.nodes, args.parts, speed.Options(args.scale, args.seconds, args.rounds))
+        case "tpcc":
+            tpcc.measure(launcher, args.nodes, args.warehouses, args.clients, args.seconds)
+        case "tpch":
+            tpch.measure(launcher, args.scale)
+        case "idle":
+            idle.measure(launcher, args.seconds)
+        case "trips":
+            scale.trips(launcher, shop(), args.transactions)
+        case "growth":
+            scale.growth(launcher, shop(), args.nodes, args.seconds)
+        case "endurance":
+            scale.endurance(launcher, shop(), args.rounds, args.seconds)
+
+
+def terminate(number: int, _frame: object) -> None:
+    """Unwinds, which stops the servers and removes their data. `make` repeats the signal, and must not interrupt that."""
+    signal.signal(number, signal.SIG_IGN)
+    sys.exit(128 + number)
+
+
+if __name__ == "__main__":
+    for ending in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(ending, terminate)
+    try:
+        run(parse_arguments())
+    except (BenchmarkError, OSError, psycopg.Error) as error:
+        sys.exit(f"error: {error}")

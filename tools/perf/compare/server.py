@@ -1,0 +1,84 @@
+"""A running ShardDB node or PostgreSQL server, and the client programs that talk to it."""
+
+import re
+import subprocess
+import time
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+import psutil
+
+from compare.report import progress
+
+HOST = "127.0.0.1"
+DATABASE = "perf"
+# A server that uses less of a core than this has no background work left.
+IDLE_SHARE = 0.1
+SETTLE_SECONDS_MAX = 120
+
+
+class BenchmarkError(Exception):
+    """Ends a benchmark: a figure that leaves out failures would mislead."""
+
+
+def run(*command: object) -> str:
+    words = [str(word) for word in command]
+    done = subprocess.run(words, capture_output=True, text=True)
+    if done.returncode:
+        raise BenchmarkError(f"{' '.join(words)}\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
+    return done.stdout
+
+
+def number_after(pattern: str, output: str) -> float:
+    found = re.search(pattern + r" *([0-9.]+)", output)
+    if not found:
+        raise BenchmarkError(f"no {pattern!r} in:\n{output}")
+    return float(found[1])
+
+
+@dataclass(frozen=True)
+class Server:
+    port: int
+    pid: int
+    folder: Path
+
+    def url(self, database: str = DATABASE) -> str:
+        return f"postgresql://postgres@{HOST}:{self.port}/{database}"
+
+    def psql(self, *statements: str, database: str = DATABASE) -> str:
+        commands = [f"--command={statement}" for statement in statements]
+        return run("psql", "-XAtq", "-v", "ON_ERROR_STOP=1", *commands, self.url(database)).strip()
+
+    def reset_database(self) -> None:
+        self.psql(f"drop database if exists {DATABASE}", f"create database {DATABASE}", database="postgres")
+
+    def pgbench(self, *flags: object) -> float:
+        """Transactions per second."""
+        output = run("pgbench", "-n", "-M", "prepared", *flags, self.url())
+        if number_after("failed transactions:", output):
+            raise BenchmarkError(output)
+        return number_after("tps =", output)
+
+    def cpu_seconds(self) -> float:
+        """Of the process and its children, running or ended."""
+        parent, total = psutil.Process(self.pid), 0.0
+        for process in [parent, *parent.children()]:
+            with suppress(psutil.NoSuchProcess):
+                times = process.cpu_times()
+                total += times.user + times.system + times.children_user + times.children_system
+        return total
+
+    def cpu_share(self, seconds: float) -> float:
+        """The share of a core that it uses over the next `seconds`."""
+        before = self.cpu_seconds()
+        time.sleep(seconds)
+        return (self.cpu_seconds() - before) / seconds
+
+    def settle(self) -> None:
+        """Waits for the background work after a load, which would also slow the other server's turn."""
+        deadline = time.monotonic() + SETTLE_SECONDS_MAX
+        while self.cpu_share(0.5) > IDLE_SHARE:
+            if time.monotonic() > deadline:
+                progress(f"warning: the server on port {self.port} is still busy; measuring anyway")
+                return
