@@ -1,5 +1,6 @@
 # make run       installs what is missing (Debian), builds, starts one node in ./sharddb-data
 # make test      format, lints, import edges, all tests
+# make bench     an optimised binary that is quickly rebuilt after an edit: bench/sharddb in the build outputs
 # make dist      a tarball and a .deb with profile-guided optimisation, in the folder dist of the build outputs; an hour on two cores
 # make dist-optimised  the same with link-time optimisation too; takes hours on two cores
 # make dist-plain      the same from the binary of make run
@@ -24,13 +25,21 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: crossed compose run build test check simulate fuzz torture upgrade python-lints placement import-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
+.PHONY: bench crossed compose run build test check simulate fuzz torture upgrade python-lints placement import-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
 
 build: deps rocksdb
 	cargo build --release --locked
+
+INCREMENTAL := --config .ci/incremental.toml
+
+# A copy, because tests and `make run` put their binaries at the same path.
+bench: deps rocksdb
+	cargo build $(INCREMENTAL) --release --locked
+	mkdir -p $(TARGET)/bench
+	install $(TARGET)/release/sharddb $(TARGET)/bench/sharddb
 
 deps:
 	@.ci/install
@@ -41,11 +50,11 @@ rocksdb: deps
 test: deps rocksdb fmt python-lints clippy edges tests console-tests
 
 # Our own crates with fewer optimisations: they compile in half the time, and the tests are quick enough.
-QUICKER := --config .ci/tests.toml
+QUICKER := --config .ci/tests.toml $(INCREMENTAL)
 
-# All crates but `server`. Without default features none of them needs RocksDB. All of their tests are compiled before
+# All crates but `server` and `cli`. Without default features none of them needs RocksDB. All of their tests are compiled before
 # the first one runs.
-LIGHT := base types wire rpc consensus meta txn schema catalog jobs backup replication grammar functions plan binder planner executor sql storage shard migrate sim testkit
+LIGHT := primitives base types wire rpc consensus meta txn schema catalog jobs backup replication grammar functions plan binder planner executor sql storage shard migrate sim testkit
 
 # `base` first: cargo runs no test before it has compiled all of them, and these are there within a minute.
 check: deps fmt
