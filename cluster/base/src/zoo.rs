@@ -120,6 +120,14 @@ pub enum Bug {
     MergeRefusesCommits,
     /// A statement that has waited for a row takes it for deleted if its primary key has changed.
     MovedRowSkipped,
+    /// An optimistic read passes a newer version.
+    NewerVersionPassed,
+    /// An optimistic read passes a newer intent, whose commit may be acknowledged.
+    NewerIntentPassed,
+    /// An optimistic snapshot advances without a refresh of the earlier reads.
+    SnapshotAdvancesUnchecked,
+    /// A query hands out rows while its snapshot is still optimistic.
+    OptimisticRowsStreamed,
     /// The foreign key checks of one row commit one after the other.
     ChecksNotShared,
     /// An exclusive lock does not wait for a foreign key check that is being replicated.

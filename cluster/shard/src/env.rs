@@ -46,6 +46,10 @@ pub trait WaitReporter: Send + Sync {
 pub trait Coordinator: Send + Sync {
     /// False if the transaction has ended: locks that it holds anywhere are left over.
     fn is_running(&self, txn: TxnId) -> bool;
+    /// The timestamp of a commit whose intents are being resolved. `None` says nothing.
+    fn commit_of(&self, _txn: TxnId) -> Option<Timestamp> {
+        None
+    }
 }
 
 /// What the store needs.

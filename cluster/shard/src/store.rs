@@ -8,9 +8,8 @@
 //!   its latches. If its timestamp is too low, it draws a new one, still holding the latches, so
 //!   that no read can come in between.
 //! * **A read misses no acknowledged write.** It pins its state after it was admitted, and the
-//!   lease is checked after that. A stand-alone read ([`base::api::ReadAt::Leader`]) takes the
-//!   highest timestamp written in the range. While there are intents, it draws one: their transactions
-//!   may have committed higher.
+//!   lease is checked after that. A read without a drawn snapshot ([`base::api::ReadAt::Latest`]) goes
+//!   higher until it passes nothing that may be committed.
 //! * **A lost row lock costs a retry, never a wrong result**: conditions are checked together with
 //!   the write.
 //! * **The state of an intent's transaction is used only on data that is pinned after it was
@@ -202,6 +201,10 @@ impl ReplicaSet {
         // This is a question to the node, not to a range.
         if let RangeOp::Running(asked) = &request.body {
             return ready(Ok(RangeResponse::Running(self.env.coordinator.is_running(asked.txn))));
+        }
+        if let RangeOp::Outcome(txn, _) = &request.body {
+            let commit = self.env.coordinator.commit_of(*txn);
+            return ready(Ok(RangeResponse::QueryCommit(commit, base::codec::Needs)));
         }
 
         // Most reads of single keys can be answered without waiting.

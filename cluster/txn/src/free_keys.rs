@@ -16,7 +16,7 @@ impl Txn {
         taken: Option<LockStrength>,
     ) -> KvResult<Vec<TxnLocked>> {
         self.confirm().await?;
-        self.prepare_view(&keys).await?;
+        self.prepare_view().await?;
 
         // The transaction knows what it has written itself.
         let wanted = keys.iter().filter(|key| !self.buffer.contains(key)).cloned().collect();

@@ -29,7 +29,7 @@ impl Txn {
     ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
         Box::pin(async move {
             self.confirm().await?;
-            self.prepare_view(&keys).await?;
+            self.prepare_view().await?;
             let locked = self.lock_newest(self.to_lock(&keys, strength), strength, wait).await?;
 
             let mut answers = Vec::with_capacity(keys.len());
@@ -159,22 +159,16 @@ impl Txn {
 
     /// Makes sure that the snapshot exists before the locks are taken. REPEATABLE READ and
     /// SERIALIZABLE compare the locked version with it: a commit that happens while they wait for
-    /// the lock must count as newer. A snapshot that the leader of one range has picked says
-    /// nothing about rows in other ranges, so it is replaced if keys lie elsewhere.
-    pub(crate) async fn prepare_view(&mut self, keys: &[Key]) -> KvResult<()> {
+    /// the lock must count as newer.
+    pub(crate) async fn prepare_view(&mut self) -> KvResult<()> {
         if self.is_read_only {
             return Err(KvError::Fatal("a read-only transaction takes no locks".into()));
         }
         match &self.view {
             // READ COMMITTED goes on with the newest version of a locked row, so it needs no snapshot.
             View::Open if self.isolation == Isolation::ReadCommitted => {}
-            View::Open => drop(self.draw_view().await?),
+            View::Open | View::Optimistic(_) => drop(self.draw_view().await?),
             View::Drawn(_) => {}
-            View::Picked { within, .. } => {
-                if !keys.iter().all(|key| within.covers(&Span::point(key.clone()))) {
-                    self.move_view_up().await?;
-                }
-            }
         }
         Ok(())
     }

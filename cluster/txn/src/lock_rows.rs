@@ -31,7 +31,7 @@ impl Txn {
     ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
         Box::pin(async move {
             self.confirm().await?;
-            self.prepare_view(&keys).await?;
+            self.prepare_view().await?;
             let request = |keys| LockRequest {
                 keys,
                 strength,

@@ -2,6 +2,7 @@
 
 use crate::backoff::{Backoff, within};
 use crate::client::TxnEnv;
+use crate::costs::RoundTrip;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{KvError, KvResult, NodeId};
 use std::sync::Arc;
@@ -42,8 +43,11 @@ impl MetaClient {
 
             let attempt = self.env.transport.send_meta(node, request.clone());
             let limit = self.env.config.meta_attempt;
+            let trip = RoundTrip::begin();
+            let answer = within(&*self.env.clock, limit, attempt).await;
+            trip.end(node != self.env.transport.local_node());
 
-            let error = match within(&*self.env.clock, limit, attempt).await {
+            let error = match answer {
                 Some(Ok(response)) => {
                     self.leader.store(node.0, Ordering::Relaxed);
                     return Ok(response);
@@ -56,6 +60,11 @@ impl MetaClient {
             let quick = self.learn(node, &error)?;
             backoff.wait(&self.env, quick, &error).await?;
         }
+    }
+
+    /// True unless this node is known to lead.
+    pub(crate) fn is_remote(&self) -> bool {
+        self.leader.load(Ordering::Relaxed) != self.env.transport.local_node().0
     }
 
     /// The known leader. If there is none, each call returns the next meta node.

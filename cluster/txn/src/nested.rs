@@ -18,8 +18,6 @@ impl Txn {
     /// A function begins to run statements. `fresh`: it sees what others have committed meanwhile,
     /// as far as the isolation level shows it.
     pub fn enter_function(&mut self, fresh: bool) -> Caller {
-        // A leader's choice of snapshot is for one statement alone.
-        self.reads_widely = true;
         self.is_alone = false;
         let is_fresh = fresh && self.isolation == Isolation::ReadCommitted;
 

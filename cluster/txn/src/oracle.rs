@@ -16,6 +16,7 @@
 
 use crate::backoff::Backoff;
 use crate::client::TxnEnv;
+use crate::costs::{Costs, RoundTrip};
 use crate::meta_client::{MetaClient, mismatch};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{KvError, KvResult, MonoTime, Timestamp};
@@ -62,12 +63,18 @@ impl Oracle {
 
     /// Draws a timestamp greater than all that were used before the call.
     pub(crate) async fn now(&self) -> KvResult<Timestamp> {
+        Costs::note_draw();
         let since = self.shared.env.clock.now();
         let Some(wakeup) = self.enqueue(since) else {
             return Driver::new(&self.shared).draw(since).await;
         };
+
+        let trip = RoundTrip::begin();
         match wakeup.await {
-            Ok(Wakeup::Drawn(result)) => result,
+            Ok(Wakeup::Drawn(result)) => {
+                trip.end(self.shared.meta.is_remote());
+                result
+            }
             Ok(Wakeup::Drive(driver)) => driver.draw(since).await,
             Err(_) => Err(KvError::Shutdown),
         }

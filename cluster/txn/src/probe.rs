@@ -2,12 +2,13 @@
 
 use crate::merge::merge;
 use crate::meta_client::mismatch;
+use crate::optimistic::ReadTimes;
 use crate::read::ReadPlan;
 use crate::scatter::{Routed, Scattered};
 use crate::sender::{Attempt, Sent};
 use crate::txn::Txn;
 use base::api::probe::{ProbeRequest, ProbeResponse};
-use base::api::{RangeOp, RangeResponse, ReadAt};
+use base::api::{RangeOp, RangeResponse};
 use base::{Key, KvResult, Span};
 use bytes::Bytes;
 
@@ -43,38 +44,38 @@ impl Txn {
         let all = Span::new(first.start.clone(), last.end.clone());
 
         self.confirm().await?;
-        let mut plan = self.plan_read(&all).await?;
         let mut rows = Vec::new();
         let mut left = spans.clone();
         while !left.is_empty() {
             if rows.len() > rows_max {
                 return Ok(None);
             }
-            let mut found = Vec::new();
+            let plan = self.plan_read(&all, left.len()).await?;
+            let (mut found, mut times) = (Vec::new(), ReadTimes::default());
             let asked = std::mem::take(&mut left);
+            let mut read = Vec::new();
             for (part, sent) in self.send_probes(asked, plan).await.complete()? {
                 let (sent, response) = expect_probe(sent)?;
                 self.touched.add(sent.range, sent.node);
 
                 // The answer was full, or the range has changed its bounds.
                 left.extend(response.resume.iter().flat_map(|from| behind(&part, from)));
-                found.push((sent, response));
+                times = times.with(response.read_ts);
+                found.push(response);
+                read.extend(part);
             }
 
-            if plan.at == ReadAt::Leader {
-                // What is left would be read at another snapshot than this: read all at a drawn one.
-                let ([(sent, response)], true) = (&found[..], left.is_empty()) else {
-                    plan = ReadPlan { at: ReadAt::Snapshot(self.draw_view().await?) };
-                    left.clone_from(&spans);
-                    continue;
-                };
-                self.set_picked(response.read_ts, sent, &all);
+            if !self.accept(times).await? {
+                read.sort_by(|a, b| a.start.cmp(&b.start));
+                left = read;
+                continue;
             }
-            let answers = found.into_iter().flat_map(|(_, response)| response.rows);
+            self.note_optimistic(read);
+            let answers = found.into_iter().flat_map(|response| response.rows);
             rows.extend(answers.map(|(key, value)| (key, value.0)));
         }
 
-        self.note_spans(&spans, &all);
+        spans.iter().for_each(|span| self.note_read(span));
         // What a second request has read may lie between the rows of the first.
         if !rows.is_sorted_by(|(a, _), (b, _)| a < b) {
             rows.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));

@@ -2,15 +2,14 @@
 
 use crate::client::TxnClient;
 use crate::meta_client::mismatch;
-use crate::read_set::ReadSet;
-use crate::refresh;
+use crate::optimistic::ReadTimes;
 use crate::scatter::Scattered;
-use crate::sender::{Attempt, Sent};
+use crate::sender::Attempt;
 use crate::txn::{Isolation, Txn};
 use crate::view::View;
 use base::api::get::{GetRequest, GetResponse};
 use base::api::{RangeOp, RangeResponse, ReadAt};
-use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp};
+use base::{BoxFuture, Key, KvResult, Span, Timestamp};
 use bytes::Bytes;
 
 /// The snapshot of one read.
@@ -35,8 +34,7 @@ impl Txn {
     pub async fn snapshot(&mut self) -> KvResult<Timestamp> {
         match &self.view {
             View::Drawn(snapshot) => Ok(snapshot.ts),
-            View::Open => self.draw_view().await,
-            View::Picked { .. } => self.move_view_up().await,
+            View::Open | View::Optimistic(_) => self.draw_view().await,
         }
     }
 
@@ -98,46 +96,25 @@ impl Txn {
         }
     }
 
-    /// Chooses the snapshot for reading a span: the present one if it covers the span, or else a
-    /// new one.
-    pub(crate) async fn plan_read(&mut self, span: &Span) -> KvResult<ReadPlan> {
+    /// Chooses the snapshot for reading `count` keys or spans within a span.
+    pub(crate) async fn plan_read(&mut self, span: &Span, count: usize) -> KvResult<ReadPlan> {
         if self.has_spilled() {
             Box::pin(self.settle_within(span)).await?;
         }
-        self.view.keep(&self.core.snapshots);
-        let at = match (&self.view, self.view.covering(span)) {
-            (_, Some(at)) => at,
-            // The leader of a single range can choose the snapshot, which saves a question to the oracle.
-            (View::Open, None) if self.may_pick() && self.is_in_one_range(span).await? => {
-                ReadAt::Leader
-            }
-            // The snapshot that one leader has chosen is not valid in other ranges.
-            (View::Picked { .. }, None) => ReadAt::Snapshot(self.move_view_up().await?),
-            _ => ReadAt::Snapshot(self.draw_view().await?),
-        };
-        Ok(ReadPlan { at })
+        let is_in_one_range =
+            self.is_optimistic() && (count == 1 || self.is_in_one_range(span).await?);
+        if let View::Optimistic(snapshot) = &mut self.view
+            && let Some(at) = snapshot.next_read(count, is_in_one_range)
+        {
+            return Ok(ReadPlan { at });
+        }
+        Ok(ReadPlan { at: ReadAt::Snapshot(self.snapshot().await?) })
     }
 
-    /// Records the snapshot that the leader of a range has picked.
-    pub(crate) fn set_picked(&mut self, ts: Timestamp, sent: &Sent, read: &Span) {
-        let (within, reads) = (sent.span.clone(), ReadSet::default());
-        self.view = View::Picked { ts, within, reads, kept: None };
-        self.view.note(read);
-    }
-
-    /// Records that a span was read.
+    /// Records that a span was read, for the check of SERIALIZABLE at COMMIT.
     pub(crate) fn note_read(&mut self, span: &Span) {
-        self.view.note(span);
         if self.isolation == Isolation::Serializable && !self.reads_newest() {
             self.reads.add(span);
-        }
-    }
-
-    /// Records that spans were read, all of which lie within `all`.
-    pub(crate) fn note_spans(&mut self, spans: &[Span], all: &Span) {
-        self.view.note(all);
-        if self.isolation == Isolation::Serializable && !self.reads_newest() {
-            spans.iter().for_each(|span| self.reads.add(span));
         }
     }
 
@@ -148,72 +125,36 @@ impl Txn {
         }
     }
 
-    /// Draws a snapshot from the oracle.
+    /// Draws a snapshot from the oracle. `WriteConflict` if it contradicts optimistic reads.
     pub(crate) async fn draw_view(&mut self) -> KvResult<Timestamp> {
         let ts = self.core.oracle.now().await?;
-        self.view = View::Drawn(self.core.snapshots.pin(ts));
+        let pinned = self.core.snapshots.pin(ts);
+        if self.is_optimistic() {
+            self.advance(ts).await?;
+        }
+        self.view = View::Drawn(pinned);
         Ok(ts)
     }
 
-    /// Replaces the snapshot that one range's leader has picked by a drawn one, which is valid in
-    /// all ranges. Fails with `WriteConflict` if something that was already read has changed in
-    /// between.
-    #[inline(never)]
-    pub(crate) fn move_view_up(&mut self) -> BoxFuture<'_, KvResult<Timestamp>> {
-        Box::pin(async move {
-            self.reads_widely = true;
-            let to = self.core.oracle.now().await?;
-            if let View::Picked { ts, reads, .. } = &self.view {
-                let moved = refresh::run(&self.core, self.reading(), reads.spans(), *ts, to).await;
-                moved.map_err(Txn::outrun)?;
-            }
-            self.view = View::Drawn(self.core.snapshots.pin(to));
-            Ok(to)
-        })
-    }
-
-    /// The same. The answer is false if something has changed.
-    pub(crate) async fn try_move_view_up(&mut self) -> KvResult<bool> {
-        match self.move_view_up().await {
-            Ok(_) => Ok(true),
-            Err(KvError::WriteConflict { .. }) => Ok(false),
-            Err(error) => Err(error),
-        }
-    }
-
-    /// The leader of an idle range may pick an old snapshot, and garbage collection may pass it
-    /// before it is moved up. Then the statement only has to run again.
-    fn outrun(error: KvError) -> KvError {
-        match error {
-            KvError::SnapshotTooOld { read_ts, .. } => {
-                KvError::WriteConflict { key: Key::default(), newer: read_ts }
-            }
-            other => other,
-        }
-    }
-
-    /// True if a range's leader may pick the snapshot.
-    fn may_pick(&self) -> bool {
-        self.is_alone && !self.reads_widely && !self.follower_reads
-    }
-
     /// True if one range holds the whole span.
-    async fn is_in_one_range(&self, span: &Span) -> KvResult<bool> {
+    pub(crate) async fn is_in_one_range(&self, span: &Span) -> KvResult<bool> {
         let route = self.core.router.lookup(&span.start).await?;
         Ok(route.descriptor.span.covers(span))
     }
 
     /// Reads sorted keys, all within `span`, from their ranges.
     async fn get_sorted(&mut self, keys: Vec<Key>, span: &Span) -> KvResult<Vec<Option<Bytes>>> {
-        let plan = self.plan_read(span).await?;
-        let mut parts = self.send_gets(keys.clone(), plan).await.complete()?;
-        if plan.at == ReadAt::Leader && parts.len() > 1 {
-            // The range was split during the request. Its halves may have picked different
-            // snapshots, so read again at a drawn one.
-            let ts = self.draw_view().await?;
-            let plan = ReadPlan { at: ReadAt::Snapshot(ts) };
-            parts = self.send_gets(keys, plan).await.complete()?;
-        }
+        let mut parts = loop {
+            let plan = self.plan_read(span, keys.len()).await?;
+            let parts = self.send_gets(keys.clone(), plan).await.complete()?;
+            let mut times = ReadTimes::default();
+            for (part, sent) in &parts {
+                times = times.with(expect_get(&sent.response, part.len())?.read_ts);
+            }
+            if self.accept(times).await? {
+                break parts;
+            }
+        };
 
         // Parts that had to be sent again come after later ones, so restore the order of the keys.
         parts.sort_by(|(a, _), (b, _)| a.first().cmp(&b.first()));
@@ -223,12 +164,9 @@ impl Txn {
             self.touched.add(sent.range, sent.node);
             let response = expect_get(&sent.response, part.len())?;
             values.extend(response.values.iter().map(|value| value.as_ref().map(|v| v.0.clone())));
-            if matches!(self.view, View::Open) {
-                self.set_picked(response.read_ts, &sent, span);
-            }
             self.note_keys(&part);
         }
-        self.view.note(span);
+        self.note_optimistic(keys.into_iter().map(Span::point));
         Ok(values)
     }
 

@@ -1,5 +1,5 @@
 //! Spans that were read. They must not have changed when a transaction or a statement moves on to a later
-//! snapshot: COMMIT of SERIALIZABLE checks that, and [`crate::view`].
+//! snapshot: COMMIT of SERIALIZABLE checks that, and [`crate::optimistic`].
 
 use base::{Key, Span};
 use std::collections::BTreeMap;

@@ -37,6 +37,7 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::Changes(_) => "changes",
         RangeOp::Spill(_) => "spill",
         RangeOp::ResolvePage(_) => "resolve_page",
+        RangeOp::Outcome(..) => "outcome",
     }
 }
 

@@ -243,6 +243,14 @@ impl Execution {
         &self.state
     }
 
+    /// Begins a query again, whose reader has thrown away the `taken` rows that it got.
+    pub fn restart(&mut self, taken: usize) {
+        let mut fresh = start(&self.plan, self.state.params.clone(), self.state.context());
+        fresh.wanted = self.wanted.saturating_add(taken);
+        fresh.state.is_read_lazily = self.state.is_read_lazily;
+        *self = fresh;
+    }
+
     pub fn reopen(&mut self) {
         self.phase = Phase::New;
     }

@@ -8,8 +8,7 @@
 //! **The transaction protocol in one page.**
 //!
 //! * Reads carry a timestamp; the leader records it in its timestamp cache and no later write goes
-//!   at or below it. A stand-alone read of one range carries none: the leader picks the highest
-//!   timestamp it has seen ([`ReadAt::Leader`]).
+//!   at or below it. A query without effects lets the leaders choose it ([`ReadAt::Latest`]).
 //! * Locking reads ([`lock`]) take in-memory locks on the leader, wait in a FIFO queue per key, and
 //!   return the newest committed version with its timestamp: the *observed* timestamp.
 //! * Writes are buffered by the coordinator and sent at COMMIT with the timestamp drawn from the
@@ -111,6 +110,8 @@ pub enum RangeOp {
     Changes(changes::ChangesRequest),
     Spill(spill::SpillRequest),
     ResolvePage(resolve::ResolvePageRequest),
+    /// Asks the node of a transaction whether it knows it to be committed. The answer is `QueryCommit`.
+    Outcome(TxnId, Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -151,12 +152,15 @@ pub enum RangeResponse {
 pub enum ReadAt {
     /// Read the newest versions at or below this timestamp.
     Snapshot(Timestamp),
-    /// A stand-alone read of one range: the leader reads at the highest timestamp it has seen, or
+    /// Sent by programs before version 7: the leader reads at the highest timestamp it has seen, or
     /// draws one while the range has intents, whose transactions may have committed higher. So it
     /// sees everything that was acknowledged before the request.
     Leader,
     /// At this snapshot, on any replica that has applied far enough to know it (follower read).
     Follower(Timestamp),
+    /// The latest committed state of the keys: at `ts` if that shows it, and else higher. With `is_free`, no other
+    /// read depends on `ts`, so the leader may also go lower (`docs/decisions/0055-optimistic-snapshots.md`).
+    Latest { ts: Timestamp, is_free: bool, needs: Needs<{ Version::INTEGRITY.0 }> },
 }
 
 /// Identifies a transaction and the place of its record.

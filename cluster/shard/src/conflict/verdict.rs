@@ -1,7 +1,12 @@
 //! What a request has learned of other transactions, and what their intents mean to it.
 
+use crate::call::Call;
 use crate::conflict::{Conflicts, IntentVisibility};
-use base::{Timestamp, TxnId};
+use crate::locks::probe;
+use base::{Key, Timestamp, TxnId};
+use futures::future::join_all;
+use std::collections::BTreeSet;
+use storage::mvcc::Intent;
 
 /// The known state of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,6 +45,29 @@ impl Conflicts {
             Some(Verdict::Above(ts)) if at <= ts => IntentVisibility::Ignore,
             Some(Verdict::Above(_)) | None => IntentVisibility::Unknown,
         }
+    }
+
+    /// The lowest timestamp at which an intent may have been committed before this request began.
+    pub(crate) fn earliest_commit(&self, txn: TxnId, intent_ts: Timestamp) -> Option<Timestamp> {
+        match self.verdict(txn) {
+            None => Some(intent_ts),
+            Some(Verdict::Committed(ts)) => (intent_ts <= ts).then_some(ts),
+            Some(Verdict::Aborted | Verdict::Above(_)) => None,
+        }
+    }
+
+    /// Removes the intents that their coordinators know to be committed. It does not resolve them: their records may
+    /// still say STAGING.
+    pub(crate) async fn ask_coordinators(&mut self, call: &Call, intents: &mut Vec<(Key, Intent)>) {
+        let txns: BTreeSet<TxnId> = intents.iter().map(|(_, intent)| intent.anchor.txn).collect();
+        let asked: Vec<_> = txns.iter().map(|txn| probe::commit_of(call, *txn)).collect();
+        let commits = join_all(asked).await;
+        for (txn, commit) in txns.into_iter().zip(commits) {
+            if let Some(ts) = commit {
+                self.learn(txn, Verdict::Committed(ts));
+            }
+        }
+        intents.retain(|(_, intent)| self.commit_of(intent.anchor.txn).is_none());
     }
 
     /// The commit timestamp of a transaction, if it was learned.

@@ -44,9 +44,10 @@ pub(super) async fn read<T>(
 
         let view = call.pin_applied()?;
         check_safe_point(call, at)?;
-        let read_view = ReadView { view: &view, at, own: call.txn, conflicts: &conflicts };
+        let read_view = ReadView::new(call, &view, at, &conflicts);
 
-        match evaluate(&read_view)? {
+        let outcome = evaluate(&read_view)?;
+        match outcome {
             Outcome::Done(value) => return Ok((value, at)),
             Outcome::Blocked(intents) => {
                 drop(view);

@@ -5,10 +5,11 @@ use super::read::{self, ReadView, check_safe_point, timestamp};
 use crate::call::Call;
 use crate::conflict::{Conflicts, Outcome};
 use crate::sequencer::latches::LatchSpans;
-use base::KvResult;
 use base::api::ReadAt;
 use base::api::get::{GetRequest, GetResponse};
 use base::codec::Blob;
+use base::zoo::Bug;
+use base::{KvResult, Timestamp};
 use std::sync::atomic::Ordering;
 use storage::mvcc;
 
@@ -44,17 +45,18 @@ pub(crate) fn try_now(call: &Call, request: &GetRequest) -> Option<KvResult<GetR
     };
     if let Err(error) = check_safe_point(call, at) {
         // The safe point was raised after the timestamp was picked. `run` picks a new one.
-        return (request.at != ReadAt::Leader).then_some(Err(error));
+        return matches!(request.at, ReadAt::Snapshot(_)).then_some(Err(error));
     }
 
     let conflicts = Conflicts::default();
-    let read_view = ReadView { view: &view, at, own: call.txn, conflicts: &conflicts };
+    let mut read_view = ReadView::new(call, &view, at, &conflicts);
+    read_view.is_optimistic = matches!(request.at, ReadAt::Latest { .. });
     match evaluate(&read_view, &request.keys) {
-        Ok(Outcome::Done(values)) => {
+        Ok(Outcome::Done(values)) if read_view.newer().is_none() => {
             call.replica.reads.fetch_add(1, Ordering::Relaxed);
             Some(Ok(GetResponse { values, read_ts: at }))
         }
-        Ok(Outcome::Blocked(_)) => None,
+        Ok(_) => None,
         Err(error) => Some(Err(error)),
     }
 }
@@ -65,6 +67,8 @@ fn evaluate(read_view: &ReadView<'_>, keys: &[base::Key]) -> KvResult<Outcome<Va
     let mut reader = mvcc::Reader::new(&read_view.view.snapshot);
     let mut values = Vec::with_capacity(keys.len());
     let mut blocked = Vec::new();
+    let wants_newest = read_view.is_optimistic && !Bug::NewerVersionPassed.is_planted();
+    let at = if wants_newest { Timestamp::MAX } else { read_view.at };
 
     for key in keys {
         let mut overlay = Overlay::of_key(read_view, key)?;
@@ -75,7 +79,10 @@ fn evaluate(read_view: &ReadView<'_>, keys: &[base::Key]) -> KvResult<Outcome<Va
         // What a visible intent writes replaces the stored version.
         let value = match overlay.written.is_empty() {
             false => overlay.written.value(0).map(|value| value.to_vec().into()),
-            true => reader.get(key, read_view.at)?.and_then(|v| v.value).map(Blob),
+            true => reader.get(key, at)?.and_then(|version| {
+                read_view.note_commit(version.ts);
+                version.value.map(Blob)
+            }),
         };
         values.push(value);
     }

@@ -103,8 +103,9 @@ pub(crate) fn run(call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<Answ
         RangeOp::Clear(request) => boxed!(clear(request) => Answer::Gc),
         RangeOp::Changes(request) => boxed!(changes(request) => Answer::Changes),
         RangeOp::Merge(request) => Box::pin(merge::run(call, request)),
-        // The store answers it: no range does.
+        // The store answers these: no range does.
         RangeOp::Running(_) => Box::pin(std::future::ready(Ok(Answer::Running(true)))),
+        RangeOp::Outcome(..) => Box::pin(std::future::ready(Ok(Answer::QueryCommit(None, Needs)))),
         RangeOp::Stats(request) => {
             let answer = stats::run(&call, request).map(Answer::Stats);
             Box::pin(std::future::ready(answer))

@@ -115,6 +115,7 @@ fn read_stored(read_view: &ReadView<'_>, spans: &[Span], rows: &mut Rows) -> KvR
             break;
         }
     }
+    read_view.note_scan(&scan);
     Ok(())
 }
 
@@ -129,6 +130,7 @@ fn read_merged(
     let span = Span::new(span.start.clone(), end);
     let mut scan = mvcc::Scan::new(&read_view.view.snapshot, &span, read_view.at, false);
     merged::feed(&mut scan, &overlay.written, false, rows)?;
+    read_view.note_scan(&scan);
 
     // Further intents are read with the next request.
     if rows.resume.is_none() {

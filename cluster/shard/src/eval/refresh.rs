@@ -11,7 +11,7 @@ use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use storage::Snapshot;
-use storage::mvcc::{self, Intent, ScanMode};
+use storage::mvcc::{self, Intent, RawOp, ScanMode};
 
 /// A transaction that has to wait longer than this for another's fate gives up: the other may be
 /// waiting for it in the same way.
@@ -110,7 +110,7 @@ fn check_commit(conflicts: &Conflicts, key: Key, intent: &Intent, from: Timestam
     }
 }
 
-/// The intents of other transactions at or below `to`.
+/// The writing intents of other transactions at or below `to`.
 fn foreign_intents(
     snapshot: &Snapshot,
     spans: &[Span],
@@ -121,7 +121,7 @@ fn foreign_intents(
     for span in spans {
         mvcc::visit_intents(snapshot, span, ScanMode::Forward, &mut |key, intent| {
             // If the oldest intent does not belong to a commit, none does.
-            if Some(intent.txn) != own && intent.ts <= to {
+            if Some(intent.txn) != own && intent.ts <= to && intent.op != RawOp::Check {
                 let (count, oldest) = seen.entry(intent.txn).or_insert((0, intent.ts));
                 if *count < INTENTS_MAX || intent.ts < *oldest {
                     found.push((Key::copy_from(key), intent.to_bare()));

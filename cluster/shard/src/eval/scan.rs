@@ -112,6 +112,7 @@ fn fill(
     let (mut scan, mut first) = (mvcc::Scan::new(snapshot, span, at, reverse), None);
     let mut feed = Feed { page, last: Ok(None), first: is_noted.then_some(&mut first) };
     merged::feed(&mut scan, &overlay.written, reverse, &mut feed)?;
+    read_view.note_scan(&scan);
     let last = feed.last?;
 
     // The next scan need not read the intents of a large DELETE again. A newer version may be a row for it, though.

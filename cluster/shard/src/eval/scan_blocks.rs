@@ -77,6 +77,7 @@ impl Tee<'_> {
         }
         let mut scan = mvcc::Scan::new(&view.snapshot, &span, read_view.at, false);
         let _ = scan.feed(self)?;
+        read_view.note_scan(&scan);
         let end =
             self.stop.take().transpose()?.map_or(span.end.clone(), |behind| behind.min(span.end));
 

@@ -13,7 +13,8 @@ use crate::call::Call;
 use crate::replica::Replica;
 use base::api::lock::{LockStrength, RunningRequest};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::{Key, KvError, KvResult, MonoTime, RangeId, TxnId};
+use base::codec::Needs;
+use base::{Key, KvError, KvResult, MonoTime, RangeId, Timestamp, TxnId};
 use parking_lot::Mutex;
 use smallvec::SmallVec;
 use std::collections::BTreeMap;
@@ -82,6 +83,20 @@ pub(crate) async fn has_ended(call: &Call, txn: TxnId) -> bool {
     }
     let answer = env.peers.send_range(node, question(txn, patience));
     matches!(call.within(patience, answer).await, Some(Ok(RangeResponse::Running(false))))
+}
+
+/// The timestamp of a transaction's commit, if its node knows it and answers soon.
+pub(crate) async fn commit_of(call: &Call, txn: TxnId) -> Option<Timestamp> {
+    let env = &call.replica.env;
+    let (node, patience) = (txn.coordinator(), env.config.ask_again_max);
+    if node == env.node {
+        return env.coordinator.commit_of(txn);
+    }
+    let request = RangeRequest { body: RangeOp::Outcome(txn, Needs), ..question(txn, patience) };
+    match call.within(patience, env.peers.send_range(node, request)).await {
+        Some(Ok(RangeResponse::QueryCommit(commit, _))) => commit,
+        _ => None,
+    }
 }
 
 /// Releases the locks on a key that are in the way of a request and whose transactions have ended.

@@ -212,6 +212,19 @@ impl Latches {
         is_blocked
     }
 
+    /// The lowest timestamp that a running write to these keys may take.
+    pub fn oldest_write(&self, latch_spans: LatchSpans<'_>) -> Timestamp {
+        let mut oldest = Timestamp::MAX;
+        self.visit(latch_spans, &mut |id| {
+            if let Some(Latch { access: Access::Write(min), blockers: 0, .. }) =
+                self.latches.get(&id)
+            {
+                oldest = oldest.min(*min);
+            }
+        });
+        oldest
+    }
+
     /// Number of latches, held or waiting.
     pub fn len(&self) -> usize {
         self.latches.len()

@@ -101,6 +101,11 @@ impl Sequencer {
         }
     }
 
+    /// See [`Latches::oldest_write`].
+    pub(crate) fn oldest_write(&self, latch_spans: LatchSpans<'_>) -> Timestamp {
+        self.state.lock().latches.oldest_write(latch_spans)
+    }
+
     /// True while a write to these keys is running, or waits for its latch.
     pub(crate) fn is_being_written(&self, latch_spans: LatchSpans<'_>) -> bool {
         self.state.lock().latches.blocks_read(latch_spans, Timestamp::MAX)

@@ -23,11 +23,14 @@ use base::Version;
 use base::api::get::GetRequest;
 use base::api::increment::{IncrementOp, IncrementRequest, IncrementResponse};
 use base::api::{RangeOp, RangeRequest, RangeResponse, ReadAt};
+use base::codec::Needs;
 use base::meta_api::{IdKind, MetaRequest, MetaResponse};
 use base::{
     BoxFuture, Clock, Key, KvError, KvResult, NodeId, Pushdown, Timestamp, Transport, TxnId,
 };
 use bytes::Bytes;
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -63,6 +66,10 @@ pub(crate) struct Core {
     pub(crate) batches: Batches,
     pub(crate) together: Together,
     pub(crate) contradicted_commits: AtomicU64,
+    /// See [`Core::observe`].
+    pub(crate) observed: AtomicU64,
+    /// Commits whose cleanup is running.
+    pub(crate) unresolved: Mutex<BTreeMap<TxnId, Timestamp>>,
 }
 
 impl TxnClient {
@@ -81,6 +88,8 @@ impl TxnClient {
             batches: Batches::default(),
             together: Together::default(),
             contradicted_commits: AtomicU64::new(0),
+            observed: AtomicU64::new(0),
+            unresolved: Mutex::default(),
             meta,
             env,
         };
@@ -94,7 +103,7 @@ impl TxnClient {
 
     /// Reads one key at once, without a transaction and without waiting. This is possible if this
     /// node leads the key's range and no lock, intent or other request blocks the read. It sees
-    /// everything that was acknowledged before the call, like [`base::api::ReadAt::Leader`]. `None`
+    /// everything that was acknowledged before the call, like [`base::api::ReadAt::Latest`]. `None`
     /// says nothing about the key: then a transaction must read it.
     pub fn read_now(&self, key: &Key) -> Option<Option<Bytes>> {
         let transport = &self.core.env.transport;
@@ -103,12 +112,14 @@ impl TxnClient {
         // If the route is outdated, the range refuses the request.
         let route = self.core.router.cached(key).filter(|route| route.leader == Some(own))?;
 
+        // The request is never encoded, so it needs no active version.
+        let at = ReadAt::Latest { ts: Timestamp::ZERO, is_free: true, needs: Needs };
         let request = RangeRequest {
             range: route.descriptor.range,
             epoch: route.descriptor.epoch,
             txn: None,
             timeout_ms: 0,
-            body: RangeOp::Get(GetRequest { keys: vec![key.clone()], at: ReadAt::Leader }),
+            body: RangeOp::Get(GetRequest { keys: vec![key.clone()], at }),
         };
 
         match transport.answer_now(own, &request)? {
@@ -163,6 +174,11 @@ impl TxnClient {
     /// True if this process runs the transaction, and it may hold locks or write.
     pub fn is_running(&self, txn: TxnId) -> bool {
         self.core.keeper.is_running(txn)
+    }
+
+    /// The timestamp of a commit of this process, while its intents are being resolved.
+    pub fn commit_of(&self, txn: TxnId) -> Option<Timestamp> {
+        self.core.unresolved.lock().get(&txn).copied()
     }
 
     /// How often the record of a transaction has contradicted what its client was told. Anything but zero

@@ -81,11 +81,17 @@ impl CommitJob {
 pub(super) fn finish_later(core: &Arc<Core>, record: Record, keys: Vec<Key>, verdict: Verdict) {
     let (own_core, txn) = (core.clone(), record.anchor.txn);
     let is_long = keys.len() >= MANY_KEYS || !record.spans.is_empty();
+    if let Verdict::Commit(ts) | Verdict::Committed(ts) = verdict {
+        core.unresolved.lock().insert(txn, ts);
+    }
+
     let work = Box::pin(async move {
-        if finish_in_batches(&own_core, &record, &keys, verdict).await.is_some() {
-            return;
-        }
-        if let Err(error) = finish(&own_core, record, &keys, verdict).await {
+        let finished = match finish_in_batches(&own_core, &record, &keys, verdict).await {
+            Some(()) => Ok(()),
+            None => finish(&own_core, record, &keys, verdict).await,
+        };
+        own_core.unresolved.lock().remove(&txn);
+        if let Err(error) = finished {
             tracing::debug!(%txn, %error, "cleanup is left to others");
             // They meet the locks first, and could only wait for them.
             release::run(&own_core, Release { txn, keys }).await;

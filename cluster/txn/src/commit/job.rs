@@ -5,6 +5,7 @@ use super::spill::Spilled;
 use super::stage::Stage;
 use crate::backoff::Backoff;
 use crate::client::Core;
+use crate::costs::Costs;
 use crate::locks::LockSet;
 use crate::read_set::ReadSet;
 use crate::refresh;
@@ -15,7 +16,7 @@ use crate::snapshots::PinnedSnapshot;
 use base::api::{Write, WriteOp};
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId};
+use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp, TxnId};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -145,6 +146,8 @@ impl CommitJob {
             match step {
                 Step::Committed(ts) => {
                     assert!(ts <= self.deadline, "committed at {ts}, beyond {}", self.deadline);
+                    self.core.observe(ts);
+                    Costs::note_commit(self.has_intents && self.is_distributed());
                     return Ok(ts);
                 }
                 // The next attempt checks the reads again, at a later timestamp.
@@ -208,6 +211,19 @@ impl CommitJob {
             backoff.recut(&self.core.env).await?;
         }
         self.two_phase(ts, true).await
+    }
+
+    /// True if its keys lie in several ranges, as far as the router knows.
+    fn is_distributed(&self) -> bool {
+        let Some(route) = self.core.router.cached(&self.anchor_key()) else { return true };
+        let range = &route.descriptor;
+        let is_elsewhere = |spilled: &Spilled| {
+            let before = Span::new(Key::default(), range.span.start.clone());
+            let behind = Span::new(range.span.end.clone(), Span::all().end);
+            [before, behind].iter().any(|span| !span.is_empty() && spilled.may_be_in(span))
+        };
+        self.writes.iter().any(|write| !range.contains(&write.key))
+            || self.spilled.as_deref().is_some_and(is_elsewhere)
     }
 
     /// Must be called before anything is sent that could commit. Fails when the caller has left.

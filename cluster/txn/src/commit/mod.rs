@@ -125,6 +125,20 @@ impl Txn {
         }
     }
 
+    /// The number of Raft groups that a commit would write to now. `None` without writes, and after a spill.
+    pub async fn commit_groups(&mut self) -> Option<usize> {
+        if self.has_spilled() || !self.buffer.has_effect() {
+            return None;
+        }
+        let keys: Vec<Key> = self
+            .locks
+            .add_checks(self.buffer.writes())
+            .into_iter()
+            .map(|write| write.key)
+            .collect();
+        Some(self.core.cut(keys).await.ok()?.len())
+    }
+
     /// Runs the commit once. It fails if another transaction holds a lock for too long.
     async fn run_commit(
         &mut self,

@@ -3,15 +3,15 @@
 mod scanner;
 
 use crate::backoff::Backoff;
+use crate::optimistic::{ReadTimes, restart};
 use crate::read::ReadPlan;
 use crate::scan_types::{TxnScan, TxnScanPage};
 use crate::sender::Failed;
 use crate::stretches::part_at;
 use crate::txn::Txn;
-use base::api::ReadAt;
-use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
+use base::{BoxFuture, KvError, KvResult, NodeId, RangeId, Span};
 use futures::stream::{StreamExt, iter};
-use scanner::{Scanner, request_part};
+use scanner::{Part, Scanner, request_part};
 
 /// Bytes of a page when the caller does not say.
 const PAGE_BYTES: u64 = 4 << 20;
@@ -25,11 +25,29 @@ impl Txn {
                 return Ok(TxnScanPage { more: request.also, ..TxnScanPage::default() });
             }
             self.confirm().await?;
+
+            // A long scan draws: the later it did, the more it would have to refresh.
+            let is_unlimited = request.limit_rows == 0;
+            if self.is_optimistic() && is_unlimited && !self.is_in_one_range(&request.span).await? {
+                self.draw_view().await?;
+            }
             let page = if request.scatter && !request.reverse {
-                self.scan_scattered(request).await?
+                self.scan_scattered(request).await
             } else {
-                self.scan_page(request).await?.0
+                self.scan_page(request).await
             };
+            let page = match page {
+                // The fragment may have failed on a row that the final snapshot does not have.
+                Err(KvError::Sql { .. }) if self.is_optimistic() => return Err(restart()),
+                page => page?,
+            };
+            if self.is_optimistic()
+                && is_unlimited
+                && (page.resume.is_some() || !page.more.is_empty())
+            {
+                self.draw_view().await?;
+            }
+
             for (range, node) in page.ranges.iter().zip(&page.nodes) {
                 self.touched.add(*range, *node);
             }
@@ -37,16 +55,15 @@ impl Txn {
         })
     }
 
-    /// The next page that is not empty, or the end; and where the rest may be parted.
-    async fn scan_page(&mut self, mut request: TxnScan) -> KvResult<(TxnScanPage, Vec<Key>)> {
+    /// The next page that is not empty, or the end.
+    async fn scan_page(&mut self, mut request: TxnScan) -> KvResult<TxnScanPage> {
         tracing::trace!(target: "statement", "Txn::scan_page");
         let mut page = TxnScanPage::default();
         let mut backoff = Backoff::default();
         loop {
-            let plan = self.plan_read(&request.span).await?;
-            let mut scanner = self.scanner(plan);
-            scanner.parts = self.parts_wanted(&request, 1);
-            let mut part = match scanner.one_range(&request).await {
+            let plan = self.plan_read(&request.span, 1).await?;
+            let scanner = self.scanner(plan);
+            let part = match scanner.one_range(&request).await {
                 Ok(part) => part,
                 Err(Failed::Recut { .. }) => {
                     backoff.recut(&self.core.env).await?;
@@ -55,28 +72,8 @@ impl Txn {
                 Err(Failed::Error { error, .. }) => return Err(error),
             };
 
-            // Only the part that was really read counts for the snapshot and for later checks.
-            let read = request_part(&request, part.resume.as_ref());
-            if plan.at == ReadAt::Leader {
-                if part.resume.as_ref().is_some_and(|rest| !part.sent.span.covers(rest)) {
-                    // It was one range when the plan was made: start again with a snapshot.
-                    self.draw_view().await?;
-                    continue;
-                }
-                self.set_picked(part.read_ts, &part.sent, &read);
-
-                // Garbage collection may pass a snapshot that a leader has picked, so a long scan needs another. With
-                // a limit these rows may be all that is wanted.
-                if part.resume.is_some()
-                    && request.limit_rows == 0
-                    && !self.try_move_view_up().await?
-                {
-                    self.draw_view().await?;
-                    continue;
-                }
-            }
-            self.note_read(&read);
-            let cuts = std::mem::take(&mut part.cuts);
+            self.accept(ReadTimes::default().with(part.read_ts)).await?;
+            self.note_part(&request, &part);
             let resume = part.add_to(&request.span.start, &mut page);
             match resume {
                 // An empty page would only make the caller ask again.
@@ -85,7 +82,7 @@ impl Txn {
                 }
                 resume => {
                     page.resume = resume;
-                    return Ok((page, cuts));
+                    return Ok(page);
                 }
             }
         }
@@ -97,33 +94,35 @@ impl Txn {
         spans.append(&mut request.also);
         let start = spans.iter().map(|span| &span.start).min().cloned().unwrap_or_default();
         let end = spans.iter().map(|span| &span.end).max().cloned().unwrap_or_default();
-        let plan = self.plan_read(&Span::new(start, end)).await?;
-        if plan.at == ReadAt::Leader {
-            // One range: there is nothing to scatter.
-            request.span = spans.remove(0);
-            let (mut page, cuts) = self.scan_page(request).await?;
-            page.more = page.resume.take().map_or_else(Vec::new, |rest| part_at(rest, cuts));
-            page.more.extend(spans);
-            return Ok(page);
-        }
+        let all = Span::new(start, end);
 
         // What is read now, and what is left for the next page.
         let (now, left) = self.stretches(&spans, request.share).await?;
-        let requests = now.into_iter().map(|span| TxnScan { span, ..request.clone() });
-        let requests: Vec<TxnScan> = requests.collect();
+        let answers = loop {
+            let plan = self.plan_read(&all, now.len()).await?;
 
-        // Ranges of this node would be read one after the other in this task.
-        let mut scanner = self.scanner(plan);
-        scanner.sending.is_spawned = request.share && requests.len() > 1;
-        scanner.parts = self.parts_wanted(&request, requests.len() + left.len());
-        let parallelism = self.core.env.config.parallelism;
-        let reads = requests.into_iter().map(|request| scanner.one_page(request));
-        let answers: Vec<_> = iter(reads).buffered(parallelism).collect().await;
+            // Ranges of this node would be read one after the other in this task.
+            let mut scanner = self.scanner(plan);
+            scanner.sending.is_spawned = request.share && now.len() > 1;
+            scanner.parts = self.parts_wanted(&request, now.len() + left.len());
+            let read = |span: Span| scanner.one_page(TxnScan { span, ..request.clone() });
+            let reads: Vec<_> = now.iter().cloned().map(read).collect();
+            let parallelism = self.core.env.config.parallelism;
+            let answers: Vec<_> = iter(reads).buffered(parallelism).collect().await;
+
+            let answers = answers.into_iter().collect::<KvResult<Vec<_>>>()?;
+            let times = answers
+                .iter()
+                .map(|(_, part)| part.read_ts)
+                .fold(ReadTimes::default(), ReadTimes::with);
+            if self.accept(times).await? {
+                break answers;
+            }
+        };
 
         let mut page = TxnScanPage::default();
-        for answer in answers {
-            let (request, mut part) = answer?;
-            self.note_read(&request_part(&request, part.resume.as_ref()));
+        for (request, mut part) in answers {
+            self.note_part(&request, &part);
             let cuts = std::mem::take(&mut part.cuts);
             if let Some(rest) = part.add_to(&request.span.start, &mut page) {
                 page.more.extend(part_at(rest, cuts));
@@ -131,6 +130,12 @@ impl Txn {
         }
         page.more.extend(left);
         Ok(page)
+    }
+
+    /// Only what was really read counts for later checks.
+    fn note_part(&mut self, request: &TxnScan, part: &Part) {
+        self.note_read(&request_part(request, part.resume.as_ref()));
+        self.note_optimistic([request_part(request, part.unread.as_ref())]);
     }
 
     fn scanner(&self, plan: ReadPlan) -> Scanner<'_> {

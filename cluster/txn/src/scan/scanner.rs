@@ -124,11 +124,13 @@ impl Scanner<'_> {
 
 /// What one range answered, own changes merged in.
 pub(super) struct Part {
-    pub(super) sent: Sent,
+    sent: Sent,
     pub(super) read_ts: base::Timestamp,
     rows: Vec<(base::Key, bytes::Bytes)>,
     output: Option<bytes::Bytes>,
     pub(super) resume: Option<Span>,
+    /// What the range has not looked at, even if nobody wants it.
+    pub(super) unread: Option<Span>,
     pub(super) cuts: Vec<Key>,
     rows_read: u64,
 }
@@ -141,6 +143,7 @@ impl Part {
             read_ts: response.read_ts,
             rows,
             output: response.output.map(|output| output.0),
+            unread: response.resume.clone().filter(|rest| !rest.is_empty()),
             resume: response.resume.filter(|rest| !rest.is_empty() && !response.done),
             cuts: response.cuts,
             rows_read: response.rows_read,

@@ -5,6 +5,7 @@ mod failure;
 
 use crate::backoff::{Backoff, within};
 use crate::client::Core;
+use crate::costs::RoundTrip;
 use crate::router::Route;
 use crate::spawned::spawn;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
@@ -186,9 +187,10 @@ impl Core {
                 }
 
                 // The range ends the request in time by itself. The grace is for its answer.
-                within(&*self.env.clock, sending.wait + ANSWER_GRACE, answer)
-                    .await
-                    .unwrap_or(Err(KvError::Unreachable { node, maybe_sent: true }))?
+                let trip = RoundTrip::begin();
+                let answer = within(&*self.env.clock, sending.wait + ANSWER_GRACE, answer).await;
+                trip.end(node != self.env.transport.local_node());
+                answer.unwrap_or(Err(KvError::Unreachable { node, maybe_sent: true }))?
             }
         };
 

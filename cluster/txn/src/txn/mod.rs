@@ -80,8 +80,6 @@ pub struct Txn {
     pub(crate) keeps_hidden: bool,
     /// The statement is a transaction of its own.
     pub(crate) is_alone: bool,
-    /// A leader's choice of snapshot has not been enough once.
-    pub(crate) reads_widely: bool,
     pub(crate) follower_reads: bool,
     pub(crate) lock_timeout: Option<Duration>,
     /// Its caller cannot leave a commit whose outcome is open.
@@ -132,7 +130,6 @@ impl Txn {
             locks_as_seen: false,
             keeps_hidden: false,
             is_alone: false,
-            reads_widely: false,
             follower_reads: false,
             lock_timeout: None,
             must_know: false,

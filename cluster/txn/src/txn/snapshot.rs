@@ -8,8 +8,7 @@ use base::{Key, KvResult, Timestamp};
 
 impl Txn {
     /// A statement begins. READ COMMITTED: the next read draws a fresh snapshot. `alone` says that
-    /// the statement is a transaction of its own: if its reads stay within one range, the leader
-    /// picks the snapshot.
+    /// the statement is a transaction of its own.
     pub fn begin_statement(&mut self, alone: bool) {
         self.read_snapshot();
         self.buffer.forget_callers();
@@ -20,7 +19,7 @@ impl Txn {
         if self.isolation == Isolation::ReadCommitted {
             self.view = View::Open;
         }
-        self.is_alone = alone && !self.reads_widely;
+        self.is_alone = alone;
     }
 
     /// Hides what is written from now on from the reads of the statement, or shows all of it again.
@@ -83,14 +82,6 @@ impl Txn {
     /// The timestamp of the statement's snapshot, once it has one.
     pub fn snapshot_ts(&self) -> Option<Timestamp> {
         self.aside.as_ref().unwrap_or(&self.view).ts()
-    }
-
-    /// The same, unless a leader has picked it: such a snapshot may still move up.
-    pub fn drawn_snapshot(&self) -> Option<Timestamp> {
-        match self.aside.as_ref().unwrap_or(&self.view) {
-            View::Drawn(snapshot) => Some(snapshot.ts),
-            View::Open | View::Picked { .. } => None,
-        }
     }
 
     /// The timestamp of the next read, also after [`Txn::read_newest`].

@@ -315,10 +315,15 @@ impl State {
         }
     }
 
-    fn read_ts(&self, at: ReadAt) -> Timestamp {
+    fn read_ts(&self, at: ReadAt, is_read: impl Fn(&Key) -> bool) -> Timestamp {
         match at {
             ReadAt::Snapshot(ts) | ReadAt::Follower(ts) => ts,
-            ReadAt::Leader => Timestamp(self.next_ts - 1),
+            ReadAt::Leader | ReadAt::Latest { is_free: true, .. } => Timestamp(self.next_ts - 1),
+            ReadAt::Latest { ts, .. } => self
+                .versions
+                .keys()
+                .filter(|key| is_read(key))
+                .fold(ts, |ts, key| ts.max(self.newest(key).0)),
         }
     }
 
@@ -333,7 +338,7 @@ impl State {
     }
 
     fn get(&mut self, keys: &[Key], at: ReadAt) -> KvResult<RangeResponse> {
-        let read_ts = self.read_ts(at);
+        let read_ts = self.read_ts(at, |key| keys.contains(key));
         let values = keys.iter().map(|key| self.visible(key, read_ts).map(Into::into)).collect();
         for key in keys {
             let read = self.read.entry(key.clone()).or_default();
@@ -343,7 +348,7 @@ impl State {
     }
 
     fn scan(&mut self, range: &RangeDescriptor, scan: ScanRequest) -> KvResult<RangeResponse> {
-        let read_ts = self.read_ts(scan.at);
+        let read_ts = self.read_ts(scan.at, |key| scan.span.contains(key));
         let part = scan.span.intersect(&range.span);
         let limit = if scan.limit_rows == 0 { usize::MAX } else { scan.limit_rows as usize };
         let keys = self.versions.keys().filter(|key| part.contains(key)).cloned();
@@ -383,7 +388,8 @@ impl State {
     }
 
     fn probe(&mut self, range: &RangeDescriptor, probe: ProbeRequest) -> KvResult<RangeResponse> {
-        let read_ts = self.read_ts(probe.at);
+        let read_ts =
+            self.read_ts(probe.at, |key| probe.spans.iter().any(|span| span.contains(key)));
         let is_wanted =
             |key: &&Key| range.contains(key) && probe.spans.iter().any(|span| span.contains(key));
         let keys: Vec<Key> = self.versions.keys().filter(is_wanted).cloned().collect();

@@ -125,6 +125,9 @@ impl Interpreter {
                 };
                 let mut txn = self.client.begin(isolation, false);
                 txn.begin_statement(args.get(2) == Some(&"alone"));
+                if args.get(2) == Some(&"optimistic") {
+                    assert!(txn.begin_optimistic());
+                }
                 self.txns.insert(args[0].into(), txn);
             }
             "drop" => {

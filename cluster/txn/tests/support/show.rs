@@ -108,6 +108,8 @@ fn operation(body: &RangeOp) -> String {
 fn at(at: ReadAt) -> String {
     match at {
         ReadAt::Snapshot(ts) => format!(" @{}", ts.0),
+        ReadAt::Latest { is_free: true, .. } => " @latest".into(),
+        ReadAt::Latest { ts, .. } => format!(" @{} or later", ts.0),
         ReadAt::Leader => " @leader".into(),
         ReadAt::Follower(ts) => format!(" @{} follower", ts.0),
     }

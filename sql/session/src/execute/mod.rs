@@ -9,6 +9,7 @@ mod kv;
 mod notices;
 pub(crate) mod pins;
 pub(crate) mod query;
+mod read_ahead;
 pub(crate) mod retry;
 mod savepoints;
 mod storage_checks;

@@ -3,6 +3,7 @@
 use super::job::{Output, Reading};
 use super::notices::sending_notices;
 use super::pins::{check_size, prepare_write};
+use super::read_ahead::read_ahead;
 use super::storage_checks::after_first_read;
 use crate::common::sink::RowSink;
 use crate::prepare::planning::{CachedPlan, Run, field_of};
@@ -28,25 +29,15 @@ pub(crate) async fn run_plan(
     sink: &mut dyn RowSink,
 ) -> SqlResult<String> {
     prepare_write(shared, transaction, &run.planned).await?;
+    run.may_read_ahead = true;
     let has_rows = run.planned.fields.is_some();
 
     if let Some(fields) = &run.planned.fields {
         sink.begin_rows(fields, output.formats, &run.settings, output.announce);
     }
     loop {
-        let snapshot = transaction.txn.read_ts();
-        let next = sending_notices(shared, sink, pin!(run.execution.next_batch(transaction))).await;
-        let batch = match next {
-            Ok(batch) => batch,
-            Err(error) => return Err(Box::pin(first_error(error, transaction, &run.planned)).await),
-        };
-
-        if transaction.txn.read_ts() != snapshot {
-            after_first_read(shared, transaction, &run.planned).await?;
-        }
-
-        // A transaction that writes too much fails here, before it has used up the memory.
-        check_size(shared, transaction)?;
+        let batch =
+            sending_notices(shared, sink, pin!(next_batch(shared, transaction, &mut run))).await?;
         let Some(batch) = batch else { break };
         if has_rows {
             for i in 0..batch.rows {
@@ -72,6 +63,33 @@ pub(crate) async fn run_plan(
         checked.map_err(|error| exec_error(ExecError::Kv(error), &run.planned))?;
     }
     Ok(run.tag())
+}
+
+/// The next batch of a plan that runs in the transaction itself.
+async fn next_batch(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    run: &mut Run,
+) -> SqlResult<Option<Batch>> {
+    if std::mem::take(&mut run.may_read_ahead) {
+        read_ahead(shared, transaction, run).await?;
+    }
+    if let Some(batch) = run.ahead.pop_front() {
+        return batch.map(Some);
+    }
+
+    let snapshot = transaction.txn.read_ts();
+    let batch = match run.execution.next_batch(transaction).await {
+        Ok(batch) => batch,
+        Err(error) => return Err(Box::pin(first_error(error, transaction, &run.planned)).await),
+    };
+    if transaction.txn.read_ts() != snapshot {
+        after_first_read(shared, transaction, &run.planned).await?;
+    }
+
+    // A transaction that writes too much fails here, before it has used up the memory.
+    check_size(shared, transaction)?;
+    Ok(batch)
 }
 
 /// The error of a statement. References are checked after unique keys, which is when a row is written: a row
@@ -146,15 +164,7 @@ pub(crate) async fn next_rows_unchecked(
     if run.rows_sent == 0 {
         prepare_write(shared, transaction, &run.planned).await?;
     }
-    let snapshot = transaction.txn.read_ts();
-    let batch = match run.execution.next_batch(transaction).await {
-        Ok(batch) => batch,
-        Err(error) => return Err(Box::pin(first_error(error, transaction, &run.planned)).await),
-    };
-    if transaction.txn.read_ts() != snapshot {
-        after_first_read(shared, transaction, &run.planned).await?;
-    }
-    check_size(shared, transaction)?;
+    let batch = next_batch(shared, transaction, run).await?;
 
     match batch {
         Some(batch) => Ok(Some(run.hand_out(&batch))),
@@ -173,6 +183,9 @@ pub(crate) async fn read_on(
     reading: &mut Reading,
 ) -> SqlResult<Option<VecDeque<Vec<Datum>>>> {
     let Reading { run, reader } = reading;
+    if let Some(batch) = run.ahead.pop_front() {
+        return Ok(Some(run.hand_out(&batch?)));
+    }
     let batch = match run.planned.runs_code {
         true => Box::pin(read_with_functions(transaction, run, reader)).await,
         false => run.execution.next_batch(reader).await,

@@ -7,7 +7,7 @@ use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::zoo::Bug;
-use base::{BoxFuture, KvError, Timestamp};
+use base::{BoxFuture, Timestamp};
 use catalog::{Catalog, CatalogError, Fence, Oid, Pin, Table, TableKind, TableLock};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -38,12 +38,20 @@ pub(super) async fn after_first_read(
     for table in doubtful(shared, transaction, planned, Timestamp::MAX) {
         match Box::pin(was_abandoned(shared.engine.catalog(), table, at)).await {
             Ok(true) => return Err(catalog_changed()),
-            // A leader has picked the time of its last write, so nothing was changed or deleted there.
-            Ok(false) | Err(CatalogError::Kv(KvError::SnapshotTooOld { .. })) => {}
+            Ok(false) => {}
             Err(error) => return Err(errors::from_catalog(error, &planned.view.catalog)),
         }
     }
     Ok(())
+}
+
+/// True if the storage that a plan reads is certainly still that of its tables.
+pub(super) fn is_settled(
+    shared: &SessionState,
+    transaction: &Transaction,
+    planned: &CachedPlan,
+) -> bool {
+    doubtful(shared, transaction, planned, Timestamp::MAX).is_empty()
 }
 
 /// The tables of a plan that may have had other storage at some time from `since` up to now.
@@ -88,8 +96,8 @@ fn check_snapshot<'a>(
         let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
         let failed = |error| errors::from_catalog(error, known);
 
-        // A leader would pick the time of its last write, which in abandoned storage lies before the DDL.
-        let stays = transaction.txn.drawn_snapshot().is_some();
+        // An optimistic snapshot would not notice the DDL: abandoned storage gets no newer versions.
+        let stays = transaction.txn.snapshot_ts().is_some();
         let at = transaction.txn.snapshot().await.map_err(|error| errors::from_kv(error, known))?;
         for table in tables {
             if fits(catalog, transaction, table, at).await.map_err(failed)? {
@@ -135,7 +143,7 @@ async fn fits(
     Ok(empty.contains(&table.storage_id))
 }
 
-/// For a snapshot that was taken after the plan was made. If a leader has picked it, its timestamp may still be older.
+/// For a snapshot that was taken after the plan was made.
 async fn was_abandoned(
     catalog: &Catalog,
     table: &Table,

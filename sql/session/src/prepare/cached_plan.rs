@@ -77,6 +77,10 @@ pub(crate) struct Run {
     pub settings: Settings,
     /// Rows that went to the client so far.
     pub rows_sent: u64,
+    /// It has not begun, and no other statement will use its snapshot.
+    pub may_read_ahead: bool,
+    /// What the execution has given already.
+    pub ahead: VecDeque<SqlResult<Batch>>,
 }
 
 impl PlannedStatement {
@@ -197,7 +201,14 @@ impl CachedPlan {
 
         let context = executor::Context { host, settings: settings.clone() };
         let execution = executor::start(custom.as_ref().unwrap_or(&self.plan), params, context);
-        Run { execution, planned: self.clone(), settings, rows_sent: 0 }
+        Run {
+            execution,
+            planned: self.clone(),
+            settings,
+            rows_sent: 0,
+            may_read_ahead: false,
+            ahead: VecDeque::new(),
+        }
     }
 
     /// A plan for these values, where they matter.

@@ -102,7 +102,6 @@ impl Session {
         let mut attempt = 1;
         loop {
             let mut transaction = Box::new(self.new_transaction());
-            // A leader's choice of snapshot that was not enough once is not tried again.
             transaction.txn.begin_statement(attempt == 1);
 
             // A procedure may end this transaction, since nothing else is in it.

@@ -202,7 +202,7 @@ impl Transaction {
     pub(crate) fn old_snapshot(&self, shared: &SessionState) -> Option<Timestamp> {
         let stays = self.isolation != Isolation::ReadCommitted
             || self.is_in_stable_function && shared.code_depth.load(Ordering::Relaxed) > 0;
-        let at = self.txn.drawn_snapshot().filter(|_| stays)?;
+        let at = self.txn.snapshot_ts().filter(|_| stays)?;
 
         let has_own_ddl = self.isolation != Isolation::ReadCommitted && !self.changes.is_empty();
         let is_old = has_own_ddl || !shared.engine.catalog().is_unchanged_since(at);

@@ -97,6 +97,7 @@ impl NestedRun<'_> {
         self.shared.interrupted().map_or(Ok(()), Err)?;
         self.transaction.txn.next_in_function(self.is_volatile);
         let mut run = planned.start(self.params.clone(), self.settings.clone())?;
+        run.may_read_ahead = self.is_volatile;
         if self.limit < usize::MAX
             && planned.command == Command::Select
             && !planned.plan.writes_aside

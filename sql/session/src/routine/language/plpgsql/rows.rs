@@ -149,6 +149,7 @@ impl Interpreter<'_> {
         // Each query of a VOLATILE function has a snapshot of its own.
         self.transaction.txn.next_in_function(self.is_fresh);
         let mut run = planned.start(params.into(), self.settings.clone())?;
+        run.may_read_ahead = self.is_fresh;
         let mut waiting = VecDeque::new();
 
         while let Some(rows) = query::next_rows(self.shared, self.transaction, &mut run).await? {

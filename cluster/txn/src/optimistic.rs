@@ -1,0 +1,143 @@
+//! Snapshots without a draw (`docs/decisions/0055-optimistic-snapshots.md`).
+//!
+//! **Each read has returned the latest committed state of its keys, and all of them hold at the snapshot's timestamp.**
+//! The ranges see to the first half. If one answers at a higher timestamp, the earlier reads are refreshed up to it.
+
+use crate::client::Core;
+use crate::read_set::ReadSet;
+use crate::refresh;
+use crate::txn::{Isolation, Txn};
+use crate::view::View;
+use base::api::ReadAt;
+use base::codec::Needs;
+use base::zoo::Bug;
+use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp, Version};
+use std::sync::atomic::Ordering;
+
+/// A query with more reads, or more keys and spans, draws. That bounds its refreshes, and the work that a restart loses.
+const READS_MAX: u32 = 32;
+const SPANS_MAX: usize = 1_024;
+
+/// A read that has to be repeated counts as so many.
+const REPEAT_WEIGHT: u32 = READS_MAX / 2;
+
+/// A snapshot that may still advance.
+#[derive(Debug)]
+pub(crate) struct OptimisticSnapshot {
+    ts: Timestamp,
+    /// What was read.
+    spans: Vec<Span>,
+    reads: u32,
+}
+
+impl OptimisticSnapshot {
+    /// How to read so many more spans; `None` if it is time to draw.
+    pub(crate) fn next_read(&mut self, spans: usize, is_in_one_range: bool) -> Option<ReadAt> {
+        self.reads += 1;
+        let is_free = is_in_one_range && self.spans.is_empty();
+        let is_short = self.reads <= READS_MAX && self.spans.len() + spans <= SPANS_MAX;
+        is_short.then_some(ReadAt::Latest { ts: self.ts, is_free, needs: Needs })
+    }
+}
+
+impl Core {
+    /// Notes a timestamp that was written or read at. Optimistic snapshots begin with the highest one.
+    pub(crate) fn observe(&self, ts: Timestamp) {
+        if self.observed.load(Ordering::Relaxed) < ts.0 {
+            self.observed.fetch_max(ts.0, Ordering::Relaxed);
+        }
+    }
+}
+
+impl Txn {
+    /// Lets the statement read without a draw, if it has a snapshot of its own and has not read yet. Its reads may then fail
+    /// with `WriteConflict`, and it has to begin again. [`Txn::snapshot`] ends that risk, and must precede any effect.
+    pub fn begin_optimistic(&mut self) -> bool {
+        let is_allowed = matches!(self.view, View::Open)
+            && (self.isolation == Isolation::ReadCommitted || self.is_alone)
+            && !self.follower_reads
+            && self.core.env.transport.active_version() >= Version::INTEGRITY;
+        if is_allowed {
+            let ts = Timestamp(self.core.observed.load(Ordering::Relaxed));
+            self.view = View::Optimistic(OptimisticSnapshot { ts, spans: Vec::new(), reads: 0 });
+        }
+        is_allowed
+    }
+
+    /// True while the snapshot may still advance.
+    pub fn is_optimistic(&self) -> bool {
+        matches!(self.view, View::Optimistic(_))
+    }
+
+    /// Gives up an optimistic snapshot, if there is one. The next read draws another.
+    pub fn end_optimistic(&mut self) -> bool {
+        let was_optimistic = self.is_optimistic();
+        if was_optimistic {
+            self.view = View::Open;
+        }
+        was_optimistic
+    }
+
+    /// Records what was read, after [`Txn::accept`].
+    pub(crate) fn note_optimistic(&mut self, spans: impl IntoIterator<Item = Span>) {
+        if let View::Optimistic(snapshot) = &mut self.view {
+            snapshot.spans.extend(spans);
+        }
+    }
+
+    /// Moves the snapshot to the answers of one read. False if they do not agree, so that the read has to be repeated.
+    pub(crate) async fn accept(&mut self, answers: ReadTimes) -> KvResult<bool> {
+        let (View::Optimistic(snapshot), Some((lowest, highest))) = (&mut self.view, answers.0)
+        else {
+            return Ok(true);
+        };
+        self.core.observe(highest);
+        if lowest != highest {
+            snapshot.reads += REPEAT_WEIGHT;
+        }
+
+        if snapshot.spans.is_empty() {
+            snapshot.ts = highest;
+        } else if highest != snapshot.ts {
+            self.advance(highest).await?;
+        }
+        Ok(lowest == highest)
+    }
+
+    /// Moves an optimistic snapshot up. `WriteConflict` if something that it has read has changed.
+    #[inline(never)]
+    pub(crate) fn advance(&mut self, to: Timestamp) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(async move {
+            let sending = self.reading();
+            let View::Optimistic(snapshot) = &mut self.view else { return Ok(()) };
+            assert!(snapshot.ts <= to, "a snapshot goes back from {} to {to}", snapshot.ts);
+            let mut reads = ReadSet::default();
+            if !Bug::SnapshotAdvancesUnchecked.is_planted() {
+                snapshot.spans.iter().for_each(|span| reads.add(span));
+            }
+
+            match refresh::run(&self.core, sending, reads.spans(), snapshot.ts, to).await {
+                Err(KvError::SnapshotTooOld { .. }) => return Err(restart()),
+                refreshed => refreshed?,
+            }
+            snapshot.ts = to;
+            Ok(())
+        })
+    }
+}
+
+/// Makes the statement begin again.
+pub(crate) fn restart() -> KvError {
+    KvError::WriteConflict { key: Key::default(), newer: Timestamp::ZERO }
+}
+
+/// The lowest and the highest timestamp at which ranges have answered one read.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct ReadTimes(Option<(Timestamp, Timestamp)>);
+
+impl ReadTimes {
+    pub(crate) fn with(self, ts: Timestamp) -> ReadTimes {
+        let (lowest, highest) = self.0.unwrap_or((ts, ts));
+        ReadTimes(Some((lowest.min(ts), highest.max(ts))))
+    }
+}

@@ -1,0 +1,62 @@
+//! Runs a query at an optimistic snapshot, and holds its rows back until that is certain
+//! (`docs/decisions/0055-optimistic-snapshots.md`).
+
+use super::pins::prepare_write;
+use super::query::exec_error;
+use super::storage_checks::{after_first_read, is_settled};
+use crate::prepare::planning::Run;
+use crate::state::errors;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use base::zoo::Bug;
+use executor::ExecError;
+use std::sync::Arc;
+use types::SqlResult;
+
+/// A query with a larger result draws a snapshot, and streams the rest.
+const HELD_BYTES_MAX: usize = 1 << 20;
+
+/// Follows [`prepare_write`], for a statement that shares its snapshot with no other. Leaves its first batches in
+/// `run.ahead`, or none if it has to draw. Afterwards the snapshot is not optimistic any more.
+pub(super) async fn read_ahead(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    run: &mut Run,
+) -> SqlResult<()> {
+    let plan = run.execution.plan();
+    let is_repeatable = plan.is_read_only && plan.pace.is_empty() && !run.planned.runs_code;
+    if !is_repeatable || run.planned.read.is_empty() || !transaction.txn.begin_optimistic() {
+        return Ok(());
+    }
+
+    // An error comes behind the rows before it.
+    let error = fill(transaction, run).await.err().map(|error| exec_error(error, &run.planned));
+    let has_conflict = error.as_ref().is_some_and(errors::is_retryable);
+    run.ahead.extend(error.map(Err));
+    if Bug::OptimisticRowsStreamed.is_planted() || !transaction.txn.end_optimistic() {
+        return after_first_read(shared, transaction, &run.planned).await;
+    }
+
+    if has_conflict || !is_settled(shared, transaction, &run.planned) {
+        let taken = run.ahead.drain(..).flatten().map(|batch| batch.rows).sum();
+        run.execution.restart(taken);
+        Box::pin(prepare_write(shared, transaction, &run.planned)).await?;
+    }
+    Ok(())
+}
+
+/// Reads until the query ends or has a drawn snapshot.
+async fn fill(transaction: &mut Transaction, run: &mut Run) -> Result<(), ExecError> {
+    let mut bytes = 0;
+    while transaction.txn.is_optimistic() && !Bug::OptimisticRowsStreamed.is_planted() {
+        let Some(batch) = run.execution.next_batch(transaction).await? else { break };
+
+        // Rows without columns count too.
+        bytes += batch.memory() + batch.rows;
+        run.ahead.push_back(Ok(batch));
+        if bytes > HELD_BYTES_MAX {
+            Box::pin(transaction.txn.snapshot()).await.map_err(ExecError::Kv)?;
+        }
+    }
+    Ok(())
+}
