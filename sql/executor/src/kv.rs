@@ -136,6 +136,10 @@ pub trait Kv: Send {
     }
     /// Ranges and nodes that the transaction has touched, for EXPLAIN ANALYZE.
     fn touched(&self) -> Vec<(RangeId, NodeId)>;
+    /// See [`Txn::commit_groups`].
+    fn commit_groups(&mut self) -> BoxFuture<'_, Option<usize>> {
+        Box::pin(std::future::ready(None))
+    }
     /// The session's own form of the transaction, for functions that run statements in it.
     fn as_any(&mut self) -> Option<&mut (dyn Any + Send)> {
         None
@@ -308,6 +312,10 @@ impl Kv for Txn {
 
     fn buffered_bytes(&self) -> usize {
         Txn::buffered_bytes(self)
+    }
+
+    fn commit_groups(&mut self) -> BoxFuture<'_, Option<usize>> {
+        Box::pin(Txn::commit_groups(self))
     }
 
     fn touched(&self) -> Vec<(RangeId, NodeId)> {

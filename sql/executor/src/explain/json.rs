@@ -3,7 +3,6 @@
 use super::node::PlanNode;
 use super::{shown_ranges, sort_use};
 use crate::NodeStats;
-use base::{NodeId, RangeId};
 use plan::ExplainOptions;
 use serde_json::{Map, Value, json};
 
@@ -12,12 +11,14 @@ pub(super) fn render(
     tree: &PlanNode,
     options: ExplainOptions,
     micros: i64,
-    touched: &[(RangeId, NodeId)],
+    requests: &super::Requests,
 ) -> String {
     let mut top = Map::new();
     top.insert("Plan".to_owned(), node(tree, options));
     if options.analyze {
-        top.insert("Ranges Touched".to_owned(), json!(shown_ranges(touched)));
+        top.insert("Ranges Touched".to_owned(), json!(shown_ranges(&requests.touched)));
+        top.insert("Round Trips".to_owned(), json!(requests.costs.round_trips));
+        top.insert("Commit Groups".to_owned(), json!(requests.commit_groups));
         top.insert("Execution Time".to_owned(), json!(micros as f64 / 1000.0));
     }
     let document = Value::Array(vec![Value::Object(top)]);

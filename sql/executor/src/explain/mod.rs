@@ -12,7 +12,17 @@ use base::{BoxFuture, NodeId, RangeId};
 use node::PlanNode;
 use plan::Batch;
 use plan::batch::BatchBuilder;
+use std::pin::pin;
+use txn::Costs;
 use types::{Datum, SqlError, SqlType};
+
+/// What a run has asked of the cluster.
+#[derive(Default)]
+struct Requests {
+    touched: Vec<(RangeId, NodeId)>,
+    costs: Costs,
+    commit_groups: Option<usize>,
+}
 
 /// Explains a plan, after running it for ANALYZE.
 #[inline(never)]
@@ -25,25 +35,25 @@ pub fn run<'a>(
         let Some(options) = plan.explain else {
             return Err(ExecError::Sql(SqlError::internal("not an EXPLAIN")));
         };
-        let mut micros = 0;
+        let (mut micros, mut requests) = (0, Requests::default());
         if options.analyze {
             let before = execution.state().host.functions().clock_timestamp();
             // The statement runs to its end for the numbers, and its rows are dropped.
             execution.reopen();
-            while execution.pull(txn).await?.is_some() {}
+            while requests.costs.measure(pin!(execution.pull(txn))).await?.is_some() {}
             micros = execution.state().host.functions().clock_timestamp() - before;
+            requests.touched = txn.touched();
+            requests.commit_groups = txn.commit_groups().await;
         }
 
-        // Without ANALYZE nothing was read.
-        let touched = if options.analyze { txn.touched() } else { Vec::new() };
         let mut tree = PlanNode::of_plan(&plan, execution.state());
         let host = execution.state().host.clone();
         tree.find_ranges(&*host).await;
 
         let lines = if options.json {
-            vec![json::render(&tree, options, micros, &touched)]
+            vec![json::render(&tree, options, micros, &requests)]
         } else {
-            text::render(&tree, options, micros, &touched)
+            text::render(&tree, options, micros, &requests)
         };
 
         let mut out = BatchBuilder::new(&[SqlType::TEXT]);

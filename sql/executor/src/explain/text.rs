@@ -2,7 +2,6 @@
 
 use super::node::PlanNode;
 use super::{shown_ranges, sort_use};
-use base::{NodeId, RangeId};
 use plan::ExplainOptions;
 
 /// Renders a plan, one line each.
@@ -10,13 +9,19 @@ pub(super) fn render(
     tree: &PlanNode,
     options: ExplainOptions,
     micros: i64,
-    touched: &[(RangeId, NodeId)],
+    requests: &super::Requests,
 ) -> Vec<String> {
     let mut out = Vec::new();
     node(tree, 0, options, &mut out);
     if options.analyze {
-        if !touched.is_empty() {
-            out.push(format!("Ranges Touched: {}", shown_ranges(touched)));
+        if !requests.touched.is_empty() {
+            out.push(format!("Ranges Touched: {}", shown_ranges(&requests.touched)));
+        }
+        if requests.costs.round_trips > 0 {
+            out.push(format!("Round Trips: {}", requests.costs.round_trips));
+        }
+        if let Some(groups @ 2..) = requests.commit_groups {
+            out.push(format!("Commit Groups: {groups}"));
         }
         out.push(format!("Execution Time: {} ms", millis(micros)));
     }

@@ -172,6 +172,10 @@ impl Kv for Transaction {
         Box::pin(self.txn.settle_spilled())
     }
 
+    fn commit_groups(&mut self) -> BoxFuture<'_, Option<usize>> {
+        Kv::commit_groups(&mut self.txn)
+    }
+
     fn touched(&self) -> Vec<(RangeId, NodeId)> {
         Kv::touched(&self.txn)
     }

@@ -104,7 +104,9 @@ impl Engine {
                 return Answer::Sessions(sessions::reports(self, with_locks).await);
             }
             Question::Counters => return Answer::Counters(counters::of_node(self)),
-            Question::Statements => return self.statement_statistics.reports(),
+            Question::Statements => {
+                return self.statement_statistics.reports(self.client().active_version());
+            }
             Question::Exports(_, database, at) if is_exported(self, database, at) => {
                 return Answer::Exported(Needs);
             }

@@ -5,6 +5,8 @@ pub(crate) mod redaction;
 use super::fingerprint::TEXT_BYTES_MAX;
 use super::{Answer, Fingerprint, Question, gather};
 use crate::state::session_state::SessionState;
+use base::Version;
+use base::codec::Since;
 use bincode::{Decode, Encode};
 use catalog::Oid;
 use parking_lot::Mutex;
@@ -12,6 +14,7 @@ use redaction::has_secret;
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
+use txn::Costs;
 
 /// So that sessions seldom wait for each other.
 const PARTS: usize = 16;
@@ -36,6 +39,9 @@ pub struct StatementReport {
     pub squares: f64,
     pub min: f64,
     pub max: f64,
+    pub round_trips: Since<{ Version::INTEGRITY.0 }, u64>,
+    pub commits: Since<{ Version::INTEGRITY.0 }, u64>,
+    pub distributed_commits: Since<{ Version::INTEGRITY.0 }, u64>,
 }
 
 impl StatementReport {
@@ -44,6 +50,14 @@ impl StatementReport {
         self.max = self.max.max(other.max);
         (self.calls, self.rows) = (self.calls + other.calls, self.rows.saturating_add(other.rows));
         (self.total, self.squares) = (self.total + other.total, self.squares + other.squares);
+        self.round_trips.0 += other.round_trips.0;
+        self.commits.0 += other.commits.0;
+        self.distributed_commits.0 += other.distributed_commits.0;
+    }
+
+    /// The share of its commits that involved several Raft groups.
+    pub fn distributed_share(&self) -> Option<f64> {
+        (self.commits.0 > 0).then(|| self.distributed_commits.0 as f64 / self.commits.0 as f64)
     }
 
     pub(crate) fn mean(&self) -> f64 {
@@ -74,7 +88,7 @@ impl StatementStatistics {
         (role, database): (Oid, Oid),
         fingerprint: &Fingerprint,
         sample: Option<&str>,
-        (millis, rows): (f64, u64),
+        (millis, rows, costs): (f64, u64, Costs),
     ) {
         let (key, mut part) = (
             (role, database, fingerprint.id),
@@ -112,17 +126,27 @@ impl StatementStatistics {
             squares: millis * millis,
             min: millis,
             max: millis,
+            round_trips: Since(costs.round_trips),
+            commits: Since(costs.commits),
+            distributed_commits: Since(costs.distributed_commits),
             ..StatementReport::default()
         });
         *last = number;
     }
 
-    pub(super) fn reports(&self) -> Answer {
+    pub(super) fn reports(&self, active: Version) -> Answer {
+        let readable = |mut report: StatementReport| {
+            if active < Version::INTEGRITY {
+                (report.round_trips, report.commits, report.distributed_commits) =
+                    (Since(0), Since(0), Since(0));
+            }
+            report
+        };
         let of_part = |part: &Mutex<Part>| {
             part.lock().known.values().map(|(report, _)| report.clone()).collect::<Vec<_>>()
         };
         Answer::Statements(
-            self.parts.iter().flat_map(of_part).collect(),
+            self.parts.iter().flat_map(of_part).map(readable).collect(),
             self.evictions.load(Ordering::Relaxed),
         )
     }
@@ -158,15 +182,22 @@ mod tests {
         let (statistics, busy) =
             (StatementStatistics::default(), Fingerprint::of("SELECT busy", true));
         for number in 0..20_000 {
-            statistics.record((1, 1), &busy, None, (f64::from(number % 2 * 2), 1));
+            statistics.record(
+                (1, 1),
+                &busy,
+                None,
+                (f64::from(number % 2 * 2), 1, Costs::default()),
+            );
             statistics.record(
                 (1, 1),
                 &Fingerprint::of(&format!("SELECT c{number}"), true),
                 None,
-                (1.0, 1),
+                (1.0, 1, Costs::default()),
             );
         }
-        let Answer::Statements(reports, evictions) = statistics.reports() else { panic!() };
+        let Answer::Statements(reports, evictions) = statistics.reports(Version::LATEST) else {
+            panic!()
+        };
         let busy = reports.iter().find(|report| report.text == busy.text).unwrap();
         assert!(reports.len() <= STATEMENTS_MAX && evictions > 0);
         assert_eq!(

@@ -14,8 +14,10 @@ use base::MonoTime;
 use futures::future::{Either, select};
 use sqlparser::ast::Statement as Ast;
 use std::convert::Infallible;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
+use txn::Costs;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Most bytes of a statement, or of its parameters, in the log.
@@ -28,6 +30,7 @@ pub(super) struct Begun {
     /// Its parameters are constants that were taken out of the client's text.
     is_simple: bool,
     role: catalog::Oid,
+    pub(super) costs: Costs,
 }
 
 impl Session {
@@ -40,19 +43,19 @@ impl Session {
         alone: bool,
         sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
-        let begun = self.begin_measuring(statement, params, output.announce);
-        let result = match begun.logging.lock_waits {
-            None => self.run_unmeasured(statement, params, output, alone, sink).await,
-            Some(after) => {
-                let watch = Box::pin(log_lock_waits(self.shared.clone(), after));
-                match select(
-                    Box::pin(self.run_unmeasured(statement, params, output, alone, sink)),
-                    watch,
-                )
-                .await
-                {
+        let mut begun = self.begin_measuring(statement, params, output.announce);
+        let watch = begun
+            .logging
+            .lock_waits
+            .map(|after| Box::pin(log_lock_waits(self.shared.clone(), after)));
+        let result = {
+            let work = pin!(self.run_unmeasured(statement, params, output, alone, sink));
+            let work = pin!(begun.costs.measure(work));
+            match watch {
+                None => work.await,
+                Some(watch) => match select(work, watch).await {
                     Either::Left((result, _)) => result,
-                }
+                },
             }
         };
 
@@ -68,7 +71,8 @@ impl Session {
     ) -> Begun {
         let role = self.shared.identity().current;
         let logging = self.shared.guc.lock().derived().logging;
-        let begun = Begun { at: self.clock().now(), logging, is_simple, role };
+        let begun =
+            Begun { at: self.clock().now(), logging, is_simple, role, costs: Costs::default() };
         self.rows = 0;
 
         let is_logged = match logging.statement {
@@ -133,7 +137,7 @@ impl Session {
                 (begun.role, database),
                 statement.fingerprint(),
                 sample,
-                (millis, self.rows),
+                (millis, self.rows, begun.costs),
             );
         }
     }

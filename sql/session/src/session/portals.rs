@@ -128,8 +128,12 @@ impl Session {
             let mut sent = 0;
 
             let mut sender = Sender { sink, columns: portal.columns() };
-            let (tag, is_done) = advance(self, portal, limit, &mut sent, &mut sender).await?;
-            if let Some(begun) = begun {
+            let mut costs = txn::Costs::default();
+            let (tag, is_done) = costs
+                .measure(std::pin::pin!(advance(self, portal, limit, &mut sent, &mut sender)))
+                .await?;
+            if let Some(mut begun) = begun {
+                begun.costs = costs;
                 self.rows = sent;
                 self.end_measuring(begun, &portal.statement, &portal.params, None);
             }

@@ -23,6 +23,9 @@ source! {
         mean_ms => Datum::Float8(found.0.mean()),
         stddev_ms => Datum::Float8(found.0.deviation()),
         evictions => int8(found.1),
+        mean_round_trips => Datum::Float8(found.0.round_trips.0 as f64 / found.0.calls as f64),
+        commits => int8(found.0.commits.0),
+        distributed_share => found.0.distributed_share().map_or(Datum::Null, Datum::Float8),
     }
 }
 
