@@ -2,31 +2,36 @@
 //! counter once and then used up in memory by all sessions of the process; what is left of it when
 //! the process ends is skipped for ever. Index numbers are drawn one by one.
 //!
-//! A statement that takes many values of a sequence fetches larger and larger blocks, and gives the rest back when it
-//! ends. **Values go back only if the counter was not written since they were fetched**, which the commit checks, and
-//! only after the process has forgotten them. So none is handed out twice.
+//! A block of a busy sequence holds what the process takes in about a second. The rest goes back when the rate falls, and
+//! after a large statement. **Values go back only if the counter was not written since they were fetched**, which the
+//! commit checks, and only after the process has forgotten them. So none is handed out twice.
 
 use base::api::increment::{Counter, IncrementOp};
-use base::{KvError, KvResult, Timestamp};
+use base::{KvError, KvResult, MonoTime, Timestamp};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use schema::descriptor::{Sequence, Table};
 use schema::layout::{index_number_key, row_id_key, sequence_key};
 use std::sync::Arc;
+use std::time::Duration;
 use txn::{Isolation, TxnClient};
 
 /// Row ids fetched at once; large inserts fetch what they need.
 const ROW_ID_BLOCK: u64 = 1024;
 /// Sequence values fetched at once, as many as PostgreSQL logs ahead.
 const SEQUENCE_BLOCK: i64 = 32;
-/// From so many values in one statement on, blocks grow. Below it, giving back would cost more than is saved.
+/// From so many values in quick succession on, blocks grow. Below it, giving back would cost more than is saved.
 pub const BULK_VALUES: i64 = 128;
-/// A block is then so many times what the statement has taken, up to a limit.
+/// A block is then meant to last so long.
+const BLOCK_TIME: Duration = Duration::from_secs(1);
+/// What is left of it after this time goes back.
+const BLOCK_TIME_MAX: Duration = Duration::from_secs(3);
+/// It has at most so many times the values that were taken in succession, up to a limit.
 const GROWTH: i64 = 8;
-const BULK_BLOCK_MAX: i64 = 65_536;
+const BLOCK_MAX: i64 = 65_536;
 /// It takes no more than this part of what the sequence has left: other nodes must not find it used up.
-const BULK_PART: i128 = 16;
+const BLOCK_PART: i128 = 16;
 
 #[derive(Clone, Copy)]
 struct Block {
@@ -56,6 +61,11 @@ struct SequenceBlock {
     size: i64,
     /// If the counter has no version above this, it still stands at the end of the block.
     written: Timestamp,
+    /// The counter's value then.
+    end: i64,
+    fetched: MonoTime,
+    /// The values of the blocks before it, back to the last time that the sequence was slow.
+    streak: i64,
 }
 
 impl Counters {
@@ -91,18 +101,16 @@ impl Counters {
     /// The next value of a sequence, `None` at its end. Blocks of an older generation of the sequence
     /// are not used: setval or ALTER SEQUENCE has happened in between. A new name keeps them.
     ///
-    /// The statement has `taken` so many values before. From [`BULK_VALUES`] on it has to call
-    /// [`Counters::end_bulk`] at its end.
+    /// A statement that takes more than [`BULK_VALUES`] calls [`Counters::end_bulk`] at its end.
     pub async fn next_value(
         &self,
         client: &TxnClient,
         sequence: &Sequence,
-        taken: i64,
     ) -> KvResult<Option<i64>> {
         // The slot stays locked until a block is there: other sessions wait for it and fetch none
         // of their own.
-        let slot = self.slot(sequence);
-        let mut slot = slot.lock().await;
+        let shared = self.slot(sequence);
+        let mut slot = shared.lock().await;
         if let Some(entry) = &mut *slot
             && entry.generation == sequence.generation
             && let Some(value) = take(Some(&mut entry.block), 1)
@@ -111,7 +119,7 @@ impl Counters {
         }
 
         // After an ALTER SEQUENCE on another node the values follow those that were handed out here.
-        let count = block_size(sequence, slot.as_ref(), taken);
+        let (count, streak) = block_size(sequence, slot.as_ref(), client.clock().now());
         Box::pin(give_back(client, sequence, &mut slot)).await;
 
         let op = IncrementOp::Next {
@@ -131,7 +139,16 @@ impl Counters {
         let mut block = Block { next: first, left: got.count, by: sequence.increment };
         let value = take(Some(&mut block), 1);
         let Sequence { generation, cache, .. } = *sequence;
-        *slot = Some(SequenceBlock { block, generation, cache, size: got.count, written });
+        let (size, fetched) = (got.count, client.clock().now());
+        // The end lies within the bounds, though its distance may not fit.
+        let end = first.wrapping_add(block.by.wrapping_mul(size - 1));
+        *slot =
+            Some(SequenceBlock { block, generation, cache, size, written, end, fetched, streak });
+
+        if size > usual_size(sequence) {
+            let expiry = expire(client.clone(), sequence.clone(), shared.clone(), written);
+            client.clock().spawn(Box::pin(expiry));
+        }
         Ok(value)
     }
 
@@ -141,20 +158,24 @@ impl Counters {
         give_back(client, sequence, &mut *self.slot(sequence).lock().await).await;
     }
 
-    /// The same if more is left than of a usual block.
-    pub async fn end_bulk(&self, client: &TxnClient, sequence: &Sequence) {
+    /// The same after a statement that has `taken` many values, unless others are using the block too.
+    pub async fn end_bulk(&self, client: &TxnClient, sequence: &Sequence, taken: i64) {
         let slot = self.slot(sequence);
         let mut slot = slot.lock().await;
-        if slot.is_some_and(|entry| entry.block.left >= usual_size(sequence)) {
+        if slot.is_some_and(|entry| entry.size - entry.block.left <= taken) {
             give_back(client, sequence, &mut slot).await;
         }
     }
 
     /// How many values of a sequence are fetched but not yet handed out: the counter runs ahead
-    /// of `last_value` by as much.
-    pub fn unused_values(&self, sequence: &Sequence) -> i64 {
+    /// of `last_value` by as much, unless another node has moved it to `counter` since.
+    pub fn unused_values(&self, sequence: &Sequence, counter: i64) -> i64 {
         match self.slot(sequence).try_lock().as_deref() {
-            Some(Some(entry)) if entry.generation == sequence.generation => entry.block.left,
+            Some(Some(entry))
+                if entry.generation == sequence.generation && entry.end == counter =>
+            {
+                entry.block.left
+            }
             // Never used here, set since, or being refilled right now.
             _ => 0,
         }
@@ -186,13 +207,40 @@ fn usual_size(sequence: &Sequence) -> i64 {
     sequence.cache.max(SEQUENCE_BLOCK)
 }
 
-/// How many values to fetch after the `last` block, for a statement that has `taken` so many.
-fn block_size(sequence: &Sequence, last: Option<&SequenceBlock>, taken: i64) -> i64 {
-    let Some(last) = last.filter(|_| taken >= BULK_VALUES) else { return usual_size(sequence) };
+/// How many values to fetch after the `last` block, and how many were taken in quick succession.
+fn block_size(sequence: &Sequence, last: Option<&SequenceBlock>, now: MonoTime) -> (i64, i64) {
+    let usual = usual_size(sequence);
+    let Some(last) = last.filter(|last| last.generation == sequence.generation) else {
+        return (usual, 0);
+    };
+    let lasted = now.since(last.fetched).max(Duration::from_micros(1));
+    let by_rate = (last.size as f64 * BLOCK_TIME.div_duration_f64(lasted)) as i64;
+    let streak = if by_rate > usual { last.streak.saturating_add(last.size) } else { 0 };
+    if streak < BULK_VALUES {
+        return (usual, streak);
+    }
+
     let bound = if sequence.increment > 0 { sequence.max } else { sequence.min };
     let left = (i128::from(bound) - i128::from(last.block.next)) / i128::from(sequence.increment);
-    let share = (left / BULK_PART).clamp(0, BULK_BLOCK_MAX.into()) as i64;
-    taken.saturating_mul(GROWTH).min(share).max(usual_size(sequence))
+    let share = (left / BLOCK_PART).clamp(0, BLOCK_MAX.into()) as i64;
+    let size = by_rate.min(streak.saturating_mul(GROWTH)).min(share);
+
+    // Whole multiples of CACHE, so that the counter goes back to where PostgreSQL's would be.
+    ((size - size % sequence.cache).max(usual), streak)
+}
+
+/// Gives back the rest of the block that was `written` then, if it lasts much longer than it was meant to.
+async fn expire(
+    client: TxnClient,
+    sequence: Sequence,
+    slot: Arc<SequenceSlot>,
+    written: Timestamp,
+) {
+    client.clock().sleep(BLOCK_TIME_MAX).await;
+    let mut slot = slot.lock().await;
+    if slot.is_some_and(|entry| entry.written == written) {
+        give_back(&client, &sequence, &mut slot).await;
+    }
 }
 
 /// Sets the counter back over the unused values of the block in a slot. A failure leaves a gap at worst.
@@ -213,7 +261,8 @@ async fn give_back(client: &TxnClient, sequence: &Sequence, slot: &mut Option<Se
     match txn.commit().await {
         Ok(written) => {
             let (block, size) = (Block { next, left: kept, by }, entry.size - left + kept);
-            *slot = written.map(|written| SequenceBlock { block, size, written, ..entry });
+            *slot =
+                written.map(|written| SequenceBlock { block, size, written, end: value, ..entry });
         }
         // Another node has come in between, so the values stay with this one.
         Err(KvError::WriteConflict { .. }) => *slot = Some(entry),

@@ -27,6 +27,7 @@ struct Network(Arc<Mutex<State>>);
 struct State {
     counter: i64,
     draws: u64,
+    now: MonoTime,
     increments: usize,
     held: Option<VecDeque<oneshot::Sender<()>>>,
 }
@@ -114,12 +115,10 @@ impl Transport for Network {
     }
 }
 
-/// No time passes.
-struct Still;
-
-impl Clock for Still {
+/// Time passes only when a test says so.
+impl Clock for Network {
     fn now(&self) -> MonoTime {
-        MonoTime(0)
+        self.0.lock().now
     }
     fn wall_micros(&self) -> u64 {
         0
@@ -141,7 +140,7 @@ impl Pushdown for NoFragments {
 fn client(network: &Network) -> TxnClient {
     TxnClient::new(TxnEnv {
         transport: Arc::new(network.clone()),
-        clock: Arc::new(Still),
+        clock: Arc::new(network.clone()),
         pushdown: Arc::new(NoFragments),
         config: TxnConfig::default(),
     })
@@ -186,11 +185,11 @@ fn a_block_from_before_setval_is_not_used_after_it() {
     let (client, counters, sequence) = (client(&network), Counters::default(), sequence());
     let (value, set) = run(
         &network,
-        counters.next_value(&client, &sequence, 0),
+        counters.next_value(&client, &sequence),
         counters.set_value(&client, &sequence, 1000, true),
     );
     assert_eq!((value, set), (Ok(Some(1)), Ok(())));
-    let next = LocalPool::new().run_until(counters.next_value(&client, &sequence, 0));
+    let next = LocalPool::new().run_until(counters.next_value(&client, &sequence));
     assert_eq!(next, Ok(Some(1001)));
 }
 
@@ -198,19 +197,20 @@ fn a_block_from_before_setval_is_not_used_after_it() {
 fn two_refills_at_once_hand_out_no_value_late() {
     let network = Network::default();
     let (client, counters, sequence) = (client(&network), Counters::default(), sequence());
-    let next = || counters.next_value(&client, &sequence, 0);
+    let next = || counters.next_value(&client, &sequence);
     let (a, b) = run(&network, next(), next());
     let (c, d) = LocalPool::new().run_until(join(next(), next()));
     assert_eq!([a, b, c, d], [1, 2, 3, 4].map(|value| Ok(Some(value))));
 }
 
-/// Takes so many values in one statement. Returns the number of blocks, and where the counter stands.
-fn take_in_bulk(sequence: &Sequence, count: i64) -> (usize, i64) {
+/// Takes so many values with pauses between them. Returns the number of blocks, and where the counter stands.
+fn take(sequence: &Sequence, count: i64, pause_micros: u64) -> (usize, i64) {
     let network = Network::default();
     let (client, counters) = (client(&network), Counters::default());
     LocalPool::new().run_until(async {
         for taken in 0..count {
-            assert_eq!(counters.next_value(&client, sequence, taken).await, Ok(Some(taken + 1)));
+            assert_eq!(counters.next_value(&client, sequence).await, Ok(Some(taken + 1)));
+            network.0.lock().now.0 += pause_micros * 1_000;
         }
     });
     let state = network.0.lock();
@@ -218,13 +218,16 @@ fn take_in_bulk(sequence: &Sequence, count: i64) -> (usize, i64) {
 }
 
 #[test]
-fn blocks_grow_in_a_large_statement_only() {
-    assert_eq!(take_in_bulk(&sequence(), 100), (4, 128));
-    assert_eq!(take_in_bulk(&sequence(), 100_000).0, 8);
+fn blocks_follow_the_rate() {
+    assert_eq!(take(&sequence(), 100, 0), (4, 128));
+    assert_eq!(take(&sequence(), 100_000, 0).0, 8);
+    // 64 values a second, and 10.
+    assert_eq!(take(&sequence(), 1_000, 15_625), (18, 1_024));
+    assert_eq!(take(&sequence(), 1_000, 100_000), (32, 1_024));
 }
 
 #[test]
 fn a_block_leaves_most_of_a_short_sequence_to_other_nodes() {
-    let (_, counter) = take_in_bulk(&Sequence { max: 3_000, ..sequence() }, 1_000);
+    let (_, counter) = take(&Sequence { max: 3_000, ..sequence() }, 1_000, 0);
     assert!(counter < 1_200, "{counter}");
 }

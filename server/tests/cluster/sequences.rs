@@ -1,7 +1,27 @@
 //! Sequences that several nodes use: what one fetches in bulk leaves no gap, and no value comes twice.
 
-use crate::common::{Cluster, value};
+use crate::common::{Cluster, eventually, value};
 use futures::future::join_all;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn last_value_covers_all_nodes_and_falls_back_after_a_burst() {
+    let cluster = Cluster::start(3).await;
+    let (first, second) = (cluster.client(0).await, cluster.client(1).await);
+    let last = async |client| -> i64 {
+        value(client, "SELECT last_value FROM s").await.parse().expect("a number")
+    };
+    first.simple_query("CREATE SEQUENCE s").await.expect("creates");
+
+    // A dump through the first node must not set the sequence below the values of the second.
+    assert_eq!(value(&first, "SELECT nextval('s')").await, "1");
+    let thirty_two = "SELECT max(nextval('s')) FROM generate_series(1, 32);";
+    assert_eq!(value(&second, thirty_two).await, "64");
+    assert_eq!(last(&first).await, 64);
+
+    second.simple_query(&thirty_two.repeat(10)).await.expect("draws");
+    assert_eq!(last(&second).await, 384);
+    eventually("the rest goes back", async || (384..416).contains(&last(&first).await)).await;
+}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn values_fetched_in_bulk_go_back() {

@@ -195,21 +195,26 @@ impl SessionSequences {
         self.unused.clear();
     }
 
-    /// Counts a value that the statement takes. Returns how many it has taken before.
-    pub(crate) fn count_value(&mut self, sequence: &Arc<Sequence>) -> i64 {
+    /// Counts a value that the statement takes.
+    pub(crate) fn count_value(&mut self, sequence: &Arc<Sequence>) {
         let taken = self.taken.entry(sequence.storage_id).or_default();
         if *taken == BULK_VALUES {
             self.in_bulk.push(sequence.clone());
         }
-        std::mem::replace(taken, *taken + 1)
+        *taken += 1;
     }
 
-    /// Returns the sequences of which the statement has taken many values.
-    pub(crate) fn end_statement(&mut self) -> Vec<Arc<Sequence>> {
+    /// Returns the sequences of which the statement has taken many values, and how many.
+    pub(crate) fn end_statement(&mut self) -> Vec<(Arc<Sequence>, i64)> {
+        let counted = |sequence: Arc<Sequence>| {
+            let taken = self.taken[&sequence.storage_id];
+            (sequence, taken)
+        };
+        let in_bulk = self.in_bulk.drain(..).map(counted).collect();
         self.taken.clear();
         self.drawn.clear();
         self.unused.clear();
-        std::mem::take(&mut self.in_bulk)
+        in_bulk
     }
 }
 

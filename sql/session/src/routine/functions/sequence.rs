@@ -26,12 +26,13 @@ pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datu
     check_writable(view, &sequence, "nextval")?;
 
     let engine = &view.shared.engine;
-    let (unused, taken) = {
+    let unused = {
         let mut used = view.shared.sequences.lock();
-        (used.take_unused(&sequence), used.count_value(&sequence))
+        used.count_value(&sequence);
+        used.take_unused(&sequence)
     };
     let value = match unused {
-        None => engine.counters().next_value(engine.client(), &sequence, taken).await,
+        None => engine.counters().next_value(engine.client(), &sequence).await,
         unused => Ok(unused),
     };
     let value = value.map_err(|error| errors::from_kv(error, &view.catalog))?;
@@ -43,10 +44,10 @@ pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datu
 }
 
 /// Gives back what a statement has fetched in bulk and not used, before its client can ask another node for a value.
-pub(crate) async fn end_bulk(engine: &Engine, sequences: Vec<Arc<Sequence>>) {
+pub(crate) async fn end_bulk(engine: &Engine, sequences: Vec<(Arc<Sequence>, i64)>) {
     let give_back = async {
-        for sequence in &sequences {
-            engine.counters().end_bulk(engine.client(), sequence).await;
+        for (sequence, taken) in &sequences {
+            engine.counters().end_bulk(engine.client(), sequence, *taken).await;
         }
     };
     select(pin!(give_back), engine.clock().sleep(GIVE_BACK_WAIT)).await;
@@ -147,9 +148,11 @@ pub(crate) async fn state(
     let stored = stored.map_err(|error| errors::from_kv(error, &view.catalog))?;
     let counter = stored.into_iter().flatten().next().map(|bytes| Counter::decode(&bytes));
 
+    let counter = counter.transpose()?;
+    let present = counter.filter(|_| !view.shared.is_in_past());
     let unused =
-        if view.shared.is_in_past() { 0 } else { engine.counters().unused_values(sequence) };
-    let (last, is_called) = match counter.transpose()? {
+        present.map_or(0, |counter| engine.counters().unused_values(sequence, counter.value));
+    let (last, is_called) = match counter {
         None => (sequence.first_value(), false),
         Some(Counter { value, is_called: false }) => (value, false),
         // The counter is ahead by the values that this process has fetched and not used yet.
