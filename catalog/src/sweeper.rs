@@ -8,11 +8,14 @@
 use crate::garbage::{self, Garbage};
 use crate::{Catalog, CatalogError};
 use base::zoo::Bug;
-use base::{Key, KvResult, Timestamp, Version};
+use base::{BoxFuture, Key, KvResult, Timestamp, Version};
+use futures::task::AtomicWaker;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::future::poll_fn;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
+use std::task::Poll;
 use std::time::Duration;
 use txn::{Isolation, TxnClient, TxnScan};
 
@@ -35,39 +38,47 @@ const SAFE_POINT_POLL: Duration = Duration::from_secs(1);
 pub struct Sweeper {
     client: TxnClient,
     catalog: Weak<Catalog>,
-    /// Wishes for a sweep that no sweep has begun after yet.
-    wishes: AtomicU64,
+    /// There may be garbage that no sweep has seen.
+    is_due: AtomicBool,
+    waker: AtomicWaker,
     /// Large pieces that wait for the safe point.
     waiting: Arc<Mutex<BTreeSet<Garbage>>>,
 }
 
 impl Sweeper {
     pub(crate) fn new(client: TxnClient, catalog: Weak<Catalog>) -> Arc<Sweeper> {
-        Arc::new(Sweeper { client, catalog, wishes: AtomicU64::new(0), waiting: Arc::default() })
+        Arc::new(Sweeper {
+            client,
+            catalog,
+            is_due: AtomicBool::new(false),
+            waker: AtomicWaker::new(),
+            waiting: Arc::default(),
+        })
     }
 
     /// There may be garbage: it is swept in the background.
-    pub fn wake(self: &Arc<Self>) {
-        // Otherwise a sweep is running already, and this wish makes it start once more.
-        if self.wishes.fetch_add(1, Ordering::AcqRel) == 0 {
-            let sweeper = self.clone();
-            self.client.clock().spawn(Box::pin(async move { sweeper.run().await }));
-        }
+    pub fn wake(&self) {
+        self.is_due.store(true, Ordering::SeqCst);
+        self.waker.wake();
     }
 
-    async fn run(&self) {
-        loop {
+    /// Waits for [`Sweeper::wake`], and sweeps once. One background loop of the node calls it.
+    #[inline(never)]
+    pub fn sweep_when_woken(&self) -> BoxFuture<'_, Result<(), CatalogError>> {
+        Box::pin(async move {
+            poll_fn(|cx| {
+                self.waker.register(cx.waker());
+                if self.is_due.load(Ordering::SeqCst) { Poll::Ready(()) } else { Poll::Pending }
+            })
+            .await;
             self.client.clock().sleep(GATHER).await;
-            let heard = self.wishes.load(Ordering::Acquire);
-            if let Err(error) = self.sweep().await {
-                tracing::warn!(%error, "dropped data could not be deleted; a later sweep will");
-            }
 
-            // Wishes that came during the sweep may be for garbage that it has not seen.
-            if self.wishes.fetch_sub(heard, Ordering::AcqRel) == heard {
-                return;
-            }
-        }
+            // A call of `wake` during the sweep may be for garbage that it has not seen.
+            self.is_due.store(false, Ordering::SeqCst);
+            self.sweep().await.inspect_err(|error| {
+                tracing::warn!(%error, "dropped data could not be deleted; a later sweep will");
+            })
+        })
     }
 
     async fn sweep(&self) -> Result<(), CatalogError> {

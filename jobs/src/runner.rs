@@ -11,10 +11,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use txn::TxnClient;
 
-/// Time between two rounds while there are no jobs, and while there are some.
-const IDLE: Duration = Duration::from_secs(1);
-const BUSY: Duration = Duration::from_millis(250);
-
 /// Pause after an error that may pass.
 const RETRY: Duration = Duration::from_secs(1);
 
@@ -54,26 +50,24 @@ impl Runner {
         self.workers.lock().insert(kind, worker);
     }
 
-    /// Never returns.
-    pub async fn run(self: Arc<Self>) {
-        loop {
-            let has_jobs = self.round().await;
-            self.client.clock().sleep(if has_jobs { BUSY } else { IDLE }).await;
+    /// Starts and stops what is due without waiting for the node's background loop, which also makes up for a failure.
+    pub async fn round(&self) {
+        if let Err(error) = self.try_round().await {
+            tracing::debug!(%error, "jobs are not known");
         }
     }
 
     /// Starts and stops what is due. True if some job runs, on any node.
-    pub async fn round(&self) -> bool {
-        if self.client.active_version() < Version::FEED {
-            return false;
-        }
-        self.try_round()
-            .await
-            .inspect_err(|error| tracing::debug!(%error, "jobs are not known"))
-            .unwrap_or(true)
+    #[inline(never)]
+    pub fn try_round(&self) -> BoxFuture<'_, JobResult<bool>> {
+        Box::pin(self.reconcile())
     }
 
-    async fn try_round(&self) -> JobResult<bool> {
+    async fn reconcile(&self) -> JobResult<bool> {
+        if self.client.active_version() < Version::FEED {
+            return Ok(false);
+        }
+
         let mut runs = self.runs.lock().await;
         let all = rows::active(&self.client).await?;
         let is_running =

@@ -1,13 +1,13 @@
 //! The connection of the command line to one node of a cluster.
 
 use crate::exit::Failure;
-use crate::node::control::{ControlRequest, ControlResponse};
 use crate::tls::Certificates;
 use base::api::RangeOp;
 use base::codec::{from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{Key, NodeId, RangeId};
 use cli::{Control, Reply, TargetArgs, unexpected};
+use node::control::{ControlRequest, ControlResponse};
 use rpc::{Credentials, LocalIdentity, Peer, Policy, RpcConfig};
 use std::sync::Arc;
 use std::time::Duration;

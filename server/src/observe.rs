@@ -3,22 +3,18 @@
 use crate::cli::Role;
 use crate::http::{Held, HttpState};
 use crate::metrics::{Metrics, NodeSample, ProxySample, Sample, ShardSample};
-use crate::node::{Access, MetaContact, Node};
+use crate::node::{Access, Process};
 use crate::pg::{PgServer, Trust};
 use crate::settings::Settings;
 use base::api::snapshot::{IngestRequest, SnapshotRequest, SnapshotResponse};
 use base::api::{RangeOp, RangeResponse};
 use base::codec::Blob;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
-use base::{BoxFuture, Clock, Key, KvError, KvResult, NodeId, RangeId, Span, Timestamp};
-use meta::MetaService;
-use shard::Store;
-use shard::raft::RaftHandle;
-use sql::Engine as SqlEngine;
+use base::{BoxFuture, Key, KvError, KvResult, NodeId, RangeId, Span, Timestamp};
+use node::{Node, Reporter};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use storage::Engine;
 use txn::TxnClient;
 
 /// Size of one page of an export, in bytes.
@@ -37,16 +33,8 @@ pub(crate) struct Observed {
 
 /// The parts of a running node.
 struct Running {
-    node: NodeId,
-    client: TxnClient,
-    store: Arc<Store>,
-    disk: Engine,
-    clock: Arc<dyn Clock>,
-    raft: RaftHandle,
-    meta: Option<Arc<MetaService>>,
-    engine: Option<Arc<SqlEngine>>,
+    node: Arc<Node>,
     server: Option<Arc<PgServer>>,
-    meta_contact: Arc<MetaContact>,
     access: Arc<Access>,
 }
 
@@ -66,28 +54,17 @@ impl Observed {
     }
 
     /// Adds the running node.
-    pub(crate) fn set_running(&self, node: &Node, server: Option<Arc<PgServer>>) {
-        let running = Running {
-            node: node.id,
-            client: node.client.clone(),
-            store: node.store.clone(),
-            disk: node.disk.clone(),
-            clock: node.clock.clone(),
-            raft: node.replication.handle.clone(),
-            meta: node.replication.meta.clone(),
-            engine: node.engine.clone(),
-            server,
-            meta_contact: node.meta_contact.clone(),
-            access: node.access.clone(),
-        };
+    pub(crate) fn set_running(&self, process: &Process, server: Option<Arc<PgServer>>) {
+        let running =
+            Running { node: process.node.clone(), server, access: process.access.clone() };
         // Called once, while the process is put together.
         let _ = self.running.set(running);
     }
 
     /// Takes samples of the load. Never returns.
-    pub(crate) async fn keep_history(self: Arc<Self>) {
+    pub(crate) async fn keep_history(self: Arc<Self>, reporter: Reporter) {
         let levels = || {
-            let disk = self.running.get().map(|running| running.disk.disk());
+            let disk = self.running.get().map(|running| running.node.disk.disk());
             sql::monitor::Sample {
                 connections: self.sql().map_or(0, |server| server.sessions() as u64),
                 memory_bytes: crate::memory::used() as u64,
@@ -96,7 +73,7 @@ impl Observed {
                 ..Default::default()
             }
         };
-        self.metrics.history.keep(levels).await;
+        self.metrics.history.keep(levels, reporter).await;
     }
 
     /// Marks the process as stopping.
@@ -111,7 +88,7 @@ impl Observed {
 
     fn client(&self) -> KvResult<TxnClient> {
         let running = self.running().map_err(KvError::Unavailable)?;
-        Ok(running.client.clone())
+        Ok(running.node.client.clone())
     }
 }
 
@@ -120,13 +97,13 @@ impl Running {
     fn sample(&self, is_shard: bool) -> Sample {
         let proxy = self.server.as_ref().map(|server| ProxySample {
             connections: server.sessions() as u64,
-            contradicted_commits: self.client.contradicted_commits(),
+            contradicted_commits: self.node.client.contradicted_commits(),
         });
-        let meta = self.meta.as_ref().map(|meta| meta.counts());
-        let storage_damage_errors = self.disk.damage().map_or(0, |damage| damage.errors);
+        let meta = self.node.meta.as_ref().map(|meta| meta.counts());
+        let storage_damage_errors = self.node.disk.damage().map_or(0, |damage| damage.errors);
         let node = NodeSample {
             is_exposed: self.access.is_exposed(),
-            cluster_version: self.access.active().0.into(),
+            cluster_version: self.node.client.active_version().0.into(),
             version_max: self.access.versions().max.0.into(),
         };
         let shard = is_shard.then(|| self.shard_sample());
@@ -134,12 +111,12 @@ impl Running {
     }
 
     fn shard_sample(&self) -> ShardSample {
-        let raft = self.raft.stats();
-        let usage = self.disk.disk();
-        let (locks_held, lock_waiting) = self.store.lock_counts();
+        let raft = self.node.raft.stats();
+        let usage = self.node.disk.disk();
+        let (locks_held, lock_waiting) = self.node.store.lock_counts();
 
         // The meta group does not count as a range.
-        let groups = self.raft.groups();
+        let groups = self.node.raft.groups();
         let ranges = || groups.iter().filter(|group| group.range != RangeId::META);
 
         ShardSample {
@@ -151,21 +128,21 @@ impl Running {
             raft_syncs: raft.syncs,
             storage_bytes: usage.used_bytes,
             storage_free_bytes: usage.free_bytes,
-            storage_column_block_bytes: self.disk.column_blocks().1 as u64,
+            storage_column_block_bytes: self.node.disk.column_blocks().1 as u64,
             locks_held: locks_held as u64,
             lock_waiting: lock_waiting as u64,
-            lock_waits: self.store.lock_waits(),
+            lock_waits: self.node.store.lock_waits(),
         }
     }
 
     /// `Ok` while the process is connected to the cluster, so that statements can run.
     fn ready(&self) -> Result<(), String> {
-        if self.engine.as_ref().is_some_and(|engine| !engine.catalog().has_lease()) {
+        if self.node.engine.as_ref().is_some_and(|engine| !engine.catalog().has_lease()) {
             return Err("the node is cut off from the cluster: its catalog lease has ended".into());
         }
 
         // A node without the role proxy has no lease: only its contact with meta counts.
-        match self.meta_contact.is_recent(self.clock.now()) {
+        match self.node.reaches_meta() {
             true => Ok(()),
             false => Err("the node is cut off from the cluster: meta does not answer".into()),
         }
@@ -174,7 +151,7 @@ impl Running {
 
 impl HttpState for Observed {
     fn node(&self) -> NodeId {
-        self.running.get().map_or(NodeId(0), |running| running.node)
+        self.running.get().map_or(NodeId(0), |running| running.node.id)
     }
 
     fn metrics(&self) -> String {
@@ -185,7 +162,7 @@ impl HttpState for Observed {
 
     /// A process that cannot write ends at once. So only damage is left to tell of.
     fn health(&self) -> Result<(), String> {
-        let damage = self.running.get().and_then(|running| running.disk.damage());
+        let damage = self.running.get().and_then(|running| running.node.disk.damage());
         damage.map_or(Ok(()), |damage| Err(format!("storage is damaged: {}", damage.first)))
     }
 

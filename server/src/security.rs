@@ -3,9 +3,12 @@
 use crate::exit::Failure;
 use crate::pg::Hba;
 use crate::settings::Settings;
+use crate::time_slices::beside_tasks;
 use crate::tls::Certificates;
+use node::Reporter;
 use std::sync::Arc;
 use tokio::signal::unix::Signal;
+use tokio::sync::Mutex;
 
 #[derive(Clone)]
 pub(crate) struct Security {
@@ -28,29 +31,31 @@ impl Security {
     }
 
     /// Reads the files again at each signal.
-    pub(crate) async fn reload_at(self, mut signals: Signal) {
+    pub(crate) async fn reload_at(self, signals: Arc<Mutex<Signal>>, reporter: Reporter) {
+        let mut signals = signals.lock().await;
         while signals.recv().await.is_some() {
-            let security = self.clone();
-            // This fails only when the process ends.
-            let _ = tokio::task::spawn_blocking(move || security.reload()).await;
+            reporter.report(beside_tasks(|| self.reload()));
         }
     }
 
-    fn reload(&self) {
+    fn reload(&self) -> Result<(), Failure> {
+        let mut all = Ok(());
         if let Some(certificates) = &self.certificates {
-            report("certificates", certificates.reload());
+            all = report("certificates", certificates.reload());
             certificates.warn_of_expiry();
         }
         if let Some(outcome) = self.hba.reload() {
-            report("rules", outcome);
+            all = all.and(report("rules", outcome));
         }
         tracing::info!("SIGHUP: settings are read only when the node starts");
+        all
     }
 }
 
-fn report(what: &str, outcome: Result<(), Failure>) {
-    match outcome {
+fn report(what: &str, outcome: Result<(), Failure>) -> Result<(), Failure> {
+    match &outcome {
         Ok(()) => tracing::info!("SIGHUP: the {what} were reloaded"),
         Err(failure) => tracing::error!("SIGHUP: the old {what} stay in force: {failure}"),
     }
+    outcome
 }

@@ -5,7 +5,8 @@ use crate::cli::{Role, StartArgs};
 use crate::exit::{Failure, print_line};
 use crate::http;
 use crate::metrics::Metrics;
-use crate::node::Node;
+use crate::node::failpoint::PANIC_IN_LOOPS;
+use crate::node::{Process, RealClock, accepting};
 use crate::observe::Observed;
 use crate::open_files::OpenFiles;
 use crate::pg::{self, FirstPassword, PgServer};
@@ -14,13 +15,14 @@ use crate::settings::LogFormat;
 use crate::settings::Settings;
 use crate::signals::{self, StopSignal};
 use crate::tls::ExpiryMetric;
+use node::{PanicPolicy, Supervisor};
 use rustix::fs::Mode;
 use std::io::IsTerminal;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 use tokio::task::JoinHandle;
 
 /// Time limit for open transactions when the node stops. Then they are interrupted.
@@ -43,7 +45,12 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
 
     let security = Security::load(&settings)?;
     let first_password = FirstPassword::of(&settings)?;
-    tokio::spawn(security.clone().reload_at(hangups));
+    let supervisor =
+        Supervisor::new(Arc::new(RealClock::new(Handle::current())), PanicPolicy::Restart);
+    let input = (security.clone(), Arc::new(Mutex::new(hangups)));
+    supervisor.spawn("reload", input, |(security, hangups), reporter| {
+        security.reload_at(hangups, reporter)
+    });
 
     // As in PostgreSQL, every file of the process is its owner's alone.
     rustix::process::umask(Mode::RWXG | Mode::RWXO);
@@ -62,32 +69,42 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
 
     // The HTTP endpoints answer during the start, so that it can be observed.
     let mut metrics = Metrics::new();
+    metrics.show_loops(supervisor.clone());
     if let Some(certificates) = &security.certificates {
         metrics.show_expiry(ExpiryMetric(certificates.clone()));
     }
     let metrics = Arc::new(metrics);
     let observed = Arc::new(Observed::new(metrics.clone(), &settings));
-    tokio::spawn(http::serve(
+    tokio::spawn(accepting(http::serve(
         http,
         files.http,
         security.certificates.clone(),
         observed.clone(),
         sessions.clone(),
-    ));
+    )));
 
     // The start may wait for other nodes for a long time. A signal can end it.
     let credentials = security.certificates.clone().map(|c| c as Arc<dyn rpc::Credentials>);
-    let node = tokio::select! {
-        node = Node::start(settings.clone(), files, rpc, credentials, metrics.clone()) => node?,
+    let starting = Process::start(
+        settings.clone(),
+        files,
+        rpc,
+        credentials,
+        metrics.clone(),
+        supervisor.clone(),
+    );
+    let process = tokio::select! {
+        process = starting => process?,
         () = stop_signal.received() => return Ok(()),
     };
+    let node = process.node.clone();
     if let (Some(password), Some(engine)) = (first_password, &node.engine) {
         let outcome = tokio::select! {
             outcome = password.apply(engine) => outcome.map_err(Some),
             () = stop_signal.received() => Err(None),
         };
         if let Err(failure) = outcome {
-            leave(node, None).await;
+            leave(process, None).await;
             return failure.map_or(Ok(()), Err);
         }
     }
@@ -96,15 +113,19 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
         .engine
         .clone()
         .map(|engine| Arc::new(PgServer::new(engine, &settings, security, files, metrics)));
-    observed.set_running(&node, server.clone());
-    tokio::spawn(observed.clone().keep_history());
+    observed.set_running(&process, server.clone());
+    supervisor.spawn("load_samples", observed.clone(), Observed::keep_history);
+    if settings.failpoint == PANIC_IN_LOOPS {
+        supervisor.inject_panics();
+    }
 
     let stop = watch::Sender::new(false);
     let serving = match (sql, server) {
         (Some(listener), Some(server)) => {
             // A socket is polled by the threads that registered it. Sessions have threads of their own.
             let listener = move_to(sessions, listener)?;
-            let serving = sessions.spawn(pg::serve(listener, server.clone(), stop.subscribe()));
+            let serving =
+                sessions.spawn(accepting(pg::serve(listener, server.clone(), stop.subscribe())));
 
             // Scripts and the demo wait for this line.
             print_line(&format!("ready: postgresql://postgres@{}/postgres", settings.sql_listen));
@@ -120,7 +141,7 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
     stop_signal.received().await;
     observed.set_stopping();
     stop.send_replace(true);
-    leave(node, serving).await;
+    leave(process, serving).await;
     Ok(())
 }
 
@@ -141,15 +162,15 @@ fn load_settings(args: &StartArgs) -> Result<Settings, Failure> {
 
 /// Moves the leaders away while the sessions end, and stops replication last. The leaders do not wait
 /// for statements: a supervisor may kill the process before those have ended.
-async fn leave(node: Node, serving: Option<(JoinHandle<()>, Arc<PgServer>)>) {
+async fn leave(process: Process, serving: Option<(JoinHandle<()>, Arc<PgServer>)>) {
     let sessions = async {
         if let Some((serving, server)) = serving {
             end_sessions(serving, &server).await;
         }
     };
-    tokio::join!(node.drain(), sessions);
+    tokio::join!(process.drain(), sessions);
     tokio::time::sleep(REDIRECT_TIME).await;
-    node.stop();
+    process.stop();
 }
 
 /// Waits until all sessions have ended. Interrupts statements that take too long.

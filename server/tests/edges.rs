@@ -53,8 +53,16 @@ const EDGES: &[(&str, &[&str])] = &[
         &["base", "types", "grammar", "rpc", "meta", "jobs", "backup", "replication", "migrate"],
     ),
     (
+        "node",
+        &[
+            "sql", "binder", "executor", "jobs", "catalog", "txn", "meta", "shard", "storage",
+            "types", "base",
+        ],
+    ),
+    (
         "server",
         &[
+            "node",
             "base",
             "types",
             "wire",
@@ -81,6 +89,7 @@ const EDGES: &[(&str, &[&str])] = &[
     (
         "sim",
         &[
+            "node",
             "base",
             "types",
             "storage",

@@ -33,7 +33,7 @@ const PUBLISH_AGAIN: Duration = Duration::from_millis(500);
 /// Pause before a process that has not answered a drain is asked again.
 const DRAIN_AGAIN: Duration = Duration::from_millis(250);
 
-/// Reaches the other processes. The server implements it over its internal protocol.
+/// Reaches the other processes. `node` implements it.
 pub trait CatalogBroadcast: Send + Sync {
     /// Makes another process call [`Catalog::adopt`]. True when it has; false after an error or a timeout.
     fn adopt(&self, node: NodeId, at: Timestamp, drain: Option<Drain>) -> BoxFuture<'static, bool>;
@@ -50,25 +50,17 @@ pub trait CatalogBroadcast: Send + Sync {
 
     /// Tells every other live process that serves SQL that there are new notifications. A process
     /// that does not hear of it finds them by itself, a little later.
-    fn announce_notifications(&self) -> BoxFuture<'static, ()> {
-        Box::pin(async {})
-    }
+    fn announce_notifications(&self) -> BoxFuture<'static, ()>;
 
     /// The sessions of the other processes that wait. A process that does not answer is left out.
-    fn waits(&self) -> BoxFuture<'static, Vec<SessionWait>> {
-        Box::pin(async { Vec::new() })
-    }
+    fn waits(&self) -> BoxFuture<'static, Vec<SessionWait>>;
 
     /// How many sessions the other processes have in a database; `end` tells them to end.
-    fn sessions_in(&self, _database: Oid, _end: bool) -> BoxFuture<'static, KvResult<usize>> {
-        Box::pin(async { Ok(0) })
-    }
+    fn sessions_in(&self, database: Oid, end: bool) -> BoxFuture<'static, KvResult<usize>>;
 
     /// The transactions of the other processes that a statement does not see that reads at `at`. For each process: the
     /// first number that none had, and those below it that had not committed.
-    fn transactions(&self, _at: Timestamp) -> BoxFuture<'static, KvResult<Vec<(u64, Vec<u64>)>>> {
-        Box::pin(async { Ok(Vec::new()) })
-    }
+    fn transactions(&self, at: Timestamp) -> BoxFuture<'static, KvResult<Vec<(u64, Vec<u64>)>>>;
 }
 
 impl Catalog {

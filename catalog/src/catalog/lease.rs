@@ -27,17 +27,20 @@ pub(super) struct Lease {
 impl Catalog {
     /// Renews the lease until the process ends. Even the only process that serves SQL needs one: it may
     /// be cut off when another one joins. `on_revoked` is called when an epoch has ended, before statements
-    /// begin again.
-    pub async fn keep_lease(&self, on_revoked: impl Fn()) {
+    /// begin again. `report` hears of each attempt.
+    pub async fn keep_lease(
+        &self,
+        on_revoked: impl Fn(),
+        report: impl Fn(Result<(), CatalogError>),
+    ) {
         loop {
             let begun = self.clock.now();
-            let pause = match self.renew_lease(&on_revoked).await {
+            let outcome = self.renew_lease(&on_revoked).await;
+            let pause = match outcome {
                 Ok(()) => RENEW_EVERY.saturating_sub(self.clock.now().since(begun)),
-                Err(error) => {
-                    tracing::debug!(%error, "the lease was not renewed");
-                    LEASE_POLL
-                }
+                Err(_) => LEASE_POLL,
             };
+            report(outcome);
             self.clock.sleep(pause).await;
         }
     }

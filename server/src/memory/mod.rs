@@ -55,7 +55,10 @@ pub(crate) fn start(settings: &Settings) -> Result<(), Failure> {
         tracing::warn!(caches, budget, "cache_bytes and scan_cache_bytes leave little memory");
     }
 
-    let monitor = std::thread::Builder::new().name("memory".into()).spawn(|| pool.monitor());
+    let monitor = std::thread::Builder::new().name("memory".into()).spawn(|| {
+        let _ends_process = crate::node::EndsProcess("the memory monitor");
+        pool.monitor()
+    });
     monitor.map(drop).map_err(|error| Failure::new(format!("cannot start threads: {error}")))
 }
 

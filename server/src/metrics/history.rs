@@ -69,11 +69,12 @@ impl History {
 
     /// Never returns. Samples end at whole multiples of their length, so that those of all nodes can be added up.
     /// `levels` has what is no count.
-    pub(crate) async fn keep(&self, levels: impl Fn() -> Sample) {
+    pub(crate) async fn keep(&self, levels: impl Fn() -> Sample, reporter: node::Reporter) {
         let step = SERIES[0].0;
         loop {
             tokio::time::sleep(Duration::from_millis(step - now() % step)).await;
             self.record((now() + step / 2) / step * step, &levels());
+            reporter.succeed();
         }
     }
 

@@ -37,12 +37,10 @@ struct SlotReading {
 
 impl JobMetrics {
     /// Never returns.
-    pub(crate) async fn watch(self, client: TxnClient) {
+    pub(crate) async fn watch(self, client: TxnClient, reporter: node::Reporter) {
         loop {
-            if client.active_version() >= Version::FEED
-                && let Err(error) = self.read(&client).await
-            {
-                tracing::debug!(%error, "the metrics of jobs and slots are not current");
+            if client.active_version() >= Version::FEED {
+                reporter.report(self.read(&client).await);
             }
             client.clock().sleep(EVERY).await;
         }

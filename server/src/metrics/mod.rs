@@ -12,6 +12,7 @@
 mod histogram;
 mod history;
 mod jobs;
+mod loops;
 mod operation;
 mod proxy;
 mod requests;

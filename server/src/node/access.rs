@@ -9,7 +9,6 @@ use rpc::{Credentials, Policy};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
 
 /// The node's [`Policy`]. What must hold after a restart is saved before the policy changes.
 pub(crate) struct Access {
@@ -18,8 +17,6 @@ pub(crate) struct Access {
     data_dir: PathBuf,
     /// Where the RPC port listens.
     address: SocketAddr,
-    /// The highest version that was seen active.
-    active: AtomicU8,
 }
 
 impl Access {
@@ -64,8 +61,7 @@ impl Access {
 
         let (policy, removed) = (Arc::new(Policy::new(credentials)), local.removed()?);
         policy.change(|terms| *terms = rpc::Terms { versions, is_changing_over, removed });
-        let access =
-            Access { policy, local, data_dir, address, active: AtomicU8::new(Version::FIRST.0) };
+        let access = Access { policy, local, data_dir, address };
         access.warn_if_open();
         Ok(access)
     }
@@ -94,16 +90,6 @@ impl Access {
     /// The versions at which the node takes part.
     pub(crate) fn versions(&self) -> Versions {
         self.policy.terms().versions
-    }
-
-    /// The cluster's active version as last seen.
-    pub(crate) fn active(&self) -> Version {
-        Version(self.active.load(Ordering::Relaxed))
-    }
-
-    /// Notes that a version is active.
-    pub(super) fn see_active(&self, version: Version) {
-        self.active.fetch_max(version.0, Ordering::Relaxed);
     }
 
     /// What the node says of itself in this life.

@@ -1,8 +1,8 @@
 //! Answers processes that look for their cluster.
 
-use super::control::{ControlResponse, Identity};
 use super::local_state::LocalState;
 use super::peers::Peers;
+use node::control::{ControlResponse, Identity};
 use parking_lot::Mutex;
 use std::sync::{Arc, OnceLock};
 

@@ -1,114 +1,127 @@
-//! Creates the services of a node, connects them with each other, and starts them.
+//! Gives the node its settings, connections and threads, and starts it.
 
-use super::broadcast::Broadcast;
-use super::control::Identity;
-use super::failpoint::{FailingTransport, Failpoint};
-use super::gc::{self, GcWatermark};
-use super::handler::Services;
-use super::heartbeat::HeartbeatSender;
-use super::monitor::{AllNodes, Monitor};
+use super::applier::{ApplySignals, SharedApplier};
+use super::failpoint::Failpoint;
+use super::host::ProcessHost;
 use super::peers::Peers;
-use super::replication::{self, Replication};
-use super::roster::RosterKeeper;
-use super::statistics;
-use super::transport::NodeTransport;
-use super::{Foundation, Node, RETRY, plugs};
+use super::threads::Notify;
+use super::{Foundation, Process, replication, statistics};
 use crate::cli::Role;
 use crate::exit::Failure;
 use crate::remote;
 use crate::stores::NodeStores;
 use crate::subscription::Subscriber;
-use crate::time_slices::in_time_slices;
-use base::{NodeId, Transport};
-use executor::pushdown::FragmentHost;
-use rpc::{Pool, RpcConfig};
-use shard::Store;
+use base::{NodeDescriptor, NodeId};
+use executor::spill::TempSpace;
+use meta::MetaConfig;
+use node::control::Identity;
+use node::{Intervals, Node, NodeConfig, NodeEnv};
+use rpc::{Pool, RpcConfig, RpcError};
+use shard::raft::RaftStoreConfig;
 use sql::Engine as SqlEngine;
 use std::collections::BTreeMap;
 use std::io::Read;
 use std::sync::Arc;
 use std::time::Duration;
-use txn::{TxnClient, TxnConfig, TxnEnv};
+use txn::TxnConfig;
+
+/// Pause between two checks whether the other nodes refuse this one.
+const REFUSAL_CHECK: Duration = Duration::from_millis(500);
 
 impl Foundation {
     /// Creates and starts all services. Returns when SQL statements can run.
-    pub(super) async fn assemble(self, identity: Identity) -> Result<Node, Failure> {
-        let id = identity.node;
+    pub(super) async fn assemble(self, identity: Identity) -> Result<Process, Failure> {
         let peers = Arc::new(self.peers(&identity).await?);
         self.admission.set_peers(peers.clone());
 
-        // `types` checks the values of domains, but only `query` can evaluate the expression of a
-        // CHECK.
-        types::set_domain_checker(binder::check_domain_value);
-
-        // All services send through the transport, and it needs the local ones in turn: so it is
-        // created first, and they are added to it afterwards.
-        let (access, metrics) = (self.access.clone(), self.metrics.clone());
-        let transport = Arc::new(NodeTransport::new(id, peers.clone(), access, metrics));
-        let client = self.coordinator(&transport);
-        let store = self.store(id, &client, &transport);
-        transport.set_store(store.clone());
-
-        let replication = self.replication(&store, &peers, &identity)?;
-        if let Some(meta) = &replication.meta {
-            transport.set_meta(meta.clone());
+        let process = self.process(&identity, &peers)?;
+        let node = &process.node;
+        if let Some(engine) = &node.engine {
+            self.equip(engine, &identity);
         }
+        self.handler.open(node.clone());
 
-        // From here on the process answers other nodes. It must do so before it registers, because
-        // meta may need this very node for its majority.
-        let engine = self.sql_engine(&identity, &client, &peers);
-        let monitor = self.monitor(&client, &peers, &store, engine.as_ref());
-        self.handler.open(Services {
-            monitor,
-            transport,
-            raft: replication.handle.clone(),
-            client: client.clone(),
-            engine: engine.clone(),
-            peers: peers.clone(),
-        });
-        let life = self.register(&client, &identity, &peers).await?;
-        let delay =
-            Some(Duration::from_secs(self.settings.upgrade_after_s)).filter(|d| !d.is_zero());
-        RosterKeeper::start(self.access.clone(), client.clone(), life, delay).await;
-
-        let node = Node {
-            id,
-            engine: engine.clone(),
-            client,
-            store,
-            disk: self.disk.clone(),
-            clock: self.clock.clone(),
-            replication,
-            meta_contact: Arc::default(),
-            access: self.access.clone(),
+        // If another cluster has taken over the known addresses, or this one does not let the node in,
+        // waiting would never end.
+        let life = tokio::select! {
+            life = node.register() => life.map_err(Failure::new)?,
+            refusal = self.refused(&peers) => return Err(refusal),
         };
+        node.clone().start(life).await.map_err(Failure::new)?;
 
-        let job_metrics = self.metrics.jobs.clone();
+        if let Some(engine) = &node.engine {
+            let input = (self.metrics.jobs.clone(), node.client.clone());
+            self.supervisor.spawn("job_metrics", input, |(jobs, client), reporter| {
+                jobs.watch(client, reporter)
+            });
 
-        // The heartbeats must run before the catalog is opened: they tell meta which ranges hold
-        // it.
-        self.spawn_background(&node, peers);
-        if let Some(engine) = &engine {
-            open_catalog(engine).await?;
-            tokio::spawn(engine.clone().run_jobs());
-            tokio::spawn(job_metrics.watch(engine.client().clone()));
+            // With 0, ANALYZE runs only when a client asks for it.
+            if self.settings.analyze_every_s > 0 {
+                statistics::start(
+                    &self.supervisor,
+                    engine,
+                    Duration::from_secs(self.settings.analyze_every_s),
+                );
+            }
         }
-        Ok(node)
+        Ok(process)
     }
 
-    fn replication(
-        &self,
-        store: &Arc<Store>,
-        peers: &Arc<Peers>,
-        identity: &Identity,
-    ) -> Result<Replication, Failure> {
-        Replication::start(replication::Parts {
-            disk: self.disk.clone(),
-            store: store.clone(),
-            clock: self.clock.clone(),
+    /// Creates the node, and starts its replication threads.
+    fn process(&self, identity: &Identity, peers: &Arc<Peers>) -> Result<Process, Failure> {
+        let host = Arc::new(ProcessHost {
             peers: peers.clone(),
-            identity,
-            is_meta: self.settings.has(Role::Meta),
+            access: self.access.clone(),
+            disk: self.disk.clone(),
+            metrics: self.metrics.clone(),
+            failpoint: Failpoint::named(&self.settings.failpoint),
+        });
+
+        let (raft_notify, apply_signals) =
+            (Arc::new(Notify::default()), Arc::new(ApplySignals::default()));
+        let env = NodeEnv {
+            config: self.config(identity)?,
+            clock: self.clock.clone(),
+            disk: self.disk.clone(),
+            temp: self.settings.has(Role::Proxy).then(|| self.temp.clone() as Arc<dyn TempSpace>),
+            notify: replication::callbacks(&raft_notify, &apply_signals, self.clock.clone()),
+            supervisor: self.supervisor.clone(),
+        };
+        let (node, raft_loop, applier) =
+            Node::assemble(host, env).map_err(|e| Failure::new(e.to_string()))?;
+
+        // A refused connection shows that a node's process has exited: its groups elect new leaders at once.
+        let raft = node.raft.clone();
+        peers.on_refused(Arc::new(move |node| raft.node_exited(node)));
+
+        let applier = SharedApplier::new(applier, apply_signals, self.clock.clone());
+        let threads = replication::start_threads(raft_loop, applier, raft_notify, &self.clock)?;
+        Ok(Process { node, access: self.access.clone(), threads })
+    }
+
+    fn config(&self, identity: &Identity) -> Result<NodeConfig, Failure> {
+        let settings = &self.settings;
+        let unless_zero = |time: Duration| (!time.is_zero()).then_some(time);
+
+        Ok(NodeConfig {
+            descriptor: NodeDescriptor { node: identity.node, ..self.descriptor()? },
+            founders: identity.member_ids(),
+            zone: settings.zone.clone(),
+            intervals: Intervals {
+                placement: unless_zero(Duration::from_millis(settings.placement_every_ms)),
+                upgrade_delay: unless_zero(Duration::from_secs(settings.upgrade_after_s)),
+                ..Intervals::default()
+            },
+            txn: TxnConfig { own_scans_max: processors(), ..TxnConfig::default() },
+            store: shard::StoreConfig {
+                block_rows: settings.column_block_rows,
+                page_bytes_max: settings.scan_page_bytes,
+                // Rows that a filter drops count too, at 8 bytes each.
+                fragment_rows_max: settings.scan_page_bytes.div_ceil(8) as u64,
+                ..Default::default()
+            },
+            raft: RaftStoreConfig::new(identity.node, rand::random()),
+            meta: MetaConfig::new(identity.cluster),
         })
     }
 
@@ -132,87 +145,22 @@ impl Foundation {
         Ok(Peers::new(identity.node, pool, self.local.clone(), addresses, meta))
     }
 
-    /// Creates the transaction coordinator.
-    fn coordinator(&self, transport: &Arc<NodeTransport>) -> TxnClient {
-        // A test may want this process to die in the middle of a commit.
-        let transport: Arc<dyn Transport> = match Failpoint::named(&self.settings.failpoint) {
-            Some(at) => Arc::new(FailingTransport { inner: transport.clone(), at }),
-            None => transport.clone(),
-        };
-
-        TxnClient::new(TxnEnv {
-            transport,
-            clock: self.clock.clone(),
-            pushdown: Arc::new(FragmentHost),
-            config: TxnConfig { own_scans_max: processors(), ..TxnConfig::default() },
-        })
-    }
-
-    /// Creates the store for the ranges of this node.
-    fn store(&self, node: NodeId, client: &TxnClient, peers: &Arc<NodeTransport>) -> Arc<Store> {
-        let plugs = Arc::new(plugs::FromTxn(client.clone()));
-        Store::new(shard::StoreEnv {
-            engine: self.disk.clone(),
-            node,
-            clock: self.clock.clone(),
-            oracle: plugs.clone(),
-            peers: peers.clone(),
-            router: plugs.clone(),
-            coordinator: plugs,
-            pushdown: Arc::new(FragmentHost),
-            config: shard::StoreConfig {
-                block_rows: self.settings.column_block_rows,
-                page_bytes_max: self.settings.scan_page_bytes,
-                // Rows that a filter drops count too, at 8 bytes each.
-                fragment_rows_max: self.settings.scan_page_bytes.div_ceil(8) as u64,
-                ..Default::default()
-            },
-        })
-    }
-
-    fn monitor(
-        &self,
-        client: &TxnClient,
-        peers: &Arc<Peers>,
-        store: &Arc<Store>,
-        engine: Option<&Arc<SqlEngine>>,
-    ) -> Arc<Monitor> {
-        let monitor = Arc::new(Monitor {
-            client: client.clone(),
-            peers: peers.clone(),
-            store: store.clone(),
-            disk: self.disk.clone(),
-            engine: engine.map(Arc::downgrade).unwrap_or_default(),
-            history: self.metrics.history.clone(),
-            others: Default::default(),
-        });
-
-        if let Some(engine) = engine {
-            engine.set_nodes(Arc::new(AllNodes(monitor.clone())));
+    /// Completes when the node is refused at all known addresses of the meta group.
+    async fn refused(&self, peers: &Peers) -> Failure {
+        loop {
+            self.clock.sleep(REFUSAL_CHECK).await;
+            match peers.refused_by_all().await {
+                Some(RpcError::OtherCluster { address, .. }) => {
+                    return self.other_cluster(&address);
+                }
+                Some(refusal) => return Failure::new(format!("refused by {refusal}")),
+                None => {}
+            }
         }
-        monitor
     }
 
-    /// Creates the SQL engine, if this node has the role proxy.
-    fn sql_engine(
-        &self,
-        identity: &Identity,
-        client: &TxnClient,
-        peers: &Arc<Peers>,
-    ) -> Option<Arc<SqlEngine>> {
-        if !self.settings.has(Role::Proxy) {
-            return None;
-        }
-
-        let broadcast = Arc::new(Broadcast::new(peers.clone(), client.clone()));
-        let engine = SqlEngine::new(sql::EngineEnv {
-            client: client.clone(),
-            clock: self.clock.clone(),
-            node: identity.node,
-            broadcast,
-            temp: self.temp.clone(),
-        });
-
+    /// Gives the SQL engine its ways to files and to other servers.
+    fn equip(&self, engine: &Arc<SqlEngine>, identity: &Identity) {
         engine.set_stores(Arc::new(NodeStores(identity.cluster)));
         let folder = self.settings.tsearch_dir.clone();
         engine.set_search_files(Box::new(move |name, most| {
@@ -223,75 +171,8 @@ impl Foundation {
         engine.set_publishers(Arc::new(remote::Network));
         engine.jobs().register(
             ::replication::subscription::JOB,
-            Arc::new(Subscriber(Arc::downgrade(&engine))),
+            Arc::new(Subscriber(Arc::downgrade(engine))),
         );
-        Some(engine)
-    }
-
-    /// Starts the heartbeats, the lease, placement, the garbage collection and the care for statistics.
-    fn spawn_background(self, node: &Node, peers: Arc<Peers>) {
-        // The heartbeats bring the limits of garbage collection from meta.
-        let watermark = Arc::new(GcWatermark::default());
-        let heartbeats = HeartbeatSender {
-            node: node.id,
-            client: node.client.clone(),
-            store: node.store.clone(),
-            raft: node.replication.handle.clone(),
-            disk: self.disk.clone(),
-            peers,
-            access: self.access.clone(),
-            zone: self.settings.zone.clone(),
-            clock: self.clock.clone(),
-            watermark: watermark.clone(),
-            meta_contact: node.meta_contact.clone(),
-        };
-        tokio::spawn(heartbeats.run());
-        if let Some(engine) = &node.engine {
-            tokio::spawn(engine.clone().keep_lease());
-        }
-
-        if let Some(meta) = node.replication.meta.clone() {
-            tokio::spawn(meta.keep_clock_samples());
-        }
-
-        let every = Duration::from_millis(self.settings.placement_every_ms);
-        if let Some(meta) = node.replication.meta.clone().filter(|_| !every.is_zero()) {
-            let client = node.client.clone();
-            tokio::spawn(meta.keep_placement(every, move |step| {
-                let client = client.clone();
-                Box::pin(async move { client.carry_out(step).await })
-            }));
-        }
-
-        // Garbage collection and statistics may compute for long, so they run in time slices.
-        tokio::spawn(in_time_slices(gc::collect(
-            node.store.clone(),
-            node.client.clone(),
-            self.clock.clone(),
-            watermark,
-        )));
-
-        let pause = Duration::from_secs(self.settings.analyze_every_s);
-
-        // With `analyze_every_s = 0`, ANALYZE runs only when a client asks for it.
-        if let Some(engine) = node.engine.clone().filter(|_| !pause.is_zero()) {
-            tokio::spawn(in_time_slices(statistics::keep(engine, self.clock.clone(), pause)));
-        }
-    }
-}
-
-/// Opens the SQL catalog. The first node of a new cluster creates it, and the others wait for that.
-async fn open_catalog(engine: &Arc<SqlEngine>) -> Result<(), Failure> {
-    loop {
-        match engine.open().await {
-            Ok(()) => return Ok(()),
-            // Class XX means damaged data: waiting does not help.
-            Err(error) if error.code.0.starts_with("XX") => {
-                return Err(Failure::new(error.message.clone()));
-            }
-            Err(error) => tracing::info!(error = %error.message, "waiting for the catalog"),
-        }
-        tokio::time::sleep(RETRY).await;
     }
 }
 

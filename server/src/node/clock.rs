@@ -16,13 +16,13 @@ const CLOCK: ClockId = ClockId::Boottime;
 const CLOCK: ClockId = ClockId::Monotonic;
 
 /// Monotonic time since the start of the machine. Waiting and background work use tokio.
-pub(super) struct RealClock {
+pub(crate) struct RealClock {
     runtime: Handle,
 }
 
 impl RealClock {
     /// A clock whose background work runs on this runtime.
-    pub(super) fn new(runtime: Handle) -> Self {
+    pub(crate) fn new(runtime: Handle) -> Self {
         Self { runtime }
     }
 }

@@ -17,8 +17,8 @@
 //! that the others have a cluster, and becomes a new node. A member that lost its disk has a new
 //! instance number, is told that its id is taken, and becomes a new node too.
 
-use super::control::{ControlRequest, ControlResponse, Identity, Member};
 use base::{ClusterId, NodeDescriptor, NodeId};
+use node::control::{ControlRequest, ControlResponse, Identity, Member};
 use std::time::Duration;
 
 /// Sends control requests to a process by address.

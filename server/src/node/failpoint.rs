@@ -8,6 +8,9 @@ use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, KvResult, NodeId, Transport};
 use std::sync::Arc;
 
+/// With this value of the setting, each background loop panics once instead.
+pub(crate) const PANIC_IN_LOOPS: &str = "panic-in-loops";
+
 /// Moments in a commit that spans several ranges.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Failpoint {

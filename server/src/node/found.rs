@@ -1,8 +1,8 @@
 //! Sends control requests by address, for a process that does not know the other nodes yet.
 
-use super::control::{ControlRequest, ControlResponse};
 use super::discovery::{Ask, NoAnswer};
 use base::codec::{from_message, to_message};
+use node::control::{ControlRequest, ControlResponse};
 use rpc::{LocalIdentity, Peer, Policy, RpcConfig, RpcError};
 use std::sync::Arc;
 use std::time::Duration;

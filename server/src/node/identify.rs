@@ -3,12 +3,12 @@
 //! The data directory holds the answer, except at the first start. Then the process asks the nodes
 //! of its `--join` list; see `discovery`.
 
-use super::control::{ControlRequest, ControlResponse, Identity, Member};
 use super::discovery::{self, Ask, Newcomer, NoAnswer};
 use super::found::AskByAddress;
 use super::{Foundation, RETRY};
 use crate::exit::{Failure, print_error};
 use base::{ClusterId, NodeId};
+use node::control::{ControlRequest, ControlResponse, Identity, Member};
 use std::collections::BTreeMap;
 
 /// The first members of the cluster, and the addresses of all nodes, as another node knows them.

@@ -2,11 +2,11 @@
 //! the number of its data directory, the ids that it has given to others, the addresses of the
 //! other nodes, and whom it refuses.
 
-use super::control::{Identity, Member};
 use crate::exit::Failure;
 use base::codec::{from_message, to_message};
 use base::{NodeId, RemovedNode};
 use bincode::{Decode, Encode};
+use node::control::{Identity, Member};
 use std::collections::BTreeMap;
 use storage::{Durability, Engine, Keyspace, StorageError, WriteBatch};
 

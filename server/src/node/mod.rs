@@ -1,42 +1,30 @@
-//! One process of a cluster, put together.
+//! The process around a [`node::Node`]: its data directory, connections and threads.
 //!
 //! ```text
 //!   Foundation::open ─► data directory, clock, server for other processes
 //!   identify         ─► which cluster and which node is this?  (discovery, at the first start)
-//!   assemble         ─► peers, coordinator (txn), ranges (shard), Raft threads, meta, SQL engine
-//!   register         ─► meta knows the node's addresses
+//!   assemble         ─► peers, the node, its Raft threads
 //! ```
-//!
-//! The crates below do not know each other. This module connects them, and no other one does.
 
 mod access;
 mod admit;
 mod applier;
 mod assemble;
-mod broadcast;
 mod clock;
-pub(crate) mod control;
 mod discovery;
 pub(crate) mod failpoint;
 mod found;
-mod gc;
 mod handler;
-mod heartbeat;
+mod host;
 mod identify;
 mod local_state;
-mod monitor;
-mod outbox;
 pub(crate) mod own_session;
 mod peers;
-mod plugs;
 pub(crate) mod recover;
-mod register;
 mod replication;
-mod roster;
 mod statistics;
 mod temp;
 mod threads;
-mod transport;
 
 use crate::cli::Role;
 use crate::exit::Failure;
@@ -46,45 +34,33 @@ use crate::open_files::OpenFiles;
 use crate::settings::Settings;
 pub(crate) use access::Access;
 use admit::Admission;
-use base::{Clock, NodeDescriptor, NodeId};
-use clock::RealClock;
+use base::{Clock, NodeDescriptor};
+pub(crate) use clock::RealClock;
 use handler::NodeHandler;
-pub(crate) use heartbeat::MetaContact;
 use local_state::{LocalState, failure};
+use node::{Node, Supervisor};
 use rpc::{Credentials, LocalIdentity, RpcConfig};
-use shard::Store;
-use sql::Engine as SqlEngine;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use storage::{Engine, EngineOptions};
 use temp::TempFolder;
+use threads::Poller;
+pub(crate) use threads::{EndsProcess, accepting};
 use tokio::net::TcpListener;
-use txn::TxnClient;
 
 /// Pause between attempts to reach the cluster while it starts.
 const RETRY: Duration = Duration::from_millis(20);
 
-/// A running node.
-pub(crate) struct Node {
-    /// Its id.
-    pub(crate) id: NodeId,
-    /// The SQL engine, if the node has the role proxy.
-    pub(crate) engine: Option<Arc<SqlEngine>>,
-    /// The client for meta and the ranges of the whole cluster.
-    pub(crate) client: TxnClient,
-    /// The ranges that this node holds.
-    pub(crate) store: Arc<Store>,
-    /// The storage engine on the node's disk.
-    pub(crate) disk: Engine,
-    /// The real clock.
-    pub(crate) clock: Arc<dyn Clock>,
-    /// The replication threads.
-    pub(crate) replication: replication::Replication,
-    /// The time of the last contact with meta.
-    pub(crate) meta_contact: Arc<MetaContact>,
+/// Time limit for a stopping node to transfer its leaders.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A running node with its replication threads.
+pub(crate) struct Process {
+    pub(crate) node: Arc<Node>,
     /// Its versions and its certificate.
     pub(crate) access: Arc<Access>,
+    threads: Vec<Poller>,
 }
 
 /// The parts of a node that exist before it knows its id.
@@ -98,10 +74,11 @@ struct Foundation {
     admission: Arc<Admission>,
     handler: Arc<NodeHandler>,
     metrics: Arc<Metrics>,
+    supervisor: Arc<Supervisor>,
     temp: Arc<TempFolder>,
 }
 
-impl Node {
+impl Process {
     /// Starts everything except the SQL listener. Returns when SQL statements can run.
     pub(crate) async fn start(
         settings: Settings,
@@ -109,9 +86,11 @@ impl Node {
         rpc: TcpListener,
         credentials: Option<Arc<dyn Credentials>>,
         metrics: Arc<Metrics>,
-    ) -> Result<Node, Failure> {
+        supervisor: Arc<Supervisor>,
+    ) -> Result<Process, Failure> {
         let address = rpc.local_addr().map_err(|e| Failure::new(format!("cannot listen: {e}")))?;
-        let foundation = Foundation::open(settings, files, address, credentials, metrics)?;
+        let foundation =
+            Foundation::open(settings, files, address, credentials, metrics, supervisor)?;
 
         // Serve other processes before this one has an identity: the first nodes of a new cluster
         // have to find each other.
@@ -122,12 +101,16 @@ impl Node {
 
     /// Transfers the leadership of all ranges to other nodes.
     pub(crate) async fn drain(&self) {
-        self.replication.drain(&self.store).await;
+        // Without other running nodes there is no successor: stop after the time limit.
+        let _ = tokio::time::timeout(DRAIN_TIMEOUT, self.node.store.hand_over_all()).await;
+
+        // Meta, and what is left or is won later, goes without row locks.
+        let _ = tokio::time::timeout(DRAIN_TIMEOUT, self.node.raft.drain()).await;
     }
 
     /// Stops the replication threads.
     pub(crate) fn stop(mut self) {
-        self.replication.stop();
+        self.threads.iter_mut().for_each(Poller::stop);
     }
 }
 
@@ -139,6 +122,7 @@ impl Foundation {
         rpc_address: SocketAddr,
         credentials: Option<Arc<dyn Credentials>>,
         metrics: Arc<Metrics>,
+        supervisor: Arc<Supervisor>,
     ) -> Result<Foundation, Failure> {
         // A wrong setting leaves the directory untouched.
         Access::version_max(&settings)?;
@@ -184,6 +168,7 @@ impl Foundation {
             admission,
             handler,
             metrics,
+            supervisor,
             temp,
         })
     }
@@ -192,7 +177,7 @@ impl Foundation {
     fn serve(&self, listener: TcpListener, connections_max: usize) {
         let (local, handler) = (self.rpc_identity.clone(), self.handler.clone());
         let config = RpcConfig { connections_max, ..RpcConfig::default() };
-        tokio::spawn(rpc::serve(listener, local, handler, config));
+        tokio::spawn(accepting(rpc::serve(listener, local, handler, config)));
     }
 
     /// The node's description of itself, without an id.

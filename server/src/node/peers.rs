@@ -1,12 +1,12 @@
 //! The other processes of the cluster: their addresses, and how they are called.
 
-use super::control::ControlRequest;
 use super::local_state::LocalState;
 use base::api::{RangeRequest, RangeResponse};
 use base::codec::to_message;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
 use base::{BoxFuture, KvError, KvResult, NodeDescriptor, NodeId, RemovedNode};
+use node::control::ControlRequest;
 use parking_lot::RwLock;
 use rpc::{Pool, RpcError};
 use std::collections::BTreeMap;

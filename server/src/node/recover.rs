@@ -1,11 +1,11 @@
 //! `sharddb recover`: the last resort when a majority is lost. One stopped node becomes a cluster of its own.
 
-use super::control::{Identity, Member};
 use super::local_state::{LocalState, failure};
 use crate::cli::RecoverArgs;
 use crate::exit::{Failure, print_line};
 use base::{ClusterId, Key, RangeId, Version};
 use meta::MetaMachine;
+use node::control::{Identity, Member};
 use shard::raft::RaftError;
 use shard::raft::recover::{self, Survivor};
 use storage::{Durability, Engine, EngineOptions, WriteBatch};

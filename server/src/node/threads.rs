@@ -69,7 +69,7 @@ impl Poller {
         let runtime = Handle::current();
 
         let thread = std::thread::Builder::new().name(name.to_owned()).spawn(move || {
-            let _ends_process = EndsProcess;
+            let _ends_process = EndsProcess("a replication thread");
             // Sending a message may open a connection, which needs the runtime.
             let _runtime = runtime.enter();
 
@@ -98,16 +98,22 @@ impl Poller {
     }
 }
 
-/// Ends the process if its thread panics. Without the thread this node could not commit anything,
+/// Ends the process if its thread panics. Without the thread this node could not do its work,
 /// but other nodes would still treat it as alive and wait for it.
-struct EndsProcess;
+pub(crate) struct EndsProcess(pub(crate) &'static str);
 
 impl Drop for EndsProcess {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            die("a replication thread panicked");
+            die(&format!("{} panicked", self.0));
         }
     }
+}
+
+/// Runs the accept loop of a port. It owns the socket and the connections, so it cannot start again: a panic ends the process.
+pub(crate) async fn accepting(serve: impl Future<Output = ()>) {
+    let _ends_process = EndsProcess("a listener");
+    serve.await;
 }
 
 /// Ends the process without any cleanup: nothing more may be written or acknowledged.

@@ -3,7 +3,7 @@
 
 use crate::cli::{Role, StartArgs};
 use crate::memory::CacheSize;
-use crate::node::failpoint::Failpoint;
+use crate::node::failpoint::{Failpoint, PANIC_IN_LOOPS};
 use crate::pg::{Auth, Trust};
 use serde::Deserialize;
 use std::collections::HashMap;
@@ -199,7 +199,9 @@ impl Settings {
         self.check_addresses()?;
         self.check_logins()?;
 
-        if !self.failpoint.is_empty() && Failpoint::named(&self.failpoint).is_none() {
+        if !["", PANIC_IN_LOOPS].contains(&self.failpoint.as_str())
+            && Failpoint::named(&self.failpoint).is_none()
+        {
             return Err(SettingsError(format!("failpoint: \"{}\" is not known", self.failpoint)));
         }
 

@@ -6,6 +6,7 @@ mod access_paths;
 mod advisory_locks;
 mod atomic_commit;
 mod auto_analyze;
+mod background_loops;
 mod backup;
 mod bad_start;
 mod bank;

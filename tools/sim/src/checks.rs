@@ -166,7 +166,7 @@ async fn check_replicas(cluster: &Cluster, clients: &Clients) {
 
     // The state of all groups helps to find the cause.
     for id in cluster.alive() {
-        let groups = cluster.network.endpoint(id).map(|endpoint| endpoint.raft.groups());
+        let groups = cluster.network.endpoint(id).map(|endpoint| endpoint.node.raft.groups());
         cluster.executor.note(|| format!("{id}: {groups:?}"));
     }
 
@@ -187,7 +187,7 @@ fn differing(cluster: &Cluster) -> Vec<String> {
         for replica in &range.replicas {
             let Some(life) = cluster.life(replica.node) else { continue };
             // Old versions are compared too.
-            let data = match data_of(&life.engine, &range.span) {
+            let data = match data_of(&life.node.disk, &range.span) {
                 Ok(data) => data,
                 Err(error) => {
                     differences.push(format!("{} on {}: {error}", range.range, replica.node));
@@ -233,7 +233,7 @@ fn intents(cluster: &Cluster) -> Vec<String> {
             let range = report.descriptor;
 
             // A few of them are enough for the message.
-            match mvcc::intents(&life.engine.snapshot(), &range.span, 3) {
+            match mvcc::intents(&life.node.disk.snapshot(), &range.span, 3) {
                 Ok(intents) => found.extend(intents.iter().map(|(key, intent)| {
                     format!("{} {key} at {} of {:?}", range.range, intent.ts, intent.anchor)
                 })),

@@ -5,6 +5,7 @@ use crate::limits::Limits;
 use crate::network::{Network, Weather};
 use crate::node::{Life, Node, Site};
 use crate::scenario::{Scenario, Theme};
+use crate::upgrade::{self, Installed};
 use base::NodeId;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -43,6 +44,7 @@ impl Cluster {
             scenario,
             theme,
             backups: Arc::default(),
+            installed: upgrade::first_programs(count, theme),
             on_failure: Arc::new(|_, _| {}),
         };
 
@@ -83,6 +85,10 @@ impl Cluster {
     /// How often the record of a transaction has contradicted what a client was told.
     pub(crate) fn contradicted_commits(&self) -> u64 {
         self.nodes.lock().values().map(Node::contradicted_commits).sum()
+    }
+
+    pub(crate) fn installed(&self) -> Installed {
+        self.site.installed.clone()
     }
 
     /// All node ids.

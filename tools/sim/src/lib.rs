@@ -1,11 +1,11 @@
-//! The simulated cluster: everything from `sql` down as it is, on one thread, from one seed
+//! The simulated cluster: everything from `node` down as it is, on one thread, from one seed
 //! (`docs/reliability.md`).
 //!
 //! ```text
 //!   clients, nemeses, checks          what happens to the cluster, and what must hold
 //!   Cluster of Nodes                  storage in memory that forgets unsynced writes at a crash,
-//!     │                               sql, catalog, txn, shard and meta as in the server
-//!   Network, SimClock                 base::Transport, shard::Outbox, base::Clock
+//!     │                               and the same `node::Node` as in the server
+//!   Network, SimClock                 node::Host, base::Clock
 //!     │
 //!   Executor                          virtual time, tasks in an order drawn from the seed
 //! ```
@@ -30,7 +30,6 @@ mod nemesis;
 mod network;
 mod node;
 mod placement;
-mod plugs;
 mod run;
 mod scenario;
 mod schedules;

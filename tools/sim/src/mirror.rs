@@ -37,11 +37,11 @@ struct Logged {
 }
 record!(Logged { 1: ts, 2: key, 3: value, 4: previous });
 
-/// Runs the jobs of a node.
-pub(crate) async fn serve(client: TxnClient) {
+/// The job runner of a node without SQL.
+pub(crate) fn runner(client: TxnClient) -> Arc<Runner> {
     let runner = Runner::new(client);
     runner.register(KIND, Arc::new(Mirror));
-    runner.run().await;
+    runner
 }
 
 struct Mirror;

@@ -5,36 +5,26 @@
 
 use crate::clients::Clients;
 use base::codec::Needs;
-use base::meta_api::{MetaRequest, NodeCondition};
+use base::meta_api::MetaRequest;
 use base::placement::{
     LOAD_WINDOW_MS, NumberSetting, RANGE_MAX_BYTES, RANGE_MAX_LOAD, REPAIR_AFTER_MS,
 };
-use base::{BoxFuture, NodeId, RangeId, Version};
+use base::{NodeId, RangeId, Version};
+use meta::Roster;
 use meta::placement::{Health, Layout};
-use meta::{MetaService, Roster};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
-use txn::TxnClient;
 
 /// Nodes of the cluster. Each zone but the last has two, so one of the first four may go.
 pub(crate) const NODES: u64 = 5;
 
 /// Time between two rounds of the balancer, and between two looks at what it has done.
-const ROUND: Duration = Duration::from_millis(300);
+pub(crate) const ROUND: Duration = Duration::from_millis(300);
 /// The cluster is at rest when nothing has changed for so many looks.
 const QUIET_ROUNDS: usize = 40;
 
-pub(crate) fn condition(node: NodeId) -> NodeCondition {
-    NodeCondition { zone: node.0.div_ceil(2).to_string(), is_damaged: false }
-}
-
-/// The balancer of one life.
-pub(crate) fn balance(meta: Arc<MetaService>, client: TxnClient) -> BoxFuture<'static, ()> {
-    Box::pin(meta.keep_placement(ROUND, move |step| {
-        let client = client.clone();
-        Box::pin(async move { client.carry_out(step).await })
-    }))
+pub(crate) fn zone(node: NodeId) -> String {
+    node.0.div_ceil(2).to_string()
 }
 
 /// Gives the cluster its settings, which starts the balancer.
@@ -128,5 +118,8 @@ fn is_sound(layout: &Layout) -> bool {
 /// The layout as the leader of meta sees it, if there is one.
 fn layout(clients: &Clients) -> Option<Layout> {
     let cluster = &clients.cluster;
-    cluster.answering().into_iter().find_map(|id| cluster.network.endpoint(id)?.meta.layout().ok())
+    cluster
+        .answering()
+        .into_iter()
+        .find_map(|id| cluster.network.endpoint(id)?.node.meta.as_ref()?.layout().ok())
 }

@@ -62,7 +62,7 @@ impl Clients {
         &self,
         run: impl FnOnce(TxnClient) -> BoxFuture<'static, KvResult<T>>,
     ) -> Option<KvResult<T>> {
-        self.on_some_node(|life| run(life.client.clone())).await
+        self.on_some_node(|life| run(life.node.client.clone())).await
     }
 
     /// The same with all that the node has.
@@ -73,7 +73,8 @@ impl Clients {
         let world = &self.cluster.executor;
 
         // A client of a paused node would only wait until the pause is over.
-        let alive = self.cluster.answering();
+        let mut alive = self.cluster.answering();
+        alive.retain(|id| self.cluster.life(*id).is_some_and(|life| life.is_ready()));
         if alive.is_empty() {
             // Without a pause the caller would try for ever at the same moment: only waiting moves the time.
             world.sleep(Duration::from_millis(100)).await;

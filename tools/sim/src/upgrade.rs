@@ -6,12 +6,11 @@
 //! * Once all nodes have the new program and it was asked for, the new version becomes active.
 
 use crate::clients::Clients;
-use crate::executor::Owner;
-use crate::node::Life;
+use crate::scenario::Theme;
 use base::codec::Needs;
-use base::meta_api::{MetaRequest, MetaResponse};
-use base::{BoxFuture, KvResult, NodeDescriptor, NodeId, Version, Versions};
-use meta::{Roster, Standing, UpgradeHost, Upgrader};
+use base::meta_api::MetaRequest;
+use base::{NodeDescriptor, NodeId, Version, Versions};
+use meta::Roster;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,33 +23,39 @@ const NEW: Version = Version::LATEST;
 /// A node that has joined and was never seen again. Only the new version can remove it.
 const LOST: NodeId = NodeId(9);
 
-/// Time between two rounds of a node's upgrader.
+/// Longest pause between two steps of the operator.
 const ROUND: Duration = Duration::from_secs(1);
 /// Time between two looks of the operator.
 const LOOK: Duration = Duration::from_millis(100);
+
+/// For each node the format of its directory, and the version of its program.
+pub(crate) type Installed = Arc<Mutex<BTreeMap<NodeId, Versions>>>;
+
+/// Those with which a cluster of so many nodes is born.
+pub(crate) fn first_programs(count: u64, theme: Theme) -> Installed {
+    let versions = match theme {
+        Theme::Upgrade => Versions { min: OLD, max: OLD },
+        // The old version keeps the balancer waiting until the faults begin.
+        Theme::Placement => Versions { min: OLD, max: NEW },
+        _ => Versions { min: NEW, max: NEW },
+    };
+    Arc::new(Mutex::new((1..=count).map(|id| (NodeId(id), versions)).collect()))
+}
 
 /// Who upgrades the cluster.
 #[derive(Clone)]
 pub(crate) struct Operator {
     clients: Clients,
-    /// For each node the format of its directory, and the version of its program.
-    installed: Arc<Mutex<BTreeMap<NodeId, Versions>>>,
+    installed: Installed,
     has_asked: Arc<AtomicBool>,
 }
 
 impl Operator {
-    /// Gives all nodes the old program, and waits until meta knows that.
+    /// Waits until meta knows that all nodes have the old program.
     pub(crate) async fn arrive(clients: Clients) -> Operator {
         let (ids, world) = (clients.cluster.ids(), clients.cluster.executor.clone());
-        let installed = ids.iter().map(|id| (*id, Versions { min: OLD, max: OLD })).collect();
-        let operator = Operator {
-            clients,
-            installed: Arc::new(Mutex::new(installed)),
-            has_asked: Arc::default(),
-        };
-        for id in &ids {
-            world.spawn(Owner::OUTSIDE, Box::pin(operator.clone().supervise(*id)));
-        }
+        let operator =
+            Operator { installed: clients.cluster.installed(), clients, has_asked: Arc::default() };
 
         let node = NodeDescriptor { node: LOST, instance: 9, ..NodeDescriptor::default() };
         let is_known = |roster: Roster| {
@@ -62,20 +67,6 @@ impl Operator {
             world.sleep(LOOK).await;
         }
         operator
-    }
-
-    /// Gives each life of a node its upgrader.
-    async fn supervise(self, id: NodeId) {
-        let (cluster, mut last) = (&self.clients.cluster, None);
-        loop {
-            if let Some(life) = cluster.life(id).filter(|life| life.number.get().is_some())
-                && last.replace(life.owner) != Some(life.owner)
-            {
-                let (owner, host) = (life.owner, Host { id, life, operator: self.clone() });
-                cluster.executor.spawn(owner, Box::pin(host.run()));
-            }
-            cluster.executor.sleep(LOOK).await;
-        }
     }
 
     /// Works at random until then.
@@ -166,42 +157,5 @@ impl Operator {
             Box::pin(async move { Roster::read(|request| client.meta(request)).await })
         });
         run.await?.ok()
-    }
-}
-
-/// One life of a node, for its upgrader.
-struct Host {
-    id: NodeId,
-    life: Life,
-    operator: Operator,
-}
-
-impl Host {
-    async fn run(self) {
-        let (mut upgrader, clock) = (Upgrader::new(self.id, None), self.life.client.clock());
-        loop {
-            if upgrader.round(&self, clock.now()).await.is_ok_and(|roster| roster.active == NEW) {
-                self.life.active.store(NEW.0, Ordering::Relaxed);
-                self.operator.check_none_can_go_back("the new version is active");
-            }
-            clock.sleep(ROUND).await;
-        }
-    }
-}
-
-impl UpgradeHost for Host {
-    fn meta(&self, request: MetaRequest) -> BoxFuture<'_, KvResult<MetaResponse>> {
-        Box::pin(self.life.client.meta(request))
-    }
-
-    fn standing(&self) -> Standing {
-        let life = self.life.number.get().copied().unwrap_or_default();
-        let versions = self.operator.installed.lock()[&self.id];
-        Standing { life, versions, certificate: None, is_exposed: false }
-    }
-
-    fn raise_min(&self, version: Version) -> KvResult<()> {
-        self.operator.installed.lock().entry(self.id).and_modify(|own| own.min = version);
-        Ok(())
     }
 }

@@ -37,11 +37,12 @@ enum Stage {
 
 impl MetaService {
     /// Repairs, splits and balances whenever this process leads, in a round `every` so often. `carry_out`
-    /// takes a step of a range, and answers false if there was nothing to do.
+    /// takes a step of a range, and answers false if there was nothing to do. `report` hears of each round and step.
     pub async fn keep_placement(
         self: Arc<Self>,
         every: Duration,
         carry_out: impl Fn(Step) -> BoxFuture<'static, KvResult<bool>>,
+        report: impl Fn(KvResult<()>),
     ) {
         let mut steps: BTreeMap<RangeId, (Step, Stage)> = BTreeMap::new();
         let mut running = FuturesUnordered::new();
@@ -62,6 +63,8 @@ impl MetaService {
                 running.push(async move { (work.await, step, reason) });
             }
 
+            report(Ok(()));
+
             let mut next = self.clock.now() + idle.min(IDLE_MAX).max(every);
             while self.clock.now() < next {
                 let pause = self.clock.sleep(next.since(self.clock.now()));
@@ -79,6 +82,7 @@ impl MetaService {
                     Ok(true) => Stage::Done { until: self.clock.now() + REST },
                     _ => Stage::Failed { until: self.clock.now() + REST_AFTER_FAILURE },
                 };
+                report(outcome.clone().map(drop));
                 self.record(&step, reason, outcome).await;
                 steps.insert(step.range, (step, stage));
                 next = next.min(self.clock.now() + HASTE);

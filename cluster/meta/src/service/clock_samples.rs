@@ -18,14 +18,16 @@ const TOLERANCE: u64 = 1_000;
 const SAMPLES_MAX: usize = 1_000;
 
 impl MetaService {
-    /// Keeps the samples up to date whenever this process leads. Never returns.
-    pub async fn keep_clock_samples(self: Arc<Self>) {
+    /// Keeps the samples up to date whenever this process leads. Reports each round, and never returns.
+    pub async fn keep_clock_samples(self: Arc<Self>, report: impl Fn(KvResult<()>)) {
         loop {
             self.clock.sleep(EVERY).await;
-            if let Ok(term) = self.group.lead(self.clock.now()) {
-                // After a failure the next round or the next leader does it.
-                let _ = self.record_clocks(term).await;
-            }
+            // After a failure the next round or the next leader does it.
+            let outcome = match self.group.lead(self.clock.now()) {
+                Ok(term) => self.record_clocks(term).await,
+                Err(_) => Ok(()),
+            };
+            report(outcome);
         }
     }
 

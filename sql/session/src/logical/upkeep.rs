@@ -4,29 +4,14 @@ use crate::state::engine::Engine;
 use base::Version;
 use jobs::{JobResult, protection};
 use replication::slot::{self, SessionId, Slot};
-use std::sync::Arc;
-use std::time::Duration;
-
-/// Time between two rounds.
-const EVERY: Duration = Duration::from_secs(10);
 
 impl Engine {
-    /// Runs the jobs of this node, and looks after slots. Never returns.
-    pub async fn run_jobs(self: Arc<Self>) {
-        let upkeep = async {
-            loop {
-                self.clock().sleep(EVERY).await;
-                if self.client().active_version() >= Version::FEED
-                    && let Err(error) = self.clear_abandoned().await
-                {
-                    tracing::debug!(%error, "abandoned slots stay for now");
-                }
-            }
-        };
-        futures::future::join(self.jobs().clone().run(), upkeep).await;
-    }
+    /// One round, for a background loop of the node.
+    pub async fn clear_abandoned_slots(&self) -> JobResult<()> {
+        if self.client().active_version() < Version::FEED {
+            return Ok(());
+        }
 
-    async fn clear_abandoned(&self) -> JobResult<()> {
         let client = self.client();
         for slot in slot::list(client).await? {
             if self.is_abandoned(&slot).await? {

@@ -46,6 +46,7 @@ pub enum Question {
     Requests,
     /// Whether a session of the database exports this snapshot.
     Exports(Needs<{ Version::INTEGRITY.0 }>, Oid, Timestamp),
+    Loops(Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// A node's part.
@@ -62,6 +63,16 @@ pub enum Answer {
     /// The reads and writes that each replica has served.
     Requests(Vec<(RangeId, u64, u64)>),
     Exported(Needs<{ Version::INTEGRITY.0 }>),
+    Loops(Needs<{ Version::INTEGRITY.0 }>, Vec<LoopStatus>),
+}
+
+/// How a background loop has fared since its process started. Times are milliseconds since 1970.
+#[derive(Clone, Debug, Default, Encode, Decode)]
+pub struct LoopStatus {
+    pub name: String,
+    pub last_success: Option<u64>,
+    pub last_error: Option<(u64, String)>,
+    pub panics: u64,
 }
 
 /// A node's load in some seconds.
@@ -88,7 +99,7 @@ pub trait Nodes: Send + Sync {
 }
 
 impl Engine {
-    /// Without nodes to ask, as in the simulator, only this one answers.
+    /// Without nodes to ask, only this one answers.
     pub async fn ask(&self, question: Question) -> Vec<(NodeId, Option<Answer>)> {
         match self.nodes.get() {
             Some(nodes) => nodes.ask(question).await,
@@ -125,8 +136,11 @@ impl Engine {
             Question::ResetStatements(role, database, id) => {
                 self.statement_statistics.reset((role, database, id))
             }
-            Question::Sizes(_) | Question::Samples | Question::Requests | Question::Exports(..) => {
-            }
+            Question::Sizes(_)
+            | Question::Samples
+            | Question::Requests
+            | Question::Exports(..)
+            | Question::Loops(_) => {}
         }
         Answer::Done
     }

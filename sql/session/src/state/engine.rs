@@ -123,7 +123,6 @@ impl Engine {
         opened.map_err(|error| errors::from_catalog(error, &self.catalog.current()))?;
         fence::release_of_earlier_life(self).await?;
         advisory::release_of_earlier_life(self).await?;
-        self.catalog.sweeper().wake();
 
         // That life may have ended between a commit and its announcement.
         let catalog = self.catalog.clone();
@@ -136,8 +135,8 @@ impl Engine {
     }
 
     /// Renews the lease of the process until that ends. Without one the engine serves no statement.
-    pub async fn keep_lease(self: Arc<Self>) {
-        self.catalog.keep_lease(|| advisory::end_revoked_sessions(&self)).await;
+    pub async fn keep_lease(self: Arc<Self>, report: impl Fn(Result<(), catalog::CatalogError>)) {
+        self.catalog.keep_lease(|| advisory::end_revoked_sessions(&self), report).await;
     }
 
     /// What is kept of a role's password, while it counts.

@@ -8,10 +8,8 @@
 //! ```
 //!
 //! The queue is an ordinary table: what was committed is not lost with the process that has committed
-//! it. A process reads it when another one says that there is news, and every [`LOOK_EVERY`] in case
+//! it. A process reads it when another one says that there is news, and every second in case
 //! that message was lost.
-//!
-//! [`LOOK_EVERY`]: listeners::LOOK_EVERY
 
 use super::cancel::CancelToken;
 use super::engine::Engine;
@@ -26,9 +24,7 @@ use sqlparser::ast::Statement;
 use std::collections::{BTreeMap, VecDeque};
 use std::future::poll_fn;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
-use std::time::Duration;
 use txn::{Isolation, Txn};
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -188,7 +184,8 @@ pub(crate) async fn after_commit(shared: &Arc<SessionState>, is_read_only: bool)
 
     // Sessions of other processes may listen, too.
     shared.engine.listeners().tell_others(&shared.engine);
-    shared.engine.deliver_notifications().await;
+    // After an error the node's background loop delivers them.
+    let _ = shared.engine.deliver_notifications().await;
 }
 
 /// The transaction is undone, and what it has said with it.
@@ -289,15 +286,10 @@ impl Arrived {
 
 // The sessions of a process that listen, and how far the process has read the queue for them.
 
-/// How often a process with listeners looks into the queue without being told.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
-
 /// One per process.
 #[derive(Default)]
 pub(crate) struct Listeners {
     sessions: Mutex<BTreeMap<u64, Listener>>,
-    /// [`look_regularly`] runs. Changed while `sessions` is locked.
-    is_looking: AtomicBool,
     /// Number of the first batch that was not read yet. Locked while the queue is read.
     next: futures::lock::Mutex<u64>,
 }
@@ -330,28 +322,13 @@ impl Listeners {
 
         let (database, inbox) = (shared.database, shared.inbox.clone());
         let listener = Listener { database, inbox, cancel: shared.cancel.clone() };
-        let mut sessions = self.sessions.lock();
-        sessions.insert(shared.session_id, listener);
-
-        // One task looks into the queue for all sessions.
-        if !self.is_looking.swap(true, Ordering::AcqRel) {
-            engine.clock().spawn(Box::pin(look_regularly(engine.clone())));
-        }
+        self.sessions.lock().insert(shared.session_id, listener);
         Ok(())
     }
 
     /// A session listens no more.
     pub(crate) fn remove(&self, session: u64) {
         self.sessions.lock().remove(&session);
-    }
-
-    /// True when no session listens: the next one that does begins to look again.
-    fn stop_looking(&self) -> bool {
-        let sessions = self.sessions.lock();
-        if sessions.is_empty() {
-            self.is_looking.store(false, Ordering::Release);
-        }
-        sessions.is_empty()
     }
 
     /// Tells the other processes that there is news, without waiting for them.
@@ -385,26 +362,16 @@ impl Listeners {
 }
 
 impl Engine {
-    /// Gives the sessions of this process the notifications that they do not have yet. The server calls
-    /// it when another process has told that there are some.
-    pub async fn deliver_notifications(&self) {
+    /// Gives the sessions of this process the notifications that they do not have yet. The node calls
+    /// it regularly, and when another process has told that there are some.
+    pub async fn deliver_notifications(&self) -> Result<(), CatalogError> {
         let listeners = self.listeners();
 
         // Without listeners there is no reason to read the queue.
         if listeners.sessions.lock().is_empty() {
-            return;
+            return Ok(());
         }
         let mut next = listeners.next.lock().await;
-        if let Err(error) = listeners.read(self, &mut next).await {
-            tracing::debug!(%error, "notifications could not be read; they will be with the next look");
-        }
-    }
-}
-
-/// Looks into the queue until no session listens any more.
-async fn look_regularly(engine: Arc<Engine>) {
-    while !engine.listeners().stop_looking() {
-        engine.clock().sleep(LOOK_EVERY).await;
-        engine.deliver_notifications().await;
+        listeners.read(self, &mut next).await
     }
 }

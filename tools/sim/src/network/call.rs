@@ -49,7 +49,9 @@ impl Network {
             0 => limits::DEFAULT_TIMEOUT,
             ms => Duration::from_millis(ms) + limits::ANSWER_GRACE,
         };
-        self.call((from, to), request, timeout, |endpoint, request| endpoint.store.execute(request))
+        self.call((from, to), request, timeout, |endpoint, request| {
+            endpoint.node.serve_range(request)
+        })
     }
 
     /// A request that the network keeps until it is released, maybe long after its sender has given up.
@@ -64,7 +66,7 @@ impl Network {
             let _ = released.await;
             let Some(endpoint) = network.endpoint(to) else { return };
             let owner = endpoint.owner;
-            let work = async move { drop(answer.send(endpoint.store.execute(request).await)) };
+            let work = async move { drop(answer.send(endpoint.node.serve_range(request).await)) };
             network.executor.spawn(owner, Box::pin(work));
         };
         self.executor.spawn(Owner::OUTSIDE, Box::pin(deliver));
@@ -79,8 +81,7 @@ impl Network {
         request: MetaRequest,
     ) -> BoxFuture<'static, KvResult<MetaResponse>> {
         self.call((from, to), request, META_TIMEOUT, |endpoint, request| {
-            let meta = endpoint.meta.clone();
-            Box::pin(async move { meta.execute(request).await })
+            endpoint.node.serve_meta(request)
         })
     }
 

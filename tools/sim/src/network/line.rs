@@ -85,6 +85,13 @@ impl Network {
             self.executor.sleep(KNOCK).await;
         };
 
+        // As in the server, the groups of a process that has exited elect new leaders at once.
+        if found == Found::Refusal
+            && let Some(own) = self.endpoint(from)
+        {
+            own.node.raft.node_exited(to);
+        }
+
         let waiting = {
             let mut state = self.state.lock();
 

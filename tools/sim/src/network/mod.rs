@@ -17,12 +17,8 @@ use base::codec::to_message;
 use base::peer_api::PeerMessage;
 use base::{NodeId, limits};
 use calls::Calls;
-use catalog::Catalog;
 use line::Line;
-use meta::MetaService;
 use parking_lot::Mutex;
-use shard::Store;
-use shard::raft::RaftHandle;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,11 +27,7 @@ use std::time::Duration;
 #[derive(Clone)]
 pub(crate) struct Endpoint {
     pub(crate) owner: Owner,
-    pub(crate) store: Arc<Store>,
-    pub(crate) meta: Arc<MetaService>,
-    pub(crate) raft: RaftHandle,
-    /// `None` in a world without SQL.
-    pub(crate) catalog: Option<Arc<Catalog>>,
+    pub(crate) node: Arc<node::Node>,
 }
 
 /// How bad the network is.
@@ -200,7 +192,7 @@ impl Network {
             }
             if let Some(endpoint) = network.endpoint(to) {
                 network.executor.detail(|| format!("{from} -> {to} raft x{}", messages.len()));
-                endpoint.raft.receive(from, messages);
+                endpoint.node.raft.receive(from, messages);
             }
         });
     }

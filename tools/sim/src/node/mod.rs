@@ -1,6 +1,8 @@
 //! One node: its disk outlives it, everything else is built anew in every life.
 
+mod host;
 mod life;
+mod transport;
 
 pub use life::Life;
 
@@ -10,22 +12,22 @@ use crate::executor::{Executor, Owner};
 use crate::limits::Limits;
 use crate::network::{Endpoint, Network};
 use crate::placement;
-use crate::plugs::{FromTxn, NoTempSpace, SimBroadcast, SimOutbox, SimTransport};
 use crate::scenario::{Scenario, Theme};
+use crate::upgrade::Installed;
 use crate::workload::statements::backups::Place;
 use base::zoo::Bug;
-use base::{Clock, ClusterId, NodeId, RangeDescriptor, RangeId, Version};
-use executor::pushdown::FragmentHost;
-use life::{beat, collect, drive};
-use meta::{MetaConfig, MetaMachine, MetaService};
+use base::{Clock, ClusterId, NodeDescriptor, NodeId};
+use executor::spill::TempSpace;
+use host::{NoTempSpace, SimHost};
+use life::drive;
+use meta::MetaConfig;
+use node::{Intervals, NodeConfig, NodeEnv, PanicPolicy, Supervisor};
 use rand::Rng;
-use shard::raft::{Applier, RaftHandle, RaftLoop, RaftNotify};
-use shard::{Store, StoreEnv};
-use std::sync::atomic::{AtomicI64, AtomicU8, Ordering};
-use std::sync::{Arc, OnceLock};
+use shard::raft::{Applier, RaftLoop, RaftNotify};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 use storage::{Engine, MemDisk};
-use txn::{TxnClient, TxnEnv};
 
 /// How long a round of the Raft loop usually takes, at most.
 const RAFT_TIME: Duration = Duration::from_micros(400);
@@ -36,7 +38,7 @@ pub struct Node {
     disk: MemDisk,
     wall_offset_millis: Arc<AtomicI64>,
     life: Option<Life>,
-    /// Those of its earlier lives: see [`TxnClient::contradicted_commits`].
+    /// Those of its earlier lives: see [`txn::TxnClient::contradicted_commits`].
     contradicted_commits: u64,
 }
 
@@ -51,6 +53,7 @@ pub(crate) struct Site {
     pub(crate) scenario: Scenario,
     pub(crate) theme: Theme,
     pub(crate) backups: Arc<Place>,
+    pub(crate) installed: Installed,
     /// Told when a life ends by itself: its disk failed.
     pub(crate) on_failure: Arc<dyn Fn(NodeId, Owner) + Send + Sync>,
 }
@@ -71,13 +74,14 @@ impl Node {
 
     /// How often the record of a transaction has contradicted what a client of this node was told.
     pub(crate) fn contradicted_commits(&self) -> u64 {
-        self.contradicted_commits + self.life().map_or(0, |life| life.client.contradicted_commits())
+        self.contradicted_commits
+            + self.life().map_or(0, |life| life.node.client.contradicted_commits())
     }
 
     /// Ends the life; unsynced writes are lost, but for the first few of them.
     pub(crate) fn crash(&mut self, site: &Site) {
         let Some(life) = self.life.take() else { return };
-        self.contradicted_commits += life.client.contradicted_commits();
+        self.contradicted_commits += life.node.client.contradicted_commits();
         site.network.unplug(self.id);
         site.executor.kill(life.owner);
         let unsynced = self.disk.unsynced();
@@ -112,81 +116,61 @@ impl Node {
         let owner = site.executor.new_owner();
 
         let clock = self.new_clock(site, owner);
-        let transport = self.new_transport(site);
-        let client = new_client(site, transport.clone(), clock.clone());
-
-        // The disk outlives the process, and the engine finds what earlier lives have synced.
-        let engine = Engine::in_memory(self.disk.clone());
-        let store = Store::new(StoreEnv {
-            engine: engine.clone(),
-            node: self.id,
+        let (raft_bell, apply_bell) = (Bell::default(), Bell::default());
+        let env = NodeEnv {
+            config: self.config(site),
             clock: clock.clone(),
-            oracle: Arc::new(FromTxn(client.clone())),
-            peers: transport.clone(),
-            router: Arc::new(FromTxn(client.clone())),
-            coordinator: Arc::new(FromTxn(client.clone())),
-            pushdown: Arc::new(FragmentHost),
-            config: match site.theme {
+            // The disk outlives the process, and the engine finds what earlier lives have synced.
+            disk: Engine::in_memory(self.disk.clone()),
+            temp: site.scenario.has_sql().then(|| Arc::new(NoTempSpace) as Arc<dyn TempSpace>),
+            notify: notify(&raft_bell, &apply_bell),
+            supervisor: Supervisor::new(clock.clone(), PanicPolicy::Propagate),
+        };
+
+        let host = Arc::new(SimHost { id: self.id, site: site.clone() });
+        let (node, raft_loop, applier) =
+            node::Node::assemble(host, env).expect("the node starts from what it has written");
+        if let Some(engine) = &node.engine {
+            engine.set_stores(site.backups.clone());
+        }
+
+        // From here on other nodes reach it.
+        site.network.plug(self.id, Endpoint { owner, node: node.clone() });
+        let life = Life { owner, node, is_ready: Arc::default() };
+        self.spawn_loops(site, &life, raft_loop, applier, (raft_bell, apply_bell), clock);
+        self.life = Some(life);
+    }
+
+    fn config(&self, site: &Site) -> NodeConfig {
+        let id = self.id;
+        let descriptor = NodeDescriptor {
+            node: id,
+            instance: u128::from(id.0),
+            rpc_addr: format!("{id}:1"),
+            is_shard: true,
+            is_meta: site.theme == Theme::Placement || site.members.contains(&id),
+            is_proxy: true,
+            ..NodeDescriptor::default()
+        };
+
+        NodeConfig {
+            descriptor,
+            founders: site.members.clone(),
+            zone: placement::zone(id),
+            intervals: intervals(site.theme),
+            txn: site.limits.txn(),
+            store: match site.theme {
                 Theme::Spills => {
                     shard::StoreConfig { intents_counted_max: 2, ..site.limits.store() }
                 }
                 _ => site.limits.store(),
             },
-        });
-
-        let (raft_bell, apply_bell) = (Bell::default(), Bell::default());
-        let opened = shard::raft::open(
-            engine.clone(),
-            store.clone(),
-            clock.now(),
-            site.limits.raft(self.id, site.executor.random(|rng| rng.random())),
-            Arc::new(SimOutbox { node: self.id, network: site.network.clone() }),
-            notify(&raft_bell, &apply_bell),
-        );
-        let (raft, raft_loop, applier) = opened.expect("the node starts from what it has written");
-
-        let meta = self.start_meta(site, &raft, clock.clone());
-
-        raft.bootstrap(RangeDescriptor::first(&site.members));
-        // Set once: both were made just now.
-        let _ = transport.store.set(Arc::downgrade(&store));
-        let _ = transport.meta.set(meta.clone());
-
-        if site.theme == Theme::Placement {
-            site.executor.spawn(owner, placement::balance(meta.clone(), client.clone()));
+            raft: site.limits.raft(id, site.executor.random(|rng| rng.random())),
+            meta: MetaConfig {
+                gc_retention: site.limits.gc_retention,
+                ..MetaConfig::new(ClusterId(1))
+            },
         }
-
-        if site.theme == Theme::Jobs {
-            site.executor.spawn(owner, Box::pin(meta.clone().keep_clock_samples()));
-        }
-
-        // From here on other nodes reach it.
-        let sql = site.scenario.has_sql().then(|| self.new_sql_engine(site, &client));
-        let catalog = sql.as_ref().map(|sql| sql.catalog().clone());
-        site.network.plug(self.id, Endpoint { owner, store: store.clone(), meta, raft, catalog });
-        let (is_open, number) = (Arc::default(), Arc::default());
-        let life = Life {
-            owner,
-            client,
-            engine,
-            store,
-            sql,
-            is_open,
-            number,
-            active: transport.active.clone(),
-        };
-        self.spawn_loops(site, &life, raft_loop, applier, (raft_bell, apply_bell), clock);
-        self.life = Some(life);
-    }
-
-    fn new_sql_engine(&self, site: &Site, client: &TxnClient) -> Arc<sql::Engine> {
-        sql::Engine::new(sql::EngineEnv {
-            client: client.clone(),
-            clock: client.clock().clone(),
-            node: self.id,
-            broadcast: Arc::new(SimBroadcast { node: self.id, network: site.network.clone() }),
-            temp: Arc::new(NoTempSpace),
-        })
     }
 
     fn new_clock(&self, site: &Site, owner: Owner) -> Arc<dyn Clock> {
@@ -200,42 +184,6 @@ impl Node {
             mono_start,
             self.wall_offset_millis.clone(),
         ))
-    }
-
-    fn new_transport(&self, site: &Site) -> Arc<SimTransport> {
-        Arc::new(SimTransport {
-            node: self.id,
-            members: match site.theme {
-                Theme::Placement => (1..=placement::NODES).map(NodeId).collect(),
-                _ => site.members.clone(),
-            },
-            active: Arc::new(AtomicU8::new(match site.theme {
-                Theme::Upgrade => Version::FIRST.0,
-                _ => Version::LATEST.0,
-            })),
-            network: site.network.clone(),
-            // The store and the meta service need the transport themselves, so they come later.
-            store: OnceLock::new(),
-            meta: OnceLock::new(),
-        })
-    }
-
-    fn start_meta(
-        &self,
-        site: &Site,
-        raft: &RaftHandle,
-        clock: Arc<dyn Clock>,
-    ) -> Arc<MetaService> {
-        let meta_group = RangeDescriptor::bootstrap(RangeId::META, &site.members);
-        let machine = MetaMachine::new();
-        let view = machine.view();
-        let group = raft.add_state_machine(RangeId::META, meta_group, Box::new(machine));
-        let meta_config = MetaConfig {
-            gc_retention: site.limits.gc_retention,
-            // The first leader of meta gives its own proposal to the cluster as its id.
-            ..MetaConfig::new(ClusterId(u128::from(self.id.0)))
-        };
-        MetaService::new(group, view, clock, meta_config)
     }
 
     fn spawn_loops(
@@ -279,18 +227,25 @@ impl Node {
             poll,
         )));
 
-        spawn(Box::pin(beat(self.id, life.clone(), site.clone())));
-        spawn(Box::pin(collect(life.clone(), self.id, site.executor.clone())));
+        spawn(Box::pin(life.clone().start(site.theme)));
     }
 }
 
-fn new_client(site: &Site, transport: Arc<SimTransport>, clock: Arc<dyn Clock>) -> TxnClient {
-    TxnClient::new(TxnEnv {
-        transport,
-        clock,
-        pushdown: Arc::new(FragmentHost),
-        config: site.limits.txn(),
-    })
+/// Loops that a theme is not about run seldom, which keeps seeds cheap.
+fn intervals(theme: Theme) -> Intervals {
+    let (usual, seldom) = (Intervals::default(), Duration::from_secs(10));
+    Intervals {
+        first_heartbeats: Duration::from_millis(500),
+        roster: if matches!(theme, Theme::Upgrade | Theme::Placement) {
+            usual.roster
+        } else {
+            seldom
+        },
+        gc: (Duration::from_secs(3), Duration::from_secs(3)),
+        idle_jobs: if theme == Theme::Jobs { usual.idle_jobs } else { seldom },
+        placement: (theme == Theme::Placement).then_some(placement::ROUND),
+        upgrade_delay: None,
+    }
 }
 
 fn notify(raft: &Bell, apply: &Bell) -> RaftNotify {

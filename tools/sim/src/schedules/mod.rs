@@ -4,6 +4,7 @@ mod commits;
 mod leaders;
 mod leases;
 mod locks;
+mod nodes;
 mod script;
 
 use crate::scenario::Scenario;
@@ -42,9 +43,12 @@ macro_rules! schedules {
 /// All of them.
 pub const SCHEDULES: &[Schedule] = schedules! {
     Schema: [
+        nodes::panic_in_every_loop => None,
+        nodes::deadlock_across_nodes => None,
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
     ]
     Mixed: [
+        nodes::start_through_an_outage => None,
         leases::commit_after_revocation => Some(Bug::DeadlineIgnored),
         leases::commit_after_revocation => Some(Bug::EarlyRevocation),
         leases::commit_after_its_caller_left => Some(Bug::UnknownOutcomeNotAwaited),

@@ -12,7 +12,7 @@ use base::api::RangeOp;
 use base::api::admin::{MergeRequest, MergeStep, TransferLeaderRequest};
 use base::api::lock::{LockStrength, LockWait};
 use base::codec::Needs;
-use base::{BoxFuture, Key, KvResult, NodeId, RangeDescriptor, Version};
+use base::{BoxFuture, Key, KvResult, NodeId, RangeDescriptor};
 use futures::channel::oneshot;
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -87,19 +87,18 @@ impl Script {
 
     async fn set_up(&self) {
         // What a node begins before it has joined counts as left over from an earlier life.
-        let has_joined = |id| self.cluster.life(id).is_some_and(|life| life.number.get().is_some());
+        let has_joined = |id| self.cluster.life(id).is_some_and(|life| life.is_ready());
         while !self.cluster.ids().into_iter().all(has_joined) {
             self.sleep(100).await;
         }
 
         self.write(1, 0).await;
         self.write(2, 0).await;
-        self.client(PROXY).meta(meta::Roster::activate(Version::LATEST)).await.expect("a version");
         self.lead(1, 1).await;
     }
 
     pub(super) fn client(&self, node: u64) -> TxnClient {
-        self.cluster.life(NodeId(node)).expect("a running node").client
+        self.cluster.life(NodeId(node)).expect("a running node").node.client.clone()
     }
 
     pub(super) fn begin(&self, node: u64) -> Txn {

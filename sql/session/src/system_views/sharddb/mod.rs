@@ -1,5 +1,6 @@
 //! The cluster's own relations.
 
+mod background_loops;
 mod events;
 mod jobs;
 mod nodes;
@@ -27,10 +28,12 @@ min_ms:701 max_ms:701 mean_ms:701 stddev_ms:701 evictions:20 mean_round_trips:70
 sharddb samples 13107 v 0 0 node_id:20 time:1184 seconds:701 statements:20 errors:20 median_ms:701 p99_ms:701 \
 processor_seconds:701 connections:20 memory_bytes:20 disk_bytes:20 free_bytes:20
 sharddb range_requests 13108 v 0 0 range_id:20 node_id:20 reads:20 writes:20
-sharddb waits 13109 v 0 0 pid:23 node_id:20 blocked_by:1007";
+sharddb waits 13109 v 0 0 pid:23 node_id:20 blocked_by:1007
+sharddb background_loops 13110 v 0 0 node_id:20 name:25 last_success:1184 last_error_time:1184 last_error:25 panics:20";
 
 /// The relations that have rows.
 pub(super) const SOURCES: &[&dyn Source] = &[
+    &background_loops::SOURCE,
     &events::SOURCE,
     &jobs::SOURCE,
     &nodes::SOURCE,

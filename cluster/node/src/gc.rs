@@ -1,18 +1,12 @@
 //! Garbage collection: removes versions that no snapshot needs, range by range. Each node does this
 //! for the ranges that it leads.
 
-use base::{Clock, Timestamp};
+use crate::{Node, Reporter};
+use base::Timestamp;
 use shard::Collection;
-use shard::Store;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use txn::TxnClient;
-
-/// Shortest and longest time between two rounds. Between these limits it is half of the retention
-/// time, so a version stays at most that much longer than it must.
-const INTERVAL_MIN: Duration = Duration::from_secs(1);
-const INTERVAL_MAX: Duration = Duration::from_secs(30);
 
 /// The limits of garbage collection, as meta tells them with every heartbeat: the timestamp below
 /// which no process reads, and the time for which versions are kept.
@@ -42,38 +36,50 @@ impl GcWatermark {
         Timestamp(self.drawn.load(Ordering::Acquire))
     }
 
-    /// The time between two rounds.
-    fn interval(&self) -> Duration {
+    /// The time between two rounds: half of the retention, so a version stays at most that much longer than it must.
+    fn interval(&self, (min, max): (Duration, Duration)) -> Duration {
         let retention = Duration::from_millis(self.retention_ms.load(Ordering::Acquire));
-        (retention / 2).clamp(INTERVAL_MIN, INTERVAL_MAX)
+        (retention / 2).clamp(min, max)
     }
 }
 
 /// Runs garbage collection until the process ends.
-pub(crate) async fn collect(
-    store: Arc<Store>,
-    client: TxnClient,
-    clock: Arc<dyn Clock>,
-    watermark: Arc<GcWatermark>,
-) {
+pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
     loop {
-        pause(&*clock, &watermark).await;
-        let safe_point = watermark.safe_point();
-        for Collection { range, spans } in store.take_garbage(safe_point) {
-            if let Err(error) = client.collect_spans(range, &spans, safe_point).await {
-                tracing::debug!(%error, %range, "garbage collection");
-                store.return_garbage(range);
+        pause(&node).await;
+
+        let (safe_point, mut outcome) = (node.watermark.safe_point(), Ok(()));
+        let mut due = Due { node: &node, collections: node.store.take_garbage(safe_point) };
+        while let Some(Collection { range, spans }) = due.collections.last() {
+            if let Err(error) = node.client.collect_spans(*range, spans, safe_point).await {
+                node.store.return_garbage(*range);
+                outcome = Err(format!("{range}: {error}"));
             }
+            due.collections.pop();
+        }
+        reporter.report(outcome);
+    }
+}
+
+/// The rest of a round. After a panic it goes back to the store, which would not name these ranges again.
+struct Due<'a> {
+    node: &'a Node,
+    collections: Vec<Collection>,
+}
+
+impl Drop for Due<'_> {
+    fn drop(&mut self) {
+        for collection in &self.collections {
+            self.node.store.return_garbage(collection.range);
         }
     }
 }
 
-/// Waits for the next round. It looks at the interval every second, as the retention setting may
-/// change.
-async fn pause(clock: &dyn Clock, watermark: &GcWatermark) {
-    let begun = clock.now();
-    while clock.now().since(begun) < watermark.interval() {
-        clock.sleep(INTERVAL_MIN).await;
+/// Waits for the next round, in steps, as the retention setting may change.
+async fn pause(node: &Node) {
+    let (begun, limits) = (node.clock.now(), node.intervals.gc);
+    while node.clock.now().since(begun) < node.watermark.interval(limits) {
+        node.clock.sleep(limits.0).await;
     }
 }
 
@@ -86,7 +92,7 @@ mod tests {
         let watermark = GcWatermark::default();
         let interval = |ms| {
             watermark.update(Timestamp::ZERO, Timestamp::ZERO, ms);
-            watermark.interval()
+            watermark.interval(crate::Intervals::default().gc)
         };
         assert_eq!(interval(0), Duration::from_secs(1));
         assert_eq!(interval(10_000), Duration::from_secs(5));

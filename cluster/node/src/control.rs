@@ -6,7 +6,7 @@ use bincode::{Decode, Encode};
 
 /// A request between two processes that is neither for a range nor for meta.
 #[derive(Clone, Debug, Encode, Decode)]
-pub(crate) enum ControlRequest {
+pub enum ControlRequest {
     /// Asks which cluster a process belongs to. Sent by a process that looks for its own.
     Hello,
     /// An initial member asks the founder for its id. `instance` identifies its data directory: an
@@ -49,7 +49,7 @@ pub(crate) enum ControlRequest {
 impl ControlRequest {
     /// True for the requests of a process that belongs to no cluster yet. All others need the
     /// cluster's id, so that a caller with a wrong address cannot change another cluster.
-    pub(crate) fn is_allowed_before_joining(&self) -> bool {
+    pub fn is_allowed_before_joining(&self) -> bool {
         match self {
             ControlRequest::Hello | ControlRequest::Claim { .. } => true,
             ControlRequest::Join { node } => node.node == NodeId(0),
@@ -60,7 +60,7 @@ impl ControlRequest {
 
 /// The answer to a control request.
 #[derive(Clone, Debug, Encode, Decode)]
-pub(crate) enum ControlResponse {
+pub enum ControlResponse {
     /// The cluster this process belongs to, if any, and the addresses it knows.
     Hello {
         cluster: Option<ClusterId>,
@@ -102,7 +102,7 @@ pub(crate) enum ControlResponse {
 
 /// One of the nodes with which a cluster began.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct Member {
+pub struct Member {
     /// Its id.
     pub node: NodeId,
     /// Its advertised address.
@@ -111,7 +111,7 @@ pub(crate) struct Member {
 
 /// The identity of a process. It is written to the data directory once and never changes.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct Identity {
+pub struct Identity {
     /// Its cluster.
     pub cluster: ClusterId,
     /// Its id in it.
@@ -122,7 +122,7 @@ pub(crate) struct Identity {
 
 impl Identity {
     /// The ids of the initial members.
-    pub(crate) fn member_ids(&self) -> Vec<NodeId> {
+    pub fn member_ids(&self) -> Vec<NodeId> {
         self.members.iter().map(|m| m.node).collect()
     }
 }

@@ -1,24 +1,17 @@
 //! Heartbeats to meta. The answers bring news for this node: the other nodes and their restarts,
 //! and the limits of garbage collection.
 
-use super::access::Access;
-use super::gc::GcWatermark;
-use super::peers::Peers;
+use crate::{Node, Reporter};
 use base::codec::Since;
-use base::meta_api::Traffic;
 use base::meta_api::{
-    LEASE_DURATION, MetaRequest, MetaResponse, NodeCondition, NodeHeartbeat, NodeStatus,
+    LEASE_DURATION, MetaRequest, MetaResponse, NodeCondition, NodeHeartbeat, NodeStatus, Traffic,
 };
-use base::{Clock, MonoTime, NodeId, Version};
-use shard::Store;
+use base::{KvError, KvResult, MonoTime, NodeId, Version};
 use shard::Survey;
-use shard::raft::RaftHandle;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use storage::Engine as Disk;
-use txn::TxnClient;
 
 /// Time between two heartbeats.
 const INTERVAL: Duration = Duration::from_millis(1000);
@@ -26,27 +19,8 @@ const INTERVAL: Duration = Duration::from_millis(1000);
 /// Interval of the checks whether this node has started to lead a range.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// Time between two heartbeats just after the start, when other nodes wait to hear which ranges
-/// this one leads.
-const INTERVAL_AT_START: Duration = Duration::from_millis(20);
-
-/// Number of heartbeats at that interval.
-const ROUNDS_AT_START: u64 = 100;
-
-/// Sends the heartbeats of this node.
-pub(crate) struct HeartbeatSender {
-    pub(crate) node: NodeId,
-    pub(crate) client: TxnClient,
-    pub(crate) store: Arc<Store>,
-    pub(crate) raft: RaftHandle,
-    pub(crate) disk: Disk,
-    pub(crate) peers: Arc<Peers>,
-    pub(crate) access: Arc<Access>,
-    pub(crate) zone: String,
-    pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) watermark: Arc<GcWatermark>,
-    pub(crate) meta_contact: Arc<MetaContact>,
-}
+/// For so long after the start heartbeats come more often.
+const START: Duration = Duration::from_secs(2);
 
 /// Knowledge that is kept from one heartbeat to the next.
 #[derive(Default)]
@@ -69,32 +43,37 @@ impl MetaContact {
     }
 
     /// True if meta has answered recently.
-    pub(crate) fn is_recent(&self, now: MonoTime) -> bool {
+    fn is_recent(&self, now: MonoTime) -> bool {
         let last = self.0.load(Ordering::Acquire);
         last > 0 && now.since(MonoTime(last)) < LEASE_DURATION
     }
 }
 
-impl HeartbeatSender {
-    /// Sends heartbeats until the process ends.
-    pub(crate) async fn run(self) {
-        let mut memory = Memory::default();
-        for round in 0u64.. {
-            let begun = self.clock.now();
-            self.send(&mut memory).await;
+/// Sends heartbeats until the process ends.
+pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
+    let (mut memory, started) = (Memory::default(), node.clock.now());
+    loop {
+        let begun = node.clock.now();
+        reporter.report(node.send_heartbeat(&mut memory).await);
 
-            if round < ROUNDS_AT_START {
-                self.clock.sleep(INTERVAL_AT_START).await;
-            } else if self.clock.now().since(begun) < INTERVAL {
-                // A heartbeat that took longer than this is followed by the next one at once.
-                self.pause().await;
-            }
+        if begun.since(started) < START {
+            node.clock.sleep(node.intervals.first_heartbeats).await;
+        } else if node.clock.now().since(begun) < INTERVAL {
+            // A heartbeat that took longer than this is followed by the next one at once.
+            node.await_next_heartbeat().await;
         }
+    }
+}
+
+impl Node {
+    /// True if meta has answered a heartbeat recently.
+    pub fn reaches_meta(&self) -> bool {
+        self.meta_contact.is_recent(self.clock.now())
     }
 
     /// Waits until the next heartbeat is due. It is due early when this node has started to
     /// lead a range, as other nodes may be looking for the leader.
-    async fn pause(&self) {
+    async fn await_next_heartbeat(&self) {
         let before = self.raft.elections_won();
         for _ in 0..INTERVAL.as_millis() / LOOK_EVERY.as_millis() {
             self.clock.sleep(LOOK_EVERY).await;
@@ -105,7 +84,7 @@ impl HeartbeatSender {
     }
 
     /// Sends one heartbeat and processes the answer.
-    async fn send(&self, memory: &mut Memory) {
+    async fn send_heartbeat(&self, memory: &mut Memory) -> KvResult<()> {
         let sent = self.clock.now();
         let heartbeat = self.measure(memory);
         match self.client.meta(MetaRequest::Heartbeat(heartbeat)).await {
@@ -113,10 +92,13 @@ impl HeartbeatSender {
                 // Count from the time of sending: the answer may have been on its way for long.
                 self.meta_contact.record(sent);
                 let is_member = |id: NodeId| removed.0.iter().all(|removed| removed.node != id);
-                self.peers
-                    .update(nodes.iter().map(|n| &n.descriptor).filter(|n| is_member(n.node)));
-                self.peers.forget(&removed.0);
-                self.access.refuse(&removed.0);
+                let members: Vec<_> = nodes
+                    .iter()
+                    .map(|n| &n.descriptor)
+                    .filter(|n| is_member(n.node))
+                    .cloned()
+                    .collect();
+                self.host.see_members(&members, &removed.0);
                 self.watermark.update(safe_point, drawn, gc_retention_ms);
                 self.release_stale_locks(memory, &nodes);
 
@@ -126,12 +108,13 @@ impl HeartbeatSender {
                 if std::mem::replace(&mut memory.meta_leader, leader) != leader {
                     memory.survey.forget_reports();
                 }
+                Ok(())
             }
-            Ok(_) => tracing::error!("meta gave an unexpected answer to a heartbeat"),
+            Ok(_) => Err(KvError::Fatal("meta gave an unexpected answer".into())),
             Err(error) => {
                 // Meta may not have received the reports: send all of them again.
                 memory.survey.forget_reports();
-                tracing::debug!(%error, "heartbeat failed");
+                Err(error)
             }
         }
     }
@@ -149,15 +132,15 @@ impl HeartbeatSender {
 
     /// Collects the numbers for a heartbeat, and reports of the ranges that have changed.
     fn measure(&self, memory: &mut Memory) -> NodeHeartbeat {
-        let (usage, found) = (self.disk.disk(), memory.survey.round(&self.store));
+        let (usage, found) = (self.host.disk_usage(), memory.survey.round(&self.store));
         let condition =
             NodeCondition { zone: self.zone.clone(), is_damaged: self.disk.is_damaged() };
         let traffic =
             Traffic { requests: found.traffic, commits: self.client.take_commit_counts() };
 
-        let is_known = self.access.active() >= Version::REPAIR;
+        let is_known = self.client.active_version() >= Version::REPAIR;
         NodeHeartbeat {
-            node: self.node,
+            node: self.id,
             condition: Since(is_known.then_some(condition)),
             traffic: Since(if is_known { traffic } else { Traffic::default() }),
             replicas: found.replicas,

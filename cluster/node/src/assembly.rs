@@ -1,0 +1,184 @@
+//! Creates the services of a node and connects them with each other.
+
+use crate::broadcast::Broadcast;
+use crate::gc::GcWatermark;
+use crate::heartbeat::MetaContact;
+use crate::monitor::AllNodes;
+use crate::plugs::FromTxn;
+use crate::transport::{Local, NodeTransport};
+use crate::{Host, Intervals, NodeConfig, Supervisor};
+use base::placement::REPLICATION_FACTOR;
+use base::{Clock, ClusterId, NodeDescriptor, NodeId, RangeDescriptor, RangeId, Transport};
+use executor::pushdown::FragmentHost;
+use executor::spill::TempSpace;
+use meta::{MetaConfig, MetaMachine, MetaService};
+use parking_lot::Mutex;
+use shard::raft::{Applier, RaftError, RaftHandle, RaftLoop, RaftNotify};
+use shard::{Store, StoreEnv};
+use std::sync::Arc;
+use txn::{TxnClient, TxnEnv};
+
+/// What a node is made of, besides its host.
+pub struct NodeEnv {
+    pub config: NodeConfig,
+    pub clock: Arc<dyn Clock>,
+    pub disk: storage::Engine,
+    /// Where statements spill; `None` for a node that serves no SQL.
+    pub temp: Option<Arc<dyn TempSpace>>,
+    /// Wakes whatever polls the Raft loop and the applier.
+    pub notify: RaftNotify,
+    pub supervisor: Arc<Supervisor>,
+}
+
+/// One start of a node.
+pub struct Node {
+    pub id: NodeId,
+    pub clock: Arc<dyn Clock>,
+    pub disk: storage::Engine,
+    /// The client for meta and the ranges of the whole cluster.
+    pub client: TxnClient,
+    /// The ranges that this node holds.
+    pub store: Arc<Store>,
+    pub raft: RaftHandle,
+    /// With the role meta. The node may be no member of the group yet.
+    pub meta: Option<Arc<MetaService>>,
+    /// If the node serves SQL.
+    pub engine: Option<Arc<sql::Engine>>,
+    pub supervisor: Arc<Supervisor>,
+
+    pub(crate) host: Arc<dyn Host>,
+    pub(crate) transport: Arc<dyn Transport>,
+    pub(crate) local: Arc<Local>,
+    pub(crate) cluster: ClusterId,
+    pub(crate) descriptor: NodeDescriptor,
+    pub(crate) zone: String,
+    pub(crate) intervals: Intervals,
+    pub(crate) watermark: GcWatermark,
+    pub(crate) meta_contact: MetaContact,
+    /// The other live nodes when a view last asked meta. Sessions can thus be seen and ended without a majority.
+    pub(crate) others: Mutex<Vec<NodeId>>,
+}
+
+impl Node {
+    /// Opens the node's replicas and creates its services. The host has to poll the Raft loop and the applier, and to pass
+    /// requests in, before it calls [`Node::register`]: meta may need this very node for its majority.
+    pub fn assemble<H: Host>(
+        host: Arc<H>,
+        env: NodeEnv,
+    ) -> Result<(Arc<Node>, RaftLoop, Applier), RaftError> {
+        let (node, local) = (env.config.descriptor.node, Arc::new(Local::new()));
+        let transport = Arc::new(NodeTransport { node, host: host.clone(), local: local.clone() });
+        connect(host, transport, local, env)
+    }
+}
+
+fn connect(
+    host: Arc<dyn Host>,
+    transport: Arc<dyn Transport>,
+    local: Arc<Local>,
+    env: NodeEnv,
+) -> Result<(Arc<Node>, RaftLoop, Applier), RaftError> {
+    let NodeEnv { config, clock, disk, temp, notify, supervisor } = env;
+    let (id, cluster) = (config.descriptor.node, config.meta.cluster_if_new);
+
+    // `types` checks the values of domains, but cannot evaluate the expression of a CHECK.
+    types::set_domain_checker(binder::check_domain_value);
+
+    let sender = host.intercept(transport.clone());
+    let client = TxnClient::new(TxnEnv {
+        transport: sender.clone(),
+        clock: clock.clone(),
+        pushdown: Arc::new(FragmentHost),
+        config: config.txn,
+    });
+
+    let plugs = Arc::new(FromTxn(client.clone()));
+    let store = Store::new(StoreEnv {
+        engine: disk.clone(),
+        node: id,
+        clock: clock.clone(),
+        oracle: plugs.clone(),
+        peers: sender,
+        router: plugs.clone(),
+        coordinator: plugs,
+        pushdown: Arc::new(FragmentHost),
+        config: config.store,
+    });
+    local.store.get_or_init(|| store.clone());
+
+    let (raft, raft_loop, applier) = shard::raft::open(
+        disk.clone(),
+        store.clone(),
+        clock.now(),
+        config.raft,
+        host.clone(),
+        notify,
+    )?;
+    if config.descriptor.is_meta {
+        local
+            .meta
+            .get_or_init(|| meta_service(&raft, &config.founders, clock.clone(), config.meta));
+    }
+
+    // Does nothing if the range exists already, as after every restart.
+    let voters = &config.founders[..config.founders.len().min(REPLICATION_FACTOR.default as usize)];
+    if voters.contains(&id) {
+        raft.bootstrap(RangeDescriptor::first(voters));
+    }
+
+    let node = Arc::new(Node {
+        id,
+        meta: local.meta.get().cloned(),
+        engine: temp.map(|temp| sql_engine(&host, &client, temp)),
+        clock,
+        disk,
+        client,
+        store,
+        raft,
+        supervisor,
+        host,
+        transport,
+        local,
+        cluster,
+        descriptor: config.descriptor,
+        zone: config.zone,
+        intervals: config.intervals,
+        watermark: GcWatermark::default(),
+        meta_contact: MetaContact::default(),
+        others: Mutex::default(),
+    });
+    if let Some(engine) = &node.engine {
+        engine.set_nodes(Arc::new(AllNodes(Arc::downgrade(&node))));
+    }
+    Ok((node, raft_loop, applier))
+}
+
+fn meta_service(
+    raft: &RaftHandle,
+    founders: &[NodeId],
+    clock: Arc<dyn Clock>,
+    config: MetaConfig,
+) -> Arc<MetaService> {
+    let descriptor = RangeDescriptor::bootstrap(RangeId::META, founders);
+    let machine = MetaMachine::new();
+    let view = machine.view();
+    let group = raft.add_state_machine(RangeId::META, descriptor, Box::new(machine));
+
+    // Nodes that join later get ids above those of the founders.
+    let first_nodes = founders.iter().map(|node| node.0).max().unwrap_or(0);
+    MetaService::new(group, view, clock, MetaConfig { first_nodes, ..config })
+}
+
+fn sql_engine(
+    host: &Arc<dyn Host>,
+    client: &TxnClient,
+    temp: Arc<dyn TempSpace>,
+) -> Arc<sql::Engine> {
+    sql::Engine::new(sql::EngineEnv {
+        client: client.clone(),
+        clock: client.clock().clone(),
+        node: client.node(),
+        broadcast: Arc::new(Broadcast { host: host.clone(), client: client.clone() }),
+        temp,
+    })
+}

@@ -1,0 +1,132 @@
+//! Carries the catalog's messages to the other processes that serve SQL ([`CatalogBroadcast`]).
+
+use crate::Host;
+use crate::control::{ControlRequest, ControlResponse};
+use base::meta_api::LEASE_DURATION;
+use base::session_wait::SessionWait;
+use base::{BoxFuture, Key, KvError, KvResult, NodeId, Timestamp};
+use catalog::advisory::{Answer, Question};
+use catalog::{CatalogBroadcast, DRAIN_TIMEOUT, Drain, FenceOwner};
+use futures::future::join_all;
+use std::sync::Arc;
+use std::time::Duration;
+use txn::TxnClient;
+
+/// How long a process may take to tell of its sessions, or to fetch new notifications.
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Sends them as control requests.
+pub(crate) struct Broadcast {
+    pub(crate) host: Arc<dyn Host>,
+    pub(crate) client: TxnClient,
+}
+
+/// The other live nodes that serve SQL.
+pub(crate) async fn other_proxies(client: &TxnClient) -> KvResult<Vec<NodeId>> {
+    let nodes = client.nodes().await?;
+    let proxies = nodes.iter().filter(|n| n.descriptor.is_proxy && n.is_live);
+    Ok(proxies.map(|n| n.descriptor.node).filter(|node| *node != client.node()).collect())
+}
+
+impl Broadcast {
+    /// Asks all other proxies at once; `None` for one that is silent.
+    fn ask_all(
+        &self,
+        request: ControlRequest,
+    ) -> BoxFuture<'static, KvResult<Vec<(NodeId, Option<ControlResponse>)>>> {
+        let (host, client) = (self.host.clone(), self.client.clone());
+        Box::pin(async move {
+            let others = other_proxies(&client).await?;
+            let calls: Vec<_> =
+                others.iter().map(|node| host.call_control(*node, &request, TIMEOUT)).collect();
+            let answers = join_all(calls).await;
+            Ok(others.into_iter().zip(answers.into_iter().map(Result::ok)).collect())
+        })
+    }
+}
+
+impl CatalogBroadcast for Broadcast {
+    fn adopt(&self, node: NodeId, at: Timestamp, drain: Option<Drain>) -> BoxFuture<'static, bool> {
+        // When this time is over, a silent process has lost its lease.
+        let timeout = if drain.is_some() { DRAIN_TIMEOUT } else { LEASE_DURATION };
+        let drain = drain.map(|drain| (drain.table, drain.lock.number()));
+        let call = self.host.call_control(node, &ControlRequest::Catalog { at, drain }, timeout);
+
+        Box::pin(async move {
+            let answer = call.await;
+            if let Err(reason) = &answer {
+                tracing::info!(%node, %reason, "a catalog change was not adopted");
+            }
+            matches!(answer, Ok(ControlResponse::Done))
+        })
+    }
+
+    fn is_claimed(&self, owner: FenceOwner, lock: Key) -> BoxFuture<'static, Option<bool>> {
+        let FenceOwner { node, session, process_started } = owner;
+        let request = ControlRequest::Claimed { session, process_started, lock };
+        let call = self.host.call_control(node, &request, TIMEOUT);
+        Box::pin(async move {
+            match call.await {
+                Ok(ControlResponse::IsClaimed(is_claimed)) => Some(is_claimed),
+                _ => None,
+            }
+        })
+    }
+
+    fn ask_for_advisory(
+        &self,
+        node: NodeId,
+        question: Question,
+    ) -> BoxFuture<'static, Option<Answer>> {
+        let call = self.host.call_control(node, &ControlRequest::Advisory(question), TIMEOUT);
+        Box::pin(async move {
+            match call.await {
+                Ok(ControlResponse::Advisory(answer)) => Some(answer),
+                _ => None,
+            }
+        })
+    }
+
+    /// The others also look by themselves, so nothing is repeated.
+    fn announce_notifications(&self) -> BoxFuture<'static, ()> {
+        let answers = self.ask_all(ControlRequest::Notifications);
+        Box::pin(async move { drop(answers.await) })
+    }
+
+    /// The caller looks again, so nothing is repeated.
+    fn waits(&self) -> BoxFuture<'static, Vec<SessionWait>> {
+        let answers = self.ask_all(ControlRequest::Waits);
+        Box::pin(async move {
+            let answers = answers.await.unwrap_or_default().into_iter();
+            let waits = answers.flat_map(|(_, answer)| match answer {
+                Some(ControlResponse::Waits(waits)) => waits,
+                _ => Vec::new(),
+            });
+            waits.collect()
+        })
+    }
+
+    fn sessions_in(&self, database: u32, end: bool) -> BoxFuture<'static, KvResult<usize>> {
+        let answers = self.ask_all(ControlRequest::Sessions { database, end });
+        Box::pin(async move {
+            let counts = answers.await?.into_iter().map(|(node, answer)| match answer {
+                Some(ControlResponse::Sessions(count)) => Ok(count as usize),
+                // Such a process may have sessions, so the database must not go yet.
+                _ => Err(KvError::Unavailable(format!("{node} does not tell of its sessions"))),
+            });
+            counts.sum()
+        })
+    }
+
+    /// A process that is gone has lost its lease, and can commit none any more.
+    fn transactions(&self, at: Timestamp) -> BoxFuture<'static, KvResult<Vec<(u64, Vec<u64>)>>> {
+        let answers = self.ask_all(ControlRequest::Transactions { at });
+        Box::pin(async move {
+            let all = answers.await?.into_iter().map(|(node, answer)| match answer {
+                Some(ControlResponse::Transactions(next, running)) => Ok((next, running)),
+                _ => Err(KvError::Unavailable(format!("{node} does not tell of its transactions"))),
+            });
+            all.collect()
+        })
+    }
+}

@@ -1,0 +1,53 @@
+//! The settings of a node.
+
+use base::{NodeDescriptor, NodeId};
+use meta::MetaConfig;
+use shard::StoreConfig;
+use shard::raft::RaftStoreConfig;
+use std::time::Duration;
+use txn::TxnConfig;
+
+/// Who a node is, and the limits of its parts.
+pub struct NodeConfig {
+    /// Its id, addresses and roles. The number of this start is added when it registers.
+    pub descriptor: NodeDescriptor,
+    /// The nodes with which the cluster began: the first voters of meta and of the first range.
+    pub founders: Vec<NodeId>,
+    pub zone: String,
+    pub intervals: Intervals,
+    pub txn: TxnConfig,
+    pub store: StoreConfig,
+    pub raft: RaftStoreConfig,
+    /// It names the cluster, also for a node without the role meta.
+    pub meta: MetaConfig,
+}
+
+/// The pace of the background loops. No correctness rests on it.
+#[derive(Clone, Debug)]
+pub struct Intervals {
+    /// Between heartbeats just after the start, when other nodes wait to hear which ranges this one leads.
+    pub first_heartbeats: Duration,
+    /// Between reads of the roster, unless the version is rising.
+    pub roster: Duration,
+    /// Shortest and longest time between rounds of garbage collection.
+    pub gc: (Duration, Duration),
+    /// Between looks for jobs while there are none.
+    pub idle_jobs: Duration,
+    /// Between rounds of placement; `None` turns it off.
+    pub placement: Option<Duration>,
+    /// How long all nodes must have known a version before this one begins the upgrade; `None`: never.
+    pub upgrade_delay: Option<Duration>,
+}
+
+impl Default for Intervals {
+    fn default() -> Intervals {
+        Intervals {
+            first_heartbeats: Duration::from_millis(20),
+            roster: Duration::from_secs(1),
+            gc: (Duration::from_secs(1), Duration::from_secs(30)),
+            idle_jobs: Duration::from_secs(1),
+            placement: None,
+            upgrade_delay: None,
+        }
+    }
+}

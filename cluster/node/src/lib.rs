@@ -1,0 +1,34 @@
+//! One node of a cluster, as both the server and the simulator run it (`docs/decisions/0048-one-node.md`).
+//!
+//! ```text
+//!   Node::assemble ─► coordinator, ranges, Raft, meta, SQL engine; from now on the host polls Raft and passes requests in
+//!   Node::register ─► meta knows the node's addresses, and that it has restarted
+//!   Node::start    ─► the cluster's version is known, the background loops run, the catalog is open
+//! ```
+//!
+//! The crates below do not know each other. This one connects them. Sockets, threads and files are the [`Host`]'s.
+
+// The futures of the SQL engine nest too deeply for the default.
+#![recursion_limit = "256"]
+
+mod assembly;
+mod broadcast;
+mod config;
+pub mod control;
+mod gc;
+mod heartbeat;
+mod host;
+mod loops;
+mod monitor;
+mod plugs;
+mod roster;
+mod service;
+mod startup;
+mod supervisor;
+mod timeout;
+mod transport;
+
+pub use assembly::{Node, NodeEnv};
+pub use config::{Intervals, NodeConfig};
+pub use host::Host;
+pub use supervisor::{PanicPolicy, Reporter, Supervisor};

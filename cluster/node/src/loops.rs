@@ -1,0 +1,100 @@
+//! The background loops of a node, by the names under which `sharddb.background_loops` shows them.
+
+use crate::{Node, Reporter, gc, heartbeat, roster};
+use jobs::Runner;
+use sql::Engine;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Time between two rounds of the job runner while there are jobs.
+const BUSY_JOBS: Duration = Duration::from_millis(250);
+/// Time between two looks for abandoned slots.
+const SLOT_CLEANUP: Duration = Duration::from_secs(10);
+/// Time between two looks for notifications whose announcement was lost.
+const NOTIFICATIONS: Duration = Duration::from_secs(1);
+
+impl Node {
+    /// Those that need no catalog.
+    pub(crate) fn start_cluster_loops(self: &Arc<Self>, life: u64) {
+        let loops = &self.supervisor;
+        loops.spawn("roster", self.clone(), move |node, reporter| {
+            roster::follow(node, life, reporter)
+        });
+        loops.spawn("heartbeat", self.clone(), heartbeat::run);
+        loops.spawn("gc", self.clone(), gc::run);
+        if let Some(engine) = &self.engine {
+            loops.spawn("lease", engine.clone(), |engine, reporter| {
+                engine.keep_lease(move |outcome| reporter.report(outcome))
+            });
+        }
+
+        let Some(meta) = &self.meta else { return };
+        loops.spawn("clock_samples", meta.clone(), |meta, reporter| {
+            meta.keep_clock_samples(move |outcome| reporter.report(outcome))
+        });
+        if let Some(every) = self.intervals.placement {
+            loops.spawn(
+                "placement",
+                (meta.clone(), self.client.clone()),
+                move |(meta, client), reporter| {
+                    meta.keep_placement(
+                        every,
+                        move |step| {
+                            let client = client.clone();
+                            Box::pin(async move { client.carry_out(step).await })
+                        },
+                        move |outcome| reporter.report(outcome),
+                    )
+                },
+            );
+        }
+    }
+
+    /// Those that begin once the catalog is open.
+    pub(crate) fn start_sql_loops(&self, engine: &Arc<Engine>) {
+        self.start_jobs(engine.jobs().clone());
+        self.supervisor.spawn("sweeper", engine.clone(), sweep);
+        self.supervisor.spawn("slot_cleanup", engine.clone(), clear_slots);
+        self.supervisor.spawn("notifications", engine.clone(), deliver_notifications);
+    }
+
+    /// Runs jobs on this node. One that serves SQL does so by itself.
+    pub fn start_jobs(&self, runner: Arc<Runner>) {
+        let idle = self.intervals.idle_jobs;
+        self.supervisor.spawn(
+            "jobs",
+            (runner, self.clock.clone()),
+            move |(runner, clock), reporter| async move {
+                loop {
+                    let has_jobs = runner.try_round().await;
+                    let pause = if matches!(has_jobs, Ok(false)) { idle } else { BUSY_JOBS };
+                    reporter.report(has_jobs.map(drop));
+                    clock.sleep(pause).await;
+                }
+            },
+        );
+    }
+}
+
+/// The first sweep takes what an earlier process has left, or a sweep that panicked.
+async fn sweep(engine: Arc<Engine>, reporter: Reporter) {
+    let sweeper = engine.catalog().sweeper();
+    sweeper.wake();
+    loop {
+        reporter.report(sweeper.sweep_when_woken().await);
+    }
+}
+
+async fn clear_slots(engine: Arc<Engine>, reporter: Reporter) {
+    loop {
+        engine.clock().sleep(SLOT_CLEANUP).await;
+        reporter.report(engine.clear_abandoned_slots().await);
+    }
+}
+
+async fn deliver_notifications(engine: Arc<Engine>, reporter: Reporter) {
+    loop {
+        engine.clock().sleep(NOTIFICATIONS).await;
+        reporter.report(engine.deliver_notifications().await);
+    }
+}

@@ -1,0 +1,122 @@
+//! Carries the questions of the views of statistics to all nodes, and answers those about the store.
+
+use crate::Node;
+use crate::control::{ControlRequest, ControlResponse};
+use crate::timeout::timeout;
+use base::codec::Needs;
+use base::{BoxFuture, KvResult, NodeId, Span, Version, layout};
+use futures::future::join_all;
+use sql::monitor::{Answer, Nodes, Question};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use storage::Keyspace;
+use txn::Spawned;
+
+/// How long meta may take to list the nodes, and a node to answer.
+const LIST_TIMEOUT: Duration = Duration::from_millis(500);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The SQL engine's way to all nodes. Weak, as the node owns the engine.
+pub(crate) struct AllNodes(pub(crate) Weak<Node>);
+
+impl Nodes for AllNodes {
+    fn ask(&self, question: Question) -> BoxFuture<'static, Vec<(NodeId, Option<Answer>)>> {
+        let own = self.0.upgrade();
+        Box::pin(async move {
+            let Some(own) = own else { return Vec::new() };
+            let nodes = own.concerned(&question).await;
+            let calls: Vec<_> = nodes.iter().map(|node| own.ask(*node, question.clone())).collect();
+            let answers = join_all(calls).await;
+            nodes.into_iter().zip(answers).collect()
+        })
+    }
+}
+
+impl Node {
+    async fn concerned(&self, question: &Question) -> Vec<NodeId> {
+        let own = self.id;
+        let has_session = |node| match question {
+            Question::Signal { pid, .. } | Question::Cancel { pid, .. } => {
+                Some(sql::has_process_id(node, *pid))
+            }
+            _ => None,
+        };
+        if has_session(own) == Some(true) {
+            return vec![own];
+        }
+
+        if let Some(Ok(nodes)) = timeout(&*self.clock, LIST_TIMEOUT, self.client.nodes()).await {
+            let live = nodes.iter().filter(|node| node.is_live).map(|node| node.descriptor.node);
+            *self.others.lock() = live.filter(|node| *node != own).collect();
+        }
+        let mut nodes = [&self.others.lock()[..], &[own]].concat();
+        nodes.retain(|node| has_session(*node) != Some(false));
+        nodes.sort_unstable();
+        nodes
+    }
+
+    async fn ask(self: &Arc<Self>, node: NodeId, question: Question) -> Option<Answer> {
+        if node == self.id {
+            return self.answer(question).await.ok();
+        }
+        if matches!(question, Question::Loops(_))
+            && self.client.active_version() < Version::INTEGRITY
+        {
+            return None;
+        }
+
+        match self.host.call_control(node, &ControlRequest::Monitor(question), ANSWER_TIMEOUT).await
+        {
+            Ok(ControlResponse::Monitor(answer)) => Some(answer),
+            _ => None,
+        }
+    }
+
+    /// This node's part of a view.
+    #[inline(never)]
+    pub(crate) fn answer(self: &Arc<Self>, question: Question) -> BoxFuture<'_, KvResult<Answer>> {
+        Box::pin(async move {
+            let (node, clock) = (self.clone(), &*self.clock);
+
+            match (question, &self.engine) {
+                (Question::Samples, _) => Ok(Answer::Samples(self.host.samples())),
+                (Question::Loops(_), _) => Ok(Answer::Loops(Needs, self.supervisor.statuses())),
+                (Question::Sizes(indexes), _) => {
+                    Spawned::compute(clock, move || Answer::Sizes(node.sizes(&indexes)))
+                        .answer()
+                        .await
+                }
+                (Question::Requests, _) => {
+                    Spawned::compute(clock, move || node.requests()).answer().await
+                }
+                (question, Some(engine)) => Ok(engine.answer(question).await),
+                (_, None) => Ok(Answer::Done),
+            }
+        })
+    }
+
+    fn requests(&self) -> Answer {
+        let used = self.store.ranges().into_iter().filter(|range| range.reads + range.writes > 0);
+        Answer::Requests(
+            used.map(|range| (range.descriptor.range, range.reads, range.writes)).collect(),
+        )
+    }
+
+    fn sizes(&self, indexes: &[(u32, u16)]) -> Vec<u64> {
+        let ranges = self.store.ranges().into_iter();
+        let led = ranges.filter(|range| range.leader.is_some_and(|leader| leader.node == self.id));
+        let mut led: Vec<Span> = led.map(|range| range.descriptor.span).collect();
+        led.sort_by(|a, b| a.start.cmp(&b.start));
+
+        let size = |(storage, index): &(u32, u16)| {
+            let span = layout::index_span(*storage, *index);
+            let later = &led[led.partition_point(|range| range.end <= span.start)..];
+            let parts = later
+                .iter()
+                .take_while(|range| range.start < span.end)
+                .map(|range| range.intersect(&span));
+            parts.map(|part| self.disk.stored_bytes(Keyspace::Data, &part.start, &part.end)).sum()
+        };
+        indexes.iter().map(size).collect()
+    }
+}

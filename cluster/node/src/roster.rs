@@ -1,0 +1,83 @@
+//! Keeps this node's place in the roster, and follows the cluster's version.
+
+use crate::{Node, Reporter};
+use base::meta_api::{MetaRequest, MetaResponse};
+use base::{BoxFuture, KvResult, Version};
+use meta::{Standing, UpgradeHost, Upgrader};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Time between two rounds while the version rises.
+const SOON: Duration = Duration::from_millis(100);
+
+/// For so many rounds a starting node waits for the others. Without them it serves at the older version.
+const FOUNDING_ROUNDS: usize = 30;
+
+/// Records the node's standing, and learns the cluster's version.
+pub(crate) async fn enter(node: &Arc<Node>, life: u64) {
+    let member = Member { node: node.clone(), life };
+    let mut upgrader = Upgrader::new(node.id, node.intervals.upgrade_delay);
+
+    // A node that served without knowing the version would leave out what others rely on, such as change logs.
+    while let Err(error) = member.round(&mut upgrader).await {
+        tracing::info!(%error, "waiting for the roster");
+        node.clock.sleep(SOON).await;
+    }
+
+    // Founders begin together, and their cluster should have its version before its first statement.
+    for _ in 0..FOUNDING_ROUNDS {
+        if !member.is_rising() {
+            break;
+        }
+        node.clock.sleep(SOON).await;
+        let _ = member.round(&mut upgrader).await;
+    }
+}
+
+pub(crate) async fn follow(node: Arc<Node>, life: u64, reporter: Reporter) {
+    let member = Member { node: node.clone(), life };
+    let mut upgrader = Upgrader::new(node.id, node.intervals.upgrade_delay);
+    loop {
+        node.clock.sleep(if member.is_rising() { SOON } else { node.intervals.roster }).await;
+
+        let has_risen = member.round(&mut upgrader).await;
+        if matches!(has_risen, Ok(true)) {
+            tracing::info!("the cluster is at version {}", node.client.active_version());
+        }
+        reporter.report(has_risen.map(drop));
+    }
+}
+
+/// The node, as the roster sees it.
+struct Member {
+    node: Arc<Node>,
+    life: u64,
+}
+
+impl Member {
+    /// True while the cluster's version is below this node's minimum.
+    fn is_rising(&self) -> bool {
+        self.node.client.active_version() < self.standing().versions.min
+    }
+
+    /// True if the version has risen.
+    async fn round(&self, upgrader: &mut Upgrader) -> KvResult<bool> {
+        let roster = upgrader.round(self, self.node.clock.now()).await?;
+        self.node.host.see_roster(&roster);
+        Ok(self.node.local.see_active(roster.active))
+    }
+}
+
+impl UpgradeHost for Member {
+    fn meta(&self, request: MetaRequest) -> BoxFuture<'_, KvResult<MetaResponse>> {
+        self.node.client.meta(request)
+    }
+
+    fn standing(&self) -> Standing {
+        self.node.host.standing(self.life)
+    }
+
+    fn raise_min(&self, version: Version) -> KvResult<()> {
+        self.node.host.raise_min(version)
+    }
+}

@@ -1,0 +1,87 @@
+//! Delivers requests to ranges and to meta: by a function call if they are in this process, through the host otherwise.
+
+use crate::Host;
+use base::api::{RangeRequest, RangeResponse};
+use base::meta_api::{MetaRequest, MetaResponse};
+use base::{BoxFuture, KvError, KvResult, NodeId, Transport, Version};
+use meta::MetaService;
+use shard::Store;
+use std::future::ready;
+use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::{Arc, OnceLock};
+
+/// Generic, so that the host costs a local request no further dynamic call.
+pub(crate) struct NodeTransport<H> {
+    pub(crate) node: NodeId,
+    pub(crate) host: Arc<H>,
+    pub(crate) local: Arc<Local>,
+}
+
+/// What the transport learns after it was created: the local services need it themselves.
+pub(crate) struct Local {
+    pub(crate) store: OnceLock<Arc<Store>>,
+    pub(crate) meta: OnceLock<Arc<MetaService>>,
+    active: AtomicU8,
+}
+
+impl Local {
+    pub(crate) fn new() -> Local {
+        Local {
+            store: OnceLock::new(),
+            meta: OnceLock::new(),
+            active: AtomicU8::new(Version::FIRST.0),
+        }
+    }
+
+    /// Notes that a version is active. True if that is news.
+    pub(crate) fn see_active(&self, version: Version) -> bool {
+        self.active.fetch_max(version.0, Ordering::Relaxed) < version.0
+    }
+}
+
+impl<H: Host> Transport for NodeTransport<H> {
+    fn local_node(&self) -> NodeId {
+        self.node
+    }
+
+    fn send_range(
+        &self,
+        node: NodeId,
+        request: RangeRequest,
+    ) -> BoxFuture<'static, KvResult<RangeResponse>> {
+        if node != self.node {
+            return self.host.call_range(node, request);
+        }
+        match self.local.store.get() {
+            Some(store) => self.host.execute_range(store, request),
+            None => Box::pin(ready(Err(KvError::RangeNotFound(request.range)))),
+        }
+    }
+
+    fn answer_now(&self, node: NodeId, request: &RangeRequest) -> Option<KvResult<RangeResponse>> {
+        let store = self.local.store.get().filter(|_| node == self.node)?;
+        self.host.answer_now(store, request)
+    }
+
+    fn send_meta(
+        &self,
+        node: NodeId,
+        request: MetaRequest,
+    ) -> BoxFuture<'static, KvResult<MetaResponse>> {
+        if node != self.node {
+            return self.host.call_meta(node, request);
+        }
+        match self.local.meta.get() {
+            Some(meta) => self.host.execute_meta(meta.clone(), request),
+            None => Box::pin(ready(Err(KvError::MetaNotLeader { leader: None }))),
+        }
+    }
+
+    fn meta_nodes(&self) -> Vec<NodeId> {
+        self.host.meta_nodes()
+    }
+
+    fn active_version(&self) -> Version {
+        Version(self.local.active.load(Ordering::Relaxed))
+    }
+}

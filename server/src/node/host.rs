@@ -1,0 +1,155 @@
+//! This process as its node sees it: connections, the data directory, the memory budget and metrics.
+
+use super::access::Access;
+use super::failpoint::{FailingTransport, Failpoint};
+use super::own_session;
+use super::peers::Peers;
+use crate::metrics::{Metrics, meta_operation, range_operation};
+use base::api::{RangeRequest, RangeResponse};
+use base::codec::{from_message, to_message};
+use base::meta_api::{MetaRequest, MetaResponse};
+use base::peer_api::PeerMessage;
+use base::{BoxFuture, KvError, KvResult, NodeDescriptor, NodeId, RemovedNode, Transport, Version};
+use meta::{MetaService, Roster, Standing};
+use node::Host;
+use node::control::{ControlRequest, ControlResponse};
+use shard::Store;
+use shard::raft::Outbox;
+use sql::monitor::Sample;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use storage::DiskUsage;
+
+pub(super) struct ProcessHost {
+    pub(super) peers: Arc<Peers>,
+    pub(super) access: Arc<Access>,
+    pub(super) disk: storage::Engine,
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) failpoint: Option<Failpoint>,
+}
+
+impl Outbox for ProcessHost {
+    fn send(&self, to: NodeId, messages: Vec<PeerMessage>) -> Result<(), Vec<PeerMessage>> {
+        if self.peers.send_peer(to, &messages) { Ok(()) } else { Err(messages) }
+    }
+}
+
+impl Host for ProcessHost {
+    fn call_range(
+        &self,
+        node: NodeId,
+        request: RangeRequest,
+    ) -> BoxFuture<'static, KvResult<RangeResponse>> {
+        self.peers.call_range(node, request)
+    }
+
+    fn call_meta(
+        &self,
+        node: NodeId,
+        request: MetaRequest,
+    ) -> BoxFuture<'static, KvResult<MetaResponse>> {
+        self.peers.call_meta(node, request)
+    }
+
+    fn call_control(
+        &self,
+        node: NodeId,
+        request: &ControlRequest,
+        timeout: Duration,
+    ) -> BoxFuture<'static, Result<ControlResponse, String>> {
+        let (peers, payload) = (self.peers.clone(), to_message(request));
+        Box::pin(async move {
+            let answer = peers.call_control(node, &payload, timeout).await?;
+            from_message(&answer).map_err(|_| format!("{node} speaks another version"))
+        })
+    }
+
+    fn meta_nodes(&self) -> Vec<NodeId> {
+        self.peers.meta_nodes()
+    }
+
+    fn see_members(&self, members: &[NodeDescriptor], removed: &[RemovedNode]) {
+        self.peers.update(members.iter());
+        self.peers.forget(removed);
+        self.access.refuse(removed);
+    }
+
+    fn see_roster(&self, roster: &Roster) {
+        if roster.is_encrypted()
+            && let Err(error) = self.access.require_certificates()
+        {
+            tracing::warn!(%error, "cannot end the changeover to TLS");
+        }
+    }
+
+    fn standing(&self, life: u64) -> Standing {
+        self.access.standing(life)
+    }
+
+    fn raise_min(&self, version: Version) -> KvResult<()> {
+        self.access.raise_min(version).map_err(|error| {
+            tracing::warn!(%error, "cannot raise the format of the data directory");
+            KvError::Unavailable(error.to_string())
+        })
+    }
+
+    fn disk_usage(&self) -> DiskUsage {
+        self.disk.disk()
+    }
+
+    fn samples(&self) -> Vec<Sample> {
+        self.metrics.history.samples()
+    }
+
+    fn run_sql(
+        &self,
+        engine: Arc<sql::Engine>,
+        sql: String,
+    ) -> BoxFuture<'static, Result<(), String>> {
+        Box::pin(async move { own_session::run(&engine, &sql).await })
+    }
+
+    fn intercept(&self, inner: Arc<dyn Transport>) -> Arc<dyn Transport> {
+        match self.failpoint {
+            Some(at) => Arc::new(FailingTransport { inner, at }),
+            None => inner,
+        }
+    }
+
+    fn execute_range(
+        &self,
+        store: &Arc<Store>,
+        request: RangeRequest,
+    ) -> BoxFuture<'static, KvResult<RangeResponse>> {
+        let (store, metrics) = (store.clone(), self.metrics.clone());
+        let charged = crate::memory::serve(&request.body);
+        charged(Box::pin(async move {
+            let (operation, start) = (range_operation(&request.body), Instant::now());
+            let answer = store.execute(request).await;
+            metrics.range(operation, start.elapsed(), answer.is_ok());
+            answer
+        }))
+    }
+
+    #[inline]
+    fn answer_now(&self, store: &Store, request: &RangeRequest) -> Option<KvResult<RangeResponse>> {
+        let start = Instant::now();
+        let answer = store.answer_now(request)?;
+        self.metrics.range(range_operation(&request.body), start.elapsed(), answer.is_ok());
+        Some(answer)
+    }
+
+    fn execute_meta(
+        &self,
+        meta: Arc<MetaService>,
+        request: MetaRequest,
+    ) -> BoxFuture<'static, KvResult<MetaResponse>> {
+        let metrics = self.metrics.clone();
+        Box::pin(async move {
+            let (operation, start) = (meta_operation(&request), Instant::now());
+            let answer = meta.execute(request).await;
+            metrics.meta(operation, start.elapsed(), answer.is_ok());
+            answer
+        })
+    }
+}
