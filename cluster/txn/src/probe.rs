@@ -15,6 +15,10 @@ use bytes::Bytes;
 /// Bytes of one answer.
 const ANSWER_BYTES: u64 = 4 << 20;
 
+/// A read with a limit on its rows asks for so many bytes a row, and gives up after so many in all.
+const ROW_BYTES: u64 = 512;
+const LIMITED_BYTES_MAX: usize = 32 << 20;
+
 /// A span goes to the range in which it begins. That range tells when it ends elsewhere.
 impl Routed for Span {
     fn key(&self) -> &Key {
@@ -32,7 +36,7 @@ impl Txn {
         Ok(self.probe_within(spans, usize::MAX).await?.unwrap_or_default())
     }
 
-    /// The same for spans that may be long; `None` if there is more to read after so many rows.
+    /// The same for spans that may be long; `None` if there is more to read after so many rows, or very large ones.
     pub async fn probe_within(
         &mut self,
         spans: Vec<Span>,
@@ -46,15 +50,19 @@ impl Txn {
         self.confirm().await?;
         let mut rows = Vec::new();
         let mut left = spans.clone();
+        let limit_bytes =
+            (rows_max as u64).saturating_mul(ROW_BYTES).clamp(ROW_BYTES, ANSWER_BYTES);
+        let bytes = |rows: &[(Key, Bytes)]| rows.iter().map(|(_, row)| row.len()).sum::<usize>();
         while !left.is_empty() {
-            if rows.len() > rows_max {
+            if rows.len() > rows_max || (rows_max < usize::MAX && bytes(&rows) > LIMITED_BYTES_MAX)
+            {
                 return Ok(None);
             }
             let plan = self.plan_read(&all, left.len()).await?;
             let (mut found, mut times) = (Vec::new(), ReadTimes::default());
             let asked = std::mem::take(&mut left);
             let mut read = Vec::new();
-            for (part, sent) in self.send_probes(asked, plan).await.complete()? {
+            for (part, sent) in self.send_probes(asked, limit_bytes, plan).await.complete()? {
                 let (sent, response) = expect_probe(sent)?;
                 self.touched.add(sent.range, sent.node);
 
@@ -86,10 +94,15 @@ impl Txn {
     }
 
     /// Sends the spans to their ranges.
-    async fn send_probes(&self, spans: Vec<Span>, plan: ReadPlan) -> Scattered<Span> {
+    async fn send_probes(
+        &self,
+        spans: Vec<Span>,
+        limit_bytes: u64,
+        plan: ReadPlan,
+    ) -> Scattered<Span> {
         let make = |spans: &[Span], attempt: Attempt| {
             let at = plan.at(attempt);
-            RangeOp::Probe(ProbeRequest { spans: spans.to_vec(), at, limit_bytes: ANSWER_BYTES })
+            RangeOp::Probe(ProbeRequest { spans: spans.to_vec(), at, limit_bytes })
         };
         self.core.scatter(spans, self.reading(), make).await
     }

@@ -148,6 +148,10 @@ pub trait Host: Send + Sync {
     fn acting_for(&self, _role: Oid) -> Option<Acting> {
         None
     }
+    /// True if it does not show how many statements the actions of foreign keys on this table take, or in which order.
+    fn may_batch_actions(&self, _child: &Table) -> bool {
+        false
+    }
     /// Plans the statement of a foreign key's action.
     fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>>;
     /// Plans the query for rows that conflict with another one under an EXCLUDE constraint: their keys, then

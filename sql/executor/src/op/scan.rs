@@ -37,6 +37,9 @@ const SCATTER_SPANS: usize = 16;
 /// Short spans that are read with one request.
 const PROBED_SPANS: usize = 256;
 
+/// With more rows than this on average, a request for each span costs little beside the locks.
+const LOCKED_SPAN_ROWS: usize = 32;
+
 /// A scan that may end early begins with a short page. Each is so many times longer than the one before.
 const PAGE_GROWTH: u64 = 4;
 
@@ -77,6 +80,8 @@ struct Work {
     fragment: Option<Bytes>,
     /// In place of `fragment`, if that is too large to be sent with each page.
     local: Option<Box<LocalFragment>>,
+    /// A probe has found too many rows.
+    has_long_spans: bool,
 }
 
 impl Work {
@@ -240,6 +245,12 @@ impl Step for ScanOp {
             } else if self.page_rows.is_none() && is_worth_probing(scan, work.spans.len()) {
                 let spans = work.spans.drain(..work.spans.len().min(PROBED_SPANS)).collect();
                 self.probe(scan, spans, cx).await?;
+            } else if self.page_rows.is_none()
+                && work.spans.len() > 1
+                && !work.has_long_spans
+                && locks_all(scan)
+            {
+                Box::pin(self.probe_to_lock(scan, cx)).await?;
             } else if let Some(span) = work.spans.pop_front() {
                 // Several spans are read at once if the order of the rows does not matter and no
                 // LIMIT ends the scan early.
@@ -280,6 +291,15 @@ fn is_worth_probing(scan: &Scan, spans: usize) -> bool {
     let at_once = if has_all_columns(scan) { SCATTER_SPANS } else { 1 };
     let locks_pages = scan.lock.is_some() && has_all_columns(scan);
     scan.has_short_spans && is_plain && !locks_pages && spans > at_once
+}
+
+/// True if the scan locks all rows of its spans, as the action of a foreign key does.
+fn locks_all(scan: &Scan) -> bool {
+    let is_plain = scan.top.is_none() && scan.limit.is_none() && !scan.reverse;
+    scan.lock.is_some()
+        && scan.filter.is_none()
+        && is_plain
+        && (scan.index == PRIMARY_INDEX || !scan.covering)
 }
 
 /// True when the row's key is a slot: an operator above wants it, or the scan locks by it.
@@ -351,6 +371,25 @@ impl ScanOp {
                 self.through_entries(scan, rows.into_iter().map(|(_, value)| value).collect(), cx)
                     .await
             }
+        }
+    }
+
+    /// Queues the rows of the next spans for their locks, unless the spans turn out to be long.
+    async fn probe_to_lock(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let Some(work) = &mut self.plan else { return mismatch() };
+        let spans: Vec<Span> = work.spans.iter().take(PROBED_SPANS).cloned().collect();
+        let count = spans.len();
+        let Some(rows) = cx.txn.probe_within(spans, count * LOCKED_SPAN_ROWS).await? else {
+            work.has_long_spans = true;
+            return Ok(());
+        };
+
+        work.spans.drain(..count);
+        cx.state.count_read(self.id, scan, rows.len() as u64);
+        let (keys, entries): (Vec<Key>, Vec<Bytes>) = rows.into_iter().unzip();
+        match scan.index {
+            PRIMARY_INDEX => self.queue_keys(scan, &keys, cx).await,
+            _ => self.through_entries(scan, entries, cx).await,
         }
     }
 

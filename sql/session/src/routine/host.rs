@@ -139,6 +139,10 @@ impl Host for StatementContext {
         acting_owner::acting_for(self, role)
     }
 
+    fn may_batch_actions(&self, child: &Table) -> bool {
+        referential::may_batch_actions(self, child)
+    }
+
     fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>> {
         referential::plan_action(self, action)
     }

@@ -33,9 +33,21 @@ impl ConstraintModes {
     }
 }
 
+/// True if no trigger or rule sees actions on a table or what follows from them, and no publication refuses them.
+pub(crate) fn may_batch_actions(view: &StatementContext, child: &Table) -> bool {
+    let mut written = Vec::new();
+    add_written(view, child, &mut written);
+    let mut tables = written.into_iter().map(|oid| view.catalog.table(oid));
+    tables
+        .all(|table| table.is_some_and(|table| table.triggers.is_empty() && table.rules.is_empty()))
+        && [false, true]
+            .iter()
+            .all(|is_update| check_published(view, child.oid, *is_update).is_ok())
+}
+
 /// Plans the statement of a foreign key's action.
 pub(crate) fn plan_action(view: &StatementContext, action: &Action<'_>) -> SqlResult<Arc<Plan>> {
-    let Action { key, child, parent, change, set } = action;
+    let Action { key, child, parent, change, set, keys } = action;
     let name = |column: &u32| match child.column(*column) {
         Some(column) => Ok(quote::identifier(&column.name)),
         None => Err(SqlError::internal(format!("foreign key \"{}\" lacks a column", key.name))),
@@ -44,8 +56,25 @@ pub(crate) fn plan_action(view: &StatementContext, action: &Action<'_>) -> SqlRe
     check_published(view, child.oid, *change != Change::Delete)?;
     let columns = key.columns.iter().map(name).collect::<Result<Vec<_>, _>>()?;
 
-    // For ON UPDATE CASCADE the new values follow the old ones as parameters.
-    let follow = |at: usize| format!("{} = ${}", columns[at], columns.len() + at + 1);
+    // The values are those of the referenced columns. For ON UPDATE CASCADE the new ones follow the old ones.
+    let types = key.referenced_columns.iter().filter_map(|id| parent.column(*id));
+    let types: Vec<Oid> = types.map(|column| column.ty.oid).collect();
+    let declared = if *change == Change::Follow { types.repeat(2) } else { types };
+    let param = |row: usize, at: usize| format!("${}", row * declared.len() + at + 1);
+    let refers_to = |row: usize| {
+        let equal = columns.iter().enumerate().map(|(at, c)| format!("{c} = {}", param(row, at)));
+        equal.collect::<Vec<_>>().join(" AND ")
+    };
+    let for_keys = |text: &dyn Fn(usize) -> String, separator: &str| {
+        (0..*keys).map(text).collect::<Vec<_>>().join(separator)
+    };
+
+    let follow = |at: usize| {
+        let new = |row: usize| param(row, columns.len() + at);
+        let arm = |row: usize| format!("WHEN {} THEN {}", refers_to(row), new(row));
+        let value = if *keys == 1 { new(0) } else { format!("CASE {} END", for_keys(&arm, " ")) };
+        format!("{} = {value}", columns[at])
+    };
     let set_to = |value: &str| -> SqlResult<String> {
         let names = set.iter().map(name).collect::<Result<Vec<_>, _>>()?;
         Ok(names.iter().map(|c| format!("{c} = {value}")).collect::<Vec<_>>().join(", "))
@@ -65,15 +94,15 @@ pub(crate) fn plan_action(view: &StatementContext, action: &Action<'_>) -> SqlRe
         Change::SetDefault => format!("UPDATE {table} SET {}", set_to("DEFAULT")?),
     };
 
-    let matches = columns.iter().enumerate().map(|(at, c)| format!("{c} = ${}", at + 1));
-    let sql = format!("{verb} WHERE {}", matches.collect::<Vec<_>>().join(" AND "));
-
-    // The values are those of the referenced columns, old ones and perhaps new ones.
-    let types = key.referenced_columns.iter().filter_map(|id| parent.column(*id));
-    let types: Vec<Oid> = types.map(|column| column.ty.oid).collect();
-    let declared = if *change == Change::Follow { types.repeat(2) } else { types };
-
-    plan_text(view, &sql, &declared)
+    // IN is faster, but between different types it may choose another operator than `=` does.
+    let is_alike = |id: u32| child.column(id).map(|column| &column.ty.oid) == declared.first();
+    let condition = match key.columns[..] {
+        [id] if *keys > 1 && is_alike(id) => {
+            format!("{} IN ({})", columns[0], for_keys(&|row| param(row, 0), ", "))
+        }
+        _ => for_keys(&refers_to, " OR "),
+    };
+    plan_text(view, &format!("{verb} WHERE {condition}"), &declared.repeat(*keys))
 }
 
 /// Fails if a subscriber could not follow an action on a table, or on one of its partitions.

@@ -22,8 +22,8 @@ pub enum Change {
     SetDefault,
 }
 
-/// A statement that the session plans. Its parameters are the values of the old key, and behind them
-/// for [`Change::Follow`] those of the new one.
+/// A statement that the session plans. Its parameters are, for each key, the old values, and behind them
+/// for [`Change::Follow`] the new ones.
 #[derive(Debug)]
 pub struct Action<'a> {
     pub key: &'a ForeignKey,
@@ -34,6 +34,8 @@ pub struct Action<'a> {
     pub change: Change,
     /// The columns that [`Change::SetNull`] and [`Change::SetDefault`] set.
     pub set: &'a [ColumnId],
+    /// The number of keys.
+    pub keys: usize,
 }
 
 impl QueueRun<'_> {
@@ -57,9 +59,14 @@ impl QueueRun<'_> {
         done
     }
 
+    /// [`crate::Host::may_batch_actions`], asked once for each table.
+    pub(super) fn may_batch(&mut self, child: &Table) -> bool {
+        *self.batched.entry(child.oid).or_insert_with(|| self.host.may_batch_actions(child))
+    }
+
     /// The plan of an action, made once for all rows.
     fn plan_of(&mut self, action: &Action<'_>) -> ExecResult<Arc<Plan>> {
-        let id = (action.key.oid, action.change, action.set.to_vec());
+        let id = (action.key.oid, action.change, action.set.to_vec(), action.keys);
         if let Some((_, plan)) = self.plans.iter().find(|(known, _)| *known == id) {
             return Ok(plan.clone());
         }

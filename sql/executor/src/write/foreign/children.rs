@@ -86,44 +86,50 @@ pub(super) fn refers(target: &WriteTarget, key: &ForeignKey, values: &[Datum]) -
     Ok(nulls == 0)
 }
 
+/// The keys that must exist for one foreign key of a table, and the values they stand for.
+pub(super) struct WantedKeys {
+    pub(super) target: Arc<WriteTarget>,
+    pub(super) number: usize,
+    pub(super) keys: BTreeMap<Key, Vec<Datum>>,
+}
+
 impl QueueRun<'_> {
     /// Every row that is referenced has to exist, and stays locked against removal.
-    pub(super) async fn check_wanted(
-        &mut self,
-        target: &WriteTarget,
-        number: usize,
-        wanted: BTreeMap<Key, Vec<Datum>>,
-    ) -> ExecResult<()> {
-        let keys: Vec<Key> = wanted.keys().cloned().collect();
-        for chunk in keys.chunks(BATCH_ROWS) {
-            let parent = &target.parents[number];
-            let locked =
-                self.txn.lock(chunk.to_vec(), LockStrength::KeyShared, LockWait::Block).await?;
+    pub(super) async fn check_wanted(&mut self, wanted: &[WantedKeys]) -> ExecResult<()> {
+        let all: Vec<(&WantedKeys, &Key)> =
+            wanted.iter().flat_map(|of| of.keys.keys().map(move |key| (of, key))).collect();
+        for chunk in all.chunks(BATCH_ROWS) {
+            let keys = chunk.iter().map(|(_, key)| (*key).clone()).collect();
+            let locked = self.txn.lock(keys, LockStrength::KeyShared, LockWait::Block).await?;
 
-            let is_there = |found: &TxnLocked| match found {
-                TxnLocked::Held { value, .. } => value.is_some(),
-                // REPEATABLE READ has one snapshot. As in PostgreSQL a row that it does not show is not
-                // there, unless partitions hold it: those are looked up in the newest state.
-                TxnLocked::Younger => parent.partitions.is_some(),
-                TxnLocked::Skipped => false,
-            };
-            let missing = locked.iter().position(|found| !is_there(found));
-            if let Some(values) = missing.and_then(|at| wanted.get(&chunk[at])) {
-                return Err(missing_parent(target, parent, values, &self.settings).into());
+            for (&(of, key), found) in chunk.iter().zip(locked) {
+                let parent = &of.target.parents[of.number];
+                let is_there = match found {
+                    TxnLocked::Held { value, .. } => value.is_some(),
+                    // REPEATABLE READ has one snapshot. As in PostgreSQL a row that it does not show is not
+                    // there, unless partitions hold it: those are looked up in the newest state.
+                    TxnLocked::Younger => parent.partitions.is_some(),
+                    TxnLocked::Skipped => false,
+                };
+                if !is_there {
+                    return Err(
+                        missing_parent(&of.target, parent, &of.keys[key], &self.settings).into()
+                    );
+                }
             }
         }
 
         Ok(())
     }
 
-    /// Rows that were written earlier in the transaction. Those that are gone by now, or reference
+    /// What rows refer to that were written earlier in the transaction. Those that are gone by now, or reference
     /// something else, have nothing to answer for.
-    pub(super) async fn check_written(
+    pub(super) async fn still_wanted(
         &mut self,
         target: &WriteTarget,
         number: usize,
         written: Vec<(Key, Vec<Datum>)>,
-    ) -> ExecResult<()> {
+    ) -> ExecResult<BTreeMap<Key, Vec<Datum>>> {
         let parent = &target.parents[number];
         let key = &parent.key;
         let reader = RowReader::new(&target.table)?;
@@ -143,7 +149,7 @@ impl QueueRun<'_> {
             }
         }
 
-        self.check_wanted(target, number, wanted).await
+        Ok(wanted)
     }
 
     /// The key of the row that values refer to, in the tables as the transaction has made them meanwhile.

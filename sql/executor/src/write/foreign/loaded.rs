@@ -2,7 +2,7 @@
 //! once, at the end.
 
 use super::QueueRun;
-use super::children::refers;
+use super::children::{WantedKeys, refers};
 use super::keys::{parent_row_key, values_of};
 use crate::Context;
 use crate::errors::ExecResult;
@@ -50,10 +50,10 @@ impl WantedParents {
 
     /// Locks the referenced rows; fails if one is missing.
     pub async fn check(self, txn: &mut dyn Kv) -> ExecResult<()> {
-        let mut run = QueueRun::new(txn, self.context);
-        for (number, wanted) in self.wanted.into_iter().enumerate() {
-            run.check_wanted(&self.target, number, wanted).await?;
+        let mut wanted = Vec::new();
+        for (number, keys) in self.wanted.into_iter().enumerate() {
+            wanted.push(WantedKeys { target: self.target.clone(), number, keys });
         }
-        Ok(())
+        QueueRun::new(txn, self.context).check_wanted(&wanted).await
     }
 }

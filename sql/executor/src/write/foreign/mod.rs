@@ -18,6 +18,7 @@ mod loaded;
 mod parents;
 mod statement_writes;
 mod unique;
+mod unreferenced;
 
 pub use action::{Action, Change};
 pub(super) use exclusion::ExclusionCheck;
@@ -31,6 +32,7 @@ use crate::kv::Kv;
 use crate::state::Cx;
 use crate::{Context, ExecError};
 use base::{BoxFuture, Key};
+use children::WantedKeys;
 use parents::RemovedKey;
 use plan::Plan;
 use plan::physical::WriteTarget;
@@ -204,18 +206,29 @@ pub(crate) async fn check_references(cx: &mut Cx<'_>) -> ExecResult<()> {
     Ok(())
 }
 
+/// A foreign key, what its action does to which columns, and for how many keys.
+type ActionId = (Oid, Change, Vec<ColumnId>, usize);
+
 /// The queue at work.
 struct QueueRun<'a> {
     txn: &'a mut dyn Kv,
     host: Arc<dyn Surroundings>,
     settings: Settings,
     /// Plans of actions.
-    plans: Vec<((Oid, Change, Vec<ColumnId>), Arc<Plan>)>,
+    plans: Vec<(ActionId, Arc<Plan>)>,
+    /// Whether the actions on a table may go in batches.
+    batched: BTreeMap<Oid, bool>,
 }
 
 impl<'a> QueueRun<'a> {
     fn new(txn: &'a mut dyn Kv, context: Context) -> QueueRun<'a> {
-        QueueRun { txn, host: context.host, settings: context.settings, plans: Vec::new() }
+        QueueRun {
+            txn,
+            host: context.host,
+            settings: context.settings,
+            plans: Vec::new(),
+            batched: BTreeMap::new(),
+        }
     }
 
     /// Looks at everything, and at what comes of it; answers what waits for the end of the
@@ -223,18 +236,27 @@ impl<'a> QueueRun<'a> {
     #[inline(never)]
     fn run(&mut self, mut queue: VecDeque<Event>) -> BoxFuture<'_, ExecResult<Deferred>> {
         Box::pin(async move {
-            let mut later = Deferred::default();
-            while let Some(event) = queue.pop_front() {
+            let (mut later, mut wanted) = (Deferred::default(), Vec::new());
+            // So many events at the front have lost their unreferenced keys already.
+            let mut screened = 0_usize;
+            loop {
+                if screened == 0 && queue.len() > 1 && matches!(queue[0], Event::Left { .. }) {
+                    screened = Box::pin(self.drop_unreferenced(&mut queue)).await?;
+                }
+                screened = screened.saturating_sub(1);
+                let Some(event) = queue.pop_front() else { break };
+
                 // ON DELETE CASCADE may reach many tables, so it must be possible to cancel it.
                 if let Some(error) = self.host.interrupted() {
                     return Err(ExecError::Sql(error));
                 }
                 match event {
-                    Event::Wanted { target, number, wanted } => {
-                        self.check_wanted(&target, number, wanted).await?;
+                    Event::Wanted { target, number, wanted: keys } => {
+                        wanted.push(WantedKeys { target, number, keys });
                     }
                     Event::Written { target, number, written } => {
-                        self.check_written(&target, number, written).await?;
+                        let keys = self.still_wanted(&target, number, written).await?;
+                        wanted.push(WantedKeys { target, number, keys });
                     }
                     Event::Single { target, index, keys } => {
                         self.check_single(&target, index, keys).await?;
@@ -256,6 +278,11 @@ impl<'a> QueueRun<'a> {
                         let host = self.host.clone();
                         host.fire(&firing, self.txn).await?;
                     }
+                }
+
+                // Parents that are wanted one after the other are asked for together.
+                if !matches!(queue.front(), Some(Event::Wanted { .. } | Event::Written { .. })) {
+                    self.check_wanted(&std::mem::take(&mut wanted)).await?;
                 }
             }
 

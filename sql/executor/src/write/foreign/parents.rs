@@ -3,6 +3,7 @@
 
 use super::action::{Action, Change};
 use super::keys::{looks_same, referenced_key, referring_values, shown_values, type_of, values_of};
+use super::unreferenced::may_have_rows;
 use super::{Event, QueueRun, References};
 use crate::errors::ExecResult;
 use crate::kv::Kv;
@@ -18,12 +19,15 @@ use rustc_hash::FxHashMap;
 use schema::descriptor::{ColumnId, ForeignKeyAction, IndexColumn, Table};
 use std::sync::Arc;
 use txn::TxnScan;
-use types::{Datum, Oid, Settings, SqlError, SqlResult, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
+
+/// Most keys of one statement of an action.
+const ACTION_KEYS_MAX: usize = 256;
 
 /// A referenced key that is no more.
 #[derive(Clone)]
 pub(in crate::write) struct RemovedKey {
-    values: Vec<Datum>,
+    pub(super) values: Vec<Datum>,
     /// The key that the row has now; `None` if it is gone.
     now: Option<Vec<Datum>>,
     action: ForeignKeyAction,
@@ -32,6 +36,17 @@ pub(in crate::write) struct RemovedKey {
 }
 
 impl RemovedKey {
+    /// What happens to the rows that refer to it; `None` if there must be none.
+    pub(super) fn change(&self) -> Option<Change> {
+        match self.action {
+            ForeignKeyAction::NoAction | ForeignKeyAction::Restrict => None,
+            ForeignKeyAction::Cascade if self.now.is_none() => Some(Change::Delete),
+            ForeignKeyAction::Cascade => Some(Change::Follow),
+            ForeignKeyAction::SetNull => Some(Change::SetNull),
+            ForeignKeyAction::SetDefault => Some(Change::SetDefault),
+        }
+    }
+
     /// The key of a row that was deleted.
     fn gone(child: &ChildKey, values: Vec<Datum>) -> RemovedKey {
         RemovedKey { values, now: None, action: child.key.on_delete, moved_in: None }
@@ -55,7 +70,7 @@ pub(in crate::write) fn note_deleted(
     cx: &mut Cx<'_>,
 ) {
     // Where several keys change the rows of one table, all of them follow a row before the next one's turn.
-    let most = if acts_several_times(target) { 1 } else { gone.len().max(1) };
+    let most = if gone.len() > 1 && acts_in_order(target, cx) { 1 } else { gone.len().max(1) };
     for gone in gone.chunks(most) {
         for (number, child) in target.children.iter().enumerate() {
             let left =
@@ -65,13 +80,23 @@ pub(in crate::write) fn note_deleted(
     }
 }
 
-/// True when rows of one table may change by several foreign keys once a row is gone.
-fn acts_several_times(target: &WriteTarget) -> bool {
-    use ForeignKeyAction::{NoAction, Restrict};
+/// True when rows of one table may change by several foreign keys once a row is gone, and their order matters.
+fn acts_in_order(target: &WriteTarget, cx: &Cx<'_>) -> bool {
+    use ForeignKeyAction::{Cascade, NoAction, Restrict, SetNull};
+    let commute = |a: &ChildKey, b: &ChildKey| match (a.key.on_delete, b.key.on_delete) {
+        (Cascade, Cascade) => true,
+        (SetNull, SetNull) => {
+            a.table.checks.is_empty() && !a.key.columns.iter().any(|id| b.key.columns.contains(id))
+        }
+        _ => false,
+    };
+    let interfere = |a: &ChildKey, b: &ChildKey| {
+        a.table.oid == b.table.oid && !(commute(a, b) && cx.state.host.may_batch_actions(&a.table))
+    };
+
     let acts = |child: &&ChildKey| !matches!(child.key.on_delete, NoAction | Restrict);
-    let acting: Vec<Oid> =
-        target.children.iter().filter(acts).map(|child| child.table.oid).collect();
-    acting.iter().enumerate().any(|(at, table)| acting[..at].contains(table))
+    let acting: Vec<&ChildKey> = target.children.iter().filter(acts).collect();
+    acting.iter().enumerate().any(|(at, a)| acting[..at].iter().any(|b| interfere(a, b)))
 }
 
 /// Notes keys that were changed away.
@@ -160,6 +185,16 @@ fn note_left(target: &Arc<WriteTarget>, number: usize, mut left: Vec<RemovedKey>
     cx.state.references.note(event, is_deferred);
 }
 
+/// The keys that a transaction would have to lock to add a reference.
+pub(super) fn row_keys(
+    target: &WriteTarget,
+    number: usize,
+    left: &[RemovedKey],
+) -> SqlResult<Vec<Key>> {
+    let columns = &target.children[number].key.referenced_columns;
+    left.iter().map(|left| referenced_key(&target.table, columns, &left.values)).collect()
+}
+
 impl QueueRun<'_> {
     /// A transaction that adds a reference holds a lock on the key up to its commit, but leaves no
     /// version there. So the references are looked for in the newest state, once no transaction can
@@ -170,67 +205,67 @@ impl QueueRun<'_> {
         number: usize,
         left: Vec<RemovedKey>,
     ) -> ExecResult<References> {
-        let columns = &target.children[number].key.referenced_columns;
-        let referenced = |left: &RemovedKey| referenced_key(&target.table, columns, &left.values);
-        let keys = left.iter().map(referenced).collect::<Result<Vec<Key>, _>>()?;
+        // The keys of an event all have the same action.
+        let mut more = References::default();
+        let Some(change) = left.first().map(RemovedKey::change) else { return Ok(more) };
+        let keys = row_keys(target, number, &left)?;
         self.txn.hold(keys.clone()).await?;
         self.txn.read_newest().await?;
 
         let rows = self.txn.get(&keys).await?;
-        let mut more = References::default();
-        let mut gone = Vec::new();
-        for (left, row) in left.into_iter().zip(rows) {
-            match left.action {
-                // Another row may have taken the key over: that is as good.
-                ForeignKeyAction::NoAction if row.is_some() => {}
-                ForeignKeyAction::NoAction | ForeignKeyAction::Restrict => gone.push(left),
-                ForeignKeyAction::Cascade if left.now.is_none() => {
-                    more.extend(self.act(target, number, Change::Delete, left).await?);
-                }
-                ForeignKeyAction::Cascade => {
-                    more.extend(self.act(target, number, Change::Follow, left).await?);
-                }
-                ForeignKeyAction::SetNull => {
-                    more.extend(self.act(target, number, Change::SetNull, left).await?);
-                }
-                ForeignKeyAction::SetDefault => {
-                    more.extend(self.act(target, number, Change::SetDefault, left.clone()).await?);
-                    // Rows that had their defaults before did not change: nothing else looks at them.
-                    if row.is_none() {
-                        self.refuse_references(target, number, &[left]).await?;
-                    }
+        if let Some(change) = change {
+            // Where another row has taken a key over, a referencing row may change twice.
+            let is_batched = left.len() > 1
+                && rows.iter().all(Option::is_none)
+                && self.may_batch(&target.children[number].table);
+            let most = if is_batched { ACTION_KEYS_MAX } else { 1 };
+            for (part, rows) in left.chunks(most).zip(rows.chunks(most)) {
+                more.extend(self.act(target, number, change, part).await?);
+                // Rows that had their defaults before did not change: nothing else looks at them.
+                if change == Change::SetDefault && rows[0].is_none() {
+                    self.refuse_references(target, number, part).await?;
                 }
             }
+        } else {
+            // For NO ACTION it is as good if another row has taken the key over.
+            let gone: Vec<RemovedKey> = (left.into_iter().zip(rows))
+                .filter(|(left, row)| row.is_none() || left.action == ForeignKeyAction::Restrict)
+                .map(|(left, _)| left)
+                .collect();
+            self.refuse_references(target, number, &gone).await?;
         }
-        self.refuse_references(target, number, &gone).await?;
 
         // Only the search for references reads the newest state.
         self.txn.read_snapshot();
         Ok(more)
     }
 
-    /// Changes the rows that reference a key.
+    /// Changes the rows that reference some keys.
     async fn act(
         &mut self,
         target: &WriteTarget,
         number: usize,
         change: Change,
-        left: RemovedKey,
+        left: &[RemovedKey],
     ) -> ExecResult<References> {
         let ChildKey { key, table: child, .. } = &target.children[number];
         let parent = &target.table;
 
         // `ON DELETE SET NULL (a)` changes only the columns that it names.
-        let set = match left.now {
+        let set = match left[0].now {
             None if !key.on_delete_columns.is_empty() => &key.on_delete_columns,
             _ => &key.columns,
         };
-        let action = Action { key, child, parent, change, set };
-        let mut params = left.values;
 
-        // The referencing rows get the new key, so the action needs both.
-        if change == Change::Follow {
-            params.extend(left.now.into_iter().flatten());
+        // Keys are repeated, so that a few plans serve batches of all sizes.
+        let action =
+            Action { key, child, parent, change, set, keys: left.len().next_power_of_two() };
+        let mut params = Vec::new();
+        for left in left.iter().cycle().take(action.keys) {
+            params.extend_from_slice(&left.values);
+            if change == Change::Follow {
+                params.extend(left.now.iter().flatten().cloned());
+            }
         }
         self.run_action(&action, params).await
     }
@@ -270,7 +305,7 @@ impl QueueRun<'_> {
 
 // Rows that refer to keys which are no more: looked for together, for all keys that a statement has taken away.
 
-/// Keys that are looked up in an index with one request.
+/// Keys that are looked up in an index at the same time.
 const KEYS_AT_ONCE: usize = 16;
 
 /// Bytes of index entries after which a request ends: a single one is enough to know.
@@ -305,7 +340,7 @@ impl QueueRun<'_> {
                 continue;
             }
             let found = match index_prefixes(&table, columns, &wanted)? {
-                Some(spans) => first_in_index(&spans, self.txn).await?,
+                Some(spans) => first_in_index(spans, self.txn).await?,
                 None => first_in_table(&table, columns, &wanted, self.txn).await?,
             };
             first = found.or(first);
@@ -315,7 +350,7 @@ impl QueueRun<'_> {
 }
 
 /// Where an index that begins with the columns has the entries of each key.
-fn index_prefixes(
+pub(super) fn index_prefixes(
     table: &Table,
     columns: &[ColumnId],
     wanted: &[WantedKey],
@@ -342,7 +377,14 @@ fn begins_with(index: &[IndexColumn], columns: &[ColumnId]) -> bool {
     index.len() >= columns.len() && index.iter().zip(columns).all(|(key, id)| key.column == *id)
 }
 
-async fn first_in_index(spans: &[(usize, Span)], txn: &mut dyn Kv) -> ExecResult<Option<usize>> {
+async fn first_in_index(
+    mut spans: Vec<(usize, Span)>,
+    txn: &mut dyn Kv,
+) -> ExecResult<Option<usize>> {
+    if spans.len() > 1 {
+        spans = may_have_rows(spans, txn).await?;
+        spans.sort_unstable_by_key(|(at, _)| *at);
+    }
     for part in spans.chunks(KEYS_AT_ONCE) {
         // Mostly there is no entry for any of them.
         if part.len() > 1 && !has_row(part.iter().map(|(_, span)| span.clone()), txn).await? {

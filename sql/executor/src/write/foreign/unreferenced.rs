@@ -1,0 +1,131 @@
+//! Finds the removed keys to which no row refers, for many keys and foreign keys with one request to each range.
+//! Mostly that is nearly all of them, and they need neither a check of their own nor an action.
+
+use super::action::Change;
+use super::keys::referring_values;
+use super::parents::{RemovedKey, index_prefixes, row_keys};
+use super::{Event, QueueRun};
+use crate::errors::ExecResult;
+use crate::kv::Kv;
+use base::Span;
+use plan::batch::BATCH_ROWS;
+use plan::physical::WriteTarget;
+use std::collections::VecDeque;
+use types::SqlResult;
+
+/// A probe gives up after so many rows for each of its spans.
+const SPAN_ROWS: usize = 4;
+
+/// Most keys of the events that are looked at together. An event with more fills its own requests.
+const KEYS_MAX: usize = 8 * BATCH_ROWS;
+
+impl QueueRun<'_> {
+    /// Takes the unreferenced keys out of the events at the front of the queue. Returns how many events that were.
+    pub(super) async fn drop_unreferenced(
+        &mut self,
+        queue: &mut VecDeque<Event>,
+    ) -> ExecResult<usize> {
+        // None of these events may add a reference, or run a trigger although no row changes.
+        let (mut events, mut total) = (Vec::new(), 0);
+        for event in queue.iter_mut() {
+            let Event::Left { target, number, left } = event else { break };
+            let is_plain = match left.first().and_then(RemovedKey::change) {
+                None => true,
+                Some(Change::Delete | Change::SetNull) => {
+                    self.may_batch(&target.children[*number].table)
+                }
+                Some(Change::Follow | Change::SetDefault) => false,
+            };
+            total += left.len();
+            if !is_plain || total > KEYS_MAX {
+                break;
+            }
+            events.push((&**target, *number, left));
+        }
+        let count = events.len();
+        if count < 2 {
+            return Ok(count);
+        }
+
+        let (mut keys, mut spans, mut kept) = (Vec::new(), Vec::new(), Vec::new());
+        for (target, number, left) in &events {
+            let found = self.reference_spans(target, *number, left, keys.len())?;
+            keys.extend(row_keys(target, *number, left)?);
+            kept.resize(keys.len(), found.is_none());
+            spans.extend(found.into_iter().flatten());
+        }
+        if spans.is_empty() {
+            return Ok(count);
+        }
+
+        // As in `settle_left`: no other transaction can add a reference from here on.
+        self.txn.hold(keys).await?;
+        self.txn.read_newest().await?;
+        for (at, _) in may_have_rows(spans, self.txn).await? {
+            kept[at] = true;
+        }
+        self.txn.read_snapshot();
+
+        let mut kept = kept.into_iter();
+        for (_, _, left) in events {
+            left.retain(|_| kept.next() == Some(true));
+        }
+        Ok(count)
+    }
+
+    /// Where indexes have the references to some keys, which are numbered from `first` on. `None` if there may be
+    /// references elsewhere.
+    fn reference_spans(
+        &self,
+        target: &WriteTarget,
+        number: usize,
+        left: &[RemovedKey],
+        first: usize,
+    ) -> SqlResult<Option<Vec<(usize, Span)>>> {
+        let child = &target.children[number];
+        let referenced = (&*target.table, child.key.referenced_columns.as_slice());
+        if left.len() * child.holders.len() > KEYS_MAX {
+            return Ok(None);
+        }
+
+        let mut spans = Vec::new();
+        for (table, columns) in &child.holders {
+            let Some(table) = self.host.table_now(table) else { continue };
+            let own = (&*table, columns.as_slice());
+            let fitting = |(at, left): (usize, &RemovedKey)| {
+                Some((at, referring_values(referenced, own, &left.values, &self.settings)?))
+            };
+            let wanted: Option<Vec<_>> = (first..).zip(left).map(fitting).collect();
+            let Some(wanted) = wanted else { return Ok(None) };
+            let Some(found) = index_prefixes(&table, columns, &wanted)? else { return Ok(None) };
+            spans.extend(found);
+        }
+        Ok(Some(spans))
+    }
+}
+
+/// Leaves out those of some numbered prefixes that a probe finds empty.
+pub(super) async fn may_have_rows(
+    mut spans: Vec<(usize, Span)>,
+    txn: &mut dyn Kv,
+) -> ExecResult<Vec<(usize, Span)>> {
+    spans.sort_unstable_by(|(_, a), (_, b)| a.start.cmp(&b.start));
+    let mut kept = Vec::new();
+    for part in spans.chunks(BATCH_ROWS) {
+        // Two foreign keys may use one index, with more or fewer of its columns.
+        let mut apart: Vec<Span> = part.iter().map(|(_, span)| span.clone()).collect();
+        apart.dedup_by(|later, earlier| earlier.covers(later));
+
+        let Some(rows) = txn.probe_within(apart, part.len() * SPAN_ROWS).await? else {
+            kept.extend_from_slice(part);
+            continue;
+        };
+        for (at, span) in part {
+            let first = rows.partition_point(|(key, _)| *key < span.start);
+            if rows.get(first).is_some_and(|(key, _)| span.contains(key)) {
+                kept.push((*at, span.clone()));
+            }
+        }
+    }
+    Ok(kept)
+}
