@@ -77,3 +77,8 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations: {summary: "A replication slot is {{ $labels.state }}."}
+      - alert: ShardDBBackgroundLoopPanicked
+        expr: increase(sharddb_background_loop_panics_total[15m]) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "The loop {{ $labels.loop }} has panicked; the node's log has the message."}

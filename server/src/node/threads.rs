@@ -111,9 +111,9 @@ impl Drop for EndsProcess {
 }
 
 /// Runs the accept loop of a port. It owns the socket and the connections, so it cannot start again: a panic ends the process.
-pub(crate) async fn accepting(serve: impl Future<Output = ()>) {
+pub(crate) async fn accepting<F: Future>(serve: F) -> F::Output {
     let _ends_process = EndsProcess("a listener");
-    serve.await;
+    serve.await
 }
 
 /// Ends the process without any cleanup: nothing more may be written or acknowledged.
