@@ -23,6 +23,7 @@ mod databases;
 mod ddl;
 mod disk_full;
 mod follower_reads;
+mod foreign_key_requests;
 mod foreign_keys;
 mod gc;
 mod gin;

@@ -232,6 +232,11 @@ fn intents(cluster: &Cluster) -> Vec<String> {
         for report in life.led_by(id) {
             let range = report.descriptor;
 
+            let checks = mvcc::check_intents(&life.node.disk.snapshot(), &range.span);
+            if checks != Ok(Vec::new()) {
+                found.push(format!("{} has the checks {checks:?}", range.range));
+            }
+
             // A few of them are enough for the message.
             match mvcc::intents(&life.node.disk.snapshot(), &range.span, 3) {
                 Ok(intents) => found.extend(intents.iter().map(|(key, intent)| {

@@ -177,6 +177,7 @@ fn schedules_hold_and_catch_their_bugs() {
     let wrong = Mutex::new(Vec::new());
     let runs = SCHEDULES
         .iter()
+        .filter(|schedule| named_bug().is_none_or(|named| schedule.bug == Some(named)))
         .flat_map(|schedule| testkit::seeds(1..3).map(move |seed| (schedule, seed)));
     on_all_cores(runs, |(schedule, seed)| {
         for bug in std::iter::once(None).chain(schedule.bug.map(Some)) {

@@ -1,6 +1,7 @@
 //! Scripted schedules: each leads a calm cluster through the exact steps of one race that random faults seldom find.
 
 mod commits;
+mod key_checks;
 mod leaders;
 mod leases;
 mod locks;
@@ -65,6 +66,13 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         commits::write_after_a_collected_delete => None,
         commits::serializable_beside_a_reader => None,
         commits::load_through_an_outage => None,
+        key_checks::children_share_syncs => Some(Bug::ChecksNotShared),
+        key_checks::children_share_syncs_across_ranges => Some(Bug::ChecksNotShared),
+        key_checks::delete_at_a_new_leader => Some(Bug::NewLeaderForgetsChecks),
+        key_checks::delete_after_a_split => Some(Bug::NewLeaderForgetsChecks),
+        key_checks::delete_after_a_merge => Some(Bug::MergeForgetsChecks),
+        key_checks::delete_beside_a_running_check => Some(Bug::RunningCheckIgnored),
+        key_checks::checks_outlive_their_coordinator => Some(Bug::RecoveryMissesChecks),
         locks::ascending_order_beside_a_spill => Some(Bug::LocksAheadOfIntent),
         locks::ascending_order_across_ranges => None,
         locks::delete_of_a_spilled_parent => Some(Bug::OwnIntentIsAnyLock),

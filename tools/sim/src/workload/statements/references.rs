@@ -31,7 +31,12 @@ pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, 
             connection.run(&format!("UPDATE parent SET n = n + 1 WHERE id = {any}")).await,
         ),
         58..70 => {
-            let delete = format!("DELETE FROM parent WHERE id = {passing}");
+            let delete = match world.pick(&[0, 0, 1, 2]) {
+                0 => format!("DELETE FROM parent WHERE id = {passing}"),
+                1 => "DELETE FROM parent WHERE id > 3".to_owned(),
+                // It fails if the parent has children.
+                _ => format!("UPDATE parent SET id = {id} + 6 WHERE id = {passing}"),
+            };
             let statements = [connection.begin_at_any_level(), delete, "COMMIT".into()];
             ("parent", connection.run_all(&statements).await)
         }
