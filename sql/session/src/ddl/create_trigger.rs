@@ -43,6 +43,15 @@ impl Ddl<'_> {
         }
 
         trigger.oid = self.trigger_oid(create, &relation).await?;
+        if trigger.is_for_rows {
+            for (partition, own) in self.triggers_below(relation.oid(), &trigger.name) {
+                if !create.or_replace {
+                    return Err(taken::<Trigger>(&trigger.name, &partition));
+                }
+                self.view().need_of(partition.oid(), right::TRIGGER)?;
+                self.remove_trigger(partition.oid(), own).await?;
+            }
+        }
 
         // PostgreSQL lists a constraint trigger as a constraint too.
         if create.is_constraint {

@@ -35,6 +35,19 @@ impl Ddl<'_> {
         None
     }
 
+    /// The partitions at any depth that have a trigger of this name, each with that trigger. A row trigger of the table
+    /// would clash with them, also when a dump is restored.
+    pub(super) fn triggers_below(&mut self, table: Oid, name: &str) -> Vec<(Relation, Oid)> {
+        let (view, mut open, mut found) = (self.view(), vec![table], Vec::new());
+        while let Some(oid) = open.pop() {
+            let Some(own) = view.catalog.table(oid) else { continue };
+            open.extend(own.children.iter().filter(|_| own.is_partitioned()));
+            let same = own.triggers.iter().find(|trigger| oid != table && trigger.name == name);
+            found.extend(same.map(|trigger| (Relation::Table(own.clone()), trigger.oid)));
+        }
+        found
+    }
+
     /// A trigger by its name.
     fn find_trigger(
         &mut self,
@@ -85,6 +98,17 @@ impl Ddl<'_> {
         let to = fold(to);
         if attached_named::<Trigger>(&relation, &to).is_some() {
             return Err(taken::<Trigger>(&to, &relation));
+        }
+
+        if let Relation::Table(table) = &relation {
+            if self.inherited(table, &to).is_some() {
+                return Err(taken::<Trigger>(&to, &relation));
+            }
+            if table.triggers.iter().any(|own| own.oid == oid && own.is_for_rows)
+                && let Some((partition, _)) = self.triggers_below(table.oid, &to).first()
+            {
+                return Err(taken::<Trigger>(&to, partition));
+            }
         }
         self.change_attached(relation.oid(), |triggers: &mut Vec<Trigger>| {
             triggers.iter_mut().filter(|t| t.oid == oid).for_each(|t| t.name.clone_from(&to));
