@@ -8,7 +8,7 @@ use super::catalogs::types_of;
 use base::Timestamp;
 use base::layout::PRIMARY_INDEX;
 use bytes::Bytes;
-use catalog::layout::{RowReader, index_entry};
+use catalog::layout::{RowReader, index_entry, is_stored_alike};
 use catalog::{CatalogSnapshot, Oid, Table};
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -66,7 +66,10 @@ impl UniqueKeys {
         let unique: Vec<_> = table
             .indexes
             .iter()
-            .filter(|index| index.is_unique && index.id != PRIMARY_INDEX)
+            .filter(|index| {
+                index.is_unique && index.id != PRIMARY_INDEX
+                    || index.is_exclusion() && !index.is_deferrable
+            })
             .collect();
         if unique.is_empty() {
             return Ok(Vec::new());
@@ -84,6 +87,20 @@ impl UniqueKeys {
             let (old, new) = (reader.read(old)?, reader.read(new)?);
             let mut moves = Vec::new();
             for index in unique {
+                // Any two values of an exclusion constraint may conflict, so all count as one key.
+                if index.is_exclusion() {
+                    let mut places =
+                        index.columns.iter().filter_map(|key| table.position(key.column));
+                    if index.predicate.is_some()
+                        || places.any(|at| !is_stored_alike(&old[at], &new[at]))
+                    {
+                        let mut hasher = DefaultHasher::new();
+                        (ts, index.oid).hash(&mut hasher);
+                        moves.push((hasher.finish(), hasher.finish()));
+                    }
+                    continue;
+                }
+
                 // A row outside of a partial index may have a key that is too long for it.
                 let hash = |row| {
                     let mut hasher = DefaultHasher::new();

@@ -1,5 +1,7 @@
 //! Changes of stored rows and of the entries of their indexes.
 
+use super::exclusion_order::ExclusionOrder;
+use super::foreign::meets_other_row;
 use super::logged::{LoggedChange, identity_of, in_applicable_order};
 use super::row::belongs;
 use super::triggers::{TriggerOp, check_untouched};
@@ -44,6 +46,9 @@ pub(super) struct Changes {
     has_new_keys: bool,
     /// The database and the changed rows, if the table is published.
     logged: Option<(Oid, Vec<LoggedChange>)>,
+    exclusions: ExclusionOrder,
+    /// A published row violates an exclusion constraint until a later row has changed.
+    is_held: bool,
 }
 
 enum RemovedEntry {
@@ -79,7 +84,7 @@ impl Changes {
 
         let indexes = target.table.secondary_indexes().filter(|index| index.takes_entries());
         each_entry(target, indexes, row, env, |entry| self.add_entry(entry))?;
-        self.log(target, None, before);
+        self.log(target, (None, Some(row)), before, env)?;
         Ok(key)
     }
 
@@ -88,8 +93,17 @@ impl Changes {
     }
 
     /// Notes the change that was added since the lists had these lengths. In each a row comes before its entries.
-    fn log(&mut self, target: &WriteTarget, old: Option<&[Datum]>, before: (usize, usize)) {
-        let Some(database) = target.published_in else { return };
+    fn log(
+        &mut self,
+        target: &WriteTarget,
+        (old, row): (Option<&[Datum]>, Option<&[Datum]>),
+        before: (usize, usize),
+        env: &Env<'_>,
+    ) -> SqlResult<()> {
+        let Some(database) = target.published_in else { return Ok(()) };
+        let at = self.logged.as_ref().map_or(0, |(_, rows)| rows.len());
+        self.has_new_keys |= self.exclusions.note(at, target, (old, row), env)?;
+
         let (gone, new) = (&self.gone[before.0..], &self.new[before.1..]);
         let value = new.first().map(|row| {
             let (NewEntry::Put(_, value)
@@ -114,6 +128,7 @@ impl Changes {
         self.bytes += change.old.as_ref().map_or(0, |old| old.len());
         let logged = LoggedChange { change, leaves: leaves.collect(), takes: takes.collect() };
         self.logged.get_or_insert((database, Vec::new())).1.push(logged);
+        Ok(())
     }
 
     fn counts_of(&mut self, target: &WriteTarget) -> &mut [u64; 3] {
@@ -137,8 +152,7 @@ impl Changes {
         self.gone.push(RemovedEntry::Row(key));
         let indexes = target.table.secondary_indexes();
         each_entry(target, indexes, row, env, |entry| self.remove_entry(entry))?;
-        self.log(target, Some(row), before);
-        Ok(())
+        self.log(target, (Some(row), None), before, env)
     }
 
     /// A row that goes to another partition.
@@ -184,8 +198,7 @@ impl Changes {
         for index in target.table.secondary_indexes() {
             self.update_entries(target, index, old, new, env)?;
         }
-        self.log(target, Some(old), before);
-        Ok(())
+        self.log(target, (Some(old), Some(new)), before, env)
     }
 
     /// The entries of a changed row in one index.
@@ -291,12 +304,25 @@ impl Changes {
         Ok(())
     }
 
+    /// Keeps an update, and all later ones, from [`Changes::apply_kept`] if a subscriber would refuse it now.
+    pub(super) async fn hold_if_excluded(
+        &mut self,
+        target: &WriteTarget,
+        rows: (&[Datum], &[Datum]),
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        if self.logged.is_some() && self.has_new_keys && !self.is_held {
+            self.is_held = Box::pin(meets_other_row(target, rows, cx)).await?;
+        }
+        Ok(())
+    }
+
     /// Hands over rows that keep their keys, so that triggers of the next row see them. Others wait
     /// for the end: rows may swap their unique values.
     pub(super) fn apply_kept(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
         let is_kept =
             |new: &NewEntry| !matches!(new, NewEntry::Insert(..) | NewEntry::Numbered(..));
-        match self.new.iter().all(is_kept) {
+        match !self.is_held && self.new.iter().all(is_kept) {
             true => std::mem::take(self).apply(cx),
             false => Ok(()),
         }
@@ -322,7 +348,9 @@ impl Changes {
             }
         }
         if let Some((database, rows)) = self.logged {
-            in_applicable_order(rows, |row| cx.txn.log_change(database, LogEntry::Row(row)));
+            in_applicable_order(rows, self.exclusions.dependencies(), |row| {
+                cx.txn.log_change(database, LogEntry::Row(row))
+            });
         }
 
         if !self.moves.is_empty() {

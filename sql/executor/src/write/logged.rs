@@ -4,6 +4,7 @@
 //! changes one by one, so a change is logged after those whose keys it takes. In a cycle one update becomes a deletion and
 //! an insertion.
 
+use super::exclusion_order::Dependencies;
 use base::Key;
 use base::change_log::RowChange;
 use base::codec::Blob;
@@ -33,13 +34,31 @@ pub(super) fn identity_of(table: &Table, row: &[Datum]) -> Blob {
 }
 
 /// Gives the changes in their order, as far as they can be applied in it.
-pub(super) fn in_applicable_order(changes: Vec<LoggedChange>, mut log: impl FnMut(RowChange)) {
+pub(super) fn in_applicable_order(
+    changes: Vec<LoggedChange>,
+    exclusions: Dependencies,
+    mut log: impl FnMut(RowChange),
+) {
     let mut leavers: BTreeMap<Key, usize> = BTreeMap::new();
-    let mut waiting = Vec::with_capacity(changes.len());
+    let mut taking = Vec::with_capacity(changes.len());
     let has_takers = changes.iter().any(|own| !own.takes.is_empty());
     for (at, LoggedChange { change, leaves, takes }) in changes.into_iter().enumerate() {
         leavers.extend(leaves.into_iter().filter(|_| has_takers).map(|key| (key, at)));
-        waiting.push((Some(change), takes));
+        taking.push((change, takes));
+    }
+
+    let mut waiting: Vec<(Option<RowChange>, Vec<usize>)> = Vec::with_capacity(taking.len());
+    for (change, takes) in taking {
+        waiting.push((
+            Some(change),
+            takes.iter().filter_map(|key| leavers.get(key)).copied().collect(),
+        ));
+    }
+    for (at, leaver) in exclusions.waits {
+        waiting[at].1.push(leaver);
+    }
+    for at in exclusions.deleted_first {
+        split_deletion(&mut waiting[at].0).into_iter().for_each(&mut log);
     }
 
     // A depth-first search, whose path may be as long as the statement.
@@ -48,20 +67,31 @@ pub(super) fn in_applicable_order(changes: Vec<LoggedChange>, mut log: impl FnMu
         path.push(first);
         while let Some(&at) = path.last() {
             is_visited[at] = true;
-            let Some(key) = waiting[at].1.pop() else {
+            let Some(leaver) = waiting[at].1.pop() else {
                 waiting[at].0.take().into_iter().for_each(&mut log);
                 path.pop();
                 continue;
             };
 
-            let Some(&leaver) = leavers.get(&key).filter(|leaver| **leaver != at) else { continue };
             if !is_visited[leaver] {
                 path.push(leaver);
-            } else if let Some(cyclic) = waiting[leaver].0.as_mut().filter(|own| own.old.is_some())
-            {
-                let (table, old) = (cyclic.table, cyclic.old.take());
-                log(RowChange { table, old, new: None, changes_key: false });
+            } else if leaver != at {
+                split_deletion(&mut waiting[leaver].0).into_iter().for_each(&mut log);
             }
         }
     }
+}
+
+/// Takes the deletion of the old row out of a change that is not logged yet.
+fn split_deletion(waiting: &mut Option<RowChange>) -> Option<RowChange> {
+    if waiting.as_ref()?.new.is_none() {
+        return waiting.take();
+    }
+    let change = waiting.as_mut()?;
+    Some(RowChange {
+        table: change.table,
+        old: Some(change.old.take()?),
+        new: None,
+        changes_key: false,
+    })
 }

@@ -8,6 +8,7 @@
 mod changes;
 mod conflict;
 mod delete;
+mod exclusion_order;
 mod foreign;
 mod inherited_write;
 mod insert;

@@ -221,6 +221,7 @@ impl<'p> Work<'p> {
         }
         if self.at_once {
             self.changes.lock_freed(cx).await?;
+            self.changes.hold_if_excluded(target, (&old[..], &new[..]), cx).await?;
             self.changes.apply_kept(cx)?;
         }
 

@@ -97,6 +97,34 @@ impl ExclusionCheck {
     }
 }
 
+/// Whether an update that is not written yet would violate a constraint that cannot be deferred.
+pub(in crate::write) async fn meets_other_row(
+    target: &WriteTarget,
+    (old, new): (&[Datum], &[Datum]),
+    cx: &mut Cx<'_>,
+) -> ExecResult<bool> {
+    let table = &target.table;
+    for index in &table.indexes {
+        if !index.is_exclusion()
+            || index.is_deferrable
+            || !belongs(target, index, new, &cx.state.env())?
+        {
+            continue;
+        }
+        let (columns, plan) = (key_columns(index), cx.state.host.plan_exclusion(table, index)?);
+        let (values, context) = (values_of(table, &columns, new), cx.state.context());
+        let found = start(&plan, values.into(), context).rows_beside(cx.txn).await?;
+
+        // The query also finds the old version of the row itself.
+        let was_there = belongs(target, index, old, &cx.state.env())?;
+        let is_own = |row: &Vec<Datum>| was_there && has_values(table, &columns, old, &row[1..]);
+        if found.len() > 1 || !found.iter().all(is_own) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 impl QueueRun<'_> {
     /// A transaction that writes rows that could conflict locks the same place first, and looks for the others in the
     /// newest state. So of two transactions one sees the other's row.

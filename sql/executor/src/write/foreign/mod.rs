@@ -21,7 +21,7 @@ mod unique;
 mod unreferenced;
 
 pub use action::{Action, Change};
-pub(super) use exclusion::ExclusionCheck;
+pub(super) use exclusion::{ExclusionCheck, meets_other_row};
 pub use loaded::WantedParents;
 pub(super) use parents::{note_changed, note_deleted, note_moved};
 
