@@ -19,6 +19,10 @@ impl Coordinator for FromTxn {
     fn is_running(&self, txn: TxnId) -> bool {
         self.0.is_running(txn)
     }
+
+    fn commit_of(&self, txn: TxnId) -> Option<Timestamp> {
+        self.0.commit_of(txn)
+    }
 }
 
 impl Lookup for FromTxn {

@@ -90,8 +90,11 @@ async fn split_and_move_under_writes() {
         .await;
     let plan = explain(&client, "ANALYZE SELECT n FROM t WHERE id = 1000").await;
     assert!(plan.contains(&format!("Ranges Touched: r{right} (n{node})")), "{plan}");
+    assert!(plan.contains("Round Trips: "), "{plan}");
     stop.store(true, Ordering::Relaxed);
     writer.await.expect("writer");
+    let plan = explain(&client, "ANALYZE UPDATE t SET n = n WHERE id IN (1, 1000)").await;
+    assert!(plan.contains("Commit Groups: 2"), "{plan}");
     let total = done.load(Ordering::Relaxed);
     for id in [1, 1000] {
         let sql = format!("SELECT n FROM t WHERE id = {id}");

@@ -132,13 +132,20 @@ impl Clients {
         // Increments that are acknowledged before the read have to be in it. Those that begin later
         // may be.
         let (acked, _) = self.model.bounds(number);
+        let seen = self.model.with(|known| known.highest_reads.get(&number).copied());
+        let acked = acked.max(seen.unwrap_or(0));
         let run = self.run("read", |client| Box::pin(counter::read(client, number, is_alone)));
         if let Some(value) = self.ended("read", run.await) {
             let (_, most) = self.model.bounds(number);
+            self.model.with(|known| {
+                let highest = known.highest_reads.entry(number).or_default();
+                *highest = value.max(*highest);
+            });
+
             if value < acked || value > most {
                 self.violation(format!(
                     "counter {number} reads {value} (alone: {is_alone}), but {acked} increments \
-                     were acknowledged before and at most {most} were made"
+                     were acknowledged or seen before and at most {most} were made"
                 ));
             }
         }

@@ -3,6 +3,8 @@
 //! The zoo plants one bug at a time, and expects a violation. `BUG=NoDrain` plants one in `seeds` and
 //! `the_same_seed_makes_the_same_run` too, and limits the zoo to it.
 
+mod costs;
+
 use base::zoo::{self, Bug};
 use sim::{Outcome, SCHEDULES, Scenario, Theme};
 use std::collections::BTreeMap;

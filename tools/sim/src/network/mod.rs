@@ -53,6 +53,8 @@ struct State {
     /// Since when a node that is up does nothing.
     paused: BTreeMap<NodeId, u64>,
     weather: Weather,
+    /// What a round of consensus takes in addition.
+    sync_time: Duration,
     /// When the last Raft traffic between two nodes arrives.
     last_arrival: BTreeMap<(NodeId, NodeId), u64>,
     /// When the last request does: they have a connection of their own.
@@ -77,6 +79,7 @@ impl Network {
             blocked: BTreeMap::new(),
             paused: BTreeMap::new(),
             weather: Weather::CALM,
+            sync_time: Duration::ZERO,
             last_arrival: BTreeMap::new(),
             last_request: BTreeMap::new(),
             lines: BTreeMap::new(),
@@ -151,6 +154,11 @@ impl Network {
         self.state.lock().weather = weather;
     }
 
+    /// Makes every round of consensus take this long, as slow disks would. Requests stay fast.
+    pub(crate) fn set_sync_time(&self, time: Duration) {
+        self.state.lock().sync_time = time;
+    }
+
     /// Raft traffic. False when some of it is known not to leave: no process listens there, or a
     /// message fits in no frame.
     pub(crate) fn send_peer(
@@ -181,7 +189,8 @@ impl Network {
     }
 
     fn deliver_peer(&self, from: NodeId, to: NodeId, messages: Vec<PeerMessage>) {
-        let delay = self.delay();
+        let sync_time = self.state.lock().sync_time;
+        let delay = self.delay() + sync_time / 2;
         let delay =
             self.in_order(delay, self.state.lock().last_arrival.entry((from, to)).or_default());
         let network = self.clone();

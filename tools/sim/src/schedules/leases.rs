@@ -47,7 +47,7 @@ pub(super) async fn commit_after_its_caller_left(script: Script) -> Verdict {
 
 pub(super) async fn read_at_a_deposed_leader(script: Script) -> Verdict {
     let read = |mut txn: Txn| async move {
-        txn.begin_statement(true);
+        assert!(txn.begin_optimistic());
         get(&mut txn, 1).await.expect("a read")
     };
     read(script.begin(1)).await;

@@ -1,12 +1,16 @@
 //! Scripted schedules: each leads a calm cluster through the exact steps of one race that random faults seldom find.
 
 mod commits;
+mod costs;
 mod key_checks;
 mod leaders;
 mod leases;
 mod locks;
 mod nodes;
+mod reads;
 mod script;
+
+pub use costs::CostScript;
 
 use crate::scenario::Scenario;
 use base::BoxFuture;
@@ -44,11 +48,17 @@ macro_rules! schedules {
 /// All of them.
 pub const SCHEDULES: &[Schedule] = schedules! {
     Schema: [
+        reads::function_beside_transfers => Some(Bug::OptimisticRowsStreamed),
+        reads::queries_beside_a_slow_commit => None,
         nodes::panic_in_every_loop => None,
         nodes::deadlock_across_nodes => None,
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
     ]
     Mixed: [
+        reads::newer_version_in_the_second_range => Some(Bug::NewerVersionPassed),
+        reads::acknowledged_but_staging => Some(Bug::NewerIntentPassed),
+        reads::commit_between_two_reads => Some(Bug::SnapshotAdvancesUnchecked),
+        reads::delete_collected_between_two_reads => None,
         nodes::start_through_an_outage => None,
         leases::commit_after_revocation => Some(Bug::DeadlineIgnored),
         leases::commit_after_revocation => Some(Bug::EarlyRevocation),

@@ -60,6 +60,13 @@ impl Script {
         scenario: Scenario,
         steps: fn(Script) -> BoxFuture<'static, Verdict>,
     ) -> Verdict {
+        let script = Script::start(seed, scenario);
+        let verdict = script.block_on(steps(script.clone()));
+        script.cluster.end();
+        verdict
+    }
+
+    pub(super) fn start(seed: u64, scenario: Scenario) -> Script {
         let executor = Executor::new(seed);
         let limits = Limits {
             shrink: 1,
@@ -70,19 +77,28 @@ impl Script {
         };
         let cluster = Cluster::start(&executor, (PROXY, 3), limits, (scenario, Theme::Plain));
 
-        let verdict = Arc::new(Mutex::new(None));
-        let (script, result) = (Script { cluster: cluster.clone() }, verdict.clone());
+        let script = Script { cluster };
+        let own = script.clone();
+        script.block_on(async move { own.set_up().await });
+        script
+    }
+
+    /// Lets the world run until some work is done.
+    pub(super) fn block_on<T: Send + 'static>(
+        &self,
+        work: impl Future<Output = T> + Send + 'static,
+    ) -> T {
+        let (executor, result) = (&self.cluster.executor, Arc::new(Mutex::new(None)));
+        let slot = result.clone();
         let task = async move {
-            script.set_up().await;
-            let found = steps(script).await;
-            *result.lock() = Some(found);
+            let found = work.await;
+            *slot.lock() = Some(found);
         };
         executor.spawn(Owner::OUTSIDE, Box::pin(task));
 
         let end = executor.now() + TIME_MAX.as_nanos() as u64;
-        executor.run_while(|now| now < end && verdict.lock().is_none());
-        cluster.end();
-        verdict.lock().take().expect("the schedule comes to its end")
+        executor.run_while(|now| now < end && result.lock().is_none());
+        result.lock().take().expect("the schedule comes to its end")
     }
 
     async fn set_up(&self) {

@@ -158,6 +158,9 @@ pub async fn audit(client: TxnClient, world: Executor) -> KvResult<Result<(), St
     let mut txn = client.begin(isolation, true);
     txn.set_follower_reads(world.chance(0.3));
     txn.begin_statement(way == 4);
+    if way >= 2 {
+        txn.begin_optimistic();
+    }
     let rows = read_accounts(&mut txn, way).await?;
 
     // What a SERIALIZABLE transaction has read counts only if it can commit.
@@ -187,7 +190,6 @@ async fn read_accounts(txn: &mut Txn, way: i32) -> KvResult<Vec<(Key, Bytes)>> {
             let values = txn.get(&keys).await?;
             keys.into_iter().zip(values).filter_map(|(key, value)| Some((key, value?))).collect()
         }
-        // Alone, the leader may pick the snapshot of the first page.
         _ => pages(txn, TxnScan { limit_rows: 5, ..TxnScan::forward(table(TABLE)) }).await?,
     })
 }

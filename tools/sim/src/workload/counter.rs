@@ -32,11 +32,12 @@ pub async fn increment(
     txn.commit().await.map(drop)
 }
 
-/// Reads it, as a stand-alone statement or in a snapshot. A follower may answer the second kind.
+/// Reads it, at an optimistic snapshot or a drawn one. A follower may answer the second kind.
 pub async fn read(client: TxnClient, counter: u32, is_alone: bool) -> KvResult<i64> {
     let mut txn = client.begin(Isolation::ReadCommitted, true);
     txn.set_follower_reads(!is_alone);
     txn.begin_statement(is_alone);
+    txn.begin_optimistic();
     let values = txn.get(&[row_key(TABLE, counter)]).await?;
     Ok(values[0].as_deref().map_or(0, parse))
 }

@@ -106,7 +106,7 @@ impl Connection {
     }
 
     /// Runs a text of statements, and returns their rows.
-    pub(super) async fn rows(&mut self, text: &str) -> SqlResult<Vec<Vec<i64>>> {
+    pub(crate) async fn rows(&mut self, text: &str) -> SqlResult<Vec<Vec<i64>>> {
         let world = self.world();
         world.sleep(world.between(Duration::ZERO, Duration::from_millis(6))).await;
         if self.session.cancel_token().is_terminated() {
