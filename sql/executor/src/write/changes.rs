@@ -48,7 +48,7 @@ pub(super) struct Changes {
     logged: Option<(Oid, Vec<LoggedChange>)>,
     exclusions: ExclusionOrder,
     /// A published row violates an exclusion constraint until a later row has changed.
-    is_held: bool,
+    pub(super) is_held: bool,
 }
 
 enum RemovedEntry {

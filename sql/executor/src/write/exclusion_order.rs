@@ -128,7 +128,7 @@ fn grouped(target: &WriteTarget, index: &Index, values: Vec<Datum>) -> Option<(V
             ("&&", Datum::Range(own)) if own.is_empty() => return None,
             ("&&", Datum::Range(_)) => range = value,
             ("=", _) => {
-                // Values that are too long for a key are all in one group.
+                // Values without a key are all in one group.
                 let (column, mut part) = (std::slice::from_ref(column), Vec::new());
                 if put_key_prefix(&target.table, column, &[value], &mut part).is_ok() {
                     key.append(&mut part);

@@ -74,7 +74,9 @@ impl Step for MergeOp {
                     work.apply(plan, &step.action, matched, &here, cx).await?;
 
                     // Functions that make the next row may look for this one.
-                    if cx.state.plan.row_by_row {
+                    if cx.state.plan.row_by_row
+                        && !work.parts.iter().any(|part| part.changes.is_held)
+                    {
                         Box::pin(work.write(plan, cx)).await?;
                     }
                 }
@@ -384,6 +386,9 @@ impl Work {
         know_entries(target, &old, cx).await?;
         let env = cx.state.env();
         part.changes.update(target, key, &old, &new, &env)?;
+        if cx.state.plan.row_by_row {
+            part.changes.hold_if_excluded(target, (&old[..], &new[..]), cx).await?;
+        }
         part.changed.push((old, new));
         Ok(())
     }
