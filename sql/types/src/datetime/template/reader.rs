@@ -37,6 +37,8 @@ impl Reader<'_> {
 
     /// Reads a number. `width` is what the field has in the template.
     pub(super) fn number(&mut self, width: usize) -> SqlResult<i64> {
+        // Even `FX` allows blanks in front of a number.
+        self.rest = self.rest.trim_start();
         let shown: String = self.rest.chars().take(width).collect();
         let available = shown.chars().count();
 

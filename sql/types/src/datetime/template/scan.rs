@@ -65,6 +65,7 @@ pub(super) fn scan(
     let mut rest = input;
     // Separators of the text that the template has not accounted for.
     let mut surplus = 0;
+    let mut is_fixed = false;
 
     for (at, token) in tokens.iter().enumerate() {
         // A short text is no error: `to_date('2024', 'YYYY-MM-DD')` is January 1.
@@ -76,7 +77,8 @@ pub(super) fn scan(
         }
 
         let is_text = is_text(token);
-        if at == 0 || matches!(token, Token::Field { .. }) || (!is_text && !is_strict) {
+        is_fixed |= *token == Token::Fixed;
+        if !is_fixed && (at == 0 || matches!(token, Token::Field { .. })) {
             surplus += skip_spaces(&mut rest);
         }
 
@@ -85,6 +87,8 @@ pub(super) fn scan(
                 rest = behind(rest, *c, is_text)?;
                 surplus = 0;
             }
+            Token::Fixed => {}
+            Token::Literal(_) | Token::Separator(_) if is_fixed => rest = skip_one(rest),
             // The text may already have been skipped together with separators.
             _ if is_text && surplus > 0 => surplus -= 1,
             _ if is_text => rest = skip_one(rest),
@@ -99,7 +103,7 @@ pub(super) fn scan(
                 let locale = if *is_translated { locale } else { FormatLocale::default() };
                 let reader = Reader { rest, name, exact, after_minus, locale };
                 rest = behind_field(reader, *field, ordinal.is_some(), &mut found)?;
-                surplus = if is_strict { 0 } else { skip_spaces(&mut rest) };
+                surplus = if is_strict || is_fixed { 0 } else { skip_spaces(&mut rest) };
             }
         }
     }
@@ -115,7 +119,7 @@ fn is_text(token: &Token) -> bool {
     match token {
         Token::Literal(_) => true,
         Token::Separator(c) => !is_separator(*c),
-        Token::Field { .. } => false,
+        Token::Field { .. } | Token::Fixed => false,
     }
 }
 
@@ -177,7 +181,7 @@ fn starts_with_digit(next: Option<&Token>) -> bool {
                 | Field::ZoneOffset
         ),
         Some(Token::Literal(c) | Token::Separator(c)) => c.is_ascii_digit(),
-        None => false,
+        Some(Token::Fixed) | None => false,
     }
 }
 

@@ -77,6 +77,8 @@ pub(super) enum Token {
     Literal(char),
     /// Anything else that is not a field.
     Separator(char),
+    /// `FX`: from here on each character of the template takes exactly one of the text.
+    Fixed,
 }
 
 /// Longer names first where one starts another. Names with several spellings have their case from
@@ -162,6 +164,7 @@ fn tokenize(template: &str) -> Vec<Token> {
         let Some(c) = rest.chars().next() else { break };
 
         if starts_with(rest, "FX") {
+            tokens.push(Token::Fixed);
             rest = &rest[2..];
         } else if let Some((name, field)) = field_at(rest) {
             let (case, name) = (case_of(&rest[..name.len()]), rest[..name.len()].to_owned());

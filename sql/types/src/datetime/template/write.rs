@@ -72,6 +72,7 @@ pub(super) fn fill(moment: &Moment, template: &str, locale: FormatLocale) -> Sql
     for token in tokens_of(template).iter() {
         match *token {
             Token::Literal(c) | Token::Separator(c) => out.push(c),
+            Token::Fixed => {}
             Token::Field { field, case, fill, is_translated, ordinal, .. } => {
                 let name = (is_translated && !moment.interval)
                     .then(|| translated(moment, field, case, locale));
