@@ -21,6 +21,7 @@ mod dialect;
 mod escape_string;
 mod escapes;
 mod expr;
+mod ignored;
 pub mod keywords;
 mod locate;
 mod lookahead;
@@ -46,6 +47,7 @@ mod write;
 
 pub use body::{body_parts, function_body, text_of_body};
 pub use definition::defining_query;
+pub use ignored::{ignored_modifier, with_warnings};
 pub use locate::{LineIndex, Locator};
 pub use plain_strings::standard_strings;
 pub use query::Sample;
@@ -186,6 +188,7 @@ fn parse_one(
         Some(utility) => Ok(Parsed::Utility(utility, text.clone())),
         None => parser
             .parse_statement()
+            .inspect(|ast| ignored::check(&parser, ast))
             .map(|ast| Parsed::Statement(ParsedStatement { ast, text: text.clone() })),
     });
 

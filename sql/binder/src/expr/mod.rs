@@ -65,6 +65,9 @@ impl Binder<'_> {
             A::BinaryOp { left, op, right } => self.binary(ast, left, op, right, scope),
             A::UnaryOp { op, expr } => self.unary(*op, expr, scope),
             A::Cast { kind, expr, data_type, format, .. } => {
+                if let Some(modifier) = grammar::ignored_modifier(data_type) {
+                    self.context.catalog.warn(&format!("{modifier} has no effect"));
+                }
                 if format.is_some() {
                     self.context.catalog.warn("FORMAT in a cast has no effect");
                 }

@@ -1,6 +1,7 @@
 //! ALTER TABLE. `sqlparser` reads most operations; those here are further ones.
 
 use super::constraint;
+use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::node;
 use crate::phrases::Phrases;
@@ -156,8 +157,11 @@ fn places(parser: &mut Parser<'_>) -> Parsed<Option<AlterTableOperation>> {
         return Ok(Some(nothing()));
     }
     // There is one place and one way to keep rows, as in CREATE TABLE.
-    if parser.take("set tablespace") || parser.take("set access method") {
-        return parser.name().map(|_| Some(nothing()));
+    if parser.take("set tablespace") {
+        return ignored::tablespace(parser).map(|()| Some(nothing()));
+    }
+    if parser.take("set access method") {
+        return ignored::access_method(parser).map(|()| Some(nothing()));
     }
     if parser.take("set without cluster") {
         return Ok(Some(storage::operation("cluster", None, None)));

@@ -2,6 +2,7 @@
 //! rows they hold.
 
 use super::{foreign_key, view::options};
+use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::node;
 use crate::phrases::Phrases;
@@ -132,7 +133,7 @@ fn key(parser: &mut Parser<'_>) -> Parsed<TableConstraint> {
 
     // There is no choice of where the index lies.
     if parser.take("using index tablespace") {
-        parser.name()?;
+        ignored::tablespace(parser)?;
     }
 
     let (index_name, index_type, characteristics) = (None, None, None);

@@ -4,6 +4,7 @@
 use super::index::element;
 use super::table_element::{elements, typed_elements};
 use super::view::options;
+use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::node;
 use crate::parts::plain_argument;
@@ -82,7 +83,7 @@ pub(super) fn head(parser: &mut Parser<'_>) -> Parsed<CreateTable> {
 pub(super) fn storage(parser: &mut Parser<'_>, create: &mut CreateTable) -> Parsed<()> {
     // There is one way to keep rows, and one place: names of others are read over.
     if parser.take("using") {
-        parser.name()?;
+        ignored::access_method(parser)?;
     }
     if parser.take("with") {
         create.table_options = CreateTableOptions::With(options(parser)?);
@@ -93,7 +94,7 @@ pub(super) fn storage(parser: &mut Parser<'_>, create: &mut CreateTable) -> Pars
     create.on_commit = on_commit(parser);
 
     if parser.take("tablespace") {
-        parser.name()?;
+        ignored::tablespace(parser)?;
     }
     Ok(())
 }

@@ -2,6 +2,7 @@
 
 use super::view::options;
 use crate::expr::{indexed, take_direction, take_nulls_first};
+use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::node;
 use crate::phrases::Phrases;
@@ -65,7 +66,7 @@ fn create(parser: &mut Parser<'_>, unique: bool) -> Parsed<Statement> {
 
     // There is no choice of where the index lies.
     if parser.take("tablespace") {
-        parser.name()?;
+        ignored::tablespace(parser)?;
     }
 
     let predicate = parser.clause("where", Parser::parse_expr)?;

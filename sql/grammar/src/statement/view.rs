@@ -1,6 +1,7 @@
 //! CREATE VIEW and CREATE MATERIALIZED VIEW.
 
 use crate::expr::option_value;
+use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::parts::{
     ident_or_empty, last_ident, name_of_word, untyped_column, value_expr, word_expr,
@@ -62,11 +63,11 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 
     // There is one way to keep rows, and one place, so other names are ignored.
     if materialized && parser.take("using") {
-        parser.name()?;
+        ignored::access_method(parser)?;
     }
     let mut options = if parser.take("with") { options(parser)? } else { Vec::new() };
     if materialized && parser.take("tablespace") {
-        parser.name()?;
+        ignored::tablespace(parser)?;
     }
 
     parser.need("as")?;

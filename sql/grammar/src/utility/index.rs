@@ -1,6 +1,7 @@
 //! ALTER INDEX.
 
 use super::Utility;
+use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::phrases::Phrases;
 use crate::statement::options;
@@ -50,7 +51,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 /// How the index is stored and what is counted for it.
 fn setting(parser: &mut Parser<'_>) -> Parsed<IndexChange> {
     if parser.take("set tablespace") {
-        return parser.name().map(|_| IndexChange::Place);
+        return ignored::tablespace(parser).map(|()| IndexChange::Place);
     }
     if parser.take("alter") {
         parser.take("column");

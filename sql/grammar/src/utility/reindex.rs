@@ -1,6 +1,7 @@
 //! REINDEX.
 
 use super::Utility;
+use crate::ignored;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::ast::{Ident, ObjectName};
@@ -92,6 +93,10 @@ fn option(parser: &mut Parser<'_>) -> Parsed<(Ident, bool)> {
         Token::Number(digits, _) => digits == word,
         _ => parser.is_ahead(0, word),
     });
+
+    if name.value.eq_ignore_ascii_case("tablespace") {
+        ignored::check_name(parser, "tablespace", &["pg_default"]);
+    }
 
     // The value was only looked at so far.
     parser.skip_option_value();

@@ -5,9 +5,10 @@ use crate::common::tokens::parse_within_budget;
 use crate::state::cancel::interruptible;
 use crate::state::offload::LONG_TEXT_BYTES;
 use crate::state::session_state::SessionState;
+use crate::transaction::misplaced::warning;
 use bytestring::ByteString;
 use futures::channel::oneshot;
-use grammar::{Parsed, function_body, parse};
+use grammar::{Parsed, function_body, parse, with_warnings};
 use sqlparser::ast;
 use std::ops::ControlFlow;
 use types::{SqlError, SqlResult, sqlstate};
@@ -15,7 +16,7 @@ use types::{SqlError, SqlResult, sqlstate};
 /// Cuts a text that a running statement has made into statements, as for EXECUTE in PL/pgSQL.
 pub(crate) async fn parse_dynamic(shared: &SessionState, sql: &str) -> SqlResult<Vec<Parsed>> {
     if sql.len() < LONG_TEXT_BYTES {
-        return parse(sql);
+        return reported(shared, with_warnings(|| parse(sql)));
     }
     Box::pin(parse_long(shared, sql.into(), parse)).await
 }
@@ -23,7 +24,7 @@ pub(crate) async fn parse_dynamic(shared: &SessionState, sql: &str) -> SqlResult
 /// Cuts the body of a function in SQL into statements.
 pub(crate) async fn parse_body(shared: &SessionState, body: &str) -> SqlResult<Vec<Parsed>> {
     if body.len() < LONG_TEXT_BYTES {
-        return function_body(body);
+        return reported(shared, with_warnings(|| function_body(body)));
     }
     Box::pin(parse_long(shared, body.into(), function_body)).await
 }
@@ -37,11 +38,22 @@ pub(crate) async fn parse_long(
     let (sender, receiver) = oneshot::channel();
     clock.compute(Box::new(move || {
         // A session that was interrupted does not wait.
-        let _ = sender.send(parse_within_budget(&sql, parse));
+        let _ = sender.send(with_warnings(|| parse_within_budget(&sql, parse)));
     }));
 
-    let lost = |_| Err(SqlError::internal("the text could not be read"));
-    interruptible(&shared.cancel, clock, async { receiver.await.unwrap_or_else(lost) }).await
+    let lost = |_| SqlError::internal("the text could not be read");
+    let read = interruptible(&shared.cancel, clock, async { receiver.await.map_err(lost) }).await?;
+    reported(shared, read)
+}
+
+/// Gives the client the warnings about a text that has no error.
+pub(crate) fn reported<T>(
+    shared: &SessionState,
+    (parsed, warnings): (SqlResult<T>, Vec<String>),
+) -> SqlResult<T> {
+    let parsed = parsed?;
+    warnings.iter().for_each(|message| shared.notice(warning(sqlstate::WARNING, message)));
+    Ok(parsed)
 }
 
 /// The error for the first parameter beyond the `count` that there are.

@@ -5,7 +5,7 @@ use crate::prepare::classify::Class;
 use crate::prepare::normalize::{self, Literal};
 use crate::prepare::prepared::{SharedStatement, Statement};
 use crate::prepare::statement_cache::{CacheEntry, StatementKey};
-use crate::prepare::text::parse_long;
+use crate::prepare::text::{parse_long, reported};
 use crate::state::offload::LONG_TEXT_BYTES;
 use bytestring::ByteString;
 use catalog::Oid;
@@ -28,7 +28,7 @@ impl Session {
     /// Cuts a query string into statements.
     pub(super) async fn parse_text(&mut self, sql: &ByteString) -> SqlResult<Vec<Parsed>> {
         if sql.len() < LONG_TEXT_BYTES {
-            let parsed = parse(sql)?;
+            let parsed = reported(&self.shared, grammar::with_warnings(|| parse(sql)))?;
             for (written, cut) in cut_names(sql) {
                 self.notice(name_too_long(&written, &cut));
             }

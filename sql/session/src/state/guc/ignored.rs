@@ -29,6 +29,10 @@ fn reason(name: &str, value: &str) -> Option<&'static str> {
         | "quote_all_identifiers"
         | "transform_null_equals" => (parse_bool(value) == Some(true), ONLY_DEFAULT),
         "timezone_abbreviations" => (!value.eq_ignore_ascii_case("default"), ONLY_DEFAULT),
+        "default_table_access_method" => (value != "heap", ONLY_DEFAULT),
+        "default_tablespace" | "temp_tablespaces" => {
+            (!["", "\"\"", "pg_default"].contains(&value), "There is only one tablespace.")
+        }
         "lc_messages" => {
             let language = value.split(['_', '.', '-']).next()?;
             (!["", "C", "POSIX", "en"].contains(&language), "Messages are always in English.")
