@@ -190,6 +190,20 @@ impl Binder<'_> {
             table = accesses.add(below, privilege);
         }
         accesses.acts_for = outer;
+
+        // Once anything is read through a view, all that its query uses of the relation below counts as read.
+        for (depth, view) in written.views().enumerate() {
+            let below = &mut accesses.list[table - depth];
+            let relation = below.relation;
+            let sources = view.sources.iter().filter(|source| source.oid == relation);
+            for column in sources.flat_map(|source| &source.columns).filter(|own| own.is_used) {
+                below.read.extend(match depth {
+                    0 => written.table.position(column.id),
+                    _ => (column.id as usize).checked_sub(1),
+                });
+            }
+        }
+
         written.access = Some(TargetAccess { named, table });
         self.target = written.access;
     }
@@ -306,6 +320,12 @@ impl Binder<'_> {
     pub(crate) fn note_merged(&mut self, written: &ResultRelation) {
         let Some(access) = written.access else { return };
         self.accesses.get_mut().list[access.table].privileges = 0;
+    }
+
+    /// DO NOTHING tells whether a row has matched.
+    pub(crate) fn note_skipped(&mut self, written: &ResultRelation) {
+        let Some(access) = written.access else { return };
+        self.accesses.get_mut().list[access.table].privileges |= right::SELECT;
     }
 
     /// An action of MERGE deletes rows.

@@ -232,6 +232,16 @@ pub struct HostFunction {
     pub collation: Oid,
     /// What a user has written; `None` for the session's own functions.
     pub code: Option<Arc<Code>>,
+    /// Set for `x op ANY (array)`: the second argument is an array, and the code runs for its elements.
+    pub quantifier: Option<Quantifier>,
+}
+
+/// ANY or ALL behind a user-defined operator.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Quantifier {
+    pub is_all: bool,
+    /// That of the operator. The whole test is never strict: no element of an empty array meets NULL.
+    pub is_strict: bool,
 }
 
 /// The code of a function that a user has written.
@@ -290,6 +300,7 @@ impl HostFunction {
             result_name: None,
             collation: 0,
             code: None,
+            quantifier: None,
         }
     }
 

@@ -65,7 +65,9 @@ impl Printer<'_> {
             ExprKind::Extreme(true, args) => self.words("GREATEST", args),
             ExprKind::Extreme(false, args) => self.words("LEAST", args),
             ExprKind::NullIf(_, args) => self.words("NULLIF", &args[..]),
-            ExprKind::AnyAll { op, arg, array, all } => self.any_all(op.symbol, arg, array, *all),
+            ExprKind::AnyAll { op, arg, array, all } => {
+                self.any_all(op.symbol, None, arg, array, *all)
+            }
             ExprKind::InList { arg, list, negated, .. } => self.in_list(arg, list, *negated),
             ExprKind::Array(items, _) => self.array(items, expr.ty),
             ExprKind::Row(_, items) => self.row_value(items, expr.ty),
@@ -235,9 +237,16 @@ impl Printer<'_> {
         });
     }
 
-    fn any_all(&mut self, symbol: &str, arg: &Expr, array: &Expr, all: bool) {
+    pub(super) fn any_all(
+        &mut self,
+        symbol: &str,
+        function: Option<types::Oid>,
+        arg: &Expr,
+        array: &Expr,
+        all: bool,
+    ) {
         let element = types::element_of(types::base_oid(array.ty.oid)).unwrap_or(oid::UNKNOWN);
-        let symbol = self.named(symbol, [arg.ty.oid, element], None);
+        let symbol = self.named(symbol, [arg.ty.oid, element], function);
         self.enclosed(|printer| {
             printer.inside(arg, true, Parent::Other);
             printer.out.push_str(&format!(" {symbol} {} (", if all { "ALL" } else { "ANY" }));

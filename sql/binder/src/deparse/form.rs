@@ -30,6 +30,9 @@ impl Printer<'_> {
             Form::Unknown { arg, negated } => {
                 self.test(arg, if *negated { " IS NOT UNKNOWN" } else { " IS UNKNOWN" });
             }
+            Form::AnyAll(symbol, args, function, all) => {
+                self.any_all(symbol, Some(*function), &args[0], &args[1], *all)
+            }
             Form::Operator(symbol, args, function) => self.operator(symbol, args, Some(*function)),
             // `(a, b) < (c, d)`, which the plan compares column by column.
             Form::Rows(tests) => {

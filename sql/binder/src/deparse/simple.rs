@@ -58,7 +58,7 @@ impl Printer<'_> {
             ExprKind::Column(id, _) => match self.written.forms.get(id) {
                 Some(Form::Unknown { .. }) => Shape::Test,
                 Some(Form::Operator(symbol, args, _)) => Shape::Operator(symbol, args.len() == 2),
-                Some(Form::Rows(_) | Form::Collate(..)) => Shape::Other,
+                Some(Form::Rows(_) | Form::AnyAll(..) | Form::Collate(..)) => Shape::Other,
                 _ => Shape::Closed,
             },
             ExprKind::Call(Callee::Operator(op), args) => {

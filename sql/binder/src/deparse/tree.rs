@@ -52,6 +52,8 @@ pub(crate) enum Form {
     Unknown { arg: Expr, negated: bool },
     /// An operator of a user, which is a call in the plan, and the OID of its function.
     Operator(String, Vec<Expr>, Oid),
+    /// The same in front of `ANY (array)`, or with true of `ALL (array)`.
+    AnyAll(String, Vec<Expr>, Oid, bool),
     /// `(a, b) < (c, d)`, as `a < c` and `b < d`.
     Rows(Vec<Expr>),
     /// `(a, b) < (SELECT …)`, likewise, and the subquery.

@@ -506,6 +506,11 @@ impl Binder<'_> {
 
         // DEFAULT may go to generated columns too, other values may not.
         if is_default(value) {
+            // An overridden value must not draw a number of its own.
+            let is_overridden = matches!(overriding, Some(ast::InsertOverriding::User));
+            if is_overridden && column.identity.is_some() && !self.is_recording() {
+                return Ok(Expr::null(column.ty));
+            }
             return self.inserted_default(written, position);
         }
         self.check_generated(overriding, table, position)?;

@@ -222,7 +222,10 @@ impl Binder<'_> {
 
         self.enter(Clause::Set);
         let action = match &when.action {
-            ast::MergeAction::DoNothing { .. } => MergeAction::Nothing,
+            ast::MergeAction::DoNothing { .. } => {
+                self.note_skipped(written);
+                MergeAction::Nothing
+            }
             ast::MergeAction::Delete { .. } => {
                 self.note_deleted(written);
                 MergeAction::Delete

@@ -222,7 +222,10 @@ impl Binder<'_> {
             };
 
         // PostgreSQL takes any unique index of these columns, in whatever order.
-        let unique = table.indexes.iter().filter(|index| index.is_unique && index.is_valid());
+        let unique = table
+            .indexes
+            .iter()
+            .filter(|index| index.is_unique && index.is_valid() && !index.lacks_partitions);
         let mut candidates: Vec<&Index> =
             unique.filter(|index| indexed(table, index) == wanted).collect();
         for (column, collation) in collations {

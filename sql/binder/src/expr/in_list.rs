@@ -1,15 +1,21 @@
 //! IN, ANY and ALL: comparisons with several values.
 
+use super::call::CallName;
+use super::host_call::{coded_function, concrete};
 use super::operator::{place_at, schema_of, symbol, text_operator};
+use super::resolve_call::{AnyFunction, Meaning};
 use super::rows::is_written_row;
 use crate::common::common_type;
+use crate::deparse::tree::Form;
 use crate::errors::unsupported_operator;
 use crate::make::and_or;
 use crate::polymorphic::polymorphic;
 use crate::scope::Scope;
 use crate::{Binder, can_coerce};
+use plan::catalog_view::{HostFunction, Quantifier};
 use plan::expr::{Expr, ExprKind};
 use sqlparser::ast::{self, BinaryOperator as B, Spanned};
+use std::sync::Arc;
 use types::cast::CastContext;
 use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -191,8 +197,19 @@ impl Binder<'_> {
 
         let element = quantified_element(array.ty.oid).map_err(|e| place_at(e, position))?;
 
-        let is_own = self.is_stored
-            || self.user_operator(schema_of(op), &symbol, arg.ty.oid, element).is_some();
+        // The pattern operators of `citext` are built-in ones under other symbols.
+        let function = self.user_operator(schema_of(op), &symbol, arg.ty.oid, element);
+        if let Some(function) = function.filter(|_| text_operator(&symbol, arg.ty.oid) == symbol) {
+            let test = self.quantify_user_operator(
+                (symbol.as_str(), function),
+                arg,
+                (array, element),
+                all,
+            );
+            return test.map_err(|e| place_at(e, position));
+        }
+
+        let is_own = self.is_stored || function.is_some();
         let symbol = if is_own { text_operator(&symbol, arg.ty.oid) } else { symbol.as_str() };
         self.quantify(symbol, arg, (array, element), all).map_err(|e| place_at(e, position))
     }
@@ -208,8 +225,7 @@ impl Binder<'_> {
         // A literal on the left has the type of the elements.
         let op = self.built_in_operator(symbol, arg.ty.oid, element)?;
         if op.returns != oid::BOOL {
-            let message = "op ANY/ALL (array) requires operator to yield boolean";
-            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+            return Err(not_boolean());
         }
         let decided_left = if arg.ty.oid == oid::UNKNOWN { element } else { arg.ty.oid };
         let poly = polymorphic(&[op.left, op.right], &[decided_left, element]).unwrap_or_default();
@@ -222,6 +238,60 @@ impl Binder<'_> {
         let kind = ExprKind::AnyAll { op, arg: Box::new(arg), array: Box::new(array), all };
         Ok(Expr::new(kind, SqlType::BOOL))
     }
+
+    /// The same for a user-defined operator, whose function the session calls for each element.
+    fn quantify_user_operator(
+        &mut self,
+        (symbol, operator_function): (&str, Oid),
+        arg: Expr,
+        (array, element): (Expr, Oid),
+        is_all: bool,
+    ) -> SqlResult<Expr> {
+        let name = CallName::of_oid(operator_function, symbol);
+        let operands = vec![arg, Expr::null(SqlType::new(element))];
+        let Meaning::Call(resolved) = self.resolve_call(&name, operands.into())? else {
+            return Err(not_boolean());
+        };
+        self.note_called(operator_function);
+
+        // The session runs built-in code by way of SQL.
+        let body =
+            format!("SELECT {}($1, $2)", grammar::function_reference(operator_function, "f"));
+        let function = match resolved.function {
+            AnyFunction::Builtin(function) => coded_function(function, "sql", &body),
+            AnyFunction::Host(function) => {
+                let mut function = HostFunction::clone(&function);
+                if let Some(code) = function.code.as_mut().filter(|own| own.language == "internal")
+                {
+                    let code = Arc::make_mut(code);
+                    (code.language, code.body) = ("sql".to_owned(), body);
+                }
+                function
+            }
+        };
+
+        let quantifier = Some(Quantifier { is_all, is_strict: function.strict });
+        let function = Arc::new(HostFunction { quantifier, strict: false, ..function });
+        let (mut args, poly) = self.converted(resolved.args, &resolved.declared)?;
+        let function = concrete(function, &args, &poly);
+        if function.returns.oid != oid::BOOL || function.returns_set {
+            return Err(not_boolean());
+        }
+
+        let Some(array_type) = types::array_of(args[1].ty.oid) else {
+            let message = format!("could not find array type for data type {}", args[1].ty);
+            return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
+        };
+        args[1] = self.implicit(array, SqlType::new(array_type))?;
+        let test = Expr::new(ExprKind::Host(function, args), SqlType::BOOL);
+        let Some(args) = self.recorded_args(&test) else { return Ok(test) };
+        Ok(self.formed(test, || Form::AnyAll(symbol.to_owned(), args, operator_function, is_all)))
+    }
+}
+
+fn not_boolean() -> SqlError {
+    let message = "op ANY/ALL (array) requires operator to yield boolean";
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
 }
 
 /// One more test of an item: IN joins them by OR, and NOT IN by AND.

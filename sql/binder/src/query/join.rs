@@ -200,8 +200,10 @@ impl Binder<'_> {
         match kind {
             JoinKind::Right if right_type.oid == ty.oid => return Ok((right, right_type)),
             JoinKind::Full | JoinKind::Right => {}
+            JoinKind::Inner if right_type == ty && left_type != ty => {
+                return Ok((right, right_type));
+            }
             _ if left_type.oid == ty.oid => return Ok((left, left_type)),
-            JoinKind::Inner if right_type == ty => return Ok((right, right_type)),
             _ => {}
         }
 

@@ -150,5 +150,23 @@ pub(crate) async fn call_host(
         return Ok(Datum::Null);
     }
     let host = cx.state.host.clone();
-    host.call(function, args, cx.txn).await
+    let Some(quantifier) = function.quantifier else {
+        return host.call(function, args, cx.txn).await;
+    };
+
+    let [value, Datum::Array(array)] = &args[..] else { return Ok(Datum::Null) };
+    let mut result = Datum::Bool(quantifier.is_all);
+    for element in &array.values {
+        let pair = vec![value.clone(), element.clone()];
+        let found = match quantifier.is_strict && has_null(&pair) {
+            true => Datum::Null,
+            false => host.call(function, pair, cx.txn).await?,
+        };
+        match found {
+            Datum::Bool(holds) if holds == quantifier.is_all => {}
+            Datum::Bool(_) => return Ok(found),
+            _ => result = Datum::Null,
+        }
+    }
+    Ok(result)
 }
