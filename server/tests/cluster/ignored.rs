@@ -33,6 +33,31 @@ const STATEMENTS: &[(&str, Option<&str>)] = &[
         Some("subtype_opclass"),
     ),
     ("SELECT CAST('01/02/2024' AS date FORMAT 'DD/MM/YYYY')", Some("FORMAT")),
+    (
+        "CREATE TABLE u (a int UNIQUE USING INDEX TABLESPACE pg_default, LIKE pg_am) USING heap TABLESPACE pg_default",
+        None,
+    ),
+    (
+        "CREATE OR REPLACE TEMP VIEW v AS SELECT 1; CREATE TABLE typed OF pair; SET default_tablespace = ''",
+        None,
+    ),
+    (
+        "CREATE TABLE parted (a int) PARTITION BY LIST (a); CREATE TABLE part PARTITION OF parted DEFAULT",
+        None,
+    ),
+    ("ALTER TABLE u ADD id int AUTO_INCREMENT", Some("AUTO_INCREMENT")),
+    ("ALTER TABLE u ADD f float(5, 2)", Some("scale")),
+    ("ALTER TABLE u ADD c text CHARACTER SET latin1", Some("latin1")),
+    ("ALTER TABLE u SET ACCESS METHOD columnar", Some("columnar")),
+    ("CREATE INDEX ON u (a) TABLESPACE fast", Some("fast")),
+    ("DO 'BEGIN ALTER TABLE u SET TABLESPACE slow; END'", Some("slow")),
+    ("SET default_tablespace = fast", Some("fast")),
+    ("CREATE TABLE cloned CLONE u", Some("CLONE")),
+    ("CREATE TABLE alike LIKE u", Some("LIKE")),
+    ("CREATE SCHEMA s CLONE public", Some("CLONE")),
+    ("CREATE SECURE VIEW w AS SELECT 1", Some("SECURE")),
+    ("CREATE TEMP SCHEMA brief", Some("TEMP")),
+    ("DROP TABLE alike PURGE", Some("PURGE")),
 ];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -301,3 +301,38 @@ async fn an_abandoned_slot_keeps_history_only_up_to_the_limit() {
     .await;
     assert_eq!(failure(&client, peek).await, "55000");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn postgresql_follows_updates_under_exclusion_constraints() {
+    const BOOKED: &str = "CREATE EXTENSION btree_gist;
+        CREATE TABLE booked (id int PRIMARY KEY, room int, r int4range, b box, is_live bool,
+            EXCLUDE USING gist (room WITH =, r WITH &&) WHERE (is_live), EXCLUDE USING gist (b WITH &&))";
+    const SHIFT: &str = "UPDATE booked SET r = int4range(lower(r) + 1, upper(r) + 1)";
+    let ((_server, sink), cluster) = (postgres().await, Cluster::start(1).await);
+    let client = cluster.client(0).await;
+    run(&client, &format!("{BOOKED}; CREATE PUBLICATION p FOR TABLE booked")).await;
+    run(&sink, BOOKED).await;
+    let url = cluster.url(0);
+    run(
+        &sink,
+        &format!("CREATE SUBSCRIPTION s CONNECTION '{url}' PUBLICATION p WITH (copy_data = false)"),
+    )
+    .await;
+
+    for sql in [
+        "INSERT INTO booked SELECT i, i % 2, int4range(i, i + 2), box(point(i, 0)), true FROM generate_series(1, 8) i",
+        SHIFT,
+        "UPDATE booked SET room = 1 - room",
+        "UPDATE booked SET b = b + point(1, 0)",
+        "INSERT INTO booked SELECT -id, room, r, NULL, false FROM booked; UPDATE booked SET is_live = NOT is_live",
+        "CREATE FUNCTION one() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END';
+         MERGE INTO booked USING (SELECT) s ON true WHEN MATCHED THEN UPDATE SET room = one() - room",
+        "CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+         CREATE TRIGGER pass BEFORE UPDATE ON booked FOR EACH ROW EXECUTE FUNCTION pass()",
+        SHIFT,
+        "UPDATE booked SET room = 1 - room",
+    ] {
+        run(&client, sql).await;
+    }
+    become_equal(&client, &sink, &["booked"]).await;
+}

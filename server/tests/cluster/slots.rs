@@ -281,3 +281,22 @@ async fn changes_from_before_an_upgrade_come_as_their_net_effect() {
     let sent = changes(&client).await.join("; ").replace(" t(id*,u)", "");
     assert_eq!(sent, "D key[1,Null]; I 4,4; COMMIT; I 8,8; I 7,7; COMMIT; I 5,5; I 6,6; COMMIT");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ranges_that_make_room_for_each_other_stay_updates() {
+    let cluster = Cluster::start(1).await;
+    let client = with_slot(&cluster).await;
+    run(&client, "CREATE TABLE e (id int PRIMARY KEY, r int4range, EXCLUDE USING gist (r WITH &&)); INSERT INTO e VALUES (1, '[0,2)'), (2, '[2,4)')").await;
+    run(&client, "ALTER PUBLICATION p ADD TABLE e").await;
+    for step in [1, -1] {
+        run(&client, &format!("UPDATE e SET r = int4range(lower(r) + {step}, upper(r) + {step})"))
+            .await;
+    }
+
+    let mut found = changes(&client).await;
+    found.retain(|line| line.contains(" e("));
+    assert_eq!(
+        found,
+        ["2,[3,5)", "1,[1,3)", "1,[0,2)", "2,[2,4)"].map(|row| format!("U e(id*,r) {row}"))
+    );
+}
