@@ -250,7 +250,7 @@ uses in prop::collection::vec((any::<bool>(), 0..3000_u64), 40),
     }
 }
 
-/// The figures of `docs/performance.md`.
+/// Prints the figures of `make placement`.
 #[test]
 #[ignore = "a model of 200 nodes: `make placement`"]
 #[expect(clippy::disallowed_methods, reason = "it measures")]
