@@ -6,19 +6,9 @@ use std::path::Path;
 
 /// The folders of `sql/session/src`, lowest tier first. ARCHITECTURE.md says what they hold.
 const TIERS: &[&[&str]] = &[
-    &["common", "auth"],
-    &["state", "transaction", "resolve", "locks", "monitor", "access", "depend"],
-    &[
-        "prepare",
-        "execute",
-        "portal",
-        "routine",
-        "utility",
-        "ddl",
-        "copy",
-        "logical",
-        "system_views",
-    ],
+    &["common", "auth", "extensions"],
+    &["state", "transaction", "resolve", "locks", "monitor", "access", "depend", "deparse", "load"],
+    &["prepare", "execute", "portal", "routine", "utility", "copy", "logical"],
     &["session"],
 ];
 
@@ -32,13 +22,8 @@ const UPWARD: &[(&str, &str)] = &[
     ("state/session_state.rs", "prepare"),
     ("state/session_state.rs", "routine"),
     ("transaction/mod.rs", "routine"),
-    // The catalog includes the system views and the session's functions.
+    // The catalog includes the session's functions.
     ("resolve/catalog_view.rs", "routine"),
-    ("resolve/catalog_view.rs", "system_views"),
-    ("state/engine.rs", "system_views"),
-    // Signatures of functions are printed there.
-    ("depend/describe.rs", "system_views"),
-    ("resolve/reg.rs", "system_views"),
     // The condition of a domain may call functions of users.
     ("resolve/object_names.rs", "execute"),
 ];

@@ -175,6 +175,8 @@ fn sql_engine(
     temp: Arc<dyn TempSpace>,
 ) -> Arc<sql::Engine> {
     sql::Engine::new(sql::EngineEnv {
+        ddl: &ddl::Runner,
+        system_views: &system_views::Provider,
         client: client.clone(),
         clock: client.clock().clone(),
         node: client.node(),

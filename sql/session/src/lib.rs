@@ -1,36 +1,39 @@
-//! What a connection talks to: sessions with their transactions and settings, DDL, COPY, utility
-//! commands, and the relations of `pg_catalog` and `information_schema`.
+//! What a connection talks to: sessions with their transactions and settings, COPY and utility commands.
+//!
+//! A connection needs the names at the root, [`auth`] and [`monitor`]. The other public modules are for the crates `ddl` and
+//! `system_views`, which this one calls through the traits in [`EngineEnv`].
 //!
 //! The folders form four tiers, and each imports its own tier and lower ones:
 //!
 //! ```text
 //! 4  session
-//! 3  prepare  execute  portal  routine  utility  ddl  copy  logical  system_views
-//! 2  state  transaction  resolve  locks  monitor  access  depend
-//! 1  common  auth
+//! 3  prepare  execute  portal  routine  utility  copy  logical
+//! 2  state  transaction  resolve  locks  monitor  access  depend  deparse  load
+//! 1  common  auth  extensions
 //! ```
 //!
 //! [`Session`] has the calls of a connection; `session/mod.rs` shows their order.
 
-mod access;
+pub mod access;
 pub mod auth;
-mod common;
-mod copy;
-mod ddl;
-mod depend;
-mod execute;
-mod locks;
-mod logical;
+pub mod common;
+pub mod copy;
+pub mod deparse;
+pub mod depend;
+pub mod execute;
+pub mod extensions;
+pub mod load;
+pub mod locks;
+pub mod logical;
 pub mod monitor;
 mod portal;
-mod prepare;
-mod resolve;
-mod routine;
+pub mod prepare;
+pub mod resolve;
+pub mod routine;
 mod session;
-mod state;
-mod system_views;
-mod transaction;
-mod utility;
+pub mod state;
+pub mod transaction;
+pub mod utility;
 
 pub use common::api::{
     BindParams, ClientCertificate, ConnectParams, HbaRule, PortalDescription, StatementDescription,

@@ -79,15 +79,15 @@ const RESTRICTED: &[(Oid, Option<Oid>)] = &[
 ];
 
 /// Kinds of objects of the system that have privileges, by the OID of the relation that lists them.
-pub(crate) const FUNCTIONS: Oid = 1255;
-pub(crate) const TYPES: Oid = 1247;
-pub(crate) const LANGUAGES: Oid = 2612;
+pub const FUNCTIONS: Oid = 1255;
+pub const TYPES: Oid = 1247;
+pub const LANGUAGES: Oid = 2612;
 
 /// Languages by their OIDs.
 const LANGUAGE_NAMES: [(Oid, &str); 2] = [(14, "sql"), (13_563, "plpgsql")];
 
 /// The OID of a language that may be granted.
-pub(crate) fn language(name: &str) -> Option<Oid> {
+pub fn language(name: &str) -> Option<Oid> {
     LANGUAGE_NAMES.iter().find(|(_, known)| *known == name).map(|(oid, _)| *oid)
 }
 
@@ -100,7 +100,7 @@ fn language_name(oid: Oid) -> Option<&'static str> {
 }
 
 /// What it is called in messages.
-pub(crate) fn described(class: Oid, oid: Oid) -> (&'static str, String) {
+pub fn described(class: Oid, oid: Oid) -> (&'static str, String) {
     match class {
         FUNCTIONS => ("function", proc_by_oid(oid).map_or(String::new(), |p| p.name.to_owned())),
         TYPES => ("type", types::sql_name(oid)),
@@ -109,7 +109,7 @@ pub(crate) fn described(class: Oid, oid: Oid) -> (&'static str, String) {
 }
 
 /// What kind of privileges objects of a class have.
-pub(crate) fn kind(class: Oid) -> AclKind {
+pub fn kind(class: Oid) -> AclKind {
     match class {
         FUNCTIONS => AclKind::Function,
         TYPES => AclKind::Type,
@@ -144,7 +144,7 @@ fn is_restricted(function: Oid) -> bool {
 
 impl StatementContext {
     /// Who may do what with an object of the system.
-    pub(crate) fn built_in_acl(&self, class: Oid, oid: Oid) -> Vec<AclItem> {
+    pub fn built_in_acl(&self, class: Oid, oid: Oid) -> Vec<AclItem> {
         let database = self.catalog.database(self.shared.database);
         let changed = database.into_iter().flat_map(|database| &database.built_in);
         let mut changed = changed.filter(|known| (known.class, known.oid) == (class, oid));
@@ -152,7 +152,7 @@ impl StatementContext {
     }
 
     /// May a role use an object of the system?
-    pub(crate) fn may_use_built_in(&self, acting: &EffectiveRole, class: Oid, oid: Oid) -> bool {
+    pub fn may_use_built_in(&self, acting: &EffectiveRole, class: Oid, oid: Oid) -> bool {
         // Each call of a function asks this, and mostly nothing was said about any.
         let database = self.catalog.database(self.shared.database);
         let is_usual = database.is_none_or(|database| database.built_in.is_empty());
@@ -164,7 +164,7 @@ impl StatementContext {
     }
 
     /// The session's role has to be allowed to use it.
-    pub(crate) fn need_built_in(&self, class: Oid, oid: Oid) -> SqlResult<()> {
+    pub fn need_built_in(&self, class: Oid, oid: Oid) -> SqlResult<()> {
         if self.is_superuser || self.may_use_built_in(self.current(), class, oid) {
             return Ok(());
         }

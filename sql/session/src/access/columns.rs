@@ -9,7 +9,7 @@ use types::{Datum, SqlResult};
 
 impl StatementContext {
     /// Has the session's role some privilege for a column? It is given by its place in the descriptor.
-    pub(crate) fn may_use_column(&self, object: &Descriptor, at: usize) -> bool {
+    pub fn may_use_column(&self, object: &Descriptor, at: usize) -> bool {
         const ANY: u32 = right::SELECT | right::INSERT | right::UPDATE | right::REFERENCES;
         let acting = self.current();
         acting.has(object.header().owner)
@@ -20,7 +20,7 @@ impl StatementContext {
 
 impl EffectiveRole {
     /// True when the list of a column itself gives it one of these privileges.
-    pub(crate) fn has_for_column(&self, object: &Descriptor, at: usize, any_of: u32) -> bool {
+    pub fn has_for_column(&self, object: &Descriptor, at: usize, any_of: u32) -> bool {
         column_acl(object, at).is_some_and(|acl| self.held_in(acl, any_of) != 0)
     }
 }
@@ -35,7 +35,7 @@ pub(super) fn count(object: &Descriptor) -> usize {
 }
 
 /// The list of a column, by its place in the descriptor.
-pub(crate) fn column_acl(object: &Descriptor, at: usize) -> Option<&Vec<AclItem>> {
+pub fn column_acl(object: &Descriptor, at: usize) -> Option<&Vec<AclItem>> {
     match object {
         Descriptor::Table(table) => table.columns.get(at)?.acl.as_ref(),
         Descriptor::View(view) => view.columns.get(at)?.acl.as_ref(),

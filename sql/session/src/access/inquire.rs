@@ -12,11 +12,7 @@ use catalog::{Descriptor, Oid};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Answers a question about privileges; `None` when the function is none of these.
-pub(crate) fn inquire(
-    view: &StatementContext,
-    name: &str,
-    args: &[Datum],
-) -> Option<SqlResult<Datum>> {
+pub fn inquire(view: &StatementContext, name: &str, args: &[Datum]) -> Option<SqlResult<Datum>> {
     let kind = match name {
         "pg_has_role" => return Some(has_role(view, args)),
         "row_security_active" => return Some(is_filtered(view, args)),

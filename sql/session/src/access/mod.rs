@@ -5,7 +5,7 @@
 //! them more than one look.
 
 mod asked_object;
-pub(crate) mod built_in;
+pub mod built_in;
 mod columns;
 pub(crate) mod history;
 mod inquire;
@@ -14,11 +14,11 @@ mod policy;
 mod statement;
 mod text;
 
-pub(crate) use columns::column_acl;
-pub(crate) use inquire::inquire;
-pub(crate) use object::{acl_kind, acl_of, word};
+pub use columns::column_acl;
+pub use inquire::inquire;
+pub use object::{acl_kind, acl_of, word};
 pub(crate) use statement::RequiredPrivileges;
-pub(crate) use text::{Granted, acl_value, default_value, exploded};
+pub use text::{Granted, acl_value, default_value, exploded};
 
 use crate::resolve::statement_context::StatementContext;
 use catalog::acl::{self, right};
@@ -30,7 +30,7 @@ use types::{SqlError, SqlResult, sqlstate};
 
 /// A role with all that counts for it in a database.
 #[derive(Clone, Debug)]
-pub(crate) struct EffectiveRole {
+pub struct EffectiveRole {
     pub(crate) role: Oid,
     pub(crate) is_superuser: bool,
     roles: Vec<Oid>,
@@ -51,12 +51,12 @@ impl EffectiveRole {
     }
 
     /// Itself and the roles whose privileges it has.
-    pub(crate) fn roles(&self) -> &[Oid] {
+    pub fn roles(&self) -> &[Oid] {
         &self.roles
     }
 
     /// True when it has the privileges of another role.
-    pub(crate) fn has(&self, role: Oid) -> bool {
+    pub fn has(&self, role: Oid) -> bool {
         self.is_superuser || self.roles.contains(&role)
     }
 
@@ -73,22 +73,22 @@ impl EffectiveRole {
 
 impl StatementContext {
     /// Any role, as it may act in the session's database.
-    pub(crate) fn acting(&self, role: Oid) -> EffectiveRole {
+    pub fn acting(&self, role: Oid) -> EffectiveRole {
         EffectiveRole::of(&self.catalog, self.shared.database, role)
     }
 
     /// The role that the session acts as.
-    pub(crate) fn current(&self) -> &EffectiveRole {
+    pub fn current(&self) -> &EffectiveRole {
         self.acting.get_or_init(|| self.acting(self.role))
     }
 
     /// The name of a role; its OID when there is none.
-    pub(crate) fn role_name(&self, role: Oid) -> String {
+    pub fn role_name(&self, role: Oid) -> String {
         self.catalog.role(role).map_or_else(|| role.to_string(), |role| role.name.clone())
     }
 
     /// Those of the `wanted` privileges that a role has for an object.
-    pub(crate) fn held(&self, acting: &EffectiveRole, object: &Descriptor, wanted: u32) -> u32 {
+    pub fn held(&self, acting: &EffectiveRole, object: &Descriptor, wanted: u32) -> u32 {
         if acting.is_superuser {
             return wanted;
         }
@@ -123,7 +123,7 @@ impl StatementContext {
     }
 
     /// The session's role has to have one of these privileges for an object.
-    pub(crate) fn need(&self, object: &Descriptor, any_of: u32) -> SqlResult<()> {
+    pub fn need(&self, object: &Descriptor, any_of: u32) -> SqlResult<()> {
         match self.is_superuser || self.held(self.current(), object, any_of) != 0 {
             true => Ok(()),
             false => Err(denied(word(object), object.name())),
@@ -131,7 +131,7 @@ impl StatementContext {
     }
 
     /// The same for an object by its OID. One that is gone is missed elsewhere.
-    pub(crate) fn need_of(&self, oid: Oid, any_of: u32) -> SqlResult<()> {
+    pub fn need_of(&self, oid: Oid, any_of: u32) -> SqlResult<()> {
         match self.catalog.object(oid) {
             _ if self.is_superuser => Ok(()),
             Some(object) => self.need(object, any_of),
@@ -143,12 +143,12 @@ impl StatementContext {
 
     /// The session's role has to have USAGE on a type that something new is made of. For an array its
     /// elements count.
-    pub(crate) fn need_type(&self, ty: Oid) -> SqlResult<()> {
+    pub fn need_type(&self, ty: Oid) -> SqlResult<()> {
         self.need_of(types::element_of(ty).unwrap_or(ty), right::USAGE)
     }
 
     /// The session's role has to own an object, or what it is a part of.
-    pub(crate) fn need_owner(&self, oid: Oid) -> SqlResult<()> {
+    pub fn need_owner(&self, oid: Oid) -> SqlResult<()> {
         let Some(object) = self.catalog.object_with(oid).filter(|_| !self.is_superuser) else {
             // What does not exist has no owner to ask for.
             return Ok(());
@@ -167,7 +167,7 @@ impl StatementContext {
     }
 
     /// The same where PostgreSQL has one word for relations of all kinds.
-    pub(crate) fn need_owner_as(&self, word: &str, oid: Oid) -> SqlResult<()> {
+    pub fn need_owner_as(&self, word: &str, oid: Oid) -> SqlResult<()> {
         self.need_owner(oid).map_err(|error| match self.catalog.object_with(oid) {
             Some(object) => refused(format!("must be owner of {word} {}", object.name())),
             None => error,
@@ -175,7 +175,7 @@ impl StatementContext {
     }
 
     /// The same for what DROP removes: the owner of its schema may do that, too.
-    pub(crate) fn need_owner_to_drop(&self, oid: Oid) -> SqlResult<()> {
+    pub fn need_owner_to_drop(&self, oid: Oid) -> SqlResult<()> {
         let schema = self.catalog.object_with(oid).map_or(0, |object| object.header().schema);
         let owner = self.catalog.schema(schema).map(|schema| schema.owner);
         match owner.is_some_and(|owner| self.current().has(owner)) {
@@ -185,7 +185,7 @@ impl StatementContext {
     }
 
     /// The role has to be a member of another one, which is to own something.
-    pub(crate) fn need_membership(&self, role: Oid) -> SqlResult<()> {
+    pub fn need_membership(&self, role: Oid) -> SqlResult<()> {
         match self.is_superuser || self.is_member(self.role, role) {
             true => Ok(()),
             false => Err(refused(format!("must be member of role \"{}\"", self.role_name(role)))),
@@ -199,17 +199,17 @@ impl StatementContext {
 }
 
 /// `permission denied for table t`.
-pub(crate) fn denied(word: &str, name: &str) -> SqlError {
+pub fn denied(word: &str, name: &str) -> SqlError {
     refused(format!("permission denied for {word} {name}"))
 }
 
 /// `must be owner of table t`.
-pub(crate) fn not_owner(word: &str, name: &str) -> SqlError {
+pub fn not_owner(word: &str, name: &str) -> SqlError {
     let word = if word == "relation" { "table" } else { word };
     refused(format!("must be owner of {word} {name}"))
 }
 
 /// What is not allowed: 42501.
-pub(crate) fn refused(message: impl Into<String>) -> SqlError {
+pub fn refused(message: impl Into<String>) -> SqlError {
     SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message)
 }

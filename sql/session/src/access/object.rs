@@ -5,7 +5,7 @@ use catalog::{AclItem, Descriptor, FunctionKind};
 use std::borrow::Cow;
 
 /// What the privileges of an object are like; `None` for kinds without privileges.
-pub(crate) fn acl_kind(object: &Descriptor) -> Option<AclKind> {
+pub fn acl_kind(object: &Descriptor) -> Option<AclKind> {
     Some(match object {
         Descriptor::Table(_) | Descriptor::View(_) => AclKind::Table,
         Descriptor::Database(_) => AclKind::Database,
@@ -33,7 +33,7 @@ pub(crate) fn acl_kind(object: &Descriptor) -> Option<AclKind> {
 }
 
 /// Its list, or the default of its kind.
-pub(crate) fn acl_of(object: &Descriptor) -> Cow<'_, [AclItem]> {
+pub fn acl_of(object: &Descriptor) -> Cow<'_, [AclItem]> {
     let header = object.header();
     match &header.acl {
         Some(acl) => Cow::Borrowed(acl),
@@ -45,7 +45,7 @@ pub(crate) fn acl_of(object: &Descriptor) -> Cow<'_, [AclItem]> {
 }
 
 /// The word for it in messages: `permission denied for table t`.
-pub(crate) fn word(object: &Descriptor) -> &'static str {
+pub fn word(object: &Descriptor) -> &'static str {
     match object {
         Descriptor::Table(table) if table.materialized.is_some() => "materialized view",
         Descriptor::Table(_) => "table",

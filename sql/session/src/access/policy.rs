@@ -39,7 +39,7 @@ impl StatementContext {
     }
 
     /// True when policies decide which rows of a table a role sees and writes.
-    pub(crate) fn is_filtered(&self, table: &Table, acting: &EffectiveRole) -> bool {
+    pub fn is_filtered(&self, table: &Table, acting: &EffectiveRole) -> bool {
         if !table.row_security || acting.is_superuser {
             return false;
         }

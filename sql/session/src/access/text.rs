@@ -7,7 +7,7 @@ use std::sync::Arc;
 use types::{Array, Datum, Oid, aclitem, oid};
 
 /// A list as a value; NULL for one that was never changed.
-pub(crate) fn acl_value(view: &StatementContext, acl: Option<&Vec<AclItem>>) -> Datum {
+pub fn acl_value(view: &StatementContext, acl: Option<&Vec<AclItem>>) -> Datum {
     let Some(acl) = acl else { return Datum::Null };
 
     // The privileges of all roles have no name in front: `=r/postgres`.
@@ -28,7 +28,7 @@ pub(crate) fn acl_value(view: &StatementContext, acl: Option<&Vec<AclItem>>) -> 
 }
 
 /// `acldefault`: the list of an object of a kind whose privileges were never changed.
-pub(crate) fn default_value(view: &StatementContext, kind: u8, owner: Oid) -> Option<Datum> {
+pub fn default_value(view: &StatementContext, kind: u8, owner: Oid) -> Option<Datum> {
     let kind = match kind {
         b'c' => AclKind::Column,
         b'r' => AclKind::Table,
@@ -47,28 +47,28 @@ pub(crate) fn default_value(view: &StatementContext, kind: u8, owner: Oid) -> Op
 
 /// One privilege of one role.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Granted {
-    pub(crate) grantor: Oid,
-    pub(crate) grantee: Oid,
-    pub(crate) privilege: u32,
-    pub(crate) is_grantable: bool,
+pub struct Granted {
+    pub grantor: Oid,
+    pub grantee: Oid,
+    pub privilege: u32,
+    pub is_grantable: bool,
 }
 
 impl Granted {
     /// `SELECT`.
-    pub(crate) fn name(&self) -> &'static str {
+    pub fn name(&self) -> &'static str {
         RIGHTS[self.privilege.trailing_zeros() as usize].1
     }
 
     /// True for the same privilege between the same roles, with the right to grant it or without.
-    pub(crate) fn is_same_grant(&self, other: &Granted) -> bool {
+    pub fn is_same_grant(&self, other: &Granted) -> bool {
         (self.grantee, self.grantor, self.privilege)
             == (other.grantee, other.grantor, other.privilege)
     }
 }
 
 /// Every privilege in a list by itself.
-pub(crate) fn exploded(acl: &[AclItem]) -> Vec<Granted> {
+pub fn exploded(acl: &[AclItem]) -> Vec<Granted> {
     let of_item = |item: &AclItem| {
         let item = *item;
         let bits = (0..RIGHTS.len()).map(|bit| 1 << bit);

@@ -4,7 +4,7 @@
 use ctutils::CtEq;
 
 /// The text that is kept of a password.
-pub(crate) fn stored(password: &str, role: &str) -> String {
+pub fn stored(password: &str, role: &str) -> String {
     format!("md5{}", hex(&[password.as_bytes(), role.as_bytes()].concat()))
 }
 

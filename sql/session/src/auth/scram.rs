@@ -213,7 +213,7 @@ struct Verifier {
 }
 
 /// The text that is kept of a password.
-pub(crate) fn verifier(password: &str, salt: &[u8]) -> String {
+pub fn verifier(password: &str, salt: &[u8]) -> String {
     let verifier = Verifier::new(password, salt, ITERATIONS);
     let encode = |bytes: &[u8]| STANDARD.encode(bytes);
     format!(
@@ -225,12 +225,12 @@ pub(crate) fn verifier(password: &str, salt: &[u8]) -> String {
 }
 
 /// True for a text that was made by [`verifier`], here or by PostgreSQL.
-pub(crate) fn is_verifier(text: &str) -> bool {
+pub fn is_verifier(text: &str) -> bool {
     Verifier::parse(text).is_some()
 }
 
 /// True if a text was made of this password.
-pub(crate) fn is_verifier_of(text: &str, password: &str) -> bool {
+pub fn is_verifier_of(text: &str, password: &str) -> bool {
     Verifier::parse(text)
         .is_some_and(|known| known == Verifier::new(password, &known.salt, known.iterations))
 }

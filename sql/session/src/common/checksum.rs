@@ -4,13 +4,13 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Stands for a set of entries, in whatever order they come.
 #[derive(Default, PartialEq, Eq)]
-pub(crate) struct Checksum {
+pub struct Checksum {
     count: u64,
     sum: u64,
 }
 
 impl Checksum {
-    pub(crate) fn add(&mut self, key: &[u8], value: &[u8]) {
+    pub fn add(&mut self, key: &[u8], value: &[u8]) {
         let mut hasher = DefaultHasher::new();
         (key, value).hash(&mut hasher);
         self.count += 1;

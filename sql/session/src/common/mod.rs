@@ -1,11 +1,12 @@
 //! What all tiers share and what knows no session: the types of the connection's API, names, quoting.
 
-pub(crate) mod api;
-pub(crate) mod checksum;
+pub mod api;
+pub mod checksum;
 pub(crate) mod firing;
-pub(crate) mod missing;
-pub(crate) mod names;
-pub(crate) mod quote;
+pub mod missing;
+pub mod names;
+pub mod place;
+pub mod quote;
 pub(crate) mod sink;
 pub(crate) mod tokens;
-pub(crate) mod values;
+pub mod values;

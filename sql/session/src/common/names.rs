@@ -4,10 +4,10 @@ use sqlparser::ast::{Ident, ObjectName};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Longest name in bytes; what is beyond is cut off.
-pub(crate) const NAME_BYTES_MAX: usize = 63;
+pub const NAME_BYTES_MAX: usize = 63;
 
 /// An identifier as the catalog knows it: folded to lower case unless quoted, cut to 63 bytes.
-pub(crate) fn fold(ident: &Ident) -> String {
+pub fn fold(ident: &Ident) -> String {
     let mut name = match ident.quote_style {
         Some(_) => ident.value.clone(),
         None => ident.value.to_ascii_lowercase(),
@@ -19,17 +19,17 @@ pub(crate) fn fold(ident: &Ident) -> String {
 }
 
 /// The parts of a name.
-pub(crate) fn parts(name: &ObjectName) -> Vec<String> {
+pub fn parts(name: &ObjectName) -> Vec<String> {
     name.0.iter().map(|part| part.as_ident().map_or_else(|| part.to_string(), fold)).collect()
 }
 
 /// The last part of a name.
-pub(crate) fn simple(name: &ObjectName) -> String {
+pub fn simple(name: &ObjectName) -> String {
     parts(name).pop().unwrap_or_default()
 }
 
 /// Schema and name of a relation in the database of the session.
-pub(crate) fn qualified(name: &ObjectName, database: &str) -> SqlResult<(Option<String>, String)> {
+pub fn qualified(name: &ObjectName, database: &str) -> SqlResult<(Option<String>, String)> {
     let mut parts = parts(name);
     let last = parts.pop().unwrap_or_default();
     match parts.as_slice() {

@@ -1,9 +1,9 @@
 //! Writing and reading identifiers as SQL spells them.
 
-pub(crate) use functions::quote_identifier as identifier;
+pub use functions::quote_identifier as identifier;
 
 /// A value between quotes.
-pub(crate) fn literal(value: &str) -> String {
+pub fn literal(value: &str) -> String {
     format!("'{}'", value.replace('\'', "''"))
 }
 
@@ -13,7 +13,7 @@ pub(crate) fn qualified(schema: &str, name: &str) -> String {
 }
 
 /// Splits `a."B".c` into names; unquoted parts are folded to lower case.
-pub(crate) fn split_qualified(text: &str) -> Option<Vec<String>> {
+pub fn split_qualified(text: &str) -> Option<Vec<String>> {
     let mut names = Vec::new();
     let mut rest = text.trim();
 

@@ -1,13 +1,12 @@
 //! COPY FROM without an INSERT, for tables where nothing has to be computed for a row but defaults that are
 //! the same for all. Few rows go into the transaction's write buffer, many past it if possible
-//! ([`crate::ddl::load`]).
+//! ([`crate::load`]).
 
 use super::parents::Parents;
 use super::place::write_error;
-use crate::ddl::load::{self, Load, LoadMode};
-use crate::ddl::sorted_load::Sorters;
-use crate::ddl::write_entry;
 use crate::execute::pins;
+use crate::load::sorters::Sorters;
+use crate::load::{self, Load, LoadMode, write_entry};
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::functions;
 use crate::state::errors;
@@ -205,14 +204,10 @@ impl DirectLoad {
             && let Some((index, mut entries)) = sorters.next_due(shared, is_end).await?
         {
             while let Some(load) = &mut self.load
-                && let Some(entry) = entries.next().await?
+                && entries.fill(load, index).await?
             {
-                load.put(index, entry);
-
                 // The merge must not get far ahead of the writes.
-                if load.is_full() {
-                    self.send_gathered(shared, tx, view).await?;
-                }
+                self.send_gathered(shared, tx, view).await?;
             }
         }
         Ok(())
@@ -225,7 +220,9 @@ impl DirectLoad {
         view: &StatementContext,
     ) -> SqlResult<()> {
         let Some(load) = &mut self.load else { return Ok(()) };
-        load::announce(shared, tx, &self.table, load).await?;
+        if load.must_announce() {
+            shared.engine.ddl.announce_load(shared, tx, &self.table).await?;
+        }
         let sent = load.send(&mut tx.txn).await;
         sent.map_err(|error| write_error(error, tx, view))
     }
@@ -238,8 +235,10 @@ impl DirectLoad {
         view: &StatementContext,
     ) -> SqlResult<()> {
         Box::pin(self.send_sorted(shared, tx, view, true)).await?;
-        if let Some(mut load) = self.load.take() {
-            load::announce(shared, tx, &self.table, &mut load).await?;
+        if let Some(load) = self.load.take() {
+            if load.must_announce() {
+                shared.engine.ddl.announce_load(shared, tx, &self.table).await?;
+            }
             let finished = load.finish(&mut tx.txn).await;
             finished.map_err(|error| write_error(error, tx, view))?;
         }

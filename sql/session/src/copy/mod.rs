@@ -113,7 +113,7 @@ fn options_of(written: &[CopyOption], to: bool, client: Option<Charset>) -> SqlR
 }
 
 /// Whether a query is a SELECT INTO. INTO stands in the first of several SELECTs.
-pub(crate) fn creates_table(mut query: &SetExpr) -> bool {
+pub fn creates_table(mut query: &SetExpr) -> bool {
     loop {
         query = match query {
             SetExpr::Select(select) => return select.into.is_some(),

@@ -12,6 +12,7 @@ use crate::execute::pins::{self, too_large};
 use crate::execute::{internal, query};
 use crate::prepare::planning::{CachedPlan, plan_single};
 use crate::resolve::statement_context::StatementContext;
+use crate::resolve::stored::{is_volatile, next_value_of};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::key_lines::KeyLines;
@@ -275,7 +276,7 @@ async fn direct(
             // The domain says what is there without a value.
             (None, None) if types::domain_of(column.ty.oid).is_some() => return Ok(None),
             (None, None) => {}
-            (Some(default), None) if crate::ddl::is_volatile(default, &view.catalog) => {
+            (Some(default), None) if is_volatile(default, &view.catalog) => {
                 return Ok(None);
             }
             // A default without volatile functions is the same for all rows, so it is computed
@@ -300,7 +301,6 @@ async fn direct(
 /// The sequence of a column, if its next value is the default.
 fn own_sequence(column: &Column) -> Option<Oid> {
     column.sequence.filter(|sequence| {
-        column.identity.is_some()
-            || column.default.as_deref() == Some(&crate::ddl::next_value_of(*sequence))
+        column.identity.is_some() || column.default.as_deref() == Some(&next_value_of(*sequence))
     })
 }

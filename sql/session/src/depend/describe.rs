@@ -7,8 +7,8 @@ use super::{
     STATISTICS, SUBSCRIPTION, TRIGGER, TYPE, UNKNOWN,
 };
 use crate::common::quote;
+use crate::deparse::routine;
 use crate::resolve::statement_context::StatementContext;
-use crate::system_views::routine;
 use catalog::{
     Cast, Descriptor, Oid, Operator, OperatorClass, Relation, StatisticsObject, Table, Type,
     TypeBody,
@@ -16,7 +16,7 @@ use catalog::{
 use grammar::utility::definition::DefinedKind;
 
 /// `column a of table t`, `constraint c on table t`, `view v`.
-pub(crate) fn describe(view: &StatementContext, graph: &Graph, address: Address) -> Option<String> {
+pub fn describe(view: &StatementContext, graph: &Graph, address: Address) -> Option<String> {
     match address.class {
         RELATION => relation(view, address),
         TYPE if address.part > 0 => field(view, address),
@@ -121,7 +121,7 @@ fn statistics(view: &StatementContext, oid: Oid) -> Option<String> {
 }
 
 /// `None` when there is no such statistics object. Names without a schema never find temporary ones.
-pub(crate) fn is_visible_statistics(view: &StatementContext, oid: Oid) -> Option<bool> {
+pub fn is_visible_statistics(view: &StatementContext, oid: Oid) -> Option<bool> {
     let (_, object) = statistics_object(view, oid)?;
     let is_temporary = view.catalog.schema(object.schema)?.name.starts_with("pg_temp");
     Some(!is_temporary && view.path.contains(&object.schema))
@@ -158,7 +158,7 @@ fn field(view: &StatementContext, address: Address) -> Option<String> {
     Some(format!("column {} of composite type {}", field.name, view.type_name(address.oid)?))
 }
 
-pub(crate) fn constraint_name(table: &Table, constraint: Oid) -> Option<&str> {
+pub fn constraint_name(table: &Table, constraint: Oid) -> Option<&str> {
     let checks = table.checks.iter().map(|check| (check.oid, &check.name));
     let keys = table.foreign_keys.iter().map(|key| (key.oid, &key.name));
     let indexes = table.indexes.iter().map(|index| (index.constraint_oid, &index.name));
@@ -167,10 +167,7 @@ pub(crate) fn constraint_name(table: &Table, constraint: Oid) -> Option<&str> {
 }
 
 /// A statistics object with its table.
-pub(crate) fn statistics_object(
-    view: &StatementContext,
-    oid: Oid,
-) -> Option<(&Table, &StatisticsObject)> {
+pub fn statistics_object(view: &StatementContext, oid: Oid) -> Option<(&Table, &StatisticsObject)> {
     let Descriptor::Table(table) = view.catalog.object_with(oid)? else { return None };
     Some((table, table.statistics.iter().find(|object| object.oid == oid)?))
 }

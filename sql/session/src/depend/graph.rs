@@ -13,7 +13,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use std::sync::Arc;
 
 /// The dependencies of one catalog.
-pub(crate) struct Graph {
+pub struct Graph {
     catalog: Arc<CatalogSnapshot>,
     /// The edges of objects that were looked at, by OID.
     known: Mutex<FxHashMap<Oid, Arc<[Edge]>>>,
@@ -21,16 +21,16 @@ pub(crate) struct Graph {
 
 /// Something that a DROP takes along.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Target {
-    pub(crate) address: Address,
+pub struct Target {
+    pub address: Address,
     /// Because of this.
-    pub(crate) on: Option<Address>,
+    pub on: Option<Address>,
     /// PostgreSQL does not mention it.
-    pub(crate) is_silent: bool,
+    pub is_silent: bool,
 }
 
 /// An object that cannot go alone, and what it is a part of.
-pub(crate) struct PartOf(pub(crate) Address);
+pub struct PartOf(pub Address);
 
 /// The column that has this default.
 pub(crate) fn column_with(default: Oid, relation: &Descriptor) -> Option<Address> {
@@ -56,7 +56,7 @@ fn edges_of(catalog: &CatalogSnapshot, object: &Descriptor) -> Vec<Edge> {
 
 /// What an object or a part of it needs of others, as its header keeps it: so the others know who refers
 /// to them. A function's needs come from its body, which is read when the function is made.
-pub(crate) fn needs(catalog: &CatalogSnapshot, object: &Descriptor) -> Vec<Dependency> {
+pub fn needs(catalog: &CatalogSnapshot, object: &Descriptor) -> Vec<Dependency> {
     let known = &object.header().dependencies;
     if let Descriptor::Function(_) = object {
         return known.clone();
@@ -98,12 +98,12 @@ impl Graph {
     }
 
     /// The graph over the objects of a catalog.
-    pub(crate) fn new(catalog: &Arc<CatalogSnapshot>) -> Graph {
+    pub fn new(catalog: &Arc<CatalogSnapshot>) -> Graph {
         Graph { catalog: catalog.clone(), known: Mutex::default() }
     }
 
     /// All edges of a database.
-    pub(crate) fn all(&self, database: Oid) -> Vec<Edge> {
+    pub fn all(&self, database: Oid) -> Vec<Edge> {
         let objects = self.catalog.objects().filter(|object| self.is_in(database, object));
         objects.flat_map(|object| edges_of(&self.catalog, object)).collect()
     }
@@ -128,19 +128,19 @@ impl Graph {
     }
 
     /// What an object or a part of it needs, by the OID of either.
-    pub(crate) fn needs_of(&self, oid: Oid) -> Vec<Edge> {
+    pub fn needs_of(&self, oid: Oid) -> Vec<Edge> {
         let Some(object) = self.catalog.object_with(oid) else { return Vec::new() };
         let edges = self.edges(object);
         edges.iter().filter(|edge| edge.dependent.oid == oid).copied().collect()
     }
 
     /// What an object or column needs itself.
-    pub(crate) fn needed_by(&self, address: Address) -> impl Iterator<Item = Edge> {
+    pub fn needed_by(&self, address: Address) -> impl Iterator<Item = Edge> {
         self.needs_of(address.oid).into_iter().filter(move |edge| edge.dependent == address)
     }
 
     /// Who needs an object or a part of it, by the OID of either.
-    pub(crate) fn dependents(&self, oid: Oid) -> Vec<Edge> {
+    pub fn dependents(&self, oid: Oid) -> Vec<Edge> {
         let Some(whole) = self.catalog.object_with(oid) else { return Vec::new() };
 
         // Others refer to the whole object or to a part of it.
@@ -162,7 +162,7 @@ impl Graph {
 
     /// The relation of a constraint, trigger, policy, statistics object or index, the column of a default, the view
     /// of a rule, the domain of a condition.
-    pub(crate) fn owner(&self, part: Address) -> Option<Address> {
+    pub fn owner(&self, part: Address) -> Option<Address> {
         match (self.catalog.object_with(part.oid)?, part.class) {
             (relation, DEFAULT) => column_with(part.oid, relation),
             (Descriptor::Table(table), CONSTRAINT | TRIGGER | POLICY | RULE | STATISTICS) => {
@@ -178,7 +178,7 @@ impl Graph {
     }
 
     /// Everything that goes with these objects, dependent ones first; they themselves are among it.
-    pub(crate) fn dropped_with(&self, named: &[Address]) -> Result<Vec<Target>, PartOf> {
+    pub fn dropped_with(&self, named: &[Address]) -> Result<Vec<Target>, PartOf> {
         let (found, places) = (Vec::new(), FxHashMap::default());
         let mut search = Search { graph: self, named, found, places };
         for address in named {

@@ -9,89 +9,89 @@
 //! and the number of a column. A new kind of object adds its edges in [`edges`] and its name in
 //! [`describe::describe`].
 
-pub(crate) mod describe;
+pub mod describe;
 mod edges;
 mod graph;
 mod names;
 mod search;
 
-pub(crate) use describe::{constraint_name, describe, is_visible_statistics};
-pub(crate) use graph::{Graph, PartOf, Target, column_with, needs};
-pub(crate) use names::{
-    policy_name, relation_word, rule_name, rules_of, trigger_name, triggers_of,
-};
+pub use describe::{constraint_name, describe, is_visible_statistics};
+pub(crate) use graph::column_with;
+pub use graph::{Graph, PartOf, Target, needs};
+pub(crate) use names::{policy_name, rule_name, trigger_name};
+pub use names::{relation_word, rules_of, triggers_of};
 
 use catalog::Oid;
 
 /// `pg_class`: tables, views, sequences, indexes, and their columns.
-pub(crate) const RELATION: Oid = 1259;
+pub const RELATION: Oid = 1259;
 /// `pg_constraint`.
-pub(crate) const CONSTRAINT: Oid = 2606;
+pub const CONSTRAINT: Oid = 2606;
 /// `pg_attrdef`: defaults of columns, and expressions of generated ones.
-pub(crate) const DEFAULT: Oid = 2604;
+pub const DEFAULT: Oid = 2604;
 /// `pg_namespace`.
-pub(crate) const SCHEMA: Oid = 2615;
+pub const SCHEMA: Oid = 2615;
 /// `pg_type`.
-pub(crate) const TYPE: Oid = 1247;
+pub const TYPE: Oid = 1247;
 /// `pg_rewrite`: the query of a view is its rule.
-pub(crate) const RULE: Oid = 2618;
+pub const RULE: Oid = 2618;
 /// `pg_policy`.
-pub(crate) const POLICY: Oid = 3256;
+pub const POLICY: Oid = 3256;
 /// `pg_proc`: functions and procedures.
-pub(crate) const FUNCTION: Oid = 1255;
+pub const FUNCTION: Oid = 1255;
 /// `pg_operator`.
-pub(crate) const OPERATOR: Oid = 2617;
+pub const OPERATOR: Oid = 2617;
 /// `pg_opclass`.
-pub(crate) const OPERATOR_CLASS: Oid = 2616;
+pub const OPERATOR_CLASS: Oid = 2616;
 /// `pg_cast`.
-pub(crate) const CAST: Oid = 2605;
+pub const CAST: Oid = 2605;
 /// `pg_collation`.
-pub(crate) const COLLATION: Oid = 3456;
+pub const COLLATION: Oid = 3456;
 /// `pg_ts_config`.
-pub(crate) const CONFIGURATION: Oid = 3602;
+pub const CONFIGURATION: Oid = 3602;
 /// `pg_ts_dict`.
-pub(crate) const DICTIONARY: Oid = 3600;
+pub const DICTIONARY: Oid = 3600;
 /// `pg_extension`.
-pub(crate) const EXTENSION: Oid = 3079;
+pub const EXTENSION: Oid = 3079;
 /// `pg_statistic_ext`: statistics objects.
-pub(crate) const STATISTICS: Oid = 3381;
+pub const STATISTICS: Oid = 3381;
 /// `pg_event_trigger`.
-pub(crate) const EVENT_TRIGGER: Oid = 3466;
+pub const EVENT_TRIGGER: Oid = 3466;
 
 /// `pg_publication`, `pg_publication_rel`, `pg_publication_namespace`.
-pub(crate) const PUBLICATION: Oid = 6104;
-pub(crate) const PUBLISHED_TABLE: Oid = 6106;
-pub(crate) const PUBLISHED_SCHEMA: Oid = 6237;
+pub const PUBLICATION: Oid = 6104;
+pub const PUBLISHED_TABLE: Oid = 6106;
+pub const PUBLISHED_SCHEMA: Oid = 6237;
 /// `pg_subscription`.
-pub(crate) const SUBSCRIPTION: Oid = 6100;
+pub const SUBSCRIPTION: Oid = 6100;
 
 /// `pg_trigger`.
-pub(crate) const TRIGGER: Oid = 2620;
+pub const TRIGGER: Oid = 2620;
 /// Kinds of objects that only a newer program knows.
-pub(crate) const UNKNOWN: Oid = <catalog::Unknown as catalog::Object>::CLASS;
+pub const UNKNOWN: Oid = <catalog::Unknown as catalog::Object>::CLASS;
 
 /// An object or a part of one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Address {
+pub struct Address {
     /// OID of the catalog that lists it.
-    pub(crate) class: Oid,
-    pub(crate) oid: Oid,
+    pub class: Oid,
+    pub oid: Oid,
     /// Number of a column; 0 for the object as a whole.
-    pub(crate) part: i16,
+    pub part: i16,
 }
 
 impl Address {
-    pub(crate) fn new(class: Oid, oid: Oid) -> Address {
+    pub fn new(class: Oid, oid: Oid) -> Address {
         Address { class, oid, part: 0 }
     }
 
     /// A table, view, sequence or index as a whole.
-    pub(crate) fn relation(oid: Oid) -> Address {
+    pub fn relation(oid: Oid) -> Address {
         Address::new(RELATION, oid)
     }
 
     /// A column of a table or view.
-    pub(crate) fn column(relation: Oid, attnum: i16) -> Address {
+    pub fn column(relation: Oid, attnum: i16) -> Address {
         Address { class: RELATION, oid: relation, part: attnum }
     }
 
@@ -102,7 +102,7 @@ impl Address {
 
 /// What happens to the dependent object when the other one is dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub enum Kind {
     /// It keeps the other one, unless CASCADE is said.
     Normal,
     /// It goes too.
@@ -126,8 +126,8 @@ impl Kind {
 
 /// One dependency.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Edge {
-    pub(crate) dependent: Address,
-    pub(crate) on: Address,
-    pub(crate) kind: Kind,
+pub struct Edge {
+    pub dependent: Address,
+    pub on: Address,
+    pub kind: Kind,
 }

@@ -3,7 +3,7 @@
 use catalog::{Descriptor, Oid, Relation, Rule, Trigger};
 
 /// `table`, `view`, `index`, ….
-pub(crate) fn relation_word(relation: &Relation) -> &'static str {
+pub fn relation_word(relation: &Relation) -> &'static str {
     match relation {
         Relation::Table(table) if table.materialized.is_some() => "materialized view",
         Relation::Table(_) => "table",
@@ -14,7 +14,7 @@ pub(crate) fn relation_word(relation: &Relation) -> &'static str {
 }
 
 /// The triggers of a table or view; other objects have none.
-pub(crate) fn triggers_of(object: &Descriptor) -> &[Trigger] {
+pub fn triggers_of(object: &Descriptor) -> &[Trigger] {
     match object {
         Descriptor::Table(table) => &table.triggers,
         Descriptor::View(view) => &view.triggers,
@@ -23,7 +23,7 @@ pub(crate) fn triggers_of(object: &Descriptor) -> &[Trigger] {
 }
 
 /// The rules of a table or view; `None` for other objects.
-pub(crate) fn rules_of(object: &Descriptor) -> Option<&[Rule]> {
+pub fn rules_of(object: &Descriptor) -> Option<&[Rule]> {
     match object {
         Descriptor::Table(table) => Some(&table.rules),
         Descriptor::View(view) => Some(&view.rules),

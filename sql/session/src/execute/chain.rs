@@ -3,28 +3,32 @@
 use super::ending::{self, commit_within_budget};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
+use base::BoxFuture;
 use futures::channel::oneshot;
 use std::sync::Arc;
 use types::{SqlError, SqlResult};
 
 /// Commits or rolls back. Another transaction takes the place, also if that fails.
-pub(crate) async fn next_transaction(
-    shared: &Arc<SessionState>,
-    transaction: &mut Transaction,
+#[inline(never)]
+pub fn next_transaction<'a>(
+    shared: &'a Arc<SessionState>,
+    transaction: &'a mut Transaction,
     commits: bool,
-) -> SqlResult<()> {
-    // The statement may be cancelled while the old one ends. What that has notified is still to be sent.
-    let pending = std::mem::take(&mut *shared.pending.lock());
-    let between = ending::begin_transaction(shared, shared.now_micros());
-    *shared.pending.lock() = pending;
-    let mut old = Box::new(std::mem::replace(transaction, between));
-    let (calls, endings) = (std::mem::take(&mut old.calls), old.endings + 1);
-    let result = complete(shared, old, commits).await;
+) -> BoxFuture<'a, SqlResult<()>> {
+    Box::pin(async move {
+        // The statement may be cancelled while the old one ends. What that has notified is still to be sent.
+        let pending = std::mem::take(&mut *shared.pending.lock());
+        let between = ending::begin_transaction(shared, shared.now_micros());
+        *shared.pending.lock() = pending;
+        let mut old = Box::new(std::mem::replace(transaction, between));
+        let (calls, endings) = (std::mem::take(&mut old.calls), old.endings + 1);
+        let result = complete(shared, old, commits).await;
 
-    // The next one has times of its own.
-    *transaction = ending::begin_transaction(shared, shared.now_micros());
-    (transaction.calls, transaction.can_end, transaction.endings) = (calls, true, endings);
-    result
+        // The next one has times of its own.
+        *transaction = ending::begin_transaction(shared, shared.now_micros());
+        (transaction.calls, transaction.can_end, transaction.endings) = (calls, true, endings);
+        result
+    })
 }
 
 /// Ends a transaction. It comes to its end even if the statement is cancelled meanwhile.

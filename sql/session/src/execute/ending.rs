@@ -1,7 +1,7 @@
 //! How transactions begin and end: for clients, and for procedures that end them in the middle.
 
+use super::publish::publish;
 use super::storage_checks::secure_reads;
-use crate::ddl;
 use crate::locks::advisory;
 use crate::locks::fence::Fences;
 use crate::monitor::counters::Counter;
@@ -20,6 +20,7 @@ use crate::transaction::{Transaction, begin, prepared, prepared_reads};
 use base::{BoxFuture, KvError, Timestamp};
 use catalog::{CatalogChanges, CatalogSnapshot, changes};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -76,7 +77,9 @@ async fn finish(
 
     // What ON COMMIT says of temporary tables is done by this transaction, so it comes before the
     // commit.
-    Box::pin(ddl::end_temporary(shared, transaction)).await?;
+    if shared.has_commit_actions.load(Ordering::Relaxed) {
+        shared.engine.ddl.end_temporary(shared, transaction).await?;
+    }
 
     finish_log(shared, transaction).await?;
     if !transaction.written.is_empty() {
@@ -104,7 +107,7 @@ pub(super) async fn finish_log(
     transaction: &mut Transaction,
 ) -> SqlResult<()> {
     if !transaction.new_storages.is_empty() && !transaction.txn.can_log() {
-        Box::pin(ddl::mark_rewritten_changes(shared, transaction)).await?;
+        shared.engine.ddl.mark_rewritten_changes(shared, transaction).await?;
     }
     if transaction.needs_log(shared)
         && let Err(error) = Box::pin(transaction.write_log(shared)).await
@@ -236,7 +239,7 @@ async fn tell_others(
     }
 
     let Some((draw, at)) = changed_at else { return };
-    if let Err(error) = Box::pin(ddl::publish(shared, draw, at)).await {
+    if let Err(error) = Box::pin(publish(shared, draw, at)).await {
         tracing::warn!(%error, "a committed change of the catalog could not be announced");
         warn_of_unannounced(shared);
     }

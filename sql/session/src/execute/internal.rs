@@ -7,11 +7,13 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
+use base::BoxFuture;
+use std::collections::VecDeque;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlResult, SqlType};
 
 /// Runs a statement in the transaction and keeps its rows.
-pub(crate) async fn query(
+pub async fn query(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     view: &Arc<StatementContext>,
@@ -23,19 +25,32 @@ pub(crate) async fn query(
 }
 
 /// Runs a query in the transaction until it has a row.
-pub(crate) async fn first_row(
-    shared: &Arc<SessionState>,
-    transaction: &mut Transaction,
-    view: &Arc<StatementContext>,
-    sql: &str,
-) -> SqlResult<Option<Vec<Datum>>> {
-    let mut run = start(shared, view, sql)?;
-    while let Some(mut rows) = query::next_rows(shared, transaction, &mut run).await? {
-        if let Some(row) = rows.pop_front() {
-            return Ok(Some(row));
+#[inline(never)]
+pub fn first_row<'a>(
+    shared: &'a Arc<SessionState>,
+    transaction: &'a mut Transaction,
+    view: &'a Arc<StatementContext>,
+    sql: &'a str,
+) -> BoxFuture<'a, SqlResult<Option<Vec<Datum>>>> {
+    Box::pin(async move {
+        let mut run = start(shared, view, sql)?;
+        while let Some(mut rows) = next_rows(shared, transaction, &mut run).await? {
+            if let Some(row) = rows.pop_front() {
+                return Ok(Some(row));
+            }
         }
-    }
-    Ok(None)
+        Ok(None)
+    })
+}
+
+/// [`query::next_rows`] for DDL, which would otherwise compile it again.
+#[inline(never)]
+pub fn next_rows<'a>(
+    shared: &'a Arc<SessionState>,
+    transaction: &'a mut Transaction,
+    run: &'a mut Run,
+) -> BoxFuture<'a, SqlResult<Option<VecDeque<Vec<Datum>>>>> {
+    Box::pin(query::next_rows(shared, transaction, run))
 }
 
 fn start(shared: &SessionState, view: &Arc<StatementContext>, sql: &str) -> SqlResult<Run> {
@@ -48,28 +63,31 @@ fn start(shared: &SessionState, view: &Arc<StatementContext>, sql: &str) -> SqlR
 }
 
 /// Runs a statement in the transaction and hands out its rows one by one.
-pub(crate) async fn each_row(
-    shared: &Arc<SessionState>,
-    transaction: &mut Transaction,
-    view: &Arc<StatementContext>,
-    sql: &str,
-    take: &mut (dyn FnMut(Vec<Datum>) + Send),
-) -> SqlResult<()> {
-    let mut run = start(shared, view, sql)?;
-    while let Some(rows) = query::next_rows(shared, transaction, &mut run).await? {
-        rows.into_iter().for_each(&mut *take);
-    }
+#[inline(never)]
+pub(crate) fn each_row<'a>(
+    shared: &'a Arc<SessionState>,
+    transaction: &'a mut Transaction,
+    view: &'a Arc<StatementContext>,
+    sql: &'a str,
+    take: &'a mut (dyn FnMut(Vec<Datum>) + Send),
+) -> BoxFuture<'a, SqlResult<()>> {
+    Box::pin(async move {
+        let mut run = start(shared, view, sql)?;
+        while let Some(rows) = next_rows(shared, transaction, &mut run).await? {
+            rows.into_iter().for_each(&mut *take);
+        }
 
-    // Inserts are buffered, so a duplicate key is found only here.
-    if run.planned.is_write() {
-        let checked = transaction.txn.check_inserts().await;
-        checked.map_err(|error| errors::from_kv(error, &view.catalog))?;
-    }
-    Ok(())
+        // Inserts are buffered, so a duplicate key is found only here.
+        if run.planned.is_write() {
+            let checked = transaction.txn.check_inserts().await;
+            checked.map_err(|error| errors::from_kv(error, &view.catalog))?;
+        }
+        Ok(())
+    })
 }
 
 /// What an expression without columns, such as a default, is in a column of this type.
-pub(crate) async fn value_in_column(
+pub async fn value_in_column(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     view: &Arc<StatementContext>,

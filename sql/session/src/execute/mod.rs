@@ -1,16 +1,18 @@
 //! Runs plans and commands in a transaction: retries after conflicts, savepoints, the work of a commit.
 
-pub(crate) mod chain;
+pub mod chain;
 pub(crate) mod domain_condition;
 pub(crate) mod ending;
-pub(crate) mod internal;
+pub mod internal;
 pub(crate) mod job;
 mod kv;
 mod notices;
-pub(crate) mod pins;
+pub mod pins;
+pub(crate) mod publish;
 pub(crate) mod query;
 mod read_ahead;
 pub(crate) mod retry;
 mod savepoints;
 mod storage_checks;
 pub(crate) mod two_phase;
+pub mod violations;

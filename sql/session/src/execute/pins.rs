@@ -1,7 +1,7 @@
 //! Before a plan runs: its tables are pinned in the catalog, and what it writes is checked.
 
 use super::storage_checks::{self, concurrent_ddl};
-use crate::ddl::fence;
+use crate::locks::fence_wait;
 use crate::prepare::planning::CachedPlan;
 use crate::resolve::snapshot_catalog::{has_storage_of, is_superseded};
 use crate::state::errors::{self, catalog_changed};
@@ -104,11 +104,7 @@ pub(crate) fn check_read_only(shared: &SessionState, planned: &CachedPlan) -> Sq
 }
 
 /// True for a temporary table of the session.
-pub(crate) fn is_own_temporary(
-    shared: &SessionState,
-    catalog: &CatalogSnapshot,
-    table: &Table,
-) -> bool {
+pub fn is_own_temporary(shared: &SessionState, catalog: &CatalogSnapshot, table: &Table) -> bool {
     let own = catalog.schema_named(shared.database, &shared.temp_schema_name());
     own.is_some_and(|own| own.oid == table.schema)
 }
@@ -125,7 +121,7 @@ fn refuse_materialized(planned: &CachedPlan, table: Oid) -> SqlResult<()> {
 }
 
 /// What a transaction writes stays in memory until its end, which must not be that of the process.
-pub(crate) fn check_size(shared: &SessionState, transaction: &Transaction) -> SqlResult<()> {
+pub fn check_size(shared: &SessionState, transaction: &Transaction) -> SqlResult<()> {
     let bytes = transaction.txn.buffered_bytes();
     if bytes == 0 || bytes <= shared.guc.lock().derived().transaction_bytes_max {
         return Ok(());
@@ -134,7 +130,7 @@ pub(crate) fn check_size(shared: &SessionState, transaction: &Transaction) -> Sq
 }
 
 /// A transaction is about to write to a table under this catalog.
-pub(crate) async fn pin_table(
+pub async fn pin_table(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     snapshot: &CatalogSnapshot,
@@ -155,7 +151,7 @@ pub(crate) async fn pin_table(
     let wanted = Fence { owner: shared.fence_owner(), lock };
     let held = transaction.locks_on(table);
     if snapshot.in_the_way_of(table, wanted, &held).is_some() {
-        fence::wait(shared, transaction, table, lock).await?;
+        fence_wait::wait(shared, transaction, table, lock).await?;
         return Err(catalog_changed());
     }
 
@@ -172,7 +168,7 @@ pub(crate) async fn pin_table(
 }
 
 /// A transaction is about to read a table, or to lock rows of it. Only the latter keeps DDL out.
-pub(crate) async fn pin_to_read(
+pub async fn pin_to_read(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     table: Oid,
@@ -201,7 +197,7 @@ pub(crate) async fn pin_to_read(
         }
         // The table may be another one by then.
         Err(_) => {
-            fence::wait(shared, transaction, table, lock).await?;
+            fence_wait::wait(shared, transaction, table, lock).await?;
             Err(catalog_changed())
         }
     }

@@ -4,8 +4,8 @@ use super::ending::{
     commit_error, finish_log, release_fences, require_lease, roll_back, run_deferred,
     warn_of_unannounced,
 };
+use super::publish::publish;
 use super::storage_checks::secure_reads;
-use crate::ddl;
 use crate::portal::cursors;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::session_state::SessionState;
@@ -84,7 +84,7 @@ async fn list(
         let fenced_at = prepared::add(engine, &entry, &fences, lease).await?;
         match fenced_at {
             Some(at) if !entry.reads.is_empty() => prepared_reads::drain(engine, at).await?,
-            Some(at) => ddl::publish(shared, None, at).await?,
+            Some(at) => publish(shared, None, at).await?,
             None => {}
         }
         prepared_reads::check_listed(engine, &entry, &mut transaction.txn).await

@@ -7,6 +7,7 @@
 use crate::state::engine::Engine;
 use crate::state::listed_session::SessionInfo;
 use crate::transaction::info::AwaitedLock;
+use base::BoxFuture;
 use base::session_wait::{SessionId, SessionWait};
 use catalog::TableLock;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use std::time::Duration;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// A wait that lasts this long is looked at: PostgreSQL's `deadlock_timeout`.
-pub(crate) const LOOK_AFTER: Duration = Duration::from_secs(1);
+pub const LOOK_AFTER: Duration = Duration::from_secs(1);
 
 /// How often a session that waits for a table finds itself in a cycle before it gives up: another one may
 /// leave the cycle.
@@ -30,21 +31,24 @@ pub(crate) async fn check_deadlock(engine: &Engine, session: u64) -> SqlResult<(
 
 /// The same for a session that waits for a table. Another one in the cycle may go before those that wait
 /// for its table with it, and then there is no cycle any more. `seen` counts how often there was one.
-pub(crate) async fn check_deadlock_again(
-    engine: &Engine,
+#[inline(never)]
+pub fn check_deadlock_again<'a>(
+    engine: &'a Engine,
     session: u64,
-    seen: &mut u32,
-) -> SqlResult<()> {
-    let cycle = find_cycle(engine, session).await;
-    if cycle.is_empty() {
-        *seen = 0;
-        return Ok(());
-    }
-    *seen += 1;
-    let own = (engine.node(), session);
-    let mut others = cycle.iter().filter(|wait| wait.session != own);
-    let may_end = others.any(|wait| wait.for_session.is_some() && wait.for_table.is_some());
-    if may_end && *seen < CYCLES_MAX { Ok(()) } else { Err(deadlock()) }
+    seen: &'a mut u32,
+) -> BoxFuture<'a, SqlResult<()>> {
+    Box::pin(async move {
+        let cycle = find_cycle(engine, session).await;
+        if cycle.is_empty() {
+            *seen = 0;
+            return Ok(());
+        }
+        *seen += 1;
+        let own = (engine.node(), session);
+        let mut others = cycle.iter().filter(|wait| wait.session != own);
+        let may_end = others.any(|wait| wait.for_session.is_some() && wait.for_table.is_some());
+        if may_end && *seen < CYCLES_MAX { Ok(()) } else { Err(deadlock()) }
+    })
 }
 
 fn deadlock() -> SqlError {

@@ -13,7 +13,7 @@ use types::{SqlError, SqlResult, sqlstate};
 
 /// The fences of one transaction. They go with its commit, and not before: savepoints do not undo
 /// them. Whatever else ends the transaction releases them, in the background if need be.
-pub(crate) struct Fences {
+pub struct Fences {
     shared: Arc<SessionState>,
     /// False as long as it may or may not be taken yet.
     held: BTreeMap<(Oid, TableLock), bool>,
@@ -27,19 +27,19 @@ impl Fences {
     }
 
     /// Notes a fence before it is taken, so that it is released whatever happens.
-    pub(crate) fn claim(&mut self, table: Oid, lock: TableLock) {
+    pub fn claim(&mut self, table: Oid, lock: TableLock) {
         let (catalog, owner) = (self.shared.engine.catalog(), self.shared.fence_owner());
         self.claims.entry(table).or_insert_with(|| fence::claim(catalog, table, owner));
         self.held.insert((table, lock), false);
     }
 
     /// The fence stands, and keeps others out.
-    pub(crate) fn set_taken(&mut self, table: Oid, lock: TableLock) {
+    pub fn set_taken(&mut self, table: Oid, lock: TableLock) {
         self.held.insert((table, lock), true);
     }
 
     /// The epoch of the lease in which the first one was claimed.
-    pub(crate) fn epoch(&self) -> Option<LeaseEpoch> {
+    pub fn epoch(&self) -> Option<LeaseEpoch> {
         self.claims.values().map(Claim::epoch).min().filter(|_| !Bug::FenceNotChecked.is_planted())
     }
 
@@ -48,16 +48,16 @@ impl Fences {
     }
 
     /// True when no other session writes to the table, or has a lock of this kind on it.
-    pub(crate) fn has(&self, table: Oid) -> bool {
+    pub fn has(&self, table: Oid) -> bool {
         self.locks_on(table).any(TableLock::is_alone)
     }
 
-    pub(crate) fn has_taken(&self, table: Oid, lock: TableLock) -> bool {
+    pub fn has_taken(&self, table: Oid, lock: TableLock) -> bool {
         self.held.get(&(table, lock)) == Some(&true)
     }
 
     /// The locks that are granted on a table.
-    pub(crate) fn locks_on(&self, table: Oid) -> impl Iterator<Item = TableLock> {
+    pub fn locks_on(&self, table: Oid) -> impl Iterator<Item = TableLock> {
         let of_table = (table, TableLock::AccessShare)..=(table, TableLock::Definition);
         self.held.range(of_table).filter(|(_, is_taken)| **is_taken).map(|((_, lock), _)| *lock)
     }
@@ -100,7 +100,7 @@ impl Fences {
     }
 
     /// Removes those that are left after the transaction's end.
-    pub(crate) async fn release(&mut self) -> SqlResult<()> {
+    pub async fn release(&mut self) -> SqlResult<()> {
         self.retain(&BTreeSet::new()).await
     }
 

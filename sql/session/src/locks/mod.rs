@@ -1,5 +1,6 @@
 //! Locks other than those of rows: advisory locks, fences on tables, and the deadlocks that go over them.
 
 pub(crate) mod advisory;
-pub(crate) mod deadlock;
+pub mod deadlock;
 pub(crate) mod fence;
+pub mod fence_wait;

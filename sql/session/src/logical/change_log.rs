@@ -10,7 +10,7 @@ use replication::publication::published_in;
 
 impl Transaction {
     /// Logs a row that does not pass the executor. `published_in`: the database, if the table is published.
-    pub(crate) fn log_insertion(&mut self, table: Oid, published_in: Option<Oid>, row: &Bytes) {
+    pub fn log_insertion(&mut self, table: Oid, published_in: Option<Oid>, row: &Bytes) {
         let Some(database) = published_in else { return self.txn.note_unlogged(table, 1) };
         let change =
             RowChange { table, old: None, new: Some(row.clone().into()), changes_key: false };

@@ -3,9 +3,9 @@
 use super::{check_may_use_slots, create_slot, decode, drop_slot, take_slot};
 use crate::access::refused;
 use crate::common::missing::missing_object;
+use crate::common::values::vector;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
-use crate::system_views::cell::vector;
 use base::Timestamp;
 use jobs::JobResult;
 use plan::catalog_view::HostFunction;
@@ -84,7 +84,7 @@ pub(crate) fn has(name: &str) -> bool {
 }
 
 /// A value of `pg_lsn`.
-pub(crate) fn lsn(position: Lsn) -> Datum {
+pub fn lsn(position: Lsn) -> Datum {
     Datum::Int8(types::lsn::from_bits(position.0))
 }
 

@@ -1,7 +1,7 @@
 //! Logical replication in a session: the functions on slots, and the sender of a replication connection.
 
 mod change_log;
-pub(crate) mod functions;
+pub mod functions;
 mod host;
 pub(crate) mod sender;
 mod upkeep;

@@ -12,7 +12,7 @@ use rustc_hash::FxHashMap;
 
 /// Nodes exchange the numbers, so new ones go last.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Counter {
+pub enum Counter {
     /// Of a table those that read all of it.
     Scans,
     RowsRead,
@@ -38,7 +38,7 @@ const PRUNED_MIN: usize = 1024;
 
 /// By OID and counter.
 #[derive(Default)]
-pub(crate) struct Counters {
+pub struct Counters {
     counts: FxHashMap<(Oid, u8), u64>,
     pruned: usize,
     /// What the open transaction has changed. ANALYZE would not see that yet.
@@ -46,7 +46,7 @@ pub(crate) struct Counters {
 }
 
 impl Counters {
-    pub(crate) fn get(&self, object: Oid, counter: Counter) -> u64 {
+    pub fn get(&self, object: Oid, counter: Counter) -> u64 {
         self.counts.get(&(object, counter as u8)).copied().unwrap_or(0)
     }
 
@@ -107,7 +107,7 @@ impl SessionState {
             .note_prepared(self.info.counters.lock().uncommitted.drain(), identifier);
     }
 
-    pub(crate) fn count_use(&self, used: TableUse<'_>) {
+    pub fn count_use(&self, used: TableUse<'_>) {
         match used {
             TableUse::Read { scan, scans, rows } => {
                 let index = index_of(scan);
@@ -167,7 +167,7 @@ pub(super) fn reset(engine: &Engine, mut objects: Vec<Oid>) {
 }
 
 /// Those of all nodes.
-pub(crate) async fn of_cluster(shared: &SessionState) -> Counters {
+pub async fn of_cluster(shared: &SessionState) -> Counters {
     let mut sum = Counters::default();
     for (_, answer) in gather(shared, Question::Counters).await {
         if let Answer::Counters(entries) = answer {

@@ -1,10 +1,10 @@
 //! What the views of statistics are made of (`docs/monitoring.md`). Each node keeps its own in memory, and a view asks
 //! all of them.
 
-pub(crate) mod counters;
+pub mod counters;
 mod fingerprint;
-pub(crate) mod sessions;
-pub(crate) mod statements;
+pub mod sessions;
+pub mod statements;
 
 pub(crate) use fingerprint::Fingerprint;
 pub use sessions::SessionReport;
@@ -147,14 +147,18 @@ impl Engine {
 }
 
 /// The answers that come. A view is needed most when a node hangs, so that is only a warning.
-pub(crate) async fn gather(shared: &SessionState, question: Question) -> Vec<(NodeId, Answer)> {
-    let answered = |(node, answer): (NodeId, Option<Answer>)| {
-        if answer.is_none() {
-            let message = format!("node {} does not answer, and is left out", node.0);
-            shared
-                .notice(SqlError::new(sqlstate::WARNING, message).with_severity(Severity::Warning));
-        }
-        Some((node, answer?))
-    };
-    shared.engine.ask(question).await.into_iter().filter_map(answered).collect()
+#[inline(never)]
+pub fn gather(shared: &SessionState, question: Question) -> BoxFuture<'_, Vec<(NodeId, Answer)>> {
+    Box::pin(async move {
+        let answered = |(node, answer): (NodeId, Option<Answer>)| {
+            if answer.is_none() {
+                let message = format!("node {} does not answer, and is left out", node.0);
+                shared.notice(
+                    SqlError::new(sqlstate::WARNING, message).with_severity(Severity::Warning),
+                );
+            }
+            Some((node, answer?))
+        };
+        shared.engine.ask(question).await.into_iter().filter_map(answered).collect()
+    })
 }

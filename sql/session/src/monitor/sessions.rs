@@ -80,7 +80,7 @@ pub enum LongCommand {
 
 impl SessionState {
     /// Shows that a command has got through some more rows and bytes.
-    pub(crate) fn advance(&self, command: LongCommand, table: Oid, rows: u64, bytes: u64) {
+    pub fn advance(&self, command: LongCommand, table: Oid, rows: u64, bytes: u64) {
         let mut activity = self.info.activity.lock();
         let known =
             activity.progress.filter(|known| (known.command, known.table) == (command, table));
@@ -155,7 +155,7 @@ async fn locks(engine: &Engine, session: &SessionInfo) -> Locks {
 }
 
 /// Those of all nodes.
-pub(crate) async fn of_cluster(shared: &SessionState, with_locks: bool) -> Vec<SessionReport> {
+pub async fn of_cluster(shared: &SessionState, with_locks: bool) -> Vec<SessionReport> {
     let reports = |(_, answer): (NodeId, Answer)| {
         if let Answer::Sessions(reports) = answer { reports } else { Vec::new() }
     };
@@ -165,7 +165,7 @@ pub(crate) async fn of_cluster(shared: &SessionState, with_locks: bool) -> Vec<S
 impl SessionReport {
     /// The process ids of the sessions that it waits for, sorted. One that is not listed is 0, as a prepared
     /// transaction is in PostgreSQL.
-    pub(crate) fn blockers(&self, all: &[SessionReport], catalog: &CatalogSnapshot) -> Vec<i32> {
+    pub fn blockers(&self, all: &[SessionReport], catalog: &CatalogSnapshot) -> Vec<i32> {
         let pid = |is_meant: &dyn Fn(&&SessionReport) -> bool| {
             all.iter().find(is_meant).map_or(0, |other| other.pid)
         };

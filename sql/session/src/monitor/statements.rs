@@ -60,11 +60,11 @@ impl StatementReport {
         (self.commits.0 > 0).then(|| self.distributed_commits.0 as f64 / self.commits.0 as f64)
     }
 
-    pub(crate) fn mean(&self) -> f64 {
+    pub fn mean(&self) -> f64 {
         self.total / self.calls as f64
     }
 
-    pub(crate) fn deviation(&self) -> f64 {
+    pub fn deviation(&self) -> f64 {
         (self.squares / self.calls as f64 - self.mean().powi(2)).max(0.0).sqrt()
     }
 }
@@ -161,7 +161,7 @@ impl StatementStatistics {
 }
 
 /// Those of all nodes, and the sum of their evictions.
-pub(crate) async fn of_cluster(shared: &SessionState) -> (Vec<StatementReport>, u64) {
+pub async fn of_cluster(shared: &SessionState) -> (Vec<StatementReport>, u64) {
     let (mut all, mut evictions) = (BTreeMap::<Key, StatementReport>::new(), 0);
     for (_, answer) in gather(shared, Question::Statements).await {
         let Answer::Statements(reports, own) = answer else { continue };

@@ -22,7 +22,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use types::{Datum, Settings, SqlError, SqlResult, SqlType};
 
 /// A plan with what a session has to know of it. It belongs to no session.
-pub(crate) struct PlannedStatement {
+pub struct PlannedStatement {
     pub plan: Arc<Plan>,
     /// What custom plans are made of, if it has parameters and reads tables.
     pub(super) bound: Option<BoundStatement>,
@@ -57,7 +57,7 @@ pub(crate) struct PlannedStatement {
 }
 
 /// A plan for a session that sees this catalog.
-pub(crate) struct CachedPlan {
+pub struct CachedPlan {
     pub(crate) statement: Arc<PlannedStatement>,
     pub view: Arc<StatementContext>,
 }
@@ -71,16 +71,16 @@ impl Deref for CachedPlan {
 }
 
 /// One run of a plan.
-pub(crate) struct Run {
-    pub execution: Execution,
-    pub planned: Arc<CachedPlan>,
+pub struct Run {
+    pub(crate) execution: Execution,
+    pub(crate) planned: Arc<CachedPlan>,
     pub settings: Settings,
     /// Rows that went to the client so far.
-    pub rows_sent: u64,
+    pub(crate) rows_sent: u64,
     /// It has not begun, and no other statement will use its snapshot.
-    pub may_read_ahead: bool,
+    pub(crate) may_read_ahead: bool,
     /// What the execution has given already.
-    pub ahead: VecDeque<SqlResult<Batch>>,
+    pub(crate) ahead: VecDeque<SqlResult<Batch>>,
 }
 
 impl PlannedStatement {
@@ -179,11 +179,7 @@ impl CachedPlan {
     }
 
     /// Begins a run for the session's role, if it may.
-    pub(crate) fn start(
-        self: &Arc<Self>,
-        params: Arc<[Datum]>,
-        settings: Settings,
-    ) -> SqlResult<Run> {
+    pub fn start(self: &Arc<Self>, params: Arc<[Datum]>, settings: Settings) -> SqlResult<Run> {
         self.check()?;
         Ok(self.start_unchecked(params, settings))
     }

@@ -84,7 +84,7 @@ fn is_concurrent_detach(operation: &AlterTableOperation) -> bool {
 }
 
 /// The command of a statement, as tags and errors name it.
-pub(crate) fn command_name(statement: &Statement) -> String {
+pub fn command_name(statement: &Statement) -> String {
     // The printed form of a statement begins with its words, whatever comments and spaces the
     // client has written.
     let text = statement.to_string();

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
 
 /// A prepared statement with the arguments of EXECUTE in the place of its parameters.
-pub(crate) fn executed(
+pub fn executed(
     view: &Arc<StatementContext>,
     name: &Ident,
     arguments: &[&Expr],

@@ -1,12 +1,13 @@
 //! From the text of a statement to a plan that can be run any number of times, and the caches of both.
 
 mod cached_plan;
-pub(crate) mod classify;
-pub(crate) mod executed;
+pub mod classify;
+pub mod executed;
 mod foreign_key_tables;
 pub(crate) mod normalize;
-pub(crate) mod planning;
-pub(crate) mod prepared;
+pub mod planning;
+pub mod prepared;
 mod published;
+pub(crate) mod row_expression;
 pub(crate) mod statement_cache;
 pub(crate) mod text;

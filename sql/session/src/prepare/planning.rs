@@ -1,6 +1,7 @@
 //! From a syntax tree to a plan that can be run any number of times, and one run of it.
 
-pub(crate) use super::cached_plan::{CachedPlan, PlannedStatement, Run};
+pub use super::cached_plan::CachedPlan;
+pub(crate) use super::cached_plan::{PlannedStatement, Run};
 use super::cached_plan::{locked_tables, read_tables, runs_code, written_tables};
 use super::executed::{explained, explains_execute};
 use crate::access::RequiredPrivileges;
@@ -31,7 +32,7 @@ impl StatementContext {
 pub(crate) type Text<'a> = (&'a str, Option<&'a TextIndex>);
 
 /// Binds and plans a statement that is alone in its text.
-pub(crate) fn plan_single(
+pub fn plan_single(
     view: &Arc<StatementContext>,
     statement: &ast::Statement,
     sql: &str,
@@ -124,7 +125,7 @@ pub(crate) fn plan_part(
 }
 
 /// Plans the query of a view, which need not be in the catalog.
-pub(crate) fn plan_view(
+pub fn plan_view(
     view: &Arc<StatementContext>,
     definition: &catalog::View,
     settings: &Settings,

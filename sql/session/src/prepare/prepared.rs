@@ -19,7 +19,7 @@ use std::sync::{Arc, OnceLock};
 use types::{Oid, Settings, SqlError, SqlResult};
 
 /// A statement as all sessions of the process share it.
-pub(crate) struct SharedStatement {
+pub struct SharedStatement {
     /// The whole query string that it came in: positions in errors count from its start.
     pub sql: ByteString,
     /// The index of that string, if it has other statements too.
@@ -29,8 +29,8 @@ pub(crate) struct SharedStatement {
     /// `None` for an empty query, and for a statement without a node in that tree.
     pub ast: Option<ast::Statement>,
     /// Such a statement.
-    pub utility: Option<Utility>,
-    pub class: Class,
+    pub(crate) utility: Option<Utility>,
+    pub(crate) class: Class,
     /// Types of parameters that the client declared; 0 is undeclared.
     params: Vec<Oid>,
     /// The query of DECLARE CURSOR.
@@ -130,12 +130,12 @@ impl SharedStatement {
 }
 
 /// One statement of a session, prepared under a name or for one use.
-pub(crate) struct Statement {
+pub struct Statement {
     pub(crate) shared: Arc<SharedStatement>,
     /// Itself as the client wrote it.
     pub text: ByteString,
     /// Types of parameters that the client declared; 0 is undeclared.
-    pub declared: Vec<Oid>,
+    pub(crate) declared: Vec<Oid>,
     /// Made by PREPARE, for `pg_prepared_statements`.
     pub is_from_sql: bool,
     /// When it got its name, microseconds since 2000.
@@ -219,7 +219,7 @@ impl Statement {
     }
 
     /// Types of its parameters, as far as they are known.
-    pub(crate) fn param_types(&self) -> Vec<Oid> {
+    pub fn param_types(&self) -> Vec<Oid> {
         let planned = self.shared.planned.lock();
         planned.as_ref().map_or_else(|| self.declared.clone(), |planned| planned.params.to_vec())
     }

@@ -140,7 +140,7 @@ impl CatalogView for StatementContext {
     fn virtual_rows(&self, table: &Table) -> u64 {
         match self.transition_rows(table.oid) {
             Some(rows) => rows.len() as u64,
-            None => crate::system_views::estimate(self, table),
+            None => self.shared.engine.system_views.estimate(self, table),
         }
     }
 
@@ -297,7 +297,7 @@ impl StatementContext {
         readable(self.find(schema, name)?)
     }
 
-    pub(crate) fn tables_referring_to(&self, table: Oid) -> Vec<Arc<Table>> {
+    pub fn tables_referring_to(&self, table: Oid) -> Vec<Arc<Table>> {
         if let Some(notes) = &self.notes {
             notes.referencing(&self.catalog, table);
         }

@@ -20,7 +20,7 @@ pub(crate) fn kind_of(reg_type: Oid) -> Option<DefinedKind> {
 }
 
 /// The namespace of a kind, and the type that names its objects.
-pub(crate) fn namespace(kind: DefinedKind) -> (NameKind, Oid) {
+pub fn namespace(kind: DefinedKind) -> (NameKind, Oid) {
     match kind {
         DefinedKind::Collation => (NameKind::Collation, oid::REGCOLLATION),
         DefinedKind::Configuration => (NameKind::SearchConfiguration, oid::REGCONFIG),
@@ -30,12 +30,7 @@ pub(crate) fn namespace(kind: DefinedKind) -> (NameKind, Oid) {
 
 impl StatementContext {
     /// Without a schema the search path decides.
-    pub(crate) fn defined(
-        &self,
-        kind: DefinedKind,
-        schema: Option<&str>,
-        name: &str,
-    ) -> Option<Oid> {
+    pub fn defined(&self, kind: DefinedKind, schema: Option<&str>, name: &str) -> Option<Oid> {
         let (names, reg_type) = namespace(kind);
         let built_in = || match kind {
             DefinedKind::Collation => Collation::built_in_named(name).map(|found| found.oid),
@@ -53,7 +48,7 @@ impl StatementContext {
     }
 
     /// Its schema and its name.
-    pub(crate) fn defined_name(&self, kind: DefinedKind, object: Oid) -> Option<(Oid, String)> {
+    pub fn defined_name(&self, kind: DefinedKind, object: Oid) -> Option<(Oid, String)> {
         if let Some(found) = self
             .catalog
             .object(object)
@@ -83,7 +78,7 @@ impl StatementContext {
     }
 
     /// `default` has the locale of the database.
-    pub(crate) fn collation_by_oid(&self, oid: Oid) -> Option<Arc<Collation>> {
+    pub fn collation_by_oid(&self, oid: Oid) -> Option<Arc<Collation>> {
         let found =
             self.catalog.get::<Collation>(oid).or_else(|| Collation::built_in_by_oid(oid))?;
         Some(match oid {
@@ -95,7 +90,7 @@ impl StatementContext {
     }
 
     /// The collation that COLLATE has given a domain, or one that it is made of.
-    pub(crate) fn collation_of_domain(&self, ty: Oid) -> Option<Oid> {
+    pub fn collation_of_domain(&self, ty: Oid) -> Option<Oid> {
         let own = types::element_of(ty).filter(|_| types::domain_of(ty).is_none()).unwrap_or(ty);
         let TypeBody::Domain(body) = &self.catalog.get::<Type>(own)?.body else { return None };
         Some(body.collation)
@@ -104,7 +99,7 @@ impl StatementContext {
     }
 
     /// The collation that counts for values of a type. `named`: the one that COLLATE names, or 0.
-    pub(crate) fn effective_collation(&self, named: Oid, ty: Oid) -> Oid {
+    pub fn effective_collation(&self, named: Oid, ty: Oid) -> Oid {
         let own = types::plain_type(SqlType::new(ty)).oid;
         let own = types::element_of(own)
             .map_or(own, |element| types::plain_type(SqlType::new(element)).oid);
@@ -116,7 +111,7 @@ impl StatementContext {
     }
 
     /// The rules by which such values are ordered; `None` for their bytes.
-    pub(crate) fn order_of(&self, named: Oid, ty: SqlType) -> Option<Rules> {
+    pub fn order_of(&self, named: Oid, ty: SqlType) -> Option<Rules> {
         let own = types::base_oid(ty.oid);
         let is_row = types::is_row_type(types::element_of(own).unwrap_or(own));
         let collation = if is_row { DEFAULT } else { self.effective_collation(named, ty.oid) };

@@ -1,14 +1,15 @@
 //! The catalog as one statement sees it: names are resolved through the session's search path.
 
 mod catalog_view;
-pub(crate) mod defined;
+pub mod defined;
 mod object_names;
+pub mod operator_class;
 mod other_databases;
 pub(crate) mod plan_dependencies;
-pub(crate) mod reg;
+pub mod reg;
 mod search_path;
-pub(crate) mod snapshot_catalog;
-pub(crate) mod statement_context;
-pub(crate) mod stored;
-pub(crate) mod type_names;
+pub mod snapshot_catalog;
+pub mod statement_context;
+pub mod stored;
+pub mod type_names;
 mod type_order;

@@ -10,7 +10,7 @@ use types::Datum;
 
 impl StatementContext {
     /// True for an object of another database, and for its parts.
-    pub(crate) fn is_in_other_database(&self, oid: Oid) -> bool {
+    pub fn is_in_other_database(&self, oid: Oid) -> bool {
         if oid < FIRST_USER_OID && oid != catalog::PUBLIC {
             return false;
         }
@@ -24,7 +24,7 @@ impl StatementContext {
     }
 
     /// The same view without the objects of other databases that these values name. `None` if they name none.
-    pub(crate) fn hiding_other_databases(&self, values: &[Datum]) -> Option<Box<StatementContext>> {
+    pub fn hiding_other_databases(&self, values: &[Datum]) -> Option<Box<StatementContext>> {
         let hidden = |value: &Datum| match value {
             Datum::Oid(oid) if self.is_in_other_database(*oid) => {
                 Some((self.catalog.object_with(*oid)?.oid(), None))

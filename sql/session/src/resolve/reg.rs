@@ -2,7 +2,7 @@
 
 use super::statement_context::StatementContext;
 use crate::common::quote;
-use crate::system_views::routine;
+use crate::deparse::routine;
 use catalog::{Descriptor, Oid, PG_CATALOG, TypeBody};
 use functions::all_operators;
 use functions::postgres::{Proc, proc_by_oid, procs};
@@ -324,7 +324,7 @@ fn by_oid(view: &StatementContext, oid: Oid) -> Option<OperatorEntry> {
 // What is wrong with a text that `regclass` and its kin cannot read.
 
 /// Why no name can look like this; `None` when there might be an object.
-pub(crate) fn syntax_problem(reg_type: Oid, text: &str) -> Option<SqlError> {
+pub fn syntax_problem(reg_type: Oid, text: &str) -> Option<SqlError> {
     match reg_type {
         // Written with what stands in parentheses behind the name.
         oid::REGPROCEDURE | oid::REGOPERATOR => {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 impl StatementContext {
     /// A schema by name; `pg_temp` is the session's own.
-    pub(crate) fn schema_named(&self, name: &str) -> Option<&Arc<Schema>> {
+    pub fn schema_named(&self, name: &str) -> Option<&Arc<Schema>> {
         find_schema(&self.shared, &self.catalog, name)
     }
 
@@ -17,7 +17,7 @@ impl StatementContext {
     }
 
     /// True for the schema of this session's temporary objects.
-    pub(crate) fn is_own_temp_schema(&self, schema: Oid) -> bool {
+    pub fn is_own_temp_schema(&self, schema: Oid) -> bool {
         self.schema_oid("pg_temp") == Some(schema)
     }
 
@@ -37,14 +37,14 @@ impl StatementContext {
     }
 
     /// The schema in which unqualified names are created.
-    pub(crate) fn creation_schema(&self) -> Option<&Arc<Schema>> {
+    pub fn creation_schema(&self) -> Option<&Arc<Schema>> {
         self.path_names
             .iter()
             .find_map(|name| self.schema_named(on_path(&self.catalog, self.role, name)))
     }
 
     /// A relation of any kind, indexes included.
-    pub(crate) fn find(&self, schema: Option<&str>, name: &str) -> Option<&catalog::Relation> {
+    pub fn find(&self, schema: Option<&str>, name: &str) -> Option<&catalog::Relation> {
         match schema {
             Some(schema) => self.catalog.relation(self.schema_named(schema)?.oid, name),
             None => self.catalog.find_relation(&self.path, name),
@@ -57,7 +57,7 @@ impl StatementContext {
     }
 
     /// The same for a relation that is at hand.
-    pub(crate) fn finds(&self, relation: &catalog::Relation) -> bool {
+    pub fn finds(&self, relation: &catalog::Relation) -> bool {
         // No schema that comes before its own may have a relation of this name.
         let place = self.path.iter().position(|schema| *schema == relation.schema());
         place.is_some_and(|place| {
@@ -66,7 +66,7 @@ impl StatementContext {
     }
 
     /// A relation's name as it must be written here: with its schema unless the path finds it.
-    pub(crate) fn display_name(&self, relation: Oid) -> String {
+    pub fn display_name(&self, relation: Oid) -> String {
         let Some(found) = self.catalog.relation_by_oid(relation) else {
             return relation.to_string();
         };

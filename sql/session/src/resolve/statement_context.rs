@@ -16,7 +16,7 @@ use std::sync::{Arc, OnceLock};
 use types::Datum;
 
 /// What binder and executor see of the catalog and of the session.
-pub(crate) struct StatementContext {
+pub struct StatementContext {
     pub shared: Arc<SessionState>,
     pub catalog: Arc<CatalogSnapshot>,
     /// Schemas to look into, in order; `pg_catalog` is among them.
@@ -24,18 +24,18 @@ pub(crate) struct StatementContext {
     /// The same by name, as `search_path` says it.
     pub path_names: Vec<String>,
     /// The tables of the trigger whose code it is for.
-    pub transition: Option<Arc<Transition>>,
+    pub(crate) transition: Option<Arc<Transition>>,
     /// Statistics that the transaction itself has made.
-    pub analysed: PendingStatistics,
+    pub(crate) analysed: PendingStatistics,
     /// The role whose privileges count: `current_user`.
     pub role: Oid,
     pub is_superuser: bool,
     /// The role that functions act for, if it is another one.
-    pub lent: Option<Oid>,
+    pub(crate) lent: Option<Oid>,
     /// The parameter `row_security`.
     pub row_security: bool,
     /// The same role with all that it may act for, once that was asked.
-    pub acting: OnceLock<EffectiveRole>,
+    pub(crate) acting: OnceLock<EffectiveRole>,
     /// In a transaction with one snapshot: the catalog as it was there, which relations of the catalog show.
     /// What the transaction does goes by the newest one.
     pub before: Option<Arc<StatementContext>>,
@@ -81,7 +81,7 @@ fn resolved(
 
 impl StatementContext {
     /// Resolves a search path against a snapshot.
-    pub(crate) fn new(
+    pub fn new(
         shared: Arc<SessionState>,
         catalog: Arc<CatalogSnapshot>,
         path_names: Vec<String>,
@@ -119,7 +119,7 @@ impl StatementContext {
     }
 
     /// The same, where `regclass` constants also find a table that is not in the catalog yet.
-    pub(crate) fn with_new_table(&self, table: &catalog::Table) -> StatementContext {
+    pub fn with_new_table(&self, table: &catalog::Table) -> StatementContext {
         let new_table = Some(Arc::new((table.schema, table.name.clone(), table.oid)));
         StatementContext { new_table, ..self.without_notes() }
     }
@@ -137,7 +137,7 @@ impl StatementContext {
     }
 
     /// May the role use what is in a schema?
-    pub(crate) fn may_use(&self, schema: Oid) -> bool {
+    pub fn may_use(&self, schema: Oid) -> bool {
         self.need_of(schema, right::USAGE).is_ok()
     }
 
@@ -168,7 +168,7 @@ impl StatementContext {
     }
 
     /// The same view for another role.
-    pub(crate) fn of_role(&self, role: Oid) -> StatementContext {
+    pub fn of_role(&self, role: Oid) -> StatementContext {
         let is_superuser = is_superuser_role(&self.catalog, role);
         StatementContext { role, is_superuser, acting: OnceLock::new(), ..self.without_notes() }
     }
@@ -187,7 +187,7 @@ impl StatementContext {
     }
 
     /// The same view for statements on which rules do not act.
-    pub(crate) fn without_rules(&self) -> StatementContext {
+    pub fn without_rules(&self) -> StatementContext {
         StatementContext { ignores_rules: true, ..self.without_notes() }
     }
 
@@ -217,7 +217,7 @@ impl StatementContext {
     }
 
     /// What ANALYZE has found out about a table.
-    pub(crate) fn statistics_of(&self, table: Oid) -> Option<Arc<Statistics>> {
+    pub fn statistics_of(&self, table: Oid) -> Option<Arc<Statistics>> {
         match self.analysed.get(table) {
             Some(own) => Some(own.clone()),
             None if self.shared.is_in_past() && self.has_other_columns_now(table) => None,
@@ -241,7 +241,7 @@ impl StatementContext {
     }
 
     /// How many rows a table has, if ANALYZE has counted them.
-    pub(crate) fn counted_rows(&self, table: Oid) -> Option<u64> {
+    pub fn counted_rows(&self, table: Oid) -> Option<u64> {
         Some(self.statistics_of(table)?.rows)
     }
 
@@ -251,7 +251,7 @@ impl StatementContext {
     }
 
     /// True when rows can be changed through a view.
-    pub(crate) fn is_updatable(&self, schema: &str, view: &str) -> bool {
+    pub fn is_updatable(&self, schema: &str, view: &str) -> bool {
         !self.updatable_columns(schema, view).is_empty()
     }
 }
@@ -276,7 +276,7 @@ impl StatementContext {
 // The view that a statement has of the catalog.
 
 /// [`make_view`] for the next statement, which reads at the transaction's snapshot if that stays.
-pub(crate) fn statement_view(
+pub fn statement_view(
     shared: &Arc<SessionState>,
     transaction: Option<&Transaction>,
 ) -> StatementContext {
@@ -311,7 +311,7 @@ pub(crate) fn view_at(
 }
 
 /// The catalog that a statement sees, through the search path.
-pub(crate) fn make_view(
+pub fn make_view(
     shared: &Arc<SessionState>,
     transaction: Option<&Transaction>,
 ) -> StatementContext {

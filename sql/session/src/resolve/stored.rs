@@ -1,23 +1,29 @@
 //! Expressions that tables keep as text, with their columns by number.
 
 use super::statement_context::StatementContext;
+use crate::common::quote;
+use crate::deparse::sql_names::with_schema;
 use binder::BindContext;
 use binder::deparse::Style;
-use catalog::{ColumnId, Condition, Function, Oid, Table};
-use grammar::referenced_columns;
+use catalog::{
+    CatalogSnapshot, ColumnId, Condition, Function, FunctionVolatility, Oid, Table, View,
+    ViewColumn,
+};
+use functions::Volatility;
+use grammar::{References, referenced_columns};
 use plan::CatalogView;
 use plan::catalog_view::{HostFunction, UserOperator};
 use std::sync::Arc;
 use types::{Settings, SqlResult, SqlType};
 
 /// The columns of the table that a stored expression reads, each once.
-pub(crate) fn columns_in(stored: &str, table: &Table) -> Vec<ColumnId> {
+pub fn columns_in(stored: &str, table: &Table) -> Vec<ColumnId> {
     let column = |attnum: i16| table.columns.iter().find(|c| c.attnum == attnum).map(|c| c.id);
     referenced_columns(stored).into_iter().filter_map(column).collect()
 }
 
 /// A stored expression as PostgreSQL prints it. `table`: whose columns it may read.
-pub(crate) fn expression_text(
+pub fn expression_text(
     view: &StatementContext,
     stored: &str,
     table: Option<&Table>,
@@ -31,7 +37,7 @@ pub(crate) fn expression_text(
 }
 
 /// The condition of a policy as PostgreSQL prints it.
-pub(crate) fn policy_text(view: &StatementContext, condition: &Condition) -> String {
+pub fn policy_text(view: &StatementContext, condition: &Condition) -> String {
     let text = with_style(view, false, 0, |style| {
         let settings = Settings::default();
         let catalog = view.with_search_path(&condition.search_path);
@@ -43,7 +49,7 @@ pub(crate) fn policy_text(view: &StatementContext, condition: &Condition) -> Str
 }
 
 /// Runs `print` with the look that texts have in this session.
-pub(crate) fn with_style<T>(
+pub fn with_style<T>(
     view: &StatementContext,
     is_pretty: bool,
     wrap: usize,
@@ -108,4 +114,79 @@ fn has_built_in_like(function: &Function) -> bool {
     let types = function.argument_types();
     let mut built_in = ::functions::lookup(&function.name).iter();
     built_in.any(|known| known.proc.is_some() && known.args == types.as_slice())
+}
+
+/// True for defaults that may differ from row to row: they call volatile functions, or operators of users.
+pub fn is_volatile(default: &str, catalog: &CatalogSnapshot) -> bool {
+    let is_name = |c: char| c.is_alphanumeric() || c == '_';
+    let mut words = default.split(|c| !is_name(c)).filter(|word| !word.is_empty());
+
+    let References { functions, operators, .. } = References::of(default);
+    let is_declared_volatile = |oid: &Oid| {
+        catalog.function(*oid).is_none_or(|found| found.volatility == FunctionVolatility::Volatile)
+    };
+    functions.iter().any(is_declared_volatile)
+        || !operators.is_empty()
+        || words.any(names_volatile_function)
+}
+
+/// True for the name of a built-in function that is volatile.
+fn names_volatile_function(word: &str) -> bool {
+    let named = functions::lookup(&word.to_ascii_lowercase());
+    named.iter().any(|function| function.volatility == Volatility::Volatile)
+}
+
+/// The default of a SERIAL column. It names the sequence by OID, so that renaming it changes
+/// nothing.
+pub fn next_value_of(sequence: Oid) -> String {
+    format!("nextval('{sequence}'::regclass)")
+}
+
+/// The view that a materialised one would be without its rows.
+pub fn defining_view(table: &Table) -> Option<View> {
+    let materialized = table.materialized.as_ref()?;
+    let columns = table.visible_columns().map(|c| ViewColumn::new(&*c.name, c.ty)).collect();
+    Some(View {
+        header: table.header.clone(),
+        query: materialized.query.clone(),
+        search_path: materialized.search_path.clone(),
+        sources: materialized.sources.clone(),
+        columns,
+        rule_oid: materialized.rule_oid,
+        ..View::default()
+    })
+}
+
+/// A stored expression as `pg_get_expr` prints it; the text that is kept, if it cannot be read any more.
+pub fn expression(
+    view: &StatementContext,
+    stored: &str,
+    table: Option<&Table>,
+    is_pretty: bool,
+) -> String {
+    let text = expression_text(view, stored, table, is_pretty);
+    text.unwrap_or_else(|_| stored.to_owned())
+}
+
+/// A kept statement of a form that the printer does not know, with names that the session's search path finds.
+pub fn unprinted(view: &StatementContext, text: &str, sources: &[catalog::ViewSource]) -> String {
+    let by_name = |name: &str| {
+        let source = sources.iter().find(|own| own.qualifier.is_none() && own.name == name)?;
+        Some(view.display_name(source.oid))
+    };
+    let text =
+        grammar::with_relations(text, by_name, |oid| quote::literal(&view.display_name(oid)));
+    grammar::with_names(&text, |oid, name| present_name(view, oid, name))
+}
+
+/// The name that an object has now, with its schema; the kept one if the catalog does not have it.
+fn present_name(view: &StatementContext, oid: Oid, kept: &str) -> String {
+    if let Some(ty) = binder::referenced_reg_type(kept) {
+        let name = crate::resolve::reg::name(view, ty, oid);
+        return quote::literal(&name.unwrap_or_else(|| oid.to_string()));
+    }
+    match view.catalog.object_with(oid).filter(|object| object.oid() == oid) {
+        Some(object) => with_schema(view, object.header().schema, object.name()),
+        None => quote::identifier(kept),
+    }
 }

@@ -5,7 +5,7 @@ use catalog::{Descriptor, NameKind, Oid};
 
 impl StatementContext {
     /// A type made at run time, by name.
-    pub(crate) fn find_type(&self, schema: Option<&str>, name: &str) -> Option<Oid> {
+    pub fn find_type(&self, schema: Option<&str>, name: &str) -> Option<Oid> {
         match schema {
             Some(schema) => self.type_in(self.schema_named(schema)?.oid, name),
             None => self.path.iter().find_map(|schema| self.type_in(*schema, name)),
@@ -33,7 +33,7 @@ impl StatementContext {
 
     /// True when an unqualified name finds this type, for an array that of its elements; `None` when there
     /// is no such type.
-    pub(crate) fn is_visible_type(&self, type_oid: Oid) -> Option<bool> {
+    pub fn is_visible_type(&self, type_oid: Oid) -> Option<bool> {
         let object = self.catalog.object_with(type_oid)?;
         let (own, arrays) = types_of(object)?;
         if ![own, arrays].contains(&type_oid) {
@@ -72,7 +72,7 @@ impl StatementContext {
 }
 
 /// The type that an object is or has, and that of arrays of it.
-pub(crate) fn types_of(object: &Descriptor) -> Option<(Oid, Oid)> {
+pub fn types_of(object: &Descriptor) -> Option<(Oid, Oid)> {
     match object {
         Descriptor::Type(ty) => Some((ty.oid, ty.array_type)),
         Descriptor::Table(table) => Some((table.row_type, table.array_type)),

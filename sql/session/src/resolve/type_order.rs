@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 impl StatementContext {
     /// What the classes of users say about a type.
-    pub(crate) fn order_of_type(&self, ty: Oid) -> TypeOrder {
+    pub fn order_of_type(&self, ty: Oid) -> TypeOrder {
         let default = |method: IndexMethod| {
             let mut classes = self.catalog.referencing(ty).filter_map(OperatorClass::of);
             classes.find(|class| class.input == ty && class.is_default && class.method == method)

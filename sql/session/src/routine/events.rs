@@ -6,10 +6,10 @@
 
 use super::language;
 use crate::common::firing::fires;
+use crate::deparse::identity::{Identity, identify};
 use crate::depend::{Address, Graph, RELATION, SCHEMA};
 use crate::resolve::statement_context::{StatementContext, make_view};
 use crate::state::session_state::{EventTriggerState, SessionState};
-use crate::system_views::identity::{Identity, identify};
 use crate::transaction::Transaction;
 use catalog::{
     CatalogSnapshot, DdlEvent, DependencyKind, Descriptor, EventTrigger, Object, Oid, Schema, Table,
@@ -111,7 +111,7 @@ async fn fire(
 }
 
 /// The answer to the functions that ask what has happened, as an array of records.
-pub(crate) fn told(shared: &SessionState, function: &str) -> Option<SqlResult<Datum>> {
+pub fn told(shared: &SessionState, function: &str) -> Option<SqlResult<Datum>> {
     let happened = shared.happened.lock().clone();
     let refuse = |what: &str| {
         let message = format!("{function}() can only be called in {what} event trigger function");
@@ -133,7 +133,7 @@ pub(crate) fn told(shared: &SessionState, function: &str) -> Option<SqlResult<Da
 }
 
 /// Rows as one value.
-pub(crate) fn records(rows: &[Vec<Datum>]) -> Datum {
+pub fn records(rows: &[Vec<Datum>]) -> Datum {
     let row_type = Arc::new(RowType { fields: Vec::new() });
     let record = |values: &Vec<Datum>| {
         Datum::Record(Arc::new(Record { row_type: row_type.clone(), values: values.clone() }))
@@ -155,7 +155,7 @@ fn opt(value: Option<&String>) -> Datum {
 }
 
 /// Names as an array.
-pub(crate) fn texts(names: &[String]) -> Datum {
+pub fn texts(names: &[String]) -> Datum {
     let values = names.iter().map(text).collect();
     Datum::Array(Arc::new(Array::one_dimensional(oid::TEXT, values)))
 }
@@ -493,11 +493,11 @@ fn concerns(tag: &str, kinds: &[&str]) -> bool {
 }
 
 /// Whether event triggers run for a command.
-pub(crate) fn is_told(tag: &str) -> bool {
+pub fn is_told(tag: &str) -> bool {
     concerns(tag, KINDS) || OTHERS.contains(&tag)
 }
 
 /// Whether there is a command with this tag.
-pub(crate) fn is_command(tag: &str) -> bool {
+pub fn is_command(tag: &str) -> bool {
     is_told(tag) || concerns(tag, SILENT) || SILENT_OTHERS.contains(&tag)
 }

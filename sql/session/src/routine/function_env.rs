@@ -4,7 +4,6 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::guc::on_off;
 use crate::state::identity::set_parameter;
 use crate::state::listed_session::SessionInfo;
-use crate::system_views;
 use ::functions::{FunctionEnv, Waiter};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -70,7 +69,7 @@ impl FunctionEnv for StatementContext {
     }
 
     fn view_rows(&self, view: &str) -> Vec<Vec<Datum>> {
-        system_views::own_rows(self.shown(), view)
+        self.shared.engine.system_views.own_rows(self.shown(), view)
     }
 
     fn listening_channels(&self) -> Vec<String> {
@@ -128,11 +127,12 @@ impl FunctionEnv for StatementContext {
     }
 
     fn catalog_function(&self, name: &str, args: &[Datum]) -> Option<SqlResult<Datum>> {
-        let found = system_views::describe::call(self, name, args);
+        let system_views = self.shared.engine.system_views;
+        let found = system_views.call(self, name, args);
         // An object that was dropped after the transaction's snapshot is still there for it.
         let is_known = matches!(&found, Some(Ok(value)) if !matches!(value, Datum::Null));
         match &self.before {
-            Some(before) if !is_known => match system_views::describe::call(before, name, args) {
+            Some(before) if !is_known => match system_views.call(before, name, args) {
                 Some(Ok(value)) => Some(Ok(value)),
                 _ => found,
             },

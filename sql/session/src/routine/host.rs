@@ -3,7 +3,6 @@
 use super::{functions, language, large_objects, transaction_functions, user_ordering};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::{acting_owner, errors};
-use crate::system_views;
 use crate::transaction::{exclusion, referential, shared_snapshot};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use catalog::{Index, Oid, Table, Timing};
@@ -58,7 +57,7 @@ impl Host for StatementContext {
 
     fn rows<'a>(&'a self, wanted: &'a WantedRows<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>> {
         Box::pin(async move {
-            let WantedRows { columns, equal, .. } = *wanted;
+            let columns = wanted.columns;
 
             // The tables that REFERENCING names have their rows in memory.
             if let Relation::Table(table) = wanted.relation
@@ -69,11 +68,7 @@ impl Host for StatementContext {
 
             match wanted.relation {
                 Relation::Table(table) => {
-                    system_views::rows(
-                        self.shown(),
-                        &system_views::ScanRequest { columns, equal, table },
-                    )
-                    .await
+                    self.shared.engine.system_views.rows(self.shown(), table, wanted).await
                 }
                 // A sequence is a relation with one row.
                 Relation::Sequence(sequence) => {

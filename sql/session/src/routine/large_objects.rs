@@ -157,7 +157,7 @@ fn invalid(message: String) -> SqlError {
     SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }
 
-pub(crate) fn missing(oid: Oid) -> SqlError {
+pub fn missing(oid: Oid) -> SqlError {
     let message = format!("large object {oid} does not exist");
     SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
 }

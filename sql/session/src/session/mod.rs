@@ -88,8 +88,6 @@ mod simple;
 
 use crate::common::api::TxnStatus;
 use crate::common::sink::RowSink;
-use crate::ddl::Ddl;
-use crate::depend::{Address, SCHEMA};
 use crate::locks::advisory;
 use crate::logical;
 use crate::resolve::statement_context::{StatementContext, statement_view};
@@ -345,8 +343,7 @@ impl Session {
         let Some(schema) = self.view().schema_named(&name).cloned() else { return Ok(()) };
         let shared = self.shared().clone();
         let mut transaction = Box::new(self.new_transaction());
-        let mut ddl = Ddl::new(&shared, &mut transaction, "");
-        let dropped = ddl.drop_with_dependents(&[Address::new(SCHEMA, schema.oid)], true).await;
+        let dropped = shared.engine.ddl.drop_schema(&shared, &mut transaction, schema.oid).await;
 
         // The client has not asked for this DROP.
         shared.notices.lock().clear();

@@ -2,8 +2,8 @@
 
 use super::Session;
 use crate::common::names;
+use crate::common::place::placed;
 use crate::common::sink::RowSink;
-use crate::ddl::placed;
 use crate::execute::job::Output;
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::Statement;

@@ -1,6 +1,5 @@
 //! The session in which a restore rebuilds tables and commits.
 
-use crate::ddl;
 use crate::execute::ending;
 use crate::state::engine::Engine;
 use crate::transaction::Transaction;
@@ -47,7 +46,7 @@ async fn commit(engine: Arc<Engine>, restore: PendingRestore) -> JobResult<()> {
     tx.changed();
 
     let rebuilt = {
-        let mut work = ddl::rebuild_restored(&shared, &mut tx, &tables);
+        let mut work = shared.engine.ddl.rebuild_restored(&shared, &mut tx, &tables);
         poll_fn(|cx| shared.drafts.apply(|| work.as_mut().poll(cx))).await
     };
     let saved = match rebuilt {

@@ -1,10 +1,12 @@
 //! The process's SQL engine: what all sessions share.
 
 use super::changed_rows::ChangedRows;
+use super::ddl_runner::DdlRunner;
 use super::errors;
 use super::listed_session::SessionInfo;
 use super::notify::Listeners;
 use super::session_state::EPOCH_MICROS;
+use super::system_views::SystemViews;
 use crate::common::api::HbaRule;
 use crate::locks::advisory;
 use crate::locks::fence::{self, FenceWaits};
@@ -12,7 +14,6 @@ use crate::monitor::statements::StatementStatistics;
 use crate::monitor::{Nodes, counters};
 use crate::prepare::statement_cache::StatementCache;
 use crate::routine::language::Programs;
-use crate::system_views;
 use crate::transaction::id::TransactionIds;
 use backup::Stores;
 use base::meta_api::IdKind;
@@ -44,6 +45,10 @@ pub struct EngineEnv {
     pub broadcast: Arc<dyn CatalogBroadcast>,
     /// Where statements put rows for which there is no memory.
     pub temp: Arc<dyn TempSpace>,
+    /// Runs DDL.
+    pub ddl: &'static dyn DdlRunner,
+    /// `pg_catalog`, `information_schema` and `sharddb`.
+    pub system_views: &'static dyn SystemViews,
 }
 
 /// One per process.
@@ -72,8 +77,10 @@ pub struct Engine {
     pub(crate) stores: OnceLock<Arc<dyn Stores>>,
     publishers: OnceLock<Arc<dyn Publishers>>,
     temp: Arc<dyn TempSpace>,
-    pub(crate) hba_rules: OnceLock<Box<dyn Fn() -> Vec<HbaRule> + Send + Sync>>,
-    pub(crate) search_files: OnceLock<SearchFiles>,
+    pub(crate) ddl: &'static dyn DdlRunner,
+    pub(crate) system_views: &'static dyn SystemViews,
+    pub hba_rules: OnceLock<Box<dyn Fn() -> Vec<HbaRule> + Send + Sync>>,
+    pub search_files: OnceLock<SearchFiles>,
 }
 
 impl Engine {
@@ -84,7 +91,7 @@ impl Engine {
             env.client.clone(),
             env.clock.clone(),
             env.broadcast,
-            system_views::objects(),
+            env.system_views.objects(),
         );
 
         let started_millis = env.clock.wall_millis();
@@ -111,6 +118,8 @@ impl Engine {
             next_session: AtomicU64::new(1),
             started_millis,
             temp: env.temp,
+            ddl: env.ddl,
+            system_views: env.system_views,
             hba_rules: OnceLock::new(),
             search_files: OnceLock::new(),
         })
@@ -174,7 +183,7 @@ impl Engine {
             .ok_or_else(|| SqlError::not_supported("this process has no place for backups"))
     }
 
-    pub(crate) fn publishers(&self) -> SqlResult<&Arc<dyn Publishers>> {
+    pub fn publishers(&self) -> SqlResult<&Arc<dyn Publishers>> {
         self.publishers
             .get()
             .ok_or_else(|| SqlError::not_supported("this process cannot reach other servers"))

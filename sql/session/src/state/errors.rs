@@ -9,7 +9,7 @@ use catalog::{CatalogError, CatalogSnapshot, Index, NameKind, Relation, Table};
 use types::{Datum, Settings, SqlError, SqlState, SqlType, sqlstate};
 
 /// Translates an error of the catalog.
-pub(crate) fn from_catalog(error: CatalogError, catalog: &CatalogSnapshot) -> SqlError {
+pub fn from_catalog(error: CatalogError, catalog: &CatalogSnapshot) -> SqlError {
     match error {
         CatalogError::Kv(error) => from_kv(error, catalog),
         CatalogError::Malformed(error) => {
@@ -20,7 +20,7 @@ pub(crate) fn from_catalog(error: CatalogError, catalog: &CatalogSnapshot) -> Sq
 }
 
 /// `relation "x" already exists` and its kin.
-pub(crate) fn name_taken(kind: NameKind, name: &str) -> SqlError {
+pub fn name_taken(kind: NameKind, name: &str) -> SqlError {
     let (code, what) = match kind {
         NameKind::Database => (sqlstate::DUPLICATE_DATABASE, "database"),
         NameKind::Schema => (sqlstate::DUPLICATE_SCHEMA, "schema"),
@@ -77,14 +77,14 @@ pub(crate) fn with_context_line(mut error: SqlError, line: &str) -> SqlError {
 }
 
 /// True for failures that a fresh run of the statement under READ COMMITTED may avoid.
-pub(crate) fn is_retryable(error: &SqlError) -> bool {
+pub fn is_retryable(error: &SqlError) -> bool {
     let is_conflict =
         matches!(error.code, sqlstate::T_R_SERIALIZATION_FAILURE | sqlstate::SNAPSHOT_TOO_OLD);
     is_conflict && !error.is_raised
 }
 
 /// True if transactions wait for each other.
-pub(crate) fn is_deadlock(error: &SqlError) -> bool {
+pub fn is_deadlock(error: &SqlError) -> bool {
     error.code == sqlstate::T_R_DEADLOCK_DETECTED && !error.is_raised
 }
 
@@ -201,7 +201,7 @@ pub(crate) fn from_write(error: KvError, view: &StatementContext) -> SqlError {
 }
 
 /// Translates an error of a job or a replication slot.
-pub(crate) fn from_job(error: jobs::JobError) -> SqlError {
+pub fn from_job(error: jobs::JobError) -> SqlError {
     match error {
         jobs::JobError::Sql(error) => error,
         jobs::JobError::Kv(error) => from_kv(error, &CatalogSnapshot::new([])),
@@ -210,7 +210,7 @@ pub(crate) fn from_job(error: jobs::JobError) -> SqlError {
 }
 
 /// Translates an error of the store. The catalog names tables and constraints.
-pub(crate) fn from_kv(error: KvError, catalog: &CatalogSnapshot) -> SqlError {
+pub fn from_kv(error: KvError, catalog: &CatalogSnapshot) -> SqlError {
     let message = error.to_string();
 
     match error {
@@ -345,10 +345,10 @@ fn may_read(view: &StatementContext, table: &Table) -> bool {
 const CATALOG_CHANGED: &str = "could not serialize access due to a concurrent change of the schema";
 
 /// The catalog changed between planning and running; the statement is planned again.
-pub(crate) fn catalog_changed() -> SqlError {
+pub fn catalog_changed() -> SqlError {
     SqlError::new(sqlstate::T_R_SERIALIZATION_FAILURE, CATALOG_CHANGED)
 }
 
-pub(crate) fn is_catalog_changed(error: &SqlError) -> bool {
+pub fn is_catalog_changed(error: &SqlError) -> bool {
     error.message == CATALOG_CHANGED
 }

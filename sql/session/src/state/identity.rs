@@ -7,7 +7,7 @@ use catalog::{CatalogSnapshot, Oid, Role, Through};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// SET and RESET (without a value) of a parameter.
-pub(crate) fn set_parameter(
+pub fn set_parameter(
     shared: &SessionState,
     catalog: &CatalogSnapshot,
     name: &str,
@@ -42,14 +42,14 @@ pub(crate) fn set_parameter(
 }
 
 /// Tells the client if a value has no effect here.
-pub(crate) fn warn_if_ignored(shared: &SessionState, name: &str, value: Option<&str>) {
+pub fn warn_if_ignored(shared: &SessionState, name: &str, value: Option<&str>) {
     if let Some(warning) = value.and_then(|value| guc::warning_if_ignored(name, value)) {
         shared.notice(warning);
     }
 }
 
 /// Fails for parameters that superusers alone may set, unless one does.
-pub(crate) fn check_may_set(name: &str, is_superuser: bool) -> SqlResult<()> {
+pub fn check_may_set(name: &str, is_superuser: bool) -> SqlResult<()> {
     match guc::parameter(name).filter(|found| found.context == Context::Superuser) {
         Some(parameter) if !is_superuser => {
             Err(denied(format!("permission denied to set parameter \"{}\"", parameter.name)))

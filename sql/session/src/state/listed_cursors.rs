@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 /// All cursors of a session, by the numbers of their portals.
 #[derive(Default)]
-pub(crate) struct ListedCursors {
+pub struct ListedCursors {
     cursors: Mutex<BTreeMap<u64, Arc<ListedCursor>>>,
 }
 
 /// What DECLARE has said of a cursor.
-pub(crate) struct ListedCursor {
+pub struct ListedCursor {
     pub name: String,
     pub statement: ByteString,
     pub is_holdable: bool,
@@ -36,7 +36,7 @@ impl ListedCursors {
     }
 
     /// The cursors in the order in which they were declared.
-    pub(crate) fn all(&self) -> Vec<Arc<ListedCursor>> {
+    pub fn all(&self) -> Vec<Arc<ListedCursor>> {
         self.cursors.lock().values().cloned().collect()
     }
 }

@@ -100,7 +100,7 @@ pub(crate) fn read<T: Send + 'static>(
 
 /// Holds syntax trees. Those of a long text are freed on another thread, so the client gets its
 /// answer first.
-pub(crate) struct Trees<T: Send + 'static> {
+pub struct Trees<T: Send + 'static> {
     /// `None` only while it is dropped.
     trees: Option<T>,
     /// `None` for a short text.

@@ -98,7 +98,7 @@ impl SessionState {
     }
 
     /// Reads beside the session's transaction: what is newest, or what was there in its past.
-    pub(crate) fn reader_apart(&self) -> Txn {
+    pub fn reader_apart(&self) -> Txn {
         let mut txn = self.engine.client().begin(Isolation::ReadCommitted, true);
         txn.begin_statement(true);
         self.past().into_iter().for_each(|past| txn.set_snapshot(past.at));
@@ -106,7 +106,7 @@ impl SessionState {
     }
 
     /// True while the session reads in the past.
-    pub(crate) fn is_in_past(&self) -> bool {
+    pub fn is_in_past(&self) -> bool {
         self.past.lock().is_some()
     }
 

@@ -33,7 +33,7 @@ const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
 pub(super) const EPOCH_MICROS: i64 = 946_684_800_000_000;
 
 /// The shared part of a session.
-pub(crate) struct SessionState {
+pub struct SessionState {
     pub engine: Arc<Engine>,
     pub database: Oid,
     pub database_name: String,
@@ -42,9 +42,9 @@ pub(crate) struct SessionState {
     pub process_id: i32,
     /// Unique within the process.
     pub session_id: u64,
-    pub cancel: Arc<CancelToken>,
+    pub(crate) cancel: Arc<CancelToken>,
     pub guc: Mutex<Guc>,
-    pub sequences: Mutex<SessionSequences>,
+    pub(crate) sequences: Mutex<SessionSequences>,
     /// Notices of functions, sent with the next message.
     pub notices: Mutex<Vec<SqlError>>,
     /// Prepared statements by name.
@@ -52,25 +52,25 @@ pub(crate) struct SessionState {
     /// Cursors, for `pg_cursors`.
     pub cursors: Arc<ListedCursors>,
     /// For `random()`.
-    pub random: Mutex<Random>,
+    pub(crate) random: Mutex<Random>,
     /// What an event trigger can ask, while one runs.
-    pub happened: Mutex<Option<Arc<EventTriggerState>>>,
+    pub(crate) happened: Mutex<Option<Arc<EventTriggerState>>>,
     /// The modes of the newest transaction.
-    pub modes: Mutex<Modes>,
+    pub(crate) modes: Mutex<Modes>,
     /// Portals and cursors.
-    pub portals: Portals,
+    pub(crate) portals: Portals,
     /// What others may know of its transaction.
     pub transaction: Arc<TransactionInfo>,
     /// What the transaction has notified, and which channels it has changed.
-    pub pending: Mutex<Pending>,
+    pub(crate) pending: Mutex<Pending>,
     /// Notifications for its client.
-    pub inbox: Arc<Inbox>,
+    pub(crate) inbox: Arc<Inbox>,
     /// The rows on which cursors stand.
-    pub current_rows: Mutex<CursorRows>,
+    pub(crate) current_rows: Mutex<CursorRows>,
     /// Values of types that functions of users put in order.
-    pub orders: Mutex<Orders>,
+    pub(crate) orders: Mutex<Orders>,
     /// Large objects that the transaction has opened, by their numbers in the session.
-    pub large_objects: Mutex<Vec<Option<OpenLargeObject>>>,
+    pub(crate) large_objects: Mutex<Vec<Option<OpenLargeObject>>>,
     /// What it has said about constraints.
     pub constraints: Mutex<ConstraintModes>,
     /// How many triggers run, one because of the other.
@@ -78,22 +78,22 @@ pub(crate) struct SessionState {
     /// True once it has made a temporary table to which commits do something.
     pub has_commit_actions: AtomicBool,
     /// How many functions are running, one called by the other.
-    pub code_depth: AtomicU32,
+    pub(crate) code_depth: AtomicU32,
     /// Bytes of its temporary files.
-    pub temp_bytes: Arc<AtomicU64>,
+    pub(crate) temp_bytes: Arc<AtomicU64>,
     /// Types as its transaction has changed them.
-    pub drafts: Drafts,
+    pub(crate) drafts: Drafts,
     /// Where `sharddb.read_at` has taken it.
-    pub past: Mutex<Option<Arc<Past>>>,
-    pub is_replication: bool,
-    pub info: Arc<SessionInfo>,
+    pub(crate) past: Mutex<Option<Arc<Past>>>,
+    pub(crate) is_replication: bool,
+    pub(crate) info: Arc<SessionInfo>,
     /// So many of the notices have been sent while their statement runs. Another attempt does not repeat them.
-    pub notices_sent: AtomicUsize,
+    pub(crate) notices_sent: AtomicUsize,
     /// The bytes of indexes, as the statement of this time has found them.
     pub sizes: Mutex<(i64, Sizes)>,
     /// It has made temporary replication slots.
-    pub has_slots: AtomicBool,
-    pub copy_checkpoint: Mutex<Option<CopyCheckpoint>>,
+    pub(crate) has_slots: AtomicBool,
+    pub(crate) copy_checkpoint: Mutex<Option<CopyCheckpoint>>,
 }
 
 /// By storage and the id of an index.
@@ -279,7 +279,7 @@ impl SessionState {
 
     /// The state for the server's own work in a database that this session's transaction is making. Functions may rely
     /// on the search path, which is that of the database `settings_of`.
-    pub(crate) fn in_database(
+    pub fn in_database(
         &self,
         catalog: &CatalogSnapshot,
         database: &Database,
@@ -298,13 +298,13 @@ impl SessionState {
 
     /// Whether the statement should let others run first. Deep in calls it goes on: after a pause all
     /// of them are polled again from the outermost one, which may take longer than a time slice.
-    pub(crate) fn is_time_slice_over(&self) -> bool {
+    pub fn is_time_slice_over(&self) -> bool {
         self.code_depth.load(Ordering::Relaxed) < PAUSING_DEPTH_MAX
             && self.engine.clock().is_time_slice_over()
     }
 
     /// What input and output of values depend on, as of now.
-    pub(crate) fn settings(&self) -> Settings {
+    pub fn settings(&self) -> Settings {
         self.guc.lock().derived().types.clone()
     }
 
@@ -329,7 +329,7 @@ impl SessionState {
     }
 
     /// The error that the running statement has to end with, once there is a reason.
-    pub(crate) fn interrupted(&self) -> Option<SqlError> {
+    pub fn interrupted(&self) -> Option<SqlError> {
         self.cancel.interrupted(&**self.engine.clock()).or_else(out_of_memory)
     }
 
@@ -346,12 +346,12 @@ impl SessionState {
     }
 
     /// Microseconds since 2000.
-    pub(crate) fn now_micros(&self) -> i64 {
+    pub fn now_micros(&self) -> i64 {
         self.engine.clock().wall_micros() as i64 - EPOCH_MICROS
     }
 
     /// This session as the owner of fences.
-    pub(crate) fn fence_owner(&self) -> FenceOwner {
+    pub fn fence_owner(&self) -> FenceOwner {
         FenceOwner {
             node: self.engine.node(),
             session: self.session_id,
@@ -360,7 +360,7 @@ impl SessionState {
     }
 
     /// The name of the schema that holds the session's temporary tables.
-    pub(crate) fn temp_schema_name(&self) -> String {
+    pub fn temp_schema_name(&self) -> String {
         format!("pg_temp_{}_{}", self.engine.node().0, self.process_id)
     }
 }

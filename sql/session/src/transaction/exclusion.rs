@@ -44,13 +44,13 @@ pub(crate) fn plan_query(
 }
 
 /// The operators of a constraint, as a query writes them under the session's search path.
-pub(crate) fn operators(view: &StatementContext, table: &Table, index: &Index) -> Vec<String> {
+pub fn operators(view: &StatementContext, table: &Table, index: &Index) -> Vec<String> {
     let pairs = key_columns(table, index).zip(&index.exclusion);
     pairs.map(|(column, symbol)| operator(view, symbol, column.ty.oid)).collect()
 }
 
 /// The same of one operator between two values of a type.
-pub(crate) fn operator(view: &StatementContext, symbol: &str, ty: Oid) -> String {
+pub fn operator(view: &StatementContext, symbol: &str, ty: Oid) -> String {
     match operator_schema(view, symbol, [ty, ty], None) {
         Some(schema) => format!("OPERATOR({}.{symbol})", quote::identifier(&schema)),
         None => symbol.to_owned(),

@@ -48,7 +48,7 @@ pub(crate) enum Outcome {
 }
 
 /// The number of an open transaction.
-pub(crate) struct TransactionId {
+pub struct TransactionId {
     pub(crate) engine: Arc<Engine>,
     pub(crate) number: u64,
     outcome: Outcome,

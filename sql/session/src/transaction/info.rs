@@ -30,7 +30,7 @@ pub struct TransactionInfo {
 
 /// What a session waits for, besides rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum AwaitedLock {
+pub enum AwaitedLock {
     /// The end of transactions that use a table in a way that this lock does not allow.
     Table(Oid, TableLock),
     Advisory {
@@ -51,7 +51,7 @@ impl TransactionInfo {
     }
 
     /// Tables that the transaction has used, and how.
-    pub(crate) fn tables(&self) -> Vec<(Oid, TableLock)> {
+    pub fn tables(&self) -> Vec<(Oid, TableLock)> {
         self.tables.lock().clone()
     }
 
@@ -61,14 +61,14 @@ impl TransactionInfo {
     }
 
     /// Shows a wait until the answer is dropped.
-    pub(crate) fn wait_for(self: &Arc<Self>, awaited: AwaitedLock) -> Wait {
+    pub fn wait_for(self: &Arc<Self>, awaited: AwaitedLock) -> Wait {
         let before = self.waits_for.lock().replace(awaited);
         Wait { info: self.clone(), before }
     }
 }
 
 /// A wait that others see.
-pub(crate) struct Wait {
+pub struct Wait {
     info: Arc<TransactionInfo>,
     before: Option<AwaitedLock>,
 }
@@ -81,7 +81,7 @@ impl Drop for Wait {
 
 /// Tables that a transaction uses. The definitions of those that it writes to stay as they are until
 /// its end.
-pub(crate) struct Pins {
+pub struct Pins {
     pins: Vec<Pin>,
     info: Arc<TransactionInfo>,
     /// The epoch of the first pin for writes or row locks. It stays when a fence takes the place of the pin.
@@ -117,7 +117,7 @@ impl Pins {
     }
 
     /// The pins on a table.
-    pub(crate) fn on(&self, table: Oid) -> impl Iterator<Item = &Pin> {
+    pub fn on(&self, table: Oid) -> impl Iterator<Item = &Pin> {
         self.pins.iter().filter(move |pin| pin.table() == table)
     }
 
@@ -133,7 +133,7 @@ impl Pins {
     }
 
     /// The table is the transaction's own from now on.
-    pub(crate) fn release(&mut self, table: Oid) {
+    pub fn release(&mut self, table: Oid) {
         self.pins.retain(|pin| pin.table() != table);
         self.info.tables.lock().retain(|(used, _)| *used != table);
     }

@@ -1,13 +1,13 @@
 //! An open transaction of a session, and the state of the session's transaction block.
 
-pub(crate) mod exclusion;
+pub mod exclusion;
 pub(crate) mod failed;
 pub(crate) mod id;
-pub(crate) mod info;
+pub mod info;
 pub(crate) mod key_lines;
 pub(crate) mod misplaced;
 pub(crate) mod modes;
-pub(crate) mod prepared;
+pub mod prepared;
 pub(crate) mod prepared_reads;
 pub(crate) mod referential;
 pub(crate) mod shared_snapshot;
@@ -38,14 +38,14 @@ use uncommitted_types::UncommittedTypes;
 static NEXT_CHANGES: AtomicU64 = AtomicU64::new(1);
 
 /// A transaction with what SQL keeps beside it.
-pub(crate) struct Transaction {
+pub struct Transaction {
     pub txn: Txn,
     /// While `txn` reads for a cursor what was there when that was declared: the transaction itself.
     pub own: Option<Box<Txn>>,
     pub isolation: Isolation,
-    pub is_read_only: bool,
+    pub(crate) is_read_only: bool,
     /// Only `sharddb.read_at` has made it so.
-    pub is_read_only_for_past: bool,
+    pub(crate) is_read_only_for_past: bool,
     /// What it has changed in the catalog.
     pub changes: CatalogChanges,
     /// Another number, never used before in this process, with every change of `changes`.
@@ -53,8 +53,8 @@ pub(crate) struct Transaction {
     /// Tables that its statement has changed in transactions of their own.
     pub changed_apart: BTreeSet<Oid>,
     /// The types among `changes`, as the session sees them.
-    pub uncommitted_types: UncommittedTypes,
-    pub savepoints: Vec<Savepoint>,
+    pub(crate) uncommitted_types: UncommittedTypes,
+    pub(crate) savepoints: Vec<Savepoint>,
     /// Tables that it has used.
     pub pins: Pins,
     /// Tables that it has written rows to.
@@ -66,21 +66,21 @@ pub(crate) struct Transaction {
     /// What deferred constraints have to say at its end.
     pub deferred: Deferred,
     /// The lines from which COPY has its keys, until these are checked.
-    pub copied_keys: Option<Box<key_lines::KeyLines>>,
+    pub(crate) copied_keys: Option<Box<key_lines::KeyLines>>,
     /// Its end may leave keys to be deleted.
     pub has_garbage: bool,
     /// True once a statement has run: the isolation level is settled.
     pub has_run: bool,
     /// With one snapshot for all statements: the catalog before it was drawn.
-    pub first_catalog: Option<Arc<CatalogSnapshot>>,
+    pub(crate) first_catalog: Option<Arc<CatalogSnapshot>>,
     /// What it has read of the catalog at its snapshot.
-    pub stored: StoredCatalog,
+    pub(crate) stored: StoredCatalog,
     /// The innermost function is not volatile, so it reads at its caller's snapshot.
-    pub is_in_stable_function: bool,
+    pub(crate) is_in_stable_function: bool,
     /// The last plan has failed before it began, inside of so many functions.
-    pub unstarted_at: Option<usize>,
+    pub(crate) unstarted_at: Option<usize>,
     /// Keep the snapshots that it has exported.
-    pub exported: Vec<shared_snapshot::Export>,
+    pub(crate) exported: Vec<shared_snapshot::Export>,
     /// `now()` in it, microseconds since 2000.
     pub started: i64,
     /// Its number, once it was asked for.
@@ -88,7 +88,7 @@ pub(crate) struct Transaction {
     /// What it keeps of the functions that it has called.
     pub functions: Cache,
     /// The rows that a trigger sees as tables.
-    pub transition: Option<Arc<Transition>>,
+    pub(crate) transition: Option<Arc<Transition>>,
     /// What a command has named to be dropped, while event triggers wait for its end.
     pub named_drops: Option<Vec<Address>>,
     /// Tables whose triggers are running.
@@ -96,9 +96,9 @@ pub(crate) struct Transaction {
     /// The code that runs in it.
     pub calls: CodeStack,
     /// How many blocks of code that handle errors are open.
-    pub guards: u32,
+    pub(crate) guards: u32,
     /// How many functions are running, procedures aside.
-    pub functions_running: u32,
+    pub(crate) functions_running: u32,
     /// A procedure may end it: its statement is a transaction of its own.
     pub can_end: bool,
     /// How many transactions its statement has ended before: it cannot be run again then.
@@ -144,7 +144,7 @@ pub(crate) enum State {
 
 impl Transaction {
     /// Nothing has happened in it yet.
-    pub(crate) fn new(
+    pub fn new(
         shared: &Arc<SessionState>,
         txn: Txn,
         isolation: Isolation,
@@ -193,7 +193,7 @@ impl Transaction {
     }
 
     /// `changes` are different now.
-    pub(crate) fn changed(&mut self) {
+    pub fn changed(&mut self) {
         self.changes_version = NEXT_CHANGES.fetch_add(1, Ordering::Relaxed);
         self.uncommitted_types.follow(&self.changes);
     }
@@ -228,7 +228,7 @@ impl Transaction {
     }
 
     /// The locks that it holds on a table, as pins or fences.
-    pub(crate) fn locks_on(&self, table: Oid) -> Vec<TableLock> {
+    pub fn locks_on(&self, table: Oid) -> Vec<TableLock> {
         self.pins.on(table).map(Pin::lock).chain(self.fences.locks_on(table)).collect()
     }
 
@@ -239,7 +239,7 @@ impl Transaction {
 }
 
 /// Begins a transaction of the store under the session's settings.
-pub(crate) fn begin(shared: &SessionState, guc: &Guc, isolation: Isolation) -> Txn {
+pub fn begin(shared: &SessionState, guc: &Guc, isolation: Isolation) -> Txn {
     // A read-only transaction may write to temporary tables and large objects. So its statements are
     // checked, and not what the store is told.
     let past = shared.past();

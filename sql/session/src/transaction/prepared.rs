@@ -12,7 +12,7 @@ use base::api::{TxnAnchor, TxnStatus};
 use base::codec::{Direction, put_bytes, put_present};
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
-use base::{Key, KvError, Span, Timestamp, TxnId, layout};
+use base::{BoxFuture, Key, KvError, Span, Timestamp, TxnId, layout};
 use bytes::Bytes;
 use catalog::layout::PREPARED_TABLE;
 use catalog::record::UnknownFields;
@@ -38,7 +38,7 @@ pub(crate) fn stored(spans: &[Span]) -> Spans {
 
 /// A prepared transaction.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Entry {
+pub struct Entry {
     pub identifier: String,
     pub owner: Oid,
     pub database: Oid,
@@ -50,16 +50,16 @@ pub(crate) struct Entry {
     pub tables: Vec<(Oid, u32)>,
     /// The halves of its id.
     pub txn: (u64, u64),
-    pub anchor: Bytes,
-    pub begun: u64,
-    pub spans: Spans,
+    pub(crate) anchor: Bytes,
+    pub(crate) begun: u64,
+    pub(crate) spans: Spans,
     /// The tables on which it has fences.
-    pub fenced: Vec<Oid>,
+    pub(crate) fenced: Vec<Oid>,
     /// Under this draw its changes of the catalog are noted; 0 without any.
-    pub draw: u64,
+    pub(crate) draw: u64,
     /// At SERIALIZABLE: see [`super::prepared_reads`].
-    pub reads: Spans,
-    pub writes: Spans,
+    pub(crate) reads: Spans,
+    pub(crate) writes: Spans,
     pub unknown: UnknownFields,
 }
 
@@ -132,8 +132,9 @@ pub(super) fn of_catalog(engine: &Engine, error: CatalogError) -> SqlError {
 }
 
 /// All that have not ended.
-pub(crate) async fn all(engine: &Engine) -> SqlResult<Vec<Entry>> {
-    pending(engine, |_| true).await
+#[inline(never)]
+pub fn all(engine: &Engine) -> BoxFuture<'_, SqlResult<Vec<Entry>>> {
+    Box::pin(async move { pending(engine, |_| true).await })
 }
 
 /// Some of them.
@@ -314,7 +315,7 @@ pub(crate) async fn release_if_ended(
 }
 
 /// Waits for those that have used a table so far in a way that a lock does not allow.
-pub(crate) async fn wait_for(engine: &Engine, table: Oid, lock: TableLock) -> SqlResult<()> {
+pub async fn wait_for(engine: &Engine, table: Oid, lock: TableLock) -> SqlResult<()> {
     let is_meant = |entry: &Entry| entry.is_in_the_way(table, lock);
     for entry in pending(engine, is_meant).await? {
         while find(engine, &entry.identifier).await?.is_some_and(|found| found.txn == entry.txn) {

@@ -18,7 +18,7 @@ use types::{SqlError, SqlResult, sqlstate};
 
 /// What SET CONSTRAINTS has said in a transaction.
 #[derive(Clone, Default)]
-pub(crate) struct ConstraintModes {
+pub struct ConstraintModes {
     /// Of all constraints: whether they wait for the end of the transaction.
     all: Option<bool>,
     /// Of single ones, said later than that.

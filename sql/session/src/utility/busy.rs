@@ -1,6 +1,6 @@
 //! VACUUM and ANALYZE of tables that other sessions have locked: the tables are waited for, or left out.
 
-use crate::ddl::fence;
+use crate::locks::fence_wait;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use catalog::{Fence, Oid, Table, TableLock};
@@ -41,7 +41,7 @@ impl Busy<'_> {
                 continue;
             }
 
-            fence::wait(shared, tx, table.oid, lock).await?;
+            fence_wait::wait(shared, tx, table.oid, lock).await?;
 
             // The session that had locked the table may have dropped it.
             if is_gone(shared, tx, table.oid) {

@@ -3,7 +3,6 @@
 
 use super::maintain;
 use super::set::{characteristic, setting_of};
-use crate::ddl;
 use crate::prepare::classify::{self, Class, classify, command_name};
 use crate::resolve::statement_context::make_view;
 use crate::routine::events;
@@ -158,7 +157,7 @@ impl Command<'_> {
             Command::Node(statement) if self.class() == Class::Maintenance => {
                 maintain::maintain(shared, tx, statement).await
             }
-            Command::Node(statement) => ddl::run(shared, tx, statement, sql).await,
+            Command::Node(statement) => shared.engine.ddl.run(shared, tx, statement, sql).await,
         }
     }
 

@@ -3,8 +3,8 @@
 
 use super::vacuum::run_vacuum;
 use crate::access::refused;
-use crate::ddl;
 use crate::execute::two_phase;
+use crate::resolve::operator_class::check_method;
 use crate::resolve::statement_context::{StatementContext, make_view};
 use crate::routine::language;
 use crate::state::notify;
@@ -24,7 +24,7 @@ pub(crate) async fn maintain(
 ) -> SqlResult<String> {
     match statement {
         Statement::Lock(lock) => {
-            ddl::lock_tables(shared, tx, lock).await?;
+            shared.engine.ddl.lock_tables(shared, tx, lock).await?;
             Ok("LOCK TABLE".to_owned())
         }
         other => notify::run(shared, other)
@@ -69,7 +69,7 @@ pub(crate) async fn run(
         Utility::SetConstraints { names, deferred } => {
             referential::set_constraints(shared, tx, names, *deferred).await
         }
-        other => ddl::run_utility(shared, tx, other, sql).await,
+        other => shared.engine.ddl.run_utility(shared, tx, other, sql).await,
     }
 }
 
@@ -96,7 +96,7 @@ fn drop_absent(shared: &SessionState, kind: &str, name: &str, if_exists: bool) -
     if kind == "OPERATOR FAMILY"
         && let Some(method) = name.split_whitespace().last()
     {
-        ddl::check_method(method)?;
+        check_method(method)?;
     }
     let missing = format!("{} \"{name}\" does not exist", kind.to_ascii_lowercase());
     if !if_exists {

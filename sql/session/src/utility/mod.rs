@@ -3,7 +3,7 @@
 
 mod analyze;
 mod busy;
-pub(crate) mod check;
+pub mod check;
 mod command;
 mod maintain;
 pub(crate) mod set;

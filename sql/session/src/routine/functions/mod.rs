@@ -6,7 +6,7 @@ mod blocking;
 mod cluster;
 mod inspect;
 mod locks;
-pub(crate) mod sequence;
+pub mod sequence;
 mod settings;
 mod user_defined;
 
@@ -127,7 +127,7 @@ pub(crate) async fn call(
         | "pg_indexes_size"
         | "pg_database_size"
         | "pg_tablespace_size") => {
-            Ok(Box::pin(crate::system_views::size::size(view, name, args.first())).await)
+            Ok(view.shared.engine.system_views.size(view, name, args.first()).await)
         }
         "split_table" => cluster::split_table(view, oid_arg(&args, 0)?, &args[1..]).await,
         "split_at_key" => cluster::split_at_key(view, &args).await,

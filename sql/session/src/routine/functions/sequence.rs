@@ -136,7 +136,7 @@ async fn renew(engine: &Engine, sequence: &Sequence) -> Result<(), CatalogError>
 }
 
 /// The one row of a sequence read as a table: last_value, log_cnt, is_called.
-pub(crate) async fn state(
+pub async fn state(
     view: &StatementContext,
     sequence: &Arc<Sequence>,
 ) -> SqlResult<Vec<Vec<Datum>>> {

@@ -16,19 +16,21 @@ mod statement;
 mod tablefunc;
 mod trigger;
 
+use base::BoxFuture;
 pub(crate) use cursors::NestedReader;
 use enter::Entry;
-pub(crate) use plpgsql::built_in::trigger as built_in_trigger;
-pub(crate) use plpgsql::{CodeStack, Programs, run_block, type_of_column};
-pub(crate) use sql::{needs_of_body, read_body, uses_of_body};
+pub use plpgsql::built_in::trigger as built_in_trigger;
+pub use plpgsql::type_of_column;
+pub(crate) use plpgsql::{CodeStack, Programs, run_block};
+pub use sql::{needs_of_body, read_body, uses_of_body};
 pub(crate) use statement::Cache;
-pub(crate) use trigger::{SUPPRESS_REDUNDANT_UPDATES, Transition, fire, fire_event};
+pub use trigger::{SUPPRESS_REDUNDANT_UPDATES, fire};
+pub(crate) use trigger::{Transition, fire_event};
 
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
-use base::BoxFuture;
 use executor::{Deep, ExecError, Kv};
 use functions::Volatility;
 use plan::HostFunction;
@@ -69,22 +71,20 @@ const LANGUAGES: &[(&str, Run)] = &[
 pub(crate) const AGGREGATE: &str = "aggregate ";
 
 /// The language of functions whose code extensions bring. Users cannot write in it.
-pub(crate) const EXTENSION: &str = "c";
+pub const EXTENSION: &str = "c";
 
 /// The language of functions that are built-in ones under another name. The binder puts those in their
 /// place, so nothing here runs them.
-pub(crate) const INTERNAL: &str = "internal";
+pub const INTERNAL: &str = "internal";
 
 /// True when functions in a language can run.
-pub(crate) fn is_language(name: &str) -> bool {
+pub fn is_language(name: &str) -> bool {
     let is_known = LANGUAGES.iter().any(|(known, _)| *known == name);
     name == INTERNAL || name != AGGREGATE && name != EXTENSION && is_known
 }
 
 /// The built-in function that a function of LANGUAGE internal stands for.
-pub(crate) fn internal_function(
-    function: &catalog::Function,
-) -> Option<&'static functions::Function> {
+pub fn internal_function(function: &catalog::Function) -> Option<&'static functions::Function> {
     functions::function_by_source(&function.body).filter(|_| function.language == INTERNAL)
 }
 
@@ -97,16 +97,19 @@ fn is_pseudo(ty: types::Oid) -> bool {
 }
 
 /// Checks a function before it is kept. `sql`: the statement that makes it.
-pub(crate) async fn check_body(
-    view: &Arc<StatementContext>,
-    function: &catalog::Function,
-    sql: &str,
-) -> SqlResult<()> {
-    match function.language.as_str() {
-        "sql" => sql::check(view, function, sql).await,
-        "plpgsql" => plpgsql::check(view, function, sql),
-        _ => Ok(()),
-    }
+#[inline(never)]
+pub fn check_body<'f>(
+    view: &'f Arc<StatementContext>,
+    function: &'f catalog::Function,
+    sql: &'f str,
+) -> BoxFuture<'f, SqlResult<()>> {
+    Box::pin(async move {
+        match function.language.as_str() {
+            "sql" => sql::check(view, function, sql).await,
+            "plpgsql" => plpgsql::check(view, function, sql),
+            _ => Ok(()),
+        }
+    })
 }
 
 /// Calls a function for its value.

@@ -51,7 +51,7 @@ fn in_function(error: SqlError, call: &Call<'_>, at: usize) -> SqlError {
 
 /// What the body of a new function names, if that was not written as a string: it cannot be dropped
 /// without the function.
-pub(crate) fn needs_of_body(function: &Function, uses: &[Uses]) -> Vec<Dependency> {
+pub fn needs_of_body(function: &Function, uses: &[Uses]) -> Vec<Dependency> {
     let mut out = Vec::new();
     for uses in uses {
         for (_, what) in &uses.places {
@@ -84,16 +84,13 @@ pub(crate) fn needs_of_body(function: &Function, uses: &[Uses]) -> Vec<Dependenc
 }
 
 /// The statements of such a body.
-pub(crate) fn read_body(
-    view: &StatementContext,
-    function: &Function,
-) -> SqlResult<Trees<Vec<Parsed>>> {
+pub fn read_body(view: &StatementContext, function: &Function) -> SqlResult<Trees<Vec<Parsed>>> {
     let statements = offload::read(&view.shared, &function.body, function_body)?;
     Ok(Trees::new(&view.shared, function.body.len(), statements))
 }
 
 /// What the names in these statements stand for, by statement. `catalog`: as its search path shows it.
-pub(crate) fn uses_of_body(
+pub fn uses_of_body(
     view: &StatementContext,
     catalog: &dyn CatalogView,
     function: &Function,

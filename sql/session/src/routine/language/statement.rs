@@ -23,7 +23,7 @@ use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
 
 /// What a transaction keeps of the functions that it has called.
 #[derive(Default)]
-pub(crate) struct Cache {
+pub struct Cache {
     /// Bodies and plans by function, types of the arguments, and their collation.
     known: FxHashMap<(Oid, Vec<Oid>, Oid), Arc<Cached>>,
     view: Option<(ViewKey, Arc<StatementContext>)>,

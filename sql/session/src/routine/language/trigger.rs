@@ -17,7 +17,7 @@ const OLD_TABLE: Oid = Oid::MAX - 1;
 const NEW_TABLE: Oid = Oid::MAX - 2;
 
 /// `suppress_redundant_updates_trigger`, whose code is here.
-pub(crate) const SUPPRESS_REDUNDANT_UPDATES: Oid = 1291;
+pub const SUPPRESS_REDUNDANT_UPDATES: Oid = 1291;
 
 /// Rows of a table.
 type Rows = Arc<Vec<Vec<Datum>>>;
@@ -81,7 +81,7 @@ fn table_of(oid: Oid, name: &str, fields: &[(String, SqlType)]) -> Table {
 }
 
 /// Runs a trigger. Answers the row that it returns.
-pub(crate) async fn fire(
+pub async fn fire(
     view: &StatementContext,
     firing: &Firing<'_>,
     txn: &mut dyn Kv,

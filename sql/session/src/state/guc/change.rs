@@ -5,7 +5,7 @@ use super::{parameter, values};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// The canonical value of a parameter that may be set to it.
-pub(crate) fn check(name: &str, value: &str) -> SqlResult<String> {
+pub fn check(name: &str, value: &str) -> SqlResult<String> {
     checked(&name.to_ascii_lowercase(), name, value)
 }
 

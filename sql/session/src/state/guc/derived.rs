@@ -14,53 +14,53 @@ use types::{ByteaOutput, DateOrder, DateStyle, Settings, TimeZone};
 
 /// Parsed values of the parameters that the session acts on.
 #[derive(Clone, Debug)]
-pub(crate) struct Derived {
+pub struct Derived {
     /// What input and output of values depend on.
     pub types: Settings,
     /// Another number for other settings in `types`.
-    pub types_key: u64,
+    pub(crate) types_key: u64,
     /// Schemas in the order of `search_path`; `"$user"` is still in it.
     pub search_path: Vec<String>,
     pub identity: Identity,
     /// `None` for 0.
-    pub statement_timeout: Option<Duration>,
+    pub(crate) statement_timeout: Option<Duration>,
     /// `None` for 0.
-    pub lock_timeout: Option<Duration>,
+    pub(crate) lock_timeout: Option<Duration>,
     /// `None` for 0.
-    pub idle_in_transaction_timeout: Option<Duration>,
+    pub(crate) idle_in_transaction_timeout: Option<Duration>,
     /// `None` for 0.
-    pub idle_session_timeout: Option<Duration>,
+    pub(crate) idle_session_timeout: Option<Duration>,
     pub isolation: Isolation,
     /// The same level as it was named.
-    pub isolation_name: &'static str,
-    pub is_read_only: bool,
+    pub(crate) isolation_name: &'static str,
+    pub(crate) is_read_only: bool,
     pub is_deferrable: bool,
     /// `session_replication_role` is `replica`.
-    pub is_replica: bool,
+    pub(crate) is_replica: bool,
     /// A setting of our own: plain reads may be answered by this node's replicas.
-    pub follower_reads: bool,
+    pub(crate) follower_reads: bool,
     /// A setting of our own: the time at which the session wants to read.
-    pub read_at: Option<String>,
+    pub(crate) read_at: Option<String>,
     /// Whether each run gets a plan of its own, if `plan_cache_mode` does not leave that to the planner.
-    pub custom_plans: Option<bool>,
+    pub(crate) custom_plans: Option<bool>,
     /// Bytes that a transaction may hold in memory until it is committed.
-    pub transaction_bytes_max: usize,
+    pub(crate) transaction_bytes_max: usize,
     /// From so many on it spills, where it can.
     pub spill_bytes: usize,
     /// Bytes that an operator may hold, once `work_mem` is set. Until then the executor decides: it can
     /// use far more memory than PostgreSQL's default allows.
-    pub work_mem: Option<usize>,
+    pub(crate) work_mem: Option<usize>,
     /// Kilobytes that the temporary files of the session may have. `None` for -1.
-    pub temp_file_limit: Option<u64>,
+    pub(crate) temp_file_limit: Option<u64>,
     /// Lowest severity of notices that are sent: position in PostgreSQL's order of levels.
-    pub min_messages: usize,
-    pub logging: Logging,
+    pub(crate) min_messages: usize,
+    pub(crate) logging: Logging,
     /// What PL/pgSQL looks for besides errors.
-    pub extra_checks: ExtraChecks,
+    pub(crate) extra_checks: ExtraChecks,
     /// `standard_conforming_strings` is off: `'…'` has escapes like `E'…'`.
-    pub strings_have_escapes: bool,
+    pub(crate) strings_have_escapes: bool,
     /// The client's character set, if it is not UTF-8.
-    pub charset: Option<Charset>,
+    pub(crate) charset: Option<Charset>,
 }
 
 impl Default for Derived {

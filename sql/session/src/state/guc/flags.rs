@@ -44,7 +44,7 @@ const FLAGS: [(&str, &str); 4] = [
 ];
 
 /// The flags of a parameter; `None` if there is none of this name.
-pub(crate) fn flags(name: &str) -> Option<Vec<&'static str>> {
+pub fn flags(name: &str) -> Option<Vec<&'static str>> {
     let name = parameter(name)?.name;
     let has = |(_, names): &&(&str, &str)| names.split(' ').any(|known| known == name);
     Some(FLAGS.iter().filter(has).map(|(flag, _)| *flag).collect())

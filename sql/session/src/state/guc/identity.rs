@@ -28,17 +28,17 @@ pub(super) const KEYS: [&str; 6] =
 
 /// The roles of a session.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Identity {
+pub struct Identity {
     /// `session_user`.
     pub session: Oid,
     /// `current_user`: whose privileges count.
     pub current: Oid,
     /// A function acts for its owner; it cannot change that.
-    pub is_definer: bool,
+    pub(crate) is_definer: bool,
     /// Functions act for this role: the owner of a table whose expressions the session computes.
-    pub lent: Option<Oid>,
+    pub(crate) lent: Option<Oid>,
     /// That is so here, or around the function that runs.
-    pub is_restricted: bool,
+    pub(crate) is_restricted: bool,
     /// `row_security`: policies may leave rows out without an error.
     pub row_security: bool,
 }
@@ -96,7 +96,7 @@ impl Guc {
     }
 
     /// A function acts for its owner until the parameters go back to a mark.
-    pub(crate) fn act_for(&mut self, owner: Oid) {
+    pub fn act_for(&mut self, owner: Oid) {
         self.change(DEFINER.to_owned(), Some(role_value(owner, "")), true);
         self.change(LENT.to_owned(), None, true);
     }
@@ -115,7 +115,7 @@ impl Guc {
 
     /// Functions act for the owner of a table until the parameters go back to a mark: he has chosen them, not
     /// the session's role.
-    pub(crate) fn lend_to(&mut self, owner: Oid) {
+    pub fn lend_to(&mut self, owner: Oid) {
         if self.derived.identity.current != owner {
             self.change(LENT.to_owned(), Some(role_value(owner, "")), true);
         }

@@ -20,17 +20,19 @@ mod undo;
 mod units;
 mod values;
 
-pub(crate) use change::check;
+pub use change::check;
 pub use connection::TcpSettings;
 pub(crate) use derived::{Derived, isolation, isolation_name};
 pub(crate) use extra::ExtraChecks;
-pub(crate) use flags::flags;
+pub use flags::flags;
 pub(crate) use identity::{ActingAs, Identity, role_value};
 pub(crate) use ignored::warning_if_ignored;
 pub(crate) use logging::{LogStatement, Logging};
-pub(crate) use parameter::{Context, Parameter, parse_bool};
-pub(crate) use undo::GucMark;
-pub(crate) use values::{boolean_option, on_off, split_names};
+pub(crate) use parameter::Context;
+pub use parameter::{Parameter, parse_bool};
+pub use undo::GucMark;
+pub(crate) use values::on_off;
+pub use values::{boolean_option, split_names};
 
 use catalog::Oid;
 use change::{WITH_OIDS, changeable, check_without_oids, checked, unrecognized};
@@ -43,7 +45,7 @@ type Values = Arc<BTreeMap<String, String>>;
 
 /// The parameters of one session.
 #[derive(Clone, Debug)]
-pub(crate) struct Guc {
+pub struct Guc {
     values: Values,
     /// What RESET goes back to: defaults and what the StartupMessage said.
     initial: Values,
@@ -62,12 +64,12 @@ pub(crate) struct Guc {
 }
 
 /// All parameters, sorted by name.
-pub(crate) fn parameters() -> &'static [Parameter] {
+pub fn parameters() -> &'static [Parameter] {
     table::TABLE
 }
 
 /// A parameter by name, in any case.
-pub(crate) fn parameter(name: &str) -> Option<&'static Parameter> {
+pub fn parameter(name: &str) -> Option<&'static Parameter> {
     table::TABLE.iter().find(|p| p.name.eq_ignore_ascii_case(name))
 }
 
@@ -98,7 +100,7 @@ impl Guc {
     }
 
     /// What follows from the values.
-    pub(crate) fn derived(&self) -> &Derived {
+    pub fn derived(&self) -> &Derived {
         &self.derived
     }
 
@@ -108,7 +110,7 @@ impl Guc {
     }
 
     /// The canonical value of a parameter; `None` when there is no such parameter.
-    pub(crate) fn get(&self, name: &str) -> Option<&str> {
+    pub fn get(&self, name: &str) -> Option<&str> {
         let key = name.to_ascii_lowercase();
         match self.values.get(&key) {
             Some(value) => Some(value),
@@ -120,7 +122,7 @@ impl Guc {
     }
 
     /// The OIDs by which the labels of a new enum are hashed, with commas between them.
-    pub(crate) fn enum_hash_oids(&self) -> Option<&str> {
+    pub fn enum_hash_oids(&self) -> Option<&str> {
         self.get("sharddb.enum_hash_oids").filter(|list| !list.is_empty())
     }
 
@@ -130,7 +132,7 @@ impl Guc {
     }
 
     /// What SHOW prints.
-    pub(crate) fn show(&self, name: &str) -> SqlResult<String> {
+    pub fn show(&self, name: &str) -> SqlResult<String> {
         let value = self.get(name).ok_or_else(|| unrecognized(name))?;
         let Some(parameter) = parameter(name) else { return Ok(value.to_owned()) };
         let of_socket = self.shown_tcp(parameter.name).map(|number| number.to_string());
@@ -138,7 +140,7 @@ impl Guc {
     }
 
     /// What a parameter is reset to.
-    pub(crate) fn reset_value(&self, name: &str) -> Option<&str> {
+    pub fn reset_value(&self, name: &str) -> Option<&str> {
         let key = name.to_ascii_lowercase();
         match self.initial.get(&key) {
             Some(value) => Some(value),
@@ -147,7 +149,7 @@ impl Guc {
     }
 
     /// SET. `value` `None` is DEFAULT. `is_local`: until the end of the transaction.
-    pub(crate) fn set(&mut self, name: &str, value: Option<&str>, is_local: bool) -> SqlResult<()> {
+    pub fn set(&mut self, name: &str, value: Option<&str>, is_local: bool) -> SqlResult<()> {
         // Parameters are found in any case of letters, but errors show the name as it was written.
         let key = name.to_ascii_lowercase();
         if key == WITH_OIDS {

@@ -8,21 +8,21 @@ use types::{SqlError, SqlResult, brief_float, sqlstate};
 
 /// A configuration parameter.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Parameter {
+pub struct Parameter {
     pub name: &'static str,
     pub kind: Kind,
-    pub context: Context,
+    pub(crate) context: Context,
     /// Value at start, in canonical form.
     pub default: &'static str,
     /// Sent to the client as ParameterStatus when it changes.
-    pub is_reported: bool,
+    pub(crate) is_reported: bool,
     pub category: &'static str,
     pub description: &'static str,
 }
 
 /// Types of parameters.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Kind {
+pub enum Kind {
     Bool,
     /// Lowest, highest, unit (empty without).
     Int(i64, i64, &'static str),
@@ -76,7 +76,7 @@ impl Parameter {
     }
 
     /// What SHOW prints for a canonical value: numbers with the largest unit that fits.
-    pub(crate) fn shown(&self, canonical: &str) -> String {
+    pub fn shown(&self, canonical: &str) -> String {
         // What `random()` gives goes on from the seed, so none tells where it is.
         if self.name == "seed" {
             return "unavailable".to_owned();
@@ -111,17 +111,17 @@ impl Parameter {
     }
 
     /// True for `role` and `session_authorization`, which stand for a role.
-    pub(crate) fn is_role(&self) -> bool {
+    pub fn is_role(&self) -> bool {
         matches!(self.kind, Kind::Role)
     }
 
     /// False for those that only SHOW with their name tells.
-    pub(crate) fn is_listed(&self) -> bool {
+    pub fn is_listed(&self) -> bool {
         !self.is_role() && !matches!(self.name, "is_superuser" | "seed")
     }
 
     /// Type name, unit, bounds and words, as `pg_settings` shows them.
-    pub(crate) fn facts(
+    pub fn facts(
         &self,
     ) -> (&'static str, &'static str, Option<String>, Option<String>, &'static [&'static str]) {
         match self.kind {
@@ -141,7 +141,7 @@ impl Parameter {
     }
 
     /// Who may change it, in PostgreSQL's words.
-    pub(crate) fn context_name(&self) -> &'static str {
+    pub fn context_name(&self) -> &'static str {
         match self.context {
             Context::User => "user",
             Context::Superuser => "superuser",
@@ -230,7 +230,7 @@ impl Parameter {
 }
 
 /// PostgreSQL's Boolean words and their unique abbreviations.
-pub(crate) fn parse_bool(text: &str) -> Option<bool> {
+pub fn parse_bool(text: &str) -> Option<bool> {
     let text = text.trim().to_ascii_lowercase();
 
     // `o` is refused: it could be `on` or `off`.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 /// A place to roll back to.
 #[derive(Clone, Debug)]
-pub(crate) struct GucMark {
+pub struct GucMark {
     values: Values,
     before_local: BTreeMap<String, Option<String>>,
 }
@@ -37,12 +37,12 @@ impl Guc {
     }
 
     /// A savepoint.
-    pub(crate) fn mark(&self) -> GucMark {
+    pub fn mark(&self) -> GucMark {
         GucMark { values: self.values.clone(), before_local: self.before_local.clone() }
     }
 
     /// Back to a savepoint.
-    pub(crate) fn rollback_to(&mut self, mark: &GucMark) {
+    pub fn rollback_to(&mut self, mark: &GucMark) {
         self.before_local = mark.before_local.clone();
         self.restore(mark.values.clone());
     }

@@ -102,7 +102,7 @@ fn date_style_name(style: DateStyle, order: DateOrder) -> String {
 }
 
 /// Splits a list of identifiers as `search_path` holds it; unquoted ones are folded to lower case.
-pub(crate) fn split_names(text: &str) -> Option<Vec<String>> {
+pub fn split_names(text: &str) -> Option<Vec<String>> {
     let mut names = Vec::new();
     let mut rest = text.trim();
 
@@ -134,7 +134,7 @@ pub(crate) fn split_names(text: &str) -> Option<Vec<String>> {
 }
 
 /// The value of an option of a command. Without one it is on.
-pub(crate) fn boolean_option(name: &str, value: Option<&str>) -> SqlResult<bool> {
+pub fn boolean_option(name: &str, value: Option<&str>) -> SqlResult<bool> {
     let wrong =
         || SqlError::new(sqlstate::SYNTAX_ERROR, format!("{name} requires a Boolean value"));
     value.map_or(Some(true), super::parse_bool).ok_or_else(wrong)

@@ -2,7 +2,7 @@
 
 use super::Check;
 use super::report::Problem;
-use crate::ddl::violations::{conflicting_rows, duplicate_keys, mixed_nulls, orphan_rows};
+use crate::execute::violations::{conflicting_rows, duplicate_keys, mixed_nulls, orphan_rows};
 use crate::prepare::planning::plan_single;
 use crate::resolve::statement_context::StatementContext;
 use base::layout::PRIMARY_INDEX;

@@ -189,7 +189,7 @@ impl Check {
 }
 
 /// False for an error that comes from a wait or from the cluster.
-pub(crate) fn is_about_data(error: &SqlError) -> bool {
+pub fn is_about_data(error: &SqlError) -> bool {
     let class = &error.code.0[..2];
     error.is_raised
         || !["08", "40", "53", "57", "58", "72"].contains(&class)

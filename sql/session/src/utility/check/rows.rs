@@ -2,8 +2,8 @@
 
 use super::report::{Problem, row_text};
 use super::{Check, is_about_data};
-use crate::system_views::describe::expression;
-use crate::system_views::partition_text::checked_condition;
+use crate::deparse::partition_text::checked_condition;
+use crate::resolve::stored::expression;
 use base::Key;
 use catalog::layout::{RowReader, is_stored_alike, row_key};
 use catalog::{Oid, Table};

@@ -84,6 +84,6 @@ static TRIGGERS: LazyLock<[Arc<Function>; 2]> = LazyLock::new(|| {
 });
 
 /// A built-in function that triggers may run.
-pub(crate) fn trigger(oid: Oid) -> Option<Arc<Function>> {
+pub fn trigger(oid: Oid) -> Option<Arc<Function>> {
     TRIGGERS.iter().find(|function| function.oid == oid).cloned()
 }

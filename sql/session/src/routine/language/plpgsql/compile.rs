@@ -1,10 +1,10 @@
 //! From the text of a function to a program: what the catalog says about its names and types.
 
 use super::program::Program;
+use crate::deparse::routine::Routine;
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::language::is_pseudo;
 use crate::state::offload::{self, Trees};
-use crate::system_views::routine::Routine;
 use catalog::{Function, FunctionKind, Oid};
 use grammar::Parsed;
 use grammar::plpgsql::{self, Given, Header, Host, Misread, Returning};
@@ -93,10 +93,7 @@ impl Host for CatalogHost<'_> {
 }
 
 /// The type of a column by its name and that of its table.
-pub(crate) fn type_of_column(
-    view: &StatementContext,
-    path: &[String],
-) -> SqlResult<Option<SqlType>> {
+pub fn type_of_column(view: &StatementContext, path: &[String]) -> SqlResult<Option<SqlType>> {
     Ok(CatalogHost(view).copied(path, false)?.map(|(ty, _)| ty))
 }
 

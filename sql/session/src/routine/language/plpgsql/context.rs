@@ -10,7 +10,7 @@ use types::SqlError;
 
 /// The code that is running, one called by the other.
 #[derive(Default)]
-pub(crate) struct CodeStack(Vec<Level>);
+pub struct CodeStack(Vec<Level>);
 
 /// A call, and what it was doing when it called the next one.
 pub(crate) struct Level {
@@ -51,7 +51,7 @@ impl CodeStack {
     }
 
     /// True when no code runs.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 

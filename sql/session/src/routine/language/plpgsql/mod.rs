@@ -33,7 +33,7 @@ mod trigger;
 mod value;
 
 pub(super) use check::check;
-pub(crate) use compile::type_of_column;
+pub use compile::type_of_column;
 pub(crate) use context::CodeStack;
 pub(super) use context::{added, place_in};
 pub(crate) use program::Programs;

@@ -1,0 +1,197 @@
+//! Filling a new index, and checking rows that are there against a new constraint.
+
+use super::Ddl;
+use super::messages::{duplicated_key, duplicates_in_index};
+use super::rewrite::CHUNK_BYTES;
+use base::{Key, KvError, layout as keys};
+use catalog::layout::{RowReader, read_key, row_span};
+use catalog::{CatalogError, Index, RowWriter, Table};
+use executor::{ExecError, PartialIndexes};
+use sql::execute::internal;
+use sql::monitor::sessions::LongCommand;
+use sql::prepare::planning::plan_single;
+use sql::state::errors::{self, catalog_changed};
+use std::sync::Arc;
+use txn::{Isolation, Txn, TxnScan, TxnScanPage};
+use types::{Datum, SqlError, SqlResult};
+
+impl Ddl<'_> {
+    /// Writes the entries of every row into a new index of a fenced table (or of one that this
+    /// transaction has made).
+    pub(super) async fn build_index(&mut self, table: &Arc<Table>, id: u16) -> SqlResult<()> {
+        let Some(index) = table.index(id).cloned() else {
+            return Err(SqlError::internal("an index is missing from its table"));
+        };
+        // A predicate may read any column.
+        let reader = match index.predicate {
+            Some(_) => RowReader::new(table)?,
+            None => RowReader::for_entries(table, &index)?,
+        };
+
+        let mut partial = self.partial_indexes(table)?;
+        let mut writer = RowWriter::new(table);
+        let mut load = self.sorted_load();
+
+        // The transaction's snapshot may be older than the fence, and rows committed in between
+        // need entries too.
+        let mut fresh = self.fresh_reader(table);
+        let mut next = Some(row_span(table));
+
+        while let Some(span) = next {
+            let request = TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) };
+            let page = self.read_page(&mut fresh, request).await?;
+            self.shared.advance(
+                LongCommand::CreateIndex { index: index.oid, is_concurrent: false },
+                table.oid,
+                page.rows.len() as u64,
+                0,
+            );
+            for (_, value) in &page.rows {
+                let row = reader.read(value)?;
+                if self.belongs(partial.as_mut(), &index, &row).await? {
+                    writer.entries(&index, &row, |entry| load.put(id, entry))?;
+                }
+            }
+
+            // No query reads the index yet, and the fence keeps writers off.
+            self.send_sorted(&mut load, table, Some(id)).await?;
+            next = page.resume;
+        }
+        self.finish_sorted(load, table, Some(id)).await
+    }
+
+    /// What decides which rows belong to the partial indexes of a table, if it has any. The catalog
+    /// must show the table as it is given.
+    pub(super) fn partial_indexes(&mut self, table: &Table) -> SqlResult<Option<PartialIndexes>> {
+        if table.indexes.iter().all(|index| index.predicate.is_none()) {
+            return Ok(None);
+        }
+        let (view, settings) = (Arc::new(self.view().without_rules()), self.shared.settings());
+
+        // The plan of a write has the predicates of the indexes. DELETE needs no values for it.
+        let sql = format!("DELETE FROM ONLY {}", view.display_name(table.oid));
+        let statement = grammar::parse_statement(&sql)?;
+        let planned = plan_single(&view, &statement, &sql, &[], &settings)?;
+        let context = view.execution_context(settings);
+        Ok(Some(PartialIndexes::new(&planned.plan, context)))
+    }
+
+    /// Fails if a query returns a row, whatever the transaction's snapshot: `violation` makes the
+    /// error.
+    pub(super) async fn expect_no_rows(
+        &mut self,
+        sql: &str,
+        violation: impl FnOnce(&[Datum]) -> SqlError,
+    ) -> SqlResult<()> {
+        let view = self.view();
+
+        // Rows that others have committed since the snapshot can break the constraint as well.
+        self.tx.txn.read_newest().await.map_err(|e| self.kv(e))?;
+        let row = internal::first_row(self.shared, self.tx, &view, sql).await;
+
+        // The transaction goes on with its own snapshot, also after a failed query.
+        self.tx.txn.read_snapshot();
+        match row? {
+            Some(row) => Err(violation(&row)),
+            None => Ok(()),
+        }
+    }
+
+    /// The error for a key that occurs twice.
+    pub(super) fn not_unique(&self, table: &Table, index: &Index, key: &Key) -> SqlError {
+        let schema = self.view.catalog.schema(table.schema);
+        let error = duplicates_in_index(&index.name)
+            .with_table(schema.map_or("", |schema| &schema.name), &table.name);
+
+        // The entry's key holds the values that both rows have. Without them the error has no
+        // detail.
+        let columns = keys::split_key(key).map(|(_, _, columns)| columns).unwrap_or_default();
+        let Ok(values) = read_key(table, &index.columns, columns) else { return error };
+
+        let settings = self.shared.settings();
+        let mut names = Vec::new();
+        let mut shown = Vec::new();
+
+        for (column, value) in index.columns.iter().zip(&values) {
+            if let Some(column) = table.column(column.column) {
+                names.push(column.name.clone());
+                shown.push(types::text::to_string(value, column.ty, &settings));
+            }
+        }
+        error.with_detail(duplicated_key(&names, &shown))
+    }
+
+    pub(super) fn kv(&self, error: KvError) -> SqlError {
+        errors::from_kv(error, &self.view.catalog)
+    }
+
+    /// An error of the catalog's store as the client gets it.
+    pub(super) fn catalog_error(&self, error: CatalogError) -> SqlError {
+        errors::from_catalog(error, &self.view.catalog)
+    }
+}
+
+impl Ddl<'_> {
+    /// True when a row belongs to an index.
+    pub(super) async fn belongs(
+        &mut self,
+        partial: Option<&mut PartialIndexes>,
+        index: &Index,
+        row: &[Datum],
+    ) -> SqlResult<bool> {
+        match partial {
+            Some(partial) if index.predicate.is_some() => {
+                let found = partial.have(index, row, &mut *self.tx).await;
+                found.map_err(|error| self.failed(error))
+            }
+            _ => Ok(true),
+        }
+    }
+
+    /// What has kept an expression from its value.
+    pub(super) fn failed(&self, error: ExecError) -> SqlError {
+        match error {
+            ExecError::Sql(error) => error,
+            ExecError::Kv(error) => self.kv(error),
+            ExecError::Restart => catalog_changed(),
+        }
+    }
+}
+
+impl Ddl<'_> {
+    /// True when rows of the table are part of this transaction's own work: then all work on it
+    /// goes through the transaction itself.
+    pub(super) fn is_inside(&self, table: &Table) -> bool {
+        self.is_own(table.oid) || self.tx.written.contains(&table.oid)
+    }
+
+    /// A transaction that sees all that was committed up to now, to read a fenced table; `None`
+    /// when the table has to be read through this transaction.
+    pub(super) fn fresh_reader(&self, table: &Table) -> Option<Txn> {
+        // An earlier part of the statement may have written the rows.
+        let has_rows = || self.tx.txn.has_touched(&keys::table_span(table.storage_id));
+        let client = self.shared.engine.client();
+        (!self.is_inside(table) && !has_rows())
+            .then(|| client.begin(Isolation::RepeatableRead, true))
+    }
+
+    /// One page of a fenced table as it is now: through [`Ddl::fresh_reader`], or with this
+    /// transaction's own changes.
+    pub(super) async fn read_page(
+        &mut self,
+        fresh: &mut Option<Txn>,
+        request: TxnScan,
+    ) -> SqlResult<TxnScanPage> {
+        let page = match fresh {
+            Some(fresh) => fresh.scan(request).await,
+            None => {
+                // Its snapshot may be older than the fence, and would hide rows committed in between.
+                self.tx.txn.read_newest().await.map_err(|e| self.kv(e))?;
+                let page = self.tx.txn.scan(request).await;
+                self.tx.txn.read_snapshot();
+                page
+            }
+        };
+        page.map_err(|e| self.kv(e))
+    }
+}

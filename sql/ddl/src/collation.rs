@@ -1,0 +1,243 @@
+//! CREATE COLLATION, and what the collations of columns mean for keys.
+
+use super::Ddl;
+use super::definition::{option_name, option_text};
+use super::messages::conflicting_options;
+use catalog::{Collation, Header, Index, IndexColumn, IndexMethod, Locale, Table};
+use grammar::utility::definition::{DefinedKind, Options};
+use sql::common::names::fold;
+use sql::resolve::operator_class::operator_class_name;
+use sql::state::guc;
+use sqlparser::ast::{Expr, ObjectName};
+use std::collections::BTreeMap;
+use types::collation::DEFAULT;
+use types::{Oid, SqlError, SqlResult, SqlType, sqlstate};
+
+fn invalid(message: impl Into<String>) -> SqlError {
+    SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message.into())
+}
+
+impl Ddl<'_> {
+    pub(super) fn new_collation(
+        &mut self,
+        header: Header,
+        options: &Options,
+    ) -> SqlResult<Collation> {
+        let mut given = BTreeMap::new();
+        for (name, value) in options {
+            let name = fold(name);
+            if !["from", "locale", "lc_collate", "lc_ctype", "provider", "deterministic", "version"]
+                .contains(&name.as_str())
+            {
+                return Err(SqlError::new(
+                    sqlstate::SYNTAX_ERROR,
+                    format!("collation attribute \"{name}\" not recognized"),
+                ));
+            }
+            if given.insert(name, value).is_some() {
+                return Err(conflicting_options());
+            }
+        }
+
+        let locale = match given.get("from") {
+            Some(_) if given.len() > 1 => {
+                return Err(conflicting_options()
+                    .with_detail("FROM cannot be specified together with any other options."));
+            }
+            Some(from) => {
+                let from =
+                    self.find_defined(DefinedKind::Collation, &option_name("from", from)?)?;
+                let found = self.view().collation_by_oid(from).filter(|_| from != DEFAULT);
+                found
+                    .ok_or_else(|| invalid("collation \"default\" cannot be copied"))?
+                    .locale
+                    .clone()
+            }
+            None => {
+                let texts = given.iter().map(|(name, value)| {
+                    Ok((
+                        name.as_str(),
+                        if name == "deterministic" && value.text.is_none() {
+                            "true".to_owned()
+                        } else {
+                            option_text(name, value)?
+                        },
+                    ))
+                });
+                locale_of(&texts.collect::<SqlResult<_>>()?)?
+            }
+        };
+        Ok(Collation { header, locale, ..Collation::default() })
+    }
+
+    /// The OID of a collation for values of a type; 0 for the type's own.
+    pub(super) fn collation_of(&mut self, name: &ObjectName, ty: SqlType) -> SqlResult<Oid> {
+        let (found, view) = (self.find_defined(DefinedKind::Collation, name)?, self.view());
+        let own = view.effective_collation(0, ty.oid);
+        if own == 0 {
+            let message =
+                format!("collations are not supported by type {}", types::format_type(ty.oid, -1));
+            return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
+        }
+        if view.order_of(found, ty).is_some() {
+            self.need_upgrade("column with a locale")?;
+        }
+        Ok(if found == own { 0 } else { found })
+    }
+
+    /// A column for an output of a query, with the collation that the binder has found.
+    pub(super) fn with_collation(
+        &mut self,
+        column: catalog::Column,
+        found: Option<Oid>,
+    ) -> SqlResult<catalog::Column> {
+        if found == Some(0) {
+            let message = format!(
+                "no collation was derived for column \"{}\" with collatable type {}",
+                column.name, column.ty
+            );
+            return Err(SqlError::new(sqlstate::INDETERMINATE_COLLATION, message)
+                .with_hint("Use the COLLATE clause to set the collation explicitly."));
+        }
+        let own = self.view().effective_collation(0, column.ty.oid);
+        Ok(catalog::Column {
+            collation: found.filter(|found| *found != own).unwrap_or(0),
+            ..column
+        })
+    }
+
+    /// The same of an expression in an index or a partition key. `what`: which of them.
+    pub(super) fn collation_of_expression(
+        &mut self,
+        expr: &Expr,
+        table: &Table,
+        what: &str,
+    ) -> SqlResult<Oid> {
+        let (view, settings) = (self.view(), self.shared.settings());
+        let settings = types::Settings { names: Some(types::Names(view.clone())), ..settings };
+
+        binder::collation_of_stored(
+            expr,
+            table,
+            &binder::BindContext::new(self.sql, &*view, &settings),
+        )?
+        .ok_or_else(|| {
+            SqlError::new(
+                sqlstate::INDETERMINATE_COLLATION,
+                format!("could not determine which collation to use for {what} expression"),
+            )
+            .with_hint("Use the COLLATE clause to set the collation explicitly.")
+        })
+    }
+
+    /// Gives the columns of an index the sort keys that their collations ask for.
+    pub(super) fn order_keys(
+        &mut self,
+        table: &Table,
+        index: &Index,
+    ) -> SqlResult<Vec<IndexColumn>> {
+        let view = self.view();
+        let ordered = index.columns.iter().enumerate().map(|(place, key)| {
+            let rules =
+                table.column(key.column).and_then(|column| view.order_of(key.collation, column.ty));
+            let class = operator_class_name(index.class(place))
+                .map(|(_, name)| name)
+                .filter(|name| name.ends_with("_pattern_ops"));
+            if rules.is_some_and(|rules| !rules.is_deterministic()) {
+                let what = class.as_ref().map(|class| format!("operator class \"{class}\""));
+                if let Some(what) = what
+                    .or_else(|| index.is_exclusion().then(|| "exclusion constraints".to_owned()))
+                {
+                    return Err(SqlError::not_supported(format!(
+                        "nondeterministic collations are not supported for {what}"
+                    )));
+                }
+            }
+
+            // Other indexes only tell equal texts, and the bytes are enough for that.
+            let has_order =
+                index.method == IndexMethod::Btree && class.is_none() && !index.is_exclusion();
+            Ok(key.ordered_by(rules.filter(|rules| {
+                has_order || (index.method.is_stored() && !rules.is_deterministic())
+            })))
+        });
+        ordered.collect()
+    }
+
+    /// The same for all indexes of a table, after a column has got another type. True if keys change.
+    pub(super) fn reorder_keys(&mut self, table: &mut Table) -> SqlResult<bool> {
+        let mut is_changed = false;
+        for at in 0..table.indexes.len() {
+            let columns = self.order_keys(table, &table.indexes[at])?;
+            is_changed |= columns
+                .iter()
+                .zip(&table.indexes[at].columns)
+                .any(|(new, old)| (new.order, new.key_version) != (old.order, old.key_version));
+            if table.indexes[at].id == base::layout::PRIMARY_INDEX {
+                table.key.clone_from(&columns);
+            }
+            table.indexes[at].columns = columns;
+        }
+        Ok(is_changed)
+    }
+
+    /// Fails for a column of a foreign key whose equal values may differ: the rows that refer to a key are found by its bytes.
+    pub(super) fn check_deterministic(
+        &mut self,
+        table: &Table,
+        columns: &[catalog::ColumnId],
+    ) -> SqlResult<()> {
+        let view = self.view();
+        let mut orders = columns
+            .iter()
+            .filter_map(|id| table.column(*id))
+            .filter_map(|column| view.order_of(column.collation, column.ty));
+        match orders.all(|rules| rules.is_deterministic()) {
+            true => Ok(()),
+            false => Err(SqlError::not_supported(
+                "nondeterministic collations are not supported for foreign keys",
+            )),
+        }
+    }
+}
+
+fn locale_of(options: &BTreeMap<&str, String>) -> SqlResult<Locale> {
+    let get = |name: &str| options.get(name).map(String::as_str);
+    if get("locale").is_some() && get("lc_collate").or(get("lc_ctype")).is_some() {
+        return Err(conflicting_options()
+            .with_detail("LOCALE cannot be specified together with LC_COLLATE or LC_CTYPE."));
+    }
+    let is_deterministic = get("deterministic").map_or(Some(true), guc::parse_bool);
+    let is_deterministic = is_deterministic.ok_or_else(|| {
+        SqlError::new(sqlstate::SYNTAX_ERROR, "deterministic requires a Boolean value")
+    })?;
+    let need = |name: &str| {
+        get(name)
+            .or(get("locale"))
+            .ok_or_else(|| invalid(format!("parameter \"{name}\" must be specified")))
+    };
+
+    match get("provider").unwrap_or("libc").to_ascii_lowercase().as_str() {
+        "icu" => {
+            let locale = Locale::of_icu(need("locale")?)?;
+            let order = locale
+                .rules()
+                .filter(|_| !is_deterministic)
+                .map_or(locale.order, |rules| rules.nondeterministic().oid());
+            Ok(Locale { order, ..locale })
+        }
+        "libc" => {
+            let (collate, ctype) = (need("lc_collate")?, need("lc_ctype")?);
+            if !is_deterministic {
+                return Err(SqlError::not_supported(
+                    "nondeterministic collations not supported with this provider",
+                ));
+            }
+            Locale::of_libc(collate, ctype).map_err(|name| {
+                SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, format!("could not create locale \"{name}\": No such file or directory"))
+                    .with_detail(format!("The operating system could not find any locale data for the locale name \"{name}\"."))
+            })
+        }
+        other => Err(invalid(format!("unrecognized collation provider: {other}"))),
+    }
+}

@@ -1,0 +1,471 @@
+//! ALTER TABLE … ALTER COLUMN … TYPE.
+
+use super::alter::missing_column;
+use super::alter_column::type_text;
+use super::column_source::check_alterable;
+use super::columns::check_not_inside;
+use super::constraints::check_key_types;
+use super::related::tables_needing;
+use super::rewrite::{CastColumn, Changed, ComputeColumn, RowChange};
+use super::widening::Conversion;
+use super::{Ddl, typed};
+use binder::Stored;
+use catalog::{Column, Oid, Table};
+use executor::{Kv, RowExpr};
+use grammar::node;
+use sql::common::names::fold;
+use sql::common::place::unplaced;
+use sql::common::quote;
+use sql::depend::{
+    Address, FUNCTION, Graph, POLICY, PUBLISHED_TABLE, RELATION, RULE, TRIGGER, describe,
+};
+use sql::resolve::operator_class::operator_class_name;
+use sql::resolve::statement_context::StatementContext;
+use sql::resolve::stored;
+use sqlparser::ast::{
+    AlterColumnOperation, AlterTableOperation, DataType, Expr, ObjectName, SequenceOptions,
+};
+use std::sync::Arc;
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
+
+/// A new type for a column.
+pub(super) struct NewType<'a> {
+    pub(super) position: usize,
+    pub(super) ty: SqlType,
+    /// 0 is the type's own.
+    pub(super) collation: Oid,
+    pub(super) using: Option<&'a Expr>,
+}
+
+impl Ddl<'_> {
+    /// All ALTER COLUMN … TYPE of one statement. Their USING see the rows as they were before the statement.
+    pub(super) async fn alter_types(
+        &mut self,
+        oid: Oid,
+        operations: &[&AlterTableOperation],
+        is_only: bool,
+    ) -> SqlResult<()> {
+        let before = self.lock_table(oid).await?;
+        let mut types: Vec<NewType<'_>> = Vec::new();
+        let (mut usings, mut indexes) = (Vec::new(), Vec::new());
+
+        for operation in operations {
+            let AlterTableOperation::AlterColumn { column_name, op } = operation else { continue };
+            let AlterColumnOperation::SetDataType { data_type, using, .. } = op else { continue };
+            self.check_inherited(&before, operation)?;
+            typed::check_change(&before, operation)?;
+
+            let name = fold(column_name);
+            let column =
+                before.column_named(&name).ok_or_else(|| missing_column(&name, &before.name))?;
+            check_alterable(&before, column, op)?;
+            if types.iter().any(|new| before.columns[new.position].id == column.id) {
+                let message = format!("cannot alter type of column \"{name}\" twice");
+                return Err(SqlError::not_supported(message));
+            }
+
+            let (using, collation) = node::type_collation(using.as_ref());
+            let (ty, collation) = self.wanted_type(&before, column, data_type, collation).await?;
+
+            // Indexes on expressions with the column are made again with its new type.
+            let position = before.position(column.id).unwrap_or_default();
+            let new = NewType { position, ty, collation, using };
+            indexes.extend(self.remove_expression_indexes(oid, &new).await?);
+            check_using(column, using)?;
+            types.push(new);
+            usings.extend(using.map(|using| (name, using)));
+        }
+
+        self.set_types(oid, &types).await?;
+        self.restore_indexes(&indexes).await?;
+        self.finish_family(before, is_only, &usings).await
+    }
+
+    /// The new type of a column, and its collation. The sequence of an identity column takes the
+    /// type.
+    async fn wanted_type(
+        &mut self,
+        before: &Table,
+        column: &Column,
+        data_type: &DataType,
+        collation: Option<ObjectName>,
+    ) -> SqlResult<(SqlType, Oid)> {
+        let ty = self.part_type(data_type)?;
+
+        // With `ALTER a TYPE t`, rows of the table `t` would hold rows of the table `t`.
+        check_not_inside(&before.name, before.row_type, ty)?;
+        let collation = collation.map_or(Ok(0), |collation| self.collation_of(&collation, ty))?;
+        if let Some(sequence) = column.identity.and(column.sequence) {
+            // It gives values of the column's type.
+            let options = [SequenceOptions::DataType(data_type.clone())];
+            self.change_sequence(sequence, &options, None).await?;
+        }
+        Ok((ty, collation))
+    }
+}
+
+/// A generated column gets its new values from its own expression.
+fn check_using(column: &Column, using: Option<&Expr>) -> SqlResult<()> {
+    if using.is_none() || column.generated.is_none() {
+        return Ok(());
+    }
+    let message = "cannot specify USING when altering type of generated column";
+    Err(SqlError::new(sqlstate::INVALID_COLUMN_DEFINITION, message)
+        .with_detail(format!("Column \"{}\" is a generated column.", column.name)))
+}
+
+// How values of a column become those of its new type.
+
+impl Ddl<'_> {
+    /// How the values of a column change with its type, if what reads the column allows it.
+    fn type_change(
+        &mut self,
+        old: &Arc<Table>,
+        new: &NewType<'_>,
+    ) -> SqlResult<Box<dyn RowChange>> {
+        let &NewType { position, ty: to, using, .. } = new;
+        let column = &old.columns[position];
+        let from = column.ty;
+        if from.oid != to.oid || using.is_some() {
+            self.check_rows_not_stored(old)?;
+        }
+
+        let change: Box<dyn RowChange> = match using {
+            Some(expr) => Box::new(self.using(old, position, to, expr)?),
+            None if !is_assignable(from, to) => return Err(not_assignable(column, to)),
+            None => {
+                Box::new(CastColumn { position, from, to, settings: self.view().cast_settings() })
+            }
+        };
+        self.check_type_readers(old, column)?;
+        check_generated_readers(old, column, self.keeps_expressions(old, new))?;
+        Ok(change)
+    }
+
+    /// What USING makes of a row's column.
+    fn using(
+        &mut self,
+        old: &Arc<Table>,
+        position: usize,
+        to: SqlType,
+        expr: &Expr,
+    ) -> SqlResult<ComputeColumn> {
+        let from = self.check_expression(expr, Some(old), Stored::Transform, to)?;
+        let is_undecided = from.oid == types::oid::UNKNOWN;
+        if !is_undecided && !is_assignable(from, to) {
+            let name = &old.columns[position].name;
+            return Err(SqlError::new(
+                sqlstate::DATATYPE_MISMATCH,
+                format!(
+                    "result of USING clause for column \"{name}\" cannot be cast automatically to \
+                     type {}",
+                    types::format_type(to.oid, -1)
+                ),
+            )
+            .with_hint("You might need to add an explicit cast."));
+        }
+
+        let settings = self.view().cast_settings();
+
+        // A text constant has no type yet: it becomes one of the new type. Where that has a length, the cast would
+        // cut the text, so it is left to what the row's column takes.
+        let shown = match is_undecided && to.typmod < 0 {
+            true => format!("CAST({expr} AS {})", type_text(to)),
+            false => expr.to_string(),
+        };
+        let expr = self.row_expression(old, &shown)?;
+        Ok(ComputeColumn { position, expr, to, settings })
+    }
+
+    /// An expression over the columns of a table, to be evaluated row by row.
+    pub(super) fn row_expression(&mut self, table: &Table, text: &str) -> SqlResult<RowExpr> {
+        self.view().row_expression(table, text)
+    }
+}
+
+/// The text of a value of one type as that of another one.
+fn cast_text(text: &str, from: SqlType, to: SqlType) -> SqlResult<String> {
+    let settings = types::Settings::default();
+    let value = types::text::parse(from, text, &settings)?;
+    let value = types::cast::cast(value, from, to, false, &settings)?;
+    Ok(types::descriptor_text(&value, to))
+}
+
+fn not_assignable(column: &Column, to: SqlType) -> SqlError {
+    let to = types::format_type(to.oid, -1);
+    let message = format!("column \"{}\" cannot be cast automatically to type {to}", column.name);
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, message).with_hint(format!(
+        "You might need to specify \"USING {}::{to}\".",
+        quote::identifier(&column.name)
+    ))
+}
+
+/// True when values of one type may be stored as the other without being asked to.
+fn is_assignable(from: SqlType, to: SqlType) -> bool {
+    use types::cast::CastContext::Explicit;
+    from.oid == to.oid || types::cast::context(from.oid, to.oid).is_some_and(|c| c != Explicit)
+}
+
+// What reads a column has been bound to its type.
+
+impl Ddl<'_> {
+    /// What reads a column has been bound to its type.
+    fn check_type_readers(&mut self, table: &Table, column: &Column) -> SqlResult<()> {
+        let view = self.view();
+        let graph = Graph::new(&view.catalog);
+        let own = Address::column(table.oid, column.attnum);
+        for edge in graph.dependents(table.oid).into_iter().filter(|edge| edge.on == own) {
+            let reader = edge.dependent;
+            let relation = view.catalog.table(reader.oid).filter(|_| reader.part == 0);
+            let is_materialized = relation.is_some_and(|table| table.materialized.is_some());
+            let place = match reader.class {
+                RULE => "by a view or rule",
+                RELATION if is_materialized => "by a view or rule",
+                TRIGGER => "in a trigger definition",
+                POLICY => "in a policy definition",
+                FUNCTION => "by a function or procedure",
+                PUBLISHED_TABLE if has_filter(&view, reader.oid, column) => {
+                    "by a publication WHERE clause"
+                }
+                _ => continue,
+            };
+
+            // PostgreSQL keeps the query of a materialized view as a rule, too.
+            let rule = if is_materialized { "rule _RETURN on " } else { "" };
+            let name = describe(&view, &graph, reader).unwrap_or_default();
+            let message = format!("cannot alter type of a column used {place}");
+            let detail = format!("{rule}{name} depends on column \"{}\"", column.name);
+            return Err(SqlError::not_supported(message).with_detail(detail));
+        }
+
+        Ok(())
+    }
+
+    /// What is kept with the table must go together with the column's new type: its default, checks,
+    /// predicates of indexes, foreign keys.
+    fn check_with_new_type(&mut self, table: &Table, position: usize) -> SqlResult<()> {
+        let column = &table.columns[position];
+        if let Some(default) = &column.default {
+            let expr = grammar::parse_expression(default)?;
+
+            // PostgreSQL has an error of its own for a default that does not fit.
+            let checked = self.check_expression(&expr, None, Stored::Default, column.ty);
+            checked.map_err(|error| match error.code {
+                sqlstate::DATATYPE_MISMATCH => default_not_assignable(column),
+                _ => error,
+            })?;
+        }
+
+        // For example `CHECK (a > 0)` does not go together with a text.
+        for check in &table.checks {
+            let expr = grammar::parse_expression(&check.expr)?;
+            self.check_expression(&expr, Some(table), Stored::Check, SqlType::BOOL)?;
+        }
+
+        for predicate in table.indexes.iter().filter_map(|index| index.predicate.as_deref()) {
+            let expr = grammar::parse_expression(predicate)?;
+            self.check_expression(&expr, Some(table), Stored::Predicate, SqlType::BOOL)?;
+        }
+
+        self.check_classes(table, column)?;
+        self.check_keys_with_new_type(table)
+    }
+
+    /// The indexes of the column can hold the new type, under the operator classes that they have.
+    fn check_classes(&mut self, table: &Table, column: &Column) -> SqlResult<()> {
+        for index in &table.indexes {
+            let place = index.columns.iter().position(|key| key.column == column.id);
+            let Some(place) = place else { continue };
+
+            // 0 stands for the default class, which has no name here.
+            let class = index.classes.get(place).copied().unwrap_or(0);
+            let named = operator_class_name(class).map(|(name, _)| name);
+            self.class_of(index.method, column.ty, named)?;
+        }
+        Ok(())
+    }
+
+    /// Both ends of each foreign key can still be compared.
+    fn check_keys_with_new_type(&mut self, table: &Table) -> SqlResult<()> {
+        // Foreign keys in both directions are concerned. The catalog still has this table with the
+        // old type, so the new descriptor takes its place.
+        let view = self.view();
+        let referring =
+            tables_needing(&view.catalog, table.oid).filter(|child| child.oid != table.oid);
+        for child in referring.chain([table]) {
+            for key in &child.foreign_keys {
+                let parent = if key.references == table.oid {
+                    Some(table)
+                } else {
+                    view.catalog.table(key.references).map(|parent| &**parent)
+                };
+
+                let is_concerned = child.oid == table.oid || key.references == table.oid;
+                let Some(parent) = parent.filter(|_| is_concerned) else { continue };
+                let own: Vec<Column> =
+                    key.columns.iter().filter_map(|id| child.column(*id).cloned()).collect();
+                check_key_types(&key.name, &own, parent, &key.referenced_columns)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// True if the filter of a publication's entry reads the column.
+fn has_filter(view: &StatementContext, entry: Oid, column: &Column) -> bool {
+    let filter = view
+        .catalog
+        .get::<catalog::PublishedTable>(entry)
+        .and_then(|entry| entry.filter.as_deref());
+    filter.is_some_and(|filter| grammar::referenced_columns(filter).contains(&column.attnum))
+}
+
+/// Other columns may be computed from this one. `keeps_expressions`: those of indexes stay right.
+fn check_generated_readers(
+    table: &Table,
+    column: &Column,
+    keeps_expressions: bool,
+) -> SqlResult<()> {
+    for other in table.stored_columns().filter(|other| !(other.is_hidden && keeps_expressions)) {
+        if let Some(text) = &other.generated
+            && stored::columns_in(text, table).contains(&column.id)
+        {
+            // The hidden column holds the values of an index on an expression.
+            if other.is_hidden {
+                let message = "cannot alter type of a column used by an index on an expression";
+                return Err(SqlError::not_supported(message)
+                    .with_hint("Drop the index, and create it again afterwards."));
+            }
+            return Err(used_by_generated(&column.name, &other.name));
+        }
+    }
+    Ok(())
+}
+
+fn default_not_assignable(column: &Column) -> SqlError {
+    let (name, ty) = (&column.name, types::format_type(column.ty.oid, -1));
+    let message =
+        format!("default for column \"{name}\" cannot be cast automatically to type {ty}");
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
+}
+
+fn used_by_generated(column: &str, generated: &str) -> SqlError {
+    SqlError::not_supported("cannot alter type of a column used by a generated column")
+        .with_detail(format!("Column \"{column}\" is used by generated column \"{generated}\"."))
+}
+
+// New types for columns of a table. The rows are written once.
+
+/// Changes of several columns. Each of them sees the row as it was.
+struct ColumnChanges(Vec<(usize, Box<dyn RowChange>)>);
+
+impl RowChange for ColumnChanges {
+    fn change<'a>(&'a mut self, row: Vec<Datum>, txn: &'a mut dyn Kv) -> Changed<'a> {
+        // A single change can have the row itself. Several need a copy each.
+        if self.0.len() == 1 {
+            return self.0[0].1.change(row, txn);
+        }
+        Box::pin(async move {
+            let mut out = row.clone();
+            for (position, change) in &mut self.0 {
+                // `ALTER a TYPE int USING b, ALTER b TYPE int USING a` swaps the two columns.
+                let mut changed = change.change(row.clone(), &mut *txn).await?;
+                out[*position] = std::mem::replace(&mut changed[*position], Datum::Null);
+            }
+            Ok(out)
+        })
+    }
+}
+
+impl Ddl<'_> {
+    /// Gives columns of a table, and of no other one, new types. The rows are written once.
+    pub(super) async fn set_types(&mut self, oid: Oid, types: &[NewType<'_>]) -> SqlResult<()> {
+        // No session may write values of the old types while the rows are changed.
+        self.fence(oid).await?;
+        let old = self.lock_table(oid).await?;
+        let mut table = (*old).clone();
+
+        // How the values change, and whether everything that uses the columns agrees.
+        let mut changes: Vec<(usize, Box<dyn RowChange>)> = Vec::new();
+        let mut converted = Vec::new();
+        for new in types {
+            let &NewType { position, ty: to, collation, .. } = new;
+            let column = &old.columns[position];
+            let from = column.ty;
+            let change = self.type_change(&old, new)?;
+            let conversion = self.conversion(&old, new);
+            let is_rewritten = conversion == Conversion::Rewritten;
+
+            table.columns[position].ty = to;
+            set_collation(&mut table, position, collation);
+
+            // Rows older than the column do not store it: the value that stands for theirs is cast
+            // instead, unless a rewrite gives each row a value of its own.
+            table.columns[position].missing = match &column.missing {
+                Some(text) if !is_rewritten => Some(cast_text(text, from, to)?),
+                _ => None,
+            };
+
+            // Where both types store the values in the same way, the rows stay as they are.
+            changes.extend(is_rewritten.then_some((position, change)));
+            converted.extend((conversion != Conversion::Widened).then_some(column.id));
+        }
+
+        // Checked when all columns have their new types, since an expression may read several.
+        for new in types {
+            self.check_with_new_type(&table, new.position).map_err(unplaced)?;
+        }
+
+        // Other sessions read the old rows until the commit, so the new ones get storage of their own.
+        for key in &table.foreign_keys {
+            self.check_deterministic(&table, &key.columns)?;
+        }
+        for child in self.view().tables_referring_to(oid) {
+            for key in child.foreign_keys.iter().filter(|key| key.references == oid) {
+                self.check_deterministic(&table, &key.referenced_columns)?;
+            }
+        }
+
+        // Another collation gives other keys.
+        let is_rewritten = self.reorder_keys(&mut table)? || !changes.is_empty();
+        for index in table.indexes.iter().filter(|index| index.method.is_of_vectors()) {
+            if index.columns.iter().any(|key| {
+                table.column(key.column).map(|own| own.ty)
+                    != old.column(key.column).map(|own| own.ty)
+            }) {
+                let error = SqlError::not_supported(format!(
+                    "cannot alter type of a column used by index \"{}\"",
+                    index.name
+                ));
+                return Err(error.with_hint("Drop the index, and make it again afterwards."));
+            }
+        }
+        if is_rewritten {
+            self.move_storage(&mut table).await?;
+        }
+        let new = self.replace_table(&old, table).await?;
+        if is_rewritten {
+            self.rewrite(&old, &new, &mut ColumnChanges(changes)).await?;
+        }
+
+        // A check may be false for a value that has changed with its type.
+        for check in new.checks.iter().filter(|check| !check.is_not_valid) {
+            if stored::columns_in(&check.expr, &new).iter().any(|id| converted.contains(id)) {
+                self.validate_check(&new, Some(check)).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Gives a column another collation, and its keys in indexes with it.
+fn set_collation(table: &mut Table, position: usize, collation: Oid) {
+    let column = &mut table.columns[position];
+    if column.collation == collation {
+        return;
+    }
+    column.collation = collation;
+    let id = column.id;
+    let keys = table.indexes.iter_mut().flat_map(|index| index.columns.iter_mut());
+    keys.filter(|key| key.column == id).for_each(|key| key.collation = collation);
+}

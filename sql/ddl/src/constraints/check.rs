@@ -1,0 +1,101 @@
+//! CHECK.
+
+use crate::Ddl;
+use crate::columns::constraint_name;
+use crate::passes::reads_column;
+use binder::Stored;
+use catalog::{Check, Table};
+use sql::common::names::fold;
+use sql::resolve::stored;
+use sqlparser::ast::CheckConstraint;
+use std::sync::Arc;
+use types::{SqlError, SqlResult, SqlType, sqlstate};
+
+impl Ddl<'_> {
+    pub(super) async fn add_check(
+        &mut self,
+        table: &mut Table,
+        check: &CheckConstraint,
+    ) -> SqlResult<()> {
+        if check.no_inherit && table.is_partitioned() {
+            return Err(never_inherited(table));
+        }
+
+        // The check sees the expression as the user wrote it, so that errors have their place.
+        self.check_expression(&check.expr, Some(table), Stored::Check, SqlType::BOOL)?;
+        let expr = self.stored_text(&check.expr, Some(table), SqlType::BOOL)?;
+        if self.merge_check(table, check, &expr) {
+            return Ok(());
+        }
+
+        // PostgreSQL names a check after its column if it reads a single one.
+        let used = stored::columns_in(&expr, table);
+        let column = match used.as_slice() {
+            [one] if !reads_column(&check.expr, "tableoid") => {
+                table.column(*one).map_or("", |column| &column.name)
+            }
+            _ => "",
+        };
+        let name = constraint_name(table, check.name.as_ref(), (column, "check"))?;
+
+        let oid = self.new_oid().await?;
+        let no_inherit = check.no_inherit;
+        table.checks.push(Check { oid, name, expr, no_inherit, ..Check::default() });
+
+        sort_checks(table);
+        Ok(())
+    }
+
+    /// What a parent has already becomes the table's own too; true if this is such a check.
+    fn merge_check(&self, table: &mut Table, check: &CheckConstraint, expr: &str) -> bool {
+        let given = check.name.as_ref().map(fold);
+        let is_same = |known: &&mut Check| {
+            known.is_inherited && Some(&known.name) == given.as_ref() && known.expr == *expr
+        };
+        if let Some(known) = table.checks.iter_mut().find(is_same) {
+            known.is_inherited = false;
+            self.notice_merged_check(&known.name);
+            return true;
+        }
+        false
+    }
+}
+
+/// The rows of a partitioned table are in its partitions, which would not have the constraint.
+pub(crate) fn never_inherited(table: &Table) -> SqlError {
+    let message =
+        format!("cannot add NO INHERIT constraint to partitioned table \"{}\"", table.name);
+    SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message)
+}
+
+impl Ddl<'_> {
+    /// The rows that are there satisfy a check of the table.
+    pub(crate) async fn validate_check(
+        &mut self,
+        table: &Arc<Table>,
+        check: Option<&catalog::Check>,
+    ) -> SqlResult<()> {
+        let Some(check) = check else { return Ok(()) };
+        let name = self.view().display_name(table.oid);
+
+        // The tables below this one check their own rows.
+        let sql = format!("SELECT 1 FROM ONLY {name} WHERE NOT ({}) LIMIT 1", check.expr);
+        let schema = self.schema_name(table);
+
+        self.expect_no_rows(&sql, |_| violated(&check.name, &schema, &table.name)).await
+    }
+}
+
+/// Puts the checks of a table in the order in which rows are held to them.
+pub(crate) fn sort_checks(table: &mut Table) {
+    // PostgreSQL checks in the order of the names, which decides about the error.
+    table.checks.sort_by(|a, b| a.name.cmp(&b.name));
+}
+
+/// The error for a check that a row of the table does not satisfy.
+fn violated(check: &str, schema: &str, table: &str) -> SqlError {
+    let message =
+        format!("check constraint \"{check}\" of relation \"{table}\" is violated by some row");
+    let error = SqlError::new(sqlstate::CHECK_VIOLATION, message);
+    error.with_table(schema, table).with_constraint(check)
+}

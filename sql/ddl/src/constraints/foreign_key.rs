@@ -1,0 +1,379 @@
+//! FOREIGN KEY.
+
+use super::modes;
+use crate::Ddl;
+use crate::alter::shown_values;
+use crate::columns::{constraint_name, is_system_column};
+use crate::table::fold_all;
+use crate::table_facts::joined_names;
+use catalog::acl::right;
+use catalog::{Column, ForeignKey, ForeignKeyAction, Index, Table, TableKind};
+use grammar::node::{columns_set_on_delete, sets_on_update};
+use sql::common::names::{fold, simple};
+use sql::execute::violations::{mixed_nulls, orphan_rows};
+use sqlparser::ast::{
+    ConstraintReferenceMatchKind, ForeignKeyConstraint, Ident, ObjectName, ReferentialAction,
+};
+use std::sync::Arc;
+use types::cast::CastContext;
+use types::{Datum, Oid, SqlError, SqlResult, SqlState, SqlType, sqlstate};
+
+impl Ddl<'_> {
+    pub(super) async fn add_foreign_key(
+        &mut self,
+        table: &mut Table,
+        key: &ForeignKeyConstraint,
+    ) -> SqlResult<()> {
+        let columns = fold_all(&key.columns);
+        let own = referring_columns(table, &columns)?;
+
+        let (parent, is_self) = self.referenced_table(table, &key.foreign_table)?;
+
+        // Rows that are lost after a crash must not be referred to by rows that stay.
+        check_kept_alike(table, &parent)?;
+        let referenced = referenced_columns(&parent, &key.referred_columns)?;
+        self.check_deterministic(&parent, &referenced)?;
+
+        // A role needs no right for its own new table.
+        if !is_self {
+            self.view().need_of(parent.oid, right::REFERENCES)?;
+
+            // Who deletes referenced rows has to know that there may be references to them.
+            self.keep_writers_out_below(&parent, catalog::TableLock::ShareRowExclusive).await?;
+        }
+
+        // For example `t_a_b_fkey`.
+        let label = columns.join("_");
+        let name = constraint_name(table, key.name.as_ref(), (&label, "fkey"))?;
+
+        // Each column has to be comparable with the one that it refers to.
+        check_key_types(&name, &own, &parent, &referenced)?;
+        let (is_deferrable, initially_deferred) = modes(key.characteristics.as_ref());
+        let on_delete_columns = set_columns(key, &own, table)?;
+        check_generated(key, &own)?;
+        if matches!(key.match_kind, Some(ConstraintReferenceMatchKind::Partial)) {
+            self.warn(
+                sqlstate::WARNING,
+                "MATCH PARTIAL is not supported, so MATCH SIMPLE is used".into(),
+            );
+        }
+
+        let oid = self.new_oid().await?;
+        let new = ForeignKey {
+            oid,
+            name,
+            columns: own.iter().map(|c| c.id).collect(),
+            references: parent.oid,
+            referenced_columns: referenced,
+            on_delete: action(key.on_delete.as_ref()),
+            on_delete_columns,
+            on_update: action(key.on_update.as_ref()),
+            match_full: matches!(key.match_kind, Some(ConstraintReferenceMatchKind::Full)),
+            is_deferrable,
+            initially_deferred,
+            ..ForeignKey::default()
+        };
+
+        table.foreign_keys.push(new.clone());
+        self.add_copies(table, &new, &parent).await
+    }
+
+    /// The table that a foreign key names, and whether it is the new table itself.
+    fn referenced_table(&mut self, table: &Table, name: &ObjectName) -> SqlResult<(Table, bool)> {
+        let (schema, plain) = self.qualified(name)?;
+
+        // A new table is not in the catalog yet: a key to the table itself refers to what is built
+        // so far.
+        let view = self.view();
+        let is_in_own_schema = match &schema {
+            Some(schema) => view.schema_named(schema).is_some_and(|s| s.oid == table.schema),
+            // A schema that comes earlier in the search path may have a table of this name.
+            None => {
+                let mut earlier = view.path.iter().take_while(|schema| **schema != table.schema);
+                view.is_own_temp_schema(table.schema)
+                    || earlier.all(|schema| view.catalog.relation(*schema, &plain).is_none())
+            }
+        };
+        let is_self =
+            plain == table.name && is_in_own_schema && view.catalog.table(table.oid).is_none();
+        let parent = if is_self { table.clone() } else { (*self.find_referenced(name)?).clone() };
+        Ok((parent, is_self))
+    }
+
+    /// The table that a foreign key refers to.
+    pub(crate) fn find_referenced(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
+        self.find_table(name).map_err(|error| match error.code == sqlstate::WRONG_OBJECT_TYPE {
+            true => {
+                let message = format!("referenced relation \"{}\" is not a table", simple(name));
+                SqlError::new(error.code, message)
+            }
+            false => error,
+        })
+    }
+}
+
+/// The columns of a foreign key in its own table.
+fn referring_columns(table: &Table, names: &[String]) -> SqlResult<Vec<Column>> {
+    names.iter().map(|name| foreign_key_column(table, name).cloned()).collect()
+}
+
+/// A column that a foreign key names, at either of its ends.
+fn foreign_key_column<'t>(table: &'t Table, name: &str) -> SqlResult<&'t Column> {
+    table.column_named(name).ok_or_else(|| missing_key_column_fk(name))
+}
+
+/// A foreign key refers to rows that last as long as its own.
+fn check_kept_alike(table: &Table, parent: &Table) -> SqlResult<()> {
+    let message = match (transience(table), transience(parent)) {
+        (0, 1..) => "constraints on permanent tables may reference only permanent tables",
+        (1, 2..) => {
+            "constraints on unlogged tables may reference only permanent or unlogged tables"
+        }
+        (2, ..=1) => "constraints on temporary tables may reference only temporary tables",
+        _ => return Ok(()),
+    };
+    Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message))
+}
+
+/// The columns of `ON DELETE SET NULL (a)`, which are some of the foreign key's.
+fn set_columns(
+    key: &ForeignKeyConstraint,
+    own: &[Column],
+    table: &Table,
+) -> SqlResult<Vec<catalog::ColumnId>> {
+    if sets_on_update(key) {
+        return Err(no_list_on_update(key));
+    }
+
+    let mut out = Vec::new();
+    for name in columns_set_on_delete(key) {
+        let column = foreign_key_column(table, name)?;
+        if !own.iter().any(|own| own.id == column.id) {
+            let message = format!(
+                "column \"{name}\" referenced in ON DELETE SET action must be part of foreign key"
+            );
+            return Err(SqlError::new(sqlstate::INVALID_COLUMN_REFERENCE, message));
+        }
+        if !out.contains(&column.id) {
+            out.push(column.id);
+        }
+    }
+    Ok(out)
+}
+
+/// The error for `ON UPDATE SET NULL (a)`.
+fn no_list_on_update(key: &ForeignKeyConstraint) -> SqlError {
+    let action = match key.on_update {
+        Some(ReferentialAction::SetDefault) => "SET DEFAULT",
+        _ => "SET NULL",
+    };
+    let message = format!("a column list with {action} is only supported for ON DELETE actions");
+    SqlError::not_supported(message)
+}
+
+fn action(action: Option<&ReferentialAction>) -> ForeignKeyAction {
+    match action {
+        None | Some(ReferentialAction::NoAction) => ForeignKeyAction::NoAction,
+        Some(ReferentialAction::Restrict) => ForeignKeyAction::Restrict,
+        Some(ReferentialAction::Cascade) => ForeignKeyAction::Cascade,
+        Some(ReferentialAction::SetNull) => ForeignKeyAction::SetNull,
+        Some(ReferentialAction::SetDefault) => ForeignKeyAction::SetDefault,
+    }
+}
+
+fn missing_key_column_fk(name: &str) -> SqlError {
+    if is_system_column(name) {
+        return SqlError::not_supported("system columns cannot be used in foreign keys");
+    }
+    SqlError::new(
+        sqlstate::UNDEFINED_COLUMN,
+        format!("column \"{name}\" referenced in foreign key constraint does not exist"),
+    )
+}
+
+/// No action may write to a generated column.
+fn check_generated(key: &ForeignKeyConstraint, own: &[Column]) -> SqlResult<()> {
+    use ForeignKeyAction::{Cascade, SetDefault, SetNull};
+
+    let event = match (action(key.on_update.as_ref()), action(key.on_delete.as_ref())) {
+        _ if own.iter().all(|column| column.generated.is_none()) => return Ok(()),
+        (Cascade | SetNull | SetDefault, _) => "ON UPDATE",
+        (_, SetNull | SetDefault) => "ON DELETE",
+        _ => return Ok(()),
+    };
+    let message =
+        format!("invalid {event} action for foreign key constraint containing generated column");
+    Err(SqlError::new(sqlstate::SYNTAX_ERROR, message))
+}
+
+/// How soon a table loses its rows: 0 never, 1 with a crash, 2 with the session.
+fn transience(table: &Table) -> u8 {
+    match (table.kind, table.is_unlogged) {
+        (TableKind::Temporary, _) => 2,
+        (_, true) => 1,
+        _ => 0,
+    }
+}
+
+// The columns that a foreign key refers to.
+
+fn referenced_columns(parent: &Table, named: &[Ident]) -> SqlResult<Vec<catalog::ColumnId>> {
+    if named.is_empty() {
+        return primary_key_of(parent);
+    }
+
+    let id_of = |ident| foreign_key_column(parent, &fold(ident)).map(|column| column.id);
+    let ids = named.iter().map(id_of).collect::<SqlResult<Vec<_>>>()?;
+
+    check_has_key(parent, &ids)?;
+    Ok(ids)
+}
+
+/// A foreign key needs a key that keeps the referenced columns unique.
+fn check_has_key(parent: &Table, ids: &[catalog::ColumnId]) -> SqlResult<()> {
+    let covers = |index: &&Index| keeps_unique(index, ids);
+
+    // One key that is not deferrable is enough: the foreign key refers to that one.
+    let mut covering = parent.indexes.iter().filter(covers).peekable();
+    if covering.peek().is_some() && covering.all(|index| index.is_deferrable) {
+        return Err(deferrable_key(parent, "unique constraint"));
+    }
+
+    if parent.indexes.iter().find(covers).is_none() {
+        let what = "unique constraint matching given keys";
+        return Err(no_key(parent, sqlstate::INVALID_FOREIGN_KEY, what));
+    }
+    Ok(())
+}
+
+/// What a foreign key without a list of columns refers to.
+fn primary_key_of(parent: &Table) -> SqlResult<Vec<catalog::ColumnId>> {
+    let key = parent.indexes.iter().find(|index| index.is_primary);
+    let key = key.ok_or_else(|| no_key(parent, sqlstate::UNDEFINED_OBJECT, "primary key"))?;
+
+    // Rows may share a deferrable key until the end of a transaction, so no key can refer to
+    // it.
+    if key.is_deferrable {
+        return Err(deferrable_key(parent, "primary key"));
+    }
+    Ok(key.columns.iter().map(|c| c.column).collect())
+}
+
+fn no_key(parent: &Table, code: SqlState, what: &str) -> SqlError {
+    SqlError::new(code, format!("there is no {what} for referenced table \"{}\"", parent.name))
+}
+
+fn deferrable_key(parent: &Table, what: &str) -> SqlError {
+    let name = &parent.name;
+    let message = format!("cannot use a deferrable {what} for referenced table \"{name}\"");
+    SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+}
+
+/// Columns of a foreign key can be compared with those that they refer to.
+pub(crate) fn check_key_types(
+    name: &str,
+    own: &[Column],
+    parent: &Table,
+    referenced: &[catalog::ColumnId],
+) -> SqlResult<()> {
+    if own.len() != referenced.len() {
+        return Err(SqlError::new(
+            sqlstate::INVALID_FOREIGN_KEY,
+            "number of referencing and referenced columns for foreign key disagree",
+        ));
+    }
+
+    for (column, id) in own.iter().zip(referenced) {
+        let Some(other) = parent.column(*id) else { continue };
+        if !is_comparable(column.ty, other.ty) {
+            return Err(incompatible(name, column, other));
+        }
+    }
+    Ok(())
+}
+
+fn incompatible(name: &str, column: &Column, other: &Column) -> SqlError {
+    SqlError::new(
+        sqlstate::DATATYPE_MISMATCH,
+        format!("foreign key constraint \"{name}\" cannot be implemented"),
+    )
+    .with_detail(format!(
+        "Key columns \"{}\" and \"{}\" are of incompatible types: {} and {}.",
+        column.name,
+        other.name,
+        types::format_type(column.ty.oid, -1),
+        types::format_type(other.ty.oid, -1)
+    ))
+}
+
+/// Whether a column may refer to another one: equality compares the two types, or the referring type becomes
+/// the other by itself.
+fn is_comparable(own: SqlType, other: SqlType) -> bool {
+    use types::oid::{CIDR, DATE, FLOAT4, FLOAT8, INET, INT2, INT4, INT8};
+    use types::oid::{NAME, TEXT, TIMESTAMP, TIMESTAMPTZ, VARCHAR};
+
+    // Values of a domain are compared as those of its base type.
+    let (own, other) = (types::plain_type(own).oid, types::plain_type(other).oid);
+    let are_both = |family: &[Oid]| family.contains(&own) && family.contains(&other);
+    own == other
+        || are_both(&[INT2, INT4, INT8])
+        || are_both(&[FLOAT4, FLOAT8])
+        || are_both(&[DATE, TIMESTAMP, TIMESTAMPTZ])
+        || are_both(&[TEXT, VARCHAR, NAME])
+        || are_both(&[CIDR, INET])
+        // Arrays are compared with arrays of the same type alone.
+        || types::element_of(own).is_none()
+            && types::cast::context(own, other) == Some(CastContext::Implicit)
+}
+
+/// True for an index that keeps exactly these columns unique in all rows.
+fn keeps_unique(index: &Index, ids: &[catalog::ColumnId]) -> bool {
+    // The order of the columns does not matter.
+    index.promises_unique()
+        && index.is_valid()
+        && index.predicate.is_none()
+        && index.columns.len() == ids.len()
+        && ids.iter().all(|id| index.has_column(*id))
+}
+
+// Foreign keys of a table with rows: each row needs its parent row.
+
+impl Ddl<'_> {
+    /// Every row that is there has its parent row.
+    pub(crate) async fn validate_foreign_key(
+        &mut self,
+        table: &Arc<Table>,
+        key: &catalog::ForeignKey,
+    ) -> SqlResult<()> {
+        let view = self.view();
+        let Some(parent) = view.catalog.table(key.references).cloned() else { return Ok(()) };
+        if let Some(sql) = mixed_nulls(&view, table, key) {
+            let detail = "MATCH FULL does not allow mixing of null and nonnull key values.";
+            self.expect_no_rows(&sql, |_| violation(table, key).with_detail(detail)).await?;
+        }
+
+        let (schema, sql) = (self.schema_name(table), orphan_rows(&view, table, key, &parent));
+        self.expect_no_rows(&sql, |row| no_parent_row((table, schema), key, &parent, row)).await
+    }
+}
+
+/// The error for a row without its parent row. `row`: its key.
+fn no_parent_row(
+    (table, schema): (&Table, String),
+    key: &ForeignKey,
+    parent: &Table,
+    row: &[Datum],
+) -> SqlError {
+    // The detail of the error has the names without quotes.
+    let (columns, values) = (joined_names(table, &key.columns, ", "), shown_values(row));
+    let detail = format!("Key ({columns})=({values}) is not present in table \"{}\".", parent.name);
+    violation(table, key).with_detail(detail).with_table(schema, &table.name)
+}
+
+/// The error for a row that breaks a foreign key, without its detail.
+fn violation(table: &Table, key: &ForeignKey) -> SqlError {
+    let (table, key) = (&table.name, &key.name);
+    let message =
+        format!("insert or update on table \"{table}\" violates foreign key constraint \"{key}\"");
+    SqlError::new(sqlstate::FOREIGN_KEY_VIOLATION, message).with_constraint(key)
+}

@@ -1,0 +1,97 @@
+//! Constraints of a table: PRIMARY KEY, UNIQUE, CHECK, FOREIGN KEY, as parts of its descriptor.
+//!
+//! * `key`: PRIMARY KEY and UNIQUE.
+//! * `index_plan`: the index that stands for a constraint.
+//! * `check`: CHECK.
+//! * `foreign_key`: FOREIGN KEY.
+//! * `add`: ALTER TABLE … ADD CONSTRAINT, `change`: ALTER, VALIDATE and DROP CONSTRAINT.
+//! * `deferrable`: what the rows that are there have to satisfy.
+
+mod add;
+mod change;
+mod check;
+mod deferrable;
+mod foreign_key;
+mod index_plan;
+mod key;
+
+pub(super) use check::{never_inherited, sort_checks};
+pub(super) use foreign_key::check_key_types;
+pub(super) use index_plan::IndexPlan;
+pub(super) use index_plan::column_names;
+pub(super) use key::second_key;
+pub(super) use key::{
+    KEY_COLUMNS_MAX, include_columns, missing_key_column, named_in_key, too_many_columns,
+};
+
+use super::Ddl;
+use catalog::Table;
+use sqlparser::ast::{ConstraintCharacteristics, DeferrableInitial, TableConstraint};
+use std::collections::BTreeSet;
+use types::{SqlError, SqlResult, sqlstate};
+
+impl Ddl<'_> {
+    /// Adds constraints to a table that is not in use yet; checks no rows.
+    pub(super) async fn add_constraints(
+        &mut self,
+        table: &mut Table,
+        constraints: &[TableConstraint],
+        taken: &mut BTreeSet<String>,
+    ) -> SqlResult<()> {
+        // The primary key comes first: it is what foreign keys to the table itself refer to.
+        let (first, rest): (Vec<_>, Vec<_>) =
+            constraints.iter().partition(|c| matches!(c, TableConstraint::PrimaryKey(_)));
+        for constraint in first.into_iter().chain(rest) {
+            self.add_constraint(table, constraint, taken).await?;
+        }
+        Ok(())
+    }
+
+    /// Adds one constraint to the descriptor.
+    pub(super) async fn add_constraint(
+        &mut self,
+        table: &mut Table,
+        constraint: &TableConstraint,
+        taken: &mut BTreeSet<String>,
+    ) -> SqlResult<()> {
+        check_modes(constraint)?;
+        match constraint {
+            TableConstraint::PrimaryKey(key) => self.add_primary(table, key, taken).await,
+            TableConstraint::Unique(unique) => self.add_unique(table, unique, taken).await,
+            TableConstraint::Check(check) => self.add_check(table, check).await,
+            TableConstraint::ForeignKey(key) => self.add_foreign_key(table, key).await,
+            TableConstraint::Exclude(exclude) => self.add_exclusion(table, exclude, taken).await,
+            other => Err(SqlError::not_supported(format!("{other} is not supported"))),
+        }
+    }
+}
+
+/// DEFERRABLE and INITIALLY DEFERRED, which says the first one too.
+pub(super) fn modes(characteristics: Option<&ConstraintCharacteristics>) -> (bool, bool) {
+    let Some(said) = characteristics else { return (false, false) };
+    let is_deferred = matches!(said.initially, Some(DeferrableInitial::Deferred));
+    (said.deferrable.unwrap_or(is_deferred), is_deferred)
+}
+
+/// A constraint that is checked later has to be DEFERRABLE.
+fn check_modes(constraint: &TableConstraint) -> SqlResult<()> {
+    let characteristics = match constraint {
+        TableConstraint::PrimaryKey(key) => key.characteristics.as_ref(),
+        TableConstraint::Unique(key) => key.characteristics.as_ref(),
+        TableConstraint::ForeignKey(key) => key.characteristics.as_ref(),
+        TableConstraint::Exclude(key) => key.characteristics.as_ref(),
+        _ => None,
+    };
+
+    match characteristics {
+        Some(ConstraintCharacteristics {
+            deferrable: Some(false),
+            initially: Some(DeferrableInitial::Deferred),
+            ..
+        }) => {
+            let message = "constraint declared INITIALLY DEFERRED must be DEFERRABLE";
+            Err(SqlError::new(sqlstate::SYNTAX_ERROR, message))
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,222 @@
+//! CREATE TABLE AS and SELECT INTO.
+
+use super::Ddl;
+use super::table::table_options;
+use super::type_kinds::column_type_for;
+use base::layout::PRIMARY_INDEX;
+use catalog::layout::IndexEntry;
+use catalog::{Column, Descriptor, Index, RowWriter, Table};
+use executor::{RowExpr, TableUse};
+use sql::common::names::fold;
+use sql::execute::internal;
+use sql::load::Load;
+use sql::prepare::executed::executed;
+use sql::prepare::planning::{CachedPlan, plan_single};
+use sql::resolve::statement_context::statement_view;
+use sqlparser::ast::{CreateTable, Expr, Ident, ObjectName, Query, SelectInto, SetExpr, Statement};
+use std::ops::Range;
+use std::sync::Arc;
+use types::{Datum, SqlError, SqlResult, sqlstate};
+
+/// Most row ids that are reserved beyond the rows at hand.
+const IDS_MAX: u64 = 100_000;
+
+impl Ddl<'_> {
+    pub(super) async fn create_table_as(&mut self, create: &CreateTable) -> SqlResult<String> {
+        let Some(query) = &create.query else {
+            return Err(SqlError::internal("CREATE TABLE AS without a query"));
+        };
+
+        // `CREATE TABLE t AS EXECUTE q (1)` takes the query of a prepared statement.
+        let executed = match grammar::node::executed(query) {
+            Some((name, arguments)) => Some(self.prepared_query(name, &arguments)?),
+            None => None,
+        };
+        let query = executed.as_ref().unwrap_or(query);
+        let (schema, name) = self.schema_for(&create.name, create.temporary).await?;
+        if self.exists_already(schema.oid, &name, create.if_not_exists)? {
+            return Ok("CREATE TABLE AS".to_owned());
+        }
+
+        // `CREATE TABLE t (a, b) AS …` gives the columns of the query other names.
+        let names: Vec<&Ident> = create.columns.iter().map(|column| &column.name).collect();
+        let mut empty = self.empty_table(schema.oid, name, create.temporary).await?;
+        empty.is_unlogged = create.unlogged;
+        empty.options = table_options(&create.table_options)?;
+        empty.on_commit = self.on_commit(create)?;
+
+        let with_data = create.with_data.as_ref().is_none_or(|with| with.data);
+        let count = self.fill_from_query(empty, query, &names, with_data).await?;
+        // EXECUTE runs a query, if only to skip its rows.
+        Ok(match with_data || executed.is_some() {
+            true => format!("SELECT {count}"),
+            false => "CREATE TABLE AS".to_owned(),
+        })
+    }
+
+    /// The query of a prepared statement with the arguments of EXECUTE in it.
+    fn prepared_query(&mut self, name: &Ident, arguments: &[&Expr]) -> SqlResult<Box<Query>> {
+        let view = Arc::new(statement_view(self.shared, Some(self.tx)));
+        match executed(&view, name, arguments)? {
+            Statement::Query(query) => Ok(query),
+            _ => {
+                let message = "prepared statement is not a SELECT";
+                Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
+            }
+        }
+    }
+
+    pub(super) async fn select_into(&mut self, query: &Query) -> SqlResult<String> {
+        let mut query = query.clone();
+        let Some(into) = take_into(&mut query.body) else {
+            return Err(SqlError::internal("SELECT INTO without INTO"));
+        };
+        let (schema, name) = self.schema_for(&into_name(&into)?, into.temporary).await?;
+        self.exists_already(schema.oid, &name, false)?;
+        let empty = self.empty_table(schema.oid, name, into.temporary).await?;
+        let count = self.fill_from_query(empty, &query, &[], true).await?;
+        Ok(format!("SELECT {count}"))
+    }
+
+    async fn fill_from_query(
+        &mut self,
+        mut table: Table,
+        query: &Query,
+        names: &[&Ident],
+        with_data: bool,
+    ) -> SqlResult<u64> {
+        let statement = Statement::Query(Box::new(query.clone()));
+        let settings = self.shared.settings();
+        let view = Arc::new(statement_view(self.shared, Some(self.tx)));
+        let planned = plan_single(&view, &statement, self.sql, &[], &settings)?;
+        let fields = planned.fields.clone().unwrap_or_else(|| Arc::new([]));
+        if names.len() > fields.len() {
+            return Err(SqlError::new(
+                sqlstate::SYNTAX_ERROR,
+                "too many column names were specified",
+            ));
+        }
+
+        let context = binder::BindContext::new(self.sql, &*view, &settings);
+        let bound = binder::bind_definition(&statement, &context).ok();
+        let collations = bound.iter().flat_map(|bound| {
+            bound.output.iter().map(|(id, _)| bound.columns[id.0 as usize].collation)
+        });
+        let collations: Vec<_> = collations.collect();
+
+        for (at, field) in fields.iter().enumerate() {
+            let name = names.get(at).map_or_else(|| field.name.clone(), |ident| fold(ident));
+            let ty = column_type_for(field.ty);
+            let column = self.with_collation(
+                Column::new(0, 0, &name, ty),
+                collations.get(at).copied().flatten(),
+            )?;
+            self.place_column(&mut table, column)?;
+        }
+
+        // No key can be declared here, so the rows are stored by a hidden number.
+        table.add_row_id();
+        let table = Arc::new(table);
+        self.create(Descriptor::Table(table.clone())).await?;
+        if with_data { self.copy_rows(&table, Arc::new(planned)).await } else { Ok(0) }
+    }
+
+    /// Writes the rows of a query into a new table, with its indexes.
+    pub(super) async fn copy_rows(
+        &mut self,
+        table: &Arc<Table>,
+        planned: Arc<CachedPlan>,
+    ) -> SqlResult<u64> {
+        // REFRESH fills the indexes of a materialized view together with its rows.
+        let indexes: Vec<Index> = table.secondary_indexes().cloned().collect();
+        let mut partial = self.partial_indexes(table)?;
+        let mut computed = self.computed_values(table)?;
+        let mut writer = RowWriter::new(table);
+        let mut load = Load::new(self.shared, self.fill_mode());
+        let mut run = planned.start(Arc::new([]), self.shared.settings())?;
+        let published_in = replication::publication::published_in(&self.view().catalog, table);
+
+        let mut count = 0;
+        let mut ids = 0..0;
+        while let Some(rows) = internal::next_rows(self.shared, self.tx, &mut run).await? {
+            // Each request costs a write, so it reserves row ids for as many further rows as there were.
+            let wanted = rows.len() as u64;
+            if ids.end - ids.start < wanted as i64 {
+                ids = self.reserve_ids(table, wanted + u64::min(count, IDS_MAX)).await?;
+            }
+            for (mut row, id) in rows.into_iter().zip(ids.by_ref()) {
+                // Behind the columns of the query come the row id and the values of indexed
+                // expressions.
+                row.push(Datum::Int8(id));
+                row.resize(table.columns.len(), Datum::Null);
+                for (position, value) in &mut computed {
+                    let value = value.value(&row, &mut *self.tx).await;
+                    row[*position] = value.map_err(|error| self.failed(error))?;
+                }
+
+                // The row id is the key, which no other row has.
+                let (key, value) = writer.row(&row)?;
+                self.tx.log_insertion(table.oid, published_in, &value);
+                load.put(PRIMARY_INDEX, IndexEntry { key, value, is_unique: false });
+                for index in &indexes {
+                    if self.belongs(partial.as_mut(), index, &row).await? {
+                        writer.entries(index, &row, |entry| load.put(index.id, entry))?;
+                    }
+                }
+                count += 1;
+            }
+            self.send(&mut load, table, None).await?;
+            self.tx.txn.spill_log().await.map_err(|error| self.kv(error))?;
+        }
+
+        // The store says only now whether a unique key was there already.
+        self.finish(load, table, None).await?;
+        self.shared.count_use(TableUse::Written {
+            table: table.oid,
+            inserted: count,
+            updated: 0,
+            deleted: 0,
+        });
+        Ok(count)
+    }
+
+    /// Row ids that no other row of the table gets.
+    async fn reserve_ids(&self, table: &Table, count: u64) -> SqlResult<Range<i64>> {
+        let engine = &self.shared.engine;
+        let first = engine.counters().row_ids(engine.client(), table.storage_id, count).await;
+        let first = first.map_err(|e| self.kv(e))?;
+        Ok(first..first + count as i64)
+    }
+
+    /// The expressions with an index, by the positions of their columns.
+    fn computed_values(&mut self, table: &Table) -> SqlResult<Vec<(usize, RowExpr)>> {
+        let mut out = Vec::new();
+        for (position, column) in table.columns.iter().enumerate() {
+            if column.is_hidden && column.generated.is_some() && !table.is_given_up(column) {
+                out.push((position, self.view().computed_expression(table, column)?));
+            }
+        }
+        Ok(out)
+    }
+}
+
+/// The table that INTO names.
+fn into_name(into: &SelectInto) -> SqlResult<ObjectName> {
+    match into.targets.as_slice() {
+        [Expr::Identifier(ident)] => Ok(ObjectName::from(vec![ident.clone()])),
+        [Expr::CompoundIdentifier(idents)] => Ok(ObjectName::from(idents.clone())),
+        _ => Err(SqlError::not_supported("INTO of anything but one table is not supported")),
+    }
+}
+
+/// Takes INTO out of the first SELECT of a query: `SELECT a INTO t … UNION SELECT …`.
+fn take_into(mut body: &mut SetExpr) -> Option<SelectInto> {
+    loop {
+        body = match body {
+            SetExpr::Select(select) => return select.into.take(),
+            SetExpr::SetOperation { left, .. } => left,
+            SetExpr::Query(inner) => &mut inner.body,
+            _ => return None,
+        };
+    }
+}

@@ -1,0 +1,242 @@
+//! DROP: objects and what depends on them.
+
+use super::messages::{not_of_kind, system_catalog, with_article};
+use super::related::owned_sequences;
+use super::schema::check_schema_exists;
+use super::{Ddl, is_missing, object_word};
+use base::layout::PRIMARY_INDEX;
+use catalog::{ColumnId, Oid, Relation, TableKind};
+use grammar::node::is_concurrent_drop;
+use sql::common::missing::no_object;
+use sql::common::names::{parts, simple};
+use sql::depend::{Address, RELATION};
+use sqlparser::ast::{ObjectName, ObjectType, Statement};
+use types::{SqlError, SqlResult, sqlstate};
+
+impl Ddl<'_> {
+    pub(super) async fn drop_statement(&mut self, statement: &Statement) -> SqlResult<String> {
+        let Statement::Drop { object_type, if_exists, names, cascade, .. } = statement else {
+            return Err(SqlError::internal("not DROP"));
+        };
+        let word = object_word(*object_type);
+        match object_type {
+            ObjectType::Schema => self.drop_schemas(names, *if_exists, *cascade).await?,
+            ObjectType::Database => self.drop_database(names, *if_exists, false).await?,
+            ObjectType::Table
+            | ObjectType::View
+            | ObjectType::MaterializedView
+            | ObjectType::Index
+            | ObjectType::Sequence => {
+                let is_concurrent = is_concurrent_drop(statement);
+                if is_concurrent {
+                    self.check_concurrent_drop(names, *cascade)?;
+                }
+                let found = self.find_all_to_drop(*object_type, names, *if_exists)?;
+                match &found[..] {
+                    [Relation::Index(table, index)]
+                        if is_concurrent && self.can_work_concurrently(table) =>
+                    {
+                        Box::pin(self.drop_concurrently(table.oid, *index)).await?;
+                    }
+                    _ => self.drop_relations(&found, *cascade).await?,
+                }
+            }
+            ObjectType::Type => self.drop_types(names, *if_exists, *cascade, false).await?,
+            _ => {
+                // There are no objects of other kinds.
+                let name = names.first().map(ToString::to_string).unwrap_or_default();
+                return Err(no_object(word, &name));
+            }
+        }
+
+        Ok(format!("DROP {}", word.to_uppercase()))
+    }
+
+    /// PostgreSQL waits for the users of one index at a time.
+    fn check_concurrent_drop(&mut self, names: &[ObjectName], cascade: bool) -> SqlResult<()> {
+        let refused = |what: &str| {
+            let message = format!("DROP INDEX CONCURRENTLY does not support {what}");
+            Err(SqlError::not_supported(message))
+        };
+        if names.len() > 1 {
+            return refused("dropping multiple objects");
+        }
+        if cascade {
+            return refused("CASCADE");
+        }
+        for name in names {
+            // No other session uses a temporary table, so that there is nothing to wait for.
+            if let Ok(Relation::Index(table, index)) = self.find(name)
+                && table.is_partitioned()
+                && table.kind != TableKind::Temporary
+            {
+                let name = table.index_by_oid(index).map_or("", |index| &index.name);
+                let message = format!("cannot drop partitioned index \"{name}\" concurrently");
+                return Err(SqlError::not_supported(message));
+            }
+        }
+        Ok(())
+    }
+
+    fn find_all_to_drop(
+        &mut self,
+        kind: ObjectType,
+        names: &[ObjectName],
+        if_exists: bool,
+    ) -> SqlResult<Vec<Relation>> {
+        let mut found = Vec::new();
+        for name in names {
+            if let Some(relation) = self.find_to_drop(kind, name, if_exists)? {
+                self.view().need_owner_to_drop(relation.oid())?;
+
+                // The index of a partition may belong to one of the whole table, and goes only with that.
+                if let Relation::Index(_, index) = &relation {
+                    self.check_not_attached(*index)?;
+                }
+                found.push(relation);
+            }
+        }
+        Ok(found)
+    }
+
+    async fn drop_relations(&mut self, found: &[Relation], cascade: bool) -> SqlResult<()> {
+        // Rows that others write from now on belong into a table that may take the place of a dropped one.
+        for relation in found {
+            if let Relation::Table(table) = relation {
+                self.keep_writers_out_below(table, catalog::TableLock::Definition).await?;
+            }
+        }
+
+        // All go at once, since they may depend on each other.
+        let named: Vec<Address> =
+            found.iter().map(|relation| Address::new(RELATION, relation.oid())).collect();
+        self.drop_with_dependents(&named, cascade).await
+    }
+
+    /// Sequences of SERIAL and IDENTITY go with their column or table.
+    pub(super) async fn drop_owned_sequences(
+        &mut self,
+        table: Oid,
+        column: Option<ColumnId>,
+    ) -> SqlResult<()> {
+        let view = self.view();
+        let mut owned = owned_sequences(&view.catalog, table);
+        if let Some(column) = column {
+            owned.retain(|sequence| sequence.owned_by.is_some_and(|owner| owner.column == column));
+        }
+
+        for sequence in owned {
+            let old = self.lock(sequence.oid).await?;
+            self.remove(&old);
+        }
+        Ok(())
+    }
+
+    /// Drops an index that nothing else needs; the primary key takes the rows to new storage.
+    pub(super) async fn remove_index(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+        // Sessions that still know the index would go on to write entries, which would stay behind.
+        self.fence(table).await?;
+        let old = self.lock_table(table).await?;
+        let Some(index) = old.index_by_oid(index) else { return Ok(()) };
+        let mut new = (*old).clone();
+        new.indexes.retain(|other| other.oid != index.oid);
+
+        // An index of such a method has no entries that could be left behind.
+        if !index.is_stored() {
+            return self.replace_table(&old, new).await.map(|_| ());
+        }
+        if index.id != PRIMARY_INDEX {
+            self.abandon(&old, Some(index.id));
+            self.replace_table(&old, new).await?;
+
+            // The partitions lose their part of the index, too.
+            return self.follow(old, &[]).await;
+        }
+
+        // The key stays what it is; only its declaration goes. Uniqueness is enforced no more, so
+        // the rows need a key that cannot clash.
+        new.add_row_id();
+        self.move_storage(&mut new).await?;
+        let new = self.replace_table(&old, new).await?;
+        self.rewrite(&old, &new, &mut super::alter_column::FreshRowIds).await?;
+        self.follow(old, &[]).await
+    }
+}
+
+/// The name in a DROP of something that has no schema.
+pub(super) fn plain_name(name: &ObjectName) -> String {
+    let mut names = parts(name);
+    match names.len() {
+        1 => names.remove(0),
+        _ => simple(name),
+    }
+}
+
+// The relations that DROP names.
+
+impl Ddl<'_> {
+    fn find_to_drop(
+        &mut self,
+        kind: ObjectType,
+        name: &ObjectName,
+        if_exists: bool,
+    ) -> SqlResult<Option<Relation>> {
+        let word = object_word(kind);
+        let (schema, relation) = self.qualified(name)?;
+
+        let found = match self.find(name) {
+            Ok(found) => found,
+            Err(error) if if_exists && is_missing(&error) => {
+                self.skip_missing(word, schema.as_deref(), &relation);
+                return Ok(None);
+            }
+            // PostgreSQL has a code of its own for missing tables, but none for missing indexes.
+            Err(error) if error.code == sqlstate::UNDEFINED_TABLE => {
+                let code = match kind {
+                    ObjectType::Index => sqlstate::UNDEFINED_OBJECT,
+                    _ => sqlstate::UNDEFINED_TABLE,
+                };
+                let message = format!("{word} \"{relation}\" does not exist");
+                return Err(SqlError::new(code, message));
+            }
+            Err(error) => return Err(error),
+        };
+
+        // DROP TABLE must not drop a view by mistake, so the kind of the relation has to be right.
+        let actual = kind_of(&found)?;
+        match actual == kind {
+            true => Ok(Some(found)),
+            false => Err(wrong_kind(&relation, kind, actual)),
+        }
+    }
+
+    /// The notice of DROP … IF EXISTS for a relation that is missing.
+    fn skip_missing(&mut self, word: &str, schema: Option<&str>, relation: &str) {
+        // PostgreSQL names the schema in the notice if that is what is missing.
+        match check_schema_exists(&self.view(), schema) {
+            Err(missing) => self.skip(&missing.message),
+            Ok(()) => self.skip(&format!("{word} \"{relation}\" does not exist")),
+        }
+    }
+}
+
+/// What a relation is for DROP. System catalogs are refused.
+fn kind_of(found: &Relation) -> SqlResult<ObjectType> {
+    Ok(match found {
+        Relation::Table(table) if table.kind == TableKind::Virtual => {
+            return Err(system_catalog(&table.name));
+        }
+        Relation::Table(table) if table.materialized.is_some() => ObjectType::MaterializedView,
+        Relation::Table(_) => ObjectType::Table,
+        Relation::View(_) => ObjectType::View,
+        Relation::Sequence(_) => ObjectType::Sequence,
+        Relation::Index(..) => ObjectType::Index,
+    })
+}
+
+/// The error for a relation of another kind than the statement says.
+fn wrong_kind(relation: &str, kind: ObjectType, actual: ObjectType) -> SqlError {
+    let actual = object_word(actual);
+    let hint = format!("Use DROP {} to remove {}.", actual.to_uppercase(), with_article(actual));
+    not_of_kind(relation, &with_article(object_word(kind))).with_hint(hint)
+}

@@ -1,0 +1,208 @@
+//! EXCLUDE constraints.
+
+use super::Ddl;
+use super::alter::shown_values;
+use super::constraints::{IndexPlan, column_names, include_columns, modes, named_in_key};
+use super::index::method_lacks;
+use super::table_facts::joined_names;
+use binder::Stored;
+use catalog::{ColumnId, Index, IndexMethod, Table};
+use sql::common::names::fold;
+use sql::execute::violations::conflicting_rows;
+use sql::resolve::operator_class::named_method;
+use sql::transaction::exclusion;
+use sqlparser::ast::{ExcludeConstraint, ExcludeConstraintOperator, Expr, IndexColumn};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
+
+/// Operators that hold for a pair of values in both orders.
+const COMMUTATIVE: [&str; 5] = ["=", "<>", "&&", "-|-", "~="];
+
+impl Ddl<'_> {
+    /// Adds the constraint to the descriptor; checks no rows.
+    pub(super) async fn add_exclusion(
+        &mut self,
+        table: &mut Table,
+        constraint: &ExcludeConstraint,
+        taken: &mut BTreeSet<String>,
+    ) -> SqlResult<()> {
+        if table.is_partitioned() {
+            let message = "exclusion constraints are not supported on partitioned tables";
+            return Err(SqlError::not_supported(message));
+        }
+        let method = exclusion_method(constraint)?;
+
+        let keys = exclusion_keys(table, constraint)?;
+
+        let (columns, classes) = self.index_columns(table, &keys, method)?;
+        let exclusion = self.exclusion_operators(table, constraint, &columns, method)?;
+
+        // `EXCLUDE … WHERE (is_active)`: other rows conflict with none.
+        let predicate = self.stored_predicate(table, constraint.where_clause.as_deref())?;
+
+        // Without a name, the constraint is called after its columns: `t_during_excl`.
+        let include = include_columns(table, &constraint.include)?;
+        let names = column_names(table, &columns, &include);
+        let (is_deferrable, initially_deferred) = modes(constraint.characteristics.as_ref());
+        let plan = IndexPlan {
+            name: self.index_name(table, constraint.name.as_ref(), &names, "excl", taken)?,
+            columns,
+            include,
+            is_constraint: true,
+            predicate,
+            method,
+            classes,
+            is_deferrable,
+            initially_deferred,
+            exclusion,
+            ..IndexPlan::default()
+        };
+        self.add_index(table, plan).await.map(|_| ())
+    }
+
+    /// `EXCLUDE USING gist (room WITH =, during WITH &&)` has an operator for each column.
+    fn exclusion_operators(
+        &mut self,
+        table: &Table,
+        constraint: &ExcludeConstraint,
+        columns: &[catalog::IndexColumn],
+        method: IndexMethod,
+    ) -> SqlResult<Vec<String>> {
+        let mut exclusion = Vec::with_capacity(columns.len());
+        for (element, column) in constraint.elements.iter().zip(columns) {
+            let ty = table.column(column.column).map_or(SqlType::TEXT, |column| column.ty);
+            let operator = symbol(&element.operator);
+            self.check_operator(table, method, (&element.column.column.expr, ty), operator)?;
+            exclusion.push(operator.to_owned());
+        }
+        Ok(exclusion)
+    }
+
+    /// The operator is there for the type, and an index of this method could answer it.
+    fn check_operator(
+        &mut self,
+        table: &Table,
+        method: IndexMethod,
+        (element, ty): (&Expr, SqlType),
+        operator: &str,
+    ) -> SqlResult<()> {
+        let shown = types::format_type(ty.oid, -1);
+        // The operator is looked up as in an expression that compares the element with itself.
+        let named = exclusion::operator(&self.view(), operator, ty.oid);
+        let pair = grammar::parse_expression(&format!("({element}) {named} ({element})"))?;
+        self.check_expression(&pair, Some(table), Stored::Check, SqlType::BOOL)?;
+
+        let shown = format!("{operator}({shown},{shown})");
+        if !COMMUTATIVE.contains(&operator) {
+            return Err(not_commutative(&shown));
+        }
+
+        // These methods can search for equal keys only.
+        if matches!(method, IndexMethod::Btree | IndexMethod::Hash) && operator != "=" {
+            return Err(not_in_family(&shown, &operator_family(ty.oid)));
+        }
+        Ok(())
+    }
+}
+
+fn exclusion_keys(table: &Table, constraint: &ExcludeConstraint) -> SqlResult<Vec<IndexColumn>> {
+    let keys: Vec<IndexColumn> =
+        constraint.elements.iter().map(|element| element.column.clone()).collect();
+    // PostgreSQL's error for a missing column is that of keys here, not that of expressions.
+    for key in &keys {
+        if let Expr::Identifier(name) = &key.column.expr {
+            named_in_key(table, name)?;
+        }
+    }
+    Ok(keys)
+}
+
+/// The access method of the constraint's index.
+fn exclusion_method(constraint: &ExcludeConstraint) -> SqlResult<IndexMethod> {
+    let method = match &constraint.index_method {
+        Some(name) => named_method(&fold(name))?,
+        None => IndexMethod::Btree,
+    };
+
+    // Indexes of these methods cannot look for single rows.
+    if !method.is_stored() && !method.is_tree() {
+        return Err(method_lacks(method, "exclusion constraints"));
+    }
+    Ok(method)
+}
+
+/// The operator without its schema: the type of the column finds it again.
+fn symbol(operator: &ExcludeConstraintOperator) -> &str {
+    match operator {
+        ExcludeConstraintOperator::Token(token) => token,
+        ExcludeConstraintOperator::PGOperator(parts) => parts.last().map_or("", String::as_str),
+    }
+}
+
+/// The operator family that compares values of a type.
+fn operator_family(ty: Oid) -> String {
+    match ty {
+        oid::INT2 | oid::INT4 | oid::INT8 => "integer_ops".to_owned(),
+        oid::FLOAT4 | oid::FLOAT8 => "float_ops".to_owned(),
+        oid::DATE | oid::TIMESTAMP | oid::TIMESTAMPTZ => "datetime_ops".to_owned(),
+        _ => format!("{}_ops", types::sql_name(ty)),
+    }
+}
+
+fn not_commutative(operator: &str) -> SqlError {
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, format!("operator {operator} is not commutative"))
+        .with_detail("Only commutative operators can be used in exclusion constraints.")
+}
+
+fn not_in_family(operator: &str, family: &str) -> SqlError {
+    let message = format!("operator {operator} is not a member of operator family \"{family}\"");
+    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message).with_detail(
+        "The exclusion operator must be related to the index operator class for the constraint.",
+    )
+}
+
+// EXCLUDE constraints of a table with rows: no two of these may conflict.
+
+impl Ddl<'_> {
+    /// ALTER TABLE … ADD EXCLUDE: the index, then the rows that are there.
+    pub(super) async fn exclude_rows(&mut self, old: &Arc<Table>, table: Table) -> SqlResult<()> {
+        let Some(index) = table.indexes.last().cloned() else { return Ok(()) };
+
+        // An index on an expression adds a hidden column, which every row needs before the index is
+        // built.
+        if table.columns.len() > old.columns.len() {
+            self.compute_columns(old, table).await?;
+        } else {
+            let new = self.replace_table(old, table).await?;
+            self.build_index(&new, index.id).await?;
+        }
+
+        // The query below needs the columns that the table has since the change.
+        let table = self.lock_table(old.oid).await?;
+        self.forbid_conflicts(&table, &index).await
+    }
+
+    /// Fails if the constraint forbids a pair of the rows.
+    pub(super) async fn forbid_conflicts(&mut self, table: &Table, index: &Index) -> SqlResult<()> {
+        let sql = conflicting_rows(&self.view(), table, index)? + " LIMIT 1";
+        self.expect_no_rows(&sql, |row| rows_in_conflict(table, index, row)).await
+    }
+}
+
+/// The error for two rows of which the constraint excludes one. `row`: the key of each.
+fn rows_in_conflict(table: &Table, index: &Index, row: &[Datum]) -> SqlError {
+    let columns: Vec<ColumnId> = index.columns.iter().map(|key| key.column).collect();
+    let columns = joined_names(table, &columns, ", ");
+
+    // The query returns the values of one row, then those of the other.
+    let (one, other) = row.split_at(row.len() / 2);
+    let message = format!("could not create exclusion constraint \"{}\"", index.name);
+    SqlError::new(sqlstate::EXCLUSION_VIOLATION, message)
+        .with_detail(format!(
+            "Key ({columns})=({}) conflicts with key ({columns})=({}).",
+            shown_values(one),
+            shown_values(other)
+        ))
+        .with_constraint(&index.name)
+}

@@ -1,0 +1,282 @@
+//! CREATE, ALTER and DROP EXTENSION. What an extension makes is a script in SQL; its functions call code of the crate
+//! `functions`.
+
+use super::Ddl;
+use catalog::acl::right;
+use catalog::{
+    CodedBody, Dependency, DependencyKind, Descriptor, Extension, Header, NameKind, Oid, TypeBody,
+};
+use grammar::utility::ExtensionChange;
+use grammar::{Parsed, ParsedStatement, Utility};
+use sql::access::refused;
+use sql::common::missing::no_object;
+use sql::common::names::fold;
+use sql::depend::{Address, EXTENSION};
+use sql::extensions::{AVAILABLE, Available, PLPGSQL, available_named};
+use sql::state::errors::name_taken;
+use sqlparser::ast::{
+    CreateExtension, DropExtension, Ident, ObjectName, ReferentialAction, Statement,
+};
+use std::sync::Arc;
+use types::{SqlError, SqlResult, sqlstate};
+
+/// There is one release of each extension, so no other version can be had.
+fn check_release(available: &Available, create: &CreateExtension) -> SqlResult<()> {
+    let name = available.name;
+    if let Some(version) = &create.version
+        && version.value != available.release
+    {
+        let message = format!(
+            "extension \"{name}\" has no installation script nor update path for version \
+             \"{}\"",
+            version.value
+        );
+        return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+    }
+    Ok(())
+}
+
+impl Ddl<'_> {
+    /// The extension of this name in the session's database.
+    pub(super) fn installed_extension(&mut self, name: &str) -> Option<Arc<Extension>> {
+        self.view().catalog.extension(self.shared.database, name).cloned()
+    }
+
+    pub(super) async fn create_extension(&mut self, create: &CreateExtension) -> SqlResult<()> {
+        let name = fold(&create.name);
+        let database = self.shared.database;
+        if name == PLPGSQL.name || self.installed_extension(&name).is_some() {
+            let taken = name_taken(NameKind::Extension, &name);
+            return self.skip_if_not_exists(taken, create.if_not_exists);
+        }
+
+        let available = available_named(&name).ok_or_else(|| not_available(&name))?;
+        check_release(available, create)?;
+
+        let view = self.view();
+
+        // PostgreSQL trusts all of these extensions, so the right to create in the database is
+        // enough.
+        view.need_of(database, right::CREATE)
+            .map_err(|_| refused(format!("permission denied to create extension \"{name}\"")))?;
+
+        if matches!(available.name, "vector" | "cube" | "bloom") {
+            self.need_upgrade("type or index of this extension")?;
+        }
+        let required = if name == "earthdistance" {
+            Some(self.required_extension("cube", create).await?)
+        } else {
+            None
+        };
+
+        // All objects of the extension are made in this schema.
+        let schema = self.schema_to_fill(create.schema.as_ref().map(fold).as_deref())?;
+
+        if required.is_some_and(|other| other != schema.oid && !self.view().path.contains(&other)) {
+            return Err(SqlError::not_supported(format!(
+                "extension \"{name}\" needs the schema of \"cube\" in the search path"
+            )));
+        }
+
+        let extension = Extension {
+            header: Header::new(self.new_oid().await?, schema.oid, name.clone())
+                .with_comment(available.comment),
+            database,
+            release: available.release.to_owned(),
+            ..Extension::default()
+        };
+        let oid = extension.oid;
+        self.create(extension.into()).await?;
+        self.run_script(available.script, &schema.name, oid).await
+    }
+
+    /// The schema of an extension that another one needs. CASCADE installs it.
+    async fn required_extension(&mut self, name: &str, create: &CreateExtension) -> SqlResult<Oid> {
+        if self.installed_extension(name).is_none() && create.cascade {
+            self.notice(
+                sqlstate::SUCCESSFUL_COMPLETION,
+                format!("installing required extension \"{name}\""),
+            );
+            Box::pin(self.create_extension(&CreateExtension {
+                name: Ident::new(name),
+                version: None,
+                ..create.clone()
+            }))
+            .await?;
+        }
+
+        self.installed_extension(name).map(|found| found.schema).ok_or_else(|| {
+            SqlError::new(
+                sqlstate::UNDEFINED_OBJECT,
+                format!("required extension \"{name}\" is not installed"),
+            )
+            .with_hint("Use CREATE EXTENSION ... CASCADE to install required extensions too.")
+        })
+    }
+
+    /// Makes the objects of an extension in a schema.
+    async fn run_script(&mut self, script: &str, schema: &str, extension: Oid) -> SqlResult<()> {
+        let shared = self.shared;
+        let mut inner = Ddl::new(shared, self.tx, script);
+
+        // Names without a schema in the script go to the schema of the extension.
+        inner.first_schema = Some(schema.to_owned());
+        inner.extension = Some(extension);
+        // The view that is there does not begin with the schema yet.
+        inner.view_version = u64::MAX;
+
+        for parsed in grammar::parse(script)? {
+            match parsed {
+                Parsed::Utility(Utility::CreateFunction(create), _) => {
+                    inner.create_function(&create).await?;
+                }
+                Parsed::Statement(ParsedStatement {
+                    ast: Statement::CreateOperator(create),
+                    ..
+                }) => {
+                    inner.create_operator(&create).await?;
+                }
+                Parsed::Utility(Utility::CreateCast { types, method, applies }, _) => {
+                    inner.create_cast(&types, &method, applies).await?;
+                }
+                Parsed::Statement(ParsedStatement {
+                    ast: Statement::CreateType { name, representation },
+                    ..
+                }) => match representation {
+                    // `CREATE TYPE hstore` without a form: the code of the type is a part of this program.
+                    None => inner.create_coded_type(&name).await?,
+                    shape => inner.create_type(&name, shape.as_ref()).await?,
+                },
+                Parsed::Statement(other) => _ = Box::pin(inner.statement(&other.ast)).await?,
+                Parsed::Utility(other, _) => Box::pin(inner.utility(&other)).await?,
+            }
+        }
+        Ok(())
+    }
+
+    /// A base type whose code is there under its name.
+    async fn create_coded_type(&mut self, name: &ObjectName) -> SqlResult<()> {
+        let (schema, name) = self.schema_for(name, false).await?;
+        let Some(code) = types::extension_code(&name) else {
+            return Err(SqlError::internal(format!("no code for type {name}")));
+        };
+        let body = TypeBody::Coded(CodedBody { code, ..CodedBody::default() });
+        self.new_type(schema.oid, &name, body).await.map(|_| ())
+    }
+
+    /// Makes a new object a part of the extension that is being made.
+    pub(super) fn add_to_extension(&self, descriptor: &mut Descriptor) {
+        let Some(extension) = self.extension else { return };
+        let dependency = Dependency::on(EXTENSION, extension);
+        let kind = DependencyKind::Extension;
+        descriptor.header_mut().dependencies.push(Dependency { kind, ..dependency });
+    }
+
+    pub(super) async fn drop_extensions(&mut self, drop: &DropExtension) -> SqlResult<()> {
+        let mut named = Vec::new();
+        for name in drop.names.iter().map(fold) {
+            // This language is a part of the server, so each database has it.
+            if name == PLPGSQL.name {
+                let message = "cannot drop extension plpgsql because other objects depend on it";
+                return Err(SqlError::new(sqlstate::DEPENDENT_OBJECTS_STILL_EXIST, message));
+            }
+            match self.installed_extension(&name) {
+                Some(found) => {
+                    self.view().need_owner(found.oid)?;
+                    named.push(Address::new(EXTENSION, found.oid));
+                }
+                None => self.skip_if_exists(no_object("extension", &name), drop.if_exists)?,
+            }
+        }
+
+        let cascade = matches!(drop.cascade_or_restrict, Some(ReferentialAction::Cascade));
+        self.drop_with_dependents(&named, cascade).await
+    }
+}
+
+fn not_available(name: &str) -> SqlError {
+    let names: Vec<&str> = AVAILABLE.iter().map(|available| available.name).collect();
+    SqlError::not_supported(format!("extension \"{name}\" is not available"))
+        .with_hint(format!("These extensions are there: {}.", names.join(", ")))
+}
+
+// ALTER EXTENSION.
+
+impl Ddl<'_> {
+    pub(super) async fn alter_extension(
+        &mut self,
+        name: &Ident,
+        change: &ExtensionChange,
+    ) -> SqlResult<()> {
+        let name = fold(name);
+        let found = self.installed_extension(&name);
+        if let Some(found) = &found {
+            self.view().need_owner(found.oid)?;
+        }
+
+        match (change, &found) {
+            (ExtensionChange::Update(release), Some(found)) => {
+                self.update_extension(&name, &found.release, release.as_deref())
+            }
+            (ExtensionChange::SetSchema(schema), Some(found)) => {
+                self.move_extension(found, &fold(schema)).await
+            }
+            // This one is a part of the server.
+            (ExtensionChange::Update(release), None) if name == PLPGSQL.name => {
+                self.update_extension(&name, PLPGSQL.release, release.as_deref())
+            }
+            (ExtensionChange::SetSchema(_), None) if name == PLPGSQL.name => {
+                let message = format!("extension \"{name}\" does not support SET SCHEMA");
+                Err(SqlError::not_supported(message))
+            }
+            (_, None) => Err(no_object("extension", &name)),
+        }
+    }
+
+    /// There is one release of each extension, so UPDATE finds it installed.
+    fn update_extension(&self, name: &str, installed: &str, wanted: Option<&str>) -> SqlResult<()> {
+        let newest = available_named(name).map_or(installed, |available| available.release);
+        let wanted = wanted.unwrap_or(newest);
+        if wanted == installed {
+            let message =
+                format!("version \"{installed}\" of extension \"{name}\" is already installed");
+            self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
+            return Ok(());
+        }
+
+        let message = format!(
+            "extension \"{name}\" has no update path from version \"{installed}\" to version \
+             \"{wanted}\""
+        );
+        Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message))
+    }
+
+    /// SET SCHEMA: the objects of the extension move along.
+    async fn move_extension(&mut self, extension: &Extension, schema: &str) -> SqlResult<()> {
+        let target = self.new_schema_of(extension.schema, schema)?;
+        if target == extension.schema {
+            return Ok(());
+        }
+
+        let is_member = |object: &&Descriptor| is_part_of(object, extension.oid);
+        let view = self.view();
+        let members = view.catalog.referencing(extension.oid).filter(is_member);
+
+        // Casts are in no schema.
+        let members = members.filter(|object| object.header().schema == extension.schema);
+        let moved: Vec<Oid> = members.map(Descriptor::oid).chain([extension.oid]).collect();
+        for oid in moved {
+            let old = self.lock(oid).await?;
+            let mut new = old.clone();
+            new.header_mut().schema = target;
+            self.replace(&old, new).await?;
+        }
+        Ok(())
+    }
+}
+
+/// True for an object that the extension has made.
+fn is_part_of(object: &Descriptor, extension: Oid) -> bool {
+    let mut needs = object.header().dependencies.iter();
+    needs.any(|needed| needed.kind == DependencyKind::Extension && needed.object == extension)
+}

@@ -1,0 +1,263 @@
+//! Locks on tables that all nodes know ([`catalog::fence`]): they are taken, then transactions are waited
+//! for that have used the table in a way that the lock does not allow. [`sql::locks::fence`] keeps
+//! those that a transaction holds.
+
+use super::Ddl;
+use base::meta_api::LeaseEpoch;
+use base::{BoxFuture, KvError, Timestamp};
+use catalog::{
+    CatalogChanges, Drain, Fence, FenceOwner, Oid, Pin, Table, TableLock, changes, fence,
+};
+use futures::future::{Either, select};
+use sql::deparse::partition_text::ancestors;
+use sql::locks::deadlock::{LOOK_AFTER, check_deadlock_again};
+use sql::locks::fence_wait::{FenceWaiter, lock_timeout, timed_out};
+use sql::resolve::snapshot_catalog::has_storage_of;
+use sql::state::errors::{self, catalog_changed};
+use sql::transaction::info::{AwaitedLock, Wait};
+use sql::transaction::prepared;
+use std::pin::pin;
+use txn::Isolation;
+use types::SqlResult;
+
+// How a DDL statement gets a fence: it is taken, then other transactions are waited for.
+
+impl Ddl<'_> {
+    /// From now on to the end of the transaction no other session writes to the table. Nor does one lock its rows, unless a
+    /// weaker lock keeps writers out already: that is enough up to [`Ddl::fence_abandoned`].
+    pub(super) async fn fence(&mut self, table: Oid) -> SqlResult<()> {
+        let lock = match self.tx.fences.has(table) {
+            true => TableLock::ShareRowExclusive,
+            false => TableLock::Definition,
+        };
+        self.fence_as(table, lock).await
+    }
+
+    /// Before a change that abandons keys of a fenced table: row locks and foreign key checks on those would protect nothing.
+    pub(super) async fn fence_abandoned(&mut self, old: &Table, new: &Table) -> SqlResult<()> {
+        let is_kept = has_storage_of(new, old) && new.children.len() >= old.children.len();
+        match is_kept || !self.tx.fences.has(old.oid) {
+            true => Ok(()),
+            false => self.fence_as(old.oid, TableLock::Definition).await,
+        }
+    }
+
+    /// Locks a table unless the transaction has made it or has locked it already, and waits for
+    /// transactions that have used it in another way. Rows reach a partition by way of the tables above
+    /// it too: those are fenced with it.
+    pub(super) async fn fence_as(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
+        let view = self.view();
+        let Some(found) = view.catalog.table(table) else {
+            return self.fence_one(table, lock).await;
+        };
+
+        // Other partitions may be read.
+        let above = match lock {
+            TableLock::Exclusive => TableLock::ShareRowExclusive,
+            TableLock::AccessExclusive => TableLock::Definition,
+            _ => lock,
+        };
+        for table in ancestors(&view.catalog, found).iter().rev() {
+            let lock = if table.oid == found.oid { lock } else { above };
+            self.fence_one(table.oid, lock).await?;
+        }
+        Ok(())
+    }
+
+    /// The same for all tables that hold the table's rows.
+    pub(super) async fn fence_all_below(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
+        let mut tables = vec![table];
+        let mut at = 0;
+        while let Some(table) = tables.get(at).copied() {
+            at += 1;
+            self.fence_as(table, lock).await?;
+            let view = self.view();
+            tables.extend(view.catalog.table(table).iter().flat_map(|found| &found.children));
+        }
+        Ok(())
+    }
+
+    /// True if the transaction's fences of a table keep out all that this lock would.
+    pub(super) fn has_fenced(&self, table: Oid, lock: TableLock) -> bool {
+        let fences = &self.tx.fences;
+        match lock {
+            TableLock::Exclusive | TableLock::AccessExclusive => fences.has_taken(table, lock),
+            TableLock::Definition => {
+                fences.locks_on(table).any(|held| held >= TableLock::Exclusive)
+            }
+            _ => fences.has(table) || fences.has_taken(table, lock),
+        }
+    }
+
+    #[inline(never)]
+    fn fence_one(&mut self, table: Oid, mut lock: TableLock) -> BoxFuture<'_, SqlResult<()>> {
+        Box::pin(async move {
+            if self.is_own(table) || self.has_fenced(table, lock) {
+                return Ok(());
+            }
+
+            // Who has written to the table keeps out others that want it to stay as it is.
+            if lock == TableLock::Share
+                && self.tx.locks_on(table).contains(&TableLock::RowExclusive)
+            {
+                lock = TableLock::ShareRowExclusive;
+            }
+
+            self.tx.fences.claim(table, lock);
+            self.take_turn(table, lock).await?;
+
+            // It does not have to wait for itself. The row of the fence has these locks now.
+            if lock > TableLock::ShareUpdateExclusive {
+                let epoch = self.fence_epoch()?;
+                for pin in self.tx.pins.on(table).filter(|pin| pin.epoch() == epoch) {
+                    self.tx.fences.set_taken(table, pin.lock());
+                }
+                self.tx.pins.release(table);
+            }
+
+            // A transaction that is waited for may take a fence itself, which goes first.
+            self.drain(table, lock).await?;
+            while self.wait_for_those_ahead(table, lock).await? {
+                self.drain(table, lock).await?;
+            }
+
+            self.tx.fences.set_taken(table, lock);
+            // Rows that others have committed meanwhile are to be seen.
+            self.tx.txn.begin_statement(false);
+            Ok(())
+        })
+    }
+
+    /// Takes a fence as soon as no other session keeps it out.
+    async fn take_turn(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
+        let mut waiting = FenceWaiter::new(self.shared);
+        let mut shown = None;
+        while let Some(other) = self.try_fence(table, lock).await? {
+            shown.get_or_insert_with(|| self.show_wait(table, lock));
+            self.check_may_wait(table)?;
+            waiting.look_or_pass(self.tx, table, lock, other).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits for the fences that have gone before this one; false if there are none.
+    async fn wait_for_those_ahead(&mut self, table: Oid, lock: TableLock) -> SqlResult<bool> {
+        let catalog = self.shared.engine.catalog();
+        let own = Fence { owner: self.shared.fence_owner(), lock };
+        self.catch_up().await?;
+
+        let (mut waiting, mut shown) = (FenceWaiter::new(self.shared), None);
+        while let Some(other) = fence::ahead_of(&catalog.current(), table, own) {
+            shown.get_or_insert_with(|| self.show_wait(table, lock));
+            self.check_may_wait(table)?;
+            waiting.look(self.tx, table, other).await?;
+        }
+        Ok(shown.is_some())
+    }
+
+    /// The owner of a fence goes on to lock the table's descriptor. A statement that has it runs again, behind that one.
+    fn check_may_wait(&self, table: Oid) -> SqlResult<()> {
+        match self.locked.contains(&table) {
+            true => Err(catalog_changed()),
+            false => Ok(()),
+        }
+    }
+
+    /// Loads the catalog as it is now, and answers that time.
+    pub(super) async fn catch_up(&self) -> SqlResult<Timestamp> {
+        let engine = &self.shared.engine;
+        let now = engine.client().now().await.map_err(|error| self.kv(error))?;
+        engine.catalog().adopt(now, None).await.map_err(|error| self.catalog_error(error))?;
+        Ok(now)
+    }
+
+    /// Waits for transactions that have used the table in a way that a fence does not allow.
+    pub(super) async fn drain(&self, table: Oid, lock: TableLock) -> SqlResult<()> {
+        // A client that sees this wait may rely on its place in the queue. So the fence has to keep
+        // out later statements of this node first.
+        let (engine, now) = (&self.shared.engine, self.catch_up().await?);
+        let _shown = self.show_wait(table, lock);
+
+        let drain = async {
+            let announced = engine.catalog().announce(now, Some(Drain { table, lock })).await;
+            announced.map_err(|error| errors::from_catalog(error, &engine.catalog().current()))?;
+            prepared::wait_for(engine, table, lock).await
+        };
+
+        // The transactions that are waited for may in turn wait for this one.
+        let begun = engine.clock().now();
+        let limit = lock_timeout(self.shared);
+        let mut drain = pin!(drain);
+        let mut cycles = 0;
+        loop {
+            let left = limit.map(|limit| limit.saturating_sub(engine.clock().now().since(begun)));
+            let pause = left.map_or(LOOK_AFTER, |left| left.min(LOOK_AFTER));
+            match select(drain.as_mut(), engine.clock().sleep(pause)).await {
+                Either::Left((drained, _)) => return drained,
+                Either::Right(_) if left == Some(pause) => return Err(timed_out()),
+                Either::Right(_) => {
+                    check_deadlock_again(engine, self.shared.session_id, &mut cycles).await?;
+                }
+            }
+        }
+    }
+
+    /// The epoch of the lease on which the transaction's fences rest. Fails if that is over.
+    pub(super) fn fence_epoch(&self) -> SqlResult<LeaseEpoch> {
+        let current = self.shared.engine.catalog().lease_epoch();
+        match self.tx.fences.epoch().is_none_or(|epoch| epoch == current) {
+            true => Ok(current),
+            false => Err(self.kv(KvError::LeaseRevoked)),
+        }
+    }
+
+    /// `pg_locks` and `pg_blocking_pids` show the wait until the answer is dropped.
+    fn show_wait(&self, table: Oid, lock: TableLock) -> Wait {
+        self.shared.transaction.wait_for(AwaitedLock::Table(table, lock))
+    }
+
+    /// Fences a table that no other session knows yet. Only an earlier run of the same restore can be in the way.
+    pub(super) async fn fence_own(&mut self, table: Oid) -> SqlResult<()> {
+        let lock = TableLock::Definition;
+        if self.tx.fences.has(table) {
+            return Ok(());
+        }
+
+        self.tx.fences.claim(table, lock);
+        self.take_turn(table, lock).await?;
+        self.tx.fences.set_taken(table, lock);
+        Ok(())
+    }
+
+    /// Takes a fence that no other session keeps out; answers the one that does.
+    async fn try_fence(&self, table: Oid, lock: TableLock) -> SqlResult<Option<FenceOwner>> {
+        let engine = &self.shared.engine;
+        let catalog = engine.catalog().current();
+        let to_sql = |error| errors::from_kv(error, &catalog);
+
+        // Other sessions have to see the fence long before this transaction commits.
+        let mut txn = engine.client().begin(Isolation::ReadCommitted, false);
+        let fence = Fence { owner: self.shared.fence_owner(), lock };
+
+        // Others wait for the locks of this transaction only within the epoch of these.
+        let epoch = self.fence_epoch()?;
+        let pinned = self.tx.pins.on(table).filter(|pin| pin.epoch() == epoch).map(Pin::lock);
+        let held: Vec<TableLock> = pinned.chain(self.tx.fences.locks_on(table)).collect();
+        if !held.is_empty() {
+            txn.require_lease(epoch);
+        }
+
+        let taken = fence::take(&mut txn, table, fence, &held).await;
+        if let Some(other) = taken.map_err(|e| errors::from_catalog(e, &catalog))? {
+            txn.rollback().await;
+            return Ok(Some(other));
+        }
+        let draw = engine.client().now().await.map_err(to_sql)?;
+        changes::note(&mut txn, &CatalogChanges::default(), &[table], draw);
+        if let Some(at) = txn.commit().await.map_err(to_sql)? {
+            let settled = engine.catalog().settle(draw, at).await;
+            settled.map_err(|error| errors::from_catalog(error, &catalog))?;
+        }
+        Ok(None)
+    }
+}

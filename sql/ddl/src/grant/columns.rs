@@ -1,0 +1,103 @@
+//! Privileges for single columns.
+
+use super::super::Ddl;
+use super::change::Change;
+use super::wanted::PrivilegeSet;
+use crate::alter::missing_column;
+use crate::columns::SYSTEM_COLUMNS;
+use catalog::acl::{self, AclKind};
+use catalog::{AclItem, Descriptor};
+use sql::access::{acl_of, column_acl, refused};
+use std::sync::Arc;
+use types::SqlResult;
+
+/// Columns whose lists change: place, privileges, and whether the statement names the column. REVOKE from
+/// a table takes the same from each column that has a list.
+pub(super) fn concerned(
+    object: &Descriptor,
+    wanted: &PrivilegeSet,
+    whole: u32,
+    is_grant: bool,
+) -> SqlResult<Vec<(usize, u32, bool)>> {
+    // Dropped and hidden columns keep their place in the list, without a name.
+    let names: Vec<Option<&str>> = match object {
+        Descriptor::Table(table) => {
+            table.columns.iter().map(|c| c.is_visible().then_some(c.name.as_str())).collect()
+        }
+        Descriptor::View(view) => view.columns.iter().map(|c| Some(c.name.as_str())).collect(),
+        _ => return Ok(Vec::new()),
+    };
+
+    // REVOKE for the whole table takes the privilege from each column, too.
+    let taken = if is_grant { 0 } else { whole & AclKind::Column.all() };
+    let mut out: Vec<(usize, u32, bool)> = Vec::new();
+    for at in 0..names.len() {
+        if taken != 0 && column_acl(object, at).is_some() {
+            out.push((at, taken, false));
+        }
+    }
+
+    for (name, privileges) in &wanted.columns {
+        // Who may read some column of a table may read its system columns.
+        if matches!(object, Descriptor::Table(_)) && SYSTEM_COLUMNS.contains(&name.as_str()) {
+            continue;
+        }
+        let at = names.iter().position(|known| *known == Some(name.as_str()));
+        let at = at.ok_or_else(|| missing_column(name, object.name()))?;
+        match out.iter_mut().find(|(known, _, _)| *known == at) {
+            Some(known) => *known = (at, known.1 | privileges, true),
+            None => out.push((at, *privileges, true)),
+        }
+    }
+    out.sort_unstable_by_key(|(at, _, _)| *at);
+    Ok(out)
+}
+
+impl Ddl<'_> {
+    pub(super) fn grant_on_column(
+        &mut self,
+        object: &mut Descriptor,
+        at: usize,
+        wanted: u32,
+        is_named: bool,
+        change: &Change,
+    ) -> SqlResult<()> {
+        let owner = object.header().owner;
+        let acl = column_acl(object, at).cloned().unwrap_or_default();
+
+        // Who may grant a privilege for the table may grant it for a column.
+        let both: Vec<AclItem> = acl_of(object).iter().chain(&acl).copied().collect();
+        let grantor = self.best_grantor(&both, owner, wanted);
+
+        // REVOKE from the whole table gives no warnings about single columns.
+        let allowed = match is_named {
+            false => wanted & grantor.options,
+            true => {
+                let column = match &*object {
+                    Descriptor::Table(table) => &table.columns[at].name,
+                    Descriptor::View(view) => &view.columns[at].name,
+                    _ => return Ok(()),
+                };
+
+                let view = self.view();
+                let has = |role| view.current().has(role);
+                let holds_any = acl::held(&both, &has, AclKind::Column.all()) != 0;
+                let name = format!("column \"{column}\" of relation \"{}\"", object.name());
+                let allowed = self.allowed(change, false, wanted, &grantor, holds_any, &name);
+                allowed.ok_or_else(|| refused(format!("permission denied for {name}")))?
+            }
+        };
+
+        let acl = change.applied(&acl, owner, grantor.role, allowed)?;
+
+        // PostgreSQL shows no list for a column without privileges of its own.
+        let acl = (!acl.is_empty()).then_some(acl);
+
+        match object {
+            Descriptor::Table(table) => Arc::make_mut(table).columns[at].acl = acl,
+            Descriptor::View(view) => Arc::make_mut(view).columns[at].acl = acl,
+            _ => {}
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,105 @@
+//! Large objects: their privileges, owners and comments. They are no objects of the catalog: their lists lie with
+//! their bytes.
+
+use super::super::Ddl;
+use super::change::Change;
+use super::wanted::PrivilegeSet;
+use catalog::acl::{self, AclKind};
+use catalog::large_objects::{self as store, Address, LargeObject};
+use catalog::{CatalogError, Oid};
+use grammar::utility::role::RoleName;
+use sql::access::refused;
+use sql::routine::large_objects::missing;
+use sql::state::errors;
+use types::SqlResult;
+
+impl Ddl<'_> {
+    fn large_object(&self, oid: Oid) -> Address {
+        Address { database: self.shared.database, oid }
+    }
+
+    async fn lock_large_object(&mut self, oid: Oid) -> SqlResult<LargeObject> {
+        let at = self.large_object(oid);
+        let found = store::lock(&mut self.tx.txn, at).await;
+        let to_sql = |error: CatalogError| errors::from_catalog(error, &self.view.catalog);
+        found.map_err(to_sql)?.ok_or_else(|| missing(oid))
+    }
+
+    fn save_large_object(&mut self, oid: Oid, object: &LargeObject) {
+        let at = self.large_object(oid);
+        store::save(&mut self.tx.txn, at, object);
+    }
+
+    pub(super) async fn grant_on_large_object(
+        &mut self,
+        oid: Oid,
+        wanted: &PrivilegeSet,
+        change: &Change,
+    ) -> SqlResult<()> {
+        let mut object = self.lock_large_object(oid).await?;
+        let kind = AclKind::LargeObject;
+
+        // An object without a list of its own has the usual privileges.
+        let acl = object.acl.clone().unwrap_or_else(|| kind.default(object.owner));
+        let privileges = wanted.for_whole(kind);
+
+        let grantor = self.best_grantor(&acl, object.owner, privileges);
+        let view = self.view();
+        let has = |role: Oid| view.current().has(role);
+        let holds_any = view.is_superuser || acl::held(&acl, &has, kind.all()) != 0;
+        let name = format!("large object {oid}");
+        let allowed =
+            self.allowed(change, wanted.is_all, privileges, &grantor, holds_any, &oid.to_string());
+        let allowed = allowed.ok_or_else(|| refused(format!("permission denied for {name}")))?;
+
+        object.acl = Some(change.applied(&acl, object.owner, grantor.role, allowed)?);
+        self.save_large_object(oid, &object);
+        Ok(())
+    }
+
+    /// ALTER LARGE OBJECT … OWNER TO.
+    pub(crate) async fn own_large_object(&mut self, oid: Oid, owner: &RoleName) -> SqlResult<()> {
+        let owner = self.role_named(owner)?.oid;
+        let mut object = self.owned_large_object(oid).await?;
+        self.view().need_membership(owner)?;
+
+        // What the old owner has granted counts as granted by the new one.
+        object.acl = object.acl.map(|acl| acl::with_owner(&acl, object.owner, owner));
+        object.owner = owner;
+        self.save_large_object(oid, &object);
+        Ok(())
+    }
+
+    pub(crate) async fn comment_on_large_object(
+        &mut self,
+        oid: Oid,
+        text: Option<String>,
+    ) -> SqlResult<()> {
+        let mut object = self.owned_large_object(oid).await?;
+        object.comment = text;
+        self.save_large_object(oid, &object);
+        Ok(())
+    }
+
+    /// Those of a database that goes.
+    pub(crate) async fn drop_large_objects(&mut self, database: Oid) -> SqlResult<()> {
+        let all = store::all(&mut self.tx.txn, database).await;
+        let to_sql = |error: CatalogError| errors::from_catalog(error, &self.view.catalog);
+        for (oid, _) in all.map_err(to_sql)? {
+            let at = Address { database, oid };
+            let found = store::lock(&mut self.tx.txn, at).await;
+            if let Some(object) = found.map_err(to_sql)? {
+                store::remove(&mut self.tx.txn, at, &object);
+            }
+        }
+        Ok(())
+    }
+
+    async fn owned_large_object(&mut self, oid: Oid) -> SqlResult<LargeObject> {
+        let object = self.lock_large_object(oid).await?;
+        match self.view().current().has(object.owner) {
+            true => Ok(object),
+            false => Err(refused(format!("must be owner of large object {oid}"))),
+        }
+    }
+}

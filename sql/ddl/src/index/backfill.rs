@@ -1,0 +1,316 @@
+//! Filling an index beside its writers ([`super::concurrent`]), in short transactions.
+//!
+//! All writers maintain the index by now. So whoever changes the entry of a row writes its key, if only with a tombstone.
+//! **An entry is added only if its key is unchanged since the snapshot that has shown its row.** Rows are not locked for that.
+//!
+//! In a unique index two rows may want the same key, and the writer of one removes the entry of the other. So such an
+//! index is compared with its table at one snapshot. If they agree there, writers keep it so.
+//!
+//! A transaction of many rows gives up when it meets a lock. Only one of a single row waits, and it holds nothing meanwhile.
+
+use crate::Ddl;
+use crate::messages::duplicates_in_index;
+use crate::rewrite::CHUNK_BYTES;
+use base::api::lock::{LockStrength, LockWait};
+use base::{Key, Span};
+use catalog::layout::{
+    IndexEntry, RowReader, index_entries, index_span, row_key, row_span, row_value,
+};
+use catalog::{Index, Table};
+use executor::{PartialIndexes, RowExpr};
+use sql::common::checksum::Checksum;
+use sql::monitor::sessions::LongCommand;
+use sql::state::errors;
+use sql::transaction::begin;
+use std::sync::Arc;
+use std::time::Duration;
+use txn::{Isolation, Txn, TxnLocked, TxnScan, TxnScanPage};
+use types::{Datum, SqlResult, sqlstate};
+
+/// Most rows of a transaction.
+const BATCH_ROWS_MAX: u64 = 2_048;
+
+/// Most entries of a transaction. What a larger one has read would be checked as a single long span.
+const BATCH_ENTRIES_MAX: usize = 2_048;
+
+/// Most bytes of the rows.
+const BATCH_BYTES: u64 = 512 << 10;
+
+/// How long a transaction of many rows waits for a lock. Writers may be waiting for its other keys.
+const LOCK_PATIENCE: Duration = Duration::from_millis(20);
+
+/// Pause before a single row is tried again.
+const ROW_AGAIN: Duration = Duration::from_millis(5);
+
+/// What rows get.
+enum Pass {
+    /// The values of expressions, in the hidden columns at these places.
+    Columns(Vec<(usize, RowExpr)>),
+    Entries(Box<Entries>),
+}
+
+/// Finds the entries of rows in an index.
+struct Entries {
+    index: Index,
+    partial: Option<PartialIndexes>,
+    /// For the values of entries.
+    reader: RowReader,
+}
+
+impl Ddl<'_> {
+    /// Gives every row the values of the index's expressions.
+    pub(super) async fn backfill_columns(
+        &mut self,
+        table: &Arc<Table>,
+        index: &Index,
+    ) -> SqlResult<()> {
+        if !table.has_rows() {
+            return Ok(());
+        }
+
+        let before = self.lend_to(table.owner);
+        let filled = async {
+            let mut columns = Vec::new();
+            for (place, column) in table.columns.iter().enumerate() {
+                if index.has_column(column.id) && table.is_unfilled(column) {
+                    columns.push((place, self.view().computed_expression(table, column)?));
+                }
+            }
+
+            match columns.is_empty() {
+                true => Ok(()),
+                false => self.backfill(table, &mut Pass::Columns(columns)).await,
+            }
+        };
+        let filled = filled.await;
+        self.take_back(&before);
+        filled
+    }
+
+    /// Gives every row its entries.
+    pub(super) async fn backfill_entries(
+        &mut self,
+        table: &Arc<Table>,
+        index: &Index,
+    ) -> SqlResult<()> {
+        if !index.is_stored() || !table.has_rows() {
+            return Ok(());
+        }
+
+        // Functions in the index's predicate act for the owner of the table, as in PostgreSQL.
+        let before = self.lend_to(table.owner);
+        let filled = async {
+            let (partial, reader) =
+                (self.partial_indexes(table)?, RowReader::for_entries(table, index)?);
+            let mut pass =
+                Pass::Entries(Box::new(Entries { index: index.clone(), partial, reader }));
+            self.backfill(table, &mut pass).await?;
+            match &mut pass {
+                Pass::Entries(entries) if index.is_unique => self.verify(table, entries).await,
+                _ => Ok(()),
+            }
+        };
+        let filled = filled.await;
+        self.take_back(&before);
+        filled
+    }
+
+    /// Goes through the table. Batches shrink where they meet writers, and grow again behind that.
+    async fn backfill(&mut self, table: &Table, pass: &mut Pass) -> SqlResult<()> {
+        let (mut next, mut rows) = (Some(row_span(table)), BATCH_ROWS_MAX);
+        while let Some(span) = next.clone() {
+            self.fence_epoch()?;
+
+            // A single row waits for locks as the session would, so its timeout and its deadlock count.
+            let is_single = rows == 1;
+            match self.fill_batch(table, pass, span, rows).await {
+                Ok(rest) => (next, rows) = (rest, (rows * 2).min(BATCH_ROWS_MAX)),
+                Err(error) if is_single && errors::is_retryable(&error) => {
+                    self.shared.engine.clock().sleep(ROW_AGAIN).await;
+                }
+                Err(error) => {
+                    let is_locked =
+                        error.code == sqlstate::LOCK_NOT_AVAILABLE || errors::is_deadlock(&error);
+                    if is_single || !is_locked && !errors::is_retryable(&error) {
+                        return Err(error);
+                    }
+                    rows = rows.div_ceil(4);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Fills the first rows of a span; what is left of the span.
+    async fn fill_batch(
+        &mut self,
+        table: &Table,
+        pass: &mut Pass,
+        span: Span,
+        rows: u64,
+    ) -> SqlResult<Option<Span>> {
+        let mut reader = self.shared.engine.client().begin(Isolation::RepeatableRead, true);
+        let at = reader.snapshot().await.map_err(|error| self.kv(error))?;
+        let request =
+            TxnScan { limit_rows: rows, limit_bytes: BATCH_BYTES, ..TxnScan::forward(span) };
+        let page = reader.scan(request).await.map_err(|error| self.kv(error))?;
+
+        match pass {
+            Pass::Columns(columns) => {
+                let txn = self.begin_batch(Isolation::ReadCommitted, rows)?;
+                self.put_columns(txn, table, columns, &page).await?;
+            }
+            Pass::Entries(entries) => {
+                self.shared.advance(
+                    LongCommand::CreateIndex { index: entries.index.oid, is_concurrent: true },
+                    table.oid,
+                    page.rows.len() as u64,
+                    0,
+                );
+                let mut wanted = self.entries_of(table, entries, &page).await?;
+                wanted.sort_unstable_by(|(a, _), (b, _)| a.key.cmp(&b.key));
+                for some in wanted.chunks(BATCH_ENTRIES_MAX) {
+                    // Unlike the condition of a write, the check of reads notices that tombstones were collected.
+                    let mut txn = self.begin_batch(Isolation::Serializable, rows)?;
+                    txn.set_snapshot(at);
+                    self.put_entries(txn, table, entries, some).await?;
+                }
+            }
+        }
+        Ok(page.resume)
+    }
+
+    /// A transaction for so many rows.
+    fn begin_batch(&self, isolation: Isolation, rows: u64) -> SqlResult<Txn> {
+        let mut txn = begin(self.shared, &self.shared.guc.lock(), isolation);
+        txn.set_follower_reads(false);
+        txn.require_lease(self.fence_epoch()?);
+        if rows > 1 {
+            txn.set_lock_timeout(Some(LOCK_PATIENCE));
+        }
+        Ok(txn)
+    }
+
+    /// Updates rows, as an UPDATE would that changes nothing else.
+    async fn put_columns(
+        &mut self,
+        mut txn: Txn,
+        table: &Table,
+        columns: &mut [(usize, RowExpr)],
+        page: &TxnScanPage,
+    ) -> SqlResult<()> {
+        // The expressions are computed before any row is locked. Rows that writers have filled are left alone.
+        let reader = RowReader::new(table)?;
+        let (mut keys, mut values) = (Vec::new(), Vec::new());
+        for (key, stored) in &page.rows {
+            let mut row = reader.read(stored)?;
+            for (place, expr) in columns.iter_mut() {
+                let value = expr.value(&row, &mut *self.tx).await;
+                row[*place] = value.map_err(|error| self.failed(error))?;
+            }
+            let filled = row_value(table, &row)?;
+            if filled != *stored {
+                keys.push(key.clone());
+                values.push((stored, filled));
+            }
+        }
+
+        // A row that has changed since the snapshot has its values from its writer.
+        let wait = if keys.len() > 1 { LockWait::Error } else { LockWait::Block };
+        let locked = txn.lock(keys.clone(), LockStrength::NoKeyExclusive, wait).await;
+        let locked = locked.map_err(|error| self.kv(error))?;
+        for ((key, (stored, filled)), locked) in keys.into_iter().zip(values).zip(locked) {
+            if matches!(locked, TxnLocked::Held { value: Some(newest), .. } if newest == *stored) {
+                txn.put(key, filled);
+            }
+        }
+        txn.commit().await.map(drop).map_err(|error| self.kv(error))
+    }
+
+    /// Writes those of some sorted entries that are missing.
+    async fn put_entries(
+        &mut self,
+        mut txn: Txn,
+        table: &Table,
+        entries: &mut Entries,
+        wanted: &[(IndexEntry, Key)],
+    ) -> SqlResult<()> {
+        let keys: Vec<Key> = wanted.iter().map(|(entry, _)| entry.key.clone()).collect();
+        if let Some(pair) = keys.windows(2).find(|pair| pair[0] == pair[1])
+            && entries.index.is_unique
+        {
+            return Err(self.not_unique(table, &entries.index, &pair[0]));
+        }
+
+        let found = txn.get(&keys).await.map_err(|error| self.kv(error))?;
+        for ((entry, row), found) in wanted.iter().zip(found) {
+            match found {
+                None => txn.put(entry.key.clone(), entry.value.clone()),
+                Some(found) if entry.is_unique && entries.row_of(table, &found)? != *row => {
+                    return Err(self.not_unique(table, &entries.index, &entry.key));
+                }
+                Some(_) => {}
+            }
+        }
+        txn.commit().await.map(drop).map_err(|error| self.kv(error))
+    }
+
+    /// The entries of some rows, each with the key of its row.
+    async fn entries_of(
+        &mut self,
+        table: &Table,
+        entries: &mut Entries,
+        page: &TxnScanPage,
+    ) -> SqlResult<Vec<(IndexEntry, Key)>> {
+        // A predicate may read any column.
+        let whole = entries.index.predicate.as_ref().map(|_| RowReader::new(table)).transpose()?;
+        let mut out = Vec::with_capacity(page.rows.len());
+        for (key, stored) in &page.rows {
+            let row: Vec<Datum> = whole.as_ref().unwrap_or(&entries.reader).read(stored)?;
+            if self.belongs(entries.partial.as_mut(), &entries.index, &row).await? {
+                index_entries(table, &entries.index, &row, |entry| out.push((entry, key.clone())))?;
+            }
+        }
+        Ok(out)
+    }
+
+    /// Fails unless a unique index has the entries of its table's rows, and no others.
+    async fn verify(&mut self, table: &Table, entries: &mut Entries) -> SqlResult<()> {
+        let mut txn = self.shared.engine.client().begin(Isolation::RepeatableRead, true);
+        let request = |span| TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) };
+        let (mut wanted, mut found) = (Checksum::default(), Checksum::default());
+
+        let mut next = Some(row_span(table));
+        while let Some(span) = next {
+            let page = txn.scan(request(span)).await.map_err(|error| self.kv(error))?;
+            for (entry, row) in self.entries_of(table, entries, &page).await? {
+                wanted.add(&entry.key, &row);
+            }
+            next = page.resume;
+        }
+
+        let mut next = Some(index_span(table, &entries.index));
+        while let Some(span) = next {
+            let page = txn.scan(request(span)).await.map_err(|error| self.kv(error))?;
+            for (key, value) in &page.rows {
+                found.add(key, &entries.row_of(table, value)?);
+            }
+            next = page.resume;
+        }
+
+        // They differ only if two rows have had the same key during the build.
+        if wanted != found {
+            let error =
+                duplicates_in_index(&entries.index.name).with_detail("Duplicate keys exist.");
+            return Err(error.with_table(self.schema_name(table), &table.name));
+        }
+        Ok(())
+    }
+}
+
+impl Entries {
+    /// The key of the row that the value of an entry names.
+    fn row_of(&self, table: &Table, value: &[u8]) -> SqlResult<Key> {
+        row_key(table, &self.reader.read(value)?)
+    }
+}

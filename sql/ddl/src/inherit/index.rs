@@ -1,0 +1,296 @@
+//! Indexes and foreign keys of partitioned tables: each partition has its own, which belongs to that of the
+//! table above.
+
+use super::reference::drop_with_copies;
+use crate::Ddl;
+use crate::constraints::{IndexPlan, column_names, second_key};
+use crate::table_facts::has_primary_key;
+use base::BoxFuture;
+use catalog::{ColumnId, Index, IndexColumn, IndexMethod, Oid, Table};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use types::{SqlError, SqlResult, SqlType};
+
+impl Ddl<'_> {
+    /// Gives a partition, and all below it, the indexes and foreign keys of the table above that it lacks. A new
+    /// partition gets the indexes too that were made for the table above alone.
+    pub(super) fn complete_partition<'a>(
+        &'a mut self,
+        parent: &'a Arc<Table>,
+        child: Oid,
+        is_new: bool,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move {
+            for index in parent.indexes.iter().filter(|index| is_new || !index.lacks_partitions) {
+                // Each step changes the descriptor, so it is read again.
+                let old = self.lock_table(child).await?;
+                if !old.indexes.iter().any(|own| own.parent == index.oid) {
+                    self.add_partition_index(parent, index, child).await?;
+                }
+            }
+            self.refer_to_partition(parent, child).await?;
+
+            // A copy only stands for another key of the table, and the partition gets that one.
+            for key in parent.foreign_keys.iter().filter(|key| !parent.is_copy_for_partition(key)) {
+                let old = self.lock_table(child).await?;
+                if !old.foreign_keys.iter().any(|own| own.parent == key.oid) {
+                    self.add_partition_key(parent, key, child).await?;
+                }
+            }
+
+            // A partition can have partitions, which need the same. Dropped ones are still in the list.
+            let child = self.lock_table(child).await?;
+            for below in child.children.iter().filter(|_| child.is_partitioned()) {
+                if self.view().catalog.table(*below).is_some() {
+                    self.complete_partition(&child, *below, is_new).await?;
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Drops the indexes and foreign keys of a partition whose counterparts above are gone.
+    pub(super) async fn follow_indexes(
+        &mut self,
+        before: &Table,
+        after: &Table,
+        child: Oid,
+    ) -> SqlResult<()> {
+        let is_gone = |oid: Oid| {
+            before.indexes.iter().any(|index| index.oid == oid)
+                && !after.indexes.iter().any(|index| index.oid == oid)
+        };
+        let table = self.lock_table(child).await?;
+        for index in table.indexes.iter().filter(|index| is_gone(index.parent)) {
+            self.remove_index(child, index.oid).await?;
+        }
+
+        let is_gone = |oid: Oid| {
+            before.foreign_keys.iter().any(|key| key.oid == oid)
+                && !after.foreign_keys.iter().any(|key| key.oid == oid)
+        };
+        if table.foreign_keys.iter().any(|key| is_gone(key.parent)) {
+            // The removal of indexes has changed the descriptor.
+            let old = self.lock_table(child).await?;
+            let mut new = (*old).clone();
+            let gone = new.foreign_keys.iter().filter(|key| is_gone(key.parent));
+            for key in gone.map(|key| key.oid).collect::<Vec<_>>() {
+                drop_with_copies(&mut new, key);
+            }
+            self.replace_table(&old, new).await?;
+        }
+        Ok(())
+    }
+}
+
+// Gives a partition one index of the table above.
+
+impl Ddl<'_> {
+    async fn add_partition_index(
+        &mut self,
+        parent: &Arc<Table>,
+        index: &Index,
+        child: Oid,
+    ) -> SqlResult<()> {
+        // Rows that are written during the build would be missing in the index.
+        self.fence(child).await?;
+        let old = self.lock_table(child).await?;
+        let mut table = (*old).clone();
+        let wanted = self.counterpart(&mut table, parent, index)?;
+        if index.promises_unique() {
+            let word = if index.is_primary { "PRIMARY KEY" } else { "UNIQUE" };
+            check_covers_partition_key(&table, &wanted.columns, word)?;
+        }
+
+        // An index that says the same becomes the counterpart.
+        let is_same = |own: &&mut Index| {
+            own.parent == 0
+                && wanted.is_like(&old, own)
+                && (own.is_constraint || !index.is_constraint)
+        };
+        if let Some(own) = table.indexes.iter_mut().find(is_same) {
+            own.parent = index.oid;
+            return self.replace_table(&old, table).await.map(|_| ());
+        }
+
+        if index.is_primary && has_primary_key(&table) {
+            return Err(second_key(&table));
+        }
+
+        // Rows are not stored by a deferrable key, since they may have the same one for a while.
+        match index.is_primary && !index.is_deferrable {
+            true => self.copy_primary_key(&old, table, index, wanted).await,
+            false => self.copy_partition_index(&old, table, index, wanted).await,
+        }
+    }
+}
+
+// Makes an index of a partition after that of the table above.
+
+impl Ddl<'_> {
+    /// Gives a partition the primary key of its parent.
+    async fn copy_primary_key(
+        &mut self,
+        old: &Arc<Table>,
+        mut table: Table,
+        index: &Index,
+        wanted: Counterpart,
+    ) -> SqlResult<()> {
+        let name = self.index_name(&table, None, &[], "pkey", &mut BTreeSet::new())?;
+        self.add_primary_key(&mut table, name, wanted.columns, wanted.include).await?;
+        table.indexes[0].parent = index.oid;
+
+        // Rows are stored by their primary key, so they move.
+        self.move_storage(&mut table).await?;
+        let new = self.replace_table(old, table).await?;
+        self.rewrite(old, &new, &mut crate::rewrite::NoChange).await
+    }
+
+    /// Gives a partition an index like that of its parent, and fills it.
+    async fn copy_partition_index(
+        &mut self,
+        old: &Arc<Table>,
+        mut table: Table,
+        index: &Index,
+        wanted: Counterpart,
+    ) -> SqlResult<()> {
+        // The name is made as PostgreSQL makes it: `t_pkey`, `t_a_key` or `t_a_idx`.
+        let names = column_names(&table, &wanted.columns, &wanted.include);
+        let (label, names) = match (index.is_primary, index.is_constraint) {
+            (true, _) => ("pkey", Vec::new()),
+            (_, true) => ("key", names),
+            _ => ("idx", names),
+        };
+        let name = self.index_name(&table, None, &names, label, &mut BTreeSet::new())?;
+        let plan = plan_like(index, wanted, name);
+        let id = self.add_index(&mut table, plan).await?;
+        table.indexes.iter_mut().filter(|own| own.id == id).for_each(|own| own.parent = index.oid);
+
+        // The values of an expression get a column, which all rows need before the index is built.
+        if table.columns.len() > old.columns.len() {
+            return self.compute_columns(old, table).await;
+        }
+
+        // The index of a deferrable key lets duplicates in, so a query looks for them.
+        if let Some(own) = table.index(id).filter(|own| own.is_deferrable).cloned() {
+            return self.add_deferrable(old, table, &own).await;
+        }
+
+        let table = self.replace_table(old, table).await?;
+        match table.index(id).is_some_and(Index::is_stored) {
+            true => self.build_index(&table, id).await,
+            false => Ok(()),
+        }
+    }
+}
+
+/// An index like that of a parent, over the columns of a partition.
+fn plan_like(index: &Index, wanted: Counterpart, name: String) -> IndexPlan {
+    let Counterpart { columns, include, predicate, .. } = wanted;
+    IndexPlan {
+        name,
+        columns,
+        include,
+        is_unique: index.is_unique,
+        is_primary: index.is_primary,
+        is_constraint: index.is_constraint,
+        nulls_not_distinct: index.nulls_not_distinct,
+        predicate,
+        method: index.method,
+        classes: index.classes.clone(),
+        options: index.options.clone(),
+        is_deferrable: index.is_deferrable,
+        initially_deferred: index.initially_deferred,
+        ..IndexPlan::default()
+    }
+}
+
+// What an index of a partitioned table is in a partition.
+
+/// An index of a partitioned table over the columns of a partition.
+pub(super) struct Counterpart {
+    columns: Vec<IndexColumn>,
+    include: Vec<ColumnId>,
+    predicate: Option<String>,
+    is_unique: bool,
+    method: IndexMethod,
+    classes: Vec<Oid>,
+}
+
+impl Counterpart {
+    /// True for an index that holds the same. A unique key can be the counterpart of a primary key.
+    pub(super) fn is_like(&self, table: &Table, own: &Index) -> bool {
+        own.is_valid()
+            && table.is_same_key(&own.columns, &self.columns)
+            && own.include == self.include
+            && own.predicate == self.predicate
+            && own.promises_unique() == self.is_unique
+            && own.method == self.method
+            && own.classes == self.classes
+    }
+}
+
+impl Ddl<'_> {
+    /// What an index of a partitioned table is in a partition.
+    pub(super) fn counterpart(
+        &mut self,
+        table: &mut Table,
+        parent: &Table,
+        index: &Index,
+    ) -> SqlResult<Counterpart> {
+        // The same column may have another number in the partition.
+        let (columns, include) = self.copy_key(table, parent, index)?;
+
+        let mut predicate = match &index.predicate {
+            Some(stored) => Some(self.restated(stored, parent, table, SqlType::BOOL)?),
+            None => None,
+        };
+
+        // An index of the partition may say the same in other words.
+        for own in table.indexes.iter().filter_map(|own| own.predicate.as_ref()) {
+            if let Some(wanted) = &predicate
+                && self.say_the_same((own, table), (wanted, table))?
+            {
+                predicate = Some(own.clone());
+            }
+        }
+        let is_unique = index.promises_unique();
+        let (method, classes) = (index.method, index.classes.clone());
+        Ok(Counterpart { columns, include, predicate, is_unique, method, classes })
+    }
+}
+
+// Unique keys of a partitioned table hold its partition key.
+
+/// Rows are unique within their partition. So a unique key of the whole table has to hold what tells the
+/// partition. `word`: PRIMARY KEY or UNIQUE.
+pub(crate) fn check_covers_partition_key(
+    table: &Table,
+    columns: &[IndexColumn],
+    word: &str,
+) -> SqlResult<()> {
+    for part in table.partition_key.iter().flat_map(|key| &key.parts) {
+        // An expression in the partition key has no column.
+        let Some(column) = table.column(part.column) else {
+            return Err(key_has_expression(word));
+        };
+        if columns.iter().any(|key| key.column == column.id) {
+            continue;
+        }
+        let message =
+            "unique constraint on partitioned table must include all partitioning columns";
+        let detail = format!(
+            "{word} constraint on table \"{}\" lacks column \"{}\" which is part of the partition key.",
+            table.name, column.name
+        );
+        return Err(SqlError::not_supported(message).with_detail(detail));
+    }
+    Ok(())
+}
+
+fn key_has_expression(word: &str) -> SqlError {
+    let message = format!("unsupported {word} constraint with partition key definition");
+    let detail =
+        format!("{word} constraints cannot be used when partition keys include expressions.");
+    SqlError::not_supported(message).with_detail(detail)
+}

@@ -1,0 +1,205 @@
+//! Columns of one name, from several parents or from a parent and the statement, become one.
+
+use super::create::in_child;
+use crate::Ddl;
+use crate::alter_column::type_text;
+
+use crate::columns::ColumnPlan;
+use catalog::{Column, Table};
+use types::{SqlError, SqlResult, sqlstate};
+
+/// Joins a column of a parent with that of the same name from an earlier parent.
+fn join_inherited(known: &mut Column, column: &Column) -> SqlResult<()> {
+    if known.ty != column.ty {
+        return Err(type_conflict("inherited column", &column.name, known, column));
+    }
+    check_kept_alike("inherited column", known, column, column.storage_letter())?;
+
+    // The first parent that says COMPRESSION decides.
+    if known.compression == 0 {
+        known.compression = column.compression;
+    }
+    if known.generated.is_some() != column.generated.is_some() {
+        let message = format!("inherited column \"{}\" has a generation conflict", column.name);
+        return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
+    }
+
+    // Rows are read by way of each parent, so one NOT NULL is enough.
+    known.is_not_null |= column.is_not_null;
+    if known.default.is_none() {
+        known.default.clone_from(&column.default);
+    }
+    Ok(())
+}
+
+/// Expressions over columns come once all columns have their numbers.
+fn inherit_expressions(table: &mut Table, parent: &Table) -> SqlResult<()> {
+    for column in parent.visible_columns() {
+        let Some(stored) = &column.generated else { continue };
+        let text = in_child(stored, parent, table)?;
+        let copy = table.columns.iter_mut().find(|copy| copy.name == column.name);
+        let Some(copy) = copy else { continue };
+        if copy.generated.as_ref().is_some_and(|known| *known != text) {
+            let message =
+                format!("column \"{}\" inherits conflicting generation expressions", column.name);
+            return Err(SqlError::new(sqlstate::INVALID_COLUMN_DEFINITION, message));
+        }
+        copy.generated = Some(text);
+    }
+    Ok(())
+}
+
+/// A child cannot have another source for a column that its parent computes.
+fn check_source(known: &Column, plan: &ColumnPlan) -> SqlResult<()> {
+    let own = &plan.column;
+    if known.generated.is_some() {
+        let wrong = match (own.generated.is_some(), own.identity.is_some()) {
+            (true, _) => Some(("child column", "specifies generation expression")),
+            (_, true) => Some(("column", "inherits from generated column but specifies identity")),
+            _ if plan.default.is_some() || plan.sequence.is_some() => {
+                Some(("column", "inherits from generated column but specifies default"))
+            }
+            _ => None,
+        };
+        if let Some((what, wrong)) = wrong {
+            let message = format!("{what} \"{}\" {wrong}", own.name);
+            return Err(SqlError::new(sqlstate::INVALID_COLUMN_DEFINITION, message));
+        }
+    }
+    Ok(())
+}
+
+/// What the definition says counts before what is inherited.
+fn take_definition(known: &mut Column, own: &Column) {
+    known.is_not_null |= own.is_not_null;
+    known.identity = own.identity.or(known.identity);
+    if own.default.is_some() {
+        known.default.clone_from(&own.default);
+    }
+    if own.comment.is_some() {
+        known.comment.clone_from(&own.comment);
+    }
+    if own.generated.is_some() {
+        known.generated.clone_from(&own.generated);
+    }
+}
+
+impl Ddl<'_> {
+    /// Gives a new table the columns of a parent; those of several parents with one name become one.
+    pub(crate) fn inherit_columns(&mut self, table: &mut Table, parent: &Table) -> SqlResult<()> {
+        for column in parent.visible_columns() {
+            let known = table.columns.iter_mut().find(|known| known.name == column.name);
+            let Some(known) = known else {
+                // Comments, identity and privileges stay with the parent.
+                let copy = Column {
+                    is_not_null: column.is_not_null,
+                    default: column.default.clone(),
+                    collation: column.collation,
+                    storage: column.storage,
+                    compression: column.compression,
+                    is_inherited: true,
+                    ..Column::new(0, 0, &column.name, column.ty)
+                };
+                self.place_column(table, copy)?;
+                continue;
+            };
+
+            join_inherited(known, column)?;
+            let message =
+                format!("merging multiple inherited definitions of column \"{}\"", column.name);
+            self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
+        }
+
+        inherit_expressions(table, parent)
+    }
+
+    /// Joins a column definition with the inherited column of its name; the column's position.
+    pub(crate) fn merge_column(
+        &mut self,
+        table: &mut Table,
+        plan: &ColumnPlan,
+        is_partition: bool,
+    ) -> SqlResult<usize> {
+        let own = &plan.column;
+
+        // A definition can repeat inherited columns only. `place_column` refuses all others.
+        let position = table.columns.iter().position(|c| c.is_inherited && c.name == own.name);
+        let Some(position) = position else {
+            return self.place_column(table, own.clone());
+        };
+        let known = &mut table.columns[position];
+        if known.ty != own.ty {
+            return Err(type_conflict("column", &own.name, known, own));
+        }
+
+        // A partition names its columns without a type, and so without a collation.
+        if !is_partition {
+            check_kept_alike("column", known, own, own.storage)?;
+        }
+
+        check_source(known, plan)?;
+
+        take_definition(known, own);
+
+        // A partition has no columns of its own.
+        if !is_partition {
+            known.is_inherited = false;
+            let message = format!("merging column \"{}\" with inherited definition", own.name);
+            self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
+        }
+        Ok(position)
+    }
+}
+
+/// Two definitions of one column agree on collation, storage and compression. `storage`: that of the second one, 0
+/// if it says nothing.
+fn check_kept_alike(what: &str, one: &Column, other: &Column, storage: u8) -> SqlResult<()> {
+    let conflict = |code, what: &str, kind: &str, pair: (&str, &str)| {
+        let message = format!("{what} \"{}\" has a {kind} conflict", one.name);
+        Err(SqlError::new(code, message).with_detail(format!("{} versus {}", pair.0, pair.1)))
+    };
+    if one.collation != other.collation {
+        let name = |column: &Column| match catalog::Collation::built_in_by_oid(
+            column.collation.max(types::collation::DEFAULT),
+        ) {
+            Some(found) => format!("\"{}\"", found.name),
+            None => column.collation.to_string(),
+        };
+        let pair = (&*name(one), &*name(other));
+        return conflict(sqlstate::COLLATION_MISMATCH, what, "collation", pair);
+    }
+
+    if storage != 0 && storage != one.storage_letter() {
+        let pair = (storage_word(one.storage_letter()), storage_word(storage));
+        return conflict(sqlstate::DATATYPE_MISMATCH, what, "storage parameter", pair);
+    }
+
+    // A definition without COMPRESSION goes together with each method.
+    let is_said = one.compression != 0 && other.compression != 0;
+    if is_said && one.compression != other.compression {
+        let pair = (compression_word(one.compression), compression_word(other.compression));
+        return conflict(sqlstate::DATATYPE_MISMATCH, "column", "compression method", pair);
+    }
+    Ok(())
+}
+
+/// The word of SET STORAGE for a letter.
+fn storage_word(letter: u8) -> &'static str {
+    match letter {
+        b'p' => "PLAIN",
+        b'e' => "EXTERNAL",
+        b'm' => "MAIN",
+        _ => "EXTENDED",
+    }
+}
+
+/// The word of SET COMPRESSION for a letter.
+fn compression_word(letter: u8) -> &'static str {
+    if letter == b'l' { "lz4" } else { "pglz" }
+}
+
+fn type_conflict(what: &str, name: &str, one: &Column, other: &Column) -> SqlError {
+    let message = format!("{what} \"{name}\" has a type conflict");
+    let detail = format!("{} versus {}", type_text(one.ty), type_text(other.ty));
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, message).with_detail(detail)
+}

@@ -1,0 +1,166 @@
+//! LOCK TABLE, in PostgreSQL's eight modes.
+//!
+//! Those up to ROW EXCLUSIVE are what statements take by themselves, and are kept in the same way. The
+//! others are fences: all nodes know them, and let no statement use the table that they do not allow.
+
+use super::Ddl;
+use super::messages::unsupported_for;
+use catalog::acl::right;
+use catalog::{Fence, Relation, Table, TableKind, TableLock};
+use futures::future::{Either, select};
+use plan::CatalogView;
+use sql::execute::pins;
+use sql::resolve::statement_context::StatementContext;
+use sql::state::session_state::SessionState;
+use sql::transaction::Transaction;
+use sqlparser::ast::{Lock, LockTableMode};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+use types::{SqlError, SqlResult, sqlstate};
+
+/// How long NOWAIT waits to hear from all nodes that none of them uses the table.
+const NOWAIT_PATIENCE: Duration = Duration::from_secs(1);
+
+/// Runs LOCK TABLE.
+pub(crate) async fn lock_tables(
+    shared: &Arc<SessionState>,
+    tx: &mut Transaction,
+    lock: &Lock,
+) -> SqlResult<()> {
+    let mode = mode_of(lock.lock_mode.as_ref());
+    let needed = rights_for(mode);
+
+    let mut ddl = Ddl::new(shared, tx, "");
+    for target in &lock.tables {
+        let found = ddl.find(&target.name)?;
+        ddl.view().need_of(found.oid(), needed)?;
+
+        // For a view, these are the tables that it reads. Nobody can change those of the past.
+        for table in tables_of(&ddl.view, found)?.into_iter().filter(|_| !shared.is_in_past()) {
+            ddl.lock_in_mode(&table, mode, lock.nowait).await?;
+            if !target.only {
+                ddl.lock_below(&table, mode, lock.nowait).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The privileges that let a role lock a table in a mode.
+fn rights_for(mode: TableLock) -> u32 {
+    // One of these rights is enough, as in PostgreSQL.
+    match mode {
+        TableLock::AccessShare => right::SELECT,
+        TableLock::RowExclusive => right::INSERT | right::UPDATE | right::DELETE | right::TRUNCATE,
+        _ => right::UPDATE | right::DELETE | right::TRUNCATE,
+    }
+}
+
+fn mode_of(mode: Option<&LockTableMode>) -> TableLock {
+    match mode {
+        Some(LockTableMode::AccessShare) => TableLock::AccessShare,
+        Some(LockTableMode::RowShare) => TableLock::RowShare,
+        Some(LockTableMode::RowExclusive) => TableLock::RowExclusive,
+        Some(LockTableMode::ShareUpdateExclusive) => TableLock::ShareUpdateExclusive,
+        Some(LockTableMode::Share) => TableLock::Share,
+        Some(LockTableMode::ShareRowExclusive) => TableLock::ShareRowExclusive,
+        Some(LockTableMode::Exclusive) => TableLock::Exclusive,
+        Some(LockTableMode::AccessExclusive) | None => TableLock::AccessExclusive,
+    }
+}
+
+/// A table, or those that a view reads.
+fn tables_of(view: &StatementContext, found: Relation) -> SqlResult<Vec<Arc<Table>>> {
+    let (name, kind) = match &found {
+        Relation::Table(table) => return Ok(vec![table.clone()]),
+        Relation::View(of) => {
+            let sources = of.sources.iter().filter_map(|s| view.catalog.relation_by_oid(s.oid));
+            let tables = sources.map(|source| tables_of(view, source));
+            return Ok(tables.collect::<Result<Vec<_>, _>>()?.concat());
+        }
+        Relation::Sequence(_) => (found.name(), "sequences"),
+        Relation::Index(..) => (found.name(), "indexes"),
+    };
+    Err(unsupported_for(kind, format!("cannot lock relation \"{name}\"")))
+}
+
+impl Ddl<'_> {
+    /// Partitions, and tables that inherit from this one.
+    async fn lock_below(&mut self, table: &Table, lock: TableLock, nowait: bool) -> SqlResult<()> {
+        let mut below = table.children.clone();
+        let mut at = 0;
+        while let Some(oid) = below.get(at).copied() {
+            at += 1;
+            let view = self.view();
+            let Some(child) = view.catalog.table(oid) else { continue };
+
+            // Only the session that has made a temporary table can use it.
+            if !view.is_anothers(child) {
+                self.lock_in_mode(child, lock, nowait).await?;
+                below.extend(&child.children);
+            }
+        }
+        Ok(())
+    }
+
+    async fn lock_in_mode(
+        &mut self,
+        table: &Table,
+        lock: TableLock,
+        nowait: bool,
+    ) -> SqlResult<()> {
+        // No other session can use a temporary table, or one that this transaction has made.
+        if table.kind != TableKind::Ordinary || self.is_own(table.oid) {
+            return Ok(());
+        }
+
+        // What this node knows already saves the question to the others.
+        if nowait && self.is_locked_out(table, lock) {
+            return Err(not_available(table));
+        }
+
+        match (lock, nowait) {
+            (TableLock::AccessShare | TableLock::RowShare, _) => {
+                pins::pin_to_read(self.shared, self.tx, table.oid, lock).await
+            }
+            (TableLock::RowExclusive, _) => {
+                let catalog = self.view().catalog.clone();
+                pins::pin_table(self.shared, self.tx, &catalog, table.oid).await
+            }
+            (_, false) => self.fence_as(table.oid, lock).await,
+            (_, true) => {
+                // Other nodes have to say that they do not use the table, which takes a moment.
+                let clock = self.shared.engine.clock().clone();
+                let patience = clock.sleep(NOWAIT_PATIENCE);
+                match select(pin!(self.fence_as(table.oid, lock)), patience).await {
+                    Either::Left((fenced, _)) => fenced,
+                    Either::Right(_) => Err(not_available(table)),
+                }
+            }
+        }
+    }
+
+    /// True when this node knows of another session that does not allow the lock.
+    fn is_locked_out(&self, table: &Table, lock: TableLock) -> bool {
+        let engine = &self.shared.engine;
+        let wanted = Fence { owner: self.shared.fence_owner(), lock };
+        if engine.catalog().current().in_the_way(table.oid, wanted).is_some() {
+            return true;
+        }
+
+        // Statements hold their tables without a fence, and only this node knows of its own ones.
+        let own = self.shared.session_id;
+        let is_in_the_way = |(used, other): &(catalog::Oid, TableLock)| {
+            *used == table.oid && lock.conflicts(*other)
+        };
+        let others = engine.sessions();
+        let mut others = others.iter().filter(|session| session.id != own);
+        others.any(|session| session.transaction.tables().iter().any(is_in_the_way))
+    }
+}
+
+fn not_available(table: &Table) -> SqlError {
+    let message = format!("could not obtain lock on relation \"{}\"", table.name);
+    SqlError::new(sqlstate::LOCK_NOT_AVAILABLE, message)
+}

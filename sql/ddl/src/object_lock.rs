@@ -1,0 +1,80 @@
+//! Objects are locked before they change.
+
+use super::Ddl;
+use super::messages::system_catalog;
+use catalog::{Descriptor, Oid, Table, TableKind, store};
+use sql::access::refused;
+use sql::state::errors::catalog_changed;
+use std::sync::Arc;
+use types::{BUILT_IN_MAX, SqlError, SqlResult, sqlstate};
+
+impl Ddl<'_> {
+    /// Waits for others that are changing the object, and reads it as it is then.
+    pub(crate) async fn lock(&mut self, oid: Oid) -> SqlResult<Descriptor> {
+        self.check_not_built_in(oid)?;
+
+        // A fence that is taken later must not wait for a session that waits for this lock.
+        self.locked.push(oid);
+        let locked = store::lock(&mut self.tx.txn, oid).await;
+        let locked = locked.map_err(|error| self.catalog_error(error))?;
+
+        // The statement goes on to plan queries over the object, which must find it as it is now.
+        let known = self.view().catalog.object(oid).map(|known| known.header().version);
+        if locked
+            .as_ref()
+            .is_some_and(|found| known.is_some_and(|known| known < found.header().version))
+        {
+            self.catch_up().await?;
+            self.view_version = u64::MAX;
+        }
+
+        match locked {
+            // A node with a newer version has made the object.
+            Some(Descriptor::Unknown(object)) => Err(unknown_kind(&object.name)),
+            found => found.ok_or_else(catalog_changed),
+        }
+    }
+
+    /// Built-in objects have no descriptors that could be changed.
+    fn check_not_built_in(&self, oid: Oid) -> SqlResult<()> {
+        match self.view.catalog.object(oid) {
+            Some(Descriptor::Table(table)) if table.kind == TableKind::Virtual => {
+                Err(system_catalog(&table.name))
+            }
+            Some(Descriptor::Schema(schema)) if schema.database == 0 => {
+                Err(refused(format!("permission denied for schema {}", schema.name)))
+            }
+            Some(object @ (Descriptor::View(_) | Descriptor::Type(_))) if oid <= BUILT_IN_MAX => {
+                Err(system_catalog(object.name()))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Locks a table.
+    pub(crate) async fn lock_table(&mut self, oid: Oid) -> SqlResult<Arc<Table>> {
+        match self.lock(oid).await? {
+            Descriptor::Table(table) => Ok(table),
+            other => Err(SqlError::internal(format!("\"{}\" is not a table", other.name()))),
+        }
+    }
+
+    /// What a statement still writes to, and what deferred constraints have yet to look at, must not
+    /// change before they are done.
+    pub(crate) fn check_settled(&self, command: &str, table: &Table) -> SqlResult<()> {
+        let reason = if self.tx.firing.contains(&table.oid) {
+            "it is being used by active queries in this session"
+        } else if self.tx.deferred.concerns(table.oid) {
+            "it has pending trigger events"
+        } else {
+            return Ok(());
+        };
+        let message = format!("cannot {command} \"{}\" because {reason}", table.name);
+        Err(SqlError::new(sqlstate::OBJECT_IN_USE, message))
+    }
+}
+
+fn unknown_kind(name: &str) -> SqlError {
+    SqlError::not_supported(format!("\"{name}\" is of a kind that this node does not know"))
+        .with_hint("Use a node with a newer version.")
+}

@@ -1,0 +1,96 @@
+//! ALTER ROLE: attributes and names.
+
+use super::super::Ddl;
+use super::create::check_once;
+use super::for_superusers;
+use catalog::Role;
+use grammar::utility::role::{RoleName, RoleOption};
+use sql::access::refused;
+use sql::auth::md5;
+use types::{SqlError, SqlResult, sqlstate};
+
+impl Ddl<'_> {
+    pub(super) async fn alter_role(
+        &mut self,
+        name: &RoleName,
+        options: &[RoleOption],
+    ) -> SqlResult<()> {
+        check_once(options)?;
+        let role = self.alterable_role(name)?;
+        self.check_may_alter(&role, options)?;
+
+        let mut new = Role::clone(&role);
+        for option in options {
+            self.set_option(&mut new, option)?;
+        }
+        self.change_role(&role, |role| {
+            // The locked role may be newer than `new`: only what options can set is taken from
+            // that.
+            let header = role.header.clone();
+            let (memberships, settings) = (role.memberships.clone(), role.settings.clone());
+            let default_acls = role.default_acls.clone();
+            *role = Role { header, memberships, settings, default_acls, ..new };
+        })
+        .await
+    }
+
+    fn check_may_alter(&mut self, role: &Role, options: &[RoleOption]) -> SqlResult<()> {
+        let view = self.view();
+        if view.is_superuser {
+            return Ok(());
+        }
+
+        let names = |found: fn(&RoleOption) -> bool| options.iter().any(found);
+        if role.is_superuser || names(|option| matches!(option, RoleOption::Superuser(_))) {
+            let what = "alter superuser roles or change superuser attribute";
+            return Err(for_superusers(what));
+        }
+        if role.can_replicate || names(|option| matches!(option, RoleOption::Replication(_))) {
+            let what = "alter replication roles or change replication attribute";
+            return Err(for_superusers(what));
+        }
+
+        if names(|option| matches!(option, RoleOption::BypassRls(_))) {
+            return Err(for_superusers("change bypassrls attribute"));
+        }
+
+        // Every role may change its own password.
+        let is_own_password = role.oid == view.role && matches!(options, [RoleOption::Password(_)]);
+        match is_own_password || self.may_create_roles() {
+            true => Ok(()),
+            false => Err(refused("permission denied")),
+        }
+    }
+
+    pub(super) async fn rename_role(&mut self, name: &RoleName, to: &RoleName) -> SqlResult<()> {
+        let role = self.alterable_role(name)?;
+
+        // After SET ROLE the session has a current role besides the one that it began with.
+        let identity = self.shared.guc.lock().derived().identity;
+        if role.oid == identity.session {
+            return Err(SqlError::not_supported("session user cannot be renamed"));
+        }
+        if role.oid == identity.current {
+            return Err(SqlError::not_supported("current user cannot be renamed"));
+        }
+
+        let to = self.new_role_name(to)?;
+        self.check_role_is_new(&to)?;
+
+        self.check_may_change_role(&role, "rename superusers")?;
+        if !self.may_create_roles() {
+            return Err(refused("permission denied to rename role"));
+        }
+        // The hash is one of the name, too.
+        let is_lost = role.password.as_deref().is_some_and(md5::is_stored);
+        if is_lost {
+            let message = "MD5 password cleared because of role rename";
+            self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
+        }
+        self.change_role(&role, |role| {
+            role.name = to;
+            role.password = role.password.take().filter(|_| !is_lost);
+        })
+        .await
+    }
+}

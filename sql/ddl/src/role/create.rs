@@ -1,0 +1,180 @@
+//! CREATE ROLE.
+
+use super::super::Ddl;
+use super::for_superusers;
+use crate::messages::{conflicting_options, invalid_connection_limit};
+use catalog::{Descriptor, Header, NameKind, Role};
+use functions::FunctionEnv;
+use grammar::utility::role::{RoleName, RoleOption};
+use sql::access::refused;
+use sql::auth::{md5, scram};
+use sql::state::errors::name_taken;
+use std::mem::discriminant;
+use std::sync::Arc;
+use types::{Datum, SqlResult, SqlType, sqlstate};
+
+impl Ddl<'_> {
+    pub(super) async fn create_role(
+        &mut self,
+        name: &RoleName,
+        can_login: bool,
+        options: &[RoleOption],
+    ) -> SqlResult<()> {
+        let name = self.new_role_name(name)?;
+        check_once(options)?;
+        self.check_may_create(options)?;
+        self.check_role_is_new(&name)?;
+
+        let header = Header::new(0, 0, name);
+
+        // CREATE USER is CREATE ROLE with LOGIN.
+        let mut role = Role { header, can_login, inherits: true, ..Role::default() };
+        for option in options {
+            self.set_option(&mut role, option)?;
+        }
+        role.oid = self.new_oid().await?;
+        let role = Arc::new(role);
+        self.create(Descriptor::Role(role.clone())).await?;
+
+        self.add_memberships(&role, options).await
+    }
+
+    pub(super) fn check_role_is_new(&mut self, name: &str) -> SqlResult<()> {
+        match self.view().catalog.role_named(name) {
+            Some(_) => Err(name_taken(NameKind::Role, name)),
+            None => Ok(()),
+        }
+    }
+
+    /// A membership needs both roles to exist.
+    async fn add_memberships(&mut self, role: &Arc<Role>, options: &[RoleOption]) -> SqlResult<()> {
+        for option in options {
+            match option {
+                // IN ROLE makes the new role a member, ROLE and ADMIN make others members of it.
+                RoleOption::MemberOf(groups) => {
+                    for group in self.roles_named(groups)? {
+                        self.add_members(&group, std::slice::from_ref(role), None, false).await?;
+                    }
+                }
+                RoleOption::Members(members) => {
+                    let members = self.roles_named(members)?;
+                    self.add_members(role, &members, None, false).await?;
+                }
+                RoleOption::Admins(members) => {
+                    let members = self.roles_named(members)?;
+                    self.add_members(role, &members, None, true).await?;
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn check_may_create(&mut self, options: &[RoleOption]) -> SqlResult<()> {
+        if self.view().is_superuser {
+            return Ok(());
+        }
+
+        // `CREATE ROLE r NOSUPERUSER` asks for nothing special, so only options that are on count.
+        let wanted = |option| options.contains(&option);
+
+        if wanted(RoleOption::Superuser(true)) {
+            return Err(for_superusers("create superusers"));
+        }
+        if wanted(RoleOption::Replication(true)) {
+            return Err(for_superusers("create replication users"));
+        }
+        if wanted(RoleOption::BypassRls(true)) {
+            return Err(for_superusers("create bypassrls users"));
+        }
+
+        match self.may_create_roles() {
+            true => Ok(()),
+            false => Err(refused("permission denied to create role")),
+        }
+    }
+
+    /// Sets what an option says of the role itself.
+    pub(super) fn set_option(&mut self, role: &mut Role, option: &RoleOption) -> SqlResult<()> {
+        match option {
+            RoleOption::Superuser(on) => role.is_superuser = *on,
+            RoleOption::CreateDb(on) => role.can_create_db = *on,
+            RoleOption::CreateRole(on) => role.can_create_role = *on,
+            RoleOption::Inherit(on) => role.inherits = *on,
+            RoleOption::Login(on) => role.can_login = *on,
+            RoleOption::Replication(on) => role.can_replicate = *on,
+            RoleOption::BypassRls(on) => role.bypasses_policies = *on,
+            RoleOption::ConnectionLimit(limit) => {
+                role.connection_limit = connection_limit(*limit)?;
+            }
+            RoleOption::Password(password) => {
+                role.password = self.stored_password(password, &role.name)
+            }
+            RoleOption::ValidUntil(until) => role.valid_until = self.end_of_validity(until)?,
+            // Memberships are added once the role exists. PostgreSQL ignores SYSID.
+            RoleOption::MemberOf(_)
+            | RoleOption::Members(_)
+            | RoleOption::Admins(_)
+            | RoleOption::SysId => {}
+        }
+
+        Ok(())
+    }
+
+    /// The time behind VALID UNTIL.
+    fn end_of_validity(&self, text: &str) -> SqlResult<Option<i64>> {
+        // A time without a zone is one of the session's time zone.
+        match types::text::parse(SqlType::TIMESTAMPTZ, text, &self.shared.settings())? {
+            Datum::Timestamptz(micros) => Ok(Some(micros)),
+            _ => Ok(None),
+        }
+    }
+
+    /// What is kept of a password.
+    fn stored_password(&mut self, password: &Option<String>, role: &str) -> Option<String> {
+        let password = password.as_ref()?;
+
+        if is_empty_password(password, role) {
+            let message = "empty string is not a valid password, clearing password";
+            self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
+            return None;
+        }
+
+        // A dump has what is kept in place of the password.
+        if scram::is_verifier(password) || md5::is_stored(password) {
+            return Some(password.clone());
+        }
+        if self.shared.guc.lock().get("password_encryption") == Some("md5") {
+            return Some(md5::stored(password, role));
+        }
+
+        // 16 bytes, as in PostgreSQL. They must not follow from `setseed`.
+        let view = self.view();
+        let salt: Vec<u8> = (0..2).flat_map(|_| view.secret_u64().to_le_bytes()).collect();
+        Some(scram::verifier(password, &salt))
+    }
+}
+
+fn connection_limit(limit: i64) -> SqlResult<Option<i32>> {
+    match i32::try_from(limit) {
+        // -1 means no limit.
+        Ok(-1) => Ok(None),
+        Ok(limit) if limit >= 0 => Ok(Some(limit)),
+        _ => Err(invalid_connection_limit(&limit.to_string())),
+    }
+}
+
+/// Each option may be given once.
+pub(super) fn check_once(options: &[RoleOption]) -> SqlResult<()> {
+    for (at, option) in options.iter().enumerate() {
+        if options[..at].iter().any(|other| discriminant(other) == discriminant(option)) {
+            return Err(conflicting_options());
+        }
+    }
+    Ok(())
+}
+
+fn is_empty_password(password: &str, role: &str) -> bool {
+    // The hash of an empty password stands for an empty password, too.
+    password.is_empty() || password == md5::stored("", role) || scram::is_verifier_of(password, "")
+}

@@ -1,0 +1,95 @@
+//! DROP ROLE.
+
+use super::super::Ddl;
+use super::find::no_role;
+use super::needs::needs_of;
+use crate::messages::required_by_system;
+use catalog::Role;
+use grammar::utility::role::RoleName;
+use sql::access::refused;
+use sql::common::names::fold;
+use std::sync::Arc;
+use types::{SqlError, SqlResult, sqlstate};
+
+impl Ddl<'_> {
+    pub(super) async fn drop_roles(
+        &mut self,
+        names: &[RoleName],
+        if_exists: bool,
+    ) -> SqlResult<()> {
+        if !self.may_create_roles() {
+            return Err(refused("permission denied to drop role"));
+        }
+
+        let dropped = self.roles_to_drop(names, if_exists)?;
+
+        // A membership between two dropped roles keeps neither of them.
+        for role in &dropped {
+            let members: Vec<Arc<Role>> =
+                self.view().catalog.members_of(role.oid).cloned().collect();
+            for member in members {
+                let of_role = |membership: &catalog::Membership| membership.role == role.oid;
+                self.change_role(&member, |member| member.memberships.retain(|m| !of_role(m)))
+                    .await?;
+            }
+        }
+
+        for role in &dropped {
+            self.check_not_needed(role)?;
+            let old = self.lock(role.oid).await?;
+            self.remove(&old);
+        }
+        Ok(())
+    }
+
+    /// All roles are looked up first, since they may be members of each other.
+    fn roles_to_drop(&mut self, names: &[RoleName], if_exists: bool) -> SqlResult<Vec<Arc<Role>>> {
+        let mut dropped = Vec::new();
+        for name in names {
+            let (RoleName::Named(ident) | RoleName::Public(ident)) = name else {
+                let message = "cannot use special role specifier in DROP ROLE";
+                return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+            };
+
+            match self.role_named(name) {
+                Ok(role) => {
+                    self.check_may_drop_role(&role)?;
+                    dropped.push(role);
+                }
+                Err(_) => self.skip_if_exists(no_role(&fold(ident)), if_exists)?,
+            }
+        }
+        Ok(dropped)
+    }
+
+    fn check_may_drop_role(&mut self, role: &Role) -> SqlResult<()> {
+        let identity = self.shared.guc.lock().derived().identity;
+        let in_use = |message| Err(SqlError::new(sqlstate::OBJECT_IN_USE, message));
+
+        // After SET ROLE the session still belongs to the role that has logged in.
+        if role.oid == identity.current || role.oid == self.shared.login {
+            return in_use("current user cannot be dropped");
+        }
+        if role.oid == identity.session {
+            return in_use("session user cannot be dropped");
+        }
+        self.check_may_change_role(role, "drop superusers")?;
+
+        match role.name.starts_with("pg_") || role.oid == catalog::POSTGRES_ROLE {
+            true => Err(required_by_system(&format!("role {}", role.name))),
+            false => Ok(()),
+        }
+    }
+
+    /// A role that owns something, or has privileges, stays.
+    fn check_not_needed(&mut self, role: &Role) -> SqlResult<()> {
+        let needs = needs_of(&self.view(), role.oid);
+        if needs.is_empty() {
+            return Ok(());
+        }
+        let message =
+            format!("role \"{}\" cannot be dropped because some objects depend on it", role.name);
+        Err(SqlError::new(sqlstate::DEPENDENT_OBJECTS_STILL_EXIST, message)
+            .with_detail(needs.join("\n")))
+    }
+}

@@ -1,0 +1,128 @@
+//! Why a role cannot be dropped: what it owns and what it may use.
+
+use catalog::{AclItem, DefaultAcl, Descriptor, Oid, Role};
+use sql::depend::{Address, Graph, POLICY, describe};
+use sql::resolve::statement_context::StatementContext;
+use std::collections::BTreeMap;
+
+/// A line, and what it is sorted by: PostgreSQL sorts by the objects' OIDs.
+type Line = ((Oid, i16), String);
+
+/// `owner of table t`, `privileges for schema s`: what rests on a role.
+pub(super) fn needs_of(view: &StatementContext, role: Oid) -> Vec<String> {
+    let graph = Graph::new(&view.catalog);
+    let mut elsewhere: BTreeMap<Oid, usize> = BTreeMap::new();
+    let mut lines: Vec<Line> = Vec::new();
+    for object in view.catalog.objects().filter(|object| !matches!(object, Descriptor::Role(_))) {
+        let found = reasons(object, role);
+        match database_of(view, object) {
+            _ if found.is_empty() => {}
+            // This session has no names for objects in another database, so they are only counted,
+            // as in PostgreSQL.
+            Some(database) if database != view.shared.database => {
+                *elsewhere.entry(database).or_default() += found.len();
+            }
+            _ => lines.extend(found.into_iter().map(|(reason, address)| {
+                let name = match object {
+                    Descriptor::Database(database) => format!("database {}", database.name),
+                    _ => describe(view, &graph, address).unwrap_or_default(),
+                };
+                ((address.oid, address.part), format!("{reason} {name}"))
+            })),
+        }
+    }
+
+    // Default privileges are kept with the roles.
+    lines.extend(view.catalog.roles().flat_map(|other| of_defaults(view, other, role)));
+    lines.sort();
+
+    let mut out: Vec<String> = lines.into_iter().map(|(_, line)| line).collect();
+    for (database, count) in elsewhere {
+        let name = view.catalog.database(database).map_or("", |database| &database.name);
+        let objects = if count == 1 { "object" } else { "objects" };
+        out.push(format!("{count} {objects} in database {name}"));
+    }
+    out
+}
+
+/// What a role has to do with an object and with its parts.
+pub(super) fn reasons(object: &Descriptor, role: Oid) -> Vec<(&'static str, Address)> {
+    let header = object.header();
+    let whole = Address::new(object.class(), object.oid());
+    let mut out = Vec::new();
+
+    // The privileges of an owner follow from the ownership, so they have no line of their own.
+    if header.owner == role {
+        out.push(("owner of", whole));
+    } else if header.acl.as_ref().is_some_and(|acl| names(acl, role)) {
+        out.push(("privileges for", whole));
+    }
+    let columns = column_acls(object).into_iter();
+    let named = columns.filter(|(_, acl)| header.owner != role && names(acl, role));
+    out.extend(named.map(|(part, _)| ("privileges for", Address { part, ..whole })));
+    if let Descriptor::Table(table) = object {
+        let policies = table.policies.iter().filter(|policy| policy.roles.contains(&role));
+        out.extend(policies.map(|policy| ("target of", Address::new(POLICY, policy.oid))));
+    }
+    out
+}
+
+fn names(acl: &[AclItem], role: Oid) -> bool {
+    acl.iter().any(|item| item.grantee == role || item.grantor == role)
+}
+
+/// The lists of columns by their numbers.
+fn column_acls(object: &Descriptor) -> Vec<(i16, &Vec<AclItem>)> {
+    match object {
+        Descriptor::Table(table) => {
+            table.columns.iter().filter_map(|c| Some((c.attnum, c.acl.as_ref()?))).collect()
+        }
+        Descriptor::View(view) => {
+            view.columns.iter().zip(1..).filter_map(|(c, at)| Some((at, c.acl.as_ref()?))).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// The database that an object is in; `None` for databases and roles.
+pub(super) fn database_of(view: &StatementContext, object: &Descriptor) -> Option<Oid> {
+    match object {
+        Descriptor::Database(_) | Descriptor::Role(_) => None,
+        Descriptor::Schema(schema) => Some(schema.database),
+        Descriptor::Publication(_) | Descriptor::Subscription(_) => {
+            view.catalog.database_of(object)
+        }
+        other => view.catalog.schema(other.header().schema).map(|schema| schema.database),
+    }
+}
+
+/// What a role has to do with the default privileges of another one.
+fn of_defaults(view: &StatementContext, other: &Role, role: Oid) -> Vec<Line> {
+    let line = |default: &DefaultAcl| {
+        let reason = if other.oid == role {
+            "owner of"
+        } else if names(&default.acl, role) {
+            "privileges for"
+        } else {
+            return None;
+        };
+        Some(((default.oid, 0), format!("{reason} {}", described(view, other, default))))
+    };
+    other.default_acls.iter().filter_map(line).collect()
+}
+
+/// `default privileges on new relations belonging to role r in schema s`.
+fn described(view: &StatementContext, role: &Role, default: &DefaultAcl) -> String {
+    let kind = match default.kind {
+        b'r' => "relations",
+        b'S' => "sequences",
+        b'f' => "functions",
+        b'T' => "types",
+        _ => "schemas",
+    };
+    let mut out = format!("default privileges on new {kind} belonging to role {}", role.name);
+    if let Some(schema) = view.catalog.schema(default.schema) {
+        out.push_str(&format!(" in schema {}", schema.name));
+    }
+    out
+}

@@ -1,0 +1,102 @@
+//! ALTER ROLE … SET: parameters that sessions of a role begin with.
+
+use super::super::Ddl;
+use super::for_superusers;
+use crate::preset::kept_name;
+use catalog::{Oid, Role, RoleSetting};
+use grammar::utility::PresetOf;
+use grammar::utility::function::FunctionOption;
+use grammar::utility::role::RoleName;
+use sql::access::refused;
+use sql::common::names::{fold, parts};
+use sql::state::guc;
+use sql::state::identity::check_may_set;
+use sqlparser::ast::Ident;
+use types::{SqlError, SqlResult};
+
+impl Ddl<'_> {
+    pub(super) async fn configure_role(
+        &mut self,
+        name: Option<&RoleName>,
+        database: Option<&Ident>,
+        change: &FunctionOption,
+    ) -> SqlResult<()> {
+        // `ALTER ROLE ALL SET …` names no role.
+        let Some(name) = name else {
+            if !self.view().is_superuser {
+                return Err(for_superusers("alter settings globally"));
+            }
+            let of = PresetOf { is_system: false, database: database.cloned() };
+            return self.change_preset(&of, change).await;
+        };
+
+        let role = self.alterable_role(name)?;
+        self.check_may_configure(&role)?;
+
+        let database = self.database_meant(database)?;
+
+        let (name, value) = match change {
+            // RESET ALL is about one database, or about the settings for all of them.
+            FunctionOption::Reset(None) => {
+                return self
+                    .change_role(&role, |role| role.settings.retain(|s| s.database != database))
+                    .await;
+            }
+            FunctionOption::Reset(Some(name)) => (parts(name).join("."), None),
+            FunctionOption::Set(name, value) => {
+                // `SET x TO DEFAULT` removes the setting.
+                let is_default = value.eq_ignore_ascii_case("default");
+                (parts(name).join("."), (!is_default).then(|| value.clone()))
+            }
+            FunctionOption::SetCurrent(name) => {
+                let name = parts(name).join(".");
+                let value = self.shared.guc.lock().show(&name)?;
+                (name, Some(value))
+            }
+            _ => return Err(SqlError::internal("not a setting")),
+        };
+        self.check_setting(&name, value.as_deref())?;
+
+        let name = kept_name(name);
+        self.change_role(&role, |role| set(&mut role.settings, database, name, value)).await
+    }
+
+    /// The database behind IN DATABASE. 0 stands for all databases.
+    fn database_meant(&mut self, database: Option<&Ident>) -> SqlResult<Oid> {
+        let Some(name) = database.map(fold) else { return Ok(0) };
+        Ok(self.existing_database(&name)?.oid)
+    }
+
+    fn check_may_configure(&mut self, role: &Role) -> SqlResult<()> {
+        self.check_may_change_role(role, "alter superusers")?;
+        match role.oid == self.view().role || self.may_create_roles() {
+            true => Ok(()),
+            false => Err(refused("permission denied")),
+        }
+    }
+
+    /// The value has to be one that the parameter can have, and the session's role must be allowed to
+    /// set it.
+    fn check_setting(&mut self, name: &str, value: Option<&str>) -> SqlResult<()> {
+        check_may_set(name, self.view().is_superuser)?;
+        sql::state::identity::warn_if_ignored(self.shared, name, value);
+        match value {
+            Some(value) if !guc::parameter(name).is_some_and(|found| found.is_role()) => {
+                guc::check(name, value).map(drop)
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+fn set(settings: &mut Vec<RoleSetting>, database: Oid, name: String, value: Option<String>) {
+    let known = settings.iter_mut().find(|known| known.database == database && known.name == name);
+    match (known, value) {
+        (Some(known), Some(value)) => known.value = value,
+        (None, Some(value)) => {
+            let unknown = catalog::UnknownFields::default();
+            settings.push(RoleSetting { database, name, value, unknown });
+        }
+        (_, None) => settings.retain(|known| known.database != database || known.name != name),
+    }
+}

@@ -1,0 +1,97 @@
+//! The calls by which sessions enter this crate.
+
+use super::Ddl;
+use super::copied_rows::rebuild_restored;
+use super::lock_table::lock_tables;
+use super::replication::mark_rewritten_changes;
+use super::temporary::end_temporary;
+use base::BoxFuture;
+use catalog::{Oid, Table};
+use grammar::Utility;
+use sql::depend::{Address, SCHEMA};
+use sql::state::ddl_runner::DdlRunner;
+use sql::state::session_state::SessionState;
+use sql::transaction::Transaction;
+use sqlparser::ast::{Lock, Statement};
+use std::sync::Arc;
+use types::SqlResult;
+
+/// DDL for an [`sql::Engine`].
+pub struct Runner;
+
+impl DdlRunner for Runner {
+    fn run<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        statement: &'a Statement,
+        sql: &'a str,
+    ) -> BoxFuture<'a, SqlResult<String>> {
+        Box::pin(async move { Ddl::new(shared, tx, sql).statement(statement).await })
+    }
+
+    fn run_utility<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        utility: &'a Utility,
+        sql: &'a str,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move { Ddl::new(shared, tx, sql).utility(utility).await })
+    }
+
+    fn lock_tables<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        lock: &'a Lock,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(lock_tables(shared, tx, lock))
+    }
+
+    fn drop_schema<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        schema: Oid,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move {
+            let schema = Address::new(SCHEMA, schema);
+            Ddl::new(shared, tx, "").drop_with_dependents(&[schema], true).await
+        })
+    }
+
+    fn end_temporary<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(end_temporary(shared, tx))
+    }
+
+    fn mark_rewritten_changes<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(mark_rewritten_changes(shared, tx))
+    }
+
+    fn rebuild_restored<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        tables: &'a [Oid],
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        rebuild_restored(shared, tx, tables)
+    }
+
+    fn announce_load<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        table: &'a Table,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move { Ddl::new(shared, tx, "").answer_for(table, None).await })
+    }
+}

@@ -1,0 +1,292 @@
+//! Storage parameters of tables, indexes and columns: `WITH (fillfactor = 70)`. Nothing here is stored in pages,
+//! so they change nothing; they are checked as PostgreSQL checks them and kept to be shown.
+
+use super::Ddl;
+use super::messages::{invalid_option_value, unknown_parameter};
+use Kind::{Bool, Int, Real, Word};
+use catalog::{IndexMethod, Oid};
+use sql::common::names::{parts, simple};
+use sql::state::guc::parse_bool;
+use sqlparser::ast::{Expr, ObjectName, SqlOption, Value};
+use types::{SqlError, SqlResult, sqlstate};
+
+impl Ddl<'_> {
+    /// ALTER TABLE … SET (…).
+    pub(super) async fn set_storage_options(
+        &mut self,
+        oid: Oid,
+        changes: &[SqlOption],
+    ) -> SqlResult<()> {
+        let old = self.lock_table(oid).await?;
+        let mut new = (*old).clone();
+        set_of_table(&mut new.options, changes)?;
+        match new.options == old.options {
+            true => Ok(()),
+            false => self.replace_table(&old, new).await.map(|_| ()),
+        }
+    }
+
+    /// ALTER TABLE … RESET (…).
+    pub(super) async fn reset_storage_options(
+        &mut self,
+        oid: Oid,
+        names: &[ObjectName],
+    ) -> SqlResult<()> {
+        let old = self.lock_table(oid).await?;
+        let mut new = (*old).clone();
+
+        // `toast.fillfactor` is not a parameter of the table itself.
+        let own = names.iter().map(parts).filter(|parts| parts.len() == 1);
+        reset(&mut new.options, &own.flatten().collect::<Vec<_>>());
+        self.replace_table(&old, new).await.map(|_| ())
+    }
+}
+
+/// Sets parameters of a table.
+pub(super) fn set_of_table(options: &mut Vec<String>, changes: &[SqlOption]) -> SqlResult<()> {
+    let mut others = changes.to_vec();
+    others.retain(|change| !is_oids(change));
+    for change in changes.iter().filter(|change| is_oids(change)) {
+        // Tables without OIDs are what there is: migration tools say so.
+        let SqlOption::KeyValue { value, .. } = change else { continue };
+        if parse_bool(&text_of(value)) != Some(false) {
+            let message = "tables declared WITH OIDS are not supported";
+            return Err(SqlError::not_supported(message));
+        }
+    }
+    set(options, &others, TABLE)
+}
+
+fn is_oids(change: &SqlOption) -> bool {
+    matches!(change, SqlOption::KeyValue { key, .. } if parts(key) == ["oids"])
+}
+
+/// Sets parameters of an index.
+pub(super) fn set_of_index(
+    options: &mut Vec<String>,
+    changes: &[SqlOption],
+    method: IndexMethod,
+) -> SqlResult<()> {
+    set(options, changes, of_index(method))
+}
+
+/// Sets parameters of a column.
+pub(super) fn set_of_column(options: &mut Vec<String>, changes: &[SqlOption]) -> SqlResult<()> {
+    set(options, changes, COLUMN)
+}
+
+/// The names in RESET (…), which the grammar reads like SET.
+pub(super) fn names(options: &[SqlOption]) -> Vec<String> {
+    let name = |option: &SqlOption| match option {
+        SqlOption::KeyValue { key, .. } => Some(simple(key)),
+        _ => None,
+    };
+    options.iter().filter_map(name).collect()
+}
+
+/// RESET (…).
+pub(super) fn reset(options: &mut Vec<String>, names: &[String]) {
+    options.retain(|option| !names.iter().any(|name| option.split('=').next() == Some(name)));
+}
+
+fn set(options: &mut Vec<String>, changes: &[SqlOption], known: Parameters) -> SqlResult<()> {
+    let mut names: Vec<String> = Vec::with_capacity(changes.len());
+    for change in changes {
+        let (key, value) = match change {
+            SqlOption::KeyValue { key, value } => (key, text_of(value)),
+            // An option without a value is switched on.
+            SqlOption::Ident(key) => (key, "true".to_owned()),
+            _ => return Err(SqlError::not_supported(format!("option {change} is not supported"))),
+        };
+
+        // Parameters of `toast` are accepted and not kept.
+        let Some(name) = name_of(key)? else { continue };
+        if names.contains(&name) {
+            return Err(invalid(format!("parameter \"{name}\" specified more than once")));
+        }
+        let Some((_, kind)) = known.iter().find(|(known, _)| *known == name) else {
+            return Err(unknown_parameter(&name));
+        };
+        check(&name, &value, *kind)?;
+
+        // A parameter that is set again moves to the end of the list, as in PostgreSQL.
+        reset(options, std::slice::from_ref(&name));
+        options.push(format!("{name}={value}"));
+        names.push(name);
+    }
+    Ok(())
+}
+
+/// The name of a parameter; `None` for one of the storage of long values, which there is none of here.
+fn name_of(key: &ObjectName) -> SqlResult<Option<String>> {
+    let mut names = parts(key);
+    let name = names.pop().unwrap_or_default();
+    match names.as_slice() {
+        [] => Ok(Some(name)),
+        [space] if space == "toast" => match is_of_toast(&name) {
+            true => Ok(None),
+            false => Err(unknown_parameter(&name)),
+        },
+        spaces => {
+            let space = spaces.join(".");
+            Err(invalid(format!("unrecognized parameter namespace \"{space}\"")))
+        }
+    }
+}
+
+/// Whether the storage of long values has this parameter of tables.
+fn is_of_toast(name: &str) -> bool {
+    let is_of_vacuum = name.contains("vacuum") && !name.contains("analyze");
+    is_of_vacuum && TABLE.iter().any(|(known, _)| *known == name)
+}
+
+fn invalid(message: String) -> SqlError {
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
+}
+
+// The storage parameters that PostgreSQL knows.
+
+/// The values of a parameter.
+#[derive(Clone, Copy)]
+enum Kind {
+    Bool,
+    Int(i64, i64),
+    Real(f64, f64),
+    Word(&'static [&'static str]),
+}
+
+type Parameters = &'static [(&'static str, Kind)];
+
+const MOST: i64 = i32::MAX as i64;
+
+const FILL: Kind = Int(10, 100);
+
+const TABLE: Parameters = &[
+    ("autovacuum_analyze_scale_factor", Real(0.0, 100.0)),
+    ("autovacuum_analyze_threshold", Int(0, MOST)),
+    ("autovacuum_enabled", Bool),
+    ("autovacuum_freeze_max_age", Int(100_000, 2_000_000_000)),
+    ("autovacuum_freeze_min_age", Int(0, 1_000_000_000)),
+    ("autovacuum_freeze_table_age", Int(0, 2_000_000_000)),
+    ("autovacuum_multixact_freeze_max_age", Int(10_000, 2_000_000_000)),
+    ("autovacuum_multixact_freeze_min_age", Int(0, 1_000_000_000)),
+    ("autovacuum_multixact_freeze_table_age", Int(0, 2_000_000_000)),
+    ("autovacuum_vacuum_cost_delay", Real(0.0, 100.0)),
+    ("autovacuum_vacuum_cost_limit", Int(1, 10_000)),
+    ("autovacuum_vacuum_insert_scale_factor", Real(0.0, 100.0)),
+    ("autovacuum_vacuum_insert_threshold", Int(-1, MOST)),
+    ("autovacuum_vacuum_scale_factor", Real(0.0, 100.0)),
+    ("autovacuum_vacuum_threshold", Int(0, MOST)),
+    ("fillfactor", FILL),
+    ("log_autovacuum_min_duration", Int(-1, MOST)),
+    ("parallel_workers", Int(0, 1024)),
+    ("toast_tuple_target", Int(128, 8160)),
+    ("user_catalog_table", Bool),
+    ("vacuum_index_cleanup", Word(&["auto", "on", "off", "true", "false", "yes", "no", "1", "0"])),
+    ("vacuum_truncate", Bool),
+];
+
+/// They say what ANALYZE would find, where it guesses wrong.
+const COLUMN: Parameters =
+    &[("n_distinct", Real(-1.0, f64::MAX)), ("n_distinct_inherited", Real(-1.0, f64::MAX))];
+
+fn of_index(method: IndexMethod) -> Parameters {
+    match method {
+        IndexMethod::Btree => &[("deduplicate_items", Bool), ("fillfactor", FILL)],
+        IndexMethod::Hash | IndexMethod::Spgist => &[("fillfactor", FILL)],
+        IndexMethod::Gist => &[("buffering", Word(&["on", "off", "auto"])), ("fillfactor", FILL)],
+        IndexMethod::Gin => &[("fastupdate", Bool), ("gin_pending_list_limit", Int(64, MOST))],
+
+        IndexMethod::Hnsw => &[("ef_construction", Int(4, 1000)), ("m", Int(2, 100))],
+        IndexMethod::Ivfflat => &[("lists", Int(1, 32_768))],
+        IndexMethod::Bloom => &[
+            ("length", Int(1, 4096)),
+            ("col1", Int(1, 4095)),
+            ("col2", Int(1, 4095)),
+            ("col3", Int(1, 4095)),
+            ("col4", Int(1, 4095)),
+            ("col5", Int(1, 4095)),
+            ("col6", Int(1, 4095)),
+            ("col7", Int(1, 4095)),
+            ("col8", Int(1, 4095)),
+            ("col9", Int(1, 4095)),
+            ("col10", Int(1, 4095)),
+            ("col11", Int(1, 4095)),
+            ("col12", Int(1, 4095)),
+            ("col13", Int(1, 4095)),
+            ("col14", Int(1, 4095)),
+            ("col15", Int(1, 4095)),
+            ("col16", Int(1, 4095)),
+        ],
+        IndexMethod::Brin => &[("autosummarize", Bool), ("pages_per_range", Int(1, 131_072))],
+    }
+}
+
+// The values of storage parameters.
+
+fn text_of(value: &Expr) -> String {
+    match value {
+        Expr::Value(value) => match &value.value {
+            // `fillfactor = '70'` says the same as `fillfactor = 70`.
+            Value::SingleQuotedString(text) => text.clone(),
+            other => other.to_string(),
+        },
+        // `autovacuum_enabled = off` has a word as its value.
+        Expr::Identifier(word) => word.value.to_ascii_lowercase(),
+        other => other.to_string(),
+    }
+}
+
+fn check(name: &str, value: &str, kind: Kind) -> SqlResult<()> {
+    let wrong = |kind| invalid_option_value(kind, name, value);
+    let is_within = match kind {
+        Bool if parse_bool(value).is_some() => true,
+        Bool => return Err(wrong("boolean")),
+        Word(words) if words.contains(&value) => true,
+        Word(_) => return Err(wrong("enum")),
+        Int(least, most) => {
+            let number: i64 = value.parse().map_err(|_| wrong("integer"))?;
+            (least..=most).contains(&number)
+        }
+        Real(least, most) => {
+            let number: f64 = value.parse().map_err(|_| wrong("floating point"))?;
+            (least..=most).contains(&number)
+        }
+    };
+
+    match is_within {
+        true => Ok(()),
+        false => Err(out_of_bounds(name, value, kind)),
+    }
+}
+
+fn out_of_bounds(name: &str, value: &str, kind: Kind) -> SqlError {
+    // PostgreSQL shows the bounds of real numbers with six digits.
+    let range = match kind {
+        Int(least, most) => format!("\"{least}\" and \"{most}\""),
+        Real(least, most) => format!("\"{least:.6}\" and \"{most:.6}\""),
+        Bool | Word(_) => String::new(),
+    };
+    invalid(format!("value {value} out of bounds for option \"{name}\""))
+        .with_detail(format!("Valid values are between {range}."))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::FILL;
+    use super::*;
+
+    #[test]
+    fn values_are_checked() {
+        let error = |name, value, kind| check(name, value, kind).unwrap_err().message.clone();
+        assert!(check("fillfactor", "70", FILL).is_ok());
+        assert_eq!(
+            error("fillfactor", "5", FILL),
+            "value 5 out of bounds for option \"fillfactor\""
+        );
+        assert_eq!(
+            error("fastupdate", "maybe", Bool),
+            "invalid value for boolean option \"fastupdate\": maybe"
+        );
+    }
+}

@@ -1,0 +1,319 @@
+//! ALTER and DROP TRIGGER, and the triggers of TRUNCATE.
+
+use super::Ddl;
+use super::attached::{attached_named, taken};
+use super::messages::no_part_of_table;
+use catalog::{
+    Column, Descriptor, Oid, PartComment, Relation, Table, Trigger, TriggerFiring, TriggerTiming,
+};
+use executor::{TransitionTables, TriggerEvent};
+use grammar::utility::trigger::{Firing, TriggerChoice};
+use sql::common::names::fold;
+use sql::depend::{Address, TRIGGER};
+use sql::execute::internal;
+use sql::routine::language;
+use sqlparser::ast::{Ident, ObjectName};
+use std::sync::Arc;
+use types::{Datum, Field, RowType, SqlError, SqlResult, sqlstate};
+
+impl Ddl<'_> {
+    /// The trigger of this name that a partition has from a table above it, and that table.
+    pub(super) fn inherited(
+        &mut self,
+        table: &Arc<Table>,
+        name: &str,
+    ) -> Option<(Oid, Arc<Table>)> {
+        let view = self.view();
+        let mut below = table.clone();
+        while below.is_partition() {
+            let above = view.catalog.table(*below.parents.first()?)?.clone();
+            if let Some(found) = above.triggers.iter().find(|t| t.is_for_rows && t.name == name) {
+                return Some((found.oid, above));
+            }
+            below = above;
+        }
+        None
+    }
+
+    /// The partitions at any depth that have a trigger of this name, each with that trigger. A row trigger of the table
+    /// would clash with them, also when a dump is restored.
+    pub(super) fn triggers_below(&mut self, table: Oid, name: &str) -> Vec<(Relation, Oid)> {
+        let (view, mut open, mut found) = (self.view(), vec![table], Vec::new());
+        while let Some(oid) = open.pop() {
+            let Some(own) = view.catalog.table(oid) else { continue };
+            open.extend(own.children.iter().filter(|_| own.is_partitioned()));
+            let same = own.triggers.iter().find(|trigger| oid != table && trigger.name == name);
+            found.extend(same.map(|trigger| (Relation::Table(own.clone()), trigger.oid)));
+        }
+        found
+    }
+
+    /// A trigger by its name.
+    fn find_trigger(
+        &mut self,
+        name: &Ident,
+        table: &ObjectName,
+        verb: &str,
+    ) -> SqlResult<(Relation, Oid)> {
+        let (relation, name) = (self.find(table)?, fold(name));
+        let found = attached_named::<Trigger>(&relation, &name);
+
+        // PostgreSQL has a copy of the trigger with each partition and does not drop or rename it.
+        // Here only the table above has the trigger.
+        if let (None, Relation::Table(table)) = (&found, &relation)
+            && let Some((_, above)) = self.inherited(table, &name)
+        {
+            return Err(of_table_above(&name, (&table.name, &above.name), verb));
+        }
+
+        let oid = found.ok_or_else(|| no_part_of_table("trigger", &name, relation.name()))?.oid;
+
+        // PostgreSQL reports a missing trigger before it asks for the owner.
+        self.view().need_owner(relation.oid())?;
+        Ok((relation, oid))
+    }
+
+    pub(super) async fn drop_trigger(
+        &mut self,
+        name: &Ident,
+        table: &ObjectName,
+        if_exists: bool,
+        cascade: bool,
+    ) -> SqlResult<()> {
+        let found = self.find_trigger(name, table, "drop");
+        let found = found.map(|(_, trigger)| Address::new(TRIGGER, trigger));
+        if let Some(trigger) = self.unless_missing::<Trigger>(found, name, table, if_exists)? {
+            self.drop_with_dependents(&[trigger], cascade).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn rename_trigger(
+        &mut self,
+        name: &Ident,
+        table: &ObjectName,
+        to: &Ident,
+    ) -> SqlResult<()> {
+        let (relation, oid) = self.find_trigger(name, table, "rename")?;
+        let to = fold(to);
+        if attached_named::<Trigger>(&relation, &to).is_some() {
+            return Err(taken::<Trigger>(&to, &relation));
+        }
+
+        if let Relation::Table(table) = &relation {
+            if self.inherited(table, &to).is_some() {
+                return Err(taken::<Trigger>(&to, &relation));
+            }
+            if table.triggers.iter().any(|own| own.oid == oid && own.is_for_rows)
+                && let Some((partition, _)) = self.triggers_below(table.oid, &to).first()
+            {
+                return Err(taken::<Trigger>(&to, partition));
+            }
+        }
+        self.change_attached(relation.oid(), |triggers: &mut Vec<Trigger>| {
+            triggers.iter_mut().filter(|t| t.oid == oid).for_each(|t| t.name.clone_from(&to));
+        })
+        .await
+    }
+
+    pub(super) async fn comment_on_trigger(
+        &mut self,
+        name: &Ident,
+        table: &ObjectName,
+        text: Option<String>,
+    ) -> SqlResult<()> {
+        // An empty comment is none.
+        let text = text.filter(|text| !text.is_empty());
+
+        // The catalog shows a partition's copy of a trigger as an object of its own, with a comment of its own.
+        if let Relation::Table(partition) = self.find(table)?
+            && !partition.triggers.iter().any(|trigger| trigger.name == fold(name))
+            && let Some((trigger, _)) = self.inherited(&partition, &fold(name))
+        {
+            self.view().need_owner(partition.oid)?;
+            let old = self.lock_table(partition.oid).await?;
+            let mut new = (*old).clone();
+            let copy = Trigger::copied_oid(trigger, partition.oid);
+            PartComment::set(&mut new.trigger_comments, copy, text);
+            return self.replace_table(&old, new).await.map(|_| ());
+        }
+
+        let (relation, oid) = self.find_trigger(name, table, "comment on")?;
+        self.change_attached(relation.oid(), |triggers: &mut Vec<Trigger>| {
+            triggers.iter_mut().filter(|t| t.oid == oid).for_each(|t| t.comment.clone_from(&text));
+        })
+        .await
+    }
+
+    /// Removes a trigger that nothing needs any more.
+    pub(super) async fn remove_trigger(&mut self, relation: Oid, trigger: Oid) -> SqlResult<()> {
+        self.change_attached(relation, |triggers: &mut Vec<Trigger>| {
+            // A constraint trigger is also known by the OID of its constraint.
+            triggers.retain(|known| known.oid != trigger && known.constraint != trigger);
+        })
+        .await
+    }
+}
+
+/// The error for a trigger that a partition has from a table above it.
+fn of_table_above(name: &str, (table, above): (&str, &str), verb: &str) -> SqlError {
+    if verb == "drop" {
+        return required_by_trigger_above(name, table, above);
+    }
+    SqlError::internal(format!("cannot {verb} trigger \"{name}\" on table \"{table}\""))
+        .with_hint(format!("Rename the trigger on the partitioned table \"{above}\" instead."))
+}
+
+fn required_by_trigger_above(name: &str, table: &str, above: &str) -> SqlError {
+    let whole = format!("trigger {name} on table {above}");
+    let message =
+        format!("cannot drop trigger {name} on table {table} because {whole} requires it");
+    SqlError::new(sqlstate::DEPENDENT_OBJECTS_STILL_EXIST, message)
+        .with_hint(format!("You can drop {whole} instead."))
+}
+
+// ALTER TABLE … ENABLE TRIGGER and DISABLE TRIGGER.
+
+impl Ddl<'_> {
+    /// ALTER TABLE … ENABLE TRIGGER and DISABLE TRIGGER.
+    pub(super) async fn fire_triggers(
+        &mut self,
+        table: &ObjectName,
+        changes: &[(Firing, TriggerChoice)],
+    ) -> SqlResult<()> {
+        let table = self.find_owned_table(table)?;
+        for (firing, choice) in changes {
+            self.fire_chosen(table.oid, *firing, choice).await?;
+        }
+        Ok(())
+    }
+
+    /// The same among other operations of ALTER TABLE. The name can be one of the words ALL and USER.
+    pub(super) async fn fire_named(
+        &mut self,
+        table: Oid,
+        firing: Firing,
+        name: &Ident,
+    ) -> SqlResult<()> {
+        // `ENABLE TRIGGER "all"` is about one trigger, which has this name.
+        let choice = match (name.quote_style, fold(name).as_str()) {
+            (None, "all") => TriggerChoice::All,
+            (None, "user") => TriggerChoice::User,
+            _ => TriggerChoice::Named(name.clone()),
+        };
+        self.fire_chosen(table, firing, &choice).await
+    }
+
+    async fn fire_chosen(
+        &mut self,
+        table: Oid,
+        firing: Firing,
+        choice: &TriggerChoice,
+    ) -> SqlResult<()> {
+        let table = self.lock_table(table).await?;
+        let name = match choice {
+            TriggerChoice::Named(name) => Some(fold(name)),
+            TriggerChoice::All | TriggerChoice::User => None,
+        };
+
+        // Without a name the change is for all triggers.
+        let is_meant = |trigger: &Trigger| name.as_ref().is_none_or(|n| *n == trigger.name);
+        if name.is_some() && !table.triggers.iter().any(is_meant) {
+            return Err(no_part_of_table("trigger", &name.unwrap_or_default(), &table.name));
+        }
+
+        let firing = firing_of(firing);
+        self.change_attached(table.oid, |triggers: &mut Vec<Trigger>| {
+            triggers.iter_mut().filter(|t| is_meant(t)).for_each(|t| t.firing = firing);
+        })
+        .await?;
+
+        // Foreign keys are triggers in PostgreSQL. ALL means them too, USER does not.
+        if *choice == TriggerChoice::All {
+            self.check_foreign_keys(table.oid, firing != TriggerFiring::Disabled).await?;
+        }
+        Ok(())
+    }
+
+    /// Foreign keys are triggers of their tables, too, as far as ALL means them.
+    async fn check_foreign_keys(&mut self, table: Oid, is_on: bool) -> SqlResult<()> {
+        let old = self.lock(table).await?;
+        let mut new = old.clone();
+        if let Descriptor::Table(table) = &mut new {
+            Arc::make_mut(table).skips_foreign_keys = !is_on;
+        }
+        self.replace(&old, new).await
+    }
+}
+
+/// When a trigger runs, as the catalog keeps it.
+pub(super) fn firing_of(firing: Firing) -> TriggerFiring {
+    match firing {
+        Firing::Enable => TriggerFiring::Origin,
+        Firing::Disable => TriggerFiring::Disabled,
+        Firing::Replica => TriggerFiring::Replica,
+        Firing::Always => TriggerFiring::Always,
+    }
+}
+
+// The triggers of TRUNCATE.
+
+impl Ddl<'_> {
+    /// Runs the triggers of TRUNCATE.
+    pub(super) async fn fire_truncate(
+        &mut self,
+        tables: &[Arc<Table>],
+        timing: TriggerTiming,
+    ) -> SqlResult<()> {
+        for table in tables {
+            // The code of a trigger may name the columns of the table, though TRUNCATE gives it no row.
+            let row_type = row_type_of(table);
+            let runs = |trigger: &&Trigger| trigger.on_truncate && trigger.timing == timing;
+            for trigger in table.triggers.iter().filter(runs) {
+                self.fire_one(table, trigger, row_type.clone()).await?;
+            }
+        }
+
+        Ok(())
+    }
+
+    /// Runs one trigger, if its condition holds.
+    async fn fire_one(
+        &mut self,
+        table: &Arc<Table>,
+        trigger: &Trigger,
+        row_type: Arc<RowType>,
+    ) -> SqlResult<()> {
+        // An earlier trigger may have changed the catalog, so each one takes a new view.
+        let (view, schema) = (self.view(), self.schema_name(table));
+
+        // No row belongs to the condition, so a query without a table can compute it.
+        if let Some(condition) = &trigger.condition {
+            let query = format!("SELECT {condition}");
+            let rows = internal::query(self.shared, self.tx, &view, &query).await?;
+            if !matches!(rows.first().and_then(|row| row.first()), Some(Datum::Bool(true))) {
+                return Ok(());
+            }
+        }
+
+        // TRUNCATE does not read the rows, so there are none for the function.
+        let firing = executor::Firing {
+            relation: table.oid,
+            name: &table.name,
+            schema: &schema,
+            trigger,
+            event: TriggerEvent::Truncate,
+            old: None,
+            new: None,
+            tables: TransitionTables::default(),
+            row_type: Some(row_type),
+        };
+        let fired = language::fire(&view, &firing, self.tx).await;
+        fired.map_err(|error| self.failed(error)).map(|_| ())
+    }
+}
+
+fn row_type_of(table: &Table) -> Arc<RowType> {
+    let field = |column: &Column| Field { name: column.name.as_str().into(), ty: column.ty };
+    Arc::new(RowType { fields: table.visible_columns().map(field).collect() })
+}

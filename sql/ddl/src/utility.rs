@@ -1,0 +1,178 @@
+//! DDL without a node in `sqlparser`'s tree: which statement is carried out where.
+
+use super::Ddl;
+use grammar::Utility;
+use sql::common::names::fold;
+use sqlparser::ast::{Ident, ObjectName};
+use types::{SqlError, SqlResult};
+
+impl Ddl<'_> {
+    /// Runs such a statement.
+    pub(super) async fn utility(&mut self, utility: &Utility) -> SqlResult<()> {
+        match utility {
+            Utility::CreateSchema { name, owner, if_not_exists, elements } => {
+                let names = (name.as_ref(), owner.as_ref());
+                self.create_filled_schema(names, *if_not_exists, elements).await?;
+            }
+            Utility::Role(command) => self.role_command(command).await?,
+            Utility::Grant(grant) => self.grant(grant).await?,
+            Utility::Policy(command) => self.policy_command(command).await?,
+            Utility::EventTrigger(command) => self.event_trigger(command).await?,
+            Utility::Replication(command) => Box::pin(self.replication_command(command)).await?,
+            Utility::Rule(command) => self.rule_command(command).await?,
+            Utility::Definition(command) => Box::pin(self.definition(command)).await?,
+            Utility::Preset { of, change, .. } => self.change_preset(of, change).await?,
+            Utility::Reindex(reindex) => self.reindex(reindex).await?,
+            Utility::Cluster { table: Some(table), index } => {
+                self.cluster(table, index.as_ref()).await?
+            }
+            // CLUSTER alone repeats earlier ones. Rows always lie in the order of their key.
+            Utility::Cluster { table: None, .. } => {}
+            Utility::CreateStatistics(create) => self.create_statistics(create).await?,
+            Utility::AlterStatistics { name, if_exists, change } => {
+                self.alter_statistics(name, *if_exists, change).await?
+            }
+            Utility::DropStatistics { names, if_exists } => {
+                self.drop_statistics(names, *if_exists).await?
+            }
+            Utility::OwnLargeObject { oid, owner } => self.own_large_object(*oid, owner).await?,
+            Utility::CreateDatabase { name, options } => {
+                self.create_database(name, false, options).await?
+            }
+            Utility::RenameDatabase { name, to } => self.rename_database(name, to).await?,
+            Utility::AlterDatabase { name, options } => self.alter_database(name, options).await?,
+            Utility::DropDatabase { name, if_exists, force } => {
+                self.drop_database(std::slice::from_ref(name), *if_exists, *force).await?
+            }
+            other => self.change_code(other).await?,
+        }
+        Ok(())
+    }
+
+    /// Types, triggers, functions and casts.
+    async fn change_code(&mut self, utility: &Utility) -> SqlResult<()> {
+        match utility {
+            Utility::CreateBaseType { name, options } => {
+                self.create_base_type(name, options).await?
+            }
+            Utility::AlterType { name, changes, cascade } => {
+                self.change_attributes(name, changes, *cascade).await?
+            }
+            Utility::Domain(command) => self.domain(command).await?,
+            Utility::AlterExtension { name, change } => self.alter_extension(name, change).await?,
+
+            Utility::CreateTrigger(create) => self.create_trigger(create).await?,
+            Utility::DropTrigger { if_exists, name, table, cascade } => {
+                self.drop_trigger(name, table, *if_exists, *cascade).await?
+            }
+            Utility::RenameTrigger { name, table, to } => {
+                self.rename_trigger(name, table, to).await?
+            }
+
+            Utility::CreateFunction(create) => self.create_function(create).await?,
+            Utility::CreateAggregate(create) => self.create_aggregate(create).await?,
+            Utility::DropFunction { kind, if_exists, functions, cascade } => {
+                self.drop_functions(*kind, functions, *if_exists, *cascade).await?
+            }
+            Utility::AlterFunction { kind, function, change } => {
+                self.alter_function(*kind, function, change).await?
+            }
+
+            Utility::CreateCast { types, method, applies } => {
+                self.create_cast(types, method, *applies).await?
+            }
+            Utility::DropCast { types, if_exists, cascade } => {
+                self.drop_cast(types, *if_exists, *cascade).await?
+            }
+            other => self.change_relation(other).await?,
+        }
+        Ok(())
+    }
+
+    /// Changes of tables, indexes, sequences and materialised views.
+    async fn change_relation(&mut self, utility: &Utility) -> SqlResult<()> {
+        match utility {
+            Utility::AlterSequence { name, if_exists, options, restart } => {
+                self.alter_sequence(name, *if_exists, options, *restart).await?
+            }
+            Utility::RenameSequence { name, if_exists, to } => {
+                self.rename_sequence(name, *if_exists, to).await?
+            }
+            Utility::AlterTable { table, changes } => self.change_table(table, changes).await?,
+            Utility::FireTriggers { table, if_exists, changes } => {
+                if self.is_there(table, *if_exists)? {
+                    self.fire_triggers(table, changes).await?;
+                }
+            }
+            other => self.change_index(other).await?,
+        }
+        Ok(())
+    }
+
+    /// Changes of indexes, and of relations of all kinds.
+    async fn change_index(&mut self, utility: &Utility) -> SqlResult<()> {
+        match utility {
+            Utility::AlterIndex { name, if_exists, change } => {
+                if self.is_there(name, *if_exists)? {
+                    let found = self.find_owned(name)?;
+                    self.alter_index(found, change).await?;
+                }
+            }
+            Utility::AttachIndex { name, if_exists, partition } => {
+                if self.is_there(name, *if_exists)? {
+                    let found = self.find_owned(name)?;
+                    self.attach_index(found, partition).await?;
+                }
+            }
+            Utility::SetSchema { tag, name, if_exists, schema } => {
+                if self.is_there(name, *if_exists)? {
+                    // ALTER TABLE moves a relation of any kind, ALTER SEQUENCE only a sequence.
+                    let found = match *tag == "ALTER SEQUENCE" {
+                        true => self.find_owned_sequence(name)?,
+                        false => self.find_owned(name)?,
+                    };
+                    self.move_to_schema(&found, &fold(schema)).await?;
+                }
+            }
+            Utility::Refresh { name, is_concurrent, with_data } => {
+                self.refresh(name, *is_concurrent, *with_data).await?
+            }
+            other => self.change_comment(other).await?,
+        }
+        Ok(())
+    }
+
+    /// COMMENT ON what `sqlparser` does not know.
+    async fn change_comment(&mut self, utility: &Utility) -> SqlResult<()> {
+        match utility {
+            Utility::CommentOnTrigger { name, table, text } => {
+                self.comment_on_trigger(name, table, text.clone()).await?
+            }
+            Utility::CommentOn { object, text } => {
+                self.comment_on_object(object, text.as_deref()).await?
+            }
+            Utility::CommentOnConstraint { constraint, table, text } => {
+                self.comment_on_constraint(constraint, table, text.clone()).await?
+            }
+            Utility::CommentOnFunction { kind, function, text } => {
+                let found = self.function_named(*kind, function)?;
+                self.set_comment(found.oid, text.clone()).await?;
+            }
+            other => return Err(SqlError::internal(format!("{other:?} is no DDL"))),
+        }
+        Ok(())
+    }
+
+    async fn rename_sequence(
+        &mut self,
+        name: &ObjectName,
+        if_exists: bool,
+        to: &Ident,
+    ) -> SqlResult<()> {
+        if !self.is_there(name, if_exists)? {
+            return Ok(());
+        }
+        let found = self.find_owned_sequence(name)?;
+        self.rename_relation(&found, fold(to)).await
+    }
+}

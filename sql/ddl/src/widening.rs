@@ -1,0 +1,164 @@
+//! Changes of a column's type that leave the rows as they are stored.
+//!
+//! A stored value has a tag for its kind and width, which shards read without the catalog. So `int` to
+//! `bigint` is not among them, and neither is `timestamp` to `timestamptz`.
+
+use super::Ddl;
+use super::column_type::NewType;
+use super::table_facts::is_computed_from;
+use catalog::{Column, Index, Table};
+use sql::common::names::fold;
+use sql::resolve::stored::columns_in;
+use sqlparser::ast::{CastKind, Expr};
+use types::typmod::numeric_parts;
+use types::{Oid, SqlType, oid};
+
+/// Most digits behind the seconds.
+const SECOND_DIGITS_MAX: i32 = 6;
+
+/// What becomes of the stored values of a column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Conversion {
+    /// They stay, and mean the same: `numeric(10,2)` to `numeric(14,2)`.
+    Widened,
+    /// They stay, but may compare otherwise: `text` to `citext`.
+    Relabelled,
+    /// They are computed and written anew.
+    Rewritten,
+}
+
+impl Ddl<'_> {
+    /// What a new type does to a column of a table.
+    pub(super) fn conversion(&mut self, table: &Table, new: &NewType<'_>) -> Conversion {
+        let column = &table.columns[new.position];
+        let (mut to, mut found, mut rest) = (new.ty, Conversion::Widened, new.using);
+
+        // ORMs write `USING a::varchar(200)`, which is as harmless as its casts are.
+        while let Some(expr) = rest {
+            rest = match expr {
+                Expr::Identifier(name) if fold(name) == column.name => None,
+                Expr::Nested(inner) => Some(inner),
+                Expr::Cast {
+                    kind: CastKind::Cast | CastKind::DoubleColon,
+                    expr,
+                    data_type,
+                    ..
+                } => {
+                    let Ok(from) = self.part_type(data_type) else { return Conversion::Rewritten };
+                    (to, found) = (from, found.max(between(from, to)));
+                    Some(expr)
+                }
+                _ => return Conversion::Rewritten,
+            };
+        }
+
+        match found.max(between(column.ty, to)) {
+            Conversion::Relabelled if has_other_entries(table, column, new.ty) => {
+                Conversion::Rewritten
+            }
+            found => found,
+        }
+    }
+
+    /// True when the indexes on expressions over a column hold the same under its new type.
+    pub(super) fn keeps_expressions(&mut self, table: &Table, new: &NewType<'_>) -> bool {
+        let column = &table.columns[new.position];
+        let becomes_text = (column.ty.oid, new.ty.oid) == (oid::VARCHAR, oid::TEXT);
+
+        // The type of an expression may be that of the column, with its old limit.
+        let keeps_type = |computed: &Column| match column.ty.oid == new.ty.oid {
+            true => computed.ty.typmod < 0,
+            false => becomes_text && computed.ty == SqlType::TEXT,
+        };
+        let mut computed =
+            table.computed_columns().filter(|c| is_computed_from(table, c.id, column.id));
+        column.collation == new.collation
+            && computed.all(keeps_type)
+            && self.conversion(table, new) == Conversion::Widened
+    }
+}
+
+/// What an assignment cast does to all values of a type.
+fn between(from: SqlType, to: SqlType) -> Conversion {
+    if from == to {
+        return Conversion::Widened;
+    }
+    if has_constraints(to.oid) {
+        return Conversion::Rewritten;
+    }
+
+    // A domain is stored as what it is declared over.
+    let code = |ty| {
+        let plain = types::plain_type(ty);
+        SqlType { oid: types::code_of(plain.oid), ..plain }
+    };
+    let (from, to) = (code(from), code(to));
+
+    let is_unlimited = to.typmod < 0;
+    match (from.oid, to.oid) {
+        (a, b) if a == b && (is_unlimited || is_wider(a, from.typmod, to.typmod)) => {
+            Conversion::Widened
+        }
+        (oid::TEXT | oid::VARCHAR, oid::TEXT | oid::VARCHAR) if is_unlimited => Conversion::Widened,
+        (oid::TEXT | oid::VARCHAR, oid::BPCHAR | oid::CITEXT)
+        | (oid::CITEXT | oid::XML, oid::TEXT | oid::VARCHAR)
+        | (oid::BIT, oid::VARBIT)
+        | (oid::CIDR, oid::INET)
+            if is_unlimited =>
+        {
+            Conversion::Relabelled
+        }
+        _ => Conversion::Rewritten,
+    }
+}
+
+/// True for a domain that refuses some values of its base type.
+fn has_constraints(ty: Oid) -> bool {
+    types::domain_of(ty).is_some_and(|domain| {
+        domain.is_not_null || !domain.checks.is_empty() || has_constraints(domain.base.oid)
+    })
+}
+
+/// True when a modifier of a type leaves every value alone that another one allows.
+fn is_wider(ty: Oid, old: i32, new: i32) -> bool {
+    match ty {
+        _ if old == new => true,
+        oid::VARCHAR | oid::VARBIT => (0..=new).contains(&old),
+        // The scale decides how many digits a value shows.
+        oid::NUMERIC => matches!(
+            (numeric_parts(old), numeric_parts(new)),
+            (Some((digits, scale)), Some((more, same))) if digits <= more && scale == same
+        ),
+        oid::TIME | oid::TIMETZ | oid::TIMESTAMP | oid::TIMESTAMPTZ => {
+            new >= SECOND_DIGITS_MAX || (0..=new).contains(&old)
+        }
+        oid::INTERVAL => resolution(old) <= resolution(new),
+        // The modifier of an array is that of its elements.
+        _ => types::element_of(ty).is_some_and(|element| is_wider(element, old, new)),
+    }
+}
+
+/// How fine the intervals of a modifier are: its smallest field, from the year on, and the digits behind the
+/// seconds.
+fn resolution(typmod: i32) -> (usize, i32) {
+    /// The bits of YEAR, MONTH, DAY, HOUR, MINUTE and SECOND in the upper half. -1 has all of them.
+    const FIELDS: [i32; 6] = [2, 1, 3, 10, 11, 12];
+
+    let smallest = FIELDS.iter().rposition(|bit| typmod >> (16 + bit) & 1 == 1).unwrap_or(0);
+    let has_seconds = smallest == FIELDS.len() - 1;
+    (smallest, if has_seconds { (typmod & 0xffff).min(SECOND_DIGITS_MAX) } else { 0 })
+}
+
+/// True when an index of a relabelled column would have other keys, or entries for other rows.
+fn has_other_entries(table: &Table, column: &Column, to: SqlType) -> bool {
+    // Keys of these types leave out what comparisons ignore.
+    let is_folded = |ty: SqlType| matches!(types::base_oid(ty.oid), oid::BPCHAR | oid::CITEXT);
+    let has_other_keys = is_folded(column.ty) || is_folded(to);
+
+    let differs = |index: &Index| {
+        let predicate = index.predicate.as_deref();
+        (index.has_column(column.id) && (has_other_keys || index.has_search_keys))
+            || predicate.is_some_and(|text| columns_in(text, table).contains(&column.id))
+    };
+    table.all_indexes().any(differs)
+}

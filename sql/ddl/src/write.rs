@@ -1,0 +1,122 @@
+//! Descriptors are written, replaced and removed.
+
+use super::Ddl;
+use catalog::{Descriptor, Oid, Table, store};
+use std::sync::Arc;
+use types::{SqlError, SqlResult, sqlstate};
+
+impl Ddl<'_> {
+    /// Writes a new object of the session's role.
+    pub(crate) async fn create(&mut self, mut descriptor: Descriptor) -> SqlResult<()> {
+        self.own(&mut descriptor);
+        self.create_owned(descriptor).await
+    }
+
+    /// Gives a new object to the role that makes it; a sequence to the owner of its table.
+    pub(super) fn own(&mut self, descriptor: &mut Descriptor) {
+        let view = self.view();
+        let table = match descriptor {
+            Descriptor::Sequence(sequence) => sequence.owned_by.map(|owned| owned.table),
+            _ => None,
+        };
+        let table = table.and_then(|table| view.catalog.table(table));
+        descriptor.header_mut().owner = table.map_or(view.role, |table| table.owner);
+        descriptor.header_mut().acl = self.first_acl(descriptor);
+    }
+
+    /// Writes a new object that has its owner already.
+    pub(crate) async fn create_owned(&mut self, mut descriptor: Descriptor) -> SqlResult<()> {
+        self.number_parts(&mut descriptor).await?;
+        self.add_to_extension(&mut descriptor);
+        self.note_needs(&mut descriptor);
+        if let Descriptor::Table(table) = &descriptor {
+            self.note_storage(table.storage_id);
+        }
+        let made_type = match &descriptor {
+            Descriptor::Type(ty) => Some(self.view().catalog.definition(ty)),
+            _ => None,
+        };
+        let created = store::create(&mut self.tx.txn, &mut self.tx.changes, descriptor).await;
+        self.tx.changed();
+        created.map_err(|error| self.catalog_error(error))?;
+
+        // No other session finds the name of the type. Later changes of it are drafts, as those of any type.
+        made_type.into_iter().for_each(types::define);
+        Ok(())
+    }
+
+    /// Gives an OID to each part that has none yet: defaults, row types.
+    async fn number_parts(&self, descriptor: &mut Descriptor) -> SqlResult<()> {
+        for place in descriptor.unnumbered() {
+            *place = self.new_oid().await?;
+        }
+        Ok(())
+    }
+
+    /// Keeps with an object what it needs of others, so that a DROP of those finds it.
+    fn note_needs(&mut self, descriptor: &mut Descriptor) {
+        let needed = sql::depend::needs(&self.view().catalog, descriptor);
+        let header = descriptor.header();
+        if header.dependencies != needed || !header.notes_needs {
+            let header = descriptor.header_mut();
+            (header.dependencies, header.notes_needs) = (needed, true);
+        }
+    }
+
+    /// Replaces a locked object.
+    pub(crate) async fn replace(&mut self, old: &Descriptor, new: Descriptor) -> SqlResult<()> {
+        self.put(old, new).await.map(|_| ())
+    }
+
+    /// Replaces a locked object; the new one as it was written.
+    pub(super) async fn put(
+        &mut self,
+        old: &Descriptor,
+        mut new: Descriptor,
+    ) -> SqlResult<Descriptor> {
+        self.number_parts(&mut new).await?;
+        self.note_needs(&mut new);
+        let replaced = store::replace(&mut self.tx.txn, &mut self.tx.changes, old, new).await;
+        self.tx.changed();
+        let new = replaced.map_err(|error| self.catalog_error(error))?;
+        self.follow_fields(old, &new).await?;
+        Ok(new)
+    }
+
+    /// Replaces a locked table.
+    pub(crate) async fn replace_table(
+        &mut self,
+        old: &Arc<Table>,
+        mut new: Table,
+    ) -> SqlResult<Arc<Table>> {
+        // A constraint that takes over an index relies on what that has checked.
+        if let Some(index) =
+            new.indexes.iter().find(|index| index.is_constraint && !index.is_valid())
+        {
+            let name = &old.index_by_oid(index.oid).unwrap_or(index).name;
+            let message = format!("index \"{name}\" is not valid");
+            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        }
+
+        self.fence_abandoned(old, &new).await?;
+
+        // The hidden column of an expression goes with the last index that needs it.
+        new.drop_unused_computed();
+        self.narrow_columns(old, &mut new);
+        match self.put(&Descriptor::Table(old.clone()), new.into()).await? {
+            Descriptor::Table(table) => Ok(table),
+            other => Err(SqlError::internal(format!("\"{}\" is not a table", other.name()))),
+        }
+    }
+
+    /// Drops a locked object.
+    pub(crate) fn remove(&mut self, old: &Descriptor) {
+        store::remove(&mut self.tx.txn, &mut self.tx.changes, old);
+        self.tx.changed();
+    }
+
+    /// True when the transaction itself has made the object: no other session can be using it.
+    pub(crate) fn is_own(&self, oid: Oid) -> bool {
+        self.tx.changes.has_created(oid)
+    }
+}

@@ -1,0 +1,77 @@
+//! Which changes of a table keep other writers out until the transaction ends, as PostgreSQL's locks do.
+//!
+//! A writer that does not know the change would miss a new trigger or a new foreign key, or write to a table that is
+//! about to be replaced.
+
+use super::Ddl;
+use catalog::{Table, TableKind, TableLock};
+use sql::state::errors::catalog_changed;
+use sqlparser::ast::{AlterTableOperation, TableConstraint};
+use types::SqlResult;
+
+impl Ddl<'_> {
+    /// Waits for transactions that have written to the table, and lets no others write until this one ends.
+    pub(super) async fn keep_writers_out(
+        &mut self,
+        table: &Table,
+        lock: TableLock,
+    ) -> SqlResult<()> {
+        // No other session can write to a temporary table.
+        if table.kind != TableKind::Ordinary || self.has_fenced(table.oid, lock) {
+            return Ok(());
+        }
+
+        let catalog = self.shared.engine.catalog().clone();
+        let before = catalog.current().table(table.oid).cloned();
+        self.fence_as(table.oid, lock).await?;
+
+        // What the statement has read of the table may be wrong by now: it runs again, under the fence.
+        match before == catalog.current().table(table.oid).cloned() {
+            true => Ok(()),
+            false => Err(catalog_changed()),
+        }
+    }
+
+    /// The same for a table and all those that hold rows of it.
+    pub(super) async fn keep_writers_out_below(
+        &mut self,
+        table: &Table,
+        lock: TableLock,
+    ) -> SqlResult<()> {
+        self.keep_writers_out(table, lock).await?;
+        match table.kind {
+            TableKind::Ordinary => self.fence_all_below(table.oid, lock).await,
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Operations of ALTER TABLE that leave row locks alone: PostgreSQL takes at most a SHARE ROW EXCLUSIVE lock for them.
+pub(super) fn lets_others_lock_rows(operation: &AlterTableOperation) -> bool {
+    use AlterTableOperation as Op;
+    matches!(
+        operation,
+        Op::AddConstraint { constraint: TableConstraint::ForeignKey(_), .. }
+            | Op::DisableTrigger { .. }
+            | Op::EnableTrigger { .. }
+            | Op::EnableAlwaysTrigger { .. }
+            | Op::EnableReplicaTrigger { .. }
+    ) || lets_others_write(operation)
+}
+
+/// Operations of ALTER TABLE that leave writers alone: PostgreSQL takes a SHARE UPDATE EXCLUSIVE lock for them.
+pub(super) fn lets_others_write(operation: &AlterTableOperation) -> bool {
+    use AlterTableOperation as Op;
+    matches!(
+        operation,
+        // New rows are held to the constraint already.
+        Op::ValidateConstraint { .. }
+            // The partition itself is locked when its part of the work begins.
+            | Op::AttachPartitionOf { .. }
+            | Op::DetachPartitionOf { .. }
+            // SET STATISTICS, CLUSTER ON and the like.
+            | Op::SetTblProperties { .. }
+            | Op::SetOptionsParens { .. }
+            | Op::ResetOptions { .. }
+    )
+}

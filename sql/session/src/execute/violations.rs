@@ -1,0 +1,174 @@
+//! Queries for the stored rows that violate a constraint. Each returns their keys as texts.
+
+use crate::common::quote;
+use crate::resolve::statement_context::StatementContext;
+use crate::resolve::stored::expression_text;
+use crate::transaction::exclusion::{elements, operators};
+use catalog::{Collation, Column, ColumnId, ForeignKey, Index, Table};
+use types::SqlResult;
+
+/// The rows that have no parent row.
+pub fn orphan_rows(
+    view: &StatementContext,
+    table: &Table,
+    key: &ForeignKey,
+    parent: &Table,
+) -> String {
+    let own = quoted_names(table, &key.columns);
+    let mut other = quoted_names(parent, &key.referenced_columns);
+
+    // Two collations would conflict. The referenced one is deterministic, so bytes decide.
+    let pairs = key
+        .columns
+        .iter()
+        .zip(&key.referenced_columns)
+        .map(|(a, b)| table.column(*a).zip(parent.column(*b)));
+    let collation = |column: &Column| view.effective_collation(column.collation, column.ty.oid);
+    for (name, pair) in other.iter_mut().zip(pairs) {
+        if pair.is_some_and(|(a, b)| collation(b) != 0 && collation(a) != collation(b)) {
+            name.push_str(" COLLATE pg_catalog.\"C\"");
+        }
+    }
+    let pairs: Vec<String> = own.iter().zip(other).map(|(a, b)| format!("p.{b} = c.{a}")).collect();
+
+    // A row with NULL in its key refers to nothing. No LIMIT: the planner would count on an early row and look up each
+    // parent, but mostly there is none.
+    format!(
+        "SELECT {} FROM ONLY {} c WHERE {} AND NOT EXISTS (SELECT 1 FROM {}{} p WHERE {})",
+        list(&own, ", ", |name| format!("c.{name}::text")),
+        view.display_name(table.oid),
+        list(&own, " AND ", |name| format!("c.{name} IS NOT NULL")),
+        only_keyword(parent),
+        view.display_name(parent.oid),
+        pairs.join(" AND ")
+    )
+}
+
+/// With MATCH FULL: the rows whose key is NULL in some columns, but not in all.
+pub fn mixed_nulls(view: &StatementContext, table: &Table, key: &ForeignKey) -> Option<String> {
+    let names = quoted_names(table, &key.columns);
+    (key.match_full && names.len() > 1).then(|| {
+        format!(
+            "SELECT {} FROM {}{} WHERE ({}) AND NOT ({})",
+            list(&names, ", ", |name| format!("{name}::text")),
+            only_keyword(table),
+            view.display_name(table.oid),
+            list(&names, " OR ", |name| format!("{name} IS NULL")),
+            list(&names, " AND ", |name| format!("{name} IS NULL"))
+        )
+    })
+}
+
+/// The keys of a unique index that several rows have.
+pub(crate) fn duplicate_keys(
+    view: &StatementContext,
+    table: &Table,
+    index: &Index,
+) -> SqlResult<String> {
+    let (rows, names) = indexed_rows(view, table, index)?;
+    let present = match index.nulls_not_distinct {
+        true => "true".to_owned(),
+        false => list(&names, " AND ", |name| format!("{name} IS NOT NULL")),
+    };
+
+    // The index's collation says which texts are equal, not that of the column.
+    let keys = names.iter().zip(&index.columns).map(|(name, key)| {
+        let collation = view.catalog.get::<Collation>(key.collation);
+        match collation.and_then(|own| Some((view.catalog.schema(own.schema)?, own))) {
+            Some((schema, own)) => {
+                format!("({name} COLLATE {})", quote::qualified(&schema.name, &own.name))
+            }
+            None if key.collation != 0 => format!("({name} COLLATE pg_catalog.\"C\")"),
+            None => name.clone(),
+        }
+    });
+    let keys: Vec<String> = keys.collect();
+    Ok(format!(
+        "SELECT {} FROM {rows} r WHERE {present} GROUP BY {} HAVING pg_catalog.count(*) > 1",
+        list(&keys, ", ", |key| format!("{key}::text")),
+        keys.join(", ")
+    ))
+}
+
+/// The rows that an exclusion constraint forbids, each with a row that it conflicts with.
+pub fn conflicting_rows(
+    view: &StatementContext,
+    table: &Table,
+    index: &Index,
+) -> SqlResult<String> {
+    let (rows, names) = indexed_rows(view, table, index)?;
+
+    // A join compares all pairs that the equalities leave. The index finds the partners of each row.
+    if index.is_readable() && index.exclusion.iter().any(|operator| operator != "=") {
+        let elements = elements(view, table, index)?;
+        let tests = elements.iter().zip(operators(view, table, index)).zip(&names);
+        let tests: Vec<String> = tests
+            .map(|((element, operator), name)| format!("{element} {operator} a.{name}"))
+            .collect();
+        return Ok(format!(
+            "SELECT {}, b.* FROM {rows} a, LATERAL (SELECT {} FROM ONLY {} other WHERE ({}) AND {} AND ctid::text <> a.place LIMIT 1) b",
+            list(&names, ", ", |name| format!("a.{name}::text")),
+            list(&elements, ", ", |element| format!("{element}::text")),
+            view.display_name(table.oid),
+            predicate(view, table, index)?,
+            tests.join(" AND ")
+        ));
+    }
+
+    // Two rows conflict only if all operators hold for them. A row does not conflict with itself.
+    let conflicts = names
+        .iter()
+        .zip(operators(view, table, index))
+        .map(|(name, operator)| format!("a.{name} {operator} b.{name}"));
+    Ok(format!(
+        "SELECT {}, {} FROM {rows} a JOIN {rows} b ON {} AND a.place <> b.place",
+        list(&names, ", ", |name| format!("a.{name}::text")),
+        list(&names, ", ", |name| format!("b.{name}::text")),
+        conflicts.collect::<Vec<_>>().join(" AND ")
+    ))
+}
+
+/// A subquery for the rows that belong to an index, and the names that it gives to the parts of their keys.
+fn indexed_rows(
+    view: &StatementContext,
+    table: &Table,
+    index: &Index,
+) -> SqlResult<(String, Vec<String>)> {
+    let elements = elements(view, table, index)?;
+    let names: Vec<String> = (0..elements.len()).map(|at| format!("c{at}")).collect();
+    let named: Vec<String> =
+        elements.iter().zip(&names).map(|(key, name)| format!("{key} AS {name}")).collect();
+    let condition = predicate(view, table, index)?;
+
+    let (named, table) = (named.join(", "), view.display_name(table.oid));
+    Ok((
+        format!("(SELECT ctid::text AS place, {named} FROM ONLY {table} WHERE {condition})"),
+        names,
+    ))
+}
+
+fn predicate(view: &StatementContext, table: &Table, index: &Index) -> SqlResult<String> {
+    match &index.predicate {
+        Some(predicate) => expression_text(view, predicate, Some(table), false),
+        None => Ok("true".to_owned()),
+    }
+}
+
+fn list(names: &[String], separator: &str, text: impl Fn(&String) -> String) -> String {
+    names.iter().map(text).collect::<Vec<_>>().join(separator)
+}
+
+/// Names of columns as SQL writes them.
+pub fn quoted_names(table: &Table, columns: &[ColumnId]) -> Vec<String> {
+    columns
+        .iter()
+        .filter_map(|id| table.column(*id))
+        .map(|column| quote::identifier(&column.name))
+        .collect()
+}
+
+/// What stands before the name of a table in a query for the rows that its keys are about.
+pub fn only_keyword(table: &Table) -> &'static str {
+    // The rows of a partitioned table are in its partitions, while other children have keys of their own.
+    if table.is_partitioned() { "" } else { "ONLY " }
+}

@@ -1,0 +1,227 @@
+//! The available extensions: their scripts, and the operator classes that they bring.
+
+use catalog::IndexMethod::{Bloom, Btree, Gin, Gist, Hash, Hnsw, Ivfflat};
+use catalog::{IndexMethod, Oid};
+use types::oid::*;
+
+/// An extension that there is a script for.
+pub struct Available {
+    pub name: &'static str,
+    pub release: &'static str,
+    pub comment: &'static str,
+    pub script: &'static str,
+}
+
+/// All of them.
+pub const AVAILABLE: &[Available] = &[
+    Available {
+        name: "bloom",
+        release: "1.0",
+        comment: "bloom access method - signature file based index",
+        script: "",
+    },
+    Available {
+        name: "btree_gin",
+        release: "1.3",
+        comment: "support for indexing common datatypes in GIN",
+        script: "",
+    },
+    Available {
+        name: "btree_gist",
+        release: "1.7",
+        comment: "support for indexing common datatypes in GiST",
+        script: "",
+    },
+    Available {
+        name: "citext",
+        release: "1.6",
+        comment: "data type for case-insensitive character strings",
+        script: include_str!("citext.sql"),
+    },
+    Available {
+        name: "cube",
+        release: "1.5",
+        comment: "data type for multidimensional cubes",
+        script: include_str!("cube.sql"),
+    },
+    Available {
+        name: "earthdistance",
+        release: "1.1",
+        comment: "calculate great-circle distances on the surface of the Earth",
+        script: include_str!("earthdistance.sql"),
+    },
+    Available {
+        name: "fuzzystrmatch",
+        release: "1.1",
+        comment: "determine similarities and distance between strings",
+        script: include_str!("fuzzystrmatch.sql"),
+    },
+    Available {
+        name: "hstore",
+        release: "1.8",
+        comment: "data type for storing sets of (key, value) pairs",
+        script: include_str!("hstore.sql"),
+    },
+    Available {
+        name: "intarray",
+        release: "1.5",
+        comment: "functions, operators, and index support for 1-D arrays of integers",
+        script: include_str!("intarray.sql"),
+    },
+    Available {
+        name: "ltree",
+        release: "1.2",
+        comment: "data type for hierarchical tree-like structures",
+        script: include_str!("ltree.sql"),
+    },
+    Available {
+        name: "moddatetime",
+        release: "1.0",
+        comment: "functions for tracking last modification time",
+        script: include_str!("moddatetime.sql"),
+    },
+    Available {
+        name: "pg_stat_statements",
+        release: "1.10",
+        comment: "track planning and execution statistics of all SQL statements executed",
+        script: include_str!("pg_stat_statements.sql"),
+    },
+    Available {
+        name: "pg_trgm",
+        release: "1.6",
+        comment: "text similarity measurement and index searching based on trigrams",
+        script: include_str!("pg_trgm.sql"),
+    },
+    Available {
+        name: "pgcrypto",
+        release: "1.3",
+        comment: "cryptographic functions",
+        script: include_str!("pgcrypto.sql"),
+    },
+    Available {
+        name: "tablefunc",
+        release: "1.0",
+        comment: "functions that manipulate whole tables, including crosstab",
+        script: include_str!("tablefunc.sql"),
+    },
+    Available {
+        name: "tsm_system_rows",
+        release: "1.0",
+        comment: "TABLESAMPLE method which accepts number of rows as a limit",
+        script: include_str!("tsm_system_rows.sql"),
+    },
+    Available {
+        name: "unaccent",
+        release: "1.1",
+        comment: "text search dictionary that removes accents",
+        script: include_str!("unaccent.sql"),
+    },
+    Available {
+        name: "uuid-ossp",
+        release: "1.1",
+        comment: "generate universally unique identifiers (UUIDs)",
+        script: include_str!("uuid-ossp.sql"),
+    },
+    Available {
+        name: "vector",
+        release: "0.8.0",
+        comment: "vector data type and ivfflat and hnsw access methods",
+        script: include_str!("vector.sql"),
+    },
+];
+
+/// The extension that every database has.
+pub const PLPGSQL: Available = Available {
+    name: "plpgsql",
+    release: "1.0",
+    comment: "PL/pgSQL procedural language",
+    script: "",
+};
+
+/// OID of `plpgsql` in `pg_extension`.
+pub const PLPGSQL_OID: Oid = 13_559;
+
+pub fn available_named(name: &str) -> Option<&'static Available> {
+    AVAILABLE.iter().find(|available| available.name == name)
+}
+
+// Operator classes that extensions bring.
+
+/// An operator class: its method, name, type of values, and whether it is the type's default.
+type Class = (IndexMethod, &'static str, Oid, bool);
+
+/// The first class has this OID and the others follow, so new ones go to the end.
+pub(crate) const FIRST: Oid = 13_601;
+
+/// By extension.
+#[rustfmt::skip]
+pub(crate) const CLASSES: &[(&str, &[Class])] = &[
+    // The code of indexes knows the first one by its OID.
+    ("pg_trgm", &[(Gin, "gin_trgm_ops", TEXT, false), (Gist, "gist_trgm_ops", TEXT, false)]),
+    ("citext", &[
+        (Btree, "citext_ops", CITEXT, true),
+        (Hash, "citext_ops", CITEXT, true),
+        (Btree, "citext_pattern_ops", CITEXT, false),
+    ]),
+    ("hstore", &[
+        (Btree, "btree_hstore_ops", HSTORE, true),
+        (Hash, "hash_hstore_ops", HSTORE, true),
+        (Gist, "gist_hstore_ops", HSTORE, true),
+        (Gin, "gin_hstore_ops", HSTORE, true),
+    ]),
+    ("btree_gin", &[
+        (Gin, "int2_ops", INT2, true), (Gin, "int4_ops", INT4, true), (Gin, "int8_ops", INT8, true),
+        (Gin, "float4_ops", FLOAT4, true), (Gin, "float8_ops", FLOAT8, true),
+        (Gin, "money_ops", MONEY, true), (Gin, "oid_ops", OID, true),
+        (Gin, "timestamp_ops", TIMESTAMP, true), (Gin, "timestamptz_ops", TIMESTAMPTZ, true),
+        (Gin, "time_ops", TIME, true), (Gin, "timetz_ops", TIMETZ, true),
+        (Gin, "date_ops", DATE, true), (Gin, "interval_ops", INTERVAL, true),
+        (Gin, "macaddr_ops", MACADDR, true), (Gin, "macaddr8_ops", MACADDR8, true),
+        (Gin, "inet_ops", INET, true), (Gin, "cidr_ops", CIDR, true), (Gin, "text_ops", TEXT, true),
+        (Gin, "varchar_ops", VARCHAR, true), (Gin, "char_ops", CHAR, true),
+        (Gin, "bytea_ops", BYTEA, true), (Gin, "bit_ops", BIT, true),
+        (Gin, "varbit_ops", VARBIT, true), (Gin, "numeric_ops", NUMERIC, true),
+        (Gin, "enum_ops", ANYENUM, true), (Gin, "uuid_ops", UUID, true),
+        (Gin, "name_ops", NAME, true), (Gin, "bool_ops", BOOL, true),
+        (Gin, "bpchar_ops", BPCHAR, true),
+    ]),
+    ("btree_gist", &[
+        (Gist, "gist_oid_ops", OID, true), (Gist, "gist_int2_ops", INT2, true),
+        (Gist, "gist_int4_ops", INT4, true), (Gist, "gist_int8_ops", INT8, true),
+        (Gist, "gist_float4_ops", FLOAT4, true), (Gist, "gist_float8_ops", FLOAT8, true),
+        (Gist, "gist_timestamp_ops", TIMESTAMP, true),
+        (Gist, "gist_timestamptz_ops", TIMESTAMPTZ, true), (Gist, "gist_time_ops", TIME, true),
+        (Gist, "gist_timetz_ops", TIMETZ, true), (Gist, "gist_date_ops", DATE, true),
+        (Gist, "gist_interval_ops", INTERVAL, true), (Gist, "gist_cash_ops", MONEY, true),
+        (Gist, "gist_macaddr_ops", MACADDR, true), (Gist, "gist_macaddr8_ops", MACADDR8, true),
+        (Gist, "gist_text_ops", TEXT, true), (Gist, "gist_bpchar_ops", BPCHAR, true),
+        (Gist, "gist_bytea_ops", BYTEA, true), (Gist, "gist_numeric_ops", NUMERIC, true),
+        (Gist, "gist_bit_ops", BIT, true), (Gist, "gist_vbit_ops", VARBIT, true),
+        (Gist, "gist_inet_ops", INET, true), (Gist, "gist_cidr_ops", CIDR, true),
+        (Gist, "gist_uuid_ops", UUID, true), (Gist, "gist_enum_ops", ANYENUM, true),
+        (Gist, "gist_bool_ops", BOOL, true),
+    ]),
+    ("ltree", &[
+        (Btree, "ltree_ops", LTREE, true), (Gist, "gist_ltree_ops", LTREE, true),
+        (Gist, "gist__ltree_ops", ANYARRAY, false),
+    ]),
+    ("intarray", &[
+        (Gist, "gist__int_ops", INT4_ARRAY, true), (Gist, "gist__intbig_ops", INT4_ARRAY, false),
+        (Gin, "gin__int_ops", INT4_ARRAY, false),
+    ]),
+    ("vector", &[
+        (Hnsw, "vector_l2_ops", VECTOR, false), (Hnsw, "vector_ip_ops", VECTOR, false),
+        (Hnsw, "vector_cosine_ops", VECTOR, false), (Hnsw, "vector_l1_ops", VECTOR, false),
+        (Hnsw, "halfvec_l2_ops", HALFVEC, false), (Hnsw, "halfvec_ip_ops", HALFVEC, false),
+        (Hnsw, "halfvec_cosine_ops", HALFVEC, false), (Hnsw, "halfvec_l1_ops", HALFVEC, false),
+        (Ivfflat, "vector_l2_ops", VECTOR, true), (Ivfflat, "vector_ip_ops", VECTOR, false),
+        (Ivfflat, "vector_cosine_ops", VECTOR, false),
+        (Ivfflat, "halfvec_l2_ops", HALFVEC, false), (Ivfflat, "halfvec_ip_ops", HALFVEC, false),
+        (Ivfflat, "halfvec_cosine_ops", HALFVEC, false),
+        (Hnsw, "bit_hamming_ops", BIT, false), (Hnsw, "bit_jaccard_ops", BIT, false),
+        (Ivfflat, "bit_hamming_ops", BIT, false),
+        (Btree, "vector_ops", VECTOR, true), (Btree, "halfvec_ops", HALFVEC, true),
+    ]),
+    ("bloom", &[(Bloom, "int4_ops", INT4, true), (Bloom, "text_ops", TEXT, true)]),
+    ("cube", &[(Btree, "cube_ops", CUBE, true), (Gist, "gist_cube_ops", CUBE, true)]),
+];

@@ -1,0 +1,77 @@
+//! What sessions ask of the crate `ddl`, which depends on this one.
+
+use super::session_state::SessionState;
+use crate::transaction::Transaction;
+use base::BoxFuture;
+use catalog::{Oid, Table};
+use grammar::Utility;
+use sqlparser::ast::{Lock, Statement};
+use std::sync::Arc;
+use types::SqlResult;
+
+/// Changes the catalog in a session's transaction.
+pub trait DdlRunner: Sync {
+    /// Runs a DDL statement; the command tag.
+    fn run<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        statement: &'a Statement,
+        sql: &'a str,
+    ) -> BoxFuture<'a, SqlResult<String>>;
+
+    /// Runs a DDL statement without a node in `sqlparser`'s tree.
+    fn run_utility<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        utility: &'a Utility,
+        sql: &'a str,
+    ) -> BoxFuture<'a, SqlResult<()>>;
+
+    /// LOCK TABLE.
+    fn lock_tables<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        lock: &'a Lock,
+    ) -> BoxFuture<'a, SqlResult<()>>;
+
+    /// Drops a schema with all that depends on it.
+    fn drop_schema<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        schema: Oid,
+    ) -> BoxFuture<'a, SqlResult<()>>;
+
+    /// Does what ON COMMIT says of temporary tables, as the last part of a transaction.
+    fn end_temporary<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+    ) -> BoxFuture<'a, SqlResult<()>>;
+
+    /// Before a commit without a change log: marks published tables that were both written and rewritten.
+    fn mark_rewritten_changes<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+    ) -> BoxFuture<'a, SqlResult<()>>;
+
+    /// Moves tables that a restore has loaded and this transaction has created to new storage.
+    fn rebuild_restored<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        tables: &'a [Oid],
+    ) -> BoxFuture<'a, SqlResult<()>>;
+
+    /// Notes that the rows of a table are about to be written apart from the transaction.
+    fn announce_load<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        table: &'a Table,
+    ) -> BoxFuture<'a, SqlResult<()>>;
+}

@@ -1,0 +1,141 @@
+//! Constraints written back as SQL.
+
+use super::own;
+use catalog::{
+    Check, ColumnId, Descriptor, ForeignKey, ForeignKeyAction, Index, Oid, Table, TableKind, Timing,
+};
+use sql::deparse::index_text::{column_list, include_clause, key_element};
+use sql::resolve::statement_context::StatementContext;
+use sql::resolve::stored::expression;
+
+/// A constraint as `pg_get_constraintdef` prints it; `pretty` spares parentheses.
+pub(super) fn constraint_definition(
+    view: &StatementContext,
+    oid: Oid,
+    pretty: bool,
+) -> Option<String> {
+    let table = &match view.catalog.object_with(oid)? {
+        Descriptor::Table(table) => table.clone(),
+        // A domain stands here as a table with checks.
+        Descriptor::Type(ty) => own::domain(ty)?,
+        _ => return None,
+    };
+    if let Some(index) = table.indexes.iter().find(|i| i.is_constraint && i.constraint_oid == oid) {
+        return Some(match index.is_exclusion() {
+            true => exclusion(view, table, index, pretty),
+            false => key_constraint(table, index),
+        });
+    }
+    if let Some(check) = table.checks.iter().find(|check| check.oid == oid) {
+        return Some(check_constraint(view, table, check, pretty));
+    }
+    table.foreign_keys.iter().find(|key| key.oid == oid).map(|key| foreign_key(view, table, key))
+}
+
+fn key_constraint(table: &Table, index: &Index) -> String {
+    let word = if index.is_primary { "PRIMARY KEY" } else { "UNIQUE" };
+    let nulls = if index.nulls_not_distinct { " NULLS NOT DISTINCT" } else { "" };
+    let ids: Vec<ColumnId> = index.columns.iter().map(|column| column.column).collect();
+    let (columns, include) = (column_list(table, &ids), include_clause(table, index));
+    format!("{word}{nulls} ({columns}){include}{}", timing_words(index.timing()))
+}
+
+fn exclusion(view: &StatementContext, table: &Table, index: &Index, pretty: bool) -> String {
+    let one = |(place, operator): (usize, &String)| {
+        let key = key_element(view, table, (index, place), pretty)?;
+        Some(format!("{key} WITH {operator}"))
+    };
+    let operators = sql::transaction::exclusion::operators(view, table, index);
+    let elements = operators.iter().enumerate().filter_map(one);
+    let elements = elements.collect::<Vec<_>>().join(", ");
+    let mut out = format!("EXCLUDE USING {} ({elements})", index.method.name());
+
+    out.push_str(&include_clause(table, index));
+    if let Some(predicate) = &index.predicate {
+        out.push_str(&format!(" WHERE ({})", expression(view, predicate, Some(table), pretty)));
+    }
+
+    out.push_str(timing_words(index.timing()));
+    out
+}
+
+fn check_constraint(view: &StatementContext, table: &Table, check: &Check, pretty: bool) -> String {
+    let condition = condition(view, table, check, pretty);
+    let inherited = if check.no_inherit { " NO INHERIT" } else { "" };
+    let valid = if check.is_not_valid { " NOT VALID" } else { "" };
+    format!("CHECK ({condition}){inherited}{valid}")
+}
+
+/// The condition of a table or domain. What stands for the domain's value is written in capitals.
+fn condition(view: &StatementContext, table: &Table, check: &Check, pretty: bool) -> String {
+    let text = expression(view, &check.expr, Some(table), pretty);
+    if table.kind != TableKind::Composite {
+        return text;
+    }
+    let is_in_word = |c: char| c.is_alphanumeric() || c == '_' || c == '"';
+    let mut out = String::with_capacity(text.len());
+    for (at, piece) in text.split_inclusive('\'').enumerate() {
+        // Every other piece is a text constant.
+        for part in piece.split_inclusive(|c: char| !is_in_word(c)) {
+            match part.trim_end_matches(|c: char| !is_in_word(c)) {
+                "value" if at % 2 == 0 => out.push_str(&part.to_uppercase()),
+                _ => out.push_str(part),
+            }
+        }
+    }
+    out
+}
+
+fn foreign_key(view: &StatementContext, table: &Table, key: &ForeignKey) -> String {
+    let parent = view.catalog.table(key.references);
+    let referenced = parent.map_or_else(String::new, |t| column_list(t, &key.referenced_columns));
+    let mut out = format!(
+        "FOREIGN KEY ({}) REFERENCES {}({referenced})",
+        column_list(table, &key.columns),
+        view.display_name(key.references)
+    );
+
+    // What is usual is left out, as in PostgreSQL.
+    if key.match_full {
+        out.push_str(" MATCH FULL");
+    }
+
+    for (event, action) in [("UPDATE", key.on_update), ("DELETE", key.on_delete)] {
+        // This is the default.
+        if action == ForeignKeyAction::NoAction {
+            continue;
+        }
+        out.push_str(&format!(" ON {event} {}", action_words(action)));
+
+        // `ON DELETE SET NULL (a)` leaves the other columns of the key as they are.
+        if event == "DELETE" && !key.on_delete_columns.is_empty() {
+            out.push_str(&format!(" ({})", column_list(table, &key.on_delete_columns)));
+        }
+    }
+
+    out.push_str(timing_words(key.timing()));
+    if key.is_not_valid {
+        out.push_str(" NOT VALID");
+    }
+    out
+}
+
+/// What a foreign key does, as SQL says it.
+pub(super) fn action_words(action: ForeignKeyAction) -> &'static str {
+    match action {
+        ForeignKeyAction::NoAction => "NO ACTION",
+        ForeignKeyAction::Restrict => "RESTRICT",
+        ForeignKeyAction::Cascade => "CASCADE",
+        ForeignKeyAction::SetNull => "SET NULL",
+        ForeignKeyAction::SetDefault => "SET DEFAULT",
+    }
+}
+
+/// When a constraint is checked, as its definition says it.
+fn timing_words(timing: Timing) -> &'static str {
+    match (timing.is_deferrable, timing.initially_deferred) {
+        (false, _) => "",
+        (true, false) => " DEFERRABLE",
+        (true, true) => " DEFERRABLE INITIALLY DEFERRED",
+    }
+}

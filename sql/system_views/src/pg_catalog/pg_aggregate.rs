@@ -1,0 +1,27 @@
+//! `pg_aggregate`: the aggregates of users. PostgreSQL's own are in `recorded`.
+
+use super::pg_proc::own_functions;
+use crate::cell::{id, letter, opt_text};
+use crate::source::{Items, ScanRequest, source};
+use catalog::{Aggregate, Oid};
+use sql::resolve::statement_context::StatementContext;
+
+source! {
+    "pg_aggregate", Items::Now(written), |pair: (Oid, Aggregate), view| {
+        aggfnoid => id(pair.0),
+        aggkind => letter('n'),
+        aggtransfn => id(pair.1.step),
+        aggfinalfn => id(pair.1.last),
+        aggcombinefn => id(pair.1.combine),
+        aggserialfn => id(pair.1.serialize),
+        aggdeserialfn => id(pair.1.deserialize),
+        aggfinalmodify => letter(pair.1.modify.chars().next().unwrap_or('r')),
+        aggmfinalmodify => letter('r'),
+        aggtranstype => id(pair.1.state),
+        agginitval => opt_text(pair.1.initial.as_deref()),
+    }
+}
+
+fn written(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<(Oid, Aggregate)> {
+    own_functions(view).filter_map(|f| Some((f.oid, f.aggregate.clone()?))).collect()
+}

@@ -1,0 +1,185 @@
+//! `pg_attribute`: the columns of all relations.
+
+use crate::cell::{id, int2, int4, letter, opt_text, text, texts, yes};
+use crate::own;
+use crate::source::{Items, ScanRequest, source};
+use catalog::{Column, ColumnId, Descriptor, Identity, Oid, Table, View};
+use sql::access::acl_value;
+use sql::deparse::index_text::index_column_names;
+use sql::resolve::statement_context::StatementContext;
+use std::sync::Arc;
+use types::SqlType;
+
+/// The columns of every sequence.
+const SEQUENCE: [(&str, SqlType); 3] =
+    [("last_value", SqlType::INT8), ("log_cnt", SqlType::INT8), ("is_called", SqlType::BOOL)];
+
+/// A column of a relation.
+pub(crate) struct Attribute {
+    relation: Oid,
+    number: i16,
+    of: AttributeOwner,
+}
+
+/// What kind of relation a column is of, with its place there.
+enum AttributeOwner {
+    Table(Arc<Table>, usize),
+    /// The index repeats a column of its table.
+    Index(Arc<Table>, ColumnId, String),
+    View(Arc<View>, usize),
+    Sequence(usize),
+}
+
+impl Attribute {
+    fn name(&self) -> &str {
+        match &self.of {
+            AttributeOwner::Table(table, place) => &table.columns[*place].name,
+            AttributeOwner::Index(_, _, name) => name,
+            AttributeOwner::View(view, place) => &view.columns[*place].name,
+            AttributeOwner::Sequence(place) => SEQUENCE[*place].0,
+        }
+    }
+
+    fn ty(&self) -> SqlType {
+        match &self.of {
+            AttributeOwner::Table(table, place) => table.columns[*place].ty,
+            AttributeOwner::Index(table, column, _) => {
+                table.column(*column).map_or(SqlType::TEXT, |c| c.ty)
+            }
+            AttributeOwner::View(view, place) => view.columns[*place].ty,
+            AttributeOwner::Sequence(place) => SEQUENCE[*place].1,
+        }
+    }
+
+    /// The column, if it is one of a table.
+    fn own(&self) -> Option<&Column> {
+        match &self.of {
+            AttributeOwner::Table(table, place) => Some(&table.columns[*place]),
+            _ => None,
+        }
+    }
+
+    /// What SET STATISTICS has said. An index has targets of its own for expressions alone.
+    fn target(&self) -> Option<i32> {
+        match &self.of {
+            AttributeOwner::Index(table, column, _) => {
+                table.column(*column).filter(|c| c.is_hidden)?.statistics_target
+            }
+            _ => self.own()?.statistics_target,
+        }
+    }
+
+    fn is(&self, test: impl Fn(&Column) -> bool) -> bool {
+        self.own().is_some_and(test)
+    }
+
+    fn facts(&self) -> Option<&'static types::TypeInfo> {
+        types::type_by_oid(self.ty().oid)
+    }
+}
+
+source! {
+    "pg_attribute", Items::Now(attributes), |attribute: Attribute, view| {
+        attrelid => id(attribute.relation),
+        attname => text(attribute.name()),
+        atttypid => id(if attribute.is(|c| c.is_dropped) { 0 } else { attribute.ty().oid }),
+        attstattarget => int4(attribute.target().unwrap_or(-1)),
+        attlen => int2(attribute.facts().map_or(-1, |facts| facts.len)),
+        attnum => int2(attribute.number),
+        attndims => int4(i32::from(types::element_of(attribute.ty().oid).is_some())),
+        attcacheoff => int4(-1),
+        atttypmod => int4(attribute.ty().typmod),
+        attbyval => yes(attribute.facts().is_some_and(|facts| facts.by_value)),
+        attalign => letter(attribute.facts().map_or('i', |facts| facts.alignment())),
+        attstorage => letter(match attribute.own() {
+            Some(column) if column.storage != 0 => char::from(column.storage),
+            _ => attribute.facts().map_or('p', |facts| facts.storage),
+        }),
+        attcompression => letter(attribute.own().map_or('\0', |c| char::from(c.compression))),
+        attnotnull => yes(match &attribute.of {
+            AttributeOwner::Sequence(_) => true,
+            _ => attribute.is(|column| column.is_not_null),
+        }),
+        atthasdef => yes(match &attribute.of {
+            AttributeOwner::View(view, place) => view.columns[*place].default.is_some(),
+            _ => attribute.is(|column| {
+                !column.is_dropped && (column.default.is_some() || column.generated.is_some())
+            }),
+        }),
+        atthasmissing => yes(attribute.is(|column| column.missing.is_some())),
+        attidentity => letter(match attribute.own().and_then(|column| column.identity) {
+            Some(Identity::Always) => 'a',
+            Some(Identity::ByDefault) => 'd',
+            None => '\0',
+        }),
+        attgenerated => letter(if attribute.is(|c| c.generated.is_some()) { 's' } else { '\0' }),
+        attisdropped => yes(attribute.is(|column| column.is_dropped)),
+        attislocal => yes(!attribute.is(|column| column.is_inherited)),
+        attinhcount => int4(match &attribute.of {
+            AttributeOwner::Table(table, place) => {
+                let name = &table.columns[*place].name;
+                let parents = table.parents.iter().filter_map(|oid| view.catalog.table(*oid));
+                parents.filter(|parent| parent.column_named(name).is_some()).count()
+            }
+            _ => 0,
+        }),
+        attcollation => {
+            let named = attribute.own().map_or(0, |column| column.collation);
+            id(view.effective_collation(named, attribute.ty().oid))
+        },
+        attacl => acl_value(view, match &attribute.of {
+            AttributeOwner::Table(table, place) => table.columns[*place].acl.as_ref(),
+            AttributeOwner::View(view, place) => view.columns[*place].acl.as_ref(),
+            _ => None,
+        }),
+        attoptions => texts(attribute.own().map_or(&[], |column| &column.options)),
+        attmissingval => opt_text(attribute.own().and_then(|column| column.missing.as_deref())),
+    }
+}
+
+fn attributes(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Attribute> {
+    let relations = wanted.oids("attrelid");
+    let mut out = Vec::new();
+
+    // In PostgreSQL a composite type is a relation with columns.
+    for composite in own::composites(view, relations.as_deref()) {
+        add_table(&composite, &mut out);
+    }
+    for object in own::objects(view, relations.as_deref()) {
+        match &object {
+            Descriptor::Table(table) => add_table(table, &mut out),
+            Descriptor::View(found) => {
+                let column = |place| AttributeOwner::View(found.clone(), place);
+                add(found.oid, (0..found.columns.len()).map(column), &mut out);
+            }
+            // A sequence can be read like a table, so it has columns.
+            Descriptor::Sequence(sequence) => {
+                add(sequence.oid, (0..SEQUENCE.len()).map(AttributeOwner::Sequence), &mut out);
+            }
+            _ => {}
+        }
+    }
+    // A table is looked up by the OID of its index too.
+    if let Some(relations) = relations {
+        out.retain(|attribute| relations.binary_search(&attribute.relation).is_ok());
+    }
+    out
+}
+
+fn add_table(table: &Arc<Table>, out: &mut Vec<Attribute>) {
+    for (place, column) in table.columns.iter().enumerate().filter(|(_, c)| c.attnum > 0) {
+        let of = AttributeOwner::Table(table.clone(), place);
+        out.push(Attribute { relation: table.oid, number: column.attnum, of });
+    }
+    for index in table.all_indexes() {
+        let key = index.columns.iter().map(|column| column.column);
+        let all: Vec<ColumnId> = key.chain(index.include.iter().copied()).collect();
+        let names = index_column_names(table, all.iter().copied());
+        let of = |(column, name)| AttributeOwner::Index(table.clone(), column, name);
+        add(index.oid, all.into_iter().zip(names).map(of), out);
+    }
+}
+
+fn add(relation: Oid, columns: impl Iterator<Item = AttributeOwner>, out: &mut Vec<Attribute>) {
+    out.extend(columns.zip(1i16..).map(|(of, number)| Attribute { relation, number, of }));
+}

@@ -1,0 +1,32 @@
+//! `pg_available_extension_versions`: of each extension there is one.
+
+use super::pg_extension::extensions;
+use crate::cell::{text, yes};
+use crate::source::{Items, source};
+use sql::extensions::{AVAILABLE, PLPGSQL};
+
+/// Name, release, comment, and whether it is in the session's database.
+type VersionRow = (&'static str, &'static str, &'static str, bool);
+
+source! {
+    "pg_available_extension_versions",
+    Items::Now(|view, wanted| {
+        let made = extensions(view, wanted);
+        let is_made = |name: &str| made.iter().any(|made| made.name == name);
+        let all = AVAILABLE.iter().chain([&PLPGSQL]);
+        all.map(|found| (found.name, found.release, found.comment, is_made(found.name))).collect()
+    }),
+    |found: VersionRow, view| {
+        name => text(found.0),
+        version => text(found.1),
+        installed => yes(found.3),
+        superuser => yes(true),
+        trusted => yes(true),
+        relocatable => yes(found.0 != PLPGSQL.name),
+        schema => match found.0 == PLPGSQL.name {
+            true => text("pg_catalog"),
+            false => types::Datum::Null,
+        },
+        comment => text(found.2),
+    }
+}

@@ -1,0 +1,221 @@
+//! `pg_constraint`.
+
+use crate::cell::{array, id, int4, letter, text, yes};
+use crate::own;
+use crate::source::{Items, ScanRequest, source};
+use catalog::{
+    Check, ColumnId, ForeignKey, ForeignKeyAction, Index, Oid, Table, TableKind, Timing,
+};
+use sql::resolve::statement_context::StatementContext;
+use sql::resolve::stored::columns_in;
+use std::sync::Arc;
+use types::{Datum, oid};
+
+/// A constraint by its place in its table.
+pub(crate) struct Constraint {
+    table: Arc<Table>,
+    part: Part,
+}
+
+enum Part {
+    Index(usize),
+    Check(usize),
+    ForeignKey(usize),
+}
+
+/// The constraint itself.
+enum ConstraintRef<'a> {
+    Index(&'a Index),
+    Check(&'a Check),
+    ForeignKey(&'a ForeignKey),
+}
+
+impl Constraint {
+    fn found(&self) -> ConstraintRef<'_> {
+        match self.part {
+            Part::Index(at) => ConstraintRef::Index(&self.table.indexes[at]),
+            Part::Check(at) => ConstraintRef::Check(&self.table.checks[at]),
+            Part::ForeignKey(at) => ConstraintRef::ForeignKey(&self.table.foreign_keys[at]),
+        }
+    }
+
+    fn foreign_key(&self) -> Option<&ForeignKey> {
+        match self.found() {
+            ConstraintRef::ForeignKey(key) => Some(key),
+            _ => None,
+        }
+    }
+
+    fn timing(&self) -> Timing {
+        match self.found() {
+            ConstraintRef::Index(index) => index.timing(),
+            ConstraintRef::ForeignKey(key) => key.timing(),
+            ConstraintRef::Check(_) => Timing::default(),
+        }
+    }
+
+    fn is_of_domain(&self) -> bool {
+        self.table.kind == TableKind::Composite
+    }
+
+    /// The columns that it is about.
+    fn columns(&self) -> Vec<ColumnId> {
+        match self.found() {
+            ConstraintRef::Index(index) => index.columns.iter().map(|key| key.column).collect(),
+            ConstraintRef::Check(check) => columns_in(&check.expr, &self.table),
+            ConstraintRef::ForeignKey(key) => key.columns.clone(),
+        }
+    }
+}
+
+source! {
+    "pg_constraint", Items::Now(constraints), |constraint: Constraint, view| {
+        oid => id(match constraint.found() {
+            ConstraintRef::Index(index) => index.constraint_oid,
+            ConstraintRef::Check(check) => check.oid,
+            ConstraintRef::ForeignKey(key) => key.oid,
+        }),
+        conname => text(match constraint.found() {
+            ConstraintRef::Index(index) => &index.name,
+            ConstraintRef::Check(check) => &check.name,
+            ConstraintRef::ForeignKey(key) => &key.name,
+        }),
+        connamespace => id(constraint.table.schema),
+        contype => letter(match constraint.found() {
+            ConstraintRef::Index(index) if index.is_primary => 'p',
+            ConstraintRef::Index(index) if index.is_exclusion() => 'x',
+            ConstraintRef::Index(_) => 'u',
+            ConstraintRef::Check(_) => 'c',
+            ConstraintRef::ForeignKey(_) => 'f',
+        }),
+        condeferrable => yes(constraint.timing().is_deferrable),
+        condeferred => yes(constraint.timing().initially_deferred),
+        convalidated => yes(match constraint.found() {
+            ConstraintRef::Check(check) => !check.is_not_valid,
+            ConstraintRef::ForeignKey(key) => !key.is_not_valid,
+            _ => true,
+        }),
+        conrelid => id(constraint.table.oid),
+        contypid => id(if constraint.is_of_domain() { constraint.table.row_type } else { 0 }),
+        conindid => id(match constraint.found() {
+            ConstraintRef::Index(index) => index.oid,
+            ConstraintRef::Check(_) => 0,
+            ConstraintRef::ForeignKey(key) => referenced_index(view, key).unwrap_or(0),
+        }),
+        confrelid => id(constraint.foreign_key().map_or(0, |key| key.references)),
+        confupdtype => letter(constraint.foreign_key().map_or(' ', |key| action(key.on_update))),
+        confdeltype => letter(constraint.foreign_key().map_or(' ', |key| action(key.on_delete))),
+        confmatchtype => letter(match constraint.foreign_key() {
+            Some(key) if key.match_full => 'f',
+            Some(_) => 's',
+            None => ' ',
+        }),
+        conislocal => yes(match constraint.found() {
+            ConstraintRef::Check(check) => !check.is_inherited,
+            ConstraintRef::Index(index) => index.parent == 0,
+            ConstraintRef::ForeignKey(key) => key.parent == 0,
+        }),
+        coninhcount => int4(match constraint.found() {
+            ConstraintRef::Check(check) => {
+                let parents = constraint.table.parents.iter();
+                let parents = parents.filter_map(|oid| view.catalog.table(*oid));
+                let has = |parent: &Table| {
+                    parent.checks.iter().any(|c| c.name == check.name && !c.no_inherit)
+                };
+                parents.filter(|parent| has(parent)).count()
+            }
+            ConstraintRef::Index(index) => usize::from(index.parent != 0),
+            ConstraintRef::ForeignKey(key) => usize::from(key.parent != 0),
+        }),
+        conparentid => id(match constraint.found() {
+            ConstraintRef::Index(index) if index.parent != 0 => {
+                let above = view.catalog.index(index.parent);
+                above.map_or(0, |(_, above)| above.constraint_oid)
+            }
+            ConstraintRef::ForeignKey(key) => key.parent,
+            _ => 0,
+        }),
+        connoinherit => yes(match constraint.found() {
+            ConstraintRef::Check(check) => check.no_inherit,
+            ConstraintRef::Index(index) => index.parent == 0,
+            ConstraintRef::ForeignKey(key) => key.parent == 0 && !constraint.table.is_partitioned(),
+        }),
+        conkey => match constraint.is_of_domain() {
+            true => Datum::Null,
+            false => numbers(&constraint.table, &constraint.columns()),
+        },
+        confkey => match constraint.foreign_key() {
+            Some(key) => match view.catalog.table(key.references) {
+                Some(parent) => numbers(parent, &key.referenced_columns),
+                None => Datum::Null,
+            },
+            None => Datum::Null,
+        },
+        confdelsetcols => match constraint.foreign_key() {
+            Some(key) if !key.on_delete_columns.is_empty() => {
+                numbers(&constraint.table, &key.on_delete_columns)
+            }
+            _ => Datum::Null,
+        },
+        conbin => match constraint.found() {
+            ConstraintRef::Check(check) => text(&check.expr),
+            _ => Datum::Null,
+        },
+    }
+}
+
+fn constraints(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Constraint> {
+    let oids = wanted.oids_of_either("conrelid", "oid");
+    let named = || Some(own::with_constraints(view, &wanted.names("conname")?));
+    let referring = || Some(own::with_referring(view, &wanted.nonzero_oids("confrelid")?));
+    let oids = oids.or_else(referring).or_else(named).or_else(|| wanted.nonzero_oids("contypid"));
+
+    let tables = own::tables(view, oids.as_deref());
+
+    // Conditions of domains belong to no relation.
+    let domains = match wanted.oids_of_either("conrelid", "confrelid") {
+        Some(relations) if !relations.contains(&0) => Vec::new(),
+        _ => own::domains(
+            view,
+            wanted
+                .nonzero_oids("contypid")
+                .or_else(|| wanted.oids("oid"))
+                .or_else(named)
+                .as_deref(),
+        ),
+    };
+    tables.into_iter().chain(domains).flat_map(of_table).collect()
+}
+
+fn of_table(table: Arc<Table>) -> Vec<Constraint> {
+    // CREATE UNIQUE INDEX makes an index, but no constraint.
+    let indexes = (0..table.indexes.len()).filter(|at| table.indexes[*at].is_constraint);
+    let checks = (0..table.checks.len()).map(Part::Check);
+    let keys = (0..table.foreign_keys.len()).map(Part::ForeignKey);
+    let parts = indexes.map(Part::Index).chain(checks).chain(keys);
+    parts.map(|part| Constraint { table: table.clone(), part }).collect()
+}
+
+/// The unique index of the parent that a foreign key rests on.
+fn referenced_index(view: &StatementContext, key: &ForeignKey) -> Option<Oid> {
+    let parent = view.catalog.table(key.references)?;
+    let covers = |index: &&Index| {
+        index.is_unique && key.referenced_columns.iter().all(|column| index.has_column(*column))
+    };
+    parent.indexes.iter().find(covers).map(|index| index.oid)
+}
+
+fn numbers(table: &Table, columns: &[ColumnId]) -> Datum {
+    let numbers = columns.iter().filter_map(|id| Some(Datum::Int2(table.column(*id)?.attnum)));
+    array(oid::INT2, numbers.collect())
+}
+
+fn action(action: ForeignKeyAction) -> char {
+    match action {
+        ForeignKeyAction::NoAction => 'a',
+        ForeignKeyAction::Restrict => 'r',
+        ForeignKeyAction::Cascade => 'c',
+        ForeignKeyAction::SetNull => 'n',
+        ForeignKeyAction::SetDefault => 'd',
+    }
+}

@@ -1,0 +1,36 @@
+//! `pg_database`.
+
+use crate::cell::{id, int4, letter, opt_text, text, yes};
+use crate::source::{Items, ScanRequest, source};
+use catalog::Database;
+use sql::access::acl_value;
+use sql::resolve::statement_context::StatementContext;
+use std::sync::Arc;
+
+/// The number of UTF-8 among PostgreSQL's encodings.
+const UTF8: i32 = 6;
+/// OID of the tablespace `pg_default`.
+pub(crate) const PG_DEFAULT: u32 = 1663;
+
+source! {
+    "pg_database", Items::Now(databases), |database: Arc<Database>, view| {
+        oid => id(database.oid),
+        datname => text(&database.name),
+        datdba => id(database.owner),
+        encoding => int4(UTF8),
+        datlocprovider => letter(if database.locale.icu.is_some() { 'i' } else { 'c' }),
+        datistemplate => yes(database.is_template),
+        datallowconn => yes(!database.is_closed),
+        datconnlimit => int4(database.connection_limit.unwrap_or(-1)),
+        dattablespace => id(PG_DEFAULT),
+        datcollate => text(database.locale.collate.as_deref().unwrap_or("C")),
+        datctype => text(database.locale.ctype.as_deref().unwrap_or("C")),
+        daticulocale => opt_text(database.locale.icu.as_ref()),
+        datcollversion => opt_text(database.locale.version()),
+        datacl => acl_value(view, database.acl.as_ref()),
+    }
+}
+
+pub(crate) fn databases(view: &StatementContext, _wanted: &ScanRequest<'_>) -> Vec<Arc<Database>> {
+    view.catalog.databases().cloned().collect()
+}

@@ -1,0 +1,97 @@
+//! `pg_depend`: what needs what.
+
+use super::{pg_amproc, pg_opclass};
+use crate::cell::{id, int4, letter};
+use crate::own;
+use crate::source::{Items, ScanRequest, source};
+use catalog::{Descriptor, Extension};
+use rustc_hash::FxHashSet;
+use sql::depend::{Address, EXTENSION, Edge, Graph, Kind, OPERATOR_CLASS};
+use sql::resolve::statement_context::StatementContext;
+use types::Datum;
+
+/// A row: the dependent object, the letter of the dependency, and what it needs.
+pub(crate) type Row = (Address, char, Address);
+
+source! {
+    "pg_depend", Items::Now(rows), |row: Row, view| {
+        classid => id(row.0.class),
+        objid => id(row.0.oid),
+        objsubid => int4(row.0.part),
+        refclassid => id(row.2.class),
+        refobjid => id(row.2.oid),
+        refobjsubid => int4(row.2.part),
+        deptype => letter(row.1),
+    }
+}
+
+fn rows(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Row> {
+    let row = |edge: Edge| (edge.dependent, kind_letter(edge.kind), edge.on);
+    let mut out: Vec<Row> = edges(view, wanted).into_iter().map(row).collect();
+
+    // By these rows pg_dump finds the functions of an operator class.
+    let classes = match wanted.oids("objid").or_else(|| wanted.oids("refobjid")) {
+        Some(oids) => oids
+            .iter()
+            .filter(|oid| !view.is_in_other_database(**oid))
+            .filter_map(|oid| view.catalog.get::<catalog::OperatorClass>(*oid))
+            .cloned()
+            .collect(),
+        None => pg_opclass::written(view, wanted),
+    };
+    let listed = classes
+        .iter()
+        .filter(|class| pg_amproc::has_row(class) && own::schema(view, class.schema).is_some());
+    out.extend(listed.map(|class| {
+        (Address::new(pg_amproc::CLASS, class.oid), 'i', Address::new(OPERATOR_CLASS, class.oid))
+    }));
+
+    // An object may need another one for several reasons.
+    let mut known = FxHashSet::default();
+    out.retain(|row| known.insert(*row));
+    out
+}
+
+/// As `deptype` has it.
+fn kind_letter(kind: Kind) -> char {
+    match kind {
+        Kind::Normal => 'n',
+        Kind::Auto => 'a',
+        Kind::Partition => 'P',
+        Kind::OfPartition => 'S',
+        Kind::Internal => 'i',
+        Kind::Extension => 'e',
+    }
+}
+
+/// All edges, or those of the objects that the query asks about.
+fn edges(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Edge> {
+    let graph = Graph::new(&view.catalog);
+
+    // Tools ask for the members of extensions, to leave them out.
+    let is_about_extensions =
+        wanted.oids("refclassid").is_some_and(|classes| classes == [EXTENSION])
+            || matches!(wanted.values("deptype"), Some([Datum::Char(b'e')]));
+    let extensions = || view.catalog.all::<Extension>().map(|extension| extension.oid).collect();
+    let needed = wanted.oids("refobjid").or_else(|| is_about_extensions.then(extensions));
+
+    let mut found: Vec<Edge> = match (wanted.oids("objid"), needed) {
+        (Some(dependents), _) => dependents.iter().flat_map(|oid| graph.needs_of(*oid)).collect(),
+        (None, Some(needed)) => needed.iter().flat_map(|oid| graph.dependents(*oid)).collect(),
+        (None, None) => return graph.all(view.shared.database),
+    };
+
+    // The graph knows the objects of all databases.
+    let dependent = |edge: &Edge| view.catalog.object_with(edge.dependent.oid);
+    found.retain(|edge| dependent(edge).is_some_and(|object| is_own(view, object)));
+    found
+}
+
+/// True for objects of the session's database.
+fn is_own(view: &StatementContext, object: &Descriptor) -> bool {
+    match object {
+        // Casts are in no schema.
+        Descriptor::Cast(cast) => cast.database == view.shared.database,
+        other => own::has(view, other),
+    }
+}

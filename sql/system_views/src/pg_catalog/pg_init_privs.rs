@@ -1,0 +1,52 @@
+//! `pg_init_privs`: the privileges that PostgreSQL's own objects begin with. Dumps hold what differs from them.
+
+use crate::cell::{id, letter};
+use crate::own_columns;
+use crate::source::{Items, ScanRequest, source};
+use catalog::{Oid, PG_CATALOG, PUBLIC};
+use sql::access::acl_value;
+use sql::resolve::statement_context::StatementContext;
+use types::{BUILT_IN_MAX, Datum};
+
+/// An object with its privileges.
+pub(crate) struct Initial {
+    object: Oid,
+    class: Oid,
+    privileges: Datum,
+}
+
+source! {
+    "pg_init_privs", Items::Now(initial), |initial: Initial, view| {
+        objoid => id(initial.object),
+        classoid => id(initial.class),
+        privtype => letter('i'),
+        initprivs => initial.privileges.clone(),
+    }
+}
+
+fn initial(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Initial> {
+    /// Catalogs with their OIDs and the column for privileges.
+    const CATALOGS: [(&str, Oid, &str); 2] =
+        [("pg_class", 1259, "relacl"), ("pg_proc", 1255, "proacl")];
+    const PG_NAMESPACE: Oid = 2615;
+
+    let mut out = Vec::new();
+    for (name, class, column) in CATALOGS {
+        for row in own_columns(view, name, &["oid", column]) {
+            let [Datum::Oid(object), privileges] = row.as_slice() else { continue };
+            // Objects of users are not there when a database is made.
+            if *object <= BUILT_IN_MAX && !matches!(privileges, Datum::Null) {
+                out.push(Initial { object: *object, class, privileges: privileges.clone() });
+            }
+        }
+    }
+
+    // The schema `public` of a database has an OID of its own.
+    let public = catalog::public_schema(PUBLIC, view.shared.database);
+    let own = view.schema_named("public").map_or(PUBLIC, |schema| schema.oid);
+    let built_in = view.catalog.schema(PG_CATALOG).and_then(|schema| schema.acl.as_ref());
+    for (object, acl) in [(own, public.acl.as_ref()), (PG_CATALOG, built_in)] {
+        out.push(Initial { object, class: PG_NAMESPACE, privileges: acl_value(view, acl) });
+    }
+    out
+}

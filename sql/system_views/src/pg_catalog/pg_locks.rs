@@ -1,0 +1,144 @@
+//! `pg_locks`: the locks of all sessions: tables that they use, advisory locks, and the
+//! transactions for which they wait.
+//!
+//! A session that waits for a row waits for the end of the transaction that has locked it: as in
+//! PostgreSQL, both have a row with that transaction's number.
+
+use crate::cell::{id, int2, int4, opt_text, text, yes};
+use crate::source::{Items, ScanRequest, source};
+use base::{BoxFuture, TxnId};
+use catalog::advisory::AdvisoryKey;
+use catalog::{Oid, TableLock};
+use sql::monitor::sessions::{self, SessionReport, Wait};
+use sql::resolve::statement_context::StatementContext;
+use types::{Datum, SqlResult};
+
+/// What is locked.
+enum Target {
+    Table(Oid),
+    /// The end of a transaction.
+    Transaction(TxnId),
+    /// A transaction that may not have written anything: PostgreSQL numbers those apart.
+    Virtual,
+    Advisory(AdvisoryKey),
+}
+
+pub(crate) struct Lock {
+    target: Target,
+    mode: &'static str,
+    is_granted: bool,
+    database: Oid,
+    pid: i32,
+}
+
+source! {
+    "pg_locks",
+    Items::Later(locks),
+    |lock: Lock, view| {
+        locktype => text(match lock.target {
+            Target::Table(_) => "relation",
+            Target::Transaction(_) => "transactionid",
+            Target::Virtual => "virtualxid",
+            Target::Advisory(_) => "advisory",
+        }),
+        database => match lock.target {
+            Target::Table(_) | Target::Advisory(_) => id(lock.database),
+            _ => Datum::Null,
+        },
+        relation => match lock.target {
+            Target::Table(table) => id(table),
+            _ => Datum::Null,
+        },
+        page => Datum::Null,
+        tuple => Datum::Null,
+        virtualxid => opt_text(matches!(lock.target, Target::Virtual).then(|| lock.virtual_id())),
+        transactionid => match lock.target {
+            Target::Transaction(txn) => id(txn.unique() as u32),
+            _ => Datum::Null,
+        },
+        classid => lock.advisory(|key| id((key.number >> 32) as u32)),
+        objid => lock.advisory(|key| id(key.number as u32)),
+        objsubid => lock.advisory(|key| int2(if key.is_pair { 2 } else { 1 })),
+        virtualtransaction => text(lock.virtual_id()),
+        pid => int4(lock.pid),
+        mode => text(lock.mode),
+        granted => yes(lock.is_granted),
+        fastpath => yes(lock.is_granted && matches!(lock.target, Target::Table(_) | Target::Virtual)),
+    }
+}
+
+impl Lock {
+    fn virtual_id(&self) -> String {
+        format!("{}/1", self.pid)
+    }
+
+    fn advisory(&self, part: impl Fn(&AdvisoryKey) -> Datum) -> Datum {
+        match &self.target {
+            Target::Advisory(key) => part(key),
+            _ => Datum::Null,
+        }
+    }
+}
+
+fn locks<'a>(
+    view: &'a StatementContext,
+    _: &ScanRequest<'_>,
+) -> BoxFuture<'a, SqlResult<Vec<Lock>>> {
+    Box::pin(async move {
+        let mut out = Vec::new();
+        sessions::of_cluster(&view.shared, true)
+            .await
+            .iter()
+            .for_each(|session| add(view, session, &mut out));
+        Ok(out)
+    })
+}
+
+/// Adds the locks of one session.
+fn add(view: &StatementContext, session: &SessionReport, out: &mut Vec<Lock>) {
+    let mut lock = |target, mode, is_granted| {
+        out.push(Lock { target, mode, is_granted, database: session.database, pid: session.pid })
+    };
+    let mode = |number| TableLock::of_number(number).map_or("", TableLock::name);
+
+    // In PostgreSQL each session that runs something holds a lock on its virtual transaction.
+    if session.state != "idle" {
+        lock(Target::Virtual, "ExclusiveLock", true);
+    }
+
+    // These are the locks that statements take by themselves.
+    for (table, held) in &session.locks.tables {
+        lock(Target::Table(*table), mode(*held), true);
+    }
+
+    // Fences are the locks that all nodes have to know of, as those of LOCK TABLE.
+    for (table, fences) in view.catalog.fences() {
+        for fence in
+            fences.iter().filter(|fence| (fence.owner.node, fence.owner.session) == session.id)
+        {
+            lock(Target::Table(*table), fence.lock.name(), true);
+        }
+    }
+    for (key, is_shared) in &session.locks.advisory {
+        lock(Target::Advisory(*key), advisory_mode(*is_shared), true);
+    }
+
+    // A transaction locks its own number, and the ones that wait for its rows wait for that lock.
+    if let Some(txn) = session.txn {
+        lock(Target::Transaction(txn), "ExclusiveLock", true);
+    }
+    for txn in &session.locks.behind_txns {
+        lock(Target::Transaction(*txn), "ShareLock", false);
+    }
+    match session.wait {
+        Some(Wait::Table(table, wanted)) => lock(Target::Table(table), mode(wanted), false),
+        Some(Wait::Advisory(key, is_shared)) => {
+            lock(Target::Advisory(key), advisory_mode(is_shared), false)
+        }
+        _ => {}
+    }
+}
+
+fn advisory_mode(is_shared: bool) -> &'static str {
+    if is_shared { "ShareLock" } else { "ExclusiveLock" }
+}

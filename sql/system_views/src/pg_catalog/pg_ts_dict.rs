@@ -1,0 +1,33 @@
+//! `pg_ts_dict`: the dictionaries of users.
+
+use crate::cell::{id, opt_text, text};
+use crate::own;
+use crate::source::{Items, ScanRequest, source};
+use catalog::SearchDictionary;
+use sql::common::quote;
+use sql::resolve::statement_context::StatementContext;
+use std::sync::Arc;
+
+source! {
+    "pg_ts_dict", Items::Now(written), |dictionary: Arc<SearchDictionary>, view| {
+        oid => id(dictionary.oid),
+        dictname => text(&dictionary.name),
+        dictnamespace => id(dictionary.schema),
+        dictowner => id(dictionary.owner),
+        dicttemplate => id(dictionary.template),
+        dictinitoption => {
+            let options = dictionary.options.iter().filter_map(|option| option.split_once('='));
+            let shown = |value: &str| if value.parse::<i64>().is_ok() { value.to_owned() } else { quote::literal(value) };
+            let options = options.map(|(name, value)| format!("{} = {}", quote::identifier(name), shown(value)));
+            opt_text(options.reduce(|all, next| format!("{all}, {next}")))
+        },
+    }
+}
+
+fn written(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Arc<SearchDictionary>> {
+    view.catalog
+        .all::<SearchDictionary>()
+        .filter(|found| own::schema(view, found.schema).is_some())
+        .cloned()
+        .collect()
+}

@@ -1,0 +1,49 @@
+//! `sharddb.jobs`: backups, restores and subscriptions, for superusers and members of `pg_read_all_stats`.
+
+use crate::cell::{int8, opt_text, text};
+use crate::source::{Items, ScanRequest, source};
+use base::BoxFuture;
+use catalog::PG_READ_ALL_STATS;
+use jobs::{Job, JobState};
+use replication::EPOCH_MICROS;
+use sql::resolve::statement_context::StatementContext;
+use sql::state::errors::from_job;
+use types::{Datum, SqlResult};
+
+source! {
+    "jobs", Items::Later(all), |job: Job, view| {
+        job_id => int8(job.id),
+        kind => text(&job.kind),
+        description => text(&job.description),
+        state => text(job.state.name()),
+        node_id => int8(job.node.0),
+        progress => progress(job),
+        bytes_done => int8(job.done),
+        as_of => time(job.as_of),
+        created => time(job.created),
+        finished => time(job.finished),
+        error => opt_text(job.error.as_ref().map(|(_, message)| message)),
+    }
+}
+
+fn all<'a>(view: &'a StatementContext, _: &ScanRequest<'_>) -> BoxFuture<'a, SqlResult<Vec<Job>>> {
+    Box::pin(async move {
+        match view.current().has(PG_READ_ALL_STATS) {
+            true => jobs::rows::all(view.shared.engine.client()).await.map_err(from_job),
+            false => Ok(Vec::new()),
+        }
+    })
+}
+
+/// From 0 to 1. The size of a backup is an estimate, so it may stay just below the end for a while.
+fn progress(job: &Job) -> Datum {
+    match job.state {
+        JobState::Succeeded => Datum::Float8(1.0),
+        _ if job.total == 0 => Datum::Null,
+        _ => Datum::Float8((job.done as f64 / job.total as f64).min(0.99)),
+    }
+}
+
+fn time(micros: u64) -> Datum {
+    if micros == 0 { Datum::Null } else { Datum::Timestamptz(micros as i64 - EPOCH_MICROS) }
+}

@@ -1,0 +1,121 @@
+//! `sharddb.ranges`: how the key space is divided, who holds what and who leads.
+
+use crate::cell::{array, int8, opt_text, text};
+use crate::pg_catalog::may_read;
+use crate::source::{Items, ScanRequest, source};
+use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
+use base::{BoxFuture, Key, ReplicaKind, layout};
+use catalog::{PG_READ_ALL_STATS, Table};
+use sql::resolve::statement_context::StatementContext;
+use sql::state::errors;
+use std::sync::Arc;
+use types::{Datum, SqlResult, oid};
+
+source! {
+    "ranges", Items::Later(ranges), |found: RangeStatus, view| {
+        range_id => int8(found.descriptor.range.0),
+        start_key => text(shown_key(view, &found.descriptor.span.start)),
+        end_key => text(shown_key(view, &found.descriptor.span.end)),
+        database_name => {
+            let table = layout::table_of(&found.descriptor.span.start).and_then(|id| view.catalog.table_by_storage(id));
+            let schema = table.and_then(|table| view.catalog.schema(table.schema));
+            let database = schema.and_then(|schema| view.catalog.database(schema.database));
+            opt_text(database.map(|database| &database.name))
+        },
+        table_name => opt_text(table_of(view, found).map(|table| &table.name)),
+        index_name => opt_text(table_of(view, found).and_then(|table| {
+            let (_, index, _) = layout::split_key(&found.descriptor.span.start)?;
+            Some(&table.index(index)?.name)
+        })),
+        leader => found.leader.map_or(Datum::Null, |node| int8(node.0)),
+        replicas => nodes(found, ReplicaKind::Voter),
+        learners => nodes(found, ReplicaKind::Learner),
+        epoch => int8(found.descriptor.epoch),
+        bytes => int8(found.bytes),
+    }
+}
+
+fn ranges<'a>(
+    view: &'a StatementContext,
+    _: &ScanRequest<'_>,
+) -> BoxFuture<'a, SqlResult<Vec<RangeStatus>>> {
+    Box::pin(async move {
+        let request = MetaRequest::Ranges { from: Key::MIN, limit: 0 };
+        let answer = view.shared.engine.client().meta(request).await;
+        match answer.map_err(|error| errors::from_kv(error, &view.catalog))? {
+            MetaResponse::Ranges(ranges) => Ok(ranges),
+            _ => Ok(Vec::new()),
+        }
+    })
+}
+
+/// The table that a range begins in.
+fn table_of<'v>(view: &'v StatementContext, found: &RangeStatus) -> Option<&'v Arc<Table>> {
+    named_table(view, layout::table_of(&found.descriptor.span.start)?)
+}
+
+/// The tables of other databases have names only for those who monitor the cluster.
+fn named_table(view: &StatementContext, storage: u32) -> Option<&Arc<Table>> {
+    let table = view.catalog.table_by_storage(storage)?;
+    (view.current().has(PG_READ_ALL_STATS) || !view.is_in_other_database(table.oid))
+        .then_some(table)
+}
+
+fn nodes(found: &RangeStatus, kind: ReplicaKind) -> Datum {
+    let replicas = found.descriptor.replicas.iter().filter(|replica| replica.kind == kind);
+    array(oid::INT8, replicas.map(|replica| int8(replica.node.0)).collect())
+}
+
+/// A bound as people read it: `/table/index/values`; hexadecimal where it is not a row's key. Values are for roles that
+/// may read the table.
+fn shown_key(view: &StatementContext, key: &Key) -> String {
+    if *key == Key::MIN {
+        return "/min".to_owned();
+    }
+    if *key == Key::max() {
+        return "/max".to_owned();
+    }
+    readable(view, key).unwrap_or_else(|| match layout::split_key(key) {
+        // The table may be gone, but not its values.
+        Some((storage, index, _)) if !view.is_superuser => format!("/{storage}/{index}"),
+        _ => format!("/{key}"),
+    })
+}
+
+fn readable(view: &StatementContext, key: &Key) -> Option<String> {
+    let (storage, id, rest) = layout::split_key(key)?;
+
+    // Some keys belong to no table, such as those of the catalog.
+    let table = named_table(view, storage)?;
+    let columns = match table.index(id) {
+        Some(index) => &index.columns,
+        // The primary index has no descriptor.
+        None if id == layout::PRIMARY_INDEX => &table.key,
+        None => return None,
+    };
+
+    let mut shown = format!("/{}/{id}", table.name);
+    let is_out_of_reach = view.is_in_other_database(table.oid)
+        || !view.may_use(table.schema)
+        || view.shared.is_in_past();
+    if !view.is_superuser && (is_out_of_reach || !may_read(view, table)) {
+        return Some(shown);
+    }
+    let mut reader = base::codec::KeyReader::new(rest);
+    let settings = types::Settings::default();
+    for column in columns {
+        // A range may begin in front of a key of which only the first columns are given.
+        if reader.rest().is_empty() {
+            break;
+        }
+        let ty = table.column(column.column)?.ty;
+        let value = types::key::read(column.key_type(ty), column.direction, &mut reader).ok()?;
+        let value = match value {
+            types::Datum::Null => "NULL".to_owned(),
+            value => types::text::to_string(&value, ty, &settings),
+        };
+        shown.push('/');
+        shown.push_str(&value);
+    }
+    Some(shown)
+}

@@ -1,0 +1,109 @@
+//! `pg_relation_size` and its kin: the store's estimate for one replica, compressed and with old versions.
+
+use base::layout::PRIMARY_INDEX;
+use catalog::{Index, Oid, Relation, Table, TableKind};
+use sql::monitor::{Answer, Question, gather};
+use sql::resolve::statement_context::StatementContext;
+use types::Datum;
+
+/// Sizes are whole pages, as in PostgreSQL.
+const PAGE_BYTES: u64 = 8192;
+
+/// The answer of such a function; NULL when there is nothing of this name or OID.
+pub(crate) async fn size(view: &StatementContext, function: &str, object: Option<&Datum>) -> Datum {
+    measure(view).await;
+    let bytes = match function {
+        // There is one tablespace, which has all tables.
+        "pg_tablespace_size" => Some(view.catalog.tables().map(|table| whole(view, table)).sum()),
+        "pg_database_size" => database(view, object).map(|database| all_tables(view, database)),
+        _ => match object {
+            Some(Datum::Oid(oid)) => relation(view, function, *oid),
+            _ => None,
+        },
+    };
+    bytes.map_or(Datum::Null, |bytes: u64| Datum::Int8(bytes as i64))
+}
+
+/// Asks for all sizes, once in a statement: most queries want those of all tables.
+async fn measure(view: &StatementContext) {
+    let statement = view.shared.settings().statement_timestamp;
+    if view.shared.sizes.lock().0 == statement {
+        return;
+    }
+    let tables = view.catalog.tables().filter(|table| table.kind != TableKind::Virtual);
+    let ids = |table: &Table| {
+        table
+            .secondary_indexes()
+            .map(|index| index.id)
+            .chain([PRIMARY_INDEX])
+            .map(|id| (table.storage_id, id))
+            .collect::<Vec<_>>()
+    };
+    let mut sizes: Vec<((u32, u16), u64)> =
+        tables.flat_map(|table| ids(table)).map(|id| (id, 0)).collect();
+
+    for (_, answer) in
+        gather(&view.shared, Question::Sizes(sizes.iter().map(|(id, _)| *id).collect())).await
+    {
+        if let Answer::Sizes(own) = answer {
+            sizes.iter_mut().zip(own).for_each(|((_, sum), bytes)| *sum += bytes);
+        }
+    }
+    *view.shared.sizes.lock() = (statement, sizes.into_iter().collect());
+}
+
+fn database(view: &StatementContext, object: Option<&Datum>) -> Option<Oid> {
+    let found = match object? {
+        Datum::Oid(oid) => view.catalog.database(*oid)?,
+        Datum::Text(name) => view.catalog.database_named(name)?,
+        _ => return None,
+    };
+    Some(found.oid)
+}
+
+/// All tables of a database with their indexes.
+fn all_tables(view: &StatementContext, database: Oid) -> u64 {
+    let is_in =
+        |schema| view.catalog.schema(schema).is_some_and(|found| found.database == database);
+    let tables = view.catalog.tables().filter(|table| is_in(table.schema));
+    tables.map(|table| whole(view, table)).sum()
+}
+
+fn relation(view: &StatementContext, function: &str, oid: Oid) -> Option<u64> {
+    Some(match (view.catalog.relation_by_oid(oid)?, function) {
+        (Relation::Table(table), "pg_total_relation_size") => whole(view, &table),
+        (Relation::Table(table), "pg_indexes_size") => indexes(view, &table),
+        (Relation::Table(table), _) => rows(view, &table),
+        (_, "pg_indexes_size") | (Relation::View(_), _) => 0,
+        (Relation::Index(table, index), _) => {
+            table.index_by_oid(index).map_or(0, |index| entries(view, &table, index))
+        }
+        // In PostgreSQL a sequence fills one page.
+        (Relation::Sequence(_), _) => PAGE_BYTES,
+    })
+}
+
+fn whole(view: &StatementContext, table: &Table) -> u64 {
+    rows(view, table) + indexes(view, table)
+}
+
+fn indexes(view: &StatementContext, table: &Table) -> u64 {
+    table.all_indexes().map(|index| entries(view, table, index)).sum()
+}
+
+fn rows(view: &StatementContext, table: &Table) -> u64 {
+    stored(view, table, PRIMARY_INDEX)
+}
+
+/// The rows are their primary key's index. In PostgreSQL the first page says where the tree begins.
+fn entries(view: &StatementContext, table: &Table, index: &Index) -> u64 {
+    PAGE_BYTES + if index.id == PRIMARY_INDEX { 0 } else { stored(view, table, index.id) }
+}
+
+/// The store may overlook a few rows.
+fn stored(view: &StatementContext, table: &Table, index: u16) -> u64 {
+    let has_rows =
+        !table.is_partitioned() && view.counted_rows(table.oid).is_some_and(|rows| rows > 0);
+    let bytes = view.shared.sizes.lock().1.get(&(table.storage_id, index)).copied();
+    bytes.unwrap_or(0).max(has_rows.into()).next_multiple_of(PAGE_BYTES)
+}

@@ -1,0 +1,215 @@
+//! Where the rows of a relation come from.
+//!
+//! A relation is a file: what its rows are made of (a Rust value each), and how each column follows
+//! from that. Columns that are not listed are false, 0, empty or NULL. Only the columns that a query
+//! reads are computed.
+//!
+//! ```ignore
+//! source! {
+//!     "pg_namespace", Items::Now(schemas), |schema: Arc<Schema>, view| {
+//!         oid => id(schema.oid),
+//!         nspname => text(&schema.name),
+//!     }
+//! }
+//! ```
+
+use super::cell::empty;
+use super::describe::as_text;
+use super::one_of::OneOf;
+use base::BoxFuture;
+use catalog::{Oid, Table};
+use sql::resolve::statement_context::StatementContext;
+use std::sync::OnceLock;
+use types::{Datum, SqlResult};
+
+/// What a query reads of a relation.
+pub(crate) struct ScanRequest<'a> {
+    /// Positions of columns, in the order in which rows are to have them.
+    pub(crate) columns: &'a [usize],
+    /// Values that a column has to equal one of. The query checks that itself: a source may use it to
+    /// look rows up, and may give more rows than these.
+    pub(crate) equal: &'a [(usize, Vec<Datum>)],
+    /// The relation.
+    pub(crate) table: &'a Table,
+}
+
+impl ScanRequest<'_> {
+    /// The OIDs that a column may have; `None` for any.
+    pub(super) fn oids(&self, column: &str) -> Option<Vec<Oid>> {
+        Some(ascending(self.values(column)?.iter().filter_map(as_oid)))
+    }
+
+    /// The OIDs of the first of two columns for which the query names any.
+    pub(super) fn oids_of_either(&self, first: &str, second: &str) -> Option<Vec<Oid>> {
+        self.oids(first).or_else(|| self.oids(second))
+    }
+
+    /// The same for a column that is 0 where it does not apply: `None` also if such rows are wanted.
+    pub(super) fn nonzero_oids(&self, column: &str) -> Option<Vec<Oid>> {
+        self.oids(column).filter(|oids| !oids.contains(&0))
+    }
+
+    pub(super) fn reads(&self, column: &str) -> bool {
+        self.columns.iter().any(|at| self.table.columns[*at].name == column)
+    }
+
+    /// The names that a column may have; `None` for any.
+    pub(super) fn names(&self, column: &str) -> Option<Vec<&str>> {
+        Some(ascending(self.values(column)?.iter().filter_map(as_text)))
+    }
+
+    /// The values that a column may have; `None` for any.
+    pub(super) fn values(&self, column: &str) -> Option<&[Datum]> {
+        let found = self.equal.iter().find(|(at, _)| self.table.columns[*at].name == column);
+        found.map(|(_, values)| values.as_slice())
+    }
+}
+
+fn as_oid(value: &Datum) -> Option<Oid> {
+    match value {
+        Datum::Oid(oid) => Some(*oid),
+        Datum::Int4(n) => Some(*n as Oid),
+        Datum::Int8(n) => Oid::try_from(*n).ok(),
+        _ => None,
+    }
+}
+
+/// These values in ascending order, each once.
+pub(super) fn ascending<T: Ord>(values: impl IntoIterator<Item = T>) -> Vec<T> {
+    let mut values: Vec<T> = values.into_iter().collect();
+    values.sort_unstable();
+    values.dedup();
+    values
+}
+
+/// Rows, or what has to be waited for to get them.
+pub(super) enum ScanResult<'a> {
+    Rows(Vec<Vec<Datum>>),
+    Later(BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>),
+}
+
+/// The rows of one relation.
+pub(super) trait Source: Sync {
+    /// The relation's name.
+    fn name(&self) -> &'static str;
+
+    /// Its rows.
+    fn rows<'a>(
+        &'a self,
+        view: &'a StatementContext,
+        wanted: &'a ScanRequest<'a>,
+    ) -> ScanResult<'a>;
+}
+
+/// What rows are made of.
+pub(super) enum Items<I> {
+    /// Known to this process.
+    Now(fn(&StatementContext, &ScanRequest<'_>) -> Vec<I>),
+    /// Asked of the cluster.
+    Later(for<'a> fn(&'a StatementContext, &ScanRequest<'_>) -> BoxFuture<'a, SqlResult<Vec<I>>>),
+}
+
+/// How the value of a column follows from what the row is made of.
+pub(super) type Cell<I> = fn(&I, &StatementContext) -> Datum;
+
+/// A relation with its columns: see [`source!`].
+pub(super) struct Relation<I: 'static> {
+    name: &'static str,
+    items: Items<I>,
+    cells: &'static [(&'static str, Cell<I>)],
+    /// For each column of the relation its cell; found at the first use.
+    by_position: OnceLock<Vec<Option<Cell<I>>>>,
+}
+
+impl<I> Relation<I> {
+    pub(super) const fn new(
+        name: &'static str,
+        items: Items<I>,
+        cells: &'static [(&'static str, Cell<I>)],
+    ) -> Relation<I> {
+        Relation { name, items, cells, by_position: OnceLock::new() }
+    }
+
+    fn fill(
+        &self,
+        items: &[I],
+        view: &StatementContext,
+        wanted: &ScanRequest<'_>,
+    ) -> Vec<Vec<Datum>> {
+        let by_position = self.by_position.get_or_init(|| self.match_columns(wanted.table));
+        let cells: Vec<Result<Cell<I>, Datum>> = wanted
+            .columns
+            .iter()
+            .map(|at| by_position[*at].ok_or_else(|| empty(&wanted.table.columns[*at])))
+            .collect();
+        let value = |item: &I, cell: &Result<Cell<I>, Datum>| match cell {
+            Ok(cell) => cell(item, view),
+            Err(empty) => empty.clone(),
+        };
+
+        // Rows with other values than the query wants would only be made to be thrown away.
+        let tests = wanted.equal.iter();
+        let tests = tests.filter_map(|(at, values)| Some((by_position[*at]?, OneOf::new(values))));
+        let tests: Vec<(Cell<I>, OneOf<'_>)> = tests.collect();
+        let is_wanted =
+            |item: &&I| tests.iter().all(|(cell, values)| values.may_be(&cell(item, view)));
+        let row = |item: &I| cells.iter().map(|cell| value(item, cell)).collect();
+        items.iter().filter(is_wanted).map(row).collect()
+    }
+
+    fn match_columns(&self, table: &Table) -> Vec<Option<Cell<I>>> {
+        for (name, _) in self.cells {
+            debug_assert!(
+                table.column_named(name.trim_start_matches("r#")).is_some(),
+                "{}.{name}",
+                self.name
+            );
+        }
+        let cell = |name: &str| {
+            self.cells.iter().find(|(other, _)| other.trim_start_matches("r#") == name)
+        };
+        table.columns.iter().map(|column| cell(&column.name).map(|(_, cell)| *cell)).collect()
+    }
+}
+
+impl<I: Send + Sync> Source for Relation<I> {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn rows<'a>(
+        &'a self,
+        view: &'a StatementContext,
+        wanted: &'a ScanRequest<'a>,
+    ) -> ScanResult<'a> {
+        match self.items {
+            Items::Now(items) => ScanResult::Rows(self.fill(&items(view, wanted), view, wanted)),
+            Items::Later(items) => ScanResult::Later(Box::pin(async move {
+                let items = items(view, wanted).await?;
+                Ok(self.fill(&items, view, wanted))
+            })),
+        }
+    }
+}
+
+/// Makes the `SOURCE` of a relation's file.
+macro_rules! source {
+    (
+        $name:literal, $items:expr, |$item:ident: $ty:ty, $view:ident| {
+            $($column:ident => $value:expr),* $(,)?
+        }
+    ) => {
+        #[allow(unused_variables, reason = "not every column needs all that it may use")]
+        pub(crate) static SOURCE: $crate::source::Relation<$ty> =
+            $crate::source::Relation::new(
+                $name,
+                $items,
+                &[$((
+                    stringify!($column),
+                    |$item: &$ty, $view: &sql::resolve::statement_context::StatementContext| $value,
+                ),)*],
+            );
+    };
+}
+
+pub(super) use source;
