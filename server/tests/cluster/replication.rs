@@ -53,7 +53,7 @@ async fn pgbench_goes_through_three_nodes_and_back() {
         );
     }
     let mut load = program("pgbench")
-        .args(["-n", "-c", "2", "-R", "100", "-T", "600", &first.url()])
+        .args(["-n", "-c", "2", "-R", "100", "-L", "1000", "-T", "600", &first.url()])
         .spawn()
         .expect("runs");
 
@@ -74,8 +74,11 @@ async fn pgbench_goes_through_three_nodes_and_back() {
     run(&sink, &format!("CREATE SUBSCRIPTION back CONNECTION '{nodes}' PUBLICATION back")).await;
     are_copied(&sink).await;
 
-    let history = async || {
-        value(&sink, "SELECT count(*) FROM pgbench_history").await.parse::<u64>().expect("a number")
+    let history = async |client: &Client| {
+        value(client, "SELECT count(*) FROM pgbench_history")
+            .await
+            .parse::<u64>()
+            .expect("a number")
     };
     let balanced = "SELECT (SELECT sum(abalance) FROM pgbench_accounts) = (SELECT sum(bbalance) FROM pgbench_branches)";
     for step in 0..3 {
@@ -86,12 +89,20 @@ async fn pgbench_goes_through_three_nodes_and_back() {
             1 => cluster.kill(1),
             _ => cluster.restart(1),
         }
-        let wanted = value(&source, "SELECT count(*) + 100 FROM pgbench_history")
-            .await
-            .parse()
-            .expect("a number");
-        eventually("more transactions", async || history().await > wanted).await;
+
+        // A busy machine applies fewer transactions than pgbench makes. So only a stall is a failure, and the load
+        // waits while it is far ahead.
+        let (wanted, mut seen) = (history(&source).await + 100, 0);
+        run(&source, "BEGIN").await;
+        while seen <= wanted {
+            if history(&source).await > wanted + 500 {
+                run(&source, "LOCK pgbench_accounts IN SHARE MODE").await;
+            }
+            eventually("more transactions", async || history(&sink).await > seen).await;
+            seen = history(&sink).await;
+        }
         assert_eq!([value(&client, balanced).await, value(&sink, balanced).await], ["t", "t"]);
+        run(&source, "COMMIT").await;
     }
 
     load.kill().and_then(|()| load.wait()).expect("ends");
