@@ -2,6 +2,7 @@
 
 use super::program::Program;
 use crate::deparse::routine::Routine;
+use crate::prepare::text::reported;
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::language::is_pseudo;
 use crate::state::offload::{self, Trees};
@@ -84,7 +85,10 @@ impl Host for CatalogHost<'_> {
     }
 
     fn parse(&self, sql: &str) -> SqlResult<Vec<Parsed>> {
-        offload::read(&self.0.shared, sql, grammar::parse)
+        let read = offload::read(&self.0.shared, sql, |sql| {
+            Ok(grammar::with_warnings(|| grammar::parse(sql)))
+        })?;
+        reported(&self.0.shared, read)
     }
 
     fn free(&self, bytes: usize, remains: Box<dyn Send>) {
