@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 /// What `make test` runs.
 const SAMPLE: &str =
-    "copied_oids,dumped_definitions,views,expression_index,partial_index,current_of";
+    "copied_oids,rebuilt_copies,dumped_definitions,views,expression_index,partial_index,current_of";
 
 /// Scripts that run at once. They spend most of their time waiting for the sweeper.
 const AT_ONCE: usize = 8;
