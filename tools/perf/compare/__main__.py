@@ -45,7 +45,7 @@ def parse_arguments() -> argparse.Namespace:
 
     command = add("speed", "29 everyday workloads", nodes=[1, 3], seconds=2)
     command.add_argument("--rounds", type=count, default=1, help="runs of each workload; the median counts")
-    command.add_argument("--scale", type=count, default=5, help="size of the data, in 100,000 rows")
+    command.add_argument("--scale", type=count, default=4, help="size of the data, in 100,000 rows")
     command.add_argument("--parts", nargs="+", choices=speed.PARTS, default=list(speed.PARTS), help="what to run")
 
     command = add("tpcc", "the transactions of TPC-C", nodes=[1], seconds=8)
@@ -53,7 +53,7 @@ def parse_arguments() -> argparse.Namespace:
     command.add_argument("--clients", type=count, default=8, help="connections")
 
     command = add("tpch", "the queries of TPC-H on one node, cold and warm")
-    command.add_argument("--scale", type=factor, default=0.3, help="scale factor")
+    command.add_argument("--scale", type=factor, default=0.2, help="scale factor")
 
     add("idle", "start time, and what an idle node uses", seconds=5)
 
