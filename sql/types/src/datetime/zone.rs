@@ -21,6 +21,16 @@ pub(crate) fn posix_zone(text: &str) -> Option<TimeZone> {
 /// times do not exist: like PostgreSQL, this takes the offset before the change. When it is set
 /// back, some exist twice: this takes the offset after the change.
 pub(crate) fn local_offset(zone: &TimeZone, local_seconds: i64) -> i32 {
+    // The zone's own clock tells at which moment an abbreviation is looked up.
+    if let TimeZone::Named(named) = zone
+        && named.abbreviation.is_some()
+    {
+        let mut plain = *named;
+        plain.abbreviation = None;
+        let offset = local_offset(&TimeZone::Named(plain), local_seconds);
+        return named.seconds_east_at(local_seconds - i64::from(offset));
+    }
+
     let before = zone.seconds_east_at(local_seconds - 86_400);
     let after = zone.seconds_east_at(local_seconds + 86_400);
     if before == after {
@@ -58,7 +68,11 @@ pub(crate) fn abbreviated_zone(name: &str) -> Option<TimeZone> {
         Abbreviation::Fixed(seconds_east) => {
             Some(TimeZone::Fixed { seconds_east, abbreviation: name.to_ascii_uppercase() })
         }
-        Abbreviation::Zone(zone) => NamedZone::find(zone).map(TimeZone::Named),
+        Abbreviation::Zone(zone) => {
+            let mut zone = NamedZone::find(zone)?;
+            zone.abbreviation = abbreviations::all().map(|(own, _)| own).find(|own| *own == lower);
+            Some(TimeZone::Named(zone))
+        }
     }
 }
 
