@@ -3,13 +3,17 @@
 use crate::input::{Input, testdata};
 use crate::runner::{fuzz, text};
 use base::codec::{from_message, to_message};
-use base::{KvError, api, meta_api, peer_api};
+use base::{ClusterId, KvError, NodeId, api, meta_api, peer_api};
 use bytes::{Bytes, BytesMut};
+use consensus::{Envelope, Payload};
 use executor::pushdown::{Fragment, decode_batch};
+use node::control::{ControlRequest, ControlResponse};
 use replication::command::Command;
 use replication::pgoutput::Message;
 use replication::stream::Frame;
+use rpc::LocalIdentity;
 use rpc::frame::{self, Kind};
+use rpc::handshake::{Hello, Welcome};
 
 /// The kept bytes of a form, from a column of its file.
 fn forms(variant: &str, file: &str, column: usize) -> Vec<Input> {
@@ -66,6 +70,67 @@ fn rpc_frames_and_messages() {
         "fragment" => Fragment::decode(bytes).is_ok(),
         "batch" => decode_batch(bytes).is_ok(),
         other => panic!("no parser {other}"),
+    });
+}
+
+/// The id of a frame and its payload. No member of another cluster is let in.
+fn hello(bytes: &[u8], local: &LocalIdentity) -> bool {
+    let Some((id, payload)) = bytes.split_first_chunk() else { return false };
+    let Ok(hello) = from_message::<Hello>(payload) else { return false };
+    if let Ok((caller, _)) = hello.admit(local, u64::from_le_bytes(*id), None) {
+        assert!(caller.cluster.is_none() || caller.cluster == local.cluster());
+    }
+    message::<Hello>(payload)
+}
+
+#[test]
+fn rpc_handshake() {
+    let member = |cluster| LocalIdentity::member(ClusterId(cluster), NodeId(1));
+    let (local, mut samples) = (member(7), Vec::new());
+    for (peer, is_admitted) in
+        [(member(7), true), (LocalIdentity::default(), true), (member(u128::MAX), false)]
+    {
+        let (hello, any_version) = (Hello::new(&peer, local.node()), 0x00ff_u64);
+        assert_eq!(hello.admit(&local, any_version, None).is_ok(), is_admitted);
+        samples.push(Input::new(
+            "hello",
+            [&any_version.to_le_bytes()[..], &to_message(&hello)].concat(),
+        ));
+        samples.push(Input::new("welcome", to_message(&Welcome::new(&peer))));
+    }
+
+    fuzz("handshake", samples, &|variant, bytes| match variant {
+        "hello" => hello(bytes, &local),
+        "welcome" => message::<Welcome>(bytes),
+        other => panic!("no parser {other}"),
+    });
+}
+
+#[test]
+fn control_messages() {
+    let samples =
+        [forms("request", "control_request", 0), forms("response", "control_response", 0)];
+    fuzz("control", samples.concat(), &|variant, bytes| match variant {
+        "request" => message::<ControlRequest>(bytes),
+        "response" => message::<ControlResponse>(bytes),
+        other => panic!("no parser {other}"),
+    });
+}
+
+#[test]
+fn raft_envelopes() {
+    let own = [
+        Payload::Hibernate { term: 3, commit: 9 },
+        Payload::Removed,
+        Payload::SnapshotRefused,
+        Payload::AskMembership,
+        Payload::PartsReceived { stream: 7, parts: 3 },
+    ];
+    let samples = own.map(|payload| Input::new("own", Envelope::plain(payload).encode()));
+    fuzz("raft", samples.into(), &|_, bytes| {
+        let Ok(envelope) = Envelope::decode(bytes) else { return false };
+        assert_eq!(Envelope::decode(&envelope.encode()), Ok(envelope));
+        true
     });
 }
 

@@ -43,7 +43,7 @@ pub(crate) async fn cluster(args: &ClusterArgs, daemon: &dyn Daemon) -> Result<(
             membership::cancel_drain(cluster, NodeId(*node)).await?
         }
         ClusterAction::Remove { node } => membership::remove(cluster, NodeId(*node)).await?,
-        ClusterAction::Upgrade => membership::upgrade(&cluster).await?,
+        ClusterAction::Upgrade => membership::upgrade(cluster).await?,
         ClusterAction::Ranges => print_line(&show::ranges(&cluster.ranges().await?)),
         // Without the values of a primary key, the first argument is a key in hex.
         ClusterAction::Split { key_or_table, at } if at.is_empty() => {
