@@ -5,12 +5,11 @@
 //! (`docs/decisions/0040-locks-pass-at-proposal.md`).
 
 use crate::lock_rows::newest;
-use crate::txn::{Isolation, Txn, TxnLocked};
-use crate::view::View;
-use base::api::lock::{LockRequest, LockStrength, LockWait};
+use crate::txn::{Txn, TxnLocked};
+use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::codec::Since;
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvError, KvResult, Timestamp, Version};
+use base::{BoxFuture, FingerMap, Key, KvError, KvResult, Timestamp, Version};
 use bytes::Bytes;
 use futures::future::join;
 
@@ -25,39 +24,45 @@ impl Txn {
         is_blind: bool,
     ) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
         Box::pin(async move {
-            let takes_newest =
-                self.isolation == Isolation::ReadCommitted && matches!(self.view, View::Open);
-            let is_new = self.locks.get(&key).is_none()
-                && !self.buffer.contains(&key)
-                && !self.has_spilled();
-            if !takes_newest || !is_new || self.is_read_only {
+            if !self.takes_newest() || !self.is_untouched(&key) || self.is_read_only {
                 return match self.lock_rows(vec![key], strength, LockWait::Block).await?.pop() {
                     Some(TxnLocked::Held { value, .. }) => Ok(value),
                     _ => Ok(None),
                 };
             }
 
-            // With another node as the leader, the draw for the commit need not be a round trip of its own.
-            let core = self.core.clone();
-            let transport = &core.env.transport;
-            let is_remote = || {
-                core.router
-                    .cached(&key)
-                    .is_some_and(|route| route.leader != Some(transport.local_node()))
-            };
-            let draws = self.is_alone && self.locks.is_empty() && is_remote();
-            let draw = async { if draws { Box::pin(core.oracle.now()).await.ok() } else { None } };
-
+            let transport = &self.core.env.transport;
             let accepts_proposed = Since(is_blind && transport.active_version() >= Version::SPILL);
             let (keys, wait) = (vec![key.clone()], LockWait::Block);
             let request = LockRequest { keys, strength, wait, rows_only: true, accepts_proposed };
-            let (locked, drawn) = join(self.send_lock(request), draw).await;
-
-            // It serves if it lies above the commits of all earlier holders.
-            self.early_ts =
-                drawn.filter(|drawn| self.locks.get(&key).is_some_and(|held| *drawn > held.since));
-            Ok(locked?.get(&key).and_then(newest).and_then(|(value, _)| value))
+            let locked = self.send_point_lock(&key, request).await?;
+            Ok(locked.get(&key).and_then(newest).and_then(|(value, _)| value))
         })
+    }
+
+    /// Sends the request for the lock of one key.
+    pub(crate) async fn send_point_lock(
+        &mut self,
+        key: &Key,
+        request: LockRequest,
+    ) -> KvResult<FingerMap<Key, LockedValue>> {
+        // With another node as the leader, the draw for the commit need not be a round trip of its own.
+        let core = self.core.clone();
+        let transport = &core.env.transport;
+        let is_remote = || {
+            core.router
+                .cached(key)
+                .is_some_and(|route| route.leader != Some(transport.local_node()))
+        };
+        let draws = self.is_alone && self.takes_newest() && self.locks.is_empty() && is_remote();
+        let draw = async { if draws { Box::pin(core.oracle.now()).await.ok() } else { None } };
+
+        let (locked, drawn) = join(self.send_lock(request), draw).await;
+
+        // It serves if it lies above the commits of all earlier holders.
+        self.early_ts =
+            drawn.filter(|drawn| self.locks.get(key).is_some_and(|held| *drawn > held.since));
+        locked
     }
 
     /// The version under a key that was just locked is only proposed.

@@ -1,39 +1,62 @@
-//! Cursors that lock their rows: these are the rows of the moment at which the cursor was declared, and they are
-//! locked when it is read.
+//! Queries that pause while their transaction goes on, and that lock rows or call functions when they resume.
+//!
+//! **Such a query sees nothing that was committed or written since it began.** It keeps its snapshot, the buffer notes
+//! for it what each write replaces, and nothing is spilled meanwhile. Its locks tell which rows have changed.
 
-use crate::buffer::Hidden;
-use crate::txn::{Isolation, Txn};
+use crate::buffer::PausedHidden;
+use crate::nested::Caller;
+use crate::snapshots::PinnedSnapshot;
+use crate::txn::Txn;
 use crate::view::View;
+use base::KvResult;
+use std::sync::Arc;
+
+/// What a paused query sees. Unlike a [`Txn::reader`] it copies nothing, and ends with its transaction.
+pub struct CursorView {
+    snapshot: PinnedSnapshot,
+    hidden: Arc<PausedHidden>,
+    /// Keeps the transaction from spilling.
+    _reader: Option<Arc<()>>,
+}
 
 /// What a statement saw before it looked back.
 pub struct SavedView {
-    view: Option<View>,
-    hidden: Option<Hidden>,
+    view: View,
+    caller: Caller,
 }
 
 impl Txn {
-    /// The next query sees what a reader of this transaction sees ([`Txn::reader`]): nothing that was committed or
-    /// written since. Its locks tell which of the rows have changed. The answer leads back.
-    pub fn look_back(&mut self, reader: &Txn) -> SavedView {
-        let since = self.buffer.changed_since(&reader.buffer);
-        let hidden = self.buffer.replace_hidden(Some(since));
-        self.keeps_hidden = true;
-
-        // The other isolation levels have one snapshot for all statements.
-        let earlier = reader.view.ts().filter(|_| self.isolation == Isolation::ReadCommitted);
-        let view = earlier.map(|ts| {
-            let earlier = View::Drawn(self.core.snapshots.pin(ts));
-            std::mem::replace(&mut self.view, earlier)
-        });
-        SavedView { view, hidden }
+    /// Keeps what the statement sees now. A query that reads no tables does not mind spills.
+    pub async fn cursor_view(&mut self, reads_tables: bool) -> KvResult<CursorView> {
+        let ts = self.snapshot().await?;
+        Ok(CursorView {
+            snapshot: self.core.snapshots.pin(ts),
+            hidden: self.buffer.pause(),
+            _reader: reads_tables.then(|| self.readers.get_or_insert_default().clone()),
+        })
     }
 
-    /// Statements see again what they saw before.
-    pub fn look_ahead(&mut self, present: SavedView) {
-        self.keeps_hidden = false;
-        self.buffer.replace_hidden(present.hidden);
-        if let Some(view) = present.view {
-            self.view = view;
-        }
+    /// Shows a query that begins again what others have committed by now.
+    pub async fn renew_view(&mut self, cursor: &mut CursorView) -> KvResult<()> {
+        let ts = self.core.oracle.now().await?;
+        cursor.snapshot = self.core.snapshots.pin(ts);
+        Ok(())
+    }
+
+    /// The query resumes. To a statement around it, it is like a function that may write.
+    pub fn look_back(&mut self, cursor: &CursorView) -> SavedView {
+        let caller = self.enter_function(false);
+        self.buffer.replace_hidden(cursor.hidden.lock().take());
+        self.keeps_hidden = true;
+
+        let earlier = View::Drawn(self.core.snapshots.pin(cursor.snapshot.ts));
+        SavedView { view: std::mem::replace(&mut self.view, earlier), caller }
+    }
+
+    /// The query pauses, and statements see again what they saw before.
+    pub fn look_ahead(&mut self, cursor: &CursorView, present: SavedView) {
+        *cursor.hidden.lock() = self.buffer.replace_hidden(None);
+        self.leave_function(present.caller);
+        self.view = present.view;
     }
 }

@@ -7,7 +7,7 @@ use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
 use bytes::Bytes;
 use std::any::Any;
 use std::collections::BTreeSet;
-use txn::{RowFate, RowMove, Txn, TxnLocked, TxnScan, TxnScanPage};
+use txn::{LockCandidate, RowFate, RowMove, Txn, TxnLocked, TxnScan, TxnScanPage};
 
 /// A transaction as operators see it.
 pub trait Kv: Send {
@@ -61,6 +61,21 @@ pub trait Kv: Send {
                 _ => Ok(None),
             }
         })
+    }
+    /// Reads a row that is to be locked if it satisfies some conditions: see [`Txn::read_candidate`].
+    fn read_candidate(
+        &mut self,
+        key: Key,
+        _strength: LockStrength,
+    ) -> BoxFuture<'_, KvResult<LockCandidate>> {
+        Box::pin(async move {
+            let value = self.get(&[key]).await?.pop().flatten();
+            Ok(LockCandidate { value, is_locked: false, mark: None })
+        })
+    }
+    /// Gives back the lock of a candidate.
+    fn reject_candidate(&mut self, _mark: usize) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(std::future::ready(Ok(())))
     }
     /// Waits until it is certain that what blind writes have read is committed.
     fn confirm(&mut self) -> BoxFuture<'_, KvResult<()>> {
@@ -256,6 +271,18 @@ impl Kv for Txn {
 
     fn lock_as_seen(&mut self, on: bool) {
         Txn::lock_as_seen(self, on);
+    }
+
+    fn read_candidate(
+        &mut self,
+        key: Key,
+        strength: LockStrength,
+    ) -> BoxFuture<'_, KvResult<LockCandidate>> {
+        Txn::read_candidate(self, key, strength)
+    }
+
+    fn reject_candidate(&mut self, mark: usize) -> BoxFuture<'_, KvResult<()>> {
+        Txn::reject_candidate(self, mark)
     }
 
     fn read_snapshot(&mut self) {

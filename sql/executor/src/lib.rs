@@ -43,7 +43,7 @@ pub use errors::{ExecError, ExecResult};
 pub use host::{Acting, Firing, Host, Surroundings, TableUse, TriggerEvent, WantedRows};
 pub use keys::KeySet;
 pub use kv::Kv;
-pub use op::{Operator, build, key_set};
+pub use op::{Operator, ScanDirection, build, key_set};
 pub use point::PointRead;
 pub use row_expr::RowExpr;
 pub use simple::{is_calculated, is_simple, simple_row};
@@ -55,7 +55,8 @@ pub use write::{
 };
 
 use plan::Plan;
-use plan::batch::Batch;
+use plan::batch::{BATCH_ROWS, Batch};
+use plan::physical::{Awaited, Op, Pace};
 use std::sync::Arc;
 use types::{Datum, Settings};
 
@@ -75,6 +76,7 @@ pub struct Execution {
     phase: Phase,
     /// Most rows that the reader still wants.
     wanted: usize,
+    holds_rows: bool,
     /// The whole result of a plan that may restart, and the number of its next batch.
     result: Option<Box<(spill::Store, usize)>>,
 }
@@ -97,6 +99,7 @@ pub fn start(plan: &Arc<Plan>, params: Arc<[Datum]>, context: Context) -> Execut
         state,
         phase: Phase::New,
         wanted: usize::MAX,
+        holds_rows: plan.may_restart,
         result: None,
     }
 }
@@ -105,6 +108,56 @@ impl Execution {
     /// The reader may stop at any row: no effect happens for a row before that is asked for.
     pub fn read_lazily(&mut self) {
         self.state.is_read_lazily = true;
+    }
+
+    /// Whether it runs to its end before it gives a row, so that it can still restart.
+    pub fn hold_rows(&mut self, on: bool) {
+        self.holds_rows = on;
+    }
+
+    /// That reader is sure to take so many more rows. They are locked together, unless calls could tell.
+    pub fn ask_for(&mut self, rows: u64) {
+        let mut node = &self.plan.root;
+        while let Op::Project { input, .. } | Op::Limit { input, .. } = &node.op {
+            node = input;
+        }
+        let locked = match &node.op {
+            Op::Lock { input, .. } => input.id,
+            Op::Scan(scan) if scan.lock.is_some() => node.id,
+            _ => return,
+        };
+
+        if self.plan.pace.get(locked) == Some(&Pace::AsRead)
+            && !self.plan.awaited.iter().any(Awaited::is_volatile)
+        {
+            let rows = if self.holds_rows { u64::MAX } else { rows };
+            self.state.demand = Some((locked, rows.clamp(1, BATCH_ROWS as u64) as usize));
+        }
+    }
+
+    /// Its reader may go back. If effects have to happen again then, it gives single rows in either direction.
+    pub fn allow_scrolling(&mut self) {
+        if self.phase == Phase::New && !self.plan.pace.is_empty() && self.plan.root.runs_backward()
+        {
+            self.root = op::build_scrolling(&self.plan.root);
+            self.state.direction = Some(ScanDirection::Forward);
+        }
+    }
+
+    pub fn scrolls(&self) -> bool {
+        self.state.direction.is_some()
+    }
+
+    /// Sets the direction of a run that scrolls.
+    pub fn turn(&mut self, direction: ScanDirection) {
+        if self.state.direction.replace(direction) != Some(direction) && self.phase == Phase::Done {
+            self.phase = Phase::Running;
+        }
+    }
+
+    /// True if a run that scrolls has passed its last row.
+    pub fn is_behind_last(&self) -> bool {
+        self.phase == Phase::Done && self.state.direction == Some(ScanDirection::Forward)
     }
 
     /// Ends a query that writes nothing itself after so many rows.
@@ -132,11 +185,7 @@ impl Execution {
             let lines = explain::run(self, txn).await?;
             return Ok(Some(lines));
         }
-        if self.plan.may_restart {
-            Box::pin(self.next_held(txn)).await
-        } else {
-            self.pull(txn).await
-        }
+        if self.holds_rows { Box::pin(self.next_held(txn)).await } else { self.pull(txn).await }
     }
 
     /// A client cannot give rows back, so it gets none before the statement has all its locks.
@@ -248,6 +297,7 @@ impl Execution {
         let mut fresh = start(&self.plan, self.state.params.clone(), self.state.context());
         fresh.wanted = self.wanted.saturating_add(taken);
         fresh.state.is_read_lazily = self.state.is_read_lazily;
+        fresh.holds_rows = self.holds_rows;
         *self = fresh;
     }
 

@@ -6,7 +6,7 @@ use crate::errors::ExecResult;
 use crate::host::Surroundings;
 use crate::host::TableUse;
 use crate::kv::Kv;
-use crate::op::{BuildSide, PrefetchedRows};
+use crate::op::{BuildSide, PrefetchedRows, ScanDirection};
 use crate::runtime_filters::RuntimeFilters;
 use crate::spill::ResourceLimits;
 use crate::write::{InheritedRows, References, Spilling};
@@ -47,6 +47,10 @@ pub struct State {
     pub affected: u64,
     /// The reader of the plan may stop before its end.
     pub(crate) is_read_lazily: bool,
+    /// An operator, and how many of its rows that reader is sure to ask for.
+    pub(crate) demand: Option<(usize, usize)>,
+    /// Set if the plan scrolls.
+    pub(crate) direction: Option<ScanDirection>,
     /// Rows of WITH queries, by number.
     pub ctes: BTreeMap<usize, CteRows>,
     /// Rows that are kept for all runs of the plan around them, by the operator that does so.
@@ -125,6 +129,8 @@ impl State {
             settings: context.settings,
             affected: 0,
             is_read_lazily: false,
+            demand: None,
+            direction: None,
             ctes: BTreeMap::new(),
             steady: FxHashMap::default(),
             tables: FxHashMap::default(),
@@ -166,6 +172,11 @@ impl State {
             Some(Pace::AsRead) => self.is_read_lazily,
             Some(Pace::Batches) | None => false,
         }
+    }
+
+    /// How many rows such an operator may give together all the same.
+    pub(crate) fn stride(&self, node: usize) -> usize {
+        self.demand.filter(|(asked, _)| *asked == node).map_or(1, |(_, rows)| rows)
     }
 
     /// What a further run in the same session needs.

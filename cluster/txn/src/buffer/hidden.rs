@@ -3,11 +3,16 @@
 use super::WriteBuffer;
 use super::slot::{Change, Slot};
 use base::{Key, Span};
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::ops::Bound;
+use std::sync::{Arc, Weak};
 
 /// What the buffer held under the keys that have changed since a statement began.
-pub(crate) type Hidden = BTreeMap<Key, PriorChange>;
+pub(crate) type Hidden = Arc<BTreeMap<Key, PriorChange>>;
+
+/// The same for a query that can pause; `None` while it runs.
+pub(crate) type PausedHidden = Mutex<Option<Hidden>>;
 
 /// What the buffer held under a key.
 #[derive(Clone, Debug)]
@@ -30,37 +35,41 @@ pub(crate) enum Visibility {
 pub(super) fn remember(
     hidden: &mut Option<Hidden>,
     around: &mut [Hidden],
+    paused: &[Weak<PausedHidden>],
     key: &Key,
     before: Option<&Change>,
 ) {
-    let own = hidden.iter_mut().map(|hidden| (hidden, false));
-    for (hidden, by_function) in own.chain(around.iter_mut().map(|h| (h, true))) {
+    let note = |hidden: &mut Hidden, by_function: bool| {
         // The state before the first change counts.
-        if let Some(before) = hidden.get_mut(key) {
-            before.by_function |= by_function;
-            continue;
-        }
-        hidden.insert(key.clone(), PriorChange { change: before.cloned(), by_function });
+        let prior = Arc::make_mut(hidden).entry(key.clone());
+        prior
+            .or_insert_with(|| PriorChange { change: before.cloned(), by_function })
+            .by_function |= by_function;
+    };
+
+    hidden.iter_mut().for_each(|hidden| note(hidden, false));
+    around.iter_mut().for_each(|hidden| note(hidden, true));
+    for_each_paused(paused, |hidden| note(hidden, false));
+}
+
+fn for_each_paused(paused: &[Weak<PausedHidden>], change: impl Fn(&mut Hidden)) {
+    for query in paused.iter().filter_map(Weak::upgrade) {
+        query.lock().iter_mut().for_each(&change);
     }
 }
 
 impl WriteBuffer {
     /// Hides changes made from now on from readers with [`Visibility::Statement`], or shows all again.
     pub(crate) fn hide(&mut self, on: bool) {
-        self.hidden = on.then(BTreeMap::new);
+        self.hidden = on.then(Hidden::default);
     }
 
-    /// What a copy had under the keys that have changed since it was made ([`WriteBuffer::to_read`]).
-    pub(crate) fn changed_since(&self, copy: &WriteBuffer) -> Hidden {
-        let mut out = Hidden::new();
-        for (key, slot) in &self.slots {
-            let before = copy.slots.get(key).map(|slot| &slot.change);
-            if !before.is_some_and(|before| before.is_same(&slot.change)) {
-                let before = PriorChange { change: before.cloned(), by_function: false };
-                out.insert(key.clone(), before);
-            }
-        }
-        out
+    /// Hides from a query what is hidden now, and all later changes.
+    pub(crate) fn pause(&mut self) -> Arc<PausedHidden> {
+        let hidden = Arc::new(Mutex::new(Some(self.hidden.clone().unwrap_or_default())));
+        self.paused.retain(|query| query.strong_count() > 0);
+        self.paused.push(Arc::downgrade(&hidden));
+        hidden
     }
 
     /// Hides other changes; answers what was hidden until now.
@@ -101,27 +110,32 @@ impl WriteBuffer {
     /// A change of the key was undone. To statements that had found the key as it is again, no function has
     /// changed it.
     pub(super) fn forget_undone(&mut self, key: &Key) {
-        if self.around.is_empty() {
+        if self.around.is_empty() && self.paused.is_empty() {
             return;
         }
         let now = self.slots.get(key).map(|slot| &slot.change);
-        for hidden in &mut self.around {
+        let forget = |hidden: &mut Hidden| {
             let is_as_found = hidden.get(key).is_some_and(|before| match (&before.change, now) {
                 (Some(before), Some(now)) => before.is_same(now),
                 (before, now) => before.is_none() && now.is_none(),
             });
             if is_as_found {
-                hidden.remove(key);
+                Arc::make_mut(hidden).remove(key);
             }
-        }
+        };
+
+        self.around.iter_mut().for_each(forget);
+        for_each_paused(&self.paused, forget);
     }
 
     /// The changes from a key on leave the buffer. The statement still has to know which rows its functions have changed.
     pub(super) fn forget_hidden(&mut self, from: &Key) {
-        self.hidden
-            .iter_mut()
-            .for_each(|hidden| hidden.retain(|key, before| key < from || before.by_function));
-        self.around.iter_mut().for_each(|hidden| drop(hidden.split_off(from)));
+        self.hidden.iter_mut().for_each(|hidden| {
+            Arc::make_mut(hidden).retain(|key, before| key < from || before.by_function)
+        });
+        let forget = |hidden: &mut Hidden| drop(Arc::make_mut(hidden).split_off(from));
+        self.around.iter_mut().for_each(forget);
+        for_each_paused(&self.paused, forget);
     }
 
     /// True when readers with [`Visibility::Statement`] do not see all changes.

@@ -7,7 +7,7 @@ mod commit_size;
 mod hidden;
 mod slot;
 
-pub(crate) use hidden::{Hidden, Visibility};
+pub(crate) use hidden::{Hidden, PausedHidden, Visibility};
 pub(crate) use slot::{Change, Guard};
 
 use base::api::Write;
@@ -17,6 +17,7 @@ use hidden::remember;
 use slot::Slot;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Weak;
 
 /// Bytes that an entry costs besides key and value.
 const ENTRY_OVERHEAD: usize = 64;
@@ -49,6 +50,8 @@ pub(crate) struct WriteBuffer {
     hidden: Option<Hidden>,
     /// The same of the statements around it, while functions that they call run others.
     around: Vec<Hidden>,
+    /// The same of queries that have paused.
+    paused: Vec<Weak<PausedHidden>>,
 }
 
 impl WriteBuffer {
@@ -97,7 +100,7 @@ impl WriteBuffer {
         match self.slots.entry(key) {
             Entry::Vacant(place) => {
                 let slot = Slot { change, guard };
-                remember(&mut self.hidden, &mut self.around, place.key(), None);
+                remember(&mut self.hidden, &mut self.around, &self.paused, place.key(), None);
                 if self.keeps_undo {
                     self.undo.push(Undo::Slot { key: place.key().clone(), before: None });
                 }
@@ -240,7 +243,7 @@ impl WriteBuffer {
 
     fn set(&mut self, key: Key, slot: Slot) {
         let before = self.slots.get(&key).map(|slot| &slot.change);
-        remember(&mut self.hidden, &mut self.around, &key, before);
+        remember(&mut self.hidden, &mut self.around, &self.paused, &key, before);
         if self.keeps_undo {
             let before = self.slots.get(&key).cloned();
             self.undo.push(Undo::Slot { key: key.clone(), before });

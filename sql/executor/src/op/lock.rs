@@ -1,17 +1,21 @@
 //! Locks rows by the keys in a column: SELECT … FOR UPDATE over joins, sorts and the like. A row
-//! that has changed since the snapshot sends the statement back to its start.
+//! that has changed since the snapshot is checked again, or sends the statement back to its start.
 
 use super::limit::bounds;
-use super::{Operator, Step, mismatch};
+use super::{Operator, Step, build, mismatch};
 use crate::errors::{ExecError, ExecResult};
-use crate::kv::{is_changed, lock_order};
+use crate::kv::lock_order;
+use crate::rows::RowDecoder;
 use crate::state::Cx;
 use base::Key;
-use plan::batch::Batch;
-use plan::logical::RowLock;
-use plan::physical::{Op, PhysicalPlan};
-use std::collections::BTreeSet;
-use txn::TxnLocked;
+use base::api::lock::LockWait;
+use base::layout::table_of;
+use bytes::Bytes;
+use plan::batch::{Batch, BatchBuilder};
+use plan::physical::{LockTarget, Op, PhysicalPlan, Recheck};
+use std::collections::BTreeMap;
+use txn::{RowFate, TxnLocked};
+use types::Datum;
 
 /// A running lock.
 pub(super) struct LockOp {
@@ -30,7 +34,7 @@ impl LockOp {
 
 impl Step for LockOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        let Op::Lock { input, key, lock, limit } = &node.op else { return mismatch() };
+        let Op::Lock { input, targets, emit, recheck, limit } = &node.op else { return mismatch() };
 
         // Rows beyond the limit must stay unlocked, so the limit is needed here too.
         if self.left.is_none() {
@@ -48,21 +52,27 @@ impl Step for LockOp {
             }
             let Some(batch) = self.chunk(input, left, cx).await? else { return Ok(None) };
 
-            let Some(kept) = lock_batch(&batch, *key, *lock, cx).await? else {
+            let (batch, mut locked) = lock_batch(batch, targets, cx).await?;
+            let kept = if !locked.iter().flat_map(LockedRows::values).any(|row| row.is_changed) {
+                batch.project(emit)
+            } else if let Some(recheck) = recheck {
+                Box::pin(follow(&mut locked, targets, recheck, cx)).await?;
+                Box::pin(recheck_batch(&batch, &locked, node, cx)).await?
+            } else {
                 // The locks are kept. So the next attempt finds all rows as they are now, however many there are.
                 if left.is_none() && !cx.state.is_paced(input.id) {
                     while let Some(batch) = self.input.next(input, cx).await? {
-                        lock_batch(&batch, *key, *lock, cx).await?;
+                        lock_batch(batch, targets, cx).await?;
                     }
                 }
                 return Err(ExecError::Restart);
             };
             // Rows that were skipped do not count for the limit.
             if let Some(Some(left)) = &mut self.left {
-                *left = left.saturating_sub(kept.len() as u64);
+                *left = left.saturating_sub(kept.rows as u64);
             }
-            if !kept.is_empty() {
-                return Ok(Some(batch.gather(&kept)));
+            if kept.rows > 0 {
+                return Ok(Some(kept));
             }
         }
     }
@@ -94,31 +104,134 @@ impl LockOp {
     }
 }
 
-/// Locks the rows of a batch; answers which of them were not skipped, unless one has changed.
-async fn lock_batch(
-    batch: &Batch,
-    key: usize,
-    lock: RowLock,
-    cx: &mut Cx<'_>,
-) -> ExecResult<Option<Vec<u32>>> {
-    // A LEFT JOIN may have no row on this side.
-    let keys: Vec<Option<Key>> = (0..batch.rows).map(|row| batch.key_at(key, row)).collect();
+/// The locked rows of a target, by their keys at the snapshot.
+type LockedRows = BTreeMap<Key, LockedRow>;
 
-    let sorted = lock_order(keys.iter().flatten());
-    let locked = cx.txn.lock(sorted.clone(), lock.strength, lock.wait).await?;
-    let mut skipped = BTreeSet::new();
-    for (key, found) in sorted.into_iter().zip(locked) {
+struct LockedRow {
+    /// Its key and value; `None` if it is gone.
+    newest: Option<(Key, Bytes)>,
+    is_changed: bool,
+}
+
+/// Locks the rows of a batch; answers those that were not skipped, and what each target has found.
+async fn lock_batch(
+    mut batch: Batch,
+    targets: &[LockTarget],
+    cx: &mut Cx<'_>,
+) -> ExecResult<(Batch, Vec<LockedRows>)> {
+    let mut all = Vec::with_capacity(targets.len());
+    for LockTarget { key, lock } in targets {
+        // A LEFT JOIN may have no row on this side.
+        let keys: Vec<Option<Key>> = (0..batch.rows).map(|row| batch.key_at(*key, row)).collect();
+
         // A hidden row was changed by the statement itself, or by the transaction since the cursor was declared.
         // As in PostgreSQL such a row is passed over.
-        if matches!(found, TxnLocked::Skipped) || cx.txn.is_hidden(&key) {
-            skipped.insert(key);
-        } else if is_changed(&found) {
-            // The joins and sorts below have used the old version of the row.
-            return Ok(None);
+        let sorted = lock_order(keys.iter().flatten().filter(|key| !cx.txn.is_hidden(key)));
+        let locked = cx.txn.lock(sorted.clone(), lock.strength, lock.wait).await?;
+        let mut rows = LockedRows::new();
+        for (key, found) in sorted.into_iter().zip(locked) {
+            let (value, is_changed) = match found {
+                TxnLocked::Held { value, changed } => (value, changed),
+                TxnLocked::Younger => (None, true),
+                TxnLocked::Skipped => continue,
+            };
+            rows.insert(
+                key.clone(),
+                LockedRow { newest: value.map(|value| (key, value)), is_changed },
+            );
+        }
+
+        let is_kept =
+            |row: &u32| keys[*row as usize].as_ref().is_none_or(|key| rows.contains_key(key));
+        batch = batch.gather(&(0..batch.rows as u32).filter(is_kept).collect::<Vec<_>>());
+        all.push(rows);
+    }
+    Ok((batch, all))
+}
+
+/// Finds the changed rows that have got other keys. SKIP LOCKED leaves them out: their mover had locked them.
+async fn follow(
+    locked: &mut [LockedRows],
+    targets: &[LockTarget],
+    recheck: &Recheck,
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    for (at, LockTarget { lock, .. }) in targets.iter().enumerate() {
+        let may_move = recheck.tables.iter().any(|own| {
+            own.target == at && (own.table.is_partition() || own.table.row_id().is_none())
+        });
+        if !may_move || lock.wait == LockWait::Skip {
+            continue;
+        }
+
+        let changed: Vec<_> = locked[at].iter_mut().filter(|(_, row)| row.is_changed).collect();
+        let keys = changed.iter().map(|(key, _)| Key::clone(key)).collect();
+        let fates = cx.txn.follow_rows(keys, lock.strength, lock.wait).await?;
+        for ((_, row), fate) in changed.into_iter().zip(fates) {
+            match fate {
+                RowFate::InPlace => {}
+                RowFate::Unknown if row.newest.is_some() => {}
+                RowFate::Unknown | RowFate::InOtherPartition => return Err(ExecError::Restart),
+                RowFate::Moved(key, value) if !cx.txn.is_hidden(&key) => {
+                    row.newest = Some((key, value))
+                }
+                RowFate::Moved(..) | RowFate::Deleted => row.newest = None,
+            }
         }
     }
+    Ok(())
+}
 
-    let kept =
-        keys.iter().enumerate().filter(|(_, k)| k.as_ref().is_none_or(|k| !skipped.contains(k)));
-    Ok(Some(kept.map(|(row, _)| row as u32).collect()))
+/// The output for a batch of which some rows have changed. These keep their places.
+async fn recheck_batch(
+    batch: &Batch,
+    locked: &[LockedRows],
+    node: &PhysicalPlan,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Batch> {
+    let Op::Lock { targets, emit, recheck: Some(recheck), .. } = &node.op else {
+        return mismatch();
+    };
+    let mut out = BatchBuilder::new(&node.types);
+    for row in 0..batch.rows {
+        let found: Vec<Option<&LockedRow>> = targets
+            .iter()
+            .zip(locked)
+            .map(|(target, rows)| rows.get(&batch.key_at(target.key, row)?))
+            .collect();
+        if !found.iter().flatten().any(|found| found.is_changed) {
+            out.push(emit.iter().map(|slot| batch.get(*slot, row)));
+            continue;
+        }
+
+        hand_in(recheck, &found, &mut cx.state.outer)?;
+        for (outer, slot) in &recheck.copies {
+            cx.state.outer[*outer] = batch.get(*slot, row);
+        }
+        let (mark, mut operator) = (cx.state.memory_mark(), build(&recheck.node));
+        while let Some(newest) = operator.next(&recheck.node, cx).await? {
+            if newest.rows > 0 {
+                out.push(newest.row(0));
+                break;
+            }
+        }
+        cx.state.memory_reset(mark);
+    }
+    Ok(out.finish())
+}
+
+/// Puts the newest version of each target's row among the outer values.
+fn hand_in(recheck: &Recheck, found: &[Option<&LockedRow>], outer: &mut [Datum]) -> ExecResult<()> {
+    for own in &recheck.tables {
+        match found[own.target].and_then(|row| row.newest.as_ref()) {
+            Some((key, value)) if table_of(key) == Some(own.table.storage_id) => {
+                let mut decoder = RowDecoder::new(&own.columns, true);
+                for (place, value) in own.outer.iter().zip(decoder.decode(key, value)?) {
+                    outer[*place] = value.clone();
+                }
+            }
+            _ => own.outer.iter().for_each(|place| outer[*place] = Datum::Null),
+        }
+    }
+    Ok(())
 }

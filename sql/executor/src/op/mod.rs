@@ -20,6 +20,7 @@ mod portions;
 mod prefetch;
 mod project_set;
 mod scan;
+mod scroll;
 mod search;
 mod segments;
 mod set_op;
@@ -35,6 +36,8 @@ pub(crate) use limit::bounds;
 pub(crate) use nearest::SearchRound;
 pub(crate) use prefetch::{PrefetchedRows, Prefetcher};
 pub use scan::key_set;
+pub use scroll::ScanDirection;
+pub(crate) use scroll::build_scrolling;
 
 use crate::deep::Deep;
 use crate::errors::{ExecResult, wrong_node};
@@ -178,8 +181,9 @@ impl CountingOp {
             if let Some((batch, at)) = &mut self.rest
                 && *at < batch.rows
             {
-                *at += 1;
-                return Ok(Some(batch.slice(*at - 1, 1)));
+                let rows = cx.state.stride(node.id).min(batch.rows - *at);
+                *at += rows;
+                return Ok(Some(batch.slice(*at - rows, rows)));
             }
             match self.inner.next(node, cx).await? {
                 Some(batch) if batch.rows > 1 => self.rest = Some((batch, 0)),

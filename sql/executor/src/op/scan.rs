@@ -64,6 +64,8 @@ pub(super) struct ScanOp {
     unfiltered: (VecDeque<Batch>, usize),
     /// Rows that are to be locked.
     unlocked: VecDeque<Key>,
+    /// The row of a unique key, as it has satisfied the conditions.
+    tested: Option<Bytes>,
     /// Locked rows under new keys, which come behind all others.
     moved: Vec<(Key, Bytes)>,
     /// Outputs of fragments that have run ahead, with the key at which each begins.
@@ -115,6 +117,7 @@ impl ScanOp {
             ready: VecDeque::new(),
             unfiltered: (VecDeque::new(), 0),
             unlocked: VecDeque::new(),
+            tested: None,
             moved: Vec::new(),
             waiting: Vec::new(),
             output: None,

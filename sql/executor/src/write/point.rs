@@ -199,18 +199,42 @@ async fn find(
     cx.state.host.count(TableUse::Read { scan, scans: 1, rows: keys.len() as u64 });
     let Some(key) = keys.pop() else { return Ok(None) };
 
-    let is_blind = is_blind && filters(scan).next().is_none();
-    let value = cx.txn.lock_point(key.clone(), lock.strength, is_blind).await?;
-    let Some(value) = value.filter(|_| !cx.txn.is_hidden(&key)) else { return Ok(None) };
+    // Only a row that satisfies the conditions is waited for.
+    let mut tested = None;
+    if filters(scan).next().is_some() {
+        let candidate = cx.txn.read_candidate(key.clone(), lock.strength).await?;
+        match (matching(scan, &key, candidate.value.as_deref(), cx)?, candidate.mark) {
+            (Some(row), _) if candidate.is_locked => return Ok(Some((key, row))),
+            (Some(row), _) => tested = Some((candidate.value, row)),
+            (None, Some(mark)) => return Ok(cx.txn.reject_candidate(mark).await.map(|()| None)?),
+            (None, None) => return Ok(None),
+        }
+    }
 
+    let value = cx.txn.lock_point(key.clone(), lock.strength, is_blind && tested.is_none()).await?;
+    let row = match tested {
+        Some((seen, row)) if seen == value => Some(row),
+        _ => matching(scan, &key, value.as_deref(), cx)?,
+    };
+    Ok(row.map(|row| (key, row)))
+}
+
+/// What the scan emits of a row that satisfies its conditions.
+fn matching(
+    scan: &Scan,
+    key: &Key,
+    value: Option<&[u8]>,
+    cx: &Cx<'_>,
+) -> ExecResult<Option<Vec<Datum>>> {
+    let Some(value) = value.filter(|_| !cx.txn.is_hidden(key)) else { return Ok(None) };
     let mut decoder = RowDecoder::new(&scan.columns, true);
-    let slots = decoder.decode(&key, &value)?;
+    let slots = decoder.decode(key, value)?;
     for filter in filters(scan) {
         if !eval_condition(filter, slots, &cx.state.env())? {
             return Ok(None);
         }
     }
-    Ok(Some((key, scan.emit.iter().map(|slot| slots[*slot].clone()).collect())))
+    Ok(Some(scan.emit.iter().map(|slot| slots[*slot].clone()).collect()))
 }
 
 /// The stored row by position. Columns without a slot are NULL.

@@ -1,9 +1,11 @@
 //! Physical plans: operators over slots, ready to run. Built once, shared by all executions.
 
+mod lock;
 mod scan;
 mod tree;
 mod write;
 
+pub use lock::{LockTarget, Recheck, RecheckedTable};
 pub use scan::{
     ColumnFacts, IndexSearch, KeyColumn, KeyRange, KeySpec, PartialAggregate, PartitionColumn,
     Scan, ScanColumn, SearchFor, SearchTest, TopRows,
@@ -15,7 +17,7 @@ pub use write::{
 
 use crate::catalog_view::{HostFunction, Relation};
 use crate::expr::{ColId, Expr};
-use crate::logical::{Frame, FunctionSource, JoinKind, RowLock, SetOpKind, WindowFunction};
+use crate::logical::{Frame, FunctionSource, JoinKind, SetOpKind, WindowFunction};
 use crate::statement::{Command, ExplainOptions, OutputColumn};
 use functions::{Aggregate, Volatility};
 use std::sync::Arc;
@@ -52,6 +54,8 @@ pub struct Plan {
     pub pace: Vec<Pace>,
     /// A row that has changed since the snapshot may send it back to its start.
     pub may_restart: bool,
+    /// Its locks go on with the newest version of such a row, unless that has left its partition.
+    pub rechecks_rows: bool,
     /// Size of the table of values computed elsewhere.
     pub outer_count: usize,
     /// Number of operators, for counters.
@@ -88,6 +92,19 @@ pub struct PhysicalPlan {
 }
 
 impl PhysicalPlan {
+    /// True if it is sure to give no second row.
+    pub fn is_single_row(&self) -> bool {
+        match &self.op {
+            Op::Unit | Op::Empty => true,
+            Op::Scan(scan) => scan.keys.is_point(),
+            Op::Function { source, .. } => matches!(source, FunctionSource::Scalar),
+            Op::Filter { input, .. } | Op::Project { input, .. } | Op::Limit { input, .. } => {
+                input.is_single_row()
+            }
+            _ => false,
+        }
+    }
+
     /// What stands in the place of a node that was taken out.
     pub fn empty() -> PhysicalPlan {
         PhysicalPlan { id: 0, op: Op::Empty, types: Vec::new(), columns: Vec::new(), rows: 0.0 }
@@ -162,8 +179,14 @@ pub enum Op {
     SetOp { kind: SetOpKind, all: bool, left: Box<PhysicalPlan>, right: Box<PhysicalPlan> },
     /// WITH RECURSIVE.
     Recursive { cte: usize, base: Box<PhysicalPlan>, step: Box<PhysicalPlan>, distinct: bool },
-    /// Locks rows by the keys in a column, no more than `limit` asks for.
-    Lock { input: Box<PhysicalPlan>, key: usize, lock: RowLock, limit: Option<LimitExprs> },
+    /// Locks rows by their keys, no more than `limit` asks for, and gives the slots in `emit`.
+    Lock {
+        input: Box<PhysicalPlan>,
+        targets: Vec<LockTarget>,
+        emit: Vec<usize>,
+        recheck: Option<Box<Recheck>>,
+        limit: Option<LimitExprs>,
+    },
     /// WITH queries, then the query that uses them.
     With { ctes: Vec<CteNode>, body: Box<PhysicalPlan> },
     /// Statements that run one after the other; the one shown gives the rows and the count. `told`: places

@@ -22,6 +22,7 @@ mod probe;
 mod project;
 mod prune_partitions;
 mod pushdown;
+mod recheck;
 mod restrictions;
 mod routes;
 mod row_lock;
@@ -71,6 +72,8 @@ pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan>
 
     let values_matter = !bound.params.is_empty() && parameters::values_matter(&rel);
     let mut lower = PhysicalPlanner::new(optimizer.columns, planner);
+    lower.rechecks_rows =
+        bound.command == Command::Select && bound.explain.is_none() && !rel.writes();
 
     let wanted: Vec<ColId> = bound.output.iter().map(|(id, _)| *id).collect();
     let needed = wanted.iter().copied().collect();
@@ -109,6 +112,7 @@ pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan>
         row_by_row,
         pace,
         may_restart,
+        rechecks_rows: lower.rechecks_rows,
         writes_aside: lower.writes_aside,
         outer_count: lower.outer_count,
         node_count: lower.node_count,
@@ -152,6 +156,8 @@ pub(crate) struct PhysicalPlanner<'a> {
     /// copied keeps one plan.
     shared: BTreeMap<(Vec<ColId>, BTreeSet<ColId>), usize>,
     is_read_only: bool,
+    /// See [`Plan::rechecks_rows`]. A write runs again anyway.
+    rechecks_rows: bool,
     /// A WITH query writes.
     writes_aside: bool,
     /// How many operators write.
@@ -180,6 +186,7 @@ impl<'a> PhysicalPlanner<'a> {
             awaited: Vec::new(),
             shared: BTreeMap::new(),
             is_read_only: true,
+            rechecks_rows: false,
             writes_aside: false,
             writes: 0,
             known_routes: None,

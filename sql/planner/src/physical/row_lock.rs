@@ -1,6 +1,7 @@
 //! SELECT … FOR UPDATE.
 
 use super::goal::driven_fraction;
+use super::recheck::RecheckPlanner;
 use super::write::key_slot;
 use super::{NeededColumns, PhysicalPlanner};
 use plan::expr::ColId;
@@ -38,19 +39,51 @@ impl PhysicalPlanner<'_> {
             }
         }
 
-        // Rows are locked by their keys, so the input has to give these.
-        let mut below = needed.clone();
-        below.extend(targets.iter().map(|(_, key)| *key));
-        let mut node = self.rel(input, &below)?;
-
-        // `FOR UPDATE OF a, b` has an operator for each table.
-        for (_, key) in targets {
-            let slot = key_slot(&node, key)?;
-            let columns = node.columns.clone();
-            let op = Op::Lock { input: Box::new(node), key: slot, lock, limit: None };
-            node = self.node(op, columns, rows);
+        // One operator locks all tables: a row is checked again with the newest version of each.
+        let mut keys: Vec<_> = targets.into_iter().map(|(_, key)| (key, lock)).collect();
+        while let LogicalPlan::Lock { input: inner, targets, lock } = &mut input {
+            keys.splice(..0, targets.iter().map(|(_, key)| (*key, *lock)));
+            input = inner.take();
         }
-        Ok(node)
+        self.lock_by_keys(input, &keys, needed, rows)
+    }
+
+    fn lock_by_keys(
+        &mut self,
+        mut input: LogicalPlan,
+        keys: &[(ColId, RowLock)],
+        needed: &NeededColumns,
+        rows: f64,
+    ) -> SqlResult<PhysicalPlan> {
+        let shown: Vec<ColId> =
+            input.columns().into_iter().filter(|c| needed.contains(c)).collect();
+        let (numbered, is_wanted) =
+            (Vec::from_iter(keys.iter().map(|(key, _)| *key).enumerate()), self.rechecks_rows);
+        let mut rechecker =
+            RecheckPlanner { planner: self, tables: Vec::new(), copies: Vec::new() };
+        let single = is_wanted.then(|| rechecker.plan(&mut input, &numbered, needed)).flatten();
+        let RecheckPlanner { tables, copies, .. } = rechecker;
+        self.rechecks_rows &= single.is_some();
+
+        let copies = if single.is_some() { copies } else { Vec::new() };
+        let mut below = needed.clone();
+        below.extend(numbered.iter().chain(&copies).map(|(_, column)| *column));
+        let input = Box::new(self.rel(input, &below)?);
+
+        let slot = |column: ColId| key_slot(&input, column);
+        let targets = keys
+            .iter()
+            .map(|&(key, lock)| Ok(LockTarget { key: slot(key)?, lock }))
+            .collect::<SqlResult<_>>()?;
+        let copies = copies
+            .into_iter()
+            .map(|(outer, column)| Ok((outer, slot(column)?)))
+            .collect::<SqlResult<_>>()?;
+        let emit = shown.iter().copied().map(slot).collect::<SqlResult<_>>()?;
+
+        let node = single.map(|rel| self.rel_arranged(rel, &shown)).transpose()?;
+        let recheck = node.map(|node| Box::new(Recheck { node, tables, copies }));
+        Ok(self.node(Op::Lock { input, targets, emit, recheck, limit: None }, shown, rows))
     }
 }
 

@@ -122,7 +122,7 @@ impl PhysicalPlanner<'_> {
         Ok((scan, emitted, rows.max(1.0)))
     }
 
-    fn scan_columns(
+    pub(super) fn scan_columns(
         &mut self,
         get: &Get,
         needed: &NeededColumns,

@@ -1,6 +1,7 @@
 //! A statement that ends its transaction and goes on in the next one: a procedure, or REINDEX of several tables.
 
 use super::ending::{self, commit_within_budget};
+use crate::routine::language::finish_loop_queries;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::BoxFuture;
@@ -16,6 +17,8 @@ pub fn next_transaction<'a>(
     commits: bool,
 ) -> BoxFuture<'a, SqlResult<()>> {
     Box::pin(async move {
+        finish_loop_queries(transaction).await?;
+
         // The statement may be cancelled while the old one ends. What that has notified is still to be sent.
         let pending = std::mem::take(&mut *shared.pending.lock());
         let between = ending::begin_transaction(shared, shared.now_micros());

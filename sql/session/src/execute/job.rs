@@ -1,14 +1,14 @@
 //! One statement's work inside a transaction, for everything that reads or writes.
 
 use super::notices::sending_notices;
-use super::{pins, query, storage_checks};
+use super::query;
+use super::reading::Reading;
 use crate::common::sink::{Format, RowSink};
 use crate::copy;
 use crate::prepare::classify::Class;
-use crate::prepare::planning::{CachedPlan, Run};
+use crate::prepare::planning::CachedPlan;
 use crate::prepare::prepared::Statement;
 use crate::resolve::statement_context::view_at;
-use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::utility::Command;
@@ -17,7 +17,6 @@ use plan::physical::Awaited;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
-use txn::SavedView;
 use types::{Datum, SqlError, SqlResult};
 
 /// How often a statement is run again after a conflict before the client hears of it.
@@ -48,13 +47,16 @@ pub(crate) enum Job<'a> {
         planned: Option<Arc<CachedPlan>>,
         params: &'a Arc<[Datum]>,
         output: Output<'a>,
-        /// The query of a cursor sees what this sees.
-        snapshot: Option<Box<txn::Txn>>,
     },
-    /// Begin to read a plan piece by piece.
-    Open { statement: &'a Statement, planned: Option<Arc<CachedPlan>>, params: &'a Arc<[Datum]> },
+    /// Begin to read a plan piece by piece, with its first batch if rows are wanted.
+    Open {
+        statement: &'a Statement,
+        planned: Option<Arc<CachedPlan>>,
+        params: &'a Arc<[Datum]>,
+        wanted: u64,
+    },
     /// Read on, one batch.
-    Part { reading: Option<Box<Reading>> },
+    Part { reading: Option<Box<Reading>>, wanted: u64 },
     /// Everything else that needs a transaction.
     Command { statement: &'a Statement },
 }
@@ -63,17 +65,8 @@ pub(crate) enum Job<'a> {
 pub(crate) enum JobResult {
     /// It is complete; the tag.
     Tag(String),
-    /// A plan at its begin.
-    Open(Box<Reading>),
     /// A batch of a plan that is read piece by piece, and the plan.
     Batch { reading: Box<Reading>, rows: VecDeque<Vec<Datum>> },
-}
-
-/// A plan between two batches. It reads through a transaction of its own: the snapshot of its
-/// first statement and the writes up to then, whatever its transaction does in between.
-pub(crate) struct Reading {
-    pub run: Run,
-    pub reader: txn::Txn,
 }
 
 impl Job<'_> {
@@ -104,36 +97,30 @@ pub(crate) async fn work(
     sink: &mut dyn RowSink,
 ) -> SqlResult<JobResult> {
     match job {
-        Job::Plan { statement, planned, params, output, snapshot } => {
-            let planned =
-                plan_of(shared, transaction, statement, planned.take(), snapshot.as_deref())?;
+        Job::Plan { statement, planned, params, output } => {
+            let planned = plan_of(shared, transaction, statement, planned.take())?;
             let run = planned.start((*params).clone(), shared.settings())?;
-
-            // A cursor locks the rows that it has seen when it was declared. If others have changed one that was
-            // joined or sorted, the next attempt sees what is there by then.
-            let earlier = snapshot.take_if(|_| run.planned.has_locks());
-            let present = earlier.map(|earlier| transaction.txn.look_back(&earlier));
-
-            // Each attempt has a reader of its own, because the last one may have stopped anywhere.
-            if let Some(snapshot) = snapshot {
-                let reader = snapshot.reader().await;
-                let reader = reader.map_err(|e| errors::from_kv(e, &run.planned.view.catalog))?;
-                transaction.read_through(Box::new(reader));
-            }
-            let done = query::run_plan(shared, transaction, run, *output, is_alone, sink).await;
-            end_reading(transaction, present);
-            done.map(JobResult::Tag)
+            query::run_plan(shared, transaction, run, *output, is_alone, sink)
+                .await
+                .map(JobResult::Tag)
         }
-        Job::Open { statement, planned, params } => {
-            let planned = plan_of(shared, transaction, statement, planned.take(), None)?;
-            open(shared, transaction, &planned, params).await.map(JobResult::Open)
+        Job::Open { statement, planned, params, wanted } => {
+            let planned = plan_of(shared, transaction, statement, planned.take())?;
+            let mut reading = Reading::open(shared, transaction, &planned, params).await?;
+            let rows = if *wanted > 0 {
+                reading.next(transaction, *wanted).await?
+            } else {
+                VecDeque::new()
+            };
+            Ok(JobResult::Batch { reading, rows })
         }
-        Job::Part { reading } => {
+        Job::Part { reading, wanted } => {
             let Some(mut reading) = reading.take() else {
                 return Err(SqlError::internal("a paused query was run twice"));
             };
-            let rows = query::read_on(transaction, &mut reading).await;
-            part_read(transaction, reading, rows)
+
+            let rows = reading.next(transaction, *wanted).await?;
+            Ok(JobResult::Batch { reading, rows })
         }
         Job::Command { statement } => {
             command(shared, transaction, statement, sink).await.map(JobResult::Tag)
@@ -141,64 +128,19 @@ pub(crate) async fn work(
     }
 }
 
-/// The plan of a statement, made now where the job has none. `declared`: the snapshot of its cursor.
+/// The plan of a statement, made now where the job has none.
 fn plan_of(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     statement: &Statement,
     known: Option<Arc<CachedPlan>>,
-    declared: Option<&txn::Txn>,
 ) -> SqlResult<Arc<CachedPlan>> {
     if let Some(planned) = known {
         return Ok(planned);
     }
-    let snapshot = declared.map_or_else(|| transaction.old_snapshot(shared), txn::Txn::snapshot_ts);
+    let snapshot = transaction.old_snapshot(shared);
     let view = Arc::new(view_at(shared, Some(transaction), snapshot));
     statement.plan(&view, &shared.settings())
-}
-
-/// The transaction reads by itself again, as it did before the plan of a cursor.
-fn end_reading(transaction: &mut Transaction, present: Option<SavedView>) {
-    if let Some(mut reader) = transaction.read_itself() {
-        transaction.txn.answer_for(&mut reader);
-    }
-    if let Some(present) = present {
-        transaction.txn.look_ahead(present);
-    }
-}
-
-fn part_read(
-    transaction: &mut Transaction,
-    mut reading: Box<Reading>,
-    rows: SqlResult<Option<VecDeque<Vec<Datum>>>>,
-) -> SqlResult<JobResult> {
-    // What it has read counts as read by the transaction.
-    transaction.txn.answer_for(&mut reading.reader);
-    match rows? {
-        Some(rows) => Ok(JobResult::Batch { reading, rows }),
-        None => Ok(JobResult::Tag(reading.run.tag())),
-    }
-}
-
-/// Begins to read a plan piece by piece.
-pub(crate) async fn open(
-    shared: &Arc<SessionState>,
-    transaction: &mut Transaction,
-    planned: &Arc<CachedPlan>,
-    params: &Arc<[Datum]>,
-) -> SqlResult<Box<Reading>> {
-    pins::prepare_write(shared, transaction, planned).await?;
-    let had_snapshot = transaction.txn.read_ts().is_some();
-
-    // The plan reads on through this, whatever the transaction does meanwhile.
-    let reader = transaction.txn.reader().await;
-    let reader = reader.map_err(|e| errors::from_kv(e, &planned.view.catalog))?;
-    if !had_snapshot {
-        storage_checks::after_first_read(shared, transaction, planned).await?;
-    }
-    let mut run = planned.start(params.clone(), shared.settings())?;
-    run.execution.read_lazily();
-    Ok(Box::new(Reading { run, reader }))
 }
 
 async fn command(

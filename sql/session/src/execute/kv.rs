@@ -8,7 +8,7 @@ use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
 use bytes::Bytes;
 use executor::Kv;
 use std::any::Any;
-use txn::{RowFate, RowMove, TxnLocked, TxnScan, TxnScanPage};
+use txn::{LockCandidate, RowFate, RowMove, TxnLocked, TxnScan, TxnScanPage};
 
 impl Transaction {
     /// The session's transaction, if that is what a query reads through.
@@ -75,6 +75,18 @@ impl Kv for Transaction {
         is_blind: bool,
     ) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
         Kv::lock_point(&mut self.txn, key, strength, is_blind)
+    }
+
+    fn read_candidate(
+        &mut self,
+        key: Key,
+        strength: LockStrength,
+    ) -> BoxFuture<'_, KvResult<LockCandidate>> {
+        self.txn.read_candidate(key, strength)
+    }
+
+    fn reject_candidate(&mut self, mark: usize) -> BoxFuture<'_, KvResult<()>> {
+        self.txn.reject_candidate(mark)
     }
 
     fn confirm(&mut self) -> BoxFuture<'_, KvResult<()>> {

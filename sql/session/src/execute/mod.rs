@@ -11,6 +11,7 @@ pub mod pins;
 pub(crate) mod publish;
 pub(crate) mod query;
 mod read_ahead;
+pub(crate) mod reading;
 pub(crate) mod retry;
 mod savepoints;
 mod storage_checks;

@@ -1,6 +1,6 @@
 //! Running a plan and sending its rows.
 
-use super::job::{Output, Reading};
+use super::job::Output;
 use super::notices::sending_notices;
 use super::pins::{check_size, prepare_write};
 use super::read_ahead::read_ahead;
@@ -16,7 +16,6 @@ use plan::Batch;
 use std::collections::VecDeque;
 use std::pin::pin;
 use std::sync::Arc;
-use txn::Txn;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Runs a plan to its end; the command tag.
@@ -175,44 +174,6 @@ pub(crate) async fn next_rows_unchecked(
         }
         None => Ok(None),
     }
-}
-
-/// The next rows of a plan that is read piece by piece; `None` at the end.
-pub(crate) async fn read_on(
-    transaction: &mut Transaction,
-    reading: &mut Reading,
-) -> SqlResult<Option<VecDeque<Vec<Datum>>>> {
-    let Reading { run, reader } = reading;
-    if let Some(batch) = run.ahead.pop_front() {
-        return Ok(Some(run.hand_out(&batch?)));
-    }
-    let batch = match run.planned.runs_code {
-        true => Box::pin(read_with_functions(transaction, run, reader)).await,
-        false => run.execution.next_batch(reader).await,
-    };
-    let batch = batch.map_err(|error| exec_error(error, &run.planned))?;
-    Ok(batch.map(|batch| run.hand_out(&batch)))
-}
-
-/// The query reads through its reader, and its functions run in the transaction.
-async fn read_with_functions(
-    transaction: &mut Transaction,
-    run: &mut Run,
-    reader: &mut Txn,
-) -> Result<Option<Batch>, ExecError> {
-    // The query of another cursor may have called the function that fetches.
-    let outer = transaction.read_itself();
-    let idle = run.planned.view.shared.engine.client().begin(reader.isolation(), true);
-    transaction.read_through(Box::new(std::mem::replace(reader, idle)));
-    let batch = run.execution.next_batch(transaction).await;
-
-    if let Some(own) = transaction.read_itself() {
-        *reader = *own;
-    }
-    if let Some(outer) = outer {
-        transaction.read_through(outer);
-    }
-    batch
 }
 
 /// An error of the executor as the client sees it.

@@ -160,9 +160,6 @@ pub(crate) async fn run_with_retries(
             run_statement(shared, work).await
         };
 
-        // A query that was interrupted may have left its reader in the transaction's place.
-        drop(transaction.read_itself());
-
         match (result, savepoint) {
             (Ok(done), savepoint) => {
                 savepoint.into_iter().for_each(|savepoint| transaction.txn.release(savepoint));

@@ -3,11 +3,13 @@
 //! are many.
 
 use super::movement::{FetchResult, Movement, move_cursor, read_until};
+use super::scroll;
 use super::suspended::Advances;
 use crate::common::names;
 use crate::common::sink::{Field, Format};
 use crate::state::errors;
 use crate::state::session_state::SessionState;
+use executor::{Execution, ScanDirection};
 use sqlparser::ast::{CloseCursor, FetchDirection};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -25,9 +27,14 @@ pub(crate) async fn finish_held<R: Advances>(
     for name in to_hold(shared) {
         if let Some(mut portal) = shared.portals.take(&name) {
             // Reading moves the cursor, which has to stay where it stands.
-            let position = portal.position;
+            let mut position = portal.position;
+            if let Some(is_behind) = portal.scrolling().map(Execution::is_behind_last) {
+                position = if is_behind { u64::MAX } else { position };
+                scroll::step(reader, &mut portal, ScanDirection::Rewind).await?;
+            }
+
             read_until(reader, &mut portal, u64::MAX).await?;
-            portal.position = position;
+            portal.position = position.min(portal.kept_count() + 1);
             portal.hold();
             shared.portals.put(&name, portal);
         }

@@ -5,6 +5,7 @@ pub(crate) mod current_row;
 pub(crate) mod cursors;
 pub(crate) mod declare;
 pub(crate) mod movement;
+mod scroll;
 pub(crate) mod suspended;
 
 use crate::common::sink::{Field, Format};

@@ -4,6 +4,7 @@
 //! keeps its rows can go anywhere; all others only forward.
 
 use super::Portal;
+use super::scroll::scroll;
 use super::suspended::{Advances, Keeper, Skipper, advance};
 use executor::spill::CursorRows;
 use sqlparser::ast::{FetchDirection, ValueWithSpan};
@@ -168,7 +169,7 @@ impl Portal {
         }
     }
 
-    fn kept_count(&self) -> u64 {
+    pub(super) fn kept_count(&self) -> u64 {
         self.kept.as_ref().map_or(0, |kept| kept.count() as u64)
     }
 
@@ -198,6 +199,9 @@ pub(crate) async fn move_cursor<R: Advances>(
     movement: Movement,
     is_move: bool,
 ) -> SqlResult<FetchResult> {
+    if portal.scrolling().is_some() {
+        return Box::pin(scroll(reader, portal, movement, is_move)).await;
+    }
     portal.forget_many();
 
     // Such a cursor can only move forward.

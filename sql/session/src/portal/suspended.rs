@@ -2,21 +2,17 @@
 
 use super::Portal;
 use crate::common::sink::{RowKeeper, RowSink};
-use crate::execute::job::Reading;
+use crate::execute::reading::Reading;
 use crate::prepare::classify::{Class, command_name};
 use base::BoxFuture;
 use executor::spill::CursorRows;
 use std::collections::VecDeque;
-use txn::Txn;
 use types::{Datum, SqlResult};
 
 /// How far a portal has come.
 pub(crate) enum Progress {
     /// Not started.
     Fresh,
-    /// Not started either: a cursor whose query locks rows or calls stable functions. The query reads
-    /// through this, or as it does: it sees what was there when the cursor was declared.
-    Declared(Box<Txn>),
     /// Suspended between rows. Rows of the last batch that were not wanted yet wait in front.
     Suspended(Box<Suspended>),
     /// At its end.
@@ -32,21 +28,13 @@ pub(crate) struct Suspended {
     pub tag: String,
 }
 
-impl Progress {
-    /// A cursor whose query was opened: it has its snapshot.
-    pub(crate) fn of_cursor(reading: Box<Reading>) -> Progress {
-        // Functions with effects are called as the rows are fetched.
-        let planned = &reading.run.planned;
-        if !planned.is_plain_query() || (planned.runs_code && planned.plan.pace.is_empty()) {
-            return Progress::Declared(Box::new(reading.reader));
-        }
-        // The number of rows takes the place of the 0 when they are sent.
-        let (reading, tag) = (Some(reading), "SELECT 0".to_owned());
-        Progress::Suspended(Box::new(Suspended { reading, waiting: VecDeque::new(), tag }))
-    }
-}
-
 impl Suspended {
+    /// A query that has its snapshot, and the rows that were read with that.
+    pub(crate) fn of_query((reading, waiting): Batch) -> Box<Suspended> {
+        // The number of rows takes the place of the 0 when they are sent.
+        Box::new(Suspended { reading: Some(reading), waiting, tag: "SELECT 0".to_owned() })
+    }
+
     /// All rows are there already.
     pub(crate) fn at_end(keeper: RowKeeper) -> Suspended {
         Suspended { reading: None, waiting: keeper.rows.into(), tag: keeper.tag }
@@ -55,15 +43,15 @@ impl Suspended {
 
 /// Who reads on in a portal: the session, or code inside one of its statements.
 pub(crate) trait Advances: Send {
-    /// Begins to run a portal. `snapshot`: see [`Progress::Declared`].
+    /// Begins to run a portal. `wanted`: see [`Reading::next`].
     fn begin<'a>(
         &'a mut self,
         portal: &'a Portal,
-        snapshot: Option<Box<Txn>>,
+        wanted: u64,
     ) -> BoxFuture<'a, SqlResult<Box<Suspended>>>;
 
-    /// The next rows of a plan; `None` at its end.
-    fn read(&mut self, reading: Box<Reading>) -> BoxFuture<'_, SqlResult<Option<Batch>>>;
+    /// The next rows of a plan; none at its end.
+    fn read(&mut self, reading: Box<Reading>, wanted: u64) -> BoxFuture<'_, SqlResult<Batch>>;
 }
 
 /// Rows, and the plan that goes on behind them.
@@ -82,8 +70,7 @@ pub(crate) async fn advance<R: Advances, T: TakeRow>(
     let mut suspended = match std::mem::replace(&mut portal.progress, Progress::Done) {
         Progress::Done => return Ok((portal.empty_tag(), true)),
         Progress::Suspended(suspended) => suspended,
-        Progress::Fresh => reader.begin(portal, None).await?,
-        Progress::Declared(snapshot) => reader.begin(portal, Some(snapshot)).await?,
+        Progress::Fresh => reader.begin(portal, limit - *sent).await?,
     };
 
     while *sent < limit {
@@ -98,10 +85,9 @@ pub(crate) async fn advance<R: Advances, T: TakeRow>(
 
         // The plan has ended, and no row is left.
         let Some(reading) = suspended.reading.take() else { break };
-        if let Some((reading, rows)) = reader.read(reading).await? {
-            suspended.reading = Some(reading);
-            suspended.waiting = rows;
-        }
+        let (reading, rows) = reader.read(reading, limit - *sent).await?;
+        suspended.reading = (!rows.is_empty()).then_some(reading);
+        suspended.waiting = rows;
     }
 
     // With all wanted rows sent, more may follow: the next Execute finds out, as in PostgreSQL.
@@ -118,6 +104,14 @@ pub(crate) async fn advance<R: Advances, T: TakeRow>(
 }
 
 impl Portal {
+    /// The query of a cursor has got its snapshot.
+    pub(crate) fn open(&mut self, mut reading: Box<Reading>) {
+        if !self.is_one_way {
+            reading.allow_scrolling();
+        }
+        self.progress = Progress::Suspended(Suspended::of_query((reading, VecDeque::new())));
+    }
+
     /// The tag of an Execute that finds the portal at its end.
     fn empty_tag(&self) -> String {
         match &self.statement.ast {

@@ -141,17 +141,22 @@ impl CachedPlan {
 
     /// True when it can be run piece by piece, since it only reads.
     pub(crate) fn only_reads(&self) -> bool {
-        self.is_plain_query() && !self.runs_code
+        self.is_query() && !self.has_locks() && !self.runs_code
     }
 
-    /// True for a query that neither writes nor locks rows itself. Functions that it calls may.
-    pub(crate) fn is_plain_query(&self) -> bool {
-        self.command == Command::Select && !self.is_write() && !self.has_locks()
+    /// True for a query that writes nothing itself. Functions that it calls may.
+    pub(crate) fn is_query(&self) -> bool {
+        self.command == Command::Select && !self.is_write() && !self.plan.writes_aside
     }
 
-    /// True when a cursor with this query takes its snapshot at DECLARE.
-    pub(crate) fn opens_at_declare(&self) -> bool {
-        self.is_plain_query() || self.has_locks()
+    /// True when it locks rows or calls volatile functions.
+    pub(crate) fn has_effects(&self) -> bool {
+        self.has_locks() || !self.plan.pace.is_empty()
+    }
+
+    /// True for a query whose effects show how many of its rows were read, if any was.
+    pub(crate) fn has_effects_by_row(&self) -> bool {
+        self.is_query() && self.has_effects() && !self.plan.root.is_single_row()
     }
 
     /// The word for messages.

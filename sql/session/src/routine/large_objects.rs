@@ -41,11 +41,11 @@ pub(super) async fn call(
         return Err(errors::not_callable(name).into());
     };
 
-    // The query of a cursor reads through another transaction, which cannot write.
-    let reader = transaction.read_itself();
+    // Like any volatile function, these see the writes that are hidden from their query.
+    let caller = transaction.txn.hides_some().then(|| transaction.txn.enter_function(true));
     let done = Objects { view, transaction: &mut *transaction }.call(name, args).await;
-    if let Some(reader) = reader {
-        transaction.read_through(reader);
+    if let Some(caller) = caller {
+        transaction.txn.leave_function(caller);
     }
     Ok(done?)
 }

@@ -3,20 +3,20 @@
 use super::Session;
 use crate::common::api::PortalDescription;
 use crate::common::sink::{NoSink, RowKeeper, RowSink};
-use crate::execute::job::{Job, JobResult, Output, Reading};
+use crate::execute::job::{Job, JobResult, Output};
+use crate::execute::reading::Reading;
 use crate::portal::Portal;
 use crate::portal::cursors::{Fetched, fetched, finish_held};
 use crate::portal::declare::{DeclareContext, Declared};
 use crate::portal::suspended::{Advances, Batch, Progress, Sender, Suspended, advance};
 use crate::prepare::classify::Class;
+use crate::prepare::planning::CachedPlan;
 use crate::prepare::prepared::Statement;
 use crate::state::errors;
 use crate::transaction::State;
 use base::BoxFuture;
 use sqlparser::ast::{self, FetchDirection, Statement as Ast};
-use std::collections::VecDeque;
 use std::sync::Arc;
-use txn::Txn;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Session {
@@ -115,7 +115,7 @@ impl Session {
             let is_first =
                 matches!(portal.progress, Progress::Fresh) && portal.statement.class == Class::Plan;
             let is_measured =
-                is_first && portal.statement.plan(&self.view(), &self.settings())?.only_reads();
+                is_first && can_pause(&*portal.statement.plan(&self.view(), &self.settings())?);
             let begun =
                 is_measured.then(|| self.begin_measuring(&portal.statement, &portal.params, false));
             if let Some(fields) = &portal.fields {
@@ -148,6 +148,11 @@ impl Session {
     }
 }
 
+/// True for a plan that runs no further than its portal is executed.
+fn can_pause(planned: &CachedPlan) -> bool {
+    planned.only_reads() || planned.has_effects_by_row()
+}
+
 /// `portal "x" does not exist`.
 fn no_portal(name: &str) -> SqlError {
     SqlError::new(sqlstate::UNDEFINED_CURSOR, format!("portal \"{name}\" does not exist"))
@@ -157,48 +162,37 @@ impl Advances for Session {
     fn begin<'a>(
         &'a mut self,
         portal: &'a Portal,
-        snapshot: Option<Box<Txn>>,
+        wanted: u64,
     ) -> BoxFuture<'a, SqlResult<Box<Suspended>>> {
-        match snapshot {
-            Some(snapshot) => {
-                Box::pin(self.run_declared(&portal.statement, &portal.params, snapshot))
-            }
-            None => Box::pin(self.begin_portal(&portal.statement, &portal.params)),
-        }
+        Box::pin(self.begin_portal(&portal.statement, &portal.params, wanted))
     }
 
-    fn read(&mut self, reading: Box<Reading>) -> BoxFuture<'_, SqlResult<Option<Batch>>> {
-        Box::pin(async move {
-            let part = Job::Part { reading: Some(reading) };
-            Ok(match self.run_job(part, false, &mut NoSink).await? {
-                JobResult::Batch { reading, rows } => Some((reading, rows)),
-                _ => None,
-            })
-        })
+    fn read(&mut self, reading: Box<Reading>, wanted: u64) -> BoxFuture<'_, SqlResult<Batch>> {
+        Box::pin(self.read_batch(Job::Part { reading: Some(reading), wanted }))
     }
 }
 
 impl Session {
-    /// Begins to run a portal: what only reads is read piece by piece, everything else is run to
+    async fn read_batch(&mut self, job: Job<'_>) -> SqlResult<Batch> {
+        match self.run_job(job, false, &mut NoSink).await? {
+            JobResult::Batch { reading, rows } => Ok((reading, rows)),
+            JobResult::Tag(_) => Err(SqlError::internal("a paused query was lost")),
+        }
+    }
+
+    /// Begins to run a portal: a query is read piece by piece, everything else is run to
     /// its end at once, and its rows wait.
     async fn begin_portal(
         &mut self,
         statement: &Arc<Statement>,
         params: &Arc<[Datum]>,
+        wanted: u64,
     ) -> SqlResult<Box<Suspended>> {
-        let mut suspended =
-            Suspended { reading: None, waiting: VecDeque::new(), tag: String::new() };
         if statement.class == Class::Plan {
             let planned = statement.plan(&self.view(), &self.settings())?;
-            if planned.only_reads() {
-                let open = Job::Open { statement, planned: Some(planned), params };
-                if let JobResult::Open(reading) = self.run_job(open, false, &mut NoSink).await? {
-                    suspended.reading = Some(reading);
-                }
-
-                // The number of rows takes the place of the 0 when they are sent.
-                suspended.tag = "SELECT 0".to_owned();
-                return Ok(Box::new(suspended));
+            if can_pause(&planned) {
+                let open = Job::Open { statement, planned: Some(planned), params, wanted };
+                return self.read_batch(open).await.map(Suspended::of_query);
             }
         }
 
@@ -209,24 +203,6 @@ impl Session {
         Ok(Box::new(Suspended::at_end(keeper)))
     }
 
-    /// Runs a cursor's query to its end at the snapshot that it has.
-    async fn run_declared(
-        &mut self,
-        statement: &Statement,
-        params: &Arc<[Datum]>,
-        snapshot: Box<Txn>,
-    ) -> SqlResult<Box<Suspended>> {
-        let (output, snapshot) = (Output::SIMPLE, Some(snapshot));
-        let job = Job::Plan { statement, planned: None, params, output, snapshot };
-        let mut keeper = RowKeeper::default();
-        if let JobResult::Tag(tag) = self.run_job(job, false, &mut keeper).await? {
-            keeper.tag = tag;
-        }
-        Ok(Box::new(Suspended::at_end(keeper)))
-    }
-}
-
-impl Session {
     /// DECLARE: the cursor sees what its transaction sees now, whenever it is read.
     pub(super) async fn declare(
         &mut self,
@@ -242,11 +218,15 @@ impl Session {
             declaring.declared(outer, declarations, params)?;
 
         // The snapshot is taken now, whenever the rows are read.
-        if planned.opens_at_declare() {
-            let open = Job::Open { statement: &portal.statement, planned: Some(planned), params };
-            if let JobResult::Open(reading) = self.run_job(open, false, &mut NoSink).await? {
-                portal.progress = Progress::of_cursor(reading);
-            }
+        if planned.is_query() {
+            let open = Job::Open {
+                statement: &portal.statement,
+                planned: Some(planned),
+                params,
+                wanted: 0,
+            };
+            let (reading, _) = self.read_batch(open).await?;
+            portal.open(reading);
         }
         self.shared.portals.put(&name, portal);
         Ok("DECLARE CURSOR".to_owned())

@@ -48,7 +48,7 @@ impl Session {
                 if self.read_point(&planned, params, output, alone, sink)? {
                     return Ok(());
                 }
-                Job::Plan { statement, planned: Some(planned), params, output, snapshot: None }
+                Job::Plan { statement, planned: Some(planned), params, output }
             }
             _ => Job::Command { statement },
         };

@@ -40,8 +40,6 @@ static NEXT_CHANGES: AtomicU64 = AtomicU64::new(1);
 /// A transaction with what SQL keeps beside it.
 pub struct Transaction {
     pub txn: Txn,
-    /// While `txn` reads for a cursor what was there when that was declared: the transaction itself.
-    pub own: Option<Box<Txn>>,
     pub isolation: Isolation,
     pub(crate) is_read_only: bool,
     /// Only `sharddb.read_at` has made it so.
@@ -156,7 +154,6 @@ impl Transaction {
 
         Transaction {
             txn,
-            own: None,
             isolation,
             is_read_only,
             is_read_only_for_past: false,
@@ -207,19 +204,6 @@ impl Transaction {
         let has_own_ddl = self.isolation != Isolation::ReadCommitted && !self.changes.is_empty();
         let is_old = has_own_ddl || !shared.engine.catalog().is_unchanged_since(at);
         (is_old || self.stored.catalog_at(at).is_some()).then_some(at)
-    }
-
-    /// Reads go through this from now on, until [`Transaction::read_itself`].
-    pub(crate) fn read_through(&mut self, mut reader: Box<Txn>) {
-        std::mem::swap(&mut self.txn, &mut *reader);
-        self.own = Some(reader);
-    }
-
-    /// The transaction reads for itself again. Answers what it has read through until now.
-    pub(crate) fn read_itself(&mut self) -> Option<Box<Txn>> {
-        let mut own = self.own.take()?;
-        std::mem::swap(&mut self.txn, &mut *own);
-        Some(own)
     }
 
     /// True when it uses the table already in this way, or in one that keeps more others out.

@@ -34,10 +34,13 @@ impl ScanOp {
         keys: &[Key],
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        // The one row of a unique key is read by its lock, which saves a request.
-        if scan.keys.is_point() || filters(scan).next().is_none() {
+        if filters(scan).next().is_none() {
             self.unlocked.extend(keys.iter().cloned());
             return Ok(());
+        }
+
+        if let ([key], Some(lock), true) = (keys, scan.lock, scan.keys.is_point()) {
+            return Box::pin(self.queue_point(scan, key, lock, cx)).await;
         }
 
         let values = self.get(scan, keys, cx).await?;
@@ -50,7 +53,32 @@ impl ScanOp {
         self.queue_rows(scan, batch, cx).await
     }
 
-    /// The same for rows that have passed the condition of the shards.
+    /// The one row of a unique key is mostly read by its lock, which saves a request.
+    async fn queue_point(
+        &mut self,
+        scan: &Scan,
+        key: &Key,
+        lock: RowLock,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let candidate = cx.txn.read_candidate(key.clone(), lock.strength).await?;
+        let value = candidate.value.filter(|_| !cx.txn.is_hidden(key));
+        let rows = Vec::from_iter(value.clone().map(|value| (key.clone(), value)));
+        self.gather(scan, rows, true, cx).await?;
+
+        if !candidate.is_locked && self.ready.pop_back().is_some() {
+            self.tested = value;
+            self.unlocked.push_back(key.clone());
+            return Ok(());
+        }
+        cx.state.count_read(self.id, scan, 1);
+        if let Some(mark) = candidate.mark.filter(|_| self.ready.is_empty()) {
+            cx.txn.reject_candidate(mark).await?;
+        }
+        Ok(())
+    }
+
+    /// Queues rows that have passed the condition of the shards.
     pub(super) async fn queue_rows(
         &mut self,
         scan: &Scan,
@@ -72,7 +100,7 @@ impl ScanOp {
         lock: RowLock,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        let most = if cx.state.is_paced(self.id) { 1 } else { BATCH_ROWS };
+        let most = if cx.state.is_paced(self.id) { cx.state.stride(self.id) } else { BATCH_ROWS };
         let count = self.left.map_or(most, |left| most.min(left as usize)).min(self.unlocked.len());
         let keys: Vec<Key> = self.unlocked.drain(..count).collect();
         cx.state.count_read(self.id, scan, count as u64);
@@ -165,7 +193,9 @@ impl ScanOp {
             let run = std::iter::from_fn(|| rows.next_if(|row| row.is_changed == is_changed));
             let run: Vec<(Key, Bytes)> =
                 run.filter_map(|row| Some((row.key, row.value?))).collect();
-            if is_changed || scan.keys.is_point() {
+            let is_tested = !scan.keys.is_point()
+                || run.first().map(|(_, value)| value) == self.tested.as_ref();
+            if is_changed || !is_tested {
                 self.gather(scan, run, true, cx).await?;
             } else if let Some(batch) = self.decoded(run)? {
                 self.ready.push_back(batch.project(&scan.emit));

@@ -2,16 +2,15 @@
 
 use super::statement::current_view;
 use crate::common::names;
-use crate::execute::{job, query};
+use crate::execute::query;
+use crate::execute::reading::Reading;
 use crate::portal::Portal;
 use crate::portal::cursors::{self, Fetched, fetched};
 use crate::portal::declare::{DeclareContext, Declared};
-use crate::portal::suspended::{Advances, Batch, Progress, Suspended};
+use crate::portal::suspended::{Advances, Batch, Suspended};
 use crate::prepare::classify::Class;
 use crate::prepare::planning::CachedPlan;
 use crate::prepare::prepared::Statement;
-use crate::resolve::statement_context::view_at;
-use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::BoxFuture;
@@ -19,7 +18,6 @@ use grammar::{Parsed, is_move};
 use sqlparser::ast;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use txn::Txn;
 use types::{Datum, Oid, SqlError, SqlResult};
 
 /// Reads on in portals inside a statement.
@@ -78,15 +76,14 @@ impl NestedReader<'_> {
         };
         let Declared { name, mut portal, planned } =
             declaring.declared(outer, declarations, params)?;
-        if planned.opens_at_declare() {
-            let reading = job::open(self.shared, self.transaction, &planned, params).await?;
-            portal.progress = Progress::of_cursor(reading);
+        if planned.is_query() {
+            portal.open(Reading::open(self.shared, self.transaction, &planned, params).await?);
         }
         self.shared.portals.put(&name, portal);
         Ok(())
     }
 
-    /// Runs the query of a cursor to its end.
+    /// Runs a plan to its end.
     async fn all_rows(
         &mut self,
         planned: &Arc<CachedPlan>,
@@ -99,30 +96,13 @@ impl NestedReader<'_> {
         }
         Ok(rows)
     }
-
-    /// The same for a cursor that locks its rows: they are those that it has seen when it was declared.
-    async fn locked_rows(
-        &mut self,
-        planned: &Arc<CachedPlan>,
-        params: &Arc<[Datum]>,
-        declared: &Txn,
-    ) -> SqlResult<VecDeque<Vec<Datum>>> {
-        let present = self.transaction.txn.look_back(declared);
-        let rows = self.all_rows(planned, params).await;
-        self.transaction.txn.look_ahead(present);
-        match rows {
-            // Others have changed a row that was joined or sorted. The query sees what is there by now.
-            Err(error) if errors::is_retryable(&error) => self.all_rows(planned, params).await,
-            rows => rows,
-        }
-    }
 }
 
 impl Advances for NestedReader<'_> {
     fn begin<'a>(
         &'a mut self,
         portal: &'a Portal,
-        snapshot: Option<Box<Txn>>,
+        _wanted: u64,
     ) -> BoxFuture<'a, SqlResult<Box<Suspended>>> {
         let (statement, params) = (&portal.statement, &portal.params);
         Box::pin(async move {
@@ -131,43 +111,22 @@ impl Advances for NestedReader<'_> {
                 return Err(SqlError::not_supported(message));
             }
 
-            // The query of another cursor may have called this function.
-            let outer = self.transaction.read_itself();
-            let mut view = current_view(self.shared, self.transaction);
-            if let Some(declared) = &snapshot {
-                let mut fitted =
-                    view_at(self.shared, Some(self.transaction), declared.snapshot_ts());
-                fitted.transition.clone_from(&view.transition);
-                view = Arc::new(fitted);
+            let view = current_view(self.shared, self.transaction);
+            let planned = statement.plan(&view, &self.shared.settings())?;
+            if planned.is_query() {
+                let reading =
+                    Reading::open(self.shared, self.transaction, &planned, params).await?;
+                return Ok(Suspended::of_query((reading, VecDeque::new())));
             }
-            let planned = statement.plan(&view, &self.shared.settings());
-            let rows = match (planned, snapshot) {
-                (Ok(planned), Some(declared)) if planned.has_locks() => {
-                    self.locked_rows(&planned, params, &declared).await
-                }
-                (Ok(planned), snapshot) => {
-                    if let Some(snapshot) = snapshot {
-                        self.transaction.read_through(snapshot);
-                    }
-                    self.all_rows(&planned, params).await
-                }
-                (Err(error), _) => Err(error),
-            };
-            if let Some(mut reader) = self.transaction.read_itself() {
-                self.transaction.txn.answer_for(&mut reader);
-            }
-            if let Some(outer) = outer {
-                self.transaction.read_through(outer);
-            }
-            Ok(Box::new(Suspended { reading: None, waiting: rows?, tag: "SELECT 0".to_owned() }))
+            let waiting = self.all_rows(&planned, params).await?;
+            Ok(Box::new(Suspended { reading: None, waiting, tag: "SELECT 0".to_owned() }))
         })
     }
 
-    fn read(&mut self, mut reading: Box<job::Reading>) -> BoxFuture<'_, SqlResult<Option<Batch>>> {
+    fn read(&mut self, mut reading: Box<Reading>, wanted: u64) -> BoxFuture<'_, SqlResult<Batch>> {
         Box::pin(async move {
-            let rows = query::read_on(self.transaction, &mut reading).await;
-            self.transaction.txn.answer_for(&mut reading.reader);
-            Ok(rows?.map(|rows| (reading, rows)))
+            let rows = reading.next(self.transaction, wanted).await?;
+            Ok((reading, rows))
         })
     }
 }

@@ -30,8 +30,6 @@ pub(super) struct Entry<'a> {
 /// What holds around it.
 pub(super) struct CallerState {
     caller: txn::Caller,
-    /// The query that calls it is a cursor's, and reads through this.
-    reader: Option<Box<txn::Txn>>,
     /// Parameters as they were, and the names of those that the function has for itself.
     settings: Option<(GucMark, Vec<String>)>,
     could_end: bool,
@@ -91,15 +89,12 @@ impl Entry<'_> {
         let names = self.settings.into_iter().map(|(name, _)| name);
         let settings = settings.map(|before| (before, names.collect()));
 
-        // In the query of a cursor, a VOLATILE function sees what has happened since DECLARE, and writes.
-        let reader = if self.is_fresh { transaction.read_itself() } else { None };
         let caller = transaction.txn.enter_function(self.is_fresh);
         let functions_running = transaction.functions_running;
         transaction.functions_running += u32::from(!self.is_procedure);
         let running = DepthGuard::new(shared);
         let around = CallerState {
             caller,
-            reader,
             settings,
             could_end,
             was_stable: std::mem::replace(&mut transaction.is_in_stable_function, !self.is_fresh),
@@ -130,9 +125,6 @@ impl CallerState {
         transaction.functions_running = self.functions_running;
         if transaction.endings == self.endings {
             transaction.txn.leave_function(self.caller);
-        }
-        if let Some(reader) = self.reader {
-            transaction.read_through(reader);
         }
         if let Some((before, own)) = self.settings {
             shared.guc.lock().leave_function(&before, &own);

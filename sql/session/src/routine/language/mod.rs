@@ -21,7 +21,7 @@ pub(crate) use cursors::NestedReader;
 use enter::Entry;
 pub use plpgsql::built_in::trigger as built_in_trigger;
 pub use plpgsql::type_of_column;
-pub(crate) use plpgsql::{CodeStack, Programs, run_block};
+pub(crate) use plpgsql::{CodeStack, Programs, finish_loop_queries, run_block};
 pub use sql::{needs_of_body, read_body, uses_of_body};
 pub(crate) use statement::Cache;
 pub use trigger::{SUPPRESS_REDUNDANT_UPDATES, fire};

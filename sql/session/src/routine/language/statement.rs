@@ -2,7 +2,7 @@
 
 use super::Call;
 use super::cursors::{NestedReader, is_about_cursor};
-use super::retry::{NestedRun, is_outdated};
+use super::retry::{NestedRun, with_current_plan};
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::{CachedPlan, Text, plan_in_function};
 use crate::prepare::text::parse_body;
@@ -99,13 +99,11 @@ pub(super) async fn run_statement(
         let is_value = at + 1 == cached.len()
             && !call.function.returns_set
             && call.function.returns.oid != types::oid::VOID;
-        loop {
+        return with_current_plan!(call, {
             let planned = plan(call, statement, (&cached.text, Some(&cached.index)), planned)?;
             let rows = run_plan(call, &planned, if is_value { 1 } else { usize::MAX }).await;
-            if !is_outdated(call.shared, call.transaction, &planned, &rows) {
-                return rows;
-            }
-        }
+            (planned, rows)
+        });
     }
 
     // Commands such as CREATE TABLE have no plan.

@@ -2,10 +2,11 @@
 //! client.
 
 use super::Interpreter;
+use super::loop_query::LoopQuery;
 use super::program::{Prepared, Program};
 use crate::state::errors::with_context_line;
 use grammar::plpgsql::Misread;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use types::SqlError;
 
 /// The code that is running, one called by the other.
@@ -21,11 +22,19 @@ pub(crate) struct Level {
     sql: Option<Arc<str>>,
     /// Loops that run over rows of statements which do more than read.
     writing_loops: u32,
+    queries: Vec<Weak<LoopQuery>>,
 }
 
 impl CodeStack {
     pub(super) fn enter(&mut self, program: Arc<Program>) {
-        self.0.push(Level { program, line: 0, doing: "", sql: None, writing_loops: 0 });
+        self.0.push(Level {
+            program,
+            line: 0,
+            doing: "",
+            sql: None,
+            writing_loops: 0,
+            queries: Vec::new(),
+        });
     }
 
     pub(super) fn leave(&mut self) {
@@ -48,6 +57,23 @@ impl CodeStack {
     /// Whether such a loop runs, in this code or in what has called it.
     pub(super) fn is_in_writing_loop(&self) -> bool {
         self.0.iter().any(|level| level.writing_loops > 0)
+    }
+
+    pub(super) fn add_query(&mut self, query: &Arc<LoopQuery>) {
+        if let Some(level) = self.0.last_mut() {
+            level.queries.retain(|known| known.strong_count() > 0);
+            level.queries.push(Arc::downgrade(query));
+        }
+    }
+
+    /// The outermost query of a loop that has effects still to come.
+    pub(super) fn paused_query(&self) -> Option<Arc<LoopQuery>> {
+        let queries = self.0.iter().flat_map(|level| &level.queries);
+        queries.filter_map(Weak::upgrade).find(|query| query.is_paused())
+    }
+
+    pub(crate) fn has_paused_query(&self) -> bool {
+        self.paused_query().is_some()
     }
 
     /// True when no code runs.

@@ -3,6 +3,7 @@
 use super::Interpreter;
 use super::returns::Returned;
 use super::statement_name::name_of;
+use crate::routine::language::retry::with_current_plan;
 use base::BoxFuture;
 use grammar::plpgsql::{Action, Block, Place, Sql, Step};
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
@@ -92,17 +93,15 @@ impl Interpreter<'_> {
     async fn step(&mut self, action: &Action) -> SqlResult<Flow> {
         match action {
             Action::Assign { place, steps, value } => {
-                let (prepared, (new, from)) = loop {
+                let (prepared, (new, from)) = with_current_plan!(self, {
                     let (prepared, params, planned) = match steps.as_slice() {
                         [] => self.prepared_for(value, Some(place))?,
                         // `a[1] := x` sets a part of the variable.
                         steps => self.prepared_part(place, steps, value)?,
                     };
                     let new = self.value_of(&prepared, params, &planned, &value.text).await;
-                    if !self.is_outdated(&planned, &new) {
-                        break (prepared, new?);
-                    }
-                };
+                    (planned, new.map(|new| (prepared, new)))
+                })?;
                 if let Some(new) = self.change_array(&prepared, new)? {
                     self.assign(place, new, from)
                         .map_err(|error| self.in_assignment(error, value))?;

@@ -10,6 +10,7 @@ use crate::portal::movement::{Movement, move_cursor};
 use crate::portal::suspended::{Progress, Suspended};
 use crate::prepare::prepared::Statement;
 use crate::routine::language::columns;
+use crate::routine::language::retry::with_current_plan;
 use crate::state::listed_cursors::ListedCursor;
 use executor::spill::CursorRows;
 use grammar::Parsed;
@@ -72,8 +73,12 @@ impl Interpreter<'_> {
             }
             Opened::Query(Query::Dynamic { text, using }) => {
                 let (text, types, params) = self.dynamic(text, using).await?;
-                let (parsed, planned) = self.planned_text(&text, &types).await?;
-                (parsed, Box::pin(self.start(&planned, params, Consumer::Cursor)).await?, scroll)
+                with_current_plan!(self, {
+                    let (parsed, planned) = self.planned_text(&text, &types).await?;
+                    let rows =
+                        Box::pin(self.start(&planned, params.clone(), Consumer::Cursor)).await;
+                    (planned, rows.map(|rows| (parsed, rows, scroll)))
+                })?
             }
             Opened::Declared(arguments) => {
                 let declared = program.cursor(cursor)?;
@@ -94,7 +99,10 @@ impl Interpreter<'_> {
         });
         let fields = fields.collect();
 
-        let Rows { reading, waiting, current, .. } = rows;
+        let Rows { mut reading, waiting, current, .. } = rows;
+        if let Some(reading) = reading.as_mut().filter(|_| scroll != Some(false)) {
+            reading.allow_scrolling();
+        }
 
         // WHERE CURRENT OF finds the cursor by its name.
         if let Some(current) = &current {
@@ -227,7 +235,7 @@ impl Interpreter<'_> {
         }
 
         self.cursor_parameters(&declared.parameters, arguments).await?;
-        let rows = self.start_cursor(&declared.query, Consumer::Loop).await?;
+        let rows = self.start_cursor(&declared.query, Consumer::CursorLoop).await?;
 
         // Without a name it has a new one for as long as the loop runs.
         let is_unnamed = matches!(before, Datum::Null);

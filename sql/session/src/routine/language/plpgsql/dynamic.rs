@@ -8,6 +8,7 @@ use super::{Interpreter, current_view, null_not_allowed};
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::{plan_part, plan_single};
 use crate::prepare::text::{missing_parameter, parse_dynamic};
+use crate::routine::language::retry::with_current_plan;
 use grammar::Parsed;
 use grammar::plpgsql::{Into, Place, Sql};
 use sqlparser::ast::{ObjectNamePart, Statement};
@@ -92,20 +93,20 @@ impl Interpreter<'_> {
                 return Err(error);
             }
             answer = match &parsed {
-                Parsed::Statement(statement) if classify(&statement.ast) == Class::Plan => loop {
-                    // Each statement may use what the ones before it have made.
-                    let view = current_view(self.shared, self.transaction);
-                    let settings = &self.settings;
-                    let planned =
-                        Arc::new(plan_single(&view, &statement.ast, text, types, settings)?);
+                Parsed::Statement(statement) if classify(&statement.ast) == Class::Plan => {
+                    with_current_plan!(self, {
+                        // Each statement may use what the ones before it have made.
+                        let view = current_view(self.shared, self.transaction);
+                        let settings = &self.settings;
+                        let planned =
+                            Arc::new(plan_single(&view, &statement.ast, text, types, settings)?);
 
-                    // Unlike SELECT INTO, EXECUTE has the effects of all rows.
-                    let limit = if planned.plan.pace.is_empty() { limit } else { usize::MAX };
-                    let answer = self.run_plan(&planned, params.clone(), limit).await;
-                    if !self.is_outdated(&planned, &answer) {
-                        break answer?;
-                    }
-                },
+                        // Unlike SELECT INTO, EXECUTE has the effects of all rows.
+                        let limit = if planned.plan.pace.is_empty() { limit } else { usize::MAX };
+                        let answer = self.run_plan(&planned, params.clone(), limit).await;
+                        (planned, answer)
+                    })?
+                }
                 parsed => {
                     check_dynamic(parsed)?;
                     self.command(parsed, text, types, &params).await?

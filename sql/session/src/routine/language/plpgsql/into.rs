@@ -6,6 +6,7 @@ use super::run::StatementResult;
 use crate::common::quote;
 use crate::common::values::first_value;
 use crate::routine::language::columns::Columns;
+use crate::routine::language::retry::with_current_plan;
 use crate::routine::language::statement::planned_node;
 use grammar::plpgsql::{Into, Place, Sql, Target};
 use types::{Datum, Severity, SqlError, SqlResult, SqlType, sqlstate};
@@ -57,13 +58,11 @@ impl Interpreter<'_> {
         into: &Into,
         place: &Place,
     ) -> SqlResult<()> {
-        let (prepared, mut answer) = loop {
+        let (prepared, mut answer) = with_current_plan!(self, {
             let (prepared, params, planned) = self.prepared_for(sql, Some(place))?;
             let answer = self.run_prepared(&prepared, &planned, params, limit).await;
-            if !self.is_outdated(&planned, &answer) {
-                break (prepared, answer?);
-            }
-        };
+            (planned, answer.map(|answer| (prepared, answer)))
+        })?;
 
         if let Some(count) = answer.count {
             self.note_count(count);

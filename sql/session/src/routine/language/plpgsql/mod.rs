@@ -21,6 +21,7 @@ mod frame;
 mod handlers;
 mod in_sight;
 mod into;
+mod loop_query;
 mod loops;
 mod program;
 mod raise;
@@ -36,6 +37,7 @@ pub(super) use check::check;
 pub use compile::type_of_column;
 pub(crate) use context::CodeStack;
 pub(super) use context::{added, place_in};
+pub(crate) use loop_query::finish_loop_queries;
 pub(crate) use program::Programs;
 pub(crate) use trigger::{run_event, run_trigger};
 
@@ -69,6 +71,8 @@ pub(super) struct Interpreter<'a> {
     row_count: u64,
     /// Its statements see what others have committed meanwhile.
     is_fresh: bool,
+    /// It was called where the transaction cannot end.
+    is_atomic: bool,
     /// The line and the kind of the statement that runs.
     line: u32,
     doing: &'static str,
@@ -161,6 +165,7 @@ impl<'a> Interpreter<'a> {
 
         let wanted = ResultType { ty: SqlType::new(oid::VOID), columns: Vec::new() };
         let settings = settings_of(shared, transaction);
+        let is_atomic = !transaction.can_end || transaction.guards > 0;
 
         Interpreter {
             shared,
@@ -172,6 +177,7 @@ impl<'a> Interpreter<'a> {
             handled: Vec::new(),
             row_count: 0,
             is_fresh: true,
+            is_atomic,
             line: 0,
             doing: "",
             settings,

@@ -2,16 +2,17 @@
 
 use super::Interpreter;
 use super::context::{in_prepared, in_sql};
+use super::loop_query::LoopQuery;
 use super::program::Prepared;
 use super::run::{columns_of, kind_of, statement_line};
-use crate::execute::job::{self, Reading};
 use crate::execute::query;
+use crate::execute::reading::{Access, Reading};
 use crate::portal::current_row::{CursorRow, with_row_keys};
-use crate::portal::suspended::Advances;
 use crate::prepare::planning::{CachedPlan, plan_in_code, plan_single};
 use crate::prepare::text::parse_dynamic;
 use crate::routine::language::NestedReader;
 use crate::routine::language::columns::Columns;
+use crate::routine::language::retry::with_current_plan;
 use crate::state::errors;
 use grammar::Parsed;
 use grammar::plpgsql::Sql;
@@ -27,6 +28,8 @@ const ROWS_AT_ONCE: usize = 1000;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Consumer {
     Loop,
+    /// A loop over a cursor, which stands on the row of each round.
+    CursorLoop,
     /// It may fetch any number of them, also none.
     Cursor,
 }
@@ -36,6 +39,8 @@ pub(super) struct Rows {
     pub columns: Columns,
     pub(super) waiting: VecDeque<Vec<Datum>>,
     pub(super) reading: Option<Box<Reading>>,
+    /// In its place, a query with effects, and whether its loop prefetches.
+    query: Option<(Arc<LoopQuery>, bool)>,
     /// Behind the columns the rows have keys, by which WHERE CURRENT OF knows where the cursor stands.
     pub(super) current: Option<Arc<CursorRow>>,
     /// The statement does more than read.
@@ -45,7 +50,14 @@ pub(super) struct Rows {
 impl Rows {
     /// Rows that are there.
     pub(super) fn known(columns: Columns, rows: Vec<Vec<Datum>>) -> Rows {
-        Rows { columns, waiting: rows.into(), reading: None, current: None, writes: false }
+        Rows {
+            columns,
+            waiting: rows.into(),
+            reading: None,
+            query: None,
+            current: None,
+            writes: false,
+        }
     }
 }
 
@@ -61,17 +73,15 @@ impl Interpreter<'_> {
             return Ok(Rows { writes: true, ..rows });
         }
 
-        loop {
+        with_current_plan!(self, {
             let (prepared, params, planned) = self.prepared(sql)?;
             if planned.fields.is_none() {
                 return Err(not_a_query(sql));
             }
             self.note_place(prepared.context.clone());
             let rows = Box::pin(self.start(&planned, params, consumer)).await;
-            if !self.is_outdated(&planned, &rows) {
-                return rows.map_err(|error| in_prepared(error, &prepared));
-            }
-        }
+            (planned, rows.map_err(|error| in_prepared(error, &prepared)))
+        })
     }
 
     /// The rows of a query whose text the code has made.
@@ -85,13 +95,11 @@ impl Interpreter<'_> {
         self.note_place(Some(line.as_str().into()));
 
         let rows = async {
-            loop {
+            with_current_plan!(self, {
                 let (_, planned) = self.planned_text(&text, &types).await?;
                 let rows = Box::pin(self.start(&planned, params.clone(), Consumer::Loop)).await;
-                if !self.is_outdated(&planned, &rows) {
-                    return rows;
-                }
-            }
+                (planned, rows)
+            })
         };
         rows.await.map_err(|error| in_sql(error, &text, &line))
     }
@@ -127,19 +135,25 @@ impl Interpreter<'_> {
     ) -> SqlResult<Rows> {
         let columns = columns_of(planned).unwrap_or_default();
 
-        // Functions with effects are called as the rows are fetched.
-        if consumer == Consumer::Cursor
-            && self.is_fresh
-            && planned.is_plain_query()
-            && !planned.plan.pace.is_empty()
+        // Effects happen as the rows are fetched.
+        let is_cursor = consumer == Consumer::Cursor;
+        if planned.has_effects_by_row() || is_cursor && planned.is_query() && planned.has_effects()
         {
-            self.transaction.txn.next_in_function(true);
+            self.transaction.txn.next_in_function(self.is_fresh);
             let reading =
-                Some(job::open(self.shared, self.transaction, planned, &params.into()).await?);
-            return Ok(Rows { reading, ..Rows::known(columns, Vec::new()) });
+                Reading::open(self.shared, self.transaction, planned, &params.into()).await?;
+            let rows = Rows::known(columns, Vec::new());
+            if is_cursor {
+                return Ok(Rows { reading: Some(reading), ..rows });
+            }
+
+            let query = Arc::new(LoopQuery::new(reading));
+            self.transaction.calls.add_query(&query);
+            let prefetches = consumer == Consumer::Loop && self.is_atomic;
+            return Ok(Rows { query: Some((query, prefetches)), ..rows });
         }
 
-        // Writes and locks have to happen now, not when the code asks for the rows.
+        // Writes have to happen now, not when the code asks for the rows.
         if !planned.only_reads() {
             let answer = self.run_plan(planned, params.into(), usize::MAX).await?;
             let rows = Rows::known(columns, answer.rows);
@@ -159,11 +173,12 @@ impl Interpreter<'_> {
                 // reader of its own.
                 let reader = self.transaction.txn.reader().await;
                 let reader = reader.map_err(|e| errors::from_kv(e, &planned.view.catalog))?;
-                let reading = Some(Box::new(Reading { run, reader }));
-                return Ok(Rows { columns, waiting, reading, current: None, writes: false });
+                let reading =
+                    Some(Box::new(Reading { run, access: Access::Reader(Box::new(reader)) }));
+                return Ok(Rows { reading, ..Rows::known(columns, waiting.into()) });
             }
         }
-        Ok(Rows { columns, waiting, reading: None, current: None, writes: false })
+        Ok(Rows::known(columns, waiting.into()))
     }
 
     /// Reads on in cursors.
@@ -172,13 +187,15 @@ impl Interpreter<'_> {
     }
 
     pub(super) async fn next_of(&mut self, rows: &mut Rows) -> SqlResult<Option<Vec<Datum>>> {
-        // A piece of the result can be empty though more rows follow.
-        while rows.waiting.is_empty()
-            && let Some(reading) = rows.reading.take()
-        {
-            if let Some((reading, more)) = self.in_code().read(reading).await? {
-                rows.reading = Some(reading);
-                rows.waiting = more;
+        if rows.waiting.is_empty() {
+            if let Some((query, prefetches)) = &rows.query {
+                self.note_place(None);
+                rows.waiting = query.fetch(self.transaction, *prefetches).await?;
+
+                // Its functions may have changed the settings.
+                self.settings = super::settings_of(self.shared, self.transaction);
+            } else if let Some(reading) = &mut rows.reading {
+                rows.waiting = reading.next(self.transaction, 1).await?;
             }
         }
 
@@ -192,23 +209,23 @@ impl Interpreter<'_> {
 
     /// The rows of a cursor's query, with their keys if it can tell them.
     pub(super) async fn start_cursor(&mut self, sql: &Sql, consumer: Consumer) -> SqlResult<Rows> {
-        match self.with_keys(sql) {
-            Some((prepared, planned, params, current)) => {
-                self.note_place(prepared.context.clone());
-                let rows = Box::pin(self.start(&planned, params, consumer)).await;
-                if self.is_outdated(&planned, &rows) {
-                    return Box::pin(self.start_cursor(sql, consumer)).await;
-                }
-                let mut rows = rows.map_err(|error| in_prepared(error, &prepared))?;
+        let (mut rows, current) = with_current_plan!(self, {
+            let Some((prepared, planned, params, current)) = self.with_keys(sql) else {
+                return self.start_rows(sql, consumer).await;
+            };
+            self.note_place(prepared.context.clone());
+            let rows = Box::pin(self.start(&planned, params, consumer)).await;
+            (
+                planned,
+                rows.map(|rows| (rows, current)).map_err(|error| in_prepared(error, &prepared)),
+            )
+        })?;
 
-                // The code does not see the columns with the keys.
-                let shown = rows.columns.len() - current.hidden_columns();
-                rows.columns.truncate(shown);
-                rows.current = Some(Arc::new(current));
-                Ok(rows)
-            }
-            None => self.start_rows(sql, consumer).await,
-        }
+        // The code does not see the columns with the keys.
+        let shown = rows.columns.len() - current.hidden_columns();
+        rows.columns.truncate(shown);
+        rows.current = Some(Arc::new(current));
+        Ok(rows)
     }
 
     /// `None` for a query that has to be planned as it is written.

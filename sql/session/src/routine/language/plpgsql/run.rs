@@ -10,7 +10,7 @@ use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::CachedPlan;
 use crate::routine::language::columns::{self, Columns};
 use crate::routine::language::cursors::is_about_cursor;
-use crate::routine::language::retry::{NestedRun, is_outdated};
+use crate::routine::language::retry::{NestedRun, with_current_plan};
 use crate::utility::show::show_in_code;
 use crate::utility::{Code, Command, Language};
 use executor::simple_row;
@@ -35,13 +35,13 @@ impl Interpreter<'_> {
     /// Runs a statement of the code. `limit`: of a query only so many rows are wanted.
     pub(super) async fn run_sql(&mut self, sql: &Sql, limit: usize) -> SqlResult<StatementResult> {
         match &*sql.parsed {
-            Parsed::Statement(statement) if classify(&statement.ast) == Class::Plan => loop {
-                let (prepared, params, planned) = self.prepared(sql)?;
-                let answer = self.run_prepared(&prepared, &planned, params, limit).await;
-                if !self.is_outdated(&planned, &answer) {
-                    return answer;
-                }
-            },
+            Parsed::Statement(statement) if classify(&statement.ast) == Class::Plan => {
+                with_current_plan!(self, {
+                    let (prepared, params, planned) = self.prepared(sql)?;
+                    let answer = self.run_prepared(&prepared, &planned, params, limit).await;
+                    (planned, answer)
+                })
+            }
             parsed => {
                 let context = kind_of(sql);
 
@@ -87,11 +87,6 @@ impl Interpreter<'_> {
             answer = Box::pin(finish_spills(self.shared, self.transaction)).await.and(answer);
         }
         answer.map_err(|error| in_prepared(error, prepared))
-    }
-
-    /// See [`is_outdated`].
-    pub(super) fn is_outdated<T>(&mut self, planned: &CachedPlan, result: &SqlResult<T>) -> bool {
-        is_outdated(self.shared, self.transaction, planned, result)
     }
 
     /// Runs a plan, of a query up to `limit` rows.

@@ -10,6 +10,7 @@ use super::{Interpreter, current_view};
 use crate::common::values::first_value;
 use crate::prepare::planning::{CachedPlan, plan_in_code};
 use crate::resolve::statement_context::StatementContext;
+use crate::routine::language::retry::with_current_plan;
 use executor::{is_calculated, is_simple, simple_row};
 use grammar::Parsed;
 use grammar::plpgsql::{Conflict, Place, Sql, SqlKind};
@@ -22,13 +23,11 @@ pub(super) type Runnable = (Arc<Prepared>, Vec<Datum>, Arc<CachedPlan>);
 impl Interpreter<'_> {
     /// The value of an expression, and its type.
     pub(super) async fn value(&mut self, sql: &Sql) -> SqlResult<(Datum, SqlType)> {
-        loop {
+        with_current_plan!(self, {
             let (prepared, params, planned) = self.prepared(sql)?;
             let value = self.value_of(&prepared, params, &planned, &sql.text).await;
-            if !self.is_outdated(&planned, &value) {
-                return value;
-            }
-        }
+            (planned, value)
+        })
     }
 
     /// The only value of a planned query.

@@ -1,0 +1,200 @@
+//! Plans what SELECT … FOR UPDATE does with a row that has changed since the snapshot: the operators below the lock run
+//! once more, over single rows in place of their tables.
+//!
+//! ```text
+//! Lock (orders)
+//!   Sort                                Join (o.customer = c.id)
+//!     Join (o.customer = c.id)            Filter (o.open)
+//!       Filter (o.open), orders             the newest version of the order
+//!       customers                         the customer that it was joined with
+//! ```
+
+use super::nearest::has_open_search;
+use super::{NeededColumns, PhysicalPlanner, place, with_read};
+use plan::expr::{ColId, Expr, ExprKind};
+use plan::logical::{Get, JoinKind, LogicalPlan, SetOp};
+use plan::physical::RecheckedTable;
+use plan::volatility::is_pure;
+use plan::walk::deep;
+use types::SqlType;
+
+/// The columns with the keys of locked rows, each with its place among the targets.
+type Keys = [(usize, ColId)];
+
+pub(super) struct RecheckPlanner<'p, 'a> {
+    pub planner: &'p mut PhysicalPlanner<'a>,
+    pub tables: Vec<RecheckedTable>,
+    /// Columns of what is not locked, behind their places among the outer values.
+    pub copies: Vec<(usize, ColId)>,
+}
+
+impl RecheckPlanner<'_, '_> {
+    /// The plan over single rows, if there is one. `rel` hands on the copied columns afterwards.
+    pub(super) fn plan(
+        &mut self,
+        rel: &mut LogicalPlan,
+        keys: &Keys,
+        needed: &NeededColumns,
+    ) -> Option<LogicalPlan> {
+        let mut columns = rel.columns();
+        let keys: Vec<_> = keys.iter().copied().filter(|(_, key)| columns.contains(key)).collect();
+        if !keys.is_empty() {
+            return deep(|| self.operator(rel, &keys, needed));
+        }
+
+        columns.retain(|column| needed.contains(column));
+        let (row, outer) = self.outer_row(columns.clone());
+        self.copies.extend(outer.into_iter().zip(columns));
+        Some(row)
+    }
+
+    fn operator(
+        &mut self,
+        rel: &mut LogicalPlan,
+        keys: &Keys,
+        needed: &NeededColumns,
+    ) -> Option<LogicalPlan> {
+        let is_project = matches!(rel, LogicalPlan::Project { .. });
+        if matches!(rel, LogicalPlan::Filter { .. }) && has_open_search(rel) {
+            return None;
+        }
+
+        match rel {
+            LogicalPlan::Get(get) => self.table(get, keys[0], needed),
+            LogicalPlan::Sort { input, .. }
+            | LogicalPlan::Limit { input, .. }
+            | LogicalPlan::Barrier { input } => self.plan(input, keys, needed),
+            LogicalPlan::Filter { input, predicate } => {
+                let input = self.plan(input, keys, &with_read(needed, [&*predicate]))?;
+                Some(input.filter(predicate.clone()))
+            }
+            LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } => {
+                self.projection(input, exprs, is_project, keys, needed)
+            }
+            LogicalPlan::Join { .. } => self.join(rel, keys, needed),
+            LogicalPlan::SetOp(op) if op.is_union_all() => self.partitions(op, keys, needed),
+            _ => None,
+        }
+    }
+
+    fn table(
+        &mut self,
+        get: &Get,
+        (target, key): (usize, ColId),
+        needed: &NeededColumns,
+    ) -> Option<LogicalPlan> {
+        let columns = self.planner.scan_columns(get, needed, needed).ok()?;
+        let (row, outer) = self.outer_row(columns.iter().map(|c| c.column).chain([key]).collect());
+        self.tables.push(RecheckedTable { target, table: get.table.clone(), columns, outer });
+
+        let is_here = ExprKind::IsNull(Box::new(Expr::column(key, self.planner.ty(key))), true);
+        Some(row.filter(Expr::new(is_here, SqlType::BOOL)))
+    }
+
+    fn projection(
+        &mut self,
+        input: &mut LogicalPlan,
+        all: &mut Vec<(ColId, Expr)>,
+        is_project: bool,
+        keys: &Keys,
+        needed: &NeededColumns,
+    ) -> Option<LogicalPlan> {
+        let below = |(target, key): &(usize, ColId)| match all.iter().find(|(id, _)| id == key) {
+            Some((_, expr)) => Some((*target, expr.as_column()?)),
+            None => Some((*target, *key)),
+        };
+        let keys: Vec<_> = keys.iter().map(below).collect::<Option<_>>()?;
+        let exprs: Vec<_> = all
+            .iter()
+            .filter(|(id, expr)| needed.contains(id) || expr.has_volatile())
+            .cloned()
+            .collect();
+
+        let (read, first) =
+            (with_read(needed, exprs.iter().map(|(_, expr)| expr)), self.copies.len());
+        let input = Box::new(self.plan(input, &keys, &read)?);
+        if !is_project {
+            return Some(LogicalPlan::Extend { input, exprs });
+        }
+        for (_, column) in &self.copies[first..] {
+            if all.iter().all(|(id, _)| id != column) {
+                all.push((*column, Expr::column(*column, self.planner.ty(*column))));
+            }
+        }
+        Some(LogicalPlan::Project { input, exprs })
+    }
+
+    fn join(
+        &mut self,
+        rel: &mut LogicalPlan,
+        keys: &Keys,
+        needed: &NeededColumns,
+    ) -> Option<LogicalPlan> {
+        let LogicalPlan::Join { kind, left, right, on, lateral } = rel else { return None };
+        let is_locked =
+            |side: &LogicalPlan| keys.iter().any(|(_, key)| side.columns().contains(key));
+        let mut read = with_read(needed, [&*on]);
+        if *lateral {
+            read.extend(right.free_columns());
+        }
+
+        // PostgreSQL locks no side that may be missing.
+        let right = Box::new(match *kind {
+            JoinKind::Semi | JoinKind::Anti => is_pure(right).then(|| LogicalPlan::clone(right))?,
+            JoinKind::Left if is_locked(right) => return None,
+            JoinKind::Right if is_locked(left) => return None,
+            JoinKind::Full => return None,
+            _ => self.plan(right, keys, &read)?,
+        });
+        let left = Box::new(self.plan(left, keys, &read)?);
+        Some(LogicalPlan::Join { kind: *kind, left, right, on: on.clone(), lateral: *lateral })
+    }
+
+    fn partitions(
+        &mut self,
+        op: &mut SetOp,
+        keys: &Keys,
+        needed: &NeededColumns,
+    ) -> Option<LogicalPlan> {
+        let (all, copies) = (&op.columns, self.copies.len());
+        let kept = |own: &[ColId]| -> Vec<ColId> {
+            own.iter()
+                .zip(all)
+                .filter(|(_, id)| needed.contains(*id))
+                .map(|(own, _)| *own)
+                .collect()
+        };
+        let mut side = |rel: &mut LogicalPlan, own: &[ColId]| {
+            let below = |(target, key): &(usize, ColId)| Some((*target, own[place(all, *key)?]));
+            let keys: Vec<_> = keys.iter().map(below).collect::<Option<_>>()?;
+            let rel = self.plan(rel, &keys, &kept(own).into_iter().collect())?;
+            Some((Box::new(rel), kept(own)))
+        };
+
+        let (left, left_columns) = side(&mut op.left, &op.left_columns)?;
+        let (right, right_columns) = side(&mut op.right, &op.right_columns)?;
+        let op = SetOp {
+            kind: op.kind,
+            all: true,
+            columns: kept(all),
+            left,
+            left_columns,
+            right,
+            right_columns,
+        };
+        (self.copies.len() == copies).then_some(LogicalPlan::SetOp(op))
+    }
+
+    /// One row of outer values, and their places.
+    fn outer_row(&mut self, columns: Vec<ColId>) -> (LogicalPlan, Vec<usize>) {
+        let planner = &mut *self.planner;
+        let value = |column: &ColId| {
+            let ty = planner.ty(*column);
+            let (id, outer) = (planner.new_column("?recheck?", ty), planner.new_outer());
+            planner.outer.insert(id, outer);
+            (Expr::column(id, ty), outer)
+        };
+        let (row, outer): (Vec<_>, Vec<_>) = columns.iter().map(value).unzip();
+        (LogicalPlan::Values { columns, rows: vec![row] }, outer)
+    }
+}

@@ -1,0 +1,149 @@
+//! Queries that are read piece by piece: those of cursors, suspended portals and loops.
+
+use super::job::ATTEMPTS_MAX;
+use super::query::exec_error;
+use super::retry::{RetryPoint, may_pass};
+use super::{pins, storage_checks};
+use crate::prepare::planning::{CachedPlan, Run};
+use crate::state::errors;
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use base::{BoxFuture, Version};
+use plan::Batch;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use txn::{CursorView, Isolation, Txn};
+use types::{Datum, SqlResult};
+
+/// A plan between two batches. It sees the snapshot of its first statement and the writes up to then, whatever its
+/// transaction does in between.
+pub(crate) struct Reading {
+    pub run: Run,
+    pub access: Access,
+}
+
+/// How it gets at its rows.
+pub(crate) enum Access {
+    /// It only reads, and can outlive its transaction.
+    Reader(Box<Txn>),
+    /// Its locks and calls are those of the transaction.
+    Transaction(CursorView),
+}
+
+type Rows = VecDeque<Vec<Datum>>;
+
+impl Reading {
+    /// Takes the snapshot. Nothing runs yet.
+    pub(crate) async fn open(
+        shared: &Arc<SessionState>,
+        transaction: &mut Transaction,
+        planned: &Arc<CachedPlan>,
+        params: &Arc<[Datum]>,
+    ) -> SqlResult<Box<Reading>> {
+        pins::prepare_write(shared, transaction, planned).await?;
+        let txn = &mut transaction.txn;
+        let had_snapshot = txn.read_ts().is_some();
+        let access = if planned.runs_code || planned.has_effects() || txn.hides_some() {
+            txn.cursor_view(planned.runs_code || !planned.read.is_empty())
+                .await
+                .map(Access::Transaction)
+        } else {
+            txn.reader().await.map(|reader| Access::Reader(Box::new(reader)))
+        };
+        let access = access.map_err(|e| errors::from_kv(e, &planned.view.catalog))?;
+        if !had_snapshot {
+            storage_checks::after_first_read(shared, transaction, planned).await?;
+        }
+
+        // Without forwarding entries, each deleted row makes the query begin again.
+        let mut run = planned.start(params.clone(), shared.settings())?;
+        let goes_on = run.execution.plan().rechecks_rows
+            && shared.engine.client().active_version() >= Version::INTEGRITY;
+        run.execution.hold_rows(planned.has_locks() && !goes_on);
+        run.execution.read_lazily();
+        Ok(Box::new(Reading { run, access }))
+    }
+
+    /// Its cursor may go back. Rows that it has locked are only met once.
+    pub(crate) fn allow_scrolling(&mut self) {
+        if !self.run.planned.has_locks() {
+            self.run.execution.allow_scrolling();
+        }
+    }
+
+    /// The next rows; none at the end. The caller is sure to take `wanted` rows, if there are so many.
+    #[inline(never)]
+    pub(crate) fn next<'a>(
+        &'a mut self,
+        transaction: &'a mut Transaction,
+        wanted: u64,
+    ) -> BoxFuture<'a, SqlResult<Rows>> {
+        Box::pin(async move {
+            let Reading { run, access } = self;
+            let may_restart = run.rows_sent == 0
+                && run.planned.has_locks()
+                && transaction.isolation == Isolation::ReadCommitted;
+
+            let batch = match (run.ahead.pop_front(), access) {
+                (Some(batch), _) => Some(batch?),
+                (None, Access::Reader(reader)) => {
+                    let batch = run.execution.next_batch(&mut **reader).await;
+                    transaction.txn.answer_for(reader);
+                    batch.map_err(|error| exec_error(error, &run.planned))?
+                }
+                (None, Access::Transaction(view)) if may_restart => {
+                    Box::pin(first_locked(transaction, run, view, wanted)).await?
+                }
+                (None, Access::Transaction(view)) => resume(transaction, run, view, wanted).await?,
+            };
+            Ok(batch.map(|batch| run.hand_out(&batch)).unwrap_or_default())
+        })
+    }
+}
+
+async fn resume(
+    transaction: &mut Transaction,
+    run: &mut Run,
+    view: &CursorView,
+    wanted: u64,
+) -> SqlResult<Option<Batch>> {
+    run.execution.ask_for(wanted);
+    let present = transaction.txn.look_back(view);
+    let batch = run.execution.next_batch(transaction).await;
+    transaction.txn.look_ahead(view, present);
+    batch.map_err(|error| exec_error(error, &run.planned))
+}
+
+/// Until it has given a row, a query can begin again after a conflict, with a newer snapshot.
+async fn first_locked(
+    transaction: &mut Transaction,
+    run: &mut Run,
+    view: &mut CursorView,
+    wanted: u64,
+) -> SqlResult<Option<Batch>> {
+    let (shared, savepoint) = (run.planned.view.shared.clone(), transaction.txn.savepoint());
+    let (before, catalog) = (RetryPoint::of(&shared, transaction), transaction.changes_version);
+    let (mut result, mut has_kept) = (resume(transaction, run, view, wanted).await, false);
+    for _ in 1..ATTEMPTS_MAX {
+        let Err(error) = &result else { break };
+        let has_new_catalog =
+            errors::is_catalog_changed(error) || transaction.changes_version != catalog;
+        if has_new_catalog || !may_pass(error, has_kept) || transaction.txn.is_doomed() {
+            break;
+        }
+
+        // The statement that fetches goes on to see what it saw.
+        let caller = transaction.txn.enter_function(true);
+        let restored = before.restore(&shared, transaction, savepoint, error).await;
+        transaction.txn.leave_function(caller);
+        has_kept = restored?;
+
+        let renewed = transaction.txn.renew_view(view).await;
+        renewed.map_err(|e| errors::from_kv(e, &run.planned.view.catalog))?;
+        run.execution.restart(0);
+        result = resume(transaction, run, view, wanted).await;
+        shared.sequences.lock().forget_unused();
+    }
+    transaction.txn.release(savepoint);
+    result
+}
