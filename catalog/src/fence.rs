@@ -57,8 +57,7 @@ fn decode(bytes: &[u8]) -> Result<Vec<Fence>, CodecError> {
 /// Locks the row of a table and reads it.
 async fn fences(txn: &mut Txn, key: Key) -> Result<Vec<Fence>, CatalogError> {
     // A fence is newer than the snapshot of the transaction that it belongs to.
-    let row = txn.lock_past_snapshot(key).await?;
-    row.map_or(Ok(Vec::new()), |row| decode(&row).map_err(damaged))
+    of_row(txn.lock_past_snapshot(key).await?.as_deref())
 }
 
 /// A session's claim on its fences of a table, made before it takes one.
@@ -146,11 +145,9 @@ pub async fn release_abandoned(
     Ok(is_there && is_abandoned(catalog, table, owner).await && release(txn, table, owner).await?)
 }
 
-/// Those of some tables at the transaction's snapshot, in the order of the tables.
-pub(crate) async fn read(txn: &mut Txn, tables: &[Oid]) -> Result<Vec<Vec<Fence>>, CatalogError> {
-    let keys: Vec<Key> = tables.iter().map(|table| counter_key(FENCE_TABLE, *table)).collect();
-    let found = txn.get(&keys).await?.into_iter();
-    found.map(|row| row.map_or(Ok(Vec::new()), |row| decode(&row).map_err(damaged))).collect()
+/// Those in the row of a table.
+pub(crate) fn of_row(row: Option<&[u8]>) -> Result<Vec<Fence>, CatalogError> {
+    row.map_or(Ok(Vec::new()), |row| decode(row).map_err(damaged))
 }
 
 /// All fences at the transaction's snapshot.

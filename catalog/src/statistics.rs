@@ -3,13 +3,12 @@
 use crate::CatalogError;
 use crate::pending::CatalogChanges;
 
-use base::{Key, layout};
+use base::layout;
 use schema::descriptor::Oid;
 use schema::layout::{STATISTICS_TABLE, counter_id, counter_key};
 use schema::record::get_field;
 use schema::wire::Wire;
 use schema::{Malformed, Statistics};
-use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;
 use txn::{Txn, TxnScan};
@@ -35,19 +34,6 @@ pub fn put(txn: &mut Txn, changes: &mut CatalogChanges, table: Oid, mut statisti
 /// Drops those of a table that goes.
 pub(crate) fn forget(txn: &mut Txn, table: Oid) {
     txn.delete_unconditional(counter_key(STATISTICS_TABLE, table));
-}
-
-/// The statistics of some tables at the transaction's snapshot.
-pub(crate) async fn read(
-    txn: &mut Txn,
-    tables: &BTreeSet<Oid>,
-) -> Result<Vec<(Oid, Option<Statistics>)>, CatalogError> {
-    let keys: Vec<Key> = tables.iter().map(|oid| counter_key(STATISTICS_TABLE, *oid)).collect();
-    let values = txn.get(&keys).await?;
-    let read = |(oid, value): (&Oid, Option<bytes::Bytes>)| {
-        Ok((*oid, value.map(|value| get_field(&value)).transpose()?))
-    };
-    tables.iter().zip(values).map(read).collect()
 }
 
 /// The statistics of all tables.

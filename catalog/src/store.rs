@@ -109,7 +109,7 @@ fn name_key(name: &Name) -> Key {
     out.into()
 }
 
-fn descriptor_key(oid: Oid) -> Key {
+pub(crate) fn descriptor_key(oid: Oid) -> Key {
     counter_key(DESCRIPTOR_TABLE, oid)
 }
 

@@ -4,10 +4,13 @@ use super::Catalog;
 use crate::changes::{self, News};
 use crate::{CatalogError, bootstrap, fence, statistics, store};
 use base::layout::FIRST_USER_OID;
-use base::{BoxFuture, Timestamp};
+use base::{BoxFuture, Key, Timestamp};
 use schema::descriptor::{Descriptor, Oid};
+use schema::layout::{FENCE_TABLE, STATISTICS_TABLE, counter_key};
 use schema::map::Map;
+use schema::record::get_field;
 use schema::{CatalogSnapshot, Fence, Statistics, builtin_roles};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use txn::{Isolation, Txn};
@@ -21,6 +24,14 @@ pub(super) struct LoadedCatalog {
 }
 
 impl Catalog {
+    /// Loads the catalog as it is now, and answers that time.
+    pub async fn catch_up(&self) -> Result<Timestamp, CatalogError> {
+        // A load draws its own snapshot. Callers that queue up draw first, so that one load serves them all.
+        let is_loading = self.log.try_lock().is_none();
+        self.load(if is_loading { self.client.now().await? } else { Timestamp::MAX }).await?;
+        Ok(self.current.read().at)
+    }
+
     #[inline(never)]
     pub(super) fn load(&self, at_least: Timestamp) -> BoxFuture<'_, Result<(), CatalogError>> {
         Box::pin(async move {
@@ -36,11 +47,13 @@ impl Catalog {
             let at = txn.snapshot().await?;
             let page = log.read(&mut txn, known.at).await?;
             let next = match page.news() {
-                Some(news) if is_complete(&known.snapshot, news, &mut txn).await? => {
-                    changed(known, news, &mut txn, at).await?
-                }
+                Some(news) => changed(known, news, &mut txn, at).await?,
+                None => None,
+            };
+            let next = match next {
+                Some(next) => next,
                 // Also the first load, and one so late that rows of the log are deleted already.
-                _ => self.whole(&mut txn, at).await?,
+                None => self.whole(&mut txn, at).await?,
             };
             txn.rollback().await;
 
@@ -87,32 +100,66 @@ impl Catalog {
     }
 }
 
-/// False if a table whose fences have changed has a definition that the log does not tell of: its process
-/// has committed late, and ended before it could say so. With its fence gone, writers would go on without it.
-async fn is_complete(
-    known: &CatalogSnapshot,
-    news: &News,
-    txn: &mut Txn,
-) -> Result<bool, CatalogError> {
-    let tables = news.fenced.difference(&news.objects).copied();
-    let tables = tables.filter(|table| *table >= FIRST_USER_OID).collect();
-    let version = |object: &Descriptor| object.header().version;
-
-    let stored = store::read(txn, &tables).await?;
-    Ok(stored
-        .iter()
-        .all(|(oid, found)| found.as_ref().map(version) == known.object(*oid).map(version)))
+/// The rows that the log names.
+#[derive(Default)]
+struct ChangedRows {
+    /// Also those of tables whose fences have changed.
+    objects: BTreeMap<Oid, Option<Descriptor>>,
+    fences: Vec<(Oid, Vec<Fence>)>,
+    statistics: Vec<(Oid, Option<Statistics>)>,
 }
 
-/// Reads what has changed since an earlier load.
+impl ChangedRows {
+    /// Reads all of them at once.
+    async fn read(txn: &mut Txn, news: &News) -> Result<ChangedRows, CatalogError> {
+        let fenced = news.fenced.range(FIRST_USER_OID..);
+        let objects: BTreeSet<Oid> = news.objects.iter().chain(fenced).copied().collect();
+        let mut keys: Vec<Key> = objects.iter().copied().map(store::descriptor_key).collect();
+        keys.extend(news.fenced.iter().map(|table| counter_key(FENCE_TABLE, *table)));
+        keys.extend(news.analysed.iter().map(|table| counter_key(STATISTICS_TABLE, *table)));
+
+        let (mut values, mut rows) = (txn.get(&keys).await?.into_iter(), ChangedRows::default());
+        for (oid, value) in objects.into_iter().zip(&mut values) {
+            rows.objects.insert(oid, value.map(|value| Descriptor::decode(&value)).transpose()?);
+        }
+        for (table, value) in news.fenced.iter().zip(&mut values) {
+            rows.fences.push((*table, fence::of_row(value.as_deref())?));
+        }
+        for (table, value) in news.analysed.iter().zip(values) {
+            rows.statistics.push((*table, value.map(|value| get_field(&value)).transpose()?));
+        }
+        Ok(rows)
+    }
+
+    /// False if a table whose fences have changed has a definition that the log does not tell of: its process
+    /// has committed late, and ended before it could say so. With its fence gone, writers would go on without it.
+    fn is_complete(&self, known: &CatalogSnapshot, news: &News) -> bool {
+        let version = |object: &Descriptor| object.header().version;
+        self.objects.iter().all(|(oid, found)| {
+            news.objects.contains(oid)
+                || found.as_ref().map(version) == known.object(*oid).map(version)
+        })
+    }
+}
+
+/// Reads what has changed since an earlier load; `None` if the log does not tell all of it.
 async fn changed(
     known: LoadedCatalog,
     news: &News,
     txn: &mut Txn,
     at: Timestamp,
-) -> Result<LoadedCatalog, CatalogError> {
-    let objects = store::read(txn, &news.objects).await?;
-    let fences = changed_fences(known.snapshot.fences(), news, txn).await?;
+) -> Result<Option<LoadedCatalog>, CatalogError> {
+    let rows = ChangedRows::read(txn, news).await?;
+    if !rows.is_complete(&known.snapshot, news) {
+        return Ok(None);
+    }
+
+    let mut objects = rows.objects;
+    objects.retain(|oid, _| news.objects.contains(oid));
+    let fences = match news.has_unnamed_fences {
+        true => fence::load(txn).await?.into_iter().collect(),
+        false => changed_fences(known.snapshot.fences(), rows.fences),
+    };
 
     // Without a change of objects or fences the snapshot stays, and with it all plans.
     let snapshot = match objects.is_empty() && known.snapshot.fences() == &fences {
@@ -122,7 +169,7 @@ async fn changed(
     objects.values().flatten().for_each(|object| snapshot.define(object));
 
     let mut statistics = known.statistics;
-    for (table, found) in statistics::read(txn, &news.analysed).await? {
+    for (table, found) in rows.statistics {
         match found {
             Some(found) => statistics.insert(table, Arc::new(found)),
             None => drop(statistics.remove(&table)),
@@ -133,29 +180,23 @@ async fn changed(
     for (dropped, _) in objects.iter().filter(|(_, object)| object.is_none()) {
         statistics.remove(dropped);
     }
-    Ok(LoadedCatalog { snapshot, at, statistics })
+    Ok(Some(LoadedCatalog { snapshot, at, statistics }))
 }
 
 /// The fences that stand now. Those of thousands of tables leave deleted rows behind, so only the rows that have
 /// changed are read.
-async fn changed_fences(
+fn changed_fences(
     known: &Map<Oid, Vec<Fence>>,
-    news: &News,
-    txn: &mut Txn,
-) -> Result<Map<Oid, Vec<Fence>>, CatalogError> {
-    if news.has_unnamed_fences {
-        return Ok(fence::load(txn).await?.into_iter().collect());
-    }
-
+    changed: Vec<(Oid, Vec<Fence>)>,
+) -> Map<Oid, Vec<Fence>> {
     let mut fences = known.clone();
-    let tables: Vec<Oid> = news.fenced.iter().copied().collect();
-    for (table, found) in tables.iter().zip(fence::read(txn, &tables).await?) {
+    for (table, found) in changed {
         match found.is_empty() {
-            true => drop(fences.remove(table)),
-            false => fences.insert(*table, found),
+            true => drop(fences.remove(&table)),
+            false => fences.insert(table, found),
         }
     }
-    Ok(fences)
+    fences
 }
 
 pub(super) fn with_builtin(objects: Vec<Descriptor>, builtin: &[Descriptor]) -> CatalogSnapshot {

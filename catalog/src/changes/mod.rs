@@ -22,8 +22,9 @@ use crate::CatalogError;
 use crate::pending::CatalogChanges;
 use base::api::lock::{LockStrength, LockWait};
 use base::codec::{Direction, put_i64, put_present};
-use base::{Key, Timestamp, layout};
+use base::{Key, Span, Timestamp, layout};
 use bytes::Bytes;
+use futures::future::try_join;
 use rustc_hash::FxHashSet;
 use schema::Malformed;
 use schema::descriptor::Oid;
@@ -152,22 +153,24 @@ impl Log {
         txn: &mut Txn,
         loaded: Timestamp,
     ) -> Result<Page, CatalogError> {
-        // The state says up to which time rows of the log were deleted.
-        let state = txn.get(&[state_key()]).await?.pop().flatten();
-        let trimmed = state.as_deref().map(State::decode).transpose()?.unwrap_or_default().trimmed;
-
         // What was committed since the last load was drawn shortly before it at the earliest.
+        let all = layout::index_span(CHANGE_TABLE, layout::PRIMARY_INDEX);
+        let recent = Span::new(row_key(earliest(loaded)), all.end.clone());
+        let (mut reader, keys) = (txn.reader().await?, [state_key()]);
+        let (mut state, mut page) =
+            try_join(reader.get(&keys), txn.scan(TxnScan::forward(recent))).await?;
+
+        // The state says up to which time rows of the log were deleted.
+        let state = state.pop().flatten();
+        let trimmed = state.as_deref().map(State::decode).transpose()?.unwrap_or_default().trimmed;
         let is_whole = loaded == Timestamp::ZERO || state != self.state;
-        let mut span = layout::index_span(CHANGE_TABLE, layout::PRIMARY_INDEX);
-        if !is_whole {
-            span.start = row_key(earliest(loaded));
+        if is_whole {
+            page = txn.scan(TxnScan::forward(all)).await?;
         }
 
         let mut news = News::default();
         let mut rows = FxHashSet::default();
-        let mut next = Some(span);
-        while let Some(span) = next {
-            let page = txn.scan(TxnScan::forward(span)).await?;
+        loop {
             for (key, value) in page.rows {
                 // Keys cannot tell what is new: a timestamp is drawn before the commit, so a row
                 // may appear after one with a later timestamp.
@@ -179,7 +182,8 @@ impl Log {
                 }
                 rows.insert(key);
             }
-            next = page.resume;
+            let Some(rest) = page.resume else { break };
+            page = txn.scan(TxnScan::forward(rest)).await?;
         }
 
         // Rows that were trimmed since the last load may be missing here.
