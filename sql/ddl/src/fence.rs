@@ -10,8 +10,9 @@ use catalog::{
 };
 use futures::future::{Either, select};
 use sql::deparse::partition_text::ancestors;
+use sql::execute::pins::is_own_temporary;
 use sql::locks::deadlock::{LOOK_AFTER, check_deadlock_again};
-use sql::locks::fence_wait::{FenceWaiter, lock_timeout, timed_out};
+use sql::locks::fence_wait::{self, FenceWaiter, lock_timeout, timed_out};
 use sql::resolve::snapshot_catalog::has_storage_of;
 use sql::state::errors::{self, catalog_changed};
 use sql::transaction::info::{AwaitedLock, Wait};
@@ -50,6 +51,11 @@ impl Ddl<'_> {
         let Some(found) = view.catalog.table(table) else {
             return self.fence_one(table, lock).await;
         };
+
+        // A temporary table has no other writers. But DDL of another session may be checking its rows.
+        if is_own_temporary(self.shared, &view.catalog, found) {
+            return fence_wait::wait(self.shared, self.tx, table, lock).await;
+        }
 
         // Other partitions may be read.
         let above = match lock {
@@ -165,10 +171,7 @@ impl Ddl<'_> {
 
     /// Loads the catalog as it is now, and answers that time.
     pub(super) async fn catch_up(&self) -> SqlResult<Timestamp> {
-        let engine = &self.shared.engine;
-        let now = engine.client().now().await.map_err(|error| self.kv(error))?;
-        engine.catalog().adopt(now, None).await.map_err(|error| self.catalog_error(error))?;
-        Ok(now)
+        self.shared.engine.catalog().catch_up().await.map_err(|error| self.catalog_error(error))
     }
 
     /// Waits for transactions that have used the table in a way that a fence does not allow.
@@ -216,7 +219,8 @@ impl Ddl<'_> {
         self.shared.transaction.wait_for(AwaitedLock::Table(table, lock))
     }
 
-    /// Fences a table that no other session knows yet. Only an earlier run of the same restore can be in the way.
+    /// Fences a table that no other session writes to. Only an earlier run of the same restore can be in the way, or
+    /// DDL that checks the rows of a temporary table.
     pub(super) async fn fence_own(&mut self, table: Oid) -> SqlResult<()> {
         let lock = TableLock::Definition;
         if self.tx.fences.has(table) {
