@@ -39,6 +39,7 @@ mod moves;
 mod nested;
 mod optimistic;
 mod oracle;
+mod private;
 mod probe;
 mod range_map;
 mod read;

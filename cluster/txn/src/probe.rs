@@ -50,6 +50,10 @@ impl Txn {
         self.confirm().await?;
         let mut rows = Vec::new();
         let mut left = spans.clone();
+        if let Some(copy) = self.private_copy(&all).await? {
+            left.drain(..).for_each(|span| rows.extend_from_slice(copy.within(&span)));
+        }
+
         let limit_bytes =
             (rows_max as u64).saturating_mul(ROW_BYTES).clamp(ROW_BYTES, ANSWER_BYTES);
         let bytes = |rows: &[(Key, Bytes)]| rows.iter().map(|(_, row)| row.len()).sum::<usize>();

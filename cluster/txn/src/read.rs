@@ -144,6 +144,10 @@ impl Txn {
 
     /// Reads sorted keys, all within `span`, from their ranges.
     async fn get_sorted(&mut self, keys: Vec<Key>, span: &Span) -> KvResult<Vec<Option<Bytes>>> {
+        if let Some(copy) = self.private_copy(span).await? {
+            return Ok(keys.iter().map(|key| copy.get(key)).collect());
+        }
+
         let mut parts = loop {
             let plan = self.plan_read(span, keys.len()).await?;
             let parts = self.send_gets(keys.clone(), plan).await.complete()?;

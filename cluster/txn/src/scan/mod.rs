@@ -4,11 +4,13 @@ mod scanner;
 
 use crate::backoff::Backoff;
 use crate::optimistic::{ReadTimes, restart};
+use crate::private::SpanCopy;
 use crate::read::ReadPlan;
 use crate::scan_types::{TxnScan, TxnScanPage};
 use crate::sender::Failed;
 use crate::stretches::part_at;
 use crate::txn::Txn;
+use base::api::ReadAt;
 use base::{BoxFuture, KvError, KvResult, NodeId, RangeId, Span};
 use futures::stream::{StreamExt, iter};
 use scanner::{Part, Scanner, request_part};
@@ -25,6 +27,9 @@ impl Txn {
                 return Ok(TxnScanPage { more: request.also, ..TxnScanPage::default() });
             }
             self.confirm().await?;
+            if let Some(copy) = self.private_copy(&request.span).await? {
+                return self.scan_copy(request, &copy);
+            }
 
             // A long scan draws: the later it did, the more it would have to refresh.
             let is_unlimited = request.limit_rows == 0;
@@ -53,6 +58,26 @@ impl Txn {
             }
             Ok(page)
         })
+    }
+
+    /// The next page of a private span.
+    fn scan_copy(&self, mut request: TxnScan, copy: &SpanCopy) -> KvResult<TxnScanPage> {
+        let scanner = self.scanner(ReadPlan { at: ReadAt::Snapshot(copy.ts) });
+        let mut page = TxnScanPage::default();
+        let resume = loop {
+            match scanner.in_copy(&request, copy)?.add_to(&request.span.start, &mut page) {
+                Some(rest) if page.rows.is_empty() && page.outputs.is_empty() => {
+                    request.span = rest
+                }
+                resume => break resume,
+            }
+        };
+
+        match request.scatter && !request.reverse {
+            true => page.more = resume.into_iter().chain(request.also).collect(),
+            false => page.resume = resume,
+        }
+        Ok(page)
     }
 
     /// The next page that is not empty, or the end.

@@ -6,6 +6,7 @@ use crate::buffer::{Visibility, WriteBuffer};
 use crate::client::Core;
 use crate::merge::{merge, run_fragment};
 use crate::meta_client::mismatch;
+use crate::private::SpanCopy;
 use crate::read::ReadPlan;
 use crate::scan_types::{TxnScan, TxnScanPage};
 use crate::sender::{Failed, SendOptions, Sent};
@@ -70,19 +71,30 @@ impl Scanner<'_> {
             .await?;
 
         let (sent, response) = expect_scan(sent).map_err(fatal)?;
-        self.finish(request, sent, response, is_merged).map_err(fatal)
+        self.finish(request, Part::of(sent, response), is_merged).map_err(fatal)
+    }
+
+    /// Reads one page of a private span without a request.
+    pub(super) fn in_copy(&self, request: &TxnScan, copy: &SpanCopy) -> KvResult<Part> {
+        // One row beyond the limit shows that there are more.
+        let wanted = match request.limit_rows {
+            0 => usize::MAX,
+            limit => (limit as usize).saturating_add(1),
+        };
+        let stored = copy.within(&request.span).iter();
+        let rows = match request.reverse {
+            false => stored.take(wanted).cloned().collect(),
+            true => stored.rev().take(wanted).cloned().collect(),
+        };
+
+        let mut part = Part { read_ts: copy.ts, rows, ..Part::default() };
+        self.cut_to_limit(request, &mut part);
+        part.rows_read = part.rows.len() as u64;
+        self.finish(request, part, true)
     }
 
     /// Merges own changes in and runs the fragment here where the range could not.
-    fn finish(
-        &self,
-        request: &TxnScan,
-        sent: Sent,
-        response: ScanResponse,
-        is_merged: bool,
-    ) -> KvResult<Part> {
-        let mut part = Part::of(sent, response);
-
+    fn finish(&self, request: &TxnScan, mut part: Part, is_merged: bool) -> KvResult<Part> {
         // A range that does not know the fragment's functions has sent rows instead of its output.
         let is_refused = request.fragment.is_some() && part.output.is_none();
         if !is_merged && !is_refused {
@@ -123,8 +135,10 @@ impl Scanner<'_> {
 }
 
 /// What one range answered, own changes merged in.
+#[derive(Default)]
 pub(super) struct Part {
-    sent: Sent,
+    /// `None` for the copy of a private span.
+    sent: Option<Sent>,
     pub(super) read_ts: base::Timestamp,
     rows: Vec<(base::Key, bytes::Bytes)>,
     output: Option<bytes::Bytes>,
@@ -139,7 +153,7 @@ impl Part {
     fn of(sent: Sent, response: ScanResponse) -> Part {
         let rows = response.rows.into_iter().map(|(key, value)| (key, value.0)).collect();
         Part {
-            sent,
+            sent: Some(sent),
             read_ts: response.read_ts,
             rows,
             output: response.output.map(|output| output.0),
@@ -156,7 +170,9 @@ impl Part {
         page.starts.extend(self.output.is_some().then(|| start.clone()));
         page.outputs.extend(self.output);
         page.rows_read += self.rows_read;
-        touch(page, self.sent.range, self.sent.node);
+        if let Some(sent) = self.sent {
+            touch(page, sent.range, sent.node);
+        }
         self.resume
     }
 }

@@ -13,6 +13,7 @@ use crate::client::Core;
 use crate::commit::Spilled;
 use crate::keeper::KeptLocks;
 use crate::locks::LockSet;
+use crate::private::PrivateSpans;
 use crate::read_set::ReadSet;
 use crate::release;
 use crate::view::View;
@@ -111,6 +112,7 @@ pub struct Txn {
     pub(crate) move_step: u64,
     pub(crate) kept: Option<KeptLocks>,
     pub(crate) reads: ReadSet,
+    pub(crate) private: PrivateSpans,
     pub(crate) touched: TouchLog,
     /// Shows others what it waits for.
     pub(crate) watch: Option<Arc<TxnWatch>>,
@@ -150,6 +152,7 @@ impl Txn {
             move_step: 0,
             kept: None,
             reads: ReadSet::default(),
+            private: PrivateSpans::default(),
             touched: TouchLog::default(),
             watch: None,
 

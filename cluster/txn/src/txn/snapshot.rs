@@ -4,7 +4,7 @@ use super::{Isolation, TouchLog, Txn};
 use crate::buffer::Visibility;
 use crate::sender::SendOptions;
 use crate::view::View;
-use base::{Key, KvResult, Timestamp};
+use base::{Key, KvResult, Span, Timestamp};
 
 impl Txn {
     /// A statement begins. READ COMMITTED: the next read draws a fresh snapshot. `alone` says that
@@ -76,6 +76,7 @@ impl Txn {
     /// Reads as of this timestamp from now on (historical reads; the caller has made sure that
     /// garbage collection keeps it).
     pub fn set_snapshot(&mut self, at: Timestamp) {
+        self.private.exclude(Span::all());
         self.view = View::Drawn(self.core.snapshots.pin(at));
     }
 

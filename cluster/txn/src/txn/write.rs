@@ -41,8 +41,11 @@ impl Txn {
     }
 
     /// Says that only this transaction writes in a span and that nothing is committed there, so that
-    /// inserts need no check before COMMIT; or that this holds no longer.
+    /// inserts need no check before COMMIT; or that a load is about to write there.
     pub fn set_empty(&mut self, span: Span, on: bool) {
+        if !on {
+            self.private.exclude(span.clone());
+        }
         self.buffer.set_empty(span, on);
     }
 
@@ -66,7 +69,10 @@ impl Txn {
                 self.unchanged_since(pinned.ts())
             }
             // No pin keeps the safe point below these snapshots until COMMIT.
-            view => WriteCondition::NotNewerThan(view.ts().unwrap_or(Timestamp::ZERO)),
+            view => {
+                let read_at = view.ts().or_else(|| self.private.copied_at(key));
+                WriteCondition::NotNewerThan(read_at.unwrap_or(Timestamp::ZERO))
+            }
         };
         Guard::Seen(self.locks.get(key).map_or_else(read, HeldLock::condition))
     }

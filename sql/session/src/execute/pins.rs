@@ -9,7 +9,7 @@ use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::misplaced::read_only;
 use base::api::lock::LockStrength;
-use catalog::{CatalogSnapshot, Fence, Oid, Table, TableLock};
+use catalog::{CatalogSnapshot, Fence, Oid, Table, TableKind, TableLock};
 pub(crate) use executor::transaction_too_large as too_large;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -40,6 +40,12 @@ pub(crate) async fn prepare_write(
         pin_to_read(shared, transaction, *table, *lock).await?;
         if *lock == TableLock::RowShare {
             check_current(shared, transaction, known, *table)?;
+        }
+    }
+
+    for (schema, span) in &planned.temporary {
+        if planned.view.is_own_temp_schema(*schema) {
+            transaction.txn.set_private(span);
         }
     }
     storage_checks::before_reading(shared, transaction, planned).await?;
@@ -146,6 +152,12 @@ pub async fn pin_table(
         return Ok(());
     }
     let catalog = shared.engine.catalog();
+
+    // A session relies on being the only writer of its temporary tables.
+    let temporary = snapshot.table(table).filter(|table| table.kind == TableKind::Temporary);
+    if temporary.is_some_and(|table| !is_own_temporary(shared, snapshot, table)) {
+        return Err(SqlError::not_supported("cannot access temporary tables of other sessions"));
+    }
 
     // The owner of the fence may change the table, so the statement needs a new plan.
     let wanted = Fence { owner: shared.fence_owner(), lock };

@@ -8,6 +8,7 @@ use crate::resolve::plan_dependencies::PlanDependencies;
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::large_objects;
 use crate::transaction::referential::add_acting;
+use base::Span;
 use base::api::lock::LockStrength;
 use catalog::{Oid, TableKind, TableLock};
 use executor::Execution;
@@ -39,6 +40,8 @@ pub struct PlannedStatement {
     pub written: Vec<Oid>,
     /// Tables that it reads, and how it locks them.
     pub read: Vec<(Oid, TableLock)>,
+    /// The indexes of the temporary ones among all these, each with its schema.
+    pub temporary: Vec<(Oid, Span)>,
     /// Tables of which it locks rows that it reads: FOR UPDATE and the like.
     pub locked: Vec<(Oid, LockStrength)>,
     /// It calls functions that users have written, or those of large objects: they may write.

@@ -7,8 +7,10 @@ use super::executed::{explained, explains_execute};
 use crate::access::RequiredPrivileges;
 use crate::common::sink::Field;
 use crate::resolve::statement_context::StatementContext;
+use base::Span;
 use binder::{BindContext, Parameters, TextIndex};
-use catalog::{Oid, ViewSource};
+use catalog::layout::{index_span, row_span};
+use catalog::{Oid, TableKind, ViewSource};
 use functions::with_waiter;
 use plan::logical::LogicalPlan;
 use plan::{BoundStatement, Command};
@@ -187,6 +189,7 @@ fn plan_bound(
         param_types,
         command,
         runs,
+        temporary: temporary_spans(view, read.iter().map(|(table, _)| table).chain(&written)),
         written,
         read,
         locked,
@@ -200,6 +203,19 @@ fn plan_bound(
     };
 
     Ok(CachedPlan { statement: Arc::new(statement), view: view.clone() })
+}
+
+fn temporary_spans<'a>(
+    view: &StatementContext,
+    tables: impl Iterator<Item = &'a Oid>,
+) -> Vec<(Oid, Span)> {
+    let tables = tables.filter_map(|table| view.catalog.table(*table));
+    let mut spans = Vec::new();
+    for table in tables.filter(|table| table.kind == TableKind::Temporary) {
+        let indexes = table.secondary_indexes().map(|index| index_span(table, index));
+        spans.extend(indexes.chain([row_span(table)]).map(|span| (table.schema, span)));
+    }
+    spans
 }
 
 /// A statement with more nodes in its expressions takes too long to plan for each run.

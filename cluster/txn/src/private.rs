@@ -1,0 +1,119 @@
+//! Local copies of private spans: those that only the transaction's own session writes, as the indexes of a temporary table.
+//!
+//! **What is committed in a private span does not change while the transaction runs.** So one read of it serves all later
+//! snapshots, and with the write buffer it answers them without a request. That ends when own writes reach the ranges before
+//! the commit, by a spill or a load. Nor does it hold for a snapshot that is older than the transaction.
+
+use crate::scan_types::TxnScan;
+use crate::txn::{Isolation, Txn};
+use base::{BoxFuture, Key, KvResult, Span, Timestamp};
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// A copy costs two requests, so the first reads go without one.
+const READS_BEFORE_COPY: u32 = 2;
+
+/// Larger spans are read faster next to the data.
+const COPY_BYTES_MAX: usize = 64 << 10;
+
+/// Bounds the memory of a transaction's copies.
+const SPANS_MAX: usize = 128;
+
+/// The private spans of a transaction.
+#[derive(Default)]
+pub(crate) struct PrivateSpans {
+    /// By their starts.
+    spans: BTreeMap<Key, PrivateSpan>,
+    /// No copy is used here.
+    excluded: Vec<Span>,
+}
+
+struct PrivateSpan {
+    span: Span,
+    reads: u32,
+    copy: Option<Arc<SpanCopy>>,
+}
+
+/// All that is committed in a span.
+pub(crate) struct SpanCopy {
+    pub(crate) ts: Timestamp,
+    rows: Vec<(Key, Bytes)>,
+}
+
+impl SpanCopy {
+    pub(crate) fn get(&self, key: &Key) -> Option<Bytes> {
+        let found = self.rows.binary_search_by(|(other, _)| other.cmp(key));
+        found.ok().map(|at| self.rows[at].1.clone())
+    }
+
+    pub(crate) fn within(&self, span: &Span) -> &[(Key, Bytes)] {
+        let rest = &self.rows[self.rows.partition_point(|(key, _)| *key < span.start)..];
+        &rest[..rest.partition_point(|(key, _)| *key < span.end)]
+    }
+}
+
+impl PrivateSpans {
+    pub(crate) fn exclude(&mut self, span: Span) {
+        self.excluded.push(span);
+    }
+
+    /// When the span of a key was copied, if it was.
+    pub(crate) fn copied_at(&self, key: &Key) -> Option<Timestamp> {
+        let (_, private) = self.spans.range::<Key, _>(..=key).next_back()?;
+        private.copy.as_ref().filter(|_| private.span.contains(key)).map(|copy| copy.ts)
+    }
+
+    fn covering(&mut self, span: &Span) -> Option<&mut PrivateSpan> {
+        let (_, private) = self.spans.range_mut::<Key, _>(..=&span.start).next_back()?;
+        let is_usable =
+            private.span.covers(span) && !self.excluded.iter().any(|other| other.overlaps(span));
+        is_usable.then_some(private)
+    }
+}
+
+impl Txn {
+    /// Says that no other transaction writes in a span while this one runs. Different such spans must not overlap.
+    pub fn set_private(&mut self, span: &Span) {
+        if self.private.spans.len() < SPANS_MAX && !self.private.spans.contains_key(&span.start) {
+            let private = PrivateSpan { span: span.clone(), reads: 0, copy: None };
+            self.private.spans.insert(span.start.clone(), private);
+        }
+    }
+
+    /// The copy that answers a read of this span; `None` if the ranges have to.
+    pub(crate) async fn private_copy(&mut self, span: &Span) -> KvResult<Option<Arc<SpanCopy>>> {
+        if self.private.spans.is_empty() || self.has_spilled() {
+            return Ok(None);
+        }
+        let Some(private) = self.private.covering(span) else { return Ok(None) };
+
+        if private.reads == READS_BEFORE_COPY {
+            let reader = Box::new(Txn::new(self.core.clone(), Isolation::RepeatableRead, true));
+            private.copy = read_copy(reader, private.span.clone()).await?.map(Arc::new);
+        }
+        private.reads = private.reads.saturating_add(1);
+        Ok(private.copy.clone())
+    }
+}
+
+/// `None` if the span holds too much.
+#[inline(never)]
+fn read_copy(mut reader: Box<Txn>, span: Span) -> BoxFuture<'static, KvResult<Option<SpanCopy>>> {
+    Box::pin(async move {
+        let mut copy = SpanCopy { ts: reader.snapshot().await?, rows: Vec::new() };
+        let (mut next, mut bytes) = (Some(span), 0);
+
+        while let Some(span) = next {
+            let request = TxnScan { limit_bytes: COPY_BYTES_MAX as u64, ..TxnScan::forward(span) };
+            let page = reader.scan(request).await?;
+            bytes += page.rows.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>();
+            if bytes >= COPY_BYTES_MAX {
+                return Ok(None);
+            }
+            copy.rows.extend(page.rows);
+            next = page.resume;
+        }
+        Ok(Some(copy))
+    })
+}
