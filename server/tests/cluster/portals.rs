@@ -82,3 +82,28 @@ async fn a_cursor_takes_parameters() {
     let rows = tx.query("FETCH 2 FROM c", &[]).await.expect("fetches");
     assert_eq!(numbers(&rows), [(1, 11), (2, 12)]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn effects_happen_for_the_rows_that_are_executed() {
+    let setup = "CREATE TABLE t (id int PRIMARY KEY, n int); CREATE TABLE calls (id int);
+        INSERT INTO t SELECT g, g FROM generate_series(1, 20) g;
+        CREATE FUNCTION noted(i int) RETURNS int LANGUAGE sql AS 'INSERT INTO calls VALUES (i) RETURNING id'";
+    let free = "SELECT count(*) FROM (SELECT FROM t FOR UPDATE SKIP LOCKED) x";
+
+    for nodes in [1, 3] {
+        let cluster = Cluster::start(nodes).await;
+        let (mut client, other) = (cluster.client(0).await, cluster.client(nodes - 1).await);
+        client.batch_execute(setup).await.expect("creates");
+        let tx = client.transaction().await.expect("begins");
+        let portal =
+            tx.bind("SELECT noted(id), n FROM t ORDER BY n FOR UPDATE", &[]).await.expect("binds");
+        assert_eq!(numbers(&tx.query_portal(&portal, 2).await.expect("reads")), [(1, 1), (2, 2)]);
+
+        // A row that has changed keeps its place, and is computed a second time.
+        other.batch_execute("UPDATE t SET n = 99 WHERE id = 3").await.expect("is not locked");
+        assert_eq!(numbers(&tx.query_portal(&portal, 2).await.expect("reads")), [(3, 99), (4, 4)]);
+        let calls = tx.query_one("SELECT array_agg(id ORDER BY id) FROM calls", &[]).await;
+        assert_eq!(calls.expect("reads").get::<_, Vec<i32>>(0), [1, 2, 3, 3, 4]);
+        assert_eq!(other.query_one(free, &[]).await.expect("counts").get::<_, i64>(0), 16);
+    }
+}

@@ -5,8 +5,9 @@ use crate::op::{build, call_host};
 use crate::state::Cx;
 use plan::batch::{Batch, row_count};
 use plan::eval::values::flat_array;
-use plan::eval::{Question, SubqueryRows, eval_scalar};
+use plan::eval::{self, Question, SubqueryRows, eval_row, eval_scalar};
 use plan::physical::{Awaited, SubPlan, SubPlanKind, Test};
+use std::borrow::Cow;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlType, sqlstate};
 
@@ -43,8 +44,9 @@ impl Cx<'_> {
             SubPlanKind::All(test) => self.quantified(sub, test, false, question).await,
             SubPlanKind::Match(test, otherwise) => {
                 let rows = self.tested_rows(sub, test, question).await?;
+                let args = self.with_operands(sub, question).await?;
                 let env = self.state.env();
-                match rows.find(test, true, &question.args, &env)?.0 {
+                match rows.find(test, true, &args, &env)?.0 {
                     Some(place) => Ok(rows.first_column(place)),
                     None => Ok(eval_scalar(otherwise, &env)?),
                 }
@@ -98,13 +100,16 @@ impl Cx<'_> {
         any: bool,
         question: &Question,
     ) -> ExecResult<Datum> {
-        let found = match sub.has_own_rows() {
-            true => self.first_deciding(sub, test, any, question).await?,
-            false => self
-                .tested_rows(sub, test, question)
-                .await?
-                .find(test, any, &question.args, &self.state.env())
-                .map(|(place, has_null)| (place.is_some(), has_null))?,
+        let found = if sub.is_sequential {
+            self.first_deciding(sub, test, any, question).await?
+        } else {
+            let rows = self.tested_rows(sub, test, question).await?;
+            if rows.is_empty() {
+                return Ok(Datum::Bool(!any));
+            }
+            let args = self.with_operands(sub, question).await?;
+            let (place, has_null) = rows.find(test, any, &args, &self.state.env())?;
+            (place.is_some(), has_null)
         };
 
         Ok(match found {
@@ -112,6 +117,21 @@ impl Cx<'_> {
             (false, true) => Datum::Null,
             (false, false) => Datum::Bool(!any),
         })
+    }
+
+    /// What a test reads in front of the subquery's columns.
+    async fn with_operands<'q>(
+        &mut self,
+        sub: &SubPlan,
+        question: &'q Question,
+    ) -> ExecResult<Cow<'q, [Datum]>> {
+        let mut args = Cow::Borrowed(&question.args[..]);
+        if !sub.operands.is_empty() {
+            let operands =
+                self.evaluate(|env| eval::values(&sub.operands, &question.args[..], env)).await?;
+            args.to_mut().extend(operands);
+        }
+        Ok(args)
     }
 
     /// Runs a subquery up to the row that decides. Answers whether there is one, and whether a test was NULL.
@@ -123,12 +143,19 @@ impl Cx<'_> {
         question: &Question,
     ) -> ExecResult<(bool, bool)> {
         let (mark, mut operator) = (self.state.memory_mark(), build(&sub.node));
-        let (mut is_decided, mut has_null) = (false, false);
+        let (mut is_decided, mut has_null, mut both) = (false, false, question.args.clone());
         while !is_decided && let Some(batch) = operator.next(&sub.node, self).await? {
-            let env = self.state.env();
-            let rows = SubqueryRows::new(vec![batch], test, question.args.len(), &env)?;
-            let (place, is_null) = rows.find(test, any, &question.args, &env)?;
-            (is_decided, has_null) = (place.is_some(), has_null || is_null);
+            for row in 0..batch.rows {
+                both.truncate(question.args.len());
+                both.extend(batch.values(row));
+                match self.evaluate(|env| eval_row(&test.test, &both[..], env)).await? {
+                    Datum::Bool(found) if found == any => {
+                        is_decided = true;
+                        break;
+                    }
+                    value => has_null |= matches!(value, Datum::Null),
+                }
+            }
         }
 
         self.state.memory_reset(mark);
@@ -148,8 +175,12 @@ impl Cx<'_> {
         }
 
         let batches = self.subquery_rows(sub, usize::MAX).await?;
-        let rows =
-            Arc::new(SubqueryRows::new(batches, test, question.args.len(), &self.state.env())?);
+        let rows = Arc::new(SubqueryRows::new(
+            batches,
+            test,
+            question.args.len() + sub.operands.len(),
+            &self.state.env(),
+        )?);
 
         // Without outer values the subquery has the same rows for the whole run.
         if outer.is_empty() {

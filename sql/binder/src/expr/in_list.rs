@@ -77,6 +77,20 @@ impl Binder<'_> {
             return self.written_in_list(arg, items, negated);
         }
 
+        // PostgreSQL computes the left side again for each item that reads a column.
+        if arg.has_volatile() && items.iter().any(|item| !item.columns().is_empty()) {
+            let is_fixed = |item: &Expr| item.columns().is_empty();
+            if items.iter().filter(|item| is_fixed(item)).count() < 2 {
+                return self.compared_with_each(arg, items, negated);
+            }
+            let (listed, single) = items.into_iter().partition(is_fixed);
+            let listed = self.in_list(arg.clone(), listed, negated)?;
+            return Ok(and_or(
+                negated,
+                vec![listed, self.compared_with_each(arg, single, negated)?],
+            ));
+        }
+
         // One list can be searched only if all its items have the same type.
         let types: Vec<Oid> =
             std::iter::once(arg.ty.oid).chain(items.iter().map(|i| i.ty.oid)).collect();

@@ -12,6 +12,7 @@ use crate::query::BoundQuery;
 use crate::scope::{Scope, fold};
 use functions::{Function, Volatility};
 use grammar::function_body;
+use plan::expr::case_operand::{BIND, OPERAND};
 use plan::expr::equal::same_expr;
 use plan::expr::{Callee, Expr, ExprKind};
 use plan::volatility::{has_effect, is_pure, is_volatile};
@@ -115,7 +116,24 @@ impl Binder<'_> {
         if function.returns_set() {
             return Err(function.missing());
         }
-        self.value_of(&body, &args, returns)?.ok_or_else(|| function.missing())
+        match self.value_of(&body, &args, returns)? {
+            Some(value) => Ok(value),
+            None => self.value_of_operands(&body, args, returns)?.ok_or_else(|| function.missing()),
+        }
+    }
+
+    /// A built-in body cannot be called, so its volatile arguments are computed in front of it.
+    fn value_of_operands(
+        &mut self,
+        body: &Body<'_>,
+        mut args: Vec<Expr>,
+        returns: SqlType,
+    ) -> SqlResult<Option<Expr>> {
+        let whens = vec![(self.bind_operands(&mut args), Expr::null(returns))];
+        let value = self.value_of(body, &args, returns)?.filter(|value| !hides_operands(value));
+        Ok(value.map(|value| {
+            Expr::new(ExprKind::Case { whens, otherwise: Some(Box::new(value)) }, returns)
+        }))
     }
 
     fn value_of(
@@ -141,7 +159,12 @@ impl Binder<'_> {
         // An argument with effects is computed once, neither twice nor not at all.
         let once = |at: usize| uses.iter().filter(|used| **used == at).count() == 1;
         let changes = |arg: &Expr| arg.any(&is_volatile);
-        if args.iter().enumerate().any(|(at, arg)| changes(arg) && (body.strict || !once(at))) {
+        let is_bound = |arg: &Expr| body.oid <= types::BUILT_IN_MAX && is_call_of(arg, &OPERAND);
+        if args
+            .iter()
+            .enumerate()
+            .any(|(at, arg)| changes(arg) && !is_bound(arg) && (body.strict || !once(at)))
+        {
             return Ok(None);
         }
 
@@ -271,4 +294,17 @@ fn unless_null(value: Expr, args: &[&Expr]) -> Expr {
     }
     let tests = args.iter().map(|arg| null_test(Expr::clone(arg), false)).collect();
     null_when(Expr::new(ExprKind::Or(tests), SqlType::BOOL), value)
+}
+
+fn is_call_of(expr: &Expr, function: &Function) -> bool {
+    matches!(&expr.kind, ExprKind::Call(callee, _) if callee.is(function))
+}
+
+/// Whether a part of an expression cannot see the operands that are bound around it.
+fn hides_operands(expr: &Expr) -> bool {
+    let mut hides = is_call_of(expr, &BIND) || matches!(expr.kind, ExprKind::Subquery(_));
+    if !is_call_of(expr, &OPERAND) {
+        expr.children(&mut |child| hides |= hides_operands(child));
+    }
+    hides
 }

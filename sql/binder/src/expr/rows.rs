@@ -135,7 +135,10 @@ impl Binder<'_> {
     }
 
     /// The first WHEN of a CASE, which computes the volatile operands. These then read its values.
-    fn bind_operands(&mut self, operands: [&mut Expr; 2]) -> Expr {
+    pub(super) fn bind_operands<'e>(
+        &mut self,
+        operands: impl IntoIterator<Item = &'e mut Expr>,
+    ) -> Expr {
         let mut values: Vec<Expr> = Vec::new();
         for operand in operands.into_iter().filter(|operand| operand.has_volatile()) {
             let at = Expr::new(ExprKind::Const(Datum::Int4(values.len() as i32)), SqlType::INT4);

@@ -1,28 +1,25 @@
 //! Functions that return sets in a select list.
 
-use super::function::{host_rows, one_row, start_set};
+use super::function::{host_rows, start_set};
 use super::{Operator, Step, mismatch};
 use crate::errors::ExecResult;
 use crate::state::Cx;
 use functions::SetRows;
 use plan::batch::{BATCH_ROWS, Batch, BatchBuilder};
-use plan::eval::{self, BatchRow, Env};
+use plan::eval::{self, BatchRow, Env, eval_row};
 use plan::expr::Expr;
 use plan::logical::FunctionSource;
 use plan::physical::{Op, PhysicalPlan};
 use std::sync::Arc;
-use types::{Datum, Record, RowType, SqlResult, SqlType};
+use types::{Datum, Record, RowType, SqlType};
 
 /// Set-returning functions in a select list: all advance together, the shorter ones end in NULLs.
 pub(super) struct ProjectSetOp {
     input: Box<dyn Operator>,
-    current: Option<SetsOfRow>,
-}
-
-/// The input row in work, and what is left of its sets.
-struct SetsOfRow {
+    /// The input row in work.
     batch: Batch,
     row: usize,
+    /// What is left of its sets, as far as they have begun.
     sets: Vec<SetOfRow>,
 }
 
@@ -34,7 +31,7 @@ struct SetOfRow {
 
 impl ProjectSetOp {
     pub(super) fn new(input: Box<dyn Operator>) -> ProjectSetOp {
-        ProjectSetOp { input, current: None }
+        ProjectSetOp { input, batch: Batch::default(), row: 0, sets: Vec::new() }
     }
 }
 
@@ -42,70 +39,57 @@ impl Step for ProjectSetOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::ProjectSet { input, calls } = &node.op else { return mismatch() };
         let mut out = BatchBuilder::new(&node.types);
-        while out.rows() < BATCH_ROWS {
-            let Some(mut current) = self.current.take() else {
+        let is_single = cx.state.is_paced(node.id) || cx.state.plan.row_by_row;
+        while out.rows() < if is_single { 1 } else { BATCH_ROWS } {
+            if self.row == self.batch.rows {
                 // What has gathered is given out before anything is waited for.
                 if out.rows() > 0 {
                     break;
                 }
                 let Some(batch) = self.input.next(input, cx).await? else { return Ok(None) };
-                self.current = SetsOfRow::start(batch, 0, calls, node, cx).await?;
+                (self.batch, self.row) = (batch, 0);
                 continue;
-            };
+            }
 
-            self.current = match current.next()? {
-                Some(values) => {
-                    out.push(values);
-                    Some(current)
-                }
+            match self.next_values(calls, node, cx).await? {
+                Some(values) => out.push(values),
                 None => {
-                    // The sets of this row have ended, so the next row begins.
-                    let SetsOfRow { batch, row, .. } = current;
-                    SetsOfRow::start(batch, row + 1, calls, node, cx).await?
+                    self.sets.clear();
+                    self.row += 1;
                 }
-            };
+            }
         }
         Ok(Some(out.finish()))
     }
 }
 
-impl SetsOfRow {
-    /// Calls the functions for a row of the batch; `None` when it has no such row.
-    async fn start(
-        batch: Batch,
-        row: usize,
+impl ProjectSetOp {
+    /// The row with the next values of its sets; `None` once all have ended.
+    async fn next_values(
+        &mut self,
         calls: &[(FunctionSource, Vec<Expr>)],
         node: &PhysicalPlan,
         cx: &mut Cx<'_>,
-    ) -> ExecResult<Option<SetsOfRow>> {
-        if row >= batch.rows {
-            return Ok(None);
-        }
-
-        let mut sets = Vec::with_capacity(calls.len());
-        for (i, (function, args)) in calls.iter().enumerate() {
-            // The sets are the columns behind those of the input.
-            let ty = node.types[batch.columns.len() + i];
-            let here = BatchRow { batch: &batch, row };
-            let rows = start_one(function, args, &here, ty, cx).await?;
-            sets.push(SetOfRow { rows, row_type: row_type(function, ty) });
-        }
-        Ok(Some(SetsOfRow { batch, row, sets }))
-    }
-
-    /// The row with the next values of its sets; `None` once all have ended.
-    fn next(&mut self) -> SqlResult<Option<Vec<Datum>>> {
-        let mut values = self.batch.row(self.row);
-        let mut any = false;
-        for set in &mut self.sets {
-            match set.rows.next() {
-                Some(found) => {
-                    any = true;
-                    values.push(one_value(found?, set.row_type.as_ref()));
-                }
-                // A shorter set gives NULLs until the longest one has ended.
-                None => values.push(Datum::Null),
+    ) -> ExecResult<Option<Vec<Datum>>> {
+        let here = BatchRow { batch: &self.batch, row: self.row };
+        let (mut values, mut at, mut any) = (self.batch.row(self.row), 0, false);
+        for (function, args) in calls {
+            if let (FunctionSource::Scalar, [value]) = (function, args.as_slice()) {
+                values.push(cx.evaluate(|env| eval_row(value, &here, env)).await?);
+                continue;
             }
+            if at == self.sets.len() {
+                let ty = node.types[values.len()];
+                let rows = start_one(function, args, &here, ty, cx).await?;
+                self.sets.push(SetOfRow { rows, row_type: row_type(function, ty) });
+            }
+
+            // A shorter set gives NULLs until the longest one has ended.
+            let set = &mut self.sets[at];
+            let found = set.rows.next().transpose()?;
+            any |= found.is_some();
+            values.push(found.map_or(Datum::Null, |row| one_value(row, set.row_type.as_ref())));
+            at += 1;
         }
         Ok(any.then_some(values))
     }
@@ -127,7 +111,7 @@ async fn start_one(
             let values = cx.evaluate(values).await?;
             host_rows(function, values, cx).await
         }
-        FunctionSource::Scalar => Ok(one_row(cx.evaluate(values).await?)),
+        FunctionSource::Scalar => mismatch(),
     }
 }
 

@@ -24,7 +24,7 @@ use plan::batch::{BATCH_ROWS, Batch, row_count};
 use plan::eval::Env;
 use plan::expr::parts::and_parts;
 use plan::expr::{Expr, ExprKind};
-use plan::physical::{Op, PhysicalPlan, Scan};
+use plan::physical::{Awaited, Op, PhysicalPlan, Scan};
 use schema::descriptor::Table;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -206,7 +206,9 @@ impl Step for ScanOp {
         if self.plan.is_none() {
             // A subquery may want no rows at all for the row around it.
             if let Some(filter) = &scan.filter
-                && matches!(cx.rest_of(filter).await?, Rest::Never)
+                && (matches!(cx.rest_of(filter).await?, Rest::Never)
+                    || has_pending_effect(filter, cx)
+                        && !Box::pin(is_reached(filter, node, scan, cx)).await?)
             {
                 self.plan = Some(Work::default());
                 return Ok(None);
@@ -632,7 +634,7 @@ impl ScanOp {
     }
 }
 
-// Subqueries that fail before the scan begins, although no row would get to them:
+// Subqueries that would fail or have effects before the scan begins, although no row would get to them:
 //
 // ```text
 // SELECT * FROM t WHERE v > (SELECT 100 / count(*) FROM t)      no rows for an empty t
@@ -655,7 +657,26 @@ async fn check(
         return Err(error);
     };
 
-    // The rows that the conditions in front of the subquery let pass.
+    if is_reached(filter, node, scan, cx).await? { Err(error) } else { Ok(()) }
+}
+
+/// Whether a condition has a subquery with effects that has not run yet.
+fn has_pending_effect(filter: &Expr, cx: &Cx<'_>) -> bool {
+    let awaited = &cx.state.plan.awaited;
+    let is_pending = |at: usize| {
+        matches!(&awaited[at], Awaited::Query(sub) if sub.has_effects) && !cx.state.answers.has(at)
+    };
+    !awaited.is_empty()
+        && filter.any(&|e| matches!(e.kind, ExprKind::Awaited { at, .. } if is_pending(at)))
+}
+
+/// Whether a row passes the conditions in front of the first subquery.
+async fn is_reached(
+    filter: &Expr,
+    node: &PhysicalPlan,
+    scan: &Scan,
+    cx: &mut Cx<'_>,
+) -> ExecResult<bool> {
     let parts = and_parts(filter);
     let front: Vec<Expr> = parts.iter().take_while(|part| !waits(part)).cloned().collect();
     let bare = Scan {
@@ -667,7 +688,8 @@ async fn check(
         limit: None,
         top: None,
         lock: None,
-        search: None,
+        first_rows: Some(FILTERED_ROWS_MIN),
+        search: scan.search.clone().filter(|_| has_pending_effect(filter, cx)),
         partition: Vec::new(),
         ..scan.clone()
     };
@@ -677,10 +699,10 @@ async fn check(
     let node = PhysicalPlan { id: node.id, op, types: Vec::new(), columns: Vec::new(), rows: 0.0 };
     while let Some(batch) = rows.next(&node, cx).await? {
         if batch.rows > 0 {
-            return Err(error);
+            return Ok(true);
         }
     }
-    Ok(())
+    Ok(false)
 }
 
 fn is_of_value(error: &ExecError) -> bool {

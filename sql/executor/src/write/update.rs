@@ -17,7 +17,7 @@ use base::Key;
 use plan::batch::Batch;
 use plan::eval::{BatchRow, Env, eval_row};
 use plan::lock_strength::update_strength;
-use plan::physical::{Op, PhysicalPlan, UpdateNode};
+use plan::physical::{Awaited, Op, PhysicalPlan, UpdateNode};
 use plan::routes::RoutesNode;
 use std::collections::BTreeSet;
 use types::{Datum, SqlResult};
@@ -79,6 +79,16 @@ async fn write(
             let Some(key) = key else { continue };
             triggers::check_untouched(&key, trigger_op, cx)?;
             if (!is_distinct && !seen.insert(key.clone())) || cx.txn.is_hidden(&key) {
+                // PostgreSQL has computed the new values by then.
+                if cx.state.plan.awaited.iter().any(Awaited::is_volatile) {
+                    let here = BatchRow { batch: &batch, row: at };
+                    cx.evaluate(|env| {
+                        plan.assignments
+                            .iter()
+                            .try_for_each(|(_, expr)| eval_row(expr, &here, env).map(drop))
+                    })
+                    .await?;
+                }
                 continue;
             }
             work.update(key, BatchRow { batch: &batch, row: at }, cx).await?;

@@ -93,6 +93,11 @@ impl Answers {
         Err(unknown())
     }
 
+    /// True if an answer is known that needs no arguments.
+    pub fn has(&self, at: usize) -> bool {
+        self.known.get(at).is_some_and(|known| known.here.is_some())
+    }
+
     /// An evaluation begins, with what its earlier attempts have computed.
     pub fn begin_attempt(&mut self, earlier: Option<VolatileResults>) {
         if !self.known.is_empty() {

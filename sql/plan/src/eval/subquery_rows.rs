@@ -82,6 +82,10 @@ impl SubqueryRows {
         self.batches[batch as usize].get(0, row as usize)
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.batches.iter().all(|batch| batch.rows == 0)
+    }
+
     /// Bytes held, roughly.
     pub fn memory(&self) -> usize {
         let rows = row_count(&self.batches);

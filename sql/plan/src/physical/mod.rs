@@ -151,7 +151,7 @@ pub enum Op {
         is_sorted: bool,
         presorted: Vec<SortSlot>,
     },
-    /// The input and set-returning functions.
+    /// The input and set-returning functions. A scalar among them is computed for each row, and once more when the sets end.
     ProjectSet { input: Box<PhysicalPlan>, calls: Vec<(FunctionSource, Vec<Expr>)> },
     /// Builds a table of the right side, probes it with the left.
     HashJoin(Box<HashJoin>),
@@ -371,6 +371,12 @@ pub struct SubPlan {
     pub is_volatile: bool,
     /// WITH queries around it that it reads.
     pub reads: Vec<usize>,
+    /// Its plan locks rows or calls volatile functions.
+    pub has_effects: bool,
+    /// Under ANY or ALL, rows are read and tested one by one, up to the one that decides.
+    pub is_sequential: bool,
+    /// Else the operands of a volatile test, over the arguments. They are computed if there are rows, and follow the arguments.
+    pub operands: Vec<Expr>,
 }
 
 impl SubPlan {

@@ -39,6 +39,15 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
         ExprKind::Call(callee, args) if is_immutable(callee) && all_const(args) => {
             compute(expr, settings);
         }
+        // `f() + NULL` calls nothing.
+        ExprKind::Call(callee, args)
+            if args.iter().any(Expr::is_null_const)
+                && callee.is_strict()
+                && !matches!(&*callee, Callee::Function(function) if function.variadic)
+                && args.iter().any(Expr::has_volatile) =>
+        {
+            *expr = Expr::null(expr.ty);
+        }
         // `5::text`, but not a cast to timestamptz, which depends on the time zone.
         ExprKind::Cast { arg, .. } if is_const(arg) && is_stable_cast(arg.ty, expr.ty) => {
             compute(expr, settings);

@@ -51,6 +51,19 @@ fn above_sorts(rel: LogicalPlan) -> LogicalPlan {
                 let (sorted, outputs) = sort(*input, keys, false);
                 shown(sorted, outputs)
             }
+            // And only for the rows that DISTINCT ON leaves.
+            LogicalPlan::Distinct { input, on } => {
+                let is_key = |keys: &[SortKey], id: &ColId| {
+                    keys.iter().any(|key| key.expr.as_column() == Some(*id))
+                };
+                let (input, outputs) = match *input {
+                    LogicalPlan::Sort { input, keys } if on.iter().all(|id| is_key(&keys, id)) => {
+                        sort(*input, keys, false)
+                    }
+                    other => (other, None),
+                };
+                shown(LogicalPlan::Distinct { input: Box::new(input), on }, outputs)
+            }
             other => other,
         };
 
@@ -113,6 +126,10 @@ fn shown(rel: LogicalPlan, outputs: Option<Outputs>) -> LogicalPlan {
 
 fn lift(rel: &mut LogicalPlan) {
     deep(|| rel.inputs_mut(&mut lift));
+    if let LogicalPlan::ProjectSet { input, .. } = rel {
+        let late = take_unsorted(input);
+        extend(input, late);
+    }
     if !has_computed_input(rel) {
         return;
     }
@@ -147,6 +164,19 @@ fn lift(rel: &mut LogicalPlan) {
         _ => return lift_into(rel, readers),
     };
     extend(rel, late);
+}
+
+/// Takes the columns of views from among the keys of the sort that comes before set-returning functions.
+fn take_unsorted(rel: &mut LogicalPlan) -> Outputs {
+    match rel {
+        LogicalPlan::Distinct { input, .. } => take_unsorted(input),
+        LogicalPlan::Sort { input, keys } => {
+            let LogicalPlan::Extend { exprs, .. } = &mut **input else { return Outputs::new() };
+            let used = read_by(keys.iter().map(|key| &key.expr));
+            exprs.extract_if(.., |(id, expr)| !used.contains(&*id) && !has_effect(expr)).collect()
+        }
+        _ => Outputs::new(),
+    }
 }
 
 /// An operator computes columns of its input itself, where it reads them.

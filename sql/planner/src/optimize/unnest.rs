@@ -172,7 +172,9 @@ fn semi_join(part: Expr, given: &BTreeSet<ColId>) -> Result<SemiJoin, Expr> {
             // The same holds for `$1 IN (…)`. A condition that comes out as NULL lets no row pass, like one that
             // is false.
             SubqueryKind::Any(test)
-                if !test.waits() && (is_tied(sub) || !test.columns().is_disjoint(given)) =>
+                if !test.waits()
+                    && !test.has_volatile()
+                    && (is_tied(sub) || !test.columns().is_disjoint(given)) =>
             {
                 join_subquery(JoinKind::Semi, sub, given)
             }

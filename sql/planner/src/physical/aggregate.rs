@@ -4,12 +4,14 @@ use super::goal::{common_keys, counting_order, driven_fraction, partition_key};
 use super::order::sort_slots;
 use super::pushdown::push_aggregate;
 use super::{NeededColumns, PhysicalPlanner};
+use plan::expr::equal::same_expr;
 use plan::expr::parts::read_by;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{
     AggregateCall, Aggregation, Frame, FrameBound, LogicalPlan, SortKey, WindowCall,
 };
 use plan::physical::*;
+use plan::volatility::is_pure;
 use types::SqlResult;
 
 impl PhysicalPlanner<'_> {
@@ -25,13 +27,19 @@ impl PhysicalPlanner<'_> {
         calls.retain(|(column, call)| {
             needed.contains(column) || call.exprs().any(Expr::has_volatile)
         });
-        calls.iter_mut().for_each(|(_, call)| guard_args(call));
+
         let presorted = grouped_order(&input, &groups).filter(|_| sets.is_none());
+        let mut input = *input;
+        for (_, call) in &mut calls {
+            let keys = call.order.iter_mut().map(|key| &mut key.expr);
+            input = self.guard_args(input, &mut call.filter, call.args.iter_mut().chain(keys));
+            input = self.share_keys(input, call);
+        }
         let own = groups.iter_mut().map(|(_, e)| e);
         let of_calls = calls.iter_mut().flat_map(|(_, call)| call.exprs_mut());
 
         // Subqueries among the arguments run before the rows are grouped.
-        let input = self.wait_below(*input, own.chain(of_calls));
+        let input = self.wait_below(input, own.chain(of_calls));
 
         // The input gives only what the aggregates read.
         let below = read_by_groups(&groups, &calls);
@@ -60,6 +68,35 @@ impl PhysicalPlanner<'_> {
             push_aggregate(&mut node);
         }
         Ok(self.node(Op::Aggregate(Box::new(node)), columns, rows))
+    }
+
+    /// Arguments are computed only for rows that pass the FILTER, also where they are computed ahead.
+    fn guard_args<'e>(
+        &mut self,
+        input: LogicalPlan,
+        filter: &mut Option<Expr>,
+        args: impl Iterator<Item = &'e mut Expr>,
+    ) -> LogicalPlan {
+        let Some(filter) = filter else { return input };
+        let volatile = filter.has_volatile().then_some(&mut *filter);
+        let input = self.compute_below(input, volatile.into_iter());
+        for arg in args.filter(|arg| arg.waits() || arg.has_volatile()) {
+            let value = std::mem::replace(arg, Expr::null(arg.ty));
+            arg.kind = ExprKind::Case { whens: vec![(filter.clone(), value)], otherwise: None };
+        }
+        input
+    }
+
+    /// A volatile argument that is sorted by has one value for both.
+    fn share_keys(&mut self, mut input: LogicalPlan, call: &mut AggregateCall) -> LogicalPlan {
+        for key in call.order.iter_mut().filter(|key| key.expr.has_volatile()) {
+            let is_key = |arg: &&mut Expr| same_expr(arg.without_label(), key.expr.without_label());
+            if let Some(arg) = call.args[call.direct..].iter_mut().find(is_key) {
+                input = self.compute_below(input, std::iter::once(&mut *arg));
+                key.expr = arg.clone().relabelled(key.expr.ty);
+            }
+        }
+        input
     }
 
     fn aggregate_slot(
@@ -102,11 +139,16 @@ impl PhysicalPlanner<'_> {
         }
 
         let is_sorted_by = |order: &[SortKey]| matches!(&input, LogicalPlan::Sort { keys, .. } if common_keys(keys, order) == order.len());
-        let is_sorted = counting_order(&calls).is_some_and(|order| is_sorted_by(&order));
+        let is_sorted = counting_order(&calls)
+            .is_some_and(|order| is_sorted_by(&order) || order.is_empty() && !is_pure(&input));
         let presorted = Vec::from_iter(
             partition_key(&calls)
                 .filter(|key| !is_sorted && is_sorted_by(std::slice::from_ref(key))),
         );
+        let mut input = input;
+        for call in &mut calls {
+            input = self.guard_args(input, &mut call.filter, call.args.iter_mut());
+        }
         let own = calls.iter_mut().flat_map(exprs_of);
 
         // A window looks at rows several times, but a subquery runs once for each row.
@@ -189,16 +231,6 @@ fn read_by_groups(groups: &[(ColId, Expr)], calls: &[(ColId, AggregateCall)]) ->
 fn note_read(call: &WindowCall, columns: &mut NeededColumns) {
     let offsets = [&call.frame.start, &call.frame.end].into_iter().filter_map(FrameBound::offset);
     call.operands().chain(offsets).for_each(|e| e.free_columns(columns));
-}
-
-/// Arguments are computed only for rows that pass the FILTER, also where they are computed ahead.
-fn guard_args(call: &mut AggregateCall) {
-    let Some(filter) = &call.filter else { return };
-    for arg in call.args.iter_mut().filter(|arg| arg.waits()) {
-        let value = std::mem::replace(arg, Expr::null(arg.ty));
-        let whens = vec![(filter.clone(), value)];
-        arg.kind = ExprKind::Case { whens, otherwise: None };
-    }
 }
 
 /// Whether a plan gives some of the few rows that belong to a row around it.

@@ -105,8 +105,17 @@ impl PhysicalPlanner<'_> {
         input: LogicalPlan,
         exprs: impl Iterator<Item = &'e mut Expr>,
     ) -> LogicalPlan {
+        self.compute_below(input, exprs.filter(|expr| expr.waits()))
+    }
+
+    /// Replaces expressions by columns that are added to their input.
+    pub(super) fn compute_below<'e>(
+        &mut self,
+        input: LogicalPlan,
+        exprs: impl Iterator<Item = &'e mut Expr>,
+    ) -> LogicalPlan {
         let mut computed = Vec::new();
-        for expr in exprs.filter(|expr| expr.waits()) {
+        for expr in exprs {
             let column = self.new_column("?column?", expr.ty);
             let value = std::mem::replace(expr, Expr::column(column, expr.ty));
             computed.push((column, value));

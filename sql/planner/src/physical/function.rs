@@ -31,6 +31,35 @@ impl PhysicalPlanner<'_> {
         Ok(self.node(op, columns, rows))
     }
 
+    /// PostgreSQL computes a select list together with its set-returning functions, unless it computes with their values.
+    /// Volatile outputs show that.
+    pub(super) fn move_beside_sets(
+        &mut self,
+        input: &mut LogicalPlan,
+        outputs: &mut [(ColId, Expr)],
+    ) {
+        let LogicalPlan::ProjectSet { calls, .. } = input else { return };
+        let sets: NeededColumns = calls.iter().map(|call| call.0).collect();
+        if outputs
+            .iter()
+            .any(|(_, expr)| expr.as_column().is_none() && !expr.columns().is_disjoint(&sets))
+        {
+            return;
+        }
+
+        let count = calls.len();
+        for (_, expr) in outputs.iter_mut().filter(|(_, expr)| expr.has_volatile()) {
+            let column = self.new_column("?column?", expr.ty);
+            let value = std::mem::replace(expr, Expr::column(column, expr.ty));
+            calls.push((column, FunctionSource::Scalar, vec![value]));
+        }
+        if calls.len() > count {
+            calls.sort_by_cached_key(|call| {
+                outputs.iter().position(|(_, expr)| expr.as_column() == Some(call.0))
+            });
+        }
+    }
+
     /// Set-returning functions beside the columns of each input row.
     pub(super) fn project_set(
         &mut self,

@@ -64,10 +64,7 @@ pub(super) fn pace(root: &PhysicalPlan, awaited: &[Awaited], nodes: usize) -> Ve
     // A subquery stands behind those inside it, so all readers of a WITH query are seen before it.
     for awaited in awaited {
         if let Awaited::Query(sub) = awaited {
-            let stops = match sub.kind {
-                SubPlanKind::Any(_) | SubPlanKind::All(_) => sub.has_own_rows(),
-                _ => matches!(sub.kind, SubPlanKind::Exists),
-            };
+            let stops = sub.is_sequential || matches!(sub.kind, SubPlanKind::Exists);
             pacer.visit(&sub.node, Demand::of(if stops { Pace::Rows } else { Pace::Batches }));
         }
     }
@@ -101,6 +98,7 @@ impl Pacer<'_> {
                 has_effect = true;
                 self.mark(input, demand.for_locks(limit.is_some()));
             }
+            Op::ProjectSet { .. } if has_effect => self.mark(node, demand.calls),
             Op::CteScan { cte, .. } => {
                 let known = self.ctes.entry(*cte).or_default();
                 *known = Demand {

@@ -11,15 +11,16 @@ impl PhysicalPlanner<'_> {
     /// Exactly these columns.
     pub(super) fn project(
         &mut self,
-        input: LogicalPlan,
+        mut input: LogicalPlan,
         exprs: Vec<(ColId, Expr)>,
         needed: &NeededColumns,
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
         // A volatile expression is computed even if nothing reads it.
-        let exprs: Vec<(ColId, Expr)> =
+        let mut exprs: Vec<(ColId, Expr)> =
             exprs.into_iter().filter(|(c, e)| needed.contains(c) || e.has_volatile()).collect();
 
+        self.move_beside_sets(&mut input, &mut exprs);
         let below = read_by(exprs.iter().map(|(_, e)| e));
         let mut input = self.rel(input, &below)?;
         let columns: Vec<ColId> = exprs.iter().map(|(c, _)| *c).collect();

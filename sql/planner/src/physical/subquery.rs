@@ -2,13 +2,12 @@
 
 use super::join::is_hashable;
 use super::{NeededColumns, PhysicalPlanner};
-use plan::expr::case_operand::unbind;
 use plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use plan::logical::LogicalPlan;
-use plan::physical::{Awaited, PhysicalPlan, SubPlan, SubPlanKind, Test};
+use plan::physical::{Awaited, Op, PhysicalPlan, SubPlan, SubPlanKind, Test};
 use plan::volatility::{is_pure, is_volatile};
-use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType};
 
 /// An argument of a subquery: the column under which the subquery knows it, and its value.
@@ -33,16 +32,20 @@ impl PhysicalPlanner<'_> {
             return self.refer(expr, at, args, layout);
         }
 
+        // Without outer columns a subquery runs once, even if it is volatile.
+        let has_effects = !is_pure(&rel);
+        let mut is_volatile = !free.is_empty() && has_effects;
+        let (mut is_sequential, mut operands) = (false, Vec::new());
+        let is_hashed = free.is_empty() && is_equality_test(&kind);
         if let SubqueryKind::Any(test)
         | SubqueryKind::All(test)
         | SubqueryKind::Match { test, .. } = &mut kind
         {
-            self.take_operands(test, &columns.iter().copied().collect(), &mut args);
+            is_volatile |= test.has_volatile();
+            is_sequential = !is_hashed && (is_volatile || has_effects && self.reads_steady(&rel));
+            operands = self.split_test(test, &columns, is_sequential, &mut args);
         }
-
-        // Without outer columns a subquery runs once, even if it is volatile.
-        let is_volatile =
-            !free.is_empty() && !is_pure(&rel) || args.iter().any(|(_, arg)| arg.has_volatile());
+        let is_kept = is_sequential && free.is_empty() && self.reads_steady(&rel);
 
         // Its own plan, in which those columns are values handed in.
         let reads = read_ctes(&rel);
@@ -51,14 +54,29 @@ impl PhysicalPlanner<'_> {
             SubqueryKind::Exists => self.for_first_rows(rel, 1.0, &NeededColumns::new()),
             _ => rel,
         };
-        let (node, params) = self.sub_node(rel, &free, &wanted)?;
+        let (mut node, params) = self.sub_node(rel, &free, &wanted)?;
+        if is_kept {
+            let rows = node.rows;
+            node = self.node(Op::Materialize { input: Arc::new(node) }, wanted.clone(), rows);
+        }
 
         // The test reads the arguments in front of the subquery's columns.
         let mut both: Vec<ColId> = args.iter().map(|(column, _)| *column).collect();
-        both.extend(&wanted);
+        let (names, operands): (Vec<ColId>, Vec<Expr>) = operands.into_iter().unzip();
+        let operands = self.exprs(operands, &both)?;
+        both.extend(names.iter().chain(&wanted));
         let is_scalar = matches!(kind, SubqueryKind::Scalar);
-        let kind = self.sub_plan_kind(kind, ty, args.len(), &both)?;
-        let plan = SubPlan { node, kind, params, is_volatile, reads };
+        let kind = self.sub_plan_kind(kind, ty, args.len() + operands.len(), &both)?;
+        let plan = SubPlan {
+            node,
+            kind,
+            params,
+            is_volatile,
+            reads,
+            has_effects,
+            is_sequential,
+            operands,
+        };
         let at = self.add_awaited(Awaited::Query(Box::new(plan)));
 
         // Copies of the expression can use the same plan.
@@ -138,6 +156,32 @@ impl PhysicalPlanner<'_> {
         Ok(())
     }
 
+    /// Adds the arguments that a test needs. Answers [`SubPlan::operands`].
+    fn split_test(
+        &mut self,
+        test: &mut Expr,
+        columns: &[ColId],
+        is_sequential: bool,
+        args: &mut Vec<Argument>,
+    ) -> Vec<Argument> {
+        let (own, mut operands): (BTreeSet<ColId>, _) =
+            (columns.iter().copied().collect(), Vec::new());
+        if !test.has_volatile() {
+            self.take_operands(test, &own, args);
+            return operands;
+        }
+
+        for id in test.columns().difference(&own) {
+            if args.iter().all(|(known, _)| known != id) {
+                args.push((*id, Expr::column(*id, self.ty(*id))));
+            }
+        }
+        if !is_sequential {
+            self.take_operands(test, &own, &mut operands);
+        }
+        operands
+    }
+
     /// Takes what does not depend on the subquery's rows out of its test: it is computed once a row
     /// of the outer query.
     fn take_operands(&mut self, test: &mut Expr, own: &BTreeSet<ColId>, args: &mut Vec<Argument>) {
@@ -148,13 +192,7 @@ impl PhysicalPlanner<'_> {
 
         // This part reads the subquery's rows, but its operands may not.
         if !test.columns().is_disjoint(own) {
-            // What reads an operand that was taken stays too: one argument cannot read another.
-            let mut inner = Cow::Borrowed(own);
-            unbind(test, &mut |operand| {
-                self.take_operands(operand, own, args);
-                inner.to_mut().extend(operand.as_column());
-            });
-            test.children_mut(&mut |child| self.take_operands(child, &inner, args));
+            test.children_mut(&mut |child| self.take_operands(child, own, args));
             return;
         }
 
@@ -193,6 +231,16 @@ impl PhysicalPlanner<'_> {
             equal.push((self.expr(argument, both)?, self.expr(column, both)?));
         }
         Ok(Test { test: self.expr(test, both)?, equal })
+    }
+}
+
+/// True for a test that PostgreSQL answers from a hash table, if the subquery runs once.
+fn is_equality_test(kind: &SubqueryKind) -> bool {
+    let is_equality =
+        |part: &Expr| part.as_binary().is_some_and(|(op, ..)| op.symbol == "=" && is_hashable(op));
+    match kind {
+        SubqueryKind::Any(test) => test.and_parts().iter().all(is_equality),
+        other => matches!(other, SubqueryKind::Match { .. }),
     }
 }
 

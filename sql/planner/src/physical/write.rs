@@ -65,7 +65,7 @@ impl PhysicalPlanner<'_> {
                 let mut layout = update.old.clone();
                 layout.extend(&update.excluded);
                 layout.push(update.stamp);
-                let assignments = self.with_exprs(update.assignments, &layout)?;
+                let assignments = self.assignments(update.assignments, &layout)?;
                 let filter = self.optional_expr(update.filter, &layout)?;
                 Some((assignments, filter))
             }
@@ -93,7 +93,7 @@ impl PhysicalPlanner<'_> {
         below.extend(&old);
         assignments.iter().for_each(|(_, e)| e.free_columns(&mut below));
         let input = self.rel(input, &below)?;
-        let assignments = self.with_exprs(assignments, &input.columns)?;
+        let assignments = self.assignments(assignments, &input.columns)?;
 
         // RETURNING sees the new row first and the columns of the input behind it.
         let mut columns = target.new.clone();
@@ -252,6 +252,16 @@ impl PhysicalPlanner<'_> {
         }))
     }
 
+    /// As in PostgreSQL, SET computes its values in the order of the table's columns.
+    fn assignments(
+        &mut self,
+        mut list: Vec<(usize, Expr)>,
+        layout: &[ColId],
+    ) -> SqlResult<Vec<(usize, Expr)>> {
+        list.sort_by_key(|(position, _)| *position);
+        self.with_exprs(list, layout)
+    }
+
     /// Lowers expressions that stand with something else: a position, a name, an index.
     fn with_exprs<T>(
         &mut self,
@@ -320,7 +330,7 @@ impl PhysicalPlanner<'_> {
         let condition = self.optional_expr(when.condition, layout)?;
         let action = match when.action {
             MergeAction::Update(assignments) => {
-                MergeAction::Update(self.with_exprs(assignments, layout)?)
+                MergeAction::Update(self.assignments(assignments, layout)?)
             }
             MergeAction::Insert(values) => MergeAction::Insert(self.exprs(values, layout)?),
             // DELETE and DO NOTHING have no expressions.
