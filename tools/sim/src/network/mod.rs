@@ -15,8 +15,9 @@ use crate::executor::{Executor, Owner};
 use crate::trap::Traps;
 use base::codec::to_message;
 use base::peer_api::PeerMessage;
-use base::{NodeId, limits};
+use base::{NodeId, RangeId, limits};
 use calls::Calls;
+use consensus::{Envelope, Payload};
 use line::Line;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -53,8 +54,12 @@ struct State {
     /// Since when a node that is up does nothing.
     paused: BTreeMap<NodeId, u64>,
     weather: Weather,
-    /// What a round of consensus takes in addition.
+    /// What all Raft messages take in addition.
+    raft_latency: Duration,
+    /// The same for those with entries.
     sync_time: Duration,
+    /// Until when such a message holds up the later ones of its group to a node.
+    syncing: BTreeMap<(RangeId, NodeId), u64>,
     /// When the last Raft traffic between two nodes arrives.
     last_arrival: BTreeMap<(NodeId, NodeId), u64>,
     /// When the last request does: they have a connection of their own.
@@ -79,7 +84,9 @@ impl Network {
             blocked: BTreeMap::new(),
             paused: BTreeMap::new(),
             weather: Weather::CALM,
+            raft_latency: Duration::ZERO,
             sync_time: Duration::ZERO,
+            syncing: BTreeMap::new(),
             last_arrival: BTreeMap::new(),
             last_request: BTreeMap::new(),
             lines: BTreeMap::new(),
@@ -154,7 +161,12 @@ impl Network {
         self.state.lock().weather = weather;
     }
 
-    /// Makes every round of consensus take this long, as slow disks would. Requests stay fast.
+    /// Moves the replicas apart. Requests stay fast.
+    pub(crate) fn set_raft_latency(&self, time: Duration) {
+        self.state.lock().raft_latency = time;
+    }
+
+    /// Makes every entry take this long to commit, as slow disks would.
     pub(crate) fn set_sync_time(&self, time: Duration) {
         self.state.lock().sync_time = time;
     }
@@ -182,15 +194,34 @@ impl Network {
         // A loss on the way is not noticed here.
         let loss = self.state.lock().weather.loss;
         messages.retain(|_| !self.executor.chance(loss));
+        messages.retain(|message| !self.hold_for_sync(from, to, message));
         if !messages.is_empty() && !self.is_blocked(from, to) {
             self.deliver_peer(from, to, messages);
         }
         all_fit
     }
 
+    /// True if the message has to wait for a slow sync. It is delivered after that.
+    fn hold_for_sync(&self, from: NodeId, to: NodeId, message: &PeerMessage) -> bool {
+        let PeerMessage::Raft(raft) = message else { return false };
+        let (now, mut state) = (self.executor.now(), self.state.lock());
+        let has_entries = |envelope: Envelope| matches!(envelope.payload, Payload::Raft(sent) if !sent.entries.is_empty());
+        let is_slow =
+            !state.sync_time.is_zero() && Envelope::decode(&raft.message).is_ok_and(has_entries);
+        if !is_slow && state.syncing.get(&(raft.range, to)).is_none_or(|until| *until < now) {
+            return false;
+        }
+
+        let time = if is_slow { state.sync_time } else { Duration::ZERO };
+        let delay = self.in_order(time, state.syncing.entry((raft.range, to)).or_default());
+        let (network, message) = (self.clone(), message.clone());
+        self.executor.after(delay, move || network.deliver_peer(from, to, vec![message]));
+        true
+    }
+
     fn deliver_peer(&self, from: NodeId, to: NodeId, messages: Vec<PeerMessage>) {
-        let sync_time = self.state.lock().sync_time;
-        let delay = self.delay() + sync_time / 2;
+        let latency = self.state.lock().raft_latency;
+        let delay = self.delay() + latency;
         let delay =
             self.in_order(delay, self.state.lock().last_arrival.entry((from, to)).or_default());
         let network = self.clone();

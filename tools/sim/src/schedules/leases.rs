@@ -72,3 +72,16 @@ pub(super) async fn ddl_after_losing_its_fence(script: Script) -> Verdict {
     script.sleep(3_000).await;
     require(ddl.run("COMMIT").await.is_err(), "a unique index is committed over duplicates")
 }
+
+/// An idle range has no lease, and the quorum's answer takes longer than the leader waits before it asks again.
+pub(super) async fn read_with_a_distant_quorum(script: Script) -> Verdict {
+    script.split(2).await;
+    script.sleep(5_000).await;
+    script.cluster.network.set_raft_latency(std::time::Duration::from_millis(150));
+    let read =
+        futures::future::select(Box::pin(script.read(2)), Box::pin(script.sleep(3_000))).await;
+    require(
+        matches!(read, futures::future::Either::Left((Some(0), _))),
+        "the read is never confirmed",
+    )
+}

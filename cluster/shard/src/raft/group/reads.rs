@@ -2,7 +2,7 @@
 //!
 //! All requests that arrive in one poll share an attempt. Attempts can get lost with messages or
 //! changes of leader. Each new attempt has a context of its own, so that a late answer never
-//! confirms a later request.
+//! confirms a later request. It still confirms its own: a quorum may be slower than the retries.
 
 use crate::raft::events::ApplyTask;
 use crate::raft::group::waiter::Reply;
@@ -18,6 +18,8 @@ pub(crate) struct Reads {
     waiting: Vec<Reply<u64>>,
     /// Running attempts by context, with the tick at which they began.
     attempts: BTreeMap<u64, (u64, Vec<Reply<u64>>)>,
+    /// The latest attempt may be lost, so another one has to start.
+    is_overdue: bool,
 }
 
 impl Reads {
@@ -44,15 +46,16 @@ impl Reads {
         confirmed.into_values().flat_map(|(_, replies)| replies).collect()
     }
 
-    /// Gives up the attempts that began before this tick. Their reads wait for the next attempt.
+    /// Asks for another attempt if the latest began before this tick.
     fn retry(&mut self, before: u64) {
-        let (lost, going) = std::mem::take(&mut self.attempts)
-            .into_iter()
-            .partition::<BTreeMap<_, _>, _>(|(_, (tick, _))| *tick < before);
-
-        self.attempts = going;
-        self.waiting.extend(lost.into_values().flat_map(|(_, replies)| replies));
         self.waiting.retain(|reply| !reply.is_canceled());
+        if self.attempts.last_key_value().is_some_and(|(_, (tick, _))| *tick < before) {
+            self.attempts.retain(|_, (_, replies)| {
+                replies.retain(|reply| !reply.is_canceled());
+                !replies.is_empty()
+            });
+            self.is_overdue = !self.attempts.is_empty();
+        }
     }
 }
 
@@ -72,7 +75,7 @@ impl RaftLoop {
     /// Starts an attempt for all waiting reads.
     pub(crate) fn start_reads(&mut self, range: RangeId, now: MonoTime) {
         let Some(slot) = self.groups.get_mut(range) else { return };
-        if slot.reads.waiting.is_empty() {
+        if !std::mem::take(&mut slot.reads.is_overdue) && slot.reads.waiting.is_empty() {
             return;
         }
 
