@@ -11,7 +11,7 @@ const TABLES: &str = "CREATE TABLE a (); CREATE TABLE b (); CREATE TABLE c ();
     INSERT INTO notes SELECT ARRAY[('notes'::regclass::oid::int + i)::oid::regclass] FROM generate_series(1, 2000) i";
 
 /// Rows change their partitions, whose columns have different orders. They are too many for the transaction's buffer.
-const PARTITIONED: &str = "CREATE TABLE hashed (about regclass, n int, number oid GENERATED ALWAYS AS (about::oid) STORED) PARTITION BY HASH (about);
+const PARTITIONED: &str = "CREATE TABLE hashed (about regclass, n int, number oid GENERATED ALWAYS AS (about::oid) STORED) PARTITION BY HASH ((about::oid));
     CREATE TABLE one (n int, number oid GENERATED ALWAYS AS (about::oid) STORED, about regclass);
     ALTER TABLE hashed ATTACH PARTITION one FOR VALUES WITH (MODULUS 2, REMAINDER 0);
     CREATE TABLE two PARTITION OF hashed FOR VALUES WITH (MODULUS 2, REMAINDER 1) PARTITION BY LIST ((about::oid::int8 % 3));
@@ -20,7 +20,7 @@ const PARTITIONED: &str = "CREATE TABLE hashed (about regclass, n int, number oi
     INSERT INTO hashed SELECT oid, generate_series(1, 200) FROM pg_class WHERE relkind IN ('r', 'p') AND relnamespace = 'public'::regnamespace";
 
 const PLACED: &str = "SELECT count(*), sum(n) FROM hashed JOIN pg_class c ON c.oid = number AND number = about
-    WHERE hashed.tableoid = CASE WHEN satisfies_hash_partition('hashed'::regclass, 2, 0, about) THEN 'one'::regclass
+    WHERE hashed.tableoid = CASE WHEN satisfies_hash_partition('hashed'::regclass, 2, 0, about::oid) THEN 'one'::regclass
     WHEN number::int8 % 3 = 0 THEN 'three' ELSE 'four' END";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -65,8 +65,16 @@ pub fn needs(catalog: &CatalogSnapshot, object: &Descriptor) -> Vec<Dependency> 
     let own: FxHashSet<Oid> = object.parts().into_iter().chain([object.oid()]).collect();
 
     // What an object needs of its own parts concerns no other one.
-    let is_other =
-        |edge: &Edge| !own.contains(&edge.on.oid) && !matches!(edge.on.class, SCHEMA | EXTENSION);
+    let is_other = |edge: &Edge| match edge.on.class {
+        EXTENSION => false,
+        // A schema knows what is in it, but not the `regnamespace` constants that name it.
+        SCHEMA => {
+            edge.kind == super::Kind::Normal
+                && edge.dependent.class != STATISTICS
+                && edge.on.oid != object.header().schema
+        }
+        _ => !own.contains(&edge.on.oid),
+    };
     let edges = edges_of(catalog, object).into_iter().filter(is_other);
 
     let mut out: Vec<Dependency> = edges
