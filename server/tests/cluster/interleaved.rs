@@ -62,6 +62,17 @@ fn sessions_do_the_same_when_every_write_spills() {
     testkit::run_scripts(&folder(), || World::new(&runtime, &cluster.url(0), &setup), World::run);
 }
 
+#[test]
+fn rows_are_locked_alike_on_three_nodes() {
+    if testkit::is_update() {
+        return;
+    }
+    let runtime = Arc::new(Runtime::new().expect("a runtime"));
+    let cluster = runtime.block_on(Cluster::start(3));
+    let scripts = ["failed_conditions.txt", "locks_as_fetched.txt"].map(|name| folder().join(name));
+    testkit::run_script_files(scripts, || World::new(&runtime, &cluster.url(2), &[]), World::run);
+}
+
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata/sessions")
 }

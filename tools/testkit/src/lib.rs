@@ -16,7 +16,7 @@ mod scripts;
 mod seeds;
 
 pub use kept_bytes::{Reader, check_kept_bytes};
-pub use scripts::run_scripts;
+pub use scripts::{run_script_files, run_scripts};
 pub use seeds::seeds;
 
 /// True if the caller of the tests accepts new results (`UPDATE=1`): they are written, not compared.

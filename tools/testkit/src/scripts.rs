@@ -15,7 +15,7 @@
 //! Blocks are parted by an empty line. `ok` stands where the commands gave no output.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Runs every script of a folder and compares the output with the one in the file, or writes it
 /// there (`UPDATE=1`). `start` makes a fresh state for each script; `run` executes one command, given
@@ -34,7 +34,15 @@ pub fn run_scripts<S>(
 
     // A wrong folder, or a typing error in FILES, would otherwise look like success.
     assert!(!paths.is_empty(), "no scripts in {}", folder.display());
+    run_script_files(paths, start, run);
+}
 
+/// The same for these scripts.
+pub fn run_script_files<S>(
+    paths: impl IntoIterator<Item = PathBuf>,
+    start: impl Fn() -> S,
+    run: impl Fn(&mut S, &[&str]) -> String,
+) {
     // All scripts run, so that one look shows everything that has changed.
     let mut differences = Vec::new();
     for path in paths {

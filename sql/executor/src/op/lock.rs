@@ -15,7 +15,7 @@ use plan::batch::{Batch, BatchBuilder};
 use plan::physical::{LockTarget, Op, PhysicalPlan, Recheck};
 use std::collections::BTreeMap;
 use txn::{RowFate, TxnLocked};
-use types::Datum;
+use types::{Datum, SqlError, sqlstate};
 
 /// A running lock.
 pub(super) struct LockOp {
@@ -171,7 +171,8 @@ async fn follow(
             match fate {
                 RowFate::InPlace => {}
                 RowFate::Unknown if row.newest.is_some() => {}
-                RowFate::Unknown | RowFate::InOtherPartition => return Err(ExecError::Restart),
+                RowFate::Unknown => return Err(ExecError::Restart),
+                RowFate::InOtherPartition => return Err(left_partition().into()),
                 RowFate::Moved(key, value) if !cx.txn.is_hidden(&key) => {
                     row.newest = Some((key, value))
                 }
@@ -180,6 +181,13 @@ async fn follow(
         }
     }
     Ok(())
+}
+
+/// A query that has given no row yet runs again after this.
+fn left_partition() -> SqlError {
+    let message =
+        "tuple to be locked was already moved to another partition due to concurrent update";
+    SqlError::new(sqlstate::T_R_SERIALIZATION_FAILURE, message)
 }
 
 /// The output for a batch of which some rows have changed. These keep their places.

@@ -9,8 +9,10 @@ use crate::deep::Deep;
 use crate::errors::ExecResult;
 use crate::spill::Store;
 use crate::state::Cx;
-use plan::batch::Batch;
-use plan::physical::{Op, PhysicalPlan, Scan};
+use plan::batch::{Batch, BatchBuilder};
+use plan::eval::eval_scalars;
+use plan::expr::Expr;
+use plan::physical::{LimitExprs, Op, PhysicalPlan, Scan};
 use plan::walk::deep;
 
 /// Where a plan that scrolls goes next.
@@ -27,21 +29,21 @@ pub(crate) fn build_scrolling(node: &PhysicalPlan) -> Box<dyn Operator> {
     deep(|| -> Box<dyn Operator> {
         match &node.op {
             Op::Filter { input, .. } | Op::Project { input, .. } => {
-                Box::new(ComputingOp { input: build_scrolling(input), bare: None })
+                let computing = Box::new(ComputingOp { input: build_scrolling(input), bare: None });
+                match limit_below(node) {
+                    Some(_) => Box::new(LimitOp::new(computing)),
+                    None => computing,
+                }
             }
+            Op::Values { .. } => Box::new(ValuesOp { position: 0 }),
             Op::Scan(scan) if scan.local_filter.is_some() => {
                 let emit = (0..scan.columns.len() + usize::from(needs_key(scan))).collect();
                 let op = Op::Scan(Box::new(Scan { local_filter: None, emit, ..Scan::clone(scan) }));
                 let bare = PhysicalPlan { id: node.id, op, ..PhysicalPlan::empty() };
                 Box::new(ComputingOp { input: build_scrolling(&bare), bare: Some(bare) })
             }
-            Op::Limit { input, ties: None, .. } => Box::new(LimitOp {
-                input: build_scrolling(input),
-                bounds: None,
-                position: 0,
-                row: None,
-                is_outside: false,
-            }),
+            Op::Limit { input, ties: None, .. } => Box::new(LimitOp::new(build_scrolling(input))),
+
             Op::Append { inputs, merges: false, .. } if !inputs.is_empty() => {
                 Box::new(AppendOp { inputs: inputs.iter().map(build_scrolling).collect(), at: 0 })
             }
@@ -57,6 +59,44 @@ pub(crate) fn build_scrolling(node: &PhysicalPlan) -> Box<dyn Operator> {
             }),
         }
     })
+}
+
+/// The LIMIT of a projection, which the planner has moved below it.
+fn limit_below(node: &PhysicalPlan) -> Option<&LimitExprs> {
+    let Op::Project { input, .. } = &node.op else { return None };
+    let exprs: &LimitExprs = match &input.op {
+        Op::Limit { bounds, ties: None, .. } => bounds,
+        Op::Sort { limit, .. } => limit.as_deref()?,
+        _ => return None,
+    };
+    (exprs.offset.is_none() && !exprs.limit.iter().any(Expr::has_volatile)).then_some(exprs)
+}
+
+/// The next position among so many rows, which count from 1.
+fn moved(position: usize, count: usize, direction: Option<ScanDirection>) -> usize {
+    match direction {
+        Some(ScanDirection::Forward) | None => position.min(count) + 1,
+        Some(ScanDirection::Backward) => position.saturating_sub(1),
+        Some(ScanDirection::Rewind) => 0,
+    }
+}
+
+struct ValuesOp {
+    position: usize,
+}
+
+impl Step for ValuesOp {
+    async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        let Op::Values { rows } = &node.op else { return mismatch() };
+        self.position = moved(self.position, rows.len(), cx.state.direction);
+        let Some(row) = self.position.checked_sub(1).and_then(|at| rows.get(at)) else {
+            return Ok(None);
+        };
+
+        let mut builder = BatchBuilder::new(&node.types);
+        builder.push(cx.evaluate(|env| eval_scalars(row, env)).await?);
+        Ok(Some(builder.finish()))
+    }
 }
 
 /// A projection or a condition.
@@ -104,11 +144,7 @@ impl Step for StoredOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         cx.state.pause().await?;
         let mut count = self.ends.last().copied().unwrap_or(0);
-        self.position = match cx.state.direction {
-            Some(ScanDirection::Forward) | None => self.position.min(count) + 1,
-            Some(ScanDirection::Backward) => self.position.saturating_sub(1),
-            Some(ScanDirection::Rewind) => 0,
-        };
+        self.position = moved(self.position, count, cx.state.direction);
         while self.position > count
             && let Some(input) = &mut self.input
         {
@@ -145,9 +181,20 @@ struct LimitOp {
     is_outside: bool,
 }
 
+impl LimitOp {
+    fn new(input: Box<dyn Operator>) -> LimitOp {
+        LimitOp { input, bounds: None, position: 0, row: None, is_outside: false }
+    }
+}
+
 impl Step for LimitOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        let Op::Limit { input, bounds: exprs, .. } = &node.op else { return mismatch() };
+        let (input, exprs) = match (&node.op, limit_below(node)) {
+            (Op::Limit { input, bounds, .. }, _) => (&**input, bounds),
+            (_, Some(exprs)) => (node, exprs),
+            _ => return mismatch(),
+        };
+
         if cx.state.direction == Some(ScanDirection::Rewind) {
             (self.bounds, self.position, self.row, self.is_outside) = (None, 0, None, false);
             return self.input.next(input, cx).await;
