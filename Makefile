@@ -54,7 +54,7 @@ QUICKER := --config .ci/tests.toml $(INCREMENTAL)
 
 # All crates but `server` and `cli`. Without default features none of them needs RocksDB. All of their tests are compiled before
 # the first one runs.
-LIGHT := primitives base types wire rpc consensus meta txn schema catalog jobs backup replication grammar functions plan binder planner executor sql storage shard migrate sim testkit
+LIGHT := primitives base types wire rpc consensus meta txn schema catalog jobs backup replication grammar functions plan binder planner executor sql ddl system-views node storage shard migrate sim testkit
 
 # `base` first: cargo runs no test before it has compiled all of them, and these are there within a minute.
 check: deps fmt
