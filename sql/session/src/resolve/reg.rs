@@ -275,7 +275,10 @@ fn operator_name(view: &StatementContext, oid: Oid) -> Option<String> {
 fn name_with_operands(view: &StatementContext, oid: Oid) -> Option<String> {
     let known = by_oid(view, oid)?;
     let name = known.name(view, with_operands(view, &known.symbol, &known.operands))?;
-    let operand = |ty: Oid| if ty == 0 { "NONE".to_owned() } else { types::sql_name(ty) };
+    let operand = |ty: Oid| match ty {
+        0 => "NONE".to_owned(),
+        _ => view.type_name(ty).unwrap_or_else(|| types::sql_name(ty)),
+    };
     Some(format!("{name}({})", known.operands.map(operand).join(",")))
 }
 
