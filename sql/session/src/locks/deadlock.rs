@@ -3,6 +3,9 @@
 //!
 //! A session that waits for such a lock looks once a second whether it waits for itself. It asks all nodes
 //! for their sessions that wait, and follows them from one to the next.
+//!
+//! Before it gives up, it hides its wait from the others and looks again. So of two that find their cycle at the same moment,
+//! at most one still sees it.
 
 use crate::state::engine::Engine;
 use crate::state::listed_session::SessionInfo;
@@ -21,11 +24,14 @@ pub const LOOK_AFTER: Duration = Duration::from_secs(1);
 /// leave the cycle.
 const CYCLES_MAX: u32 = 3;
 
+/// Longest pause of a session that has not given up after all.
+const JITTER_MICROS: u64 = 50_000;
+
 /// Fails if the session waits for itself by way of others.
 pub(crate) async fn check_deadlock(engine: &Engine, session: u64) -> SqlResult<()> {
     match find_cycle(engine, session).await.is_empty() {
         true => Ok(()),
-        false => Err(deadlock()),
+        false => give_up(engine, session).await,
     }
 }
 
@@ -47,8 +53,35 @@ pub fn check_deadlock_again<'a>(
         let own = (engine.node(), session);
         let mut others = cycle.iter().filter(|wait| wait.session != own);
         let may_end = others.any(|wait| wait.for_session.is_some() && wait.for_table.is_some());
-        if may_end && *seen < CYCLES_MAX { Ok(()) } else { Err(deadlock()) }
+        if may_end && *seen < CYCLES_MAX { Ok(()) } else { give_up(engine, session).await }
     })
+}
+
+/// Fails, unless the cycle is gone or another of its sessions is giving up.
+async fn give_up(engine: &Engine, session: u64) -> SqlResult<()> {
+    engine.deadlock_victims.lock().push(session);
+    let victim = Victim { engine, session };
+    if !find_cycle(engine, session).await.is_empty() {
+        return Err(deadlock());
+    }
+    drop(victim);
+
+    // Both may have stepped back. Their next looks must not coincide again.
+    let clock = engine.clock();
+    clock.sleep(Duration::from_micros(clock.secret() % JITTER_MICROS)).await;
+    Ok(())
+}
+
+/// Shows the wait of a session again when it is dropped.
+struct Victim<'a> {
+    engine: &'a Engine,
+    session: u64,
+}
+
+impl Drop for Victim<'_> {
+    fn drop(&mut self) {
+        self.engine.deadlock_victims.lock().retain(|session| *session != self.session);
+    }
 }
 
 fn deadlock() -> SqlError {
@@ -57,7 +90,7 @@ fn deadlock() -> SqlError {
 
 /// The cycle of a session, with the waits of all nodes.
 async fn find_cycle(engine: &Engine, session: u64) -> Vec<SessionWait> {
-    let mut waits = engine.waits().await;
+    let mut waits = engine.waits_seen_by(Some(session)).await;
     waits.extend(engine.catalog().waits_elsewhere().await);
     cycle_of((engine.node(), session), &waits)
 }
@@ -100,8 +133,15 @@ fn is_waited_for(waiter: &SessionWait, other: &SessionWait) -> bool {
 impl Engine {
     /// The sessions of this process that wait for others.
     pub async fn waits(&self) -> Vec<SessionWait> {
+        self.waits_seen_by(None).await
+    }
+
+    async fn waits_seen_by(&self, own: Option<u64>) -> Vec<SessionWait> {
         let mut out = Vec::new();
         for session in self.sessions() {
+            if own != Some(session.id) && self.deadlock_victims.lock().contains(&session.id) {
+                continue;
+            }
             out.extend(self.wait_of(&session).await);
         }
         out

@@ -64,6 +64,8 @@ pub struct Engine {
     programs: Programs,
     pub(crate) sessions: Mutex<BTreeMap<u64, Arc<SessionInfo>>>,
     fence_waits: FenceWaits,
+    /// Sessions that are about to give up for a deadlock.
+    pub(crate) deadlock_victims: Mutex<Vec<u64>>,
     pub(super) listeners: Listeners,
     changed_rows: ChangedRows,
     transaction_ids: TransactionIds,
@@ -112,6 +114,7 @@ impl Engine {
             programs: Programs::default(),
             sessions: Mutex::new(BTreeMap::new()),
             fence_waits: FenceWaits::default(),
+            deadlock_victims: Mutex::default(),
             listeners: Listeners::default(),
             changed_rows: ChangedRows::default(),
             transaction_ids: TransactionIds::default(),

@@ -2,6 +2,7 @@
 
 use super::script::{PROXY, Script, Verdict, require};
 use crate::trap::{Moment, Step};
+use crate::workload::statements::connection::Connection;
 use base::{NodeId, Version};
 use futures::future::join;
 
@@ -27,10 +28,22 @@ pub(super) async fn panic_in_every_loop(script: Script) -> Verdict {
 pub(super) async fn deadlock_across_nodes(script: Script) -> Verdict {
     let (mut one, mut other) = (script.connect(PROXY).await, script.connect(2).await);
     one.run("CREATE TABLE a (id int); CREATE TABLE b (id int)").await.expect("tables");
+
+    // In some of the rounds both find the cycle at the same moment.
+    for _ in 0..20 {
+        deadlock(&mut one, &mut other).await?;
+    }
+    Ok(())
+}
+
+async fn deadlock(one: &mut Connection, other: &mut Connection) -> Verdict {
     one.run("SET lock_timeout = '60s'; BEGIN; INSERT INTO a VALUES (1)").await.expect("a row");
     other.run("SET lock_timeout = '60s'; BEGIN; INSERT INTO b VALUES (1)").await.expect("a row");
 
     let ends = join(one.run("LOCK b; COMMIT"), other.run("LOCK a; COMMIT")).await;
+    one.run("ROLLBACK").await.expect("the end");
+    other.run("ROLLBACK").await.expect("the end");
+
     let errors = [ends.0, ends.1].into_iter().filter_map(Result::err);
     let codes: Vec<String> = errors.map(|error| error.code.0.to_string()).collect();
     require(codes == ["40P01"], format!("the deadlock has ended with {codes:?}"))
