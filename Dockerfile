@@ -11,8 +11,8 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/*
 WORKDIR /build
 COPY . .
-# For `sharddb --version`: docker build --build-arg SHARDDB_COMMIT=$(git rev-parse HEAD) .
-ARG SHARDDB_COMMIT
+# For `sharddb --version`: docker build --build-arg SOURCE_COMMIT=$(git rev-parse HEAD) .
+ARG SOURCE_COMMIT
 # The caches keep RocksDB and all objects between builds; the binary is copied out of them.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/usr/local/lib/rocksdb-11.8.1 \

@@ -1,4 +1,4 @@
-//! Finds the commit for `sharddb --version`: in `SHARDDB_COMMIT`, in `commit.txt`, which `git archive`
+//! Finds the commit for `sharddb --version`: in `SOURCE_COMMIT`, in `commit.txt`, which `git archive`
 //! fills in, or in git. Cargo runs this again only when one of them changes.
 
 use std::path::Path;
@@ -10,9 +10,9 @@ fn main() {
 }
 
 fn given() -> Option<String> {
-    println!("cargo::rerun-if-env-changed=SHARDDB_COMMIT");
-    let text = std::env::var("SHARDDB_COMMIT").ok().filter(|text| !text.is_empty())?;
-    assert!(is_hash(&text), "SHARDDB_COMMIT must be 8 or more hex digits, not {text:?}");
+    println!("cargo::rerun-if-env-changed=SOURCE_COMMIT");
+    let text = std::env::var("SOURCE_COMMIT").ok().filter(|text| !text.is_empty())?;
+    assert!(is_hash(&text), "SOURCE_COMMIT must be 8 or more hex digits, not {text:?}");
     Some(text)
 }
 
