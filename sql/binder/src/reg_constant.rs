@@ -171,6 +171,7 @@ impl Binder<'_> {
             {
                 self.note(first.span, typed.value.span, || reference);
             }
+
             self.note_names(text, &Datum::Oid(object), ty);
         }
     }

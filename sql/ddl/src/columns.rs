@@ -243,6 +243,7 @@ impl Ddl<'_> {
                 self.check_generated_once(table, plan, generation_expr.is_some())?;
                 self.generated(plan, generated_as, sequence_options, generation_expr.as_ref())?;
             }
+
             ColumnOption::Collation(name) => {
                 plan.column.collation = self.collation_of(name, plan.column.ty)?;
             }

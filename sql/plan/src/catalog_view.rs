@@ -294,6 +294,7 @@ impl HostFunction {
             defaults: Vec::new(),
             strict: true,
             volatility: Volatility::Volatile,
+
             returns,
             returns_set: false,
             columns: Vec::new(),

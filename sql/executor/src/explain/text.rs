@@ -13,6 +13,7 @@ pub(super) fn render(
 ) -> Vec<String> {
     let mut out = Vec::new();
     node(tree, 0, options, &mut out);
+
     if options.analyze {
         if !requests.touched.is_empty() {
             out.push(format!("Ranges Touched: {}", shown_ranges(&requests.touched)));

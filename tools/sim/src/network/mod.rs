@@ -92,6 +92,7 @@ impl Network {
             lines: BTreeMap::new(),
             calls: Calls::default(),
         };
+
         Network {
             executor,
             frame_bytes_max,
