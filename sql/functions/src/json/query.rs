@@ -1,6 +1,6 @@
 //! `jsonb_path_query` and its kin: functions and operators that take a `jsonpath`.
 
-use super::path::{can_be_silent, find};
+use super::path::{Goal, can_be_silent, find};
 use crate::errors::invalid_parameter;
 use crate::native::{Native, jsonb as jsonb_result, jsonb_of, text_of};
 use crate::set_rows::one_column;
@@ -15,12 +15,16 @@ type Context<'a, 'b> = &'a EvalContext<'b>;
 /// What was found, and the error that ended the search if the caller wants to be spared it.
 struct PathResult {
     items: Vec<Jsonb>,
-    is_strict: bool,
     error: Option<SqlError>,
 }
 
 /// Arguments: document, path, variables, silent. `session` lets the path use the session's zone.
-fn search(args: Args<'_>, is_silent: bool, session: Option<&Settings>) -> SqlResult<PathResult> {
+fn search(
+    args: Args<'_>,
+    goal: Goal,
+    is_silent: bool,
+    session: Option<&Settings>,
+) -> SqlResult<PathResult> {
     let path = jsonpath::parse(text_of(&args[1])?)?;
     // An operator has no place for variables.
     let is_operator = is_silent && args.len() == 2;
@@ -33,13 +37,13 @@ fn search(args: Args<'_>, is_silent: bool, session: Option<&Settings>) -> SqlRes
 
     let is_silent = is_silent || asks_for_silence(args)?;
     let mut items = Vec::new();
-    let error = match find(&path, jsonb_of(&args[0])?, variables, session, &mut items) {
+    let error = match find(&path, jsonb_of(&args[0])?, variables, session, goal, &mut items) {
         Ok(()) => None,
         // A lax search is content with what it has found before.
         Err(error) if can_be_silent(&error) && is_silent => Some(error),
         Err(error) => return Err(error),
     };
-    Ok(PathResult { items, is_strict: path.is_strict, error })
+    Ok(PathResult { items, error })
 }
 
 fn variables_not_an_object() -> SqlError {
@@ -54,13 +58,13 @@ fn asks_for_silence(args: Args<'_>) -> SqlResult<bool> {
 
 fn exists_in(found: &PathResult) -> Datum {
     match &found.error {
-        Some(_) if found.is_strict || found.items.is_empty() => Datum::Null,
-        _ => Datum::Bool(!found.items.is_empty()),
+        Some(_) => Datum::Null,
+        None => Datum::Bool(!found.items.is_empty()),
     }
 }
 
 fn matches_in(args: Args<'_>, is_silent: bool, session: Option<&Settings>) -> SqlResult<Datum> {
-    let found = search(args, is_silent, session)?;
+    let found = search(args, Goal::Values, is_silent, session)?;
     let is_silent = is_silent || asks_for_silence(args)?;
 
     match found.items.as_slice() {
@@ -76,7 +80,7 @@ fn matches_in(args: Args<'_>, is_silent: bool, session: Option<&Settings>) -> Sq
 }
 
 fn exists_operator(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(exists_in(&search(args, true, None)?))
+    Ok(exists_in(&search(args, Goal::Existence, true, None)?))
 }
 
 fn match_operator(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -92,7 +96,7 @@ impl<const IS_USED: bool> Zone<IS_USED> {
     }
 
     fn exists(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-        Ok(exists_in(&search(args, false, Self::session(context))?))
+        Ok(exists_in(&search(args, Goal::Existence, false, Self::session(context))?))
     }
 
     fn matches(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
@@ -100,16 +104,16 @@ impl<const IS_USED: bool> Zone<IS_USED> {
     }
 
     fn query(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
-        let items = search(args, false, Self::session(context))?.items;
+        let items = search(args, Goal::Values, false, Self::session(context))?.items;
         one_column(items.into_iter().map(|item| Datum::Jsonb(Arc::new(item))))
     }
 
     fn query_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-        jsonb_result(Jsonb::Array(search(args, false, Self::session(context))?.items))
+        jsonb_result(Jsonb::Array(search(args, Goal::Values, false, Self::session(context))?.items))
     }
 
     fn query_first(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-        let items = search(args, false, Self::session(context))?.items;
+        let items = search(args, Goal::Values, false, Self::session(context))?.items;
         items.into_iter().next().map_or(Ok(Datum::Null), jsonb_result)
     }
 }

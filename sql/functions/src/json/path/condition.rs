@@ -50,11 +50,9 @@ impl<'a> Search<'a> {
 
     fn exists(&self, path: &'a Path, place: Place<'_, 'a>) -> SqlResult<Option<bool>> {
         let mut found = Vec::new();
-        match self.items(path, place, &mut found) {
+        match self.witnesses(path, place, &mut found) {
             Ok(()) => Ok(Some(!found.is_empty())),
             Err(error) if !can_be_silent(&error) => Err(error),
-            // One is enough for a lax path, whatever comes behind it.
-            Err(_) if !self.is_strict && !found.is_empty() => Ok(Some(true)),
             Err(_) => Ok(None),
         }
     }

@@ -15,6 +15,13 @@ use std::cell::Cell;
 use types::jsonpath::{Arithmetic, JsonPath, Path, Step};
 use types::{Jsonb, Numeric, Settings, SqlError, SqlResult, SqlState, numeric, sqlstate};
 
+/// What the caller of a search needs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Goal {
+    Values,
+    Existence,
+}
+
 /// Finds values. What was found before an error is in `out`. With a session, times of different zones
 /// can be compared.
 pub(super) fn find(
@@ -22,6 +29,7 @@ pub(super) fn find(
     document: &Jsonb,
     variables: &Jsonb,
     session: Option<&Settings>,
+    goal: Goal,
     out: &mut Vec<Jsonb>,
 ) -> SqlResult<()> {
     let search = Search {
@@ -35,8 +43,11 @@ pub(super) fn find(
     };
 
     let mut items = Vec::new();
-    let found =
-        search.items(&path.root, Place { current: &Item::Part(document), last: 0 }, &mut items);
+    let place = Place { current: &Item::Part(document), last: 0 };
+    let found = match goal {
+        Goal::Values => search.items(&path.root, place, &mut items),
+        Goal::Existence => search.witnesses(&path.root, place, &mut items),
+    };
 
     // Also after an error, because the caller may ignore it.
     for item in items {
@@ -115,6 +126,29 @@ impl<'a> Search<'a> {
         });
 
         Ok(())
+    }
+
+    /// Finds at least one value if the path has any. A lax path ignores errors behind the first, and
+    /// what its outer sign does not apply to.
+    fn witnesses(
+        &self,
+        path: &'a Path,
+        place: Place<'_, 'a>,
+        out: &mut Vec<Item<'a>>,
+    ) -> SqlResult<()> {
+        if let Path::Sign { value, .. } = path
+            && !self.is_strict
+        {
+            out.extend(
+                self.unwrapped(value, place)?.into_iter().find(|item| item.number().is_some()),
+            );
+            return Ok(());
+        }
+
+        match self.items(path, place, out) {
+            Err(error) if can_be_silent(&error) && !self.is_strict && !out.is_empty() => Ok(()),
+            result => result,
+        }
     }
 
     fn variable(&self, name: &str) -> SqlResult<&'a Jsonb> {
