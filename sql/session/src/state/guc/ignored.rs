@@ -15,6 +15,15 @@ impl Guc {
 
 /// `None` if the value works, or matters only to PostgreSQL's speed and logs.
 pub(crate) fn warning_if_ignored(name: &str, value: &str) -> Option<SqlError> {
+    if name.eq_ignore_ascii_case("standard_conforming_strings") && parse_bool(value) == Some(false)
+    {
+        let message = "standard_conforming_strings stays on inside functions and DO blocks";
+        return Some(
+            warning(sqlstate::WARNING, message)
+                .with_hint("Use the escape string syntax there: E'...'."),
+        );
+    }
+
     let reason = reason(&name.to_ascii_lowercase(), value)?;
     let message = format!("setting parameter \"{name}\" to \"{value}\" has no effect");
     Some(warning(sqlstate::WARNING, &message).with_detail(reason))
