@@ -33,6 +33,24 @@ async fn filled(cluster: &Cluster) -> Client {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_paused_cursor_does_not_limit_a_copy() {
+    let cluster = Cluster::start(3).await;
+    let client = cluster.client(1).await;
+    run(&client, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (-2), (-1)").await;
+    run(&client, LIMITS).await;
+    run(&client, "BEGIN; DECLARE c CURSOR FOR SELECT id FROM t ORDER BY id FOR UPDATE; FETCH c")
+        .await;
+
+    let mut sink = Box::pin(client.copy_in("COPY t FROM STDIN").await.expect("begins"));
+    let lines: String = (1..=30_000).map(|id| format!("{id}\n")).collect();
+    sink.send(bytes::Bytes::from(lines)).await.expect("sends");
+    assert_eq!(sink.as_mut().finish().await.expect("copies"), 30_000);
+    assert_eq!(client.execute("MOVE ALL c", &[]).await.expect("moves"), 1);
+    run(&client, "COMMIT").await;
+    assert_eq!(value(&client, "SELECT count(*) FROM t").await, "30002");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_statement_sees_those_before_it_and_changes_a_row_once() {
     let cluster = Cluster::start(3).await;
     let (client, other) = (filled(&cluster).await, cluster.client(2).await);

@@ -8,6 +8,7 @@ use super::parents::Parents;
 use super::place::write_error;
 use crate::access::RequiredPrivileges;
 use crate::common::firing::fires;
+use crate::execute::paused;
 use crate::execute::pins::{self, too_large};
 use crate::execute::{internal, query};
 use crate::prepare::planning::{CachedPlan, plan_single};
@@ -151,6 +152,11 @@ impl Target {
         shared: &Arc<SessionState>,
         tx: &mut Transaction,
     ) -> SqlResult<()> {
+        let pending = if let InsertMethod::Gathered(rows) = &self.method { rows.bytes } else { 0 };
+        if paused::must_finish(shared, tx, pending) {
+            paused::finish(shared, tx).await?;
+        }
+
         match &mut self.method {
             InsertMethod::Direct(direct) if direct.is_full() => {
                 Box::pin(direct.send(shared, tx, &self.view)).await

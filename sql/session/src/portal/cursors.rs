@@ -9,6 +9,7 @@ use crate::common::names;
 use crate::common::sink::{Field, Format};
 use crate::state::errors;
 use crate::state::session_state::SessionState;
+use executor::spill::CursorRows;
 use executor::{Execution, ScanDirection};
 use sqlparser::ast::{CloseCursor, FetchDirection};
 use std::sync::Arc;
@@ -31,6 +32,7 @@ pub(crate) async fn finish_held<R: Advances>(
             if let Some(is_behind) = portal.scrolling().map(Execution::is_behind_last) {
                 position = if is_behind { u64::MAX } else { position };
                 scroll::step(reader, &mut portal, ScanDirection::Rewind).await?;
+                portal.kept = Some(CursorRows::new(shared.limits()));
             }
 
             read_until(reader, &mut portal, u64::MAX).await?;

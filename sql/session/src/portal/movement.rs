@@ -199,10 +199,10 @@ pub(crate) async fn move_cursor<R: Advances>(
     movement: Movement,
     is_move: bool,
 ) -> SqlResult<FetchResult> {
+    portal.forget_many();
     if portal.scrolling().is_some() {
         return Box::pin(scroll(reader, portal, movement, is_move)).await;
     }
-    portal.forget_many();
 
     // Such a cursor can only move forward.
     if portal.kept.is_none() {

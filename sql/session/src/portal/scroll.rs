@@ -105,5 +105,12 @@ pub(super) async fn step<R: Advances>(
         (_, None) => 0,
     };
     portal.stands_on(row.as_deref());
+
+    // If the query has to finish early, the cursor goes back over these rows.
+    let is_new = portal.position > portal.kept_count();
+    if let (true, Some(row), Some(kept)) = (is_new, &row, &mut portal.kept) {
+        kept.push(row);
+        kept.settle().await?;
+    }
     Ok(row)
 }

@@ -5,13 +5,15 @@ use base::KvResult;
 use base::layout::{FIRST_USER_OID, table_span};
 
 impl Transaction {
-    /// True if so many bytes are worth a spill, and nothing could ask for the writes back: neither a savepoint, nor a
-    /// statement that has called a function and must not see them.
+    /// True if nothing could ask for the writes back: neither a savepoint, nor a statement that has called a function and
+    /// must not see them.
+    pub(crate) fn may_spill(&self) -> bool {
+        self.savepoints.is_empty() && self.guards == 0 && self.functions_running == 0
+    }
+
+    /// True if it may, and so many bytes are worth a spill.
     pub(crate) fn is_spill_due(&self, bytes: usize) -> bool {
-        self.txn.is_spill_due(bytes)
-            && self.savepoints.is_empty()
-            && self.guards == 0
-            && self.functions_running == 0
+        self.txn.is_spill_due(bytes) && self.may_spill()
     }
 
     /// Begins to spill the rows of users' tables. Other transactions of the session use the system's tables, and would

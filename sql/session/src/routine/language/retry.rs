@@ -1,11 +1,11 @@
 //! Runs a plan inside a function. Under READ COMMITTED it runs again after a conflict, as a client's statement does: each
 //! statement of a volatile function has a snapshot of its own, and what the function has done before is not repeated.
 
-use super::finish_loop_queries;
 use super::statement::current_view;
 use crate::execute::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN};
+use crate::execute::paused::SizeRetry;
 use crate::execute::query::next_rows;
-use crate::execute::retry::{RetryPoint, finish_spills, may_pass};
+use crate::execute::retry::{RetryPoint, may_pass};
 use crate::prepare::planning::CachedPlan;
 use crate::state::errors::is_catalog_changed;
 use crate::state::session_state::SessionState;
@@ -13,7 +13,7 @@ use crate::transaction::Transaction;
 use plan::Command;
 use std::sync::Arc;
 use txn::Isolation;
-use types::{Datum, Settings, SqlResult, sqlstate};
+use types::{Datum, Settings, SqlResult};
 
 /// The rows of a statement, and how many it has read or written.
 type CountedRows = (Vec<Vec<Datum>>, Option<u64>);
@@ -64,36 +64,16 @@ pub(super) struct NestedRun<'a> {
 
 impl NestedRun<'_> {
     pub(super) async fn run(mut self, planned: &Arc<CachedPlan>) -> SqlResult<CountedRows> {
-        let may_spill = planned.is_write()
-            && self.transaction.functions_running == 0
-            && self.transaction.guards == 0;
-        if may_spill && self.transaction.calls.has_paused_query() {
-            return Box::pin(self.run_in_loop(planned)).await;
+        let may_write = planned.is_write() || planned.runs_code;
+        let mut retry =
+            if may_write { SizeRetry::begin(self.shared, self.transaction) } else { None };
+        loop {
+            let result = self.run_with_retries(planned).await;
+            let Some(retry) = retry.take() else { return result };
+            if !retry.end(self.shared, self.transaction, result.as_ref().err()).await? {
+                return result;
+            }
         }
-        self.run_with_retries(planned).await
-    }
-
-    /// The query of a loop keeps the transaction from spilling. It runs to its end rather than let a write fail for that.
-    async fn run_in_loop(&mut self, planned: &Arc<CachedPlan>) -> SqlResult<CountedRows> {
-        let savepoint = self.transaction.txn.savepoint();
-        let (before, catalog) =
-            (RetryPoint::of(self.shared, self.transaction), self.transaction.changes_version);
-        let result = self.run_with_retries(planned).await;
-        let can_undo = self.transaction.txn.has_savepoint(savepoint)
-            && self.transaction.changes_version == catalog;
-        let too_large =
-            result.as_ref().err().filter(|error| can_undo && error.code == sqlstate::OUT_OF_MEMORY);
-        let Some(error) = too_large else {
-            self.transaction.txn.release(savepoint);
-            return result;
-        };
-
-        before.restore(self.shared, self.transaction, savepoint, error).await?;
-        self.transaction.txn.release(savepoint);
-        self.shared.sequences.lock().forget_unused();
-        finish_loop_queries(self.transaction).await?;
-        finish_spills(self.shared, self.transaction).await?;
-        self.run_with_retries(planned).await
     }
 
     async fn run_with_retries(&mut self, planned: &Arc<CachedPlan>) -> SqlResult<CountedRows> {
