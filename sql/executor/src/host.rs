@@ -9,8 +9,10 @@ use functions::FunctionEnv;
 use plan::Plan;
 use plan::catalog_view::{HostFunction, Relation};
 use plan::physical::WriteTarget;
+use plan::references::ChildKey;
 use schema::descriptor::{Index, Oid, Table, Timing, Trigger};
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, Record, RowType, SqlError, SqlResult};
 
@@ -92,6 +94,9 @@ pub enum TableUse<'a> {
     Written { table: Oid, inserted: u64, updated: u64, deleted: u64 },
 }
 
+/// What the session keeps of a set-returning function between its rows.
+pub type PausedCall = Box<dyn Any + Send>;
+
 /// The session as the executor sees it.
 pub trait Host: Send + Sync {
     /// Calls a function of the session ([`HostFunction`]) for its value: sequences, settings, cluster
@@ -109,6 +114,16 @@ pub trait Host: Send + Sync {
         args: Vec<Datum>,
         txn: &'a mut dyn Kv,
     ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>>;
+    /// Calls one for its next rows. If more may follow, it leaves in `paused` what the next call needs in place of arguments.
+    fn call_lazily<'a>(
+        &'a self,
+        function: &'a HostFunction,
+        args: Vec<Datum>,
+        _paused: &'a mut Option<PausedCall>,
+        txn: &'a mut dyn Kv,
+    ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
+        self.call_rows(function, args, txn)
+    }
     /// The rows of a virtual table or of a sequence.
     fn rows<'a>(&'a self, wanted: &'a WantedRows<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;
     /// The ranges that overlap a span with their leaders, as far as the router knows: EXPLAIN.
@@ -151,6 +166,10 @@ pub trait Host: Send + Sync {
     /// True if it does not show how many statements the actions of foreign keys on this table take, or in which order.
     fn may_batch_actions(&self, _child: &Table) -> bool {
         false
+    }
+    /// Those of some foreign keys that all have to be done with one deleted or updated row before the next one's turn.
+    fn ordered_keys(&self, children: &[&ChildKey], _is_update: bool) -> BTreeSet<Oid> {
+        children.iter().map(|child| child.key.oid).collect()
     }
     /// Plans the statement of a foreign key's action.
     fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>>;

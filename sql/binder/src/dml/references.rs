@@ -73,6 +73,9 @@ impl Binder<'_> {
                 out.push(ChildKey { key: key.clone(), table: child.clone(), holders });
             }
         }
+
+        // They act in the order in which they were made, as PostgreSQL's triggers do.
+        out.sort_by_key(|child| child.key.oid);
         Ok(out)
     }
 }

@@ -21,7 +21,7 @@ use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{LogicalPlan, RuleQuery};
 use plan::{OutputColumn, Relation};
 use schema::{Condition, Oid, Rule, RuleEvent};
-use sqlparser::ast::{self, SelectItem, Statement};
+use sqlparser::ast::{self, SelectItem, SetExpr, Statement};
 use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
@@ -418,7 +418,7 @@ impl Binder<'_> {
         }
 
         let bound = self.rule_action((action, &statement), rows, ruled)?;
-        let is_query = matches!(statement, Statement::Query(_));
+        let is_query = matches!(statement, Statement::Query(_)) && event_of(&statement).is_none();
         Ok(RuleAction { bound, is_like, returns, is_query })
     }
 
@@ -481,6 +481,12 @@ fn event_of(statement: &Statement) -> Option<RuleEvent> {
         Statement::Insert(_) => Some(RuleEvent::Insert),
         Statement::Update(_) => Some(RuleEvent::Update),
         Statement::Delete(_) => Some(RuleEvent::Delete),
+        Statement::Query(query) => match &*query.body {
+            SetExpr::Insert(write) | SetExpr::Update(write) | SetExpr::Delete(write) => {
+                event_of(write)
+            }
+            _ => None,
+        },
         _ => None,
     }
 }
@@ -490,6 +496,12 @@ fn returning_of(statement: &mut Statement) -> Option<&mut Option<Vec<SelectItem>
         Statement::Insert(insert) => Some(&mut insert.returning),
         Statement::Update(update) => Some(&mut update.returning),
         Statement::Delete(delete) => Some(&mut delete.returning),
+        Statement::Query(query) => match &mut *query.body {
+            SetExpr::Insert(write) | SetExpr::Update(write) | SetExpr::Delete(write) => {
+                returning_of(write)
+            }
+            _ => None,
+        },
         _ => None,
     }
 }

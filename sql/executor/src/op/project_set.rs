@@ -3,15 +3,21 @@
 use super::function::{host_rows, start_set};
 use super::{Operator, Step, mismatch};
 use crate::errors::ExecResult;
+use crate::host::PausedCall;
 use crate::state::Cx;
 use functions::SetRows;
 use plan::batch::{BATCH_ROWS, Batch, BatchBuilder};
-use plan::eval::{self, BatchRow, Env, eval_row};
+use plan::eval::values::has_null;
+use plan::eval::{self, BatchRow, eval_row};
 use plan::expr::Expr;
 use plan::logical::FunctionSource;
 use plan::physical::{Op, PhysicalPlan};
+use plan::{Command, HostFunction};
 use std::sync::Arc;
 use types::{Datum, Record, RowType, SqlType};
+
+/// Most rows of a set that a write takes one by one.
+const WRITE_ROWS_MAX: usize = 10_000;
 
 /// Set-returning functions in a select list: all advance together, the shorter ones end in NULLs.
 pub(super) struct ProjectSetOp {
@@ -27,6 +33,64 @@ pub(super) struct ProjectSetOp {
 struct SetOfRow {
     rows: SetRows,
     row_type: Option<Arc<RowType>>,
+    /// Set while the function may have further rows.
+    paused: Option<PausedCall>,
+    calls: usize,
+}
+
+impl SetOfRow {
+    /// Calls one function for a row.
+    async fn start(
+        function: &FunctionSource,
+        args: &[Expr],
+        here: &BatchRow<'_>,
+        ty: SqlType,
+        is_lazy: bool,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<SetOfRow> {
+        let mut set = SetOfRow {
+            rows: Box::new(std::iter::empty()),
+            row_type: row_type(function, ty),
+            paused: None,
+            calls: 0,
+        };
+
+        match function {
+            FunctionSource::Set(function) => {
+                set.rows = start_set(function, args, here, ty, cx).await?
+            }
+            FunctionSource::Host(function) => {
+                let values = cx.evaluate(|env| eval::values(args, here, env)).await?;
+                if !is_lazy || function.strict && has_null(&values) {
+                    set.rows = host_rows(function, values, cx).await?;
+                } else {
+                    set.call(function, values, cx).await?;
+                }
+            }
+            FunctionSource::Scalar => return mismatch(),
+        }
+        Ok(set)
+    }
+
+    async fn call(
+        &mut self,
+        function: &HostFunction,
+        args: Vec<Datum>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let host = cx.state.host.clone();
+        let mut rows = host.call_lazily(function, args, &mut self.paused, cx.txn).await?;
+        self.calls += 1;
+
+        // A write could not spill beside a paused query.
+        let is_large_write =
+            self.calls > WRITE_ROWS_MAX && cx.state.plan.command != Command::Select;
+        while is_large_write && self.paused.is_some() {
+            rows.extend(host.call_lazily(function, Vec::new(), &mut self.paused, cx.txn).await?);
+        }
+        self.rows = Box::new(rows.into_iter().map(Ok));
+        Ok(())
+    }
 }
 
 impl ProjectSetOp {
@@ -80,38 +144,25 @@ impl ProjectSetOp {
             }
             if at == self.sets.len() {
                 let ty = node.types[values.len()];
-                let rows = start_one(function, args, &here, ty, cx).await?;
-                self.sets.push(SetOfRow { rows, row_type: row_type(function, ty) });
+                let is_lazy = cx.state.is_paced(node.id);
+                self.sets.push(SetOfRow::start(function, args, &here, ty, is_lazy, cx).await?);
             }
 
             // A shorter set gives NULLs until the longest one has ended.
             let set = &mut self.sets[at];
-            let found = set.rows.next().transpose()?;
+            let mut found = set.rows.next().transpose()?;
+            if found.is_none()
+                && set.paused.is_some()
+                && let FunctionSource::Host(function) = function
+            {
+                set.call(function, Vec::new(), cx).await?;
+                found = set.rows.next().transpose()?;
+            }
             any |= found.is_some();
             values.push(found.map_or(Datum::Null, |row| one_value(row, set.row_type.as_ref())));
             at += 1;
         }
         Ok(any.then_some(values))
-    }
-}
-
-/// Calls one function for a row.
-async fn start_one(
-    function: &FunctionSource,
-    args: &[Expr],
-    here: &BatchRow<'_>,
-    ty: SqlType,
-    cx: &mut Cx<'_>,
-) -> ExecResult<SetRows> {
-    let values = |env: &Env<'_>| eval::values(args, here, env);
-
-    match function {
-        FunctionSource::Set(function) => start_set(function, args, here, ty, cx).await,
-        FunctionSource::Host(function) => {
-            let values = cx.evaluate(values).await?;
-            host_rows(function, values, cx).await
-        }
-        FunctionSource::Scalar => mismatch(),
     }
 }
 

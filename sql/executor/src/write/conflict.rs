@@ -397,6 +397,12 @@ impl Arbiter<'_> {
             return Ok(None);
         };
 
+        // A WITH query that SET or WHERE reads may have just written the row. The first write counts.
+        if cx.txn.is_hidden(&row_key) && !cx.txn.is_changed_by_function(&row_key) {
+            self.held.insert(row_key, Held::Own);
+            return Ok(None);
+        }
+
         // Unlike UPDATE, DO UPDATE moves no row to another partition.
         if !is_member(self.plan.target, &new, cx).await? {
             return Err(leaves_partition().into());

@@ -10,6 +10,7 @@ use crate::spill::Store;
 use crate::state::Cx;
 use plan::batch::{Batch, row_count};
 use plan::eval::{self, BatchRow};
+use plan::expr::{Expr, ExprKind};
 use plan::physical::{Awaited, InsertNode, Op, PhysicalPlan, WriteTarget};
 use plan::routes::{LeafNode, RoutesNode};
 use types::Datum;
@@ -256,7 +257,27 @@ impl Rows<'_> {
 
 /// The values of a row to insert, by position.
 async fn new_row(plan: &InsertNode, here: BatchRow<'_>, cx: &mut Cx<'_>) -> ExecResult<Vec<Datum>> {
-    cx.evaluate(|env| eval::values(&plan.values, &here, env)).await
+    if cx.state.plan.awaited.is_empty() || !here.batch.columns.is_empty() {
+        return cx.evaluate(|env| eval::values(&plan.values, &here, env)).await;
+    }
+
+    // PostgreSQL casts constants and parameters as it plans, so a bad one fails before a sequence is drawn from.
+    let is_computed = |part: &Expr| {
+        !matches!(part.kind, ExprKind::Const(_) | ExprKind::Param(_) | ExprKind::Cast { .. })
+    };
+    let mut row = vec![Datum::Null; plan.values.len()];
+    for is_late in [false, true] {
+        cx.evaluate(|env| {
+            for (value, expr) in row.iter_mut().zip(&plan.values) {
+                if expr.any(&is_computed) == is_late {
+                    *value = eval::eval_row(expr, &here, env)?;
+                }
+            }
+            Ok(())
+        })
+        .await?;
+    }
+    Ok(row)
 }
 
 /// The values of the rows to insert, by position.

@@ -302,6 +302,9 @@ impl NestedLoop {
 pub struct AggregateSlot {
     pub function: &'static Aggregate,
     pub args: Vec<Expr>,
+    /// The arguments in front of WITHIN GROUP, if one is volatile. They run once for each group, over its first row, and
+    /// replace the first of `args`.
+    pub direct: Vec<Expr>,
     pub distinct: bool,
     pub order: Vec<(Expr, bool, bool)>,
     pub filter: Option<Expr>,

@@ -29,6 +29,7 @@ impl PhysicalPlanner<'_> {
         });
 
         let presorted = grouped_order(&input, &groups).filter(|_| sets.is_none());
+        let direct: Vec<Vec<Expr>> = calls.iter_mut().map(|(_, call)| take_direct(call)).collect();
         let mut input = *input;
         for (_, call) in &mut calls {
             let keys = call.order.iter_mut().map(|key| &mut key.expr);
@@ -42,7 +43,8 @@ impl PhysicalPlanner<'_> {
         let input = self.wait_below(input, own.chain(of_calls));
 
         // The input gives only what the aggregates read.
-        let below = read_by_groups(&groups, &calls);
+        let mut below = read_by_groups(&groups, &calls);
+        direct.iter().flatten().for_each(|arg| arg.free_columns(&mut below));
         let ends =
             (groups.is_empty() && sets.is_none()).then(|| self.extremes(&input, &calls, &below));
         let input = self.rel(ends.flatten().unwrap_or(input), &below)?;
@@ -56,8 +58,8 @@ impl PhysicalPlanner<'_> {
         let groups = groups.into_iter().map(|(_, e)| e).collect();
         let groups = self.exprs(groups, &input.columns)?;
         let mut slots = Vec::with_capacity(calls.len());
-        for (_, call) in calls {
-            slots.push(self.aggregate_slot(call, &input.columns)?);
+        for ((_, call), direct) in calls.into_iter().zip(direct) {
+            slots.push(self.aggregate_slot(call, direct, &input.columns)?);
         }
 
         let marks = marks.into_iter().map(|(_, values)| values).collect();
@@ -102,11 +104,13 @@ impl PhysicalPlanner<'_> {
     fn aggregate_slot(
         &mut self,
         call: AggregateCall,
+        direct: Vec<Expr>,
         layout: &[ColId],
     ) -> SqlResult<AggregateSlot> {
         Ok(AggregateSlot {
             function: call.function,
             args: self.exprs(call.args, layout)?,
+            direct: self.exprs(direct, layout)?,
             distinct: call.distinct,
             order: self.order_exprs(call.order, layout)?,
             filter: self.optional_expr(call.filter, layout)?,
@@ -146,7 +150,7 @@ impl PhysicalPlanner<'_> {
                 .filter(|key| !is_sorted && is_sorted_by(std::slice::from_ref(key))),
         );
         let mut input = input;
-        for call in &mut calls {
+        for call in calls.iter_mut().filter(|call| !has_volatile_args(call)) {
             input = self.guard_args(input, &mut call.filter, call.args.iter_mut());
         }
         let own = calls.iter_mut().flat_map(exprs_of);
@@ -201,6 +205,15 @@ impl PhysicalPlanner<'_> {
     }
 }
 
+/// See [`AggregateSlot::direct`].
+fn take_direct(call: &mut AggregateCall) -> Vec<Expr> {
+    let direct = &mut call.args[..call.direct];
+    if !direct.iter().any(Expr::has_volatile) {
+        return Vec::new();
+    }
+    direct.iter_mut().map(|arg| std::mem::replace(arg, Expr::null(arg.ty))).collect()
+}
+
 /// The grouping columns by which a pipeline is sorted.
 fn grouped_order(input: &LogicalPlan, groups: &[(ColId, Expr)]) -> Option<Vec<SortKey>> {
     let LogicalPlan::Sort { keys, .. } = input else { return None };
@@ -212,13 +225,18 @@ fn grouped_order(input: &LogicalPlan, groups: &[(ColId, Expr)]) -> Option<Vec<So
     driven_fraction(input).map(|_| keys.iter().take_while(is_group).cloned().collect())
 }
 
-/// The expressions of a call.
+fn has_volatile_args(call: &WindowCall) -> bool {
+    call.args.iter().chain(&call.filter).any(Expr::has_volatile)
+}
+
+/// The expressions of a call that may be computed ahead. Volatile arguments run each time the function reads them.
 fn exprs_of(call: &mut WindowCall) -> impl Iterator<Item = &mut Expr> {
+    let is_volatile = has_volatile_args(call);
     let bounds = [&mut call.frame.start, &mut call.frame.end];
     let offsets = bounds.into_iter().filter_map(FrameBound::offset_mut);
     let keys = call.order.iter_mut().map(|k| &mut k.expr);
-    let exprs = call.args.iter_mut().chain(&mut call.partition).chain(&mut call.filter);
-    exprs.chain(keys).chain(offsets)
+    let exprs = call.args.iter_mut().chain(&mut call.filter).filter(move |_| !is_volatile);
+    exprs.chain(&mut call.partition).chain(keys).chain(offsets)
 }
 
 /// The columns that groups and aggregates read.

@@ -5,7 +5,7 @@
 //! SELECT (SELECT count(*) FROM a JOIN b USING (id) WHERE a.x < t.x) FROM t      reads b once
 //! ```
 //!
-//! It does not hold for what is volatile, for what locks rows, and for WITH queries that begin anew.
+//! It does not hold for volatile expressions, for what locks rows, and for WITH queries that begin anew.
 
 use super::nearest::has_open_search;
 use super::probe::POINT_ROWS;
@@ -51,6 +51,10 @@ impl PhysicalPlanner<'_> {
             // These cost nothing to read again.
             LogicalPlan::Unit | LogicalPlan::Values { .. } | LogicalPlan::CteRef { .. } => {
                 return false;
+            }
+            // As in PostgreSQL, a function in FROM is called again only if its arguments depend on the row.
+            LogicalPlan::Function(_) if self.runs.is_some() && !is_pure(rel) => {
+                return rel.free_columns().is_empty() && self.reads_steady(rel);
             }
             LogicalPlan::Get(_) => TABLE_ROWS_MAX,
             LogicalPlan::Filter { input, .. } if matches!(**input, LogicalPlan::Get(_)) => {

@@ -77,7 +77,10 @@ impl Pacer<'_> {
     fn visit(&mut self, node: &PhysicalPlan, demand: Demand) -> bool {
         let (calls, inputs) = (self.calls_of(node), node.inputs());
         let mut has_effect = calls.effects > 0;
-        if has_effect {
+        if has_effect && matches!(node.op, Op::Window { .. } | Op::Aggregate(_)) {
+            // Their calls belong to the rows that they give.
+            self.mark(node, demand.calls);
+        } else if has_effect {
             // Only a projection keeps several calls in order by itself.
             let keeps_order = matches!(node.op, Op::Project { .. }) && !calls.sets_state;
             let alternates = calls.effects + calls.readers > 1
@@ -98,6 +101,7 @@ impl Pacer<'_> {
                 has_effect = true;
                 self.mark(input, demand.for_locks(limit.is_some()));
             }
+            Op::ProjectSet { .. } if calls.effects > 1 => self.mark(node, Pace::Rows),
             Op::ProjectSet { .. } if has_effect => self.mark(node, demand.calls),
             Op::CteScan { cte, .. } => {
                 let known = self.ctes.entry(*cte).or_default();
@@ -121,6 +125,8 @@ impl Pacer<'_> {
         let (all, some) = (Demand::default(), demand.uncounted());
         let below = match &node.op {
             Op::Project { .. } => demand,
+            // A row that has changed makes its calls again before the next row makes any.
+            Op::Lock { recheck: Some(_), .. } => Demand { calls: Pace::Rows, ..some },
             Op::Limit { bounds, .. } if bounds.limit.is_some() => {
                 Demand { limited_locks: demand.locks, ..Demand::of(Pace::Rows) }
             }
@@ -177,6 +183,10 @@ impl Pacer<'_> {
             Op::Values { rows } => rows.iter().flatten().collect(),
             Op::Filter { predicate, .. } => vec![predicate],
             Op::Project { exprs, .. } => exprs.iter().collect(),
+            Op::Window { calls, .. } => {
+                calls.iter().flat_map(|call| call.args.iter().chain(&call.filter)).collect()
+            }
+            Op::Aggregate(plan) => plan.calls.iter().flat_map(|call| &call.direct).collect(),
             Op::NestedLoop(join) => join.on.iter().collect(),
             Op::LookupJoin(join) => join.right.local_filter.iter().collect(),
             Op::Function { source, args, .. } => {

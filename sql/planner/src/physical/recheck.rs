@@ -9,7 +9,7 @@
 //!       customers                         the customer that it was joined with
 //! ```
 
-use super::nearest::has_open_search;
+use super::nearest::is_search;
 use super::{NeededColumns, PhysicalPlanner, place, with_read};
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{Get, JoinKind, LogicalPlan, SetOp};
@@ -55,9 +55,6 @@ impl RecheckPlanner<'_, '_> {
         needed: &NeededColumns,
     ) -> Option<LogicalPlan> {
         let is_project = matches!(rel, LogicalPlan::Project { .. });
-        if matches!(rel, LogicalPlan::Filter { .. }) && has_open_search(rel) {
-            return None;
-        }
 
         match rel {
             LogicalPlan::Get(get) => self.table(get, keys[0], needed),
@@ -65,8 +62,18 @@ impl RecheckPlanner<'_, '_> {
             | LogicalPlan::Limit { input, .. }
             | LogicalPlan::Barrier { input } => self.plan(input, keys, needed),
             LogicalPlan::Filter { input, predicate } => {
-                let input = self.plan(input, keys, &with_read(needed, [&*predicate]))?;
-                Some(input.filter(predicate.clone()))
+                // The condition that stands for a vector search is true for all rows.
+                let predicate = Expr::and(
+                    predicate.and_parts().iter().filter(|part| !is_search(part)).cloned().collect(),
+                );
+                let input = self.plan(input, keys, &with_read(needed, [&predicate]))?;
+                Some(input.filter(predicate))
+            }
+            // The rows of WITH queries stay as they are.
+            LogicalPlan::With { ctes, body }
+                if ctes.iter().all(|cte| cte.rel.free_columns().is_empty()) =>
+            {
+                self.plan(body, keys, needed)
             }
             LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } => {
                 self.projection(input, exprs, is_project, keys, needed)

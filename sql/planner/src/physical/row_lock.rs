@@ -24,12 +24,15 @@ impl PhysicalPlanner<'_> {
     ) -> SqlResult<PhysicalPlan> {
         self.is_read_only = false;
         let mut input = input;
-        if lock_in_scan(&mut input, lock) {
+
+        // Outputs with effects are computed before the lock, and again if the row has changed.
+        let may_scan_lock = !(self.rechecks_rows && has_output_effects(&input));
+        if may_scan_lock && lock_in_scan(&mut input, lock) {
             return self.rel(input, needed);
         }
 
         // So it does below a sort that its index saves.
-        if driven_fraction(&input).is_some() {
+        if may_scan_lock && driven_fraction(&input).is_some() {
             let mut sorted = input.clone();
             if lock_below_sort(&mut sorted, lock) {
                 let node = self.rel(sorted, needed)?;
@@ -100,6 +103,17 @@ pub(super) fn may_restart(root: &PhysicalPlan, awaited: &[Awaited]) -> bool {
         Op::Scan(scan) => scan.lock.is_some() && scan.table.is_partition(),
         _ => false,
     })
+}
+
+fn has_output_effects(rel: &LogicalPlan) -> bool {
+    match rel {
+        LogicalPlan::Sort { input, .. } => has_output_effects(input),
+        LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } => {
+            exprs.iter().any(|(_, expr)| expr.waits() && expr.has_volatile())
+                || has_output_effects(input)
+        }
+        _ => false,
+    }
 }
 
 fn lock_below_sort(rel: &mut LogicalPlan, lock: RowLock) -> bool {

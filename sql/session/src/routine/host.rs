@@ -3,13 +3,16 @@
 use super::{functions, language, large_objects, transaction_functions, user_ordering};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::{acting_owner, errors};
-use crate::transaction::{exclusion, referential, shared_snapshot};
+use crate::transaction::{action_order, exclusion, referential, shared_snapshot};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use catalog::{Index, Oid, Table, Timing};
+use executor::host::PausedCall;
 use executor::spill::ResourceLimits;
 use executor::{Acting, Action, ExecResult, Firing, Host, Kv, WantedRows};
 use plan::Plan;
 use plan::catalog_view::{HostFunction, Relation};
+use plan::references::ChildKey;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, Record, SqlError, SqlResult};
 
@@ -52,6 +55,20 @@ impl Host for StatementContext {
         match function.code.is_some() {
             true => Box::pin(language::call_rows(self, function, args, txn)),
             false => Box::pin(async move { Ok(functions::call_rows(self, function, args).await?) }),
+        }
+    }
+
+    fn call_lazily<'a>(
+        &'a self,
+        function: &'a HostFunction,
+        args: Vec<Datum>,
+        paused: &'a mut Option<PausedCall>,
+        txn: &'a mut dyn Kv,
+    ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
+        if language::can_pause(function) {
+            Box::pin(language::call_lazily(self, function, args, paused, txn))
+        } else {
+            Host::call_rows(self, function, args, txn)
         }
     }
 
@@ -136,6 +153,10 @@ impl Host for StatementContext {
 
     fn may_batch_actions(&self, child: &Table) -> bool {
         referential::may_batch_actions(self, child)
+    }
+
+    fn ordered_keys(&self, children: &[&ChildKey], is_update: bool) -> BTreeSet<Oid> {
+        action_order::ordered_keys(self, children, is_update)
     }
 
     fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>> {

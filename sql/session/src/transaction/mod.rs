@@ -1,5 +1,6 @@
 //! An open transaction of a session, and the state of the session's transaction block.
 
+pub(crate) mod action_order;
 pub mod exclusion;
 pub(crate) mod failed;
 pub(crate) mod id;

@@ -29,13 +29,15 @@ pub(super) struct Call {
     waits: bool,
     /// Bytes that the states hold beyond a few machine words, as those of `array_agg` do.
     gathered: usize,
+    /// The values of [`AggregateSlot::direct`] for the first groups.
+    pub(super) direct: Vec<Vec<Datum>>,
 }
 
 impl Call {
     pub(super) fn new(slot: &AggregateSlot) -> Call {
         let types: Vec<SqlType> = slot.args.iter().map(|arg| arg.ty).collect();
         let (states, kept) = (slot.function.start_many(), GroupRows::default());
-        Call { types, states, kept, waits: false, gathered: 0 }
+        Call { types, states, kept, waits: false, gathered: 0, direct: Vec::new() }
     }
 
     /// Bytes that the states hold.
@@ -95,7 +97,8 @@ impl Call {
         if is_put_aside(slot) {
             for (done, (_, row)) in self.kept.sorted(group, env.functions)?.iter().enumerate() {
                 env.go_on(done)?;
-                state.update(&self.kept.values(*row), &context)?;
+                let values = with_direct(self.kept.values(*row), self.direct.get(group));
+                state.update(&values, &context)?;
             }
         }
         state.finish(&context)
@@ -128,6 +131,13 @@ impl Call {
         self.gathered = (self.gathered + state.memory()).saturating_sub(before);
         Ok(())
     }
+}
+
+fn with_direct(mut values: Vec<Datum>, direct: Option<&Vec<Datum>>) -> Vec<Datum> {
+    if let Some(direct) = direct {
+        values[..direct.len()].clone_from_slice(direct);
+    }
+    values
 }
 
 /// The arguments for a row; `None` if the aggregate leaves the row out.
@@ -308,6 +318,10 @@ pub(super) struct SpilledCalls {
 }
 
 impl SpilledCalls {
+    pub(super) fn is_empty(&self) -> bool {
+        self.calls.is_empty()
+    }
+
     /// Takes what the groups of a table hold.
     pub(super) async fn take(
         &mut self,
@@ -437,6 +451,7 @@ fn feed(
             let Datum::Int8(group) = here.0 else { continue };
             let values: Vec<Datum> =
                 (KEYS.len()..batch.columns.len()).map(|at| batch.get(at, row)).collect();
+            let values = with_direct(values, call.direct.get(group as usize));
             call.feed(slot, group as usize, &values, env)?;
         }
         *last = Some(here);

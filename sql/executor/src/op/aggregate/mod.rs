@@ -13,7 +13,7 @@ use call::SpilledCalls;
 use plan::batch::{BATCH_ROWS, Batch};
 use plan::eval::{Env, eval_columns, hash_key};
 use plan::physical::{AggregateNode, Op, PhysicalPlan};
-use states::Table;
+use states::{Table, has_direct};
 use std::ops::Range;
 use std::sync::Arc;
 use types::SqlResult;
@@ -75,14 +75,18 @@ impl Step for AggregateOp {
                 filling.push(plan, &batch, cx).await?;
                 self.input.adapt(cx.state);
             }
-            self.keep(plan, cx.state).await?;
+            self.keep(plan, cx).await?;
         }
 
         loop {
             let Some(Groups { table, given, held }) = &mut self.groups else { return mismatch() };
-            let rows = *given..table.len().min(*given + BATCH_ROWS);
+            let most = if has_direct(plan) && cx.state.is_paced(node.id) { 1 } else { BATCH_ROWS };
+            let rows = *given..table.len().min(*given + most);
             if !rows.is_empty() {
                 *given = rows.end;
+                if has_direct(plan) {
+                    Box::pin(table.evaluate_direct(plan, rows.end, cx)).await?;
+                }
                 return Ok(Some(table.finish(plan, rows, &node.types, &cx.state.env())?));
             }
 
@@ -94,16 +98,22 @@ impl Step for AggregateOp {
                 .insert(HashAggregation::of_waiting(plan, &next))
                 .push_waiting(plan, next, cx)
                 .await?;
-            self.keep(plan, cx.state).await?;
+            self.keep(plan, cx).await?;
         }
     }
 }
 
 impl AggregateOp {
     /// The groups take no further rows.
-    async fn keep(&mut self, plan: &AggregateNode, state: &mut State) -> ExecResult<()> {
+    async fn keep(&mut self, plan: &AggregateNode, cx: &mut Cx<'_>) -> ExecResult<()> {
         let Some(filling) = &mut self.filling else { return mismatch() };
-        let (table, held, waiting) = filling.finish(plan, state).await?;
+
+        // Rows that come back from a file go into their states at once.
+        if has_direct(plan) && !filling.aside.is_empty() {
+            let groups = filling.table.len();
+            Box::pin(filling.table.evaluate_direct(plan, groups, cx)).await?;
+        }
+        let (table, held, waiting) = filling.finish(plan, cx.state).await?;
         self.groups = Some(Groups { table, given: 0, held });
         self.waiting.extend(waiting);
         Ok(())

@@ -1,11 +1,13 @@
 //! Groups and the states of their aggregates, column by column.
 
 use super::call::{Call, is_plain};
+use crate::errors::ExecResult;
 use crate::grouping::{self, Runs};
+use crate::state::Cx;
 use functions::vector::Vector;
 use plan::batch::Batch;
 use plan::eval::group_table::GroupTable;
-use plan::eval::{BatchRow, Env, eval_columns, hash_key};
+use plan::eval::{self, BatchRow, Env, eval_columns, hash_key};
 use plan::physical::AggregateNode;
 use std::ops::Range;
 use std::sync::Arc;
@@ -27,6 +29,16 @@ pub(super) struct Table {
     aside: usize,
     /// Scratch of [`Runs::new`].
     runs: Vec<u32>,
+    /// The first row of each group if the plan [`has_direct`], and their bytes.
+    first_rows: Vec<Option<Vec<Datum>>>,
+    first_bytes: usize,
+    /// How many groups have the values of these arguments.
+    evaluated: usize,
+}
+
+/// True if arguments in front of WITHIN GROUP run once for each group.
+pub(super) fn has_direct(plan: &AggregateNode) -> bool {
+    plan.calls.iter().any(|call| !call.direct.is_empty())
 }
 
 /// One of the GROUPING SETS; mostly the only one.
@@ -59,7 +71,7 @@ impl Table {
             values: plan.groups.iter().map(|group| Vector::for_type(group.ty.oid, 0)).collect(),
             calls: plan.calls.iter().map(Call::new).collect(),
             aside: 0,
-            runs: Vec::new(),
+            ..Table::default()
         }
     }
 
@@ -97,7 +109,11 @@ impl Table {
     pub(super) fn memory(&self) -> usize {
         let keys: usize = self.sets.iter().map(|set| set.table.memory()).sum();
         let gathered: usize = self.calls.iter().map(Call::gathered).sum();
-        2 * keys + self.len() * self.calls.len() * STATE_BYTES + gathered + self.aside
+        2 * keys
+            + self.len() * self.calls.len() * STATE_BYTES
+            + gathered
+            + self.aside
+            + self.first_bytes
     }
 
     /// Bytes of what the calls have put aside.
@@ -135,6 +151,9 @@ impl Table {
                 continue;
             }
 
+            if has_direct(plan) {
+                self.keep_first_rows(&groups, batch);
+            }
             self.runs.resize(self.len(), 0);
             let runs = Runs::new(&groups, &mut self.runs);
             for (at, slot) in plan.calls.iter().enumerate() {
@@ -154,6 +173,36 @@ impl Table {
             }
         }
 
+        Ok(())
+    }
+
+    fn keep_first_rows(&mut self, groups: &[usize], batch: &Batch) {
+        self.first_rows.resize(self.set_of.len(), None);
+        for (row, &group) in groups.iter().enumerate() {
+            if self.first_rows[group].is_none() {
+                let values = batch.row(row);
+                self.first_bytes += values.iter().map(functions::weight).sum::<usize>();
+                self.first_rows[group] = Some(values);
+            }
+        }
+    }
+
+    /// Evaluates the arguments in front of WITHIN GROUP for the groups before `end`.
+    pub(super) async fn evaluate_direct(
+        &mut self,
+        plan: &AggregateNode,
+        end: usize,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        while self.evaluated < end {
+            let row = self.first_rows.get_mut(self.evaluated).and_then(Option::take);
+            let row = row.unwrap_or_else(|| vec![Datum::Null; plan.input.types.len()]);
+            for (call, slot) in self.calls.iter_mut().zip(&plan.calls) {
+                let values = cx.evaluate(|env| eval::values(&slot.direct, &row[..], env)).await?;
+                call.direct.push(values);
+            }
+            self.evaluated += 1;
+        }
         Ok(())
     }
 

@@ -71,7 +71,7 @@ impl Partition<'_> {
         Ok(())
     }
 
-    fn buckets(&self, at: usize, env: &Env<'_>) -> SqlResult<Option<usize>> {
+    pub(super) fn buckets(&self, at: usize, env: &Env<'_>) -> SqlResult<Option<usize>> {
         let Datum::Int4(buckets) = self.arg(0, at, env)? else { return Ok(None) };
         positive(buckets, "ntile", sqlstate::INVALID_ARGUMENT_FOR_NTILE).map(Some)
     }
@@ -112,7 +112,7 @@ fn positive(argument: i32, function: &str, code: SqlState) -> SqlResult<usize> {
 }
 
 /// The bucket of a row, counted from 0, when `count` rows are divided among so many buckets.
-fn bucket_of(at: usize, count: usize, buckets: usize) -> usize {
+pub(super) fn bucket_of(at: usize, count: usize, buckets: usize) -> usize {
     // If the rows cannot be divided evenly, the first buckets have one row more.
     let (small, larger) = (count / buckets, count % buckets);
     let in_larger = larger * (small + 1);
@@ -236,7 +236,7 @@ impl Partition<'_> {
         Ok(())
     }
 
-    fn feed(
+    pub(super) fn feed(
         &self,
         function: &'static functions::Aggregate,
         state: &mut dyn functions::AggState,
@@ -265,7 +265,7 @@ impl Partition<'_> {
 }
 
 /// The value of an aggregate for a row. `held`: bytes of all values.
-fn finish(
+pub(super) fn finish(
     state: &dyn functions::AggState,
     held: &mut usize,
     context: &EvalContext<'_>,

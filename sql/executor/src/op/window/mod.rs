@@ -5,6 +5,7 @@
 
 mod frame;
 mod function;
+mod volatile;
 
 use super::{Operator, Step, mismatch};
 use crate::errors::ExecResult;
@@ -14,7 +15,7 @@ use crate::state::{Cx, State};
 use frame::RangeKeys;
 use function::{Numbers, only_counts};
 use functions::vector::Vector;
-use plan::batch::{BATCH_ROWS, Batch};
+use plan::batch::{BATCH_ROWS, Batch, null_column};
 use plan::eval::{BatchRow, Env, eval_batch, eval_row};
 use plan::expr::equal::same_expr;
 use plan::expr::{Expr, ExprKind};
@@ -23,6 +24,7 @@ use plan::physical::{Op, PhysicalPlan, SortSlot, WindowNode};
 use std::ops::Range;
 use std::sync::Arc;
 use types::{SqlResult, SqlType};
+use volatile::{VolatileCalls, is_volatile};
 
 /// Bytes that a row needs beside its values while its partition is in work.
 const ROW_BYTES: usize = 40;
@@ -78,7 +80,8 @@ impl Step for WindowOp {
             self.last = self.run_stages(node, input, calls, cx).await?;
         }
         let Some(last) = &mut self.last else { return mismatch() };
-        last.next(calls, cx.state).await
+        let is_single = cx.state.is_paced(node.id) || cx.state.plan.row_by_row;
+        last.next(calls, is_single, cx).await
     }
 }
 
@@ -103,7 +106,7 @@ impl WindowOp {
             loop {
                 let batch = match &mut last {
                     None => self.input.next(input, cx).await?,
-                    Some(stage) => stage.next(calls, cx.state).await?,
+                    Some(stage) => stage.next(calls, false, cx).await?,
                 };
                 let Some(batch) = batch else { break };
                 let batch = order.with_keys(&calls[from], batch, &cx.state.env())?;
@@ -141,6 +144,8 @@ struct Stage {
     held: usize,
     /// Set if the calls only count rows.
     counter: Option<Counter>,
+    /// Set if `ready` lacks the values of calls with volatile arguments.
+    volatile: Option<VolatileCalls>,
 }
 
 impl Stage {
@@ -161,24 +166,35 @@ impl Stage {
             given: 0,
             held: 0,
             counter,
+            volatile: None,
         }
     }
 
-    async fn next(&mut self, calls: &[WindowNode], state: &mut State) -> ExecResult<Option<Batch>> {
+    async fn next(
+        &mut self,
+        calls: &[WindowNode],
+        is_single: bool,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Batch>> {
+        let (calls, state) = (&calls[self.calls.clone()], &mut *cx.state);
+
         // Calls that only count need no whole partition.
         if let Some(counter) = &mut self.counter {
             let batch = self.rows.next(&self.order.types, state).await?;
-            return Ok(batch
-                .map(|batch| counter.numbered(&calls[self.calls.clone()], batch))
-                .transpose()?);
+            return Ok(batch.map(|batch| counter.numbered(calls, batch)).transpose()?);
         }
 
         if self.given == self.ready.rows {
             let Some((mut rows, begins)) = self.partitions(state).await? else { return Ok(None) };
             let mut values = Vec::with_capacity(self.calls.len());
-            for call in &calls[self.calls.clone()] {
-                values.push(Arc::new(compute(call, &rows, &begins, &state.env())?));
+            for call in calls {
+                values.push(if is_volatile(call) {
+                    null_column(rows.rows)
+                } else {
+                    Arc::new(compute(call, &rows, &begins, &state.env())?)
+                });
             }
+            self.volatile = calls.iter().any(is_volatile).then(|| VolatileCalls::new(begins));
 
             // The columns behind these were added for the sort alone.
             rows.columns.truncate(self.order.width);
@@ -186,9 +202,15 @@ impl Stage {
             (self.ready, self.given) = (rows, 0);
         }
 
-        let len = BATCH_ROWS.min(self.ready.rows - self.given);
-        self.given += len;
-        Ok(Some(self.ready.slice(self.given - len, len)))
+        let most = if is_single && self.volatile.is_some() { 1 } else { BATCH_ROWS };
+        let places = self.given..self.ready.rows.min(self.given + most);
+        self.given = places.end;
+        let mut batch = self.ready.slice(places.start, places.len());
+        if let Some(volatile) = &mut self.volatile {
+            let columns = &mut batch.columns[self.order.width..];
+            Box::pin(volatile.fill(calls, &self.ready, places, columns, cx)).await?;
+        }
+        Ok(Some(batch))
     }
 
     /// The next rows, up to the end of a partition.

@@ -17,6 +17,7 @@ use plan::references::ChildKey;
 use plan::routes::RoutesNode;
 use rustc_hash::FxHashMap;
 use schema::descriptor::{ColumnId, ForeignKeyAction, IndexColumn, Table};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use txn::TxnScan;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
@@ -69,34 +70,44 @@ pub(in crate::write) fn note_deleted(
     gone: &[Vec<Datum>],
     cx: &mut Cx<'_>,
 ) {
-    // Where several keys change the rows of one table, all of them follow a row before the next one's turn.
-    let most = if gone.len() > 1 && acts_in_order(target, cx) { 1 } else { gone.len().max(1) };
-    for gone in gone.chunks(most) {
-        for (number, child) in target.children.iter().enumerate() {
-            let left =
-                |row: &Vec<Datum>| RemovedKey::gone(child, referenced_values(target, child, row));
-            note_left(target, number, gone.iter().map(left).collect(), cx);
-        }
-    }
+    let of_child = |child: &ChildKey| -> RemovedKeys {
+        gone.iter()
+            .map(|row| RemovedKey::gone(child, referenced_values(target, child, row)))
+            .enumerate()
+            .collect()
+    };
+    note_in_order(target, target.children.iter().map(of_child).collect(), false, cx);
 }
 
-/// True when rows of one table may change by several foreign keys once a row is gone, and their order matters.
-fn acts_in_order(target: &WriteTarget, cx: &Cx<'_>) -> bool {
-    use ForeignKeyAction::{Cascade, NoAction, Restrict, SetNull};
-    let commute = |a: &ChildKey, b: &ChildKey| match (a.key.on_delete, b.key.on_delete) {
-        (Cascade, Cascade) => true,
-        (SetNull, SetNull) => {
-            a.table.checks.is_empty() && !a.key.columns.iter().any(|id| b.key.columns.contains(id))
-        }
-        _ => false,
-    };
-    let interfere = |a: &ChildKey, b: &ChildKey| {
-        a.table.oid == b.table.oid && !(commute(a, b) && cx.state.host.may_batch_actions(&a.table))
-    };
+/// What one foreign key has lost, each key behind the number of its row.
+type RemovedKeys = Vec<(usize, RemovedKey)>;
 
-    let acts = |child: &&ChildKey| !matches!(child.key.on_delete, NoAction | Restrict);
-    let acting: Vec<&ChildKey> = target.children.iter().filter(acts).collect();
-    acting.iter().enumerate().any(|(at, a)| acting[..at].iter().any(|b| interfere(a, b)))
+/// Notes one event for each foreign key, or one for each row and foreign key where their order matters.
+fn note_in_order(
+    target: &Arc<WriteTarget>,
+    removed: Vec<RemovedKeys>,
+    is_update: bool,
+    cx: &mut Cx<'_>,
+) {
+    let mut ordered = BTreeSet::new();
+    if removed.iter().flatten().any(|(row, _)| *row > 0) {
+        let concerned = target.children.iter().zip(&removed).filter(|(_, keys)| !keys.is_empty());
+        let concerned: Vec<&ChildKey> = concerned.map(|(child, _)| child).collect();
+        ordered = cx.state.host.ordered_keys(&concerned, is_update);
+    }
+
+    let mut events: Vec<(usize, usize, Vec<RemovedKey>)> = Vec::new();
+    for (number, keys) in removed.into_iter().enumerate() {
+        if ordered.contains(&target.children[number].key.oid) {
+            events.extend(keys.into_iter().map(|(row, key)| (row, number, vec![key])));
+        } else if let Some(&(first, _)) = keys.first() {
+            events.push((first, number, keys.into_iter().map(|(_, key)| key).collect()));
+        }
+    }
+    events.sort_by_key(|(row, ..)| *row);
+    for (_, number, left) in events {
+        note_left(target, number, left, cx);
+    }
 }
 
 /// Notes keys that were changed away.
@@ -105,19 +116,21 @@ pub(in crate::write) fn note_changed(
     changed: &[(Vec<Datum>, Vec<Datum>)],
     cx: &mut Cx<'_>,
 ) {
-    for (number, child) in target.children.iter().enumerate() {
+    let mut removed = Vec::new();
+    for child in &target.children {
         let mut left = Vec::new();
-        for (old, new) in changed {
+        for (row, (old, new)) in changed.iter().enumerate() {
             let values = referenced_values(target, child, old);
             let now = referenced_values(target, child, new);
 
             // Rows follow a key that changes from 1.0 to 1.00, though both are equal.
             if !looks_same(&values, &now) {
-                left.push(RemovedKey::changed(child, values, now));
+                left.push((row, RemovedKey::changed(child, values, now)));
             }
         }
-        note_left(target, number, left, cx);
+        removed.push(left);
     }
+    note_in_order(target, removed, true, cx);
 }
 
 /// Notes rows that an UPDATE of a partitioned table has moved to other partitions. For rows that

@@ -31,6 +31,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
+use executor::host::PausedCall;
 use executor::{Deep, ExecError, Kv};
 use functions::Volatility;
 use plan::HostFunction;
@@ -140,18 +141,45 @@ pub(crate) async fn call_rows(
     args: Vec<Datum>,
     txn: &mut dyn Kv,
 ) -> Result<Vec<Vec<Datum>>, ExecError> {
-    let mut rows = run(view, function, args, txn).await?;
+    Ok(by_columns(function, run(view, function, args, txn).await?))
+}
+
+/// As in PostgreSQL, only functions in SQL give their rows one by one.
+pub(crate) fn can_pause(function: &HostFunction) -> bool {
+    function.returns_set
+        && function.returns.oid != types::oid::VOID
+        && function.code.as_ref().is_some_and(|code| code.language == "sql")
+}
+
+/// Calls such a function for its next rows.
+pub(crate) async fn call_lazily(
+    view: &StatementContext,
+    function: &HostFunction,
+    args: Vec<Datum>,
+    paused: &mut Option<PausedCall>,
+    txn: &mut dyn Kv,
+) -> Result<Vec<Vec<Datum>>, ExecError> {
+    let shared = &view.shared;
+    let (transaction, around) = entry_of(view, function).enter(shared, txn)?;
+    let call = Call { shared, transaction: &mut *transaction, function, args: args.into() };
+    let rows: BoxFuture<'_, SqlResult<Vec<Vec<Datum>>>> = Box::pin(sql::run_lazily(call, paused));
+    let result = Deep::new(rows).await;
+    around.restore(shared, transaction);
+    Ok(by_columns(function, result?))
+}
+
+fn by_columns(function: &HostFunction, mut rows: Vec<Vec<Datum>>) -> Vec<Vec<Datum>> {
     let columns = function.columns.as_slice();
 
     // A function without SETOF gives one row in any case.
     if rows.is_empty() && !function.returns_set {
-        return Ok(vec![vec![Datum::Null; columns.len().max(1)]]);
+        return vec![vec![Datum::Null; columns.len().max(1)]];
     }
     let holds_rows = |ty: &types::SqlType| grammar::plpgsql::is_row(*ty);
 
     // A single column for whole rows takes each row as it is.
     if columns.is_empty() || matches!(columns, [(_, ty)] if holds_rows(ty)) {
-        return Ok(rows);
+        return rows;
     }
 
     // A language may answer a row as one value.
@@ -162,7 +190,7 @@ pub(crate) async fn call_rows(
             _ => {}
         }
     }
-    Ok(rows)
+    rows
 }
 
 async fn run(
@@ -176,6 +204,17 @@ async fn run(
         return Err(errors::not_callable(&format!("function {}", function.name)).into());
     };
 
+    let shared = &view.shared;
+    let (transaction, around) = entry_of(view, function).enter(shared, txn)?;
+    let call = Call { shared, transaction: &mut *transaction, function, args: args.into() };
+
+    // Functions that call each other need much stack.
+    let result = Deep::new(run(call)).await;
+    around.restore(shared, transaction);
+    Ok(result?)
+}
+
+fn entry_of<'a>(view: &'a StatementContext, function: &'a HostFunction) -> Entry<'a> {
     let mut settings = function.code.as_ref().map_or_else(Vec::new, |code| code.settings.clone());
 
     // The path comes first, so that a setting of the function counts more.
@@ -187,21 +226,12 @@ async fn run(
     // functions see what their caller sees.
     let is_fresh = function.volatility == Volatility::Volatile;
     let owner = function.code.as_ref().and_then(|code| code.acts_for).or(view.lent);
-    let entry = Entry {
+    Entry {
         name: &function.name,
         catalog: &view.catalog,
         settings,
         owner,
         is_procedure: is_procedure(function),
         is_fresh,
-    };
-
-    let shared = &view.shared;
-    let (transaction, around) = entry.enter(shared, txn)?;
-    let call = Call { shared, transaction: &mut *transaction, function, args: args.into() };
-
-    // Functions that call each other need much stack.
-    let result = Deep::new(run(call)).await;
-    around.restore(shared, transaction);
-    Ok(result?)
+    }
 }

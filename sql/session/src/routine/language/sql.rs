@@ -2,11 +2,12 @@
 //! result.
 
 use super::plpgsql::{added, place_in};
-use super::statement::{Cached, parameters, planned_node, run_statement};
+use super::statement::{Cached, open_statement, parameters, planned_node, run_statement};
 use super::{Call, is_pseudo};
 use crate::common::sink::Field;
 use crate::common::values::needs_no_cast;
 use crate::depend;
+use crate::execute::reading::Reading;
 use crate::prepare::planning::plan_in_function;
 use crate::prepare::text::parse_body;
 use crate::resolve::statement_context::StatementContext;
@@ -17,6 +18,7 @@ use crate::utility::Command;
 use binder::notes::Meaning;
 use binder::{BindContext, TextIndex, Uses, can_coerce, uses_of_statement};
 use catalog::{Dependency, Function, Oid};
+use executor::host::PausedCall;
 use grammar::plpgsql::is_row;
 use grammar::{Parsed, function_body, text_of_body};
 use plan::{CatalogView, HostFunction};
@@ -39,6 +41,55 @@ pub(super) async fn run(mut call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
             .map_err(|error| in_function(error, &call, at))?;
     }
 
+    check_called(call.function, &types)?;
+    result_of(&call, &types, rows)
+}
+
+/// The last statement of a set-returning function, and its place in the body.
+struct PausedQuery {
+    reading: Box<Reading>,
+    at: usize,
+}
+
+/// The same as [`run`], but a final query with effects pauses after its next rows.
+pub(super) async fn run_lazily(
+    mut call: Call<'_>,
+    paused: &mut Option<PausedCall>,
+) -> SqlResult<Vec<Vec<Datum>>> {
+    let mut query = paused.take().and_then(|query| query.downcast::<PausedQuery>().ok());
+    let (mut types, mut rows) = (Vec::new(), Vec::new());
+    if query.is_none() {
+        let statements = Cached::of(&mut call).await?;
+        for at in 0..statements.len() {
+            if at + 1 == statements.len() {
+                let opened = open_statement(&mut call, &statements, at).await;
+                if let Some(reading) = opened.map_err(|error| in_function(error, &call, at))? {
+                    query = Some(Box::new(PausedQuery { reading, at }));
+                    break;
+                }
+            }
+            let result = run_statement(&mut call, &statements, at).await;
+            (types, rows) = result.map_err(|error| in_function(error, &call, at))?;
+        }
+    }
+
+    if let Some(mut query) = query {
+        let next = query.reading.next(call.transaction, 1).await;
+        rows = Vec::from(next.map_err(|error| in_function(error, &call, query.at))?);
+        types = query
+            .reading
+            .run
+            .planned
+            .fields
+            .as_deref()
+            .unwrap_or_default()
+            .iter()
+            .map(|field| field.ty)
+            .collect();
+        if !rows.is_empty() {
+            *paused = Some(query);
+        }
+    }
     check_called(call.function, &types)?;
     result_of(&call, &types, rows)
 }

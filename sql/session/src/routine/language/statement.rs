@@ -3,6 +3,7 @@
 use super::Call;
 use super::cursors::{NestedReader, is_about_cursor};
 use super::retry::{NestedRun, with_current_plan};
+use crate::execute::reading::Reading;
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::{CachedPlan, Text, plan_in_function};
 use crate::prepare::text::parse_body;
@@ -117,6 +118,27 @@ pub(super) async fn run_statement(
     }
     Command::from(parsed).run_in_function(shared, transaction, &cached.text, code).await?;
     Ok(Rows::default())
+}
+
+/// Opens a statement of a function's body, if it is a query whose effects show how far it is read.
+pub(super) async fn open_statement(
+    call: &mut Call<'_>,
+    cached: &Cached,
+    at: usize,
+) -> SqlResult<Option<Box<Reading>>> {
+    let is_fresh = call.is_volatile();
+    call.transaction.txn.next_in_function(is_fresh);
+    let (parsed, known) = &cached.statements[at];
+    let Some(statement) = planned_node(parsed) else { return Ok(None) };
+
+    with_current_plan!(call, {
+        let planned = plan(call, statement, (&cached.text, Some(&cached.index)), known)?;
+        if !planned.has_effects_by_row() {
+            return Ok(None);
+        }
+        let reading = Reading::open(call.shared, call.transaction, &planned, &call.args).await;
+        (planned, reading.map(Some))
+    })
 }
 
 /// A statement that has a plan.

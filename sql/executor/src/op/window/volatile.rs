@@ -1,0 +1,202 @@
+//! Window functions with volatile arguments. These run each time the function reads them, in PostgreSQL's order: for each
+//! row first the plain functions, then all aggregates together over the rows that their frames have gained.
+
+use super::frame::RangeKeys;
+use super::function::{bucket_of, finish};
+use super::{Boundary, Partition};
+use crate::errors::ExecResult;
+use crate::state::Cx;
+use functions::AggState;
+use functions::vector::Vector;
+use plan::batch::Batch;
+use plan::eval::Env;
+use plan::expr::{Expr, ExprKind};
+use plan::logical::WindowFunction;
+use plan::physical::WindowNode;
+use std::ops::Range;
+use std::sync::Arc;
+use types::{Datum, SqlResult, SqlType};
+
+/// The planner leaves something to wait for only among volatile arguments.
+pub(super) fn is_volatile(call: &WindowNode) -> bool {
+    let waits = |part: &Expr| matches!(part.kind, ExprKind::Awaited { .. });
+    call.args.iter().chain(&call.filter).any(|arg| arg.has_volatile() || arg.any(&waits))
+}
+
+/// Such calls over the sorted rows of whole partitions.
+pub(super) struct VolatileCalls {
+    begins: Vec<Boundary>,
+    /// The rows of the partition in work.
+    partition: Range<usize>,
+    paused: Vec<(Peers, Progress)>,
+}
+
+/// What a [`Partition`] owns.
+struct Peers {
+    peers: Vec<(usize, usize)>,
+    groups: Vec<usize>,
+    range: Option<RangeKeys>,
+}
+
+/// How far a call has come in a partition.
+#[derive(Default)]
+struct Progress {
+    /// Of `ntile`: its first row, and the number of buckets.
+    buckets: Option<(usize, usize)>,
+    types: Vec<SqlType>,
+    state: Option<Box<dyn AggState>>,
+    /// The frame of the state, and the pieces of it that are still to be taken in.
+    frame: (usize, usize),
+    missing: Vec<(usize, usize)>,
+    value: Option<Datum>,
+}
+
+type Running<'a> = (Partition<'a>, Progress);
+
+impl VolatileCalls {
+    pub(super) fn new(begins: Vec<Boundary>) -> VolatileCalls {
+        VolatileCalls { begins, partition: 0..0, paused: Vec::new() }
+    }
+
+    /// Computes the values for the next rows. `columns` has one for each of `calls`.
+    pub(super) async fn fill(
+        &mut self,
+        calls: &[WindowNode],
+        rows: &Batch,
+        places: Range<usize>,
+        columns: &mut [Arc<Vector>],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let own: Vec<&WindowNode> = calls.iter().filter(|call| is_volatile(call)).collect();
+        let mut values: Vec<Vector> =
+            own.iter().map(|call| Vector::for_type(call.ty.oid, places.len())).collect();
+        let (mut running, mut held) = (self.resume(&own, rows), 0);
+        for row in places {
+            cx.state.env().go_on(row)?;
+            if row == self.partition.end {
+                running = self.begin(&own, rows, &cx.state.env())?;
+            }
+            for (partition, progress) in &mut running {
+                progress.move_to(partition, row - partition.first, cx).await?;
+            }
+
+            feed(&mut running, cx).await?;
+            for ((partition, progress), values) in running.iter_mut().zip(&mut values) {
+                values.push(progress.value(partition.call, &mut held, &cx.state.env())?);
+            }
+        }
+
+        for (Partition { peers, groups, range, .. }, progress) in running {
+            self.paused.push((Peers { peers, groups, range }, progress));
+        }
+        let columns = columns.iter_mut().zip(calls).filter(|(_, call)| is_volatile(call));
+        columns.zip(values).for_each(|((column, _), values)| *column = Arc::new(values));
+        Ok(())
+    }
+
+    fn resume<'a>(&mut self, calls: &[&'a WindowNode], rows: &'a Batch) -> Vec<Running<'a>> {
+        let (first, count) = (self.partition.start, self.partition.len());
+        let mut running = Vec::new();
+        for ((Peers { peers, groups, range }, progress), &call) in self.paused.drain(..).zip(calls)
+        {
+            running.push((Partition { call, rows, first, count, peers, groups, range }, progress));
+        }
+        running
+    }
+
+    /// Goes on to the next partition.
+    fn begin<'a>(
+        &mut self,
+        calls: &[&'a WindowNode],
+        rows: &'a Batch,
+        env: &Env<'_>,
+    ) -> SqlResult<Vec<Running<'a>>> {
+        let first = self.partition.end;
+        let rest = self.begins[first + 1..]
+            .iter()
+            .take_while(|begins| **begins != Boundary::Partition)
+            .count();
+        self.partition = first..first + 1 + rest;
+
+        let mut running = Vec::new();
+        for &call in calls {
+            let partition =
+                Partition::new(call, rows, first, &self.begins[self.partition.clone()], env)?;
+            let types = call.args.iter().map(|arg| arg.ty).collect();
+            running.push((partition, Progress { types, ..Progress::default() }));
+        }
+        Ok(running)
+    }
+}
+
+impl Progress {
+    /// Computes the value of a plain function for a row, or finds the rows that an aggregate lacks.
+    async fn move_to(
+        &mut self,
+        partition: &Partition<'_>,
+        at: usize,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        match partition.call.function {
+            WindowFunction::Aggregate(function) => {
+                let (from, to) = partition.frame(at, &cx.state.env())?;
+                let only_grows = from == self.frame.0 && to >= self.frame.1;
+                if at > 0 && only_grows && partition.call.frame.exclude.is_none() {
+                    self.missing = vec![(self.frame.1, to)];
+                } else {
+                    self.missing = partition.pieces(at, &cx.state.env())?;
+                    (self.state, self.value) = (Some(function.start()), None);
+                }
+                self.frame = (from, to);
+            }
+
+            WindowFunction::Ntile => {
+                if self.buckets.is_none() {
+                    let buckets = cx.evaluate(|env| partition.buckets(at, env)).await?;
+                    self.buckets = buckets.map(|buckets| (at, buckets));
+                }
+                let bucket = self
+                    .buckets
+                    .map(|(first, buckets)| bucket_of(at - first, partition.count, buckets));
+                self.value = bucket.map(|bucket| Datum::Int4(bucket as i32 + 1));
+            }
+            _ => self.value = Some(cx.evaluate(|env| partition.value(at, env)).await?),
+        }
+        Ok(())
+    }
+
+    /// Rows with the same frame share one value.
+    fn value(&mut self, call: &WindowNode, held: &mut usize, env: &Env<'_>) -> SqlResult<Datum> {
+        if let (None, Some(state)) = (&self.value, &self.state) {
+            let context = env.context().typed(&self.types, call.ty);
+            self.value = Some(finish(state.as_ref(), held, &context)?);
+        }
+        Ok(self.value.clone().unwrap_or(Datum::Null))
+    }
+}
+
+/// The first row that some aggregate lacks.
+fn first_missing(running: &[Running<'_>]) -> Option<usize> {
+    let pieces = running.iter().flat_map(|(_, progress)| &progress.missing);
+    pieces.filter(|(from, to)| from < to).map(|(from, _)| *from).min()
+}
+
+async fn feed(running: &mut [Running<'_>], cx: &mut Cx<'_>) -> ExecResult<()> {
+    while let Some(row) = first_missing(running) {
+        cx.state.env().go_on(row)?;
+        for (partition, Progress { types, state, missing, value, .. }) in running.iter_mut() {
+            let WindowFunction::Aggregate(function) = partition.call.function else { continue };
+            let piece = missing.iter_mut().find(|piece| piece.0 == row && row < piece.1);
+            let (Some(piece), Some(state)) = (piece, state) else { continue };
+            piece.0 += 1;
+            *value = None;
+
+            cx.evaluate(|env| {
+                let context = env.context().typed(&types[..], partition.call.ty);
+                partition.feed(function, state.as_mut(), row, &context, env)
+            })
+            .await?;
+        }
+    }
+    Ok(())
+}
