@@ -149,3 +149,23 @@ async fn close_points_far_from_zero_find_themselves() {
     assert_exact(&client, "SELECT id FROM v ORDER BY e <-> '[48.1011,11.1023]' LIMIT 4").await;
     assert_eq!(value(&client, "SELECT count(*) FROM sharddb.check()").await, "0");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cursor_locks_the_nearest_rows_as_it_fetches_them() {
+    let cluster = Cluster::start(1).await;
+    let (client, other) = (cluster.client(0).await, cluster.client(0).await);
+    run(&client, "CREATE EXTENSION vector; CREATE TABLE points (id int PRIMARY KEY, v vector(3))")
+        .await;
+    run(&client, &insert(0, 99)).await;
+    run(&client, "CREATE INDEX near ON points USING hnsw (v vector_l2_ops)").await;
+    let query =
+        "SELECT v FROM (SELECT v FROM points ORDER BY v <-> '[0,0,0]' LIMIT 5) nearest FOR UPDATE";
+    let plan = rows(&client, &format!("EXPLAIN {query}")).await.concat().concat();
+    assert!(plan.contains(" near "), "{plan}");
+
+    run(&client, &format!("BEGIN; DECLARE c CURSOR FOR {query}; FETCH c")).await;
+    let free = "SELECT count(*) FROM (SELECT FROM points FOR UPDATE SKIP LOCKED) x";
+    assert_eq!(value(&other, free).await, "99");
+    run(&other, "UPDATE points SET v = '[1,0,1]' WHERE id = 1").await;
+    assert_eq!(value(&client, "FETCH c").await, "[1,0,1]");
+}

@@ -6,7 +6,7 @@ use super::pushdown::push_aggregate;
 use super::{NeededColumns, PhysicalPlanner};
 use plan::expr::equal::same_expr;
 use plan::expr::parts::read_by;
-use plan::expr::{ColId, Expr, ExprKind};
+use plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use plan::logical::{
     AggregateCall, Aggregation, Frame, FrameBound, LogicalPlan, SortKey, WindowCall,
 };
@@ -153,6 +153,7 @@ impl PhysicalPlanner<'_> {
         for call in calls.iter_mut().filter(|call| !has_volatile_args(call)) {
             input = self.guard_args(input, &mut call.filter, call.args.iter_mut());
         }
+        self.share_offsets(&mut calls);
         let own = calls.iter_mut().flat_map(exprs_of);
 
         // A window looks at rows several times, but a subquery runs once for each row.
@@ -177,6 +178,36 @@ impl PhysicalPlanner<'_> {
         let presorted = sort_slots(&presorted, &layout)?;
         let op = Op::Window { input: Box::new(input), calls: lowered, is_sorted, presorted };
         Ok(self.node(op, columns, rows))
+    }
+
+    /// A volatile offset has one value for all rows and calls of its window, so it becomes a subquery.
+    fn share_offsets(&mut self, calls: &mut [WindowCall]) {
+        let mut known: [Vec<(Expr, ColId)>; 2] = Default::default();
+        for call in calls {
+            for (bound, known) in
+                [&mut call.frame.start, &mut call.frame.end].into_iter().zip(&mut known)
+            {
+                let Some(offset) = bound.offset_mut().filter(|offset| offset.has_volatile()) else {
+                    continue;
+                };
+                let found = known
+                    .iter()
+                    .find(|(other, _)| same_expr(other, offset))
+                    .map(|(_, column)| *column);
+                let column = found.unwrap_or_else(|| self.new_column("?column?", offset.ty));
+                known.push((offset.clone(), column));
+
+                let rel =
+                    LogicalPlan::Values { columns: vec![column], rows: vec![vec![offset.clone()]] };
+                let text = format!("{column:?}").into();
+                offset.kind = ExprKind::Subquery(Box::new(Subquery {
+                    kind: SubqueryKind::Scalar,
+                    rel,
+                    columns: vec![column],
+                    text,
+                }));
+            }
+        }
     }
 
     fn window_node(&mut self, call: WindowCall, layout: &[ColId]) -> SqlResult<WindowNode> {

@@ -58,6 +58,8 @@ impl RecheckPlanner<'_, '_> {
 
         match rel {
             LogicalPlan::Get(get) => self.table(get, keys[0], needed),
+            // PostgreSQL locks inside a subquery that has a WITH, so a sort around it takes all locks at once.
+            LogicalPlan::Sort { input, .. } if locks_inside_with(input) => None,
             LogicalPlan::Sort { input, .. }
             | LogicalPlan::Limit { input, .. }
             | LogicalPlan::Barrier { input } => self.plan(input, keys, needed),
@@ -204,4 +206,16 @@ impl RecheckPlanner<'_, '_> {
         let (row, outer): (Vec<_>, Vec<_>) = columns.iter().map(value).unzip();
         (LogicalPlan::Values { columns, rows: vec![row] }, outer)
     }
+}
+
+fn locks_inside_with(rel: &LogicalPlan) -> bool {
+    let mut found = false;
+    rel.visit(&mut |rel| {
+        if let LogicalPlan::With { body, .. } = rel {
+            body.visit(&mut |rel| {
+                found |= matches!(rel, LogicalPlan::Get(get) if get.row_key.is_some())
+            });
+        }
+    });
+    found
 }
