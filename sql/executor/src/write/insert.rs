@@ -8,6 +8,7 @@ use crate::errors::ExecResult;
 use crate::op::{Operator, Step, mismatch};
 use crate::spill::Store;
 use crate::state::Cx;
+use functions::Volatility;
 use plan::batch::{Batch, row_count};
 use plan::eval::{self, BatchRow};
 use plan::expr::{Expr, ExprKind};
@@ -257,20 +258,33 @@ impl Rows<'_> {
 
 /// The values of a row to insert, by position.
 async fn new_row(plan: &InsertNode, here: BatchRow<'_>, cx: &mut Cx<'_>) -> ExecResult<Vec<Datum>> {
-    if cx.state.plan.awaited.is_empty() || !here.batch.columns.is_empty() {
-        return cx.evaluate(|env| eval::values(&plan.values, &here, env)).await;
+    if here.batch.columns.is_empty() {
+        return single_row(plan, &[], cx).await;
+    }
+    cx.evaluate(|env| eval::values(&plan.values, &here, env)).await
+}
+
+/// The same for the one row of VALUES.
+pub(super) async fn single_row(
+    plan: &InsertNode,
+    input: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<Vec<Datum>> {
+    if cx.state.plan.awaited.is_empty() {
+        return cx.evaluate(|env| eval::values(&plan.values, input, env)).await;
     }
 
-    // PostgreSQL casts constants and parameters as it plans, so a bad one fails before a sequence is drawn from.
-    let is_computed = |part: &Expr| {
-        !matches!(part.kind, ExprKind::Const(_) | ExprKind::Param(_) | ExprKind::Cast { .. })
+    // PostgreSQL computes constants and parameters as it plans, so a bad one fails before a sequence is drawn from.
+    let is_computed = |part: &Expr| match &part.kind {
+        ExprKind::Call(callee, _) => callee.volatility() != Volatility::Immutable,
+        kind => !matches!(kind, ExprKind::Const(_) | ExprKind::Param(_) | ExprKind::Cast { .. }),
     };
     let mut row = vec![Datum::Null; plan.values.len()];
     for is_late in [false, true] {
         cx.evaluate(|env| {
             for (value, expr) in row.iter_mut().zip(&plan.values) {
                 if expr.any(&is_computed) == is_late {
-                    *value = eval::eval_row(expr, &here, env)?;
+                    *value = eval::eval_row(expr, input, env)?;
                 }
             }
             Ok(())

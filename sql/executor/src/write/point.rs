@@ -2,6 +2,7 @@
 //! the same steps for the row as the long way has.
 
 use super::changes::Changes;
+use super::insert::single_row;
 use super::inserter::Inserter;
 use super::row::{check_policies, complete};
 use super::{foreign, replacements};
@@ -109,7 +110,7 @@ fn locked_point(input: &PhysicalPlan) -> Option<&Scan> {
 async fn insert(plan: &InsertNode, cx: &mut Cx<'_>) -> ExecResult<Option<Vec<Datum>>> {
     let Some(exprs) = one_row(&plan.input) else { return mismatch() };
     let input = cx.evaluate(|env| eval_scalars(exprs, env)).await?;
-    let row = cx.evaluate(|env| eval::values(&plan.values, &input[..], env)).await?;
+    let row = single_row(plan, &input, cx).await?;
     Ok(Inserter::of(plan).write(vec![row], cx).await?.pop().map(|(_, row)| row))
 }
 
