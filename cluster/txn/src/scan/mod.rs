@@ -23,6 +23,7 @@ impl Txn {
     #[inline(never)]
     pub fn scan(&mut self, request: TxnScan) -> BoxFuture<'_, KvResult<TxnScanPage>> {
         Box::pin(async move {
+            tracing::trace!(target: "statement", "Txn::scan");
             if request.span.is_empty() {
                 return Ok(TxnScanPage { more: request.also, ..TxnScanPage::default() });
             }
@@ -42,8 +43,13 @@ impl Txn {
                 self.scan_page(request).await
             };
             let page = match page {
-                // The fragment may have failed on a row that the final snapshot does not have.
-                Err(KvError::Sql { .. }) if self.is_optimistic() => return Err(restart()),
+                // The fragment may have failed on a row that the final snapshot does not have. A node that is short of
+                // resources (class 53) is spared the second run.
+                Err(KvError::Sql { code, .. })
+                    if self.is_optimistic() && !code.starts_with("53") =>
+                {
+                    return Err(restart());
+                }
                 page => page?,
             };
             if self.is_optimistic()
@@ -82,7 +88,6 @@ impl Txn {
 
     /// The next page that is not empty, or the end.
     async fn scan_page(&mut self, mut request: TxnScan) -> KvResult<TxnScanPage> {
-        tracing::trace!(target: "statement", "Txn::scan_page");
         let mut page = TxnScanPage::default();
         let mut backoff = Backoff::default();
         loop {
