@@ -152,7 +152,9 @@ async fn statements_that_run_again_get_out_of_each_others_way() {
         let client = cluster.client(0).await;
         run(&client, &format!("{SOONER}; BEGIN")).await;
         let least = format!("SELECT id FROM t ORDER BY n, {then} LIMIT 1 FOR UPDATE");
-        let id = value(&client, &least).await;
+        // A plain query would recheck its row instead, as in PostgreSQL.
+        let update = format!("UPDATE t SET n = n WHERE id = ({least}) RETURNING id");
+        let id = value(&client, &update).await;
         run(&client, "COMMIT").await;
         id
     };
