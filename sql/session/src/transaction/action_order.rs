@@ -117,6 +117,7 @@ fn next_level(view: &StatementContext, level: &Level) -> Level {
                 key.references == table.oid
                     && (!is_update || visit.may_overlap(table.oid, &key.referenced_columns))
             };
+
             for child in CatalogView::referencing(view, table.oid) {
                 for key in
                     child.foreign_keys.iter().filter(|key| is_reached(key) && child.acts_by(key))

@@ -171,6 +171,7 @@ impl Command<'_> {
         code: Code,
     ) -> SqlResult<String> {
         self.check_allowed(code)?;
+
         match self {
             Command::Node(statement) if self.class() == Class::Session => {
                 set_in_function(shared, tx, statement)

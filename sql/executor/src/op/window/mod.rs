@@ -159,6 +159,7 @@ impl Stage {
             calls,
             order,
             rows,
+
             last_key: None,
             next: Vec::new(),
             begins: Vec::new(),
