@@ -10,6 +10,10 @@ use sim::{Outcome, SCHEDULES, Scenario, Theme};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
+/// That of glibc takes a quarter of the time of a long run.
+#[global_allocator]
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+
 /// Seeds of a run that names none.
 const SEEDS: u64 = 150;
 
