@@ -246,7 +246,9 @@ pub(super) fn commit(core: &Core, record: &Record, ts: Timestamp, keys: &[Key]) 
         return EndTxnAction::Commit { ts, keys: keys.to_vec(), spans: record.spans.clone() };
     }
 
-    let runs = keys.chunks(keys.len().div_ceil(RECORD_SPANS));
+    let longest = keys.iter().map(|key| key.len()).max().unwrap_or_default();
+    let room = core.env.config.record_bytes_max / (2 * longest + 1);
+    let runs = keys.chunks(keys.len().div_ceil(room.clamp(1, RECORD_SPANS)));
     let cover = |run: &[Key]| Some(Span::new(run.first()?.clone(), run.last()?.after()));
     let spans = runs.filter_map(cover).chain(record.spans.iter().cloned()).collect();
     EndTxnAction::Commit { ts, keys: Vec::new(), spans }
