@@ -126,6 +126,15 @@ impl Envelope {
             _ => false,
         }
     }
+
+    /// True for a candidate's request, which goes only to voters.
+    pub fn asks_for_vote(&self) -> bool {
+        use eraftpb::MessageType::*;
+        match &self.payload {
+            Payload::Raft(m) => matches!(m.get_msg_type(), MsgRequestPreVote | MsgRequestVote),
+            _ => false,
+        }
+    }
 }
 
 fn u64_at(bytes: &[u8], at: usize) -> Result<u64, ConsensusError> {

@@ -24,7 +24,6 @@ impl RaftLoop {
         }
 
         let Some(slot) = self.groups.get(range) else {
-            // Only a message of the leader proves that this node should have a replica.
             if can_create {
                 self.create_empty(range, to);
             }
@@ -45,7 +44,20 @@ impl RaftLoop {
         to == own
     }
 
-    /// Creates an empty replica, because a leader has sent a message to it. The applier does it, as
+    /// Notes a request for a vote. True if the replica has been missing for an election timeout.
+    ///
+    /// A node that catches up by a snapshot never applies the splits before it. Without its vote, the
+    /// new ranges would not survive the loss of another node. The vote is safe: a replica that has
+    /// never existed has acknowledged nothing, and a removed one has left a tombstone.
+    pub(super) fn has_missed_split(&mut self, range: RangeId) -> bool {
+        if range == RangeId::META || self.groups.contains(range) {
+            return false;
+        }
+        let since = *self.absent.wanted.entry(range).or_insert(self.ticks);
+        self.ticks >= since + self.config.election_ticks as u64
+    }
+
+    /// Creates an empty replica, because a member has sent a message to it. The applier does it, as
     /// only it knows whether a split is about to create the same replica. The message is lost, but
     /// Raft sends it again.
     fn create_empty(&mut self, range: RangeId, replica: ReplicaId) {
@@ -64,6 +76,7 @@ impl RaftLoop {
         now: MonoTime,
     ) -> Result<(), RaftError> {
         self.absent.creating.remove(&range);
+        self.absent.wanted.remove(&range);
         if is_new && !self.groups.contains(range) {
             let slot = self.empty_slot(range, replica, now)?;
             self.groups.insert(range, slot);

@@ -98,6 +98,8 @@ impl Groups {
 pub(crate) struct Absent {
     /// The applier is creating an empty replica.
     pub(crate) creating: BTreeSet<RangeId>,
+    /// A candidate has first asked for the vote of the missing replica at this tick.
+    pub(crate) wanted: BTreeMap<RangeId, u64>,
     /// The applier is removing the replica with this id.
     pub(crate) destroying: BTreeMap<RangeId, ReplicaId>,
     /// The replica with this id is damaged and takes no part any more.

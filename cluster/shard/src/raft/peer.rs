@@ -55,7 +55,8 @@ impl RaftLoop {
             return Ok(());
         }
 
-        let can_create = message.is_from_leader();
+        let can_create =
+            message.is_from_leader() || (message.asks_for_vote() && self.has_missed_split(range));
         let asked = if message.payload == Payload::AskMembership { message.stamp } else { 0 };
         if !self.admit(range, sender, to, can_create, asked) {
             return Ok(());

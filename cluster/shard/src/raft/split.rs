@@ -102,6 +102,7 @@ impl RaftLoop {
 
         // The split has brought the data, so a snapshot for the new range is not needed.
         self.drop_incoming(range);
+        self.absent.wanted.remove(&range);
         self.reload(range, Some(shared), now)?;
 
         // The other members apply the split a little later. Until then they cannot vote, so one

@@ -64,6 +64,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leases::commit_after_revocation => Some(Bug::EarlyRevocation),
         leases::commit_after_its_caller_left => Some(Bug::UnknownOutcomeNotAwaited),
         leases::read_with_a_distant_quorum => None,
+        nodes::election_after_a_missed_split => None,
         leases::read_at_a_deposed_leader => Some(Bug::LeaderLeaseIgnored),
         leaders::commit_across_a_transfer => Some(Bug::NewLeaderForgetsReads),
         leaders::commit_across_a_merge => Some(Bug::MergeForgetsReads),

@@ -1,6 +1,6 @@
 //! Schedules for a node's own work: its start, its background loops, and what it asks of other nodes.
 
-use super::script::{PROXY, Script, Verdict, require};
+use super::script::{PROXY, Script, Verdict, get, require};
 use crate::trap::{Moment, Step};
 use crate::workload::statements::connection::Connection;
 use base::{NodeId, Version};
@@ -70,4 +70,23 @@ pub(super) async fn start_through_an_outage(script: Script) -> Verdict {
         life.node.client.active_version() == Version::LATEST,
         "the node serves at an old version",
     )
+}
+
+/// A node misses a split, and the parent's log is cut behind it. Then the new range loses its leader for good.
+pub(super) async fn election_after_a_missed_split(script: Script) -> Verdict {
+    script.cut(3, &[1, 2]);
+    script.split(2).await;
+    script.write(2, 7).await;
+    for value in 0..2_500 {
+        script.write(1, value).await;
+    }
+    script.sleep(2_000).await;
+
+    script.lead(2, 1).await;
+    script.cluster.lose(NodeId(1));
+    script.sleep(2_000).await;
+    script.cluster.heal();
+    script.sleep(10_000).await;
+    let found = get(&mut script.begin(2), 2).await;
+    require(matches!(found, Ok(Some(7))), format!("two of three nodes answer {found:?}"))
 }
