@@ -129,6 +129,10 @@ pub trait Kv: Send {
     fn buffered_bytes(&self) -> usize {
         0
     }
+    /// The part of it that counts against the transaction's limit.
+    fn limited_bytes(&self) -> usize {
+        self.buffered_bytes()
+    }
     /// True if so many bytes are too many to keep, and the transaction may spill.
     fn is_spill_due(&self, _bytes: usize) -> bool {
         false
@@ -339,6 +343,10 @@ impl Kv for Txn {
 
     fn buffered_bytes(&self) -> usize {
         Txn::buffered_bytes(self)
+    }
+
+    fn limited_bytes(&self) -> usize {
+        Txn::limited_bytes(self)
     }
 
     fn commit_groups(&mut self) -> BoxFuture<'_, Option<usize>> {

@@ -97,6 +97,8 @@ pub struct Txn {
     pub(crate) spill_bytes: usize,
     /// What the last spill has left in the buffer.
     pub(crate) unspillable_bytes: usize,
+    /// See [`Txn::exempt`].
+    pub(crate) exempt_bytes: usize,
     /// Shared with its readers, so it tells whether there are any.
     pub(crate) readers: Option<Arc<()>>,
     /// For a reader: the transaction whose intents it sees.
@@ -143,6 +145,7 @@ impl Txn {
             is_losing_writes: false,
             spill_bytes: usize::MAX,
             unspillable_bytes: 0,
+            exempt_bytes: 0,
             readers: None,
             reads_for: None,
             locks: LockSet::default(),

@@ -168,7 +168,7 @@ const SMALL_BYTES: usize = 64 << 10;
 /// Fails if the transaction is too large, or will be once `gathered` bytes are written. They may replace what it has
 /// written before, so the two are not added.
 fn check_size(gathered: usize, cx: &mut Cx<'_>) -> ExecResult<()> {
-    let bytes = gathered.max(cx.txn.buffered_bytes());
+    let bytes = gathered.max(cx.txn.limited_bytes());
     if bytes < SMALL_BYTES || bytes <= cx.state.limits().transaction_bytes_max {
         return Ok(());
     }

@@ -164,6 +164,10 @@ impl Kv for Transaction {
         self.txn.buffered_bytes()
     }
 
+    fn limited_bytes(&self) -> usize {
+        self.txn.limited_bytes()
+    }
+
     fn is_spill_due(&self, bytes: usize) -> bool {
         Transaction::is_spill_due(self, bytes)
     }

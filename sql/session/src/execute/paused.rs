@@ -17,8 +17,7 @@ fn blocks_spills(shared: &SessionState, transaction: &Transaction) -> bool {
         && shared.guc.lock().derived().spill_bytes < usize::MAX
 }
 
-/// True once the writes take a quarter of their limit. The rest is left for statements that cannot run again.
-/// `pending`: bytes that are not in the buffer yet.
+/// True once the writes take a quarter of their limit. `pending`: bytes that are not in the buffer yet.
 pub(crate) fn must_finish(
     shared: &SessionState,
     transaction: &Transaction,
@@ -28,6 +27,14 @@ pub(crate) fn must_finish(
     bytes > 0
         && blocks_spills(shared, transaction)
         && bytes > shared.guc.lock().derived().transaction_bytes_max / 4
+}
+
+/// Between two statements. Writes that only paused queries keep in memory take no room from those that cannot spill.
+pub(crate) fn exempt_held_writes(shared: &SessionState, transaction: &mut Transaction) {
+    let bytes = transaction.txn.unspilled_bytes();
+    if bytes > 0 && blocks_spills(shared, transaction) {
+        transaction.txn.exempt(bytes.min(shared.guc.lock().derived().transaction_bytes_max / 4));
+    }
 }
 
 /// Runs the paused queries of loops, cursors and portals to their end.

@@ -128,7 +128,7 @@ fn refuse_materialized(planned: &CachedPlan, table: Oid) -> SqlResult<()> {
 
 /// What a transaction writes stays in memory until its end, which must not be that of the process.
 pub fn check_size(shared: &SessionState, transaction: &Transaction) -> SqlResult<()> {
-    let bytes = transaction.txn.buffered_bytes();
+    let bytes = transaction.txn.limited_bytes();
     if bytes == 0 || bytes <= shared.guc.lock().derived().transaction_bytes_max {
         return Ok(());
     }

@@ -121,7 +121,8 @@ fn can_repeat(
 }
 
 /// True between two statements if the buffer is large.
-pub(crate) fn needs_spill(shared: &SessionState, transaction: &Transaction) -> bool {
+pub(crate) fn needs_spill(shared: &SessionState, transaction: &mut Transaction) -> bool {
+    paused::exempt_held_writes(shared, transaction);
     transaction.is_buffer_full() || paused::must_finish(shared, transaction, 0)
 }
 
@@ -206,7 +207,7 @@ async fn retry_conflicts(
         match (result, savepoint) {
             (Ok(done), savepoint) => {
                 savepoint.into_iter().for_each(|savepoint| transaction.txn.release(savepoint));
-                if !is_alone && (transaction.txn.has_spilled() || needs_spill(shared, transaction))
+                if !is_alone && (needs_spill(shared, transaction) || transaction.txn.has_spilled())
                 {
                     run_statement(shared, Box::pin(finish_spills(shared, transaction)).as_mut())
                         .await?;

@@ -69,6 +69,16 @@ impl Txn {
         self.buffer.bytes().saturating_sub(self.unspillable_bytes)
     }
 
+    /// So many bytes of the buffer do not count against the transaction's limit, until the next spill.
+    pub fn exempt(&mut self, bytes: usize) {
+        self.exempt_bytes = bytes;
+    }
+
+    /// What counts against that limit.
+    pub fn limited_bytes(&self) -> usize {
+        self.buffer.bytes().saturating_sub(self.exempt_bytes)
+    }
+
     /// Readers would see the writes, or miss them.
     fn can_spill(&self) -> bool {
         let is_known = match &self.spilled {
@@ -90,7 +100,7 @@ impl Txn {
         }
 
         let mut writes = self.buffer.take_from(from);
-        self.unspillable_bytes = self.buffer.bytes();
+        (self.unspillable_bytes, self.exempt_bytes) = (self.buffer.bytes(), 0);
         if !writes.is_empty() {
             self.locks.hand_over(&mut writes);
         }
