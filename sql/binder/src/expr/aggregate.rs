@@ -94,7 +94,16 @@ impl Binder<'_> {
         if let Some(function) = &over_rows {
             self.note_called(function.oid);
         }
-        let call = AggregateCall { function, args, direct, distinct, order, filter, ty };
+        let call = AggregateCall {
+            function,
+            args,
+            direct,
+            unused_sets: Vec::new(),
+            distinct,
+            order,
+            filter,
+            ty,
+        };
         Ok((call, over_rows))
     }
 

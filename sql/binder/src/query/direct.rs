@@ -66,6 +66,8 @@ impl Grouping<'_, '_> {
                 kind.iter().map(|group| self.groups[*group].1.clone()).collect();
             let mut variant = call.clone();
             variant.args[..call.direct].iter_mut().for_each(|arg| forget(arg, &left_out));
+            variant.unused_sets =
+                (0..missing.len()).filter(|set| missing[*set] != **kind).collect();
 
             let result = self.binder.new_column("?column?", call.ty);
             out.calls.push((result, variant));

@@ -38,6 +38,8 @@ pub struct AggregateCall {
     pub args: Vec<Expr>,
     /// How many of them stand in front of WITHIN GROUP: they have one value for the whole group.
     pub direct: usize,
+    /// Grouping sets whose result of this call is never read.
+    pub unused_sets: Vec<usize>,
     /// DISTINCT.
     pub distinct: bool,
     /// ORDER BY within the call.

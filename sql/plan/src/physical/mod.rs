@@ -305,6 +305,8 @@ pub struct AggregateSlot {
     /// The arguments in front of WITHIN GROUP, if one is volatile. They run once for each group, over its first row, and
     /// replace the first of `args`.
     pub direct: Vec<Expr>,
+    /// Grouping sets for which they do not run.
+    pub unused_sets: Vec<usize>,
     pub distinct: bool,
     pub order: Vec<(Expr, bool, bool)>,
     pub filter: Option<Expr>,

@@ -6,9 +6,9 @@ use super::pushdown::push_aggregate;
 use super::{NeededColumns, PhysicalPlanner};
 use plan::expr::equal::same_expr;
 use plan::expr::parts::read_by;
-use plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
+use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{
-    AggregateCall, Aggregation, Frame, FrameBound, LogicalPlan, SortKey, WindowCall,
+    AggregateCall, Aggregation, Frame, FrameBound, JoinKind, LogicalPlan, SortKey, WindowCall,
 };
 use plan::physical::*;
 use plan::volatility::is_pure;
@@ -111,6 +111,7 @@ impl PhysicalPlanner<'_> {
             function: call.function,
             args: self.exprs(call.args, layout)?,
             direct: self.exprs(direct, layout)?,
+            unused_sets: call.unused_sets,
             distinct: call.distinct,
             order: self.order_exprs(call.order, layout)?,
             filter: self.optional_expr(call.filter, layout)?,
@@ -142,6 +143,18 @@ impl PhysicalPlanner<'_> {
             return self.rel(input, needed);
         }
 
+        if let Some(offsets) = self.take_offsets(&mut calls) {
+            let window = LogicalPlan::Window { input: Box::new(input), calls };
+            return self.lateral(
+                JoinKind::Inner,
+                offsets,
+                window,
+                Expr::and(Vec::new()),
+                needed,
+                rows,
+            );
+        }
+
         let is_sorted_by = |order: &[SortKey]| matches!(&input, LogicalPlan::Sort { keys, .. } if common_keys(keys, order) == order.len());
         let is_sorted = counting_order(&calls)
             .is_some_and(|order| is_sorted_by(&order) || order.is_empty() && !is_pure(&input));
@@ -153,7 +166,6 @@ impl PhysicalPlanner<'_> {
         for call in calls.iter_mut().filter(|call| !has_volatile_args(call)) {
             input = self.guard_args(input, &mut call.filter, call.args.iter_mut());
         }
-        self.share_offsets(&mut calls);
         let own = calls.iter_mut().flat_map(exprs_of);
 
         // A window looks at rows several times, but a subquery runs once for each row.
@@ -180,8 +192,8 @@ impl PhysicalPlanner<'_> {
         Ok(self.node(op, columns, rows))
     }
 
-    /// A volatile offset has one value for all rows and calls of its window, so it becomes a subquery.
-    fn share_offsets(&mut self, calls: &mut [WindowCall]) {
+    /// A volatile offset has one value for all rows and calls of its window. Gives the row of these values.
+    fn take_offsets(&mut self, calls: &mut [WindowCall]) -> Option<LogicalPlan> {
         let mut known: [Vec<(Expr, ColId)>; 2] = Default::default();
         for call in calls {
             for (bound, known) in
@@ -195,19 +207,13 @@ impl PhysicalPlanner<'_> {
                     .find(|(other, _)| same_expr(other, offset))
                     .map(|(_, column)| *column);
                 let column = found.unwrap_or_else(|| self.new_column("?column?", offset.ty));
-                known.push((offset.clone(), column));
-
-                let rel =
-                    LogicalPlan::Values { columns: vec![column], rows: vec![vec![offset.clone()]] };
-                let text = format!("{column:?}").into();
-                offset.kind = ExprKind::Subquery(Box::new(Subquery {
-                    kind: SubqueryKind::Scalar,
-                    rel,
-                    columns: vec![column],
-                    text,
-                }));
+                let value = std::mem::replace(offset, Expr::column(column, offset.ty));
+                known.extend(found.is_none().then_some((value, column)));
             }
         }
+
+        let (row, columns): (Vec<Expr>, Vec<ColId>) = known.into_iter().flatten().unzip();
+        (!row.is_empty()).then(|| LogicalPlan::Values { columns, rows: vec![row] })
     }
 
     fn window_node(&mut self, call: WindowCall, layout: &[ColId]) -> SqlResult<WindowNode> {

@@ -498,7 +498,7 @@ impl PhysicalPlanner<'_> {
         Ok(self.node(Op::NestedLoop(Box::new(join)), columns, rows))
     }
 
-    fn lateral(
+    pub(super) fn lateral(
         &mut self,
         kind: JoinKind,
         left: LogicalPlan,

@@ -197,8 +197,12 @@ impl Table {
         while self.evaluated < end {
             let row = self.first_rows.get_mut(self.evaluated).and_then(Option::take);
             let row = row.unwrap_or_else(|| vec![Datum::Null; plan.input.types.len()]);
+            let set = self.set_of[self.evaluated] as usize;
             for (call, slot) in self.calls.iter_mut().zip(&plan.calls) {
-                let values = cx.evaluate(|env| eval::values(&slot.direct, &row[..], env)).await?;
+                let values = match slot.unused_sets.contains(&set) {
+                    true => vec![Datum::Null; slot.direct.len()],
+                    false => cx.evaluate(|env| eval::values(&slot.direct, &row[..], env)).await?,
+                };
                 call.direct.push(values);
             }
             self.evaluated += 1;
