@@ -2,7 +2,7 @@
 
 use crate::codec::Since;
 
-use crate::{Key, NodeId, RangeId, ReplicaId, Span, Version};
+use crate::{Key, NodeId, RangeId, ReplicaId, SpanSet, Version};
 use bincode::{Decode, Encode};
 
 /// The role of a replica in its Raft group.
@@ -32,7 +32,7 @@ pub struct RangeDescriptor {
     /// The range and its Raft group.
     pub range: RangeId,
     /// The keys it holds.
-    pub span: Span,
+    pub spans: SpanSet,
     /// All replicas, learners included.
     pub replicas: Vec<ReplicaDescriptor>,
     /// Grows by one with every change of bounds or replicas. Newer wins.
@@ -44,25 +44,40 @@ pub struct RangeDescriptor {
 }
 
 /// A range's part in merges (`docs/decisions/0036-merges.md`).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Merging {
-    /// The cluster has chosen the range's start, and may merge it into its left neighbour. An operator's split stays.
+    /// The cluster has chosen the range's start, and may merge it with lower keys. An operator's split stays.
     pub is_allowed: bool,
     pub phase: MergePhase,
 }
 
 /// How far a merge has come. During one, neither range changes its bounds or its members.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub enum MergePhase {
     #[default]
     Idle,
-    /// The range is about to take the keys of its right neighbour, which had this epoch before it froze.
-    Absorbing { right: RangeId, epoch: u64 },
-    /// The range serves nothing, until its left neighbour absorbs or thaws it.
+    /// The range is about to take the keys of another, which had this epoch before it froze.
+    Absorbing {
+        right: RangeId,
+        epoch: u64,
+        /// Where that one begins, unless that is where this one ends.
+        start: Since<{ Version::INTEGRITY.0 }, Option<Key>>,
+    },
+    /// The range serves nothing, until this other one absorbs or thaws it.
     Frozen { left: RangeId },
 }
 
 impl RangeDescriptor {
+    /// Most spans of a range, and most bytes of their bounds: a descriptor travels in one log entry and one message.
+    pub const SPANS_MAX: usize = 8192;
+    pub const BOUNDS_BYTES_MAX: usize = 1 << 20;
+
+    /// True if one range may own these spans.
+    pub fn can_hold(spans: &SpanSet) -> bool {
+        let bytes: usize = spans.iter().map(|span| span.start.len() + span.end.len()).sum();
+        spans.len() <= Self::SPANS_MAX && bytes <= Self::BOUNDS_BYTES_MAX
+    }
+
     /// The first range of a new cluster, with voters on the given nodes.
     pub fn first(nodes: &[NodeId]) -> RangeDescriptor {
         RangeDescriptor::bootstrap(RangeId::FIRST, nodes)
@@ -78,7 +93,7 @@ impl RangeDescriptor {
         };
         RangeDescriptor {
             range,
-            span: Span::all(),
+            spans: SpanSet::all(),
             replicas: nodes.iter().enumerate().map(voter).collect(),
             epoch: 1,
             next_replica: ReplicaId(nodes.len() as u64 + 1),
@@ -98,17 +113,17 @@ impl RangeDescriptor {
 
     /// True when the key belongs to this range.
     pub fn contains(&self, key: &[u8]) -> bool {
-        self.span.contains(key)
+        self.spans.contains(key)
     }
 
     /// How far a merge has come.
     pub fn merge_phase(&self) -> MergePhase {
-        self.merging.0.phase
+        self.merging.0.phase.clone()
     }
 
     /// True while the range serves nothing, because it is being merged away.
     pub fn is_frozen(&self) -> bool {
-        matches!(self.merge_phase(), MergePhase::Frozen { .. })
+        matches!(self.merging.0.phase, MergePhase::Frozen { .. })
     }
 
     /// The nodes of the voters.
@@ -117,9 +132,16 @@ impl RangeDescriptor {
         voters.map(|replica| replica.node)
     }
 
-    /// Where the range begins.
+    /// The lowest key of the range.
     pub fn start(&self) -> &Key {
-        &self.span.start
+        self.spans.start()
+    }
+
+    /// True if the cluster may merge the two, either into the other: a key at which an operator has split stays the
+    /// lowest of its range.
+    pub fn may_merge(&self, other: &RangeDescriptor) -> bool {
+        let higher = if self.start() < other.start() { other } else { self };
+        higher.merging.0.is_allowed && Self::can_hold(&self.spans.union(&other.spans))
     }
 }
 

@@ -2,19 +2,43 @@
 //! carries them out as commands in its own log, so that all replicas agree on the order.
 
 use super::*;
-use crate::NodeId;
 use crate::codec::Since;
+use crate::{NodeId, Span, SpanSet};
 
-/// Splits the range: `key` becomes the first key of the new, right-hand range.
+/// Gives some keys of the range, neither none nor all, to a new range. Bounds consist of whole key columns.
+///
+/// An operator's split at the range's own start makes that bound stay, and answers the descriptor.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct SplitRequest {
-    /// The first key of the new range. It must lie strictly inside the old one and consist of whole
-    /// key columns.
+    /// Without `spans`, the new range gets all keys from this one on.
     pub key: Key,
-    /// Id for the right-hand range, allocated by meta.
+    /// Id for the new range, allocated by meta.
     pub new_range: RangeId,
-    /// The cluster has chosen the key, and may undo the split: see [`crate::Merging`].
+    /// The cluster has chosen the keys, and may undo the split: see [`crate::Merging`].
     pub is_automatic: Since<{ Version::REPAIR.0 }, bool>,
+    /// The new range gets the range's part of these.
+    pub spans: Since<{ Version::INTEGRITY.0 }, Option<SpanSet>>,
+}
+
+impl SplitRequest {
+    /// Splits off all keys from this one on.
+    pub fn at(key: Key, new_range: RangeId, is_automatic: bool) -> SplitRequest {
+        SplitRequest { key, new_range, is_automatic: Since(is_automatic), spans: Since(None) }
+    }
+
+    /// Splits off the range's part of these spans, as the cluster's own choice. It needs [`Version::INTEGRITY`].
+    pub fn of(spans: SpanSet, new_range: RangeId) -> SplitRequest {
+        let key = spans.start().clone();
+        SplitRequest { spans: Since(Some(spans)), ..SplitRequest::at(key, new_range, true) }
+    }
+
+    /// What the new range gets of a range that owns these spans.
+    pub fn taken_from(&self, owned: &SpanSet) -> SpanSet {
+        match &self.spans.0 {
+            Some(spans) => owned.intersect(spans),
+            None => owned.intersect(&Span::new(self.key.clone(), Key::max()).into()),
+        }
+    }
 }
 
 /// The two ranges after the split.
@@ -22,7 +46,7 @@ pub struct SplitRequest {
 pub struct SplitResponse {
     /// The old range, now smaller.
     pub left: RangeDescriptor,
-    /// The new range. It holds the keys from the split key on.
+    /// The new range.
     pub right: RangeDescriptor,
 }
 
@@ -45,6 +69,7 @@ pub struct TransferLeaderRequest {
 }
 
 /// A step of a merge. The first goes to the left range, whose leader sends the others to the right one.
+/// The *left* range is the one that stays. Before [`Version::INTEGRITY`] it must end where the right one begins.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
 pub struct MergeRequest {
     pub step: MergeStep,
@@ -58,7 +83,7 @@ pub struct MergeRequest {
 /// The steps of a merge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum MergeStep {
-    /// Takes the keys of the right neighbour, whose voters are on the same nodes. Answers the new descriptor.
+    /// Takes the keys of the right range, whose voters are on the same nodes. Answers the new descriptor.
     Absorb,
     /// Stops serving, and answers the row locks.
     Freeze { left: RangeId },
