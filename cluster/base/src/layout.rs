@@ -67,3 +67,21 @@ pub fn table_of(key: &Key) -> Option<u32> {
     }
     key[1..5].try_into().ok().map(u32::from_be_bytes)
 }
+
+/// Most hash buckets of an index.
+pub const BUCKETS_MAX: u8 = 64;
+/// In an index with hash buckets, this plus the bucket's number follows the prefix. No column begins with such a byte.
+pub const FIRST_BUCKET: u8 = 0x80;
+
+/// The hash bucket of a key or bound; `None` in an index without buckets.
+pub fn bucket_of(key: &[u8]) -> Option<u8> {
+    split_bucket(split_key(key)?.2).0
+}
+
+/// Splits what follows the prefix of an index into the hash bucket, if there is one, and the encoded columns.
+pub fn split_bucket(rest: &[u8]) -> (Option<u8>, &[u8]) {
+    match rest.first().and_then(|byte| byte.checked_sub(FIRST_BUCKET)) {
+        Some(bucket) if bucket < BUCKETS_MAX => (Some(bucket), &rest[1..]),
+        _ => (None, rest),
+    }
+}
