@@ -138,6 +138,20 @@ pub enum Bug {
     MergeForgetsChecks,
     /// Recovery does not count check intents.
     RecoveryMissesChecks,
+    /// A node reads its copy of a table after its lease has run out.
+    ExpiredCopyRead,
+    /// A snapshot reads a copy of a table that is younger than it.
+    YoungCopyRead,
+    /// A node agrees to a read lease while one of its transactions writes the table.
+    ReadLeaseBesideWriter,
+    /// A read lease is taken although a prepared transaction has written the table.
+    ReadLeaseBesidePrepared,
+    /// A node that starts does not look for the read leases of others.
+    ReadLeasesForgotten,
+    /// The row locks that were taken in a copy end with its lease.
+    LocalLocksDropped,
+    /// A read lease ends while a commit without key checks is under way.
+    UncheckedCommitNotAwaited,
 }
 
 #[cfg(feature = "zoo")]
