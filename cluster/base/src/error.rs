@@ -82,6 +82,9 @@ pub enum KvError {
     /// The node's lease was revoked since the transaction has begun to rely on it. Nothing was committed.
     #[error("this node was cut off from the cluster, and has lost its locks")]
     LeaseRevoked,
+    /// The commit's ticket is fenced or has expired, or another transaction has used it. Nothing was committed.
+    #[error("the ticket of a forwarded transaction is no longer valid")]
+    TicketRefused { is_used: bool, needs: crate::codec::Needs<{ crate::Version::INTEGRITY.0 }> },
 }
 
 impl KvError {

@@ -138,6 +138,16 @@ pub enum Bug {
     MergeForgetsChecks,
     /// Recovery does not count check intents.
     RecoveryMissesChecks,
+    /// A transaction commits with a fenced ticket.
+    FencedTicketCommits,
+    /// A ticket is fenced while the transaction that has claimed it is undecided.
+    ClaimedTicketFenced,
+    /// The removal of a committed record leaves no receipt.
+    ReceiptLostWithRecord,
+    /// An expired ticket counts as unused.
+    ExpiredTicketUnused,
+    /// A lookup by a unique index trusts the entry that it has read before the row's lock.
+    StaleIndexEntryTrusted,
     /// A node reads its copy of a table after its lease has run out.
     ExpiredCopyRead,
     /// A snapshot reads a copy of a table that is younger than it.

@@ -30,6 +30,11 @@ struct State {
 }
 
 impl Lease {
+    /// The latest deadline, which tells the oracle's time within a few seconds.
+    pub(crate) fn deadline(&self) -> Option<Timestamp> {
+        self.0.lock().grant.map(|grant| grant.deadline)
+    }
+
     /// Records that a commit with this deadline has ended without a known outcome.
     pub(crate) fn note_unsettled(&self, deadline: Timestamp) {
         let mut state = self.0.lock();

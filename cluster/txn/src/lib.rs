@@ -56,6 +56,7 @@ mod snapshots;
 mod spawned;
 mod steps;
 mod stretches;
+mod ticket;
 mod txn;
 mod view;
 mod watch;

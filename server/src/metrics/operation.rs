@@ -38,6 +38,7 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::Spill(_) => "spill",
         RangeOp::ResolvePage(_) => "resolve_page",
         RangeOp::Outcome(..) => "outcome",
+        RangeOp::Ticket(_) => "ticket",
     }
 }
 

@@ -15,6 +15,8 @@ pub(super) const INTENT: u8 = 0x01;
 pub(super) const RECORD: u8 = 0x02;
 /// First byte of a check intent's key.
 pub(super) const CHECK: u8 = 0x03;
+/// First byte of the key of a ticket's state.
+pub(super) const TICKET: u8 = 0x04;
 /// Bytes of the transaction id behind a record's anchor.
 pub(super) const TXN_LEN: usize = 16;
 
@@ -22,7 +24,7 @@ pub(super) const TXN_LEN: usize = 16;
 /// records. Snapshots of a range, its destruction and its statistics use this list.
 pub fn range_parts(span: &Span) -> Vec<(Keyspace, Vec<u8>, Vec<u8>)> {
     let mut parts = vec![(Keyspace::Data, span.start.to_vec(), span.end.to_vec())];
-    for tag in [INTENT, RECORD, CHECK] {
+    for tag in [INTENT, RECORD, CHECK, TICKET] {
         let (lower, upper) = lock_bounds(tag, span);
         parts.push((Keyspace::Locks, lower, upper));
     }
@@ -89,7 +91,7 @@ pub(super) fn split_version_key(entry: &[u8]) -> StorageResult<(&[u8], Timestamp
     Ok((key, Timestamp(!u64::from_be_bytes(*ts))))
 }
 
-fn tagged(tag: u8, key: &[u8]) -> Vec<u8> {
+pub(super) fn tagged(tag: u8, key: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(1 + key.len() + TXN_LEN);
     out.push(tag);
     out.extend_from_slice(key);

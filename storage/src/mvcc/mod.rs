@@ -6,12 +6,13 @@
 //! Locks   01 ++ key                           Intent
 //!         02 ++ anchor key ++ txn (u128 BE)   TxnRecord
 //!         03 ++ key ++ txn (u128 BE)          Intent that only checks the key
+//!         04 ++ ticket key                    StoredTicket
 //! ```
 //!
 //! The inverted timestamp puts the newest version of a key first, so a read at a snapshot is one
 //! seek to `key ++ !snapshot`. Keys are prefix-free (see [`base::Key`]), so appending to a key never
 //! moves it past another key, and a key's versions stand together. Everything that belongs to a
-//! range lies in the four stretches that [`range_parts`] names.
+//! range lies in the stretches that [`range_parts`] names.
 //!
 //! All functions read a [`crate::Snapshot`] or add to a [`WriteBatch`]; none decides anything.
 
@@ -32,6 +33,7 @@ mod point;
 mod raw_intent;
 mod scan;
 mod sink;
+pub mod tickets;
 mod version;
 mod visit;
 

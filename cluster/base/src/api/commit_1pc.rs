@@ -2,6 +2,7 @@
 //! without intents.
 
 use super::*;
+use crate::codec::Since;
 
 /// Checks all conditions, then writes all versions at one timestamp and releases the
 /// transaction's locks in the range.
@@ -21,6 +22,8 @@ pub struct Commit1PcRequest {
     /// The request was sent before and may have been applied. If a version with this `commit_ts`
     /// exists, the answer is [`Commit1PcResponse::Committed`] and nothing is written twice.
     pub is_retry: bool,
+    /// Written by the same command. Its ticket lies in the range.
+    pub receipt: Since<{ Version::INTEGRITY.0 }, Option<ticket::Receipt>>,
 }
 
 /// The result of a one-phase commit.

@@ -54,6 +54,7 @@ pub mod scan;
 pub mod snapshot;
 pub mod spill;
 pub mod stats;
+pub mod ticket;
 mod write;
 
 use crate::codec::Needs;
@@ -112,6 +113,7 @@ pub enum RangeOp {
     ResolvePage(resolve::ResolvePageRequest),
     /// Asks the node of a transaction whether it knows it to be committed. The answer is `QueryCommit`.
     Outcome(TxnId, Needs<{ Version::INTEGRITY.0 }>),
+    Ticket(ticket::TicketRequest),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -145,6 +147,7 @@ pub enum RangeResponse {
     /// The row locks of a range that has frozen.
     Frozen(Vec<lock::GrantedLock>, Needs<{ Version::REPAIR.0 }>),
     Changes(changes::ChangesResponse),
+    Ticket(ticket::TicketOutcome, Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// The timestamp of a read.

@@ -25,6 +25,8 @@ pub struct PrewriteRequest {
     /// record with all keys of the transaction. Not set when a large transaction spills: then the
     /// record, if any, stays PENDING.
     pub staging: Option<Staging>,
+    /// Set on the anchor's range only: claims the ticket, whose key is the anchor. There need not be any writes.
+    pub receipt: crate::codec::Since<{ Version::INTEGRITY.0 }, Option<ticket::Receipt>>,
 }
 
 /// The record of a transaction that is about to be committed.

@@ -244,6 +244,7 @@ pub(crate) fn fate(error: KvError, maybe_done: bool) -> KvError {
         KvError::WriteConflict { .. }
         | KvError::ReadConflict { .. }
         | KvError::KeyExists { .. }
+        | KvError::TicketRefused { .. }
         | KvError::TxnAborted { .. } => error,
         KvError::Unavailable(why) if maybe_done => KvError::Ambiguous(why),
         error if maybe_done => KvError::Ambiguous(error.to_string()),

@@ -18,6 +18,7 @@ use crate::read_set::ReadSet;
 use crate::release;
 use crate::view::View;
 use crate::watch::TxnWatch;
+use base::api::ticket::Receipt;
 use base::meta_api::LeaseEpoch;
 use base::{Key, KvResult, NodeId, RangeId, Span, Timestamp, TxnId};
 use bytes::Bytes;
@@ -87,6 +88,8 @@ pub struct Txn {
     pub(crate) must_know: bool,
     /// The epoch of the node's lease on which the commit rests, if it does.
     pub(crate) lease: Option<LeaseEpoch>,
+    /// What the commit leaves for a gateway ([`crate::ticket`]).
+    pub(crate) receipt: Option<Box<Receipt>>,
     pub(crate) buffer: WriteBuffer,
     pub(crate) log: ChangeLog,
     /// Writes that have left the buffer already.
@@ -138,6 +141,7 @@ impl Txn {
             lock_timeout: None,
             must_know: false,
             lease: None,
+            receipt: None,
 
             buffer: WriteBuffer::default(),
             log: ChangeLog::default(),

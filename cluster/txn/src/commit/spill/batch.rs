@@ -90,6 +90,7 @@ impl Batch {
         }
         let (begun, deadline) = (self.begun, Timestamp::MAX);
         RangeOp::Prewrite(PrewriteRequest {
+            receipt: Default::default(),
             anchor,
             begun,
             writes,

@@ -159,6 +159,7 @@ impl Txn {
 
         let core = &self.core;
         let begun = core.snapshots.pin(core.oracle.now().await?);
+        let first = self.receipt.as_ref().map_or(first, |receipt| &receipt.ticket.key);
         let anchor = TxnAnchor { txn, anchor: Key::copy_from(first) };
         let record = Record { anchor: anchor.clone(), begun: begun.ts, spans: Vec::new() };
         let is_old = core.env.transport.active_version() < Version::SPILL;
