@@ -138,6 +138,10 @@ pub enum Bug {
     MergeForgetsChecks,
     /// Recovery does not count check intents.
     RecoveryMissesChecks,
+    /// A gateway whose delegated transaction has no answer runs it again without settling its ticket.
+    DelegatedRunsTwice,
+    /// A shadow session commits although a function has caught the error that sends it back to its gateway.
+    DeclineIsCaught,
     /// A transaction commits with a fenced ticket.
     FencedTicketCommits,
     /// A ticket is fenced while the transaction that has claimed it is undecided.
