@@ -26,6 +26,7 @@ impl CatalogSnapshot {
             Descriptor::Type(ty) => self.keep_hashes(Arc::make_mut(ty), number, active)?,
             Descriptor::Table(table) => {
                 let table = Arc::make_mut(table);
+                check_version(table, active)?;
                 self.renumber_values(table, number)?;
                 self.renumber_trigger_comments(table, number);
             }
@@ -124,4 +125,17 @@ impl CatalogSnapshot {
     pub(crate) fn first_parent(&self, table: &Table) -> Option<&Arc<Table>> {
         self.table(*table.parents.first()?)
     }
+}
+
+/// Older nodes would ignore these fields.
+fn check_version(table: &Table, active: Version) -> SqlResult<()> {
+    let feature = match table {
+        _ if active >= Version::INTEGRITY => return Ok(()),
+        _ if table.indexes.iter().any(|index| index.buckets > 0) => "hash buckets",
+        _ => return Ok(()),
+    };
+    Err(SqlError::not_supported(format!(
+        "table \"{}\" has {feature}: run \"sharddb cluster upgrade\" before it is copied",
+        table.name
+    )))
 }

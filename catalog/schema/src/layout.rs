@@ -8,11 +8,13 @@
 //! (*) left out when the entry is unique: a unique index and no NULL among its columns
 //! ```
 //!
+//! In an index with [hash buckets](crate::buckets), one more byte follows the prefix.
 //! GIN indexes have other entries, any number for a row: see [`search_keys`](crate::search_keys).
 //!
 //! Values repeat what keys hold because key encodings forget things (the scale of a numeric), and
 //! because a row or an entry can then be read from its value alone, by column id.
 
+use crate::buckets::{in_each_bucket, insert_bucket};
 use crate::descriptor::{ColumnId, Index, IndexColumn, Oid, Sequence, Table};
 use crate::search_keys;
 use base::codec::{Direction, KeyReader};
@@ -73,6 +75,7 @@ pub(crate) fn set_row_key(table: &Table, row: &[Datum], out: &mut Vec<u8>) -> Sq
     out.clear();
     out.extend(layout::index_prefix(table.storage_id, layout::PRIMARY_INDEX));
     put_columns(table, &table.key, row, out)?;
+    insert_bucket(table.buckets(layout::PRIMARY_INDEX), out);
     check_key(out, table.primary_key().map_or(&table.name, |index| &index.name))
 }
 
@@ -141,6 +144,7 @@ pub(crate) fn set_entry_key(
     out.clear();
     out.extend(layout::index_prefix(table.storage_id, index.id));
     put_columns(table, &index.columns, row, out)?;
+    insert_bucket(index.buckets, out);
 
     // A UNIQUE column may be NULL in many rows, unless NULLS NOT DISTINCT was given.
     let is_unique = index.is_unique && (index.nulls_not_distinct || !has_null(table, index, row));
@@ -178,8 +182,57 @@ pub fn index_span(table: &Table, index: &Index) -> Span {
 }
 
 /// Appends the key encoding of the first `values.len()` columns of a key or index: a full row key,
-/// or the prefix that a range of keys starts with.
+/// or the prefix that a range of keys starts with. If `out` is the prefix of an index with hash buckets, the bucket
+/// is added, and that takes all columns: see [`key_prefixes`].
 pub fn put_key_prefix(
+    table: &Table,
+    columns: &[IndexColumn],
+    values: &[Datum],
+    out: &mut Vec<u8>,
+) -> SqlResult<()> {
+    let index = layout::split_key(out).and_then(|(_, id, _)| table.index(id));
+    let start = out.len();
+    put_values(table, columns, values, out)?;
+
+    let Some(index) = index.filter(|index| index.buckets > 0) else { return Ok(()) };
+    if start != layout::INDEX_PREFIX_LEN || values.len().min(columns.len()) != index.columns.len() {
+        let message =
+            format!("index \"{}\" has hash buckets, so a key needs all of its columns", index.name);
+        return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+    }
+    insert_bucket(index.buckets, out);
+    Ok(())
+}
+
+/// What the keys of an index begin with whose first columns have these values: one prefix, or one for each hash bucket.
+pub fn key_prefixes(table: &Table, index: u16, values: &[Datum]) -> SqlResult<Vec<Key>> {
+    let mut key = unbucketed_key(table, index, values)?;
+    match table.scattered_over(index, values.len()) {
+        0 => {
+            insert_bucket(table.buckets(index), &mut key);
+            Ok(vec![key.into()])
+        }
+        buckets => Ok(in_each_bucket(buckets, &key).map(Key::from).collect()),
+    }
+}
+
+/// The bounds between lower keys and those from these values on: one, or one in each hash bucket.
+pub fn key_bounds(table: &Table, index: u16, values: &[Datum]) -> SqlResult<Vec<Key>> {
+    let key = unbucketed_key(table, index, values)?;
+    match table.buckets(index) {
+        0 => Ok(vec![key.into()]),
+        buckets => Ok(in_each_bucket(buckets, &key).map(Key::from).collect()),
+    }
+}
+
+fn unbucketed_key(table: &Table, index: u16, values: &[Datum]) -> SqlResult<Vec<u8>> {
+    let columns = table.index(index).map_or(&table.key, |index| &index.columns);
+    let mut key = layout::index_prefix(table.storage_id, index);
+    put_values(table, columns, values, &mut key)?;
+    Ok(key)
+}
+
+fn put_values(
     table: &Table,
     columns: &[IndexColumn],
     values: &[Datum],
@@ -193,6 +246,7 @@ pub fn put_key_prefix(
 
 /// Reads key columns back, for error messages (`Key (a)=(1) already exists.`).
 pub fn read_key(table: &Table, columns: &[IndexColumn], encoded: &[u8]) -> SqlResult<Vec<Datum>> {
+    let (_, encoded) = layout::split_bucket(encoded);
     if let Some(values) = crate::spellings::recall(table.oid, encoded) {
         return Ok(values);
     }

@@ -2,6 +2,7 @@
 //! the snapshot of all objects. Nothing here reads or writes the store; the crate `catalog` does.
 
 pub mod acl;
+pub mod buckets;
 pub mod builtin_roles;
 mod copied;
 mod definitions;

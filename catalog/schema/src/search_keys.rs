@@ -140,6 +140,7 @@ pub fn row_key(table: &Table, entry: &Key) -> Option<Key> {
     };
     let mut out = layout::index_prefix(table.storage_id, layout::PRIMARY_INDEX);
     out.extend_from_slice(row);
+    crate::buckets::insert_bucket(table.buckets(layout::PRIMARY_INDEX), &mut out);
     Some(out.into())
 }
 

@@ -276,7 +276,8 @@ impl Ddl<'_> {
         // Only a primary key that is not deferrable is the one by which rows are stored.
         if index.is_primary && !index.is_deferrable {
             let name = self.index_name(table, None, &[], "pkey", taken)?;
-            self.add_primary_key(table, name.clone(), columns, include).await?;
+            self.add_primary_key(table, name.clone(), columns, include, index.options.clone())
+                .await?;
             return Ok(name);
         }
         let label = match index.is_constraint {

@@ -70,6 +70,11 @@ pub(super) fn set_of_index(
     set(options, changes, of_index(method))
 }
 
+/// The number of hash buckets in the parameters of an index; 0 without.
+pub(super) fn buckets(options: &[String]) -> u8 {
+    options.iter().find_map(|option| option.strip_prefix("buckets=")?.parse().ok()).unwrap_or(0)
+}
+
 /// Sets parameters of a column.
 pub(super) fn set_of_column(options: &mut Vec<String>, changes: &[SqlOption]) -> SqlResult<()> {
     set(options, changes, COLUMN)
@@ -161,6 +166,9 @@ const MOST: i64 = i32::MAX as i64;
 
 const FILL: Kind = Int(10, 100);
 
+/// ShardDB's own, and with an effect: see [`catalog::buckets`].
+const BUCKETS: Kind = Int(2, base::layout::BUCKETS_MAX as i64);
+
 const TABLE: Parameters = &[
     ("autovacuum_analyze_scale_factor", Real(0.0, 100.0)),
     ("autovacuum_analyze_threshold", Int(0, MOST)),
@@ -192,7 +200,9 @@ const COLUMN: Parameters =
 
 fn of_index(method: IndexMethod) -> Parameters {
     match method {
-        IndexMethod::Btree => &[("deduplicate_items", Bool), ("fillfactor", FILL)],
+        IndexMethod::Btree => {
+            &[("buckets", BUCKETS), ("deduplicate_items", Bool), ("fillfactor", FILL)]
+        }
         IndexMethod::Hash | IndexMethod::Spgist => &[("fillfactor", FILL)],
         IndexMethod::Gist => &[("buffering", Word(&["on", "off", "auto"])), ("fillfactor", FILL)],
         IndexMethod::Gin => &[("fastupdate", Bool), ("gin_pending_list_limit", Int(64, MOST))],

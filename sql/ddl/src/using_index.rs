@@ -104,7 +104,7 @@ impl Ddl<'_> {
         index: Index,
     ) -> SqlResult<()> {
         table.indexes.retain(|other| other.oid != index.oid);
-        self.add_primary_key(&mut table, name, index.columns, index.include).await?;
+        self.add_primary_key(&mut table, name, index.columns, index.include, index.options).await?;
 
         // For what knows the index by its OID, it is still the same one.
         if let Some(key) = table.indexes.first_mut() {

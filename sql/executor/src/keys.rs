@@ -7,6 +7,8 @@ use plan::eval::{Env, Row, eval_row};
 use plan::expr::Expr;
 use plan::partition::Limits;
 use plan::physical::{KeyColumn, KeyRange, KeySpec};
+use schema::buckets::{in_each_bucket, insert_bucket};
+use schema::descriptor::Table;
 use std::cmp::Ordering;
 use std::ops::Bound;
 use types::datetime::{
@@ -29,19 +31,19 @@ const MICROS_PER_DAY: i64 = 86_400_000_000;
 /// Most keys that lists in conditions may multiply to.
 const KEYS_MAX: usize = 1 << 20;
 
-/// Evaluates key conditions for an index of a table's storage. Expressions are over `row` (the
+/// Evaluates key conditions for an index of a table. Expressions are over `row` (the
 /// left row of a lookup join) or over nothing.
 pub(crate) fn resolve<R: Row + ?Sized>(
     spec: &KeySpec,
-    storage: u32,
+    table: &Table,
     index: u16,
     row: &R,
     env: &Env<'_>,
 ) -> SqlResult<KeySet> {
     if !spec.union.is_empty() {
-        return union(spec, storage, index, row, env);
+        return union(spec, table, index, row, env);
     }
-    let mut prefixes = vec![layout::index_prefix(storage, index)];
+    let mut prefixes = vec![layout::index_prefix(table.storage_id, index)];
 
     // `ctid = …` names a row by its whole key.
     if let Some(wanted) = &spec.row {
@@ -51,10 +53,19 @@ pub(crate) fn resolve<R: Row + ?Sized>(
     // `a IN (1, 2) AND b IN (3, 4)` has four prefixes.
     for column in &spec.equal {
         let values = equal_values(column, row, env)?;
-        if prefixes.len().saturating_mul(values.len()) > KEYS_MAX {
-            return Err(SqlError::not_supported("too many keys in the conditions of one scan"));
-        }
+        check_count(prefixes.len(), values.len())?;
         prefixes = multiply(&prefixes, &values, column);
+    }
+
+    match table.buckets(index) {
+        0 => {}
+        buckets if table.scattered_over(index, spec.equal.len()) == 0 => {
+            prefixes.iter_mut().for_each(|key| insert_bucket(buckets, key));
+        }
+        buckets => {
+            check_count(prefixes.len(), usize::from(buckets))?;
+            prefixes = prefixes.iter().flat_map(|key| in_each_bucket(buckets, key)).collect();
+        }
     }
 
     // With a value for each column of a unique key, rows are read by key and need no scan.
@@ -81,10 +92,17 @@ pub(crate) fn resolve<R: Row + ?Sized>(
     Ok(KeySet::Spans(spans))
 }
 
+fn check_count(prefixes: usize, factor: usize) -> SqlResult<()> {
+    match prefixes.saturating_mul(factor) > KEYS_MAX {
+        true => Err(SqlError::not_supported("too many keys in the conditions of one scan")),
+        false => Ok(()),
+    }
+}
+
 /// The keys of all arms of an OR.
 fn union<R: Row + ?Sized>(
     spec: &KeySpec,
-    storage: u32,
+    table: &Table,
     index: u16,
     row: &R,
     env: &Env<'_>,
@@ -92,7 +110,7 @@ fn union<R: Row + ?Sized>(
     let (mut keys, mut spans) = (Vec::new(), Vec::new());
     for (at, arm) in spec.union.iter().enumerate() {
         env.go_on(at)?;
-        match resolve(arm, storage, index, row, env)? {
+        match resolve(arm, table, index, row, env)? {
             KeySet::Points(points) => keys.extend(points),
             KeySet::Spans(more) => spans.extend(more),
         }

@@ -15,6 +15,16 @@ pub trait Kv: Send {
     fn get<'a>(&'a mut self, keys: &'a [Key]) -> BoxFuture<'a, KvResult<Vec<Option<Bytes>>>>;
     /// Reads one page of a span.
     fn scan(&mut self, request: TxnScan) -> BoxFuture<'_, KvResult<TxnScanPage>>;
+    /// See [`Txn::scan_each`].
+    fn scan_each(&mut self, requests: Vec<TxnScan>) -> BoxFuture<'_, KvResult<Vec<TxnScanPage>>> {
+        Box::pin(async move {
+            let mut pages = Vec::with_capacity(requests.len());
+            for request in requests {
+                pages.push(self.scan(request).await?);
+            }
+            Ok(pages)
+        })
+    }
     /// The rows of many short spans, which are in order and apart from each other: in the order of their
     /// keys.
     fn probe(&mut self, spans: Vec<Span>) -> BoxFuture<'_, KvResult<Vec<(Key, Bytes)>>>;
@@ -208,6 +218,10 @@ impl Kv for Txn {
 
     fn scan(&mut self, request: TxnScan) -> BoxFuture<'_, KvResult<TxnScanPage>> {
         Txn::scan(self, request)
+    }
+
+    fn scan_each(&mut self, requests: Vec<TxnScan>) -> BoxFuture<'_, KvResult<Vec<TxnScanPage>>> {
+        Txn::scan_each(self, requests)
     }
 
     fn probe(&mut self, spans: Vec<Span>) -> BoxFuture<'_, KvResult<Vec<(Key, Bytes)>>> {

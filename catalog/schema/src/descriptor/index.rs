@@ -53,6 +53,8 @@ pub struct Index {
     pub has_search_keys: bool,
     /// For an index of vectors: the bytes of its [`types::extension::quantizer::Quantizer`].
     pub quantizer: bytes::Bytes,
+    /// The number of its [hash buckets](crate::buckets); 0 without. Since [`base::Version::INTEGRITY`].
+    pub buckets: u8,
     /// CLUSTER ON, which is shown and changes nothing.
     pub is_clustered: bool,
     /// REPLICA IDENTITY USING INDEX.
@@ -83,6 +85,7 @@ record!(Index {
     41: lacks_partitions,
     42: has_search_keys,
     43: quantizer,
+    44: buckets,
     80: is_clustered,
     81: is_replica_identity,
 });

@@ -1,5 +1,6 @@
 //! Scans: page by page through the ranges of a span, or a page of many ranges at once.
 
+mod each;
 mod scanner;
 
 use crate::backoff::Backoff;

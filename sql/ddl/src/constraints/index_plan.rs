@@ -41,6 +41,7 @@ impl Ddl<'_> {
         name: String,
         columns: Vec<IndexColumn>,
         include: Vec<catalog::ColumnId>,
+        options: Vec<String>,
     ) -> SqlResult<()> {
         // PRIMARY KEY implies NOT NULL.
         require_values(table, &columns);
@@ -69,6 +70,8 @@ impl Ddl<'_> {
                 is_primary: true,
                 is_constraint: true,
                 constraint_oid,
+                buckets: self.buckets(&options)?,
+                options,
                 ..Index::default()
             },
         );
@@ -99,6 +102,7 @@ impl Ddl<'_> {
             predicate: plan.predicate,
             method: plan.method,
             classes: plan.classes,
+            buckets: self.buckets(&plan.options)?,
             options: plan.options,
             is_primary: plan.is_primary,
             is_deferrable: plan.is_deferrable,
@@ -113,6 +117,16 @@ impl Ddl<'_> {
         let quantizer = Box::pin(self.train(table, &index)).await?;
         table.indexes.push(Index { columns, quantizer, ..index });
         Ok(id)
+    }
+
+    /// The hash buckets of a new index. A node of an earlier release would write its keys without them.
+    fn buckets(&self, options: &[String]) -> SqlResult<u8> {
+        let buckets = crate::storage_options::buckets(options);
+        if buckets > 0 && self.shared.engine.client().active_version() < base::Version::INTEGRITY {
+            let message = "an index with hash buckets cannot be made before the cluster's upgrade is complete";
+            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        }
+        Ok(buckets)
     }
 
     /// A node of an earlier release would write other keys for GiST and SP-GiST, so there these wait for REINDEX.

@@ -41,11 +41,7 @@ impl Ddl<'_> {
         let (is_deferrable, initially_deferred) = modes(key.characteristics.as_ref());
         let options = index_parameters(&key.index_options)?;
         if !is_deferrable {
-            self.add_primary_key(table, name, columns, include).await?;
-            if let Some(index) = table.indexes.first_mut() {
-                index.options = options;
-            }
-            return Ok(());
+            return self.add_primary_key(table, name, columns, include, options).await;
         }
 
         // Rows may have the same key for a while: they are not stored by it.

@@ -210,6 +210,12 @@ impl Ddl<'_> {
                 }
                 _ => return Ok(()),
             }
+            if storage_options::buckets(&found.options) != found.buckets {
+                let message =
+                    format!("cannot change the number of buckets of index \"{}\"", found.name);
+                let hint = "Create another index or constraint, and drop this one.";
+                return Err(SqlError::not_supported(message).with_hint(hint));
+            }
         }
         self.replace_table(&old, new).await.map(|_| ())
     }

@@ -137,7 +137,14 @@ impl Ddl<'_> {
         wanted: Counterpart,
     ) -> SqlResult<()> {
         let name = self.index_name(&table, None, &[], "pkey", &mut BTreeSet::new())?;
-        self.add_primary_key(&mut table, name, wanted.columns, wanted.include).await?;
+        self.add_primary_key(
+            &mut table,
+            name,
+            wanted.columns,
+            wanted.include,
+            index.options.clone(),
+        )
+        .await?;
         table.indexes[0].parent = index.oid;
 
         // Rows are stored by their primary key, so they move.

@@ -77,6 +77,11 @@ impl Maker<'_> {
             out.details.push((label, joined(&scan.condition)));
         }
 
+        let buckets = scan.table.buckets(scan.index);
+        if buckets > 0 {
+            out.details.push(("Buckets", buckets.to_string()));
+        }
+
         let filters: Vec<Expr> = scan.filter.iter().chain(&scan.local_filter).cloned().collect();
         if !filters.is_empty() {
             out.details.push(("Filter", joined(&filters)));

@@ -86,8 +86,7 @@ async fn join_batch(
     let mut sets = Vec::with_capacity(left.rows);
     for row in 0..left.rows {
         let here = BatchRow { batch: left, row };
-        let keys =
-            |env: &Env<'_>| resolve(&scan.keys, scan.table.storage_id, scan.index, &here, env);
+        let keys = |env: &Env<'_>| resolve(&scan.keys, &scan.table, scan.index, &here, env);
         sets.push(cx.evaluate(keys).await?);
     }
 

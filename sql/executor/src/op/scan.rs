@@ -4,6 +4,7 @@
 //! directly; spans of the primary key or of a covering index run a fragment on the shards; a
 //! secondary index that does not cover the columns gives row keys, and the rows are fetched by them.
 
+mod buckets;
 mod locking;
 
 use super::fragment::fragment;
@@ -19,6 +20,7 @@ use crate::rows::{RowDecoder, has_all_columns, reader};
 use crate::state::Cx;
 use base::layout::PRIMARY_INDEX;
 use base::{Key, Span};
+use buckets::BucketMerge;
 use bytes::Bytes;
 use plan::batch::{BATCH_ROWS, Batch, row_count};
 use plan::eval::Env;
@@ -84,6 +86,8 @@ struct Work {
     local: Option<Box<LocalFragment>>,
     /// A probe has found too many rows.
     has_long_spans: bool,
+    /// Reads the spans, if they lie in several hash buckets and are merged.
+    merge: Option<Box<BucketMerge>>,
 }
 
 impl Work {
@@ -94,16 +98,25 @@ impl Work {
         }
     }
 
-    fn reverse(&mut self) {
-        self.keys.make_contiguous().reverse();
-        self.spans.make_contiguous().reverse();
+    /// Puts keys and spans, which are in their stored order, into that of the scan.
+    fn arrange(&mut self, scan: &Scan) {
+        if scan.table.buckets(scan.index) > 0 {
+            self.merge = BucketMerge::of(scan, self.spans.make_contiguous());
+            if scan.ordered {
+                self.keys.make_contiguous().sort_by(buckets::compare);
+            }
+        }
+        if scan.reverse {
+            self.keys.make_contiguous().reverse();
+            self.spans.make_contiguous().reverse();
+        }
     }
 }
 
 /// The keys of a scan without a left row.
 pub fn key_set(scan: &Scan, env: &Env<'_>) -> SqlResult<KeySet> {
     let none: &[Datum] = &[];
-    resolve(&scan.keys, scan.table.storage_id, scan.index, none, env)
+    resolve(&scan.keys, &scan.table, scan.index, none, env)
 }
 
 impl ScanOp {
@@ -153,9 +166,7 @@ impl ScanOp {
             scan.first_rows.filter(|_| scan.partial.is_none() && scan.top.is_none()).max(early);
 
         let mut work = Work::new(key_set(scan, env)?);
-        if scan.reverse {
-            work.reverse();
-        }
+        work.arrange(scan);
 
         // The entries of an index that lacks columns are only the way to the rows, so shards cannot
         // filter them.
@@ -167,6 +178,9 @@ impl ScanOp {
             }
             match fragment.has_huge_value() {
                 true => work.local = Some(Box::new(LocalFragment::new(fragment))),
+                false if work.merge.is_some() => {
+                    work.fragment = Some(buckets::with_keys(fragment)?.encode().into())
+                }
                 false => work.fragment = Some(fragment.encode().into()),
             }
         }
@@ -176,7 +190,9 @@ impl ScanOp {
 
     /// Takes the rows that were read before the subquery around the scan has begun.
     async fn take_ahead(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
-        let Some(work) = &mut self.plan else { return Ok(()) };
+        let Some(work) = self.plan.as_mut().filter(|work| work.merge.is_none()) else {
+            return Ok(());
+        };
         let (keys, spans) = (work.keys.make_contiguous(), work.spans.make_contiguous());
         let Some(rows) = cx.state.ahead.rows(self.id, keys, spans) else { return Ok(()) };
         *work = Work::default();
@@ -190,11 +206,7 @@ impl ScanOp {
         if let Some(keys) = search::find(self.id, scan, search, cx).await? {
             work.spans.clear();
             work.keys = keys.into();
-
-            // The rows are wanted in descending order of their keys.
-            if scan.reverse {
-                work.reverse();
-            }
+            work.arrange(scan);
         }
         Ok(())
     }
@@ -247,6 +259,8 @@ impl Step for ScanOp {
                 let chunk = work.keys.len().min(BATCH_ROWS);
                 let keys: Vec<Key> = work.keys.drain(..chunk).collect();
                 self.points(scan, keys, cx).await?;
+            } else if work.merge.is_some() {
+                Box::pin(self.merged_page(scan, cx)).await?;
             } else if self.page_rows.is_none() && is_worth_probing(scan, work.spans.len()) {
                 let spans = work.spans.drain(..work.spans.len().min(PROBED_SPANS)).collect();
                 self.probe(scan, spans, cx).await?;
@@ -336,10 +350,7 @@ impl ScanOp {
             fragment: work.fragment.clone(),
             ..place
         };
-        self.page_rows = self
-            .page_rows
-            .map(|rows| rows.saturating_mul(PAGE_GROWTH))
-            .filter(|rows| *rows <= GROWING_ROWS_MAX);
+        self.grow_pages();
         let page = cx.txn.scan(request).await?;
         cx.state.count_read(self.id, scan, page.rows_read);
         if let Some(work) = &mut self.plan {
@@ -356,13 +367,28 @@ impl ScanOp {
             return Ok(());
         }
 
+        self.take_stored(scan, page.rows, cx).await
+    }
+
+    fn grow_pages(&mut self) {
+        let grown = self.page_rows.map(|rows| rows.saturating_mul(PAGE_GROWTH));
+        self.page_rows = grown.filter(|rows| *rows <= GROWING_ROWS_MAX);
+    }
+
+    /// Takes a page on which the shards have run no fragment.
+    async fn take_stored(
+        &mut self,
+        scan: &Scan,
+        rows: Vec<(Key, Bytes)>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
         if let Some(local) = self.plan.as_ref().and_then(|work| work.local.as_ref()) {
-            let output = local.run(&page.rows)?;
+            let output = local.run(&rows)?;
             return self.take_output(scan, &output, cx).await;
         }
 
         // These entries only lead to the rows.
-        let entries = page.rows.into_iter().map(|(_, value)| value).collect();
+        let entries = rows.into_iter().map(|(_, value)| value).collect();
         self.through_entries(scan, entries, cx).await
     }
 

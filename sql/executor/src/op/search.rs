@@ -73,10 +73,7 @@ impl Resolver<'_> {
             SearchFor::Test(test) => self.test(test),
             SearchFor::Keys(index, keys) => {
                 let none: &[Datum] = &[];
-                Ok(Rows::Keyed(
-                    *index,
-                    resolve(keys, self.table.storage_id, *index, none, self.env)?,
-                ))
+                Ok(Rows::Keyed(*index, resolve(keys, self.table, *index, none, self.env)?))
             }
             SearchFor::All(parts) => self.all(parts),
             SearchFor::Any(parts) => self.any(parts),

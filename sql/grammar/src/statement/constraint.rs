@@ -9,9 +9,9 @@ use crate::phrases::Phrases;
 use crate::utility::Checked;
 use crate::words::{Parsed, Words, is_word};
 use sqlparser::ast::{
-    ConstraintCharacteristics, DeferrableInitial, Expr, Ident, IndexColumn, KeyOrIndexDisplay,
-    NullsDistinctOption, OrderByExpr, OrderByOptions, PrimaryKeyConstraint, TableConstraint,
-    UniqueConstraint,
+    ColumnOption, ConstraintCharacteristics, DeferrableInitial, Expr, Ident, IndexColumn,
+    KeyOrIndexDisplay, NullsDistinctOption, OrderByExpr, OrderByOptions, PrimaryKeyConstraint,
+    TableConstraint, UniqueConstraint,
 };
 use sqlparser::parser::Parser;
 
@@ -120,13 +120,43 @@ pub(super) fn is_key(parser: &Parser<'_>, places: usize) -> bool {
 /// `[CONSTRAINT name] UNIQUE (a, b) INCLUDE (c) WITH (fillfactor = 70) USING INDEX TABLESPACE place`
 fn key(parser: &mut Parser<'_>) -> Parsed<TableConstraint> {
     let name = parser.clause("constraint", Words::name)?;
+    key_body(parser, name, true)
+}
+
+/// `PRIMARY KEY WITH (fillfactor = 70)` beside a column, if that is next. `sqlparser` reads keys without parameters.
+pub(super) fn column_key(parser: &mut Parser<'_>) -> Parsed<Option<ColumnOption>> {
+    let starts = [
+        "primary key with",
+        "unique with",
+        "unique nulls distinct with",
+        "unique nulls not distinct with",
+    ];
+    if !starts.iter().any(|start| parser.are_ahead(0, start)) {
+        return Ok(None);
+    }
+
+    let mut key = key_body(parser, None, false)?;
+    finish(parser, &mut key)?;
+    Ok(match key {
+        TableConstraint::PrimaryKey(key) => Some(ColumnOption::PrimaryKey(key)),
+        TableConstraint::Unique(key) => Some(ColumnOption::Unique(key)),
+        _ => None,
+    })
+}
+
+fn key_body(
+    parser: &mut Parser<'_>,
+    name: Option<Ident>,
+    has_columns: bool,
+) -> Parsed<TableConstraint> {
     let is_primary = parser.take("primary key");
     let nulls_distinct = match is_primary {
         true => NullsDistinctOption::None,
         false => unique_nulls(parser)?,
     };
 
-    let columns = parser.name_list()?.into_iter().map(column).collect();
+    let names = if has_columns { parser.name_list()? } else { Vec::new() };
+    let columns = names.into_iter().map(column).collect();
     let include = if parser.take("include") { parser.name_list()? } else { Vec::new() };
     let with = if parser.take("with") { options(parser)? } else { Vec::new() };
     let index_options = node::key_options(&with);

@@ -30,7 +30,12 @@ pub(super) struct AccessPath {
 }
 
 impl AccessPath {
-    fn new(get: &Get, index: u16, found: IndexMatch, covering: bool) -> AccessPath {
+    fn new(get: &Get, index: u16, mut found: IndexMatch, covering: bool) -> AccessPath {
+        // A part of a key is looked for in every hash bucket.
+        if let (false, equal, _) = found.score() {
+            found.points *= usize::from(get.table.scattered_over(index, equal).max(1));
+        }
+
         // A partial index has only the rows that satisfy its predicate.
         let partial = get.predicate(index).map(|predicate| selectivity(get, from_ref(predicate)));
         let entries = (table_rows(get.rows()) * found.share * partial.unwrap_or(1.0)).max(1.0);

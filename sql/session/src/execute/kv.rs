@@ -26,6 +26,10 @@ impl Kv for Transaction {
         Kv::scan(&mut self.txn, request)
     }
 
+    fn scan_each(&mut self, requests: Vec<TxnScan>) -> BoxFuture<'_, KvResult<Vec<TxnScanPage>>> {
+        Kv::scan_each(&mut self.txn, requests)
+    }
+
     fn probe(&mut self, spans: Vec<Span>) -> BoxFuture<'_, KvResult<Vec<(Key, Bytes)>>> {
         Kv::probe(&mut self.txn, spans)
     }

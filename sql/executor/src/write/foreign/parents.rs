@@ -376,13 +376,13 @@ pub(super) fn index_prefixes(
         .chain(std::iter::once((layout::PRIMARY_INDEX, table.key.as_slice())))
         .find(|(_, own)| begins_with(own, columns));
 
-    let Some((id, own)) = index else { return Ok(None) };
-    let prefix = |(at, values): &WantedKey| {
-        let mut prefix = layout::index_prefix(table.storage_id, id);
-        schema::layout::put_key_prefix(table, &own[..values.len()], values, &mut prefix)?;
-        Ok((*at, Span::prefix(prefix.into())))
-    };
-    wanted.iter().map(prefix).collect::<SqlResult<_>>().map(Some)
+    let Some((id, _)) = index else { return Ok(None) };
+    let mut spans = Vec::with_capacity(wanted.len());
+    for (at, values) in wanted {
+        let prefixes = schema::layout::key_prefixes(table, id, values)?;
+        spans.extend(prefixes.into_iter().map(|prefix| (*at, Span::prefix(prefix))));
+    }
+    Ok(Some(spans))
 }
 
 /// Whether these are the first columns of an index, in this order.
