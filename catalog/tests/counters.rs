@@ -103,7 +103,12 @@ impl Transport for Network {
             MetaRequest::Lookup { .. } => {
                 let descriptor = RangeDescriptor::first(&[NodeId(1)]);
                 let leader = Some(NodeId(1));
-                MetaResponse::Ranges(vec![RangeStatus { descriptor, leader, bytes: 0 }])
+                MetaResponse::Ranges(vec![RangeStatus {
+                    descriptor,
+                    leader,
+                    bytes: 0,
+                    span_bytes: Default::default(),
+                }])
             }
             other => panic!("not a counter's request: {other:?}"),
         };

@@ -44,7 +44,7 @@ pub enum MetaRequest {
     Heartbeat(NodeHeartbeat),
     /// The range that holds the key. Answers [`MetaResponse::Ranges`] with one entry.
     Lookup { key: Key },
-    /// Ranges in key order, from this key on, at most `limit` (0: all).
+    /// The ranges that have keys from this one on, in the order of the first such key; at most `limit` (0: all).
     Ranges { from: Key, limit: u64 },
     /// All nodes. Answers [`MetaResponse::Nodes`].
     Nodes,
@@ -185,11 +185,21 @@ pub struct NodeHeartbeat {
 /// The use of ranges, as one node has seen it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Traffic {
+    /// The transactions that it has coordinated. Its draws count as calls of [`RangeId::META`].
+    pub calls: Since<{ Version::INTEGRITY.0 }, Vec<RangeCalls>>,
     /// The ranges that it leads and that were used.
     pub requests: Vec<RangeTraffic>,
     /// Of a sample of its commits, how many have written to both of two ranges, the lower one first. A range is
     /// paired with itself, too.
     pub commits: Vec<((RangeId, RangeId), u64)>,
+}
+
+/// How many transactions from the clients of one node have used a range.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct RangeCalls {
+    pub range: RangeId,
+    pub gateway: NodeId,
+    pub count: u64,
 }
 
 /// How many requests a range has served.
@@ -220,6 +230,8 @@ pub struct RangeReport {
     pub term: u64,
     /// Estimated size of the range's data in bytes.
     pub bytes: u64,
+    /// The same for each of its spans. Empty for a single span, or if it is not known.
+    pub span_bytes: Since<{ Version::INTEGRITY.0 }, Vec<u64>>,
 }
 
 /// A range as meta knows it.
@@ -231,6 +243,35 @@ pub struct RangeStatus {
     pub leader: Option<NodeId>,
     /// Estimated size of the range's data in bytes.
     pub bytes: u64,
+    /// The same for each of its spans. Empty for a single span, or if it is not known.
+    pub span_bytes: Since<{ Version::INTEGRITY.0 }, Vec<u64>>,
+}
+
+impl RangeStatus {
+    /// One entry for each span of the ranges, in key order, with that span alone and its size. Not for routing.
+    pub fn by_span(ranges: &[RangeStatus]) -> Vec<RangeStatus> {
+        let mut pieces = Vec::with_capacity(ranges.len());
+        for RangeStatus { descriptor, leader, bytes, span_bytes } in ranges {
+            let count = descriptor.spans.len() as u64;
+            for (at, span) in descriptor.spans.iter().enumerate() {
+                let bytes = match span_bytes.0.len() as u64 == count {
+                    true => span_bytes.0[at],
+                    false => bytes / count + u64::from((at as u64) < bytes % count),
+                };
+                let descriptor =
+                    RangeDescriptor { spans: span.clone().into(), ..descriptor.clone() };
+                pieces.push(RangeStatus {
+                    descriptor,
+                    leader: *leader,
+                    bytes,
+                    span_bytes: Since::default(),
+                });
+            }
+        }
+
+        pieces.sort_by(|a, b| a.descriptor.start().cmp(b.descriptor.start()));
+        pieces
+    }
 }
 
 /// A node as meta knows it.

@@ -23,8 +23,8 @@ pub(crate) struct Liveness {
     heartbeats: BTreeMap<NodeId, NodeHeartbeat>,
     /// When each node was first heard after a silence.
     returned: BTreeMap<NodeId, MonoTime>,
-    /// The last reported size of each range. Sizes change all the time, so they are not replicated.
-    bytes: BTreeMap<RangeId, u64>,
+    /// The last reported size of each range and its spans. Sizes change all the time, so they are not replicated.
+    bytes: BTreeMap<RangeId, (u64, Vec<u64>)>,
     /// The highest safe point announced; it never goes back.
     safe_point: Timestamp,
 }
@@ -38,7 +38,7 @@ impl Liveness {
     /// Records a heartbeat: the node is alive, and reports its ranges and snapshots.
     pub(crate) fn hear(&mut self, heartbeat: &NodeHeartbeat, now: MonoTime) {
         for report in &heartbeat.leads {
-            self.bytes.insert(report.descriptor.range, report.bytes);
+            self.bytes.insert(report.descriptor.range, (report.bytes, report.span_bytes.0.clone()));
         }
 
         // The reports go into the RangeMap; keeping them here as well would only take memory.
@@ -73,7 +73,12 @@ impl Liveness {
 
     /// A range's size as last reported in this term.
     pub(crate) fn bytes(&self, range: RangeId) -> Option<u64> {
-        self.bytes.get(&range).copied()
+        self.bytes.get(&range).map(|(bytes, _)| *bytes)
+    }
+
+    /// The same for its spans.
+    pub(crate) fn span_bytes(&self, range: RangeId) -> Vec<u64> {
+        self.bytes.get(&range).map(|(_, spans)| spans.clone()).unwrap_or_default()
     }
 
     /// True when the node was heard within the timeout, or this leader has not waited that long

@@ -4,7 +4,7 @@
 
 use crate::client::Core;
 use crate::sender::{Attempt, SendOptions};
-use base::Span;
+use base::SpanSet;
 use base::api::RangeOp;
 use base::api::lock::{LockRequest, LockStrength, LockWait};
 use base::{Key, MonoTime, TxnId};
@@ -31,14 +31,14 @@ struct State {
 struct Held {
     since: MonoTime,
     /// The spans of the ranges in which it has taken locks. They may have been split since.
-    spans: Vec<Span>,
+    spans: Vec<SpanSet>,
 }
 
 /// The entry of one transaction. Dropping it ends the heartbeats.
 pub(crate) struct KeptLocks {
     core: Weak<Core>,
     txn: TxnId,
-    spans: Vec<Span>,
+    spans: Vec<SpanSet>,
 }
 
 impl KeptLocks {
@@ -50,14 +50,14 @@ impl KeptLocks {
         KeptLocks { core: Arc::downgrade(core), txn, spans: Vec::new() }
     }
 
-    /// Records that the transaction has locked a key of the range with this span.
-    pub(crate) fn note(&mut self, span: &Span) {
-        if self.spans.iter().any(|known| known.covers(span)) {
+    /// Records that the transaction has locked a key of the range with these spans.
+    pub(crate) fn note(&mut self, spans: &SpanSet) {
+        if self.spans.contains(spans) {
             return;
         }
-        self.spans.push(span.clone());
+        self.spans.push(spans.clone());
         if let Some(core) = self.core.upgrade() {
-            core.keeper.add(&core, self.txn, span.clone());
+            core.keeper.add(&core, self.txn, spans.clone());
         }
     }
 }
@@ -77,12 +77,12 @@ impl Keeper {
     }
 
     /// Adds a range to a transaction's entry, and starts the task if it is not running.
-    fn add(&self, core: &Arc<Core>, txn: TxnId, span: Span) {
+    fn add(&self, core: &Arc<Core>, txn: TxnId, spans: SpanSet) {
         let since = core.env.clock.now();
         let must_start = {
             let mut state = self.state.lock();
             let fresh = || Held { since, spans: Vec::new() };
-            state.txns.entry(txn).or_insert_with(fresh).spans.push(span);
+            state.txns.entry(txn).or_insert_with(fresh).spans.push(spans);
             !std::mem::replace(&mut state.is_running, true)
         };
         if must_start {
@@ -92,7 +92,7 @@ impl Keeper {
 
     /// Returns the transactions that have held locks for at least one interval. `None` if no
     /// transaction holds locks: then the task must end.
-    fn due(&self, now: MonoTime) -> Option<Vec<(TxnId, Vec<Span>)>> {
+    fn due(&self, now: MonoTime) -> Option<Vec<(TxnId, Vec<SpanSet>)>> {
         let mut state = self.state.lock();
         state.is_running = !state.txns.is_empty();
         let is_due = |held: &Held| now.since(held.since) >= INTERVAL;
@@ -114,9 +114,11 @@ async fn run(core: Weak<Core>) {
         for (txn, spans) in due {
             // One key in each range leads the heartbeat there.
             let mut keys = Vec::new();
-            for span in &spans {
-                let routes = core.router.ranges(span).await.unwrap_or_default();
-                keys.extend(routes.iter().map(|route| route.descriptor.start().clone()));
+            for set in &spans {
+                for span in set.iter() {
+                    let routes = core.router.ranges(span).await.unwrap_or_default();
+                    keys.extend(routes.iter().map(|route| route.descriptor.start().clone()));
+                }
             }
             keys.sort();
             keys.dedup();

@@ -232,7 +232,7 @@ impl Txn {
         for (number, portion) in keys.chunks(PORTION_KEYS).enumerate() {
             self.pause_after(number * PORTION_KEYS).await;
             let request = LockRequest { keys: portion.to_vec(), ..request.clone() };
-            match request.wait == LockWait::Block && !self.are_in_one_range(portion).await? {
+            match request.wait == LockWait::Block && !self.core.are_in_one_range(portion).await? {
                 true => Box::pin(self.lock_in_order(id, request, &mut locked)).await?,
                 false => self.lock_portion(id, request, &mut locked).await?,
             }
@@ -240,12 +240,7 @@ impl Txn {
         Ok(locked)
     }
 
-    async fn are_in_one_range(&mut self, sorted: &[Key]) -> KvResult<bool> {
-        let [first, .., last] = sorted else { return Ok(true) };
-        Ok(self.core.router.lookup(first).await?.descriptor.contains(last))
-    }
-
-    /// Locks sorted keys of several ranges: all at once if they are free, and else range by range. A wait in one range
+    /// Locks sorted keys of several ranges: all at once if they are free, and else in key order. A wait in one range
     /// with locks in a later one could deadlock with a transaction that locks in the same order.
     async fn lock_in_order(
         &mut self,
@@ -262,8 +257,8 @@ impl Txn {
 
         let undone = self.locks.undo_to(mark);
         self.give_back(undone).await;
-        let groups = self.core.cut(std::mem::take(&mut request.keys)).await?;
-        for (_, keys) in groups {
+        let runs = self.core.runs(std::mem::take(&mut request.keys)).await?;
+        for (_, keys) in runs {
             self.lock_portion(id, LockRequest { keys, ..request.clone() }, locked).await?;
         }
         Ok(())
@@ -339,7 +334,7 @@ impl Txn {
     /// Remembers where locks may be.
     fn note_range(&mut self, id: TxnId, sent: &Sent) {
         self.touched.add(sent.range, sent.node);
-        self.kept.get_or_insert_with(|| KeptLocks::new(&self.core, id)).note(&sent.span);
+        self.kept.get_or_insert_with(|| KeptLocks::new(&self.core, id)).note(&sent.spans);
     }
 
     /// Records what a range has answered for a key.

@@ -38,6 +38,8 @@ struct Shared {
 
 #[derive(Default)]
 struct Queue {
+    /// Since the last heartbeat.
+    draws: u64,
     is_driven: bool,
     waiting: VecDeque<Waiter>,
 }
@@ -80,9 +82,15 @@ impl Oracle {
         }
     }
 
+    /// The number of draws since the last call.
+    pub(crate) fn take_draws(&self) -> u64 {
+        std::mem::take(&mut self.shared.queue.lock().draws)
+    }
+
     /// Joins the queue. `None` if no request is on its way: then the caller must send one.
     fn enqueue(&self, since: MonoTime) -> Option<oneshot::Receiver<Wakeup>> {
         let mut queue = self.shared.queue.lock();
+        queue.draws += 1;
         if !queue.is_driven {
             queue.is_driven = true;
             return None;

@@ -62,7 +62,9 @@ impl Txn {
             {
                 return Ok(None);
             }
-            let plan = self.plan_read(&all, left.len()).await?;
+            // What several ranges have left interleaves.
+            left.sort_by(|a, b| a.start.cmp(&b.start));
+            let plan = self.plan_batch(&all, &left).await?;
             let (mut found, mut times) = (Vec::new(), ReadTimes::default());
             let asked = std::mem::take(&mut left);
             let mut read = Vec::new();
@@ -78,7 +80,6 @@ impl Txn {
             }
 
             if !self.accept(times).await? {
-                read.sort_by(|a, b| a.start.cmp(&b.start));
                 left = read;
                 continue;
             }
@@ -88,7 +89,7 @@ impl Txn {
         }
 
         spans.iter().for_each(|span| self.note_read(span));
-        // What a second request has read may lie between the rows of the first.
+        // The rows of different answers may interleave.
         if !rows.is_sorted_by(|(a, _), (b, _)| a < b) {
             rows.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
         }

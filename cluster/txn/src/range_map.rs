@@ -1,7 +1,7 @@
 //! The cache of ranges: which range holds a key, and which node leads it.
 
 use crate::router::Route;
-use base::{NodeId, RangeDescriptor, RangeId};
+use base::{NodeId, RangeDescriptor, RangeId, Span};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -10,7 +10,8 @@ use std::sync::Arc;
 /// The known ranges. They never overlap, and there may be gaps between them.
 #[derive(Debug, Default)]
 pub(crate) struct RangeMap {
-    by_start: BTreeMap<Bytes, Arc<Route>>,
+    /// The end and the range of each span. A range is here with all of its spans or with none.
+    by_start: BTreeMap<Bytes, (Bytes, Arc<Route>)>,
     /// The highest epoch seen of every range, and the start of its last entry. Meta may still
     /// return an old descriptor for keys that the range no longer holds; the epoch shows that.
     newest: BTreeMap<RangeId, (u64, Bytes)>,
@@ -20,15 +21,15 @@ impl RangeMap {
     /// The range that holds a key.
     pub(crate) fn get(&self, key: &[u8]) -> Option<&Arc<Route>> {
         let upto = (Bound::Unbounded, Bound::Included(key));
-        let (_, route) = self.by_start.range::<[u8], _>(upto).next_back()?;
-        route.descriptor.contains(key).then_some(route)
+        let (_, (end, route)) = self.by_start.range::<[u8], _>(upto).next_back()?;
+        (key < &end[..]).then_some(route)
     }
 
     /// The range that holds the keys just below a bound.
-    pub(crate) fn get_before(&self, end: &[u8]) -> Option<&Arc<Route>> {
-        let below = (Bound::Unbounded, Bound::Excluded(end));
-        let (_, route) = self.by_start.range::<[u8], _>(below).next_back()?;
-        (end <= &route.descriptor.span.end[..]).then_some(route)
+    pub(crate) fn get_before(&self, bound: &[u8]) -> Option<&Arc<Route>> {
+        let below = (Bound::Unbounded, Bound::Excluded(bound));
+        let (_, (end, route)) = self.by_start.range::<[u8], _>(below).next_back()?;
+        (bound <= &end[..]).then_some(route)
     }
 
     /// Adds a descriptor, unless a newer one of the same range is known. Removes the ranges that it
@@ -51,29 +52,30 @@ impl RangeMap {
         });
 
         // Remove the range's own old entry too: its bounds may have changed.
-        for route in self.overlapping(&descriptor).iter().chain(&known) {
-            self.by_start.remove(&route.descriptor.span.start.0);
+        known.iter().for_each(|route| self.remove(route));
+        for span in descriptor.spans.iter() {
+            while let Some(route) = self.last_in(span).cloned() {
+                self.remove(&route);
+            }
         }
 
-        let start = descriptor.span.start.0.clone();
-        self.newest.insert(range, (descriptor.epoch, start.clone()));
-        self.by_start.insert(start, Arc::new(Route { descriptor, leader }));
+        self.newest.insert(range, (descriptor.epoch, descriptor.start().0.clone()));
+        self.put(Route { descriptor, leader });
     }
 
     /// Records the leader of a range, if its descriptor has not changed.
     pub(crate) fn set_leader(&mut self, of: &Route, leader: Option<NodeId>) {
-        if let Some(route) = self.by_start.get_mut(&of.descriptor.span.start.0)
-            && route.descriptor == of.descriptor
-            && route.leader != leader
-        {
-            *route = Arc::new(Route { descriptor: of.descriptor.clone(), leader });
+        let known = self.find(of.descriptor.range);
+        if known.is_some_and(|route| route.leader != leader && route.descriptor == of.descriptor) {
+            self.put(Route { descriptor: of.descriptor.clone(), leader });
         }
     }
 
     /// The range with this id, if it is known.
     pub(crate) fn find(&self, range: RangeId) -> Option<&Arc<Route>> {
         let (_, start) = self.newest.get(&range)?;
-        self.by_start.get(start).filter(|route| route.descriptor.range == range)
+        let (_, route) = self.by_start.get(start)?;
+        (route.descriptor.range == range).then_some(route)
     }
 
     /// Removes all ranges.
@@ -81,28 +83,36 @@ impl RangeMap {
         self.by_start.clear();
     }
 
-    /// The known ranges that overlap a descriptor.
-    fn overlapping(&self, descriptor: &RangeDescriptor) -> Vec<Arc<Route>> {
-        let below = (Bound::Unbounded, Bound::Excluded(&descriptor.span.end[..]));
-        self.by_start
-            .range::<[u8], _>(below)
-            .rev()
-            .map(|(_, route)| route)
-            .take_while(|route| route.descriptor.span.end > descriptor.span.start)
-            .cloned()
-            .collect()
+    /// The range of the last known key in a span.
+    fn last_in(&self, span: &Span) -> Option<&Arc<Route>> {
+        let below = (Bound::Unbounded, Bound::Excluded(&span.end[..]));
+        let (_, (end, route)) = self.by_start.range::<[u8], _>(below).next_back()?;
+        (*end > span.start.0).then_some(route)
+    }
+
+    fn put(&mut self, route: Route) {
+        let route = Arc::new(route);
+        for span in route.descriptor.spans.iter() {
+            self.by_start.insert(span.start.0.clone(), (span.end.0.clone(), route.clone()));
+        }
+    }
+
+    fn remove(&mut self, route: &Route) {
+        for span in route.descriptor.spans.iter() {
+            self.by_start.remove(&span.start.0);
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use base::{Key, Span};
+    use base::Key;
 
     fn descriptor(range: u64, start: &str, end: &str, epoch: u64) -> RangeDescriptor {
         let mut descriptor = RangeDescriptor::bootstrap(RangeId(range), &[NodeId(1), NodeId(2)]);
         let end = if end.is_empty() { Key::max() } else { Key::copy_from(end.as_bytes()) };
-        descriptor.span = Span::new(Key::copy_from(start.as_bytes()), end);
+        descriptor.spans = Span::new(Key::copy_from(start.as_bytes()), end).into();
         descriptor.epoch = epoch;
         descriptor
     }
@@ -131,6 +141,23 @@ mod tests {
         assert_eq!((range_of(&map, "a"), range_of(&map, "z")), (Some(1), None));
         map.insert(descriptor(1, "m", "", 7), None);
         assert_eq!(range_of(&map, "z"), None);
+    }
+
+    #[test]
+    fn a_range_comes_and_goes_with_all_of_its_spans() {
+        let (mut map, mut outer) = (RangeMap::default(), descriptor(1, "a", "c", 2));
+        outer.spans = outer.spans.union(&descriptor(1, "m", "p", 2).spans);
+        map.insert(descriptor(2, "c", "m", 2), None);
+        map.insert(outer, None);
+        let owners = |map: &RangeMap| ["b", "d", "n", "p"].map(|key| range_of(map, key));
+        assert_eq!(owners(&map), [Some(1), Some(2), Some(1), None]);
+
+        let route = map.get(b"b").cloned().expect("cached");
+        map.set_leader(&route, Some(NodeId(2)));
+        assert_eq!(map.get(b"n").and_then(|route| route.leader), Some(NodeId(2)));
+
+        map.insert(descriptor(3, "n", "p", 3), None);
+        assert_eq!(owners(&map), [None, Some(2), Some(3), None]);
     }
 
     #[test]

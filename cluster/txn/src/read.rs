@@ -3,7 +3,7 @@
 use crate::client::TxnClient;
 use crate::meta_client::mismatch;
 use crate::optimistic::ReadTimes;
-use crate::scatter::Scattered;
+use crate::scatter::{Routed, Scattered};
 use crate::sender::Attempt;
 use crate::txn::{Isolation, Txn};
 use crate::view::View;
@@ -98,11 +98,30 @@ impl Txn {
 
     /// Chooses the snapshot for reading `count` keys or spans within a span.
     pub(crate) async fn plan_read(&mut self, span: &Span, count: usize) -> KvResult<ReadPlan> {
+        let is_in_one_range =
+            self.is_optimistic() && (count == 1 || self.is_in_one_range(span).await?);
+        self.choose_snapshot(span, count, is_in_one_range).await
+    }
+
+    /// The same for these keys or spans. What lies between them may belong to other ranges.
+    pub(crate) async fn plan_batch<T: Routed>(
+        &mut self,
+        hull: &Span,
+        items: &[T],
+    ) -> KvResult<ReadPlan> {
+        let is_in_one_range = self.is_optimistic() && self.core.are_in_one_range(items).await?;
+        self.choose_snapshot(hull, items.len(), is_in_one_range).await
+    }
+
+    async fn choose_snapshot(
+        &mut self,
+        span: &Span,
+        count: usize,
+        is_in_one_range: bool,
+    ) -> KvResult<ReadPlan> {
         if self.has_spilled() {
             Box::pin(self.settle_within(span)).await?;
         }
-        let is_in_one_range =
-            self.is_optimistic() && (count == 1 || self.is_in_one_range(span).await?);
         if let View::Optimistic(snapshot) = &mut self.view
             && let Some(at) = snapshot.next_read(count, is_in_one_range)
         {
@@ -139,7 +158,7 @@ impl Txn {
     /// True if one range holds the whole span.
     pub(crate) async fn is_in_one_range(&self, span: &Span) -> KvResult<bool> {
         let route = self.core.router.lookup(&span.start).await?;
-        Ok(route.descriptor.span.covers(span))
+        Ok(route.descriptor.spans.covers(span))
     }
 
     /// Reads sorted keys, all within `span`, from their ranges.
@@ -148,8 +167,8 @@ impl Txn {
             return Ok(keys.iter().map(|key| copy.get(key)).collect());
         }
 
-        let mut parts = loop {
-            let plan = self.plan_read(span, keys.len()).await?;
+        let parts = loop {
+            let plan = self.plan_batch(span, &keys).await?;
             let parts = self.send_gets(keys.clone(), plan).await.complete()?;
             let mut times = ReadTimes::default();
             for (part, sent) in &parts {
@@ -160,14 +179,22 @@ impl Txn {
             }
         };
 
-        // Parts that had to be sent again come after later ones, so restore the order of the keys.
-        parts.sort_by(|(a, _), (b, _)| a.first().cmp(&b.first()));
-        let mut values = Vec::with_capacity(parts.iter().map(|(part, _)| part.len()).sum());
-
+        let mut values = vec![None; keys.len()];
         for (part, sent) in parts {
             self.touched.add(sent.range, sent.node);
             let response = expect_get(&sent.response, part.len())?;
-            values.extend(response.values.iter().map(|value| value.as_ref().map(|v| v.0.clone())));
+
+            // The keys of different parts interleave, and one may be asked for several times.
+            let mut at = 0;
+            for (key, value) in part.iter().zip(&response.values) {
+                if keys.get(at) != Some(key) {
+                    at += keys[at..].partition_point(|other| other < key);
+                }
+                while keys.get(at) == Some(key) {
+                    values[at] = value.as_ref().map(|value| value.0.clone());
+                    at += 1;
+                }
+            }
             self.note_keys(&part);
         }
         self.note_optimistic(keys.into_iter().map(Span::point));

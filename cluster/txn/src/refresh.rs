@@ -5,6 +5,7 @@ use crate::backoff::Backoff;
 use crate::client::Core;
 use crate::read_set::ReadSet;
 use crate::router::Route;
+use crate::scatter::by_range;
 use crate::sender::{Failed, SendOptions};
 use base::api::RangeOp;
 use base::api::refresh::RefreshRequest;
@@ -60,6 +61,7 @@ pub(crate) async fn run(
         }
 
         if !spans.is_empty() {
+            spans.sort_by(|a, b| a.start.cmp(&b.start));
             backoff.recut(&core.env).await?;
         }
     }
@@ -70,13 +72,12 @@ pub(crate) async fn run(
 async fn cut_spans(core: &Core, spans: Vec<Span>) -> KvResult<Vec<(Arc<Route>, Vec<Span>)>> {
     let mut groups: Vec<(Arc<Route>, Vec<Span>)> = Vec::new();
     for span in spans {
-        for route in core.router.ranges(&span).await? {
-            let piece = span.intersect(&route.descriptor.span);
+        for (piece, route) in core.router.pieces(&span).await? {
             match groups.last_mut() {
-                Some((last, pieces)) if last.descriptor == route.descriptor => pieces.push(piece),
+                Some((last, pieces)) if Arc::ptr_eq(last, &route) => pieces.push(piece),
                 _ => groups.push((route, vec![piece])),
             }
         }
     }
-    Ok(groups)
+    Ok(by_range(groups))
 }

@@ -10,6 +10,7 @@ use base::{
     BoxFuture, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, ReplicaKind, Span,
 };
 use parking_lot::RwLock;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// A range as the router knows it. This may be outdated: then the range refuses the request and
@@ -83,20 +84,29 @@ impl Router {
         if let Some(route) = self.map.read().get_before(&span.end) {
             return Ok(route.clone());
         }
-        let last = self.ranges(span).await?.pop();
+        let last = self.pieces(span).await?.pop().map(|(_, route)| route);
         last.ok_or_else(|| KvError::Fatal(format!("span {span} is empty")))
     }
 
-    /// The ranges that a span overlaps, in key order.
-    pub async fn ranges(&self, span: &Span) -> KvResult<Vec<Arc<Route>>> {
-        let mut routes: Vec<Arc<Route>> = Vec::new();
+    /// Cuts a span wherever its owner changes. The pieces come in key order, and a range may own several.
+    pub async fn pieces(&self, span: &Span) -> KvResult<Vec<(Span, Arc<Route>)>> {
+        let mut pieces = Vec::new();
         let mut from = span.start.clone();
         while from < span.end {
             let route = self.lookup(&from).await?;
-            from = route.descriptor.span.end.clone();
-            routes.push(route);
+            let owned = route.descriptor.spans.span_of(&from).unwrap_or(span);
+            let end = owned.end.clone().min(span.end.clone());
+            pieces.push((Span::new(from, end.clone()), route));
+            from = end;
         }
-        Ok(routes)
+        Ok(pieces)
+    }
+
+    /// The ranges that a span overlaps, each once, in the order of their first keys in it.
+    pub async fn ranges(&self, span: &Span) -> KvResult<Vec<Arc<Route>>> {
+        let routes = self.pieces(span).await?.into_iter().map(|(_, route)| route);
+        let mut seen = BTreeSet::new();
+        Ok(routes.filter(|route| seen.insert(route.descriptor.range)).collect())
     }
 
     /// The range with this id. If it is not in the cache, this asks meta for all ranges.

@@ -71,9 +71,44 @@ impl<T> Scattered<T> {
 /// A part, and what its range has answered.
 type PartResult<T> = (Vec<T>, Result<Sent, Failed>);
 
+/// Joins the runs of each range. Items keep their order, and ranges come in the order of their first runs.
+pub(crate) fn by_range<T>(runs: Vec<(Arc<Route>, Vec<T>)>) -> Vec<(Arc<Route>, Vec<T>)> {
+    if runs.len() < 2 {
+        return runs;
+    }
+    let mut groups: Vec<(Arc<Route>, Vec<T>)> = Vec::new();
+    let mut places = BTreeMap::new();
+
+    // The cache may have changed between two runs.
+    for (route, mut items) in runs {
+        let place =
+            *places.entry((route.descriptor.range, route.descriptor.epoch)).or_insert(groups.len());
+        match groups.get_mut(place) {
+            Some((_, group)) => group.append(&mut items),
+            None => groups.push((route, items)),
+        }
+    }
+    groups
+}
+
 impl Core {
-    /// Groups sorted items by range.
+    /// Groups sorted items by range. The keys of different groups may interleave.
     pub(crate) async fn cut<T: Routed>(
+        &self,
+        items: Vec<T>,
+    ) -> KvResult<Vec<(Arc<Route>, Vec<T>)>> {
+        self.runs(items).await.map(by_range)
+    }
+
+    /// True if all items go to one range.
+    pub(crate) async fn are_in_one_range<T: Routed>(&self, items: &[T]) -> KvResult<bool> {
+        let [first, _, ..] = items else { return Ok(true) };
+        let route = self.router.lookup(first.key()).await?;
+        Ok(items.iter().all(|item| route.descriptor.contains(item.key())))
+    }
+
+    /// Cuts sorted items wherever their range changes. The runs are in key order.
+    pub(crate) async fn runs<T: Routed>(
         &self,
         items: Vec<T>,
     ) -> KvResult<Vec<(Arc<Route>, Vec<T>)>> {
@@ -135,6 +170,7 @@ impl Core {
                 return all;
             }
 
+            pending.sort_by(|a, b| a.key().cmp(b.key()));
             if let Err(error) = backoff.recut(&self.env).await {
                 all.error = Some(error);
                 return all;

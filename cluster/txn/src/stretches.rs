@@ -21,8 +21,7 @@ impl Txn {
         let (mut now, mut left, mut here) = (Vec::new(), Vec::new(), 0);
 
         for span in spans {
-            for route in self.core.router.ranges(span).await? {
-                let stretch = span.intersect(&route.descriptor.span);
+            for (stretch, route) in self.core.router.pieces(span).await? {
                 let is_here = share && route.leader == Some(own);
 
                 // A range on this node needs a processor here. The others only need a message.

@@ -56,7 +56,12 @@ impl Transport for Slow {
 
     fn send_meta(&self, _: NodeId, _: MetaRequest) -> BoxFuture<'static, KvResult<MetaResponse>> {
         let descriptor = RangeDescriptor::first(&[NodeId(1)]);
-        let range = RangeStatus { descriptor, leader: Some(NodeId(1)), bytes: 0 };
+        let range = RangeStatus {
+            descriptor,
+            leader: Some(NodeId(1)),
+            bytes: 0,
+            span_bytes: Default::default(),
+        };
         Box::pin(async move { Ok(MetaResponse::Ranges(vec![range])) })
     }
 

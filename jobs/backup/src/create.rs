@@ -6,7 +6,7 @@ use crate::manifest::{DataFile, Manifest};
 use crate::scrub::Scrubber;
 use crate::{Archive, EXPORT, Env, Layer, Location};
 use base::layout::{FIRST_USER_OID, table_span};
-use base::meta_api::{MetaRequest, MetaResponse};
+use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::oracle_time::wall_at;
 use base::{Key, NodeId, Span, Timestamp, Version};
 use catalog::layout::{
@@ -264,20 +264,20 @@ fn subtract(spans: &mut Vec<Span>, hole: &Span) {
     *spans = spans.iter().flat_map(around).filter(|span| !span.is_empty()).collect();
 }
 
-/// The spans of each range, by the node that is to read them; and about how many bytes they have.
+/// The spans, cut at the bounds of ranges, by the node that is to read them; and about how many bytes they have.
 async fn pieces(
     claim: &Claim,
     spans: &[Span],
 ) -> JobResult<(BTreeMap<NodeId, Vec<Vec<Span>>>, u64)> {
     let nodes = claim.nodes().await?;
     let ranges = match claim.client.meta(MetaRequest::Ranges { from: Key::MIN, limit: 0 }).await? {
-        MetaResponse::Ranges(ranges) => ranges,
+        MetaResponse::Ranges(ranges) => RangeStatus::by_span(&ranges),
         _ => Vec::new(),
     };
 
     // Meta's map is a hint, and may have gaps. Only the starts are used, so every key is in exactly one piece.
     let mut starts = BTreeMap::from([(Key::MIN, None)]);
-    starts.extend(ranges.iter().map(|range| (range.descriptor.span.start.clone(), range.leader)));
+    starts.extend(ranges.iter().map(|range| (range.descriptor.start().clone(), range.leader)));
     let ends = starts.keys().skip(1).cloned().chain([Key::max()]);
 
     let mut pieces: BTreeMap<NodeId, Vec<Vec<Span>>> = BTreeMap::new();

@@ -4,8 +4,8 @@ use super::{Node, Refusal, guard, hex};
 use axum::Json;
 use axum::extract::{ConnectInfo, Query, State};
 use axum::http::HeaderMap;
-use base::ReplicaKind;
 use base::meta_api::RangeStatus;
+use base::{Key, ReplicaKind, Span};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
@@ -27,10 +27,10 @@ pub(super) async fn route(
         return Err(Refusal::other_role("meta"));
     }
     let key = hex::key("key", &params.key)?;
-    Ok(Json(describe(&node.lookup(key).await?)))
+    Ok(Json(describe(&node.lookup(key.clone()).await?, &key)))
 }
 
-fn describe(status: &RangeStatus) -> Value {
+fn describe(status: &RangeStatus, key: &Key) -> Value {
     let descriptor = &status.descriptor;
     let replicas: Vec<Value> = descriptor
         .replicas
@@ -41,11 +41,17 @@ fn describe(status: &RangeStatus) -> Value {
         })
         .collect();
 
+    let holder = descriptor.spans.span_of(key).cloned().unwrap_or_default();
+    let bounds =
+        |span: &Span| json!({ "start": span.start.to_string(), "end": span.end.to_string() });
+    let spans: Vec<Value> = descriptor.spans.iter().map(bounds).collect();
+
     json!({
         "range": descriptor.range.0,
         // Bounds are in hex, as in the parameter `key`.
-        "start": descriptor.span.start.to_string(),
-        "end": descriptor.span.end.to_string(),
+        "start": holder.start.to_string(),
+        "end": holder.end.to_string(),
+        "spans": spans,
         "epoch": descriptor.epoch,
         "leader": status.leader.map(|node| node.0),
         "replicas": replicas,

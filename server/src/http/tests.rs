@@ -47,7 +47,12 @@ impl HttpState for Fake {
     }
     fn lookup(&self, _: Key) -> BoxFuture<'static, KvResult<RangeStatus>> {
         let descriptor = RangeDescriptor::bootstrap(RangeId(7), &[NodeId(1), NodeId(2)]);
-        let status = RangeStatus { descriptor, leader: Some(NodeId(2)), bytes: 5 };
+        let status = RangeStatus {
+            descriptor,
+            leader: Some(NodeId(2)),
+            bytes: 5,
+            span_bytes: Default::default(),
+        };
         Box::pin(std::future::ready(Ok(status)))
     }
     fn pin(&self) -> BoxFuture<'static, KvResult<(Timestamp, Held)>> {

@@ -7,11 +7,10 @@ use crate::range_map::{Changes, RangeMap};
 use base::Span;
 
 impl RangeMap {
-    /// Gives the entry all keys of its span, except those that another range holds with a higher
+    /// Gives the entry all keys of one of its spans, except those that another range holds with a higher
     /// epoch.
-    pub(super) fn claim(&mut self, entry: &RangeEntry) -> Changes {
+    pub(super) fn claim(&mut self, entry: &RangeEntry, span: &Span) -> Changes {
         let mut changes = Changes::new();
-        let span = entry.span().clone();
         let touched =
             self.pieces_from(&span.start).take_while(|piece| piece.span().start < span.end);
         let touched: Vec<(RangeEntry, bool)> =
@@ -29,10 +28,10 @@ impl RangeMap {
                 continue;
             }
 
-            self.take_from(&piece, &span, &mut changes);
+            self.take_from(&piece, span, &mut changes);
         }
 
-        claimed.push((free_from, span.end));
+        claimed.push((free_from, span.end.clone()));
         for (from, to) in claimed.into_iter().filter(|(from, to)| from < to) {
             changes.insert(from.clone());
             self.insert(entry.cut(from, to));

@@ -1,6 +1,6 @@
 //! The RangeMap: which range holds which key, as range leaders have reported it.
 //!
-//! The map is a list of pieces that never overlap. From the first report on, they cover the whole
+//! The map is a list of pieces that never overlap, one for each span of a range. From the first report on, they cover the whole
 //! key space. Where reports disagree about a key, the one with the higher epoch is right: a split
 //! or merge gives its results a higher epoch than the ranges had before.
 //!
@@ -62,11 +62,35 @@ impl RangeMap {
     }
 
     /// The pieces without outdated ones, in key order, from a key on.
-    pub fn current<'a>(&'a self, from: &'a Key) -> impl Iterator<Item = &'a RangeEntry> {
+    pub fn current_pieces<'a>(&'a self, from: &'a Key) -> impl Iterator<Item = &'a RangeEntry> {
         self.pieces_from(from).filter(|piece| !self.is_outdated(piece))
     }
 
-    /// The current piece of a range.
+    /// The ranges of those pieces, each once and with all of its spans.
+    pub fn current<'a>(&'a self, from: &'a Key) -> impl Iterator<Item = RangeEntry> {
+        let mut seen = BTreeSet::new();
+        let firsts =
+            self.current_pieces(from).filter(move |piece| seen.insert(piece.descriptor.range));
+        firsts.map(|piece| self.whole(piece))
+    }
+
+    /// A piece together with the others of its range and epoch. Keys are missing only if that epoch is over.
+    pub fn whole(&self, piece: &RangeEntry) -> RangeEntry {
+        let (mut whole, own) = (piece.clone(), &piece.descriptor);
+        if let Some(starts) = self.by_range.get(&own.range).filter(|starts| starts.len() > 1) {
+            let starts = starts.iter().filter(|(epoch, _)| *epoch == own.epoch);
+            whole.descriptor.spans =
+                starts.map(|(_, start)| self.pieces[start].span().clone()).collect();
+        }
+        whole
+    }
+
+    /// The number of ranges.
+    pub fn range_count(&self) -> usize {
+        self.by_range.len()
+    }
+
+    /// The first current piece of a range.
     pub fn find(&self, range: RangeId) -> Option<&RangeEntry> {
         self.pieces.get(self.current_starts(range).next()?)
     }
@@ -82,7 +106,7 @@ impl RangeMap {
                         || report.term == piece.term && piece.leader != Some(report.leader)
                 })
             }
-            _ => !report.descriptor.span.is_empty(),
+            _ => !report.descriptor.spans.is_empty(),
         }
     }
 
@@ -106,7 +130,7 @@ impl RangeMap {
             return self.replace_leader(&entry);
         }
 
-        self.claim(&entry)
+        report.descriptor.spans.iter().flat_map(|span| self.claim(&entry, span)).collect()
     }
 
     /// Applies the reports of both halves of a split together, so that every key has its right

@@ -38,7 +38,7 @@ impl MetaService {
             unavailable,
             is_leader,
             nodes: state.nodes.len() as u64,
-            ranges: state.ranges.current(&base::Key::MIN).count() as u64,
+            ranges: state.ranges.range_count() as u64,
         })
     }
 }

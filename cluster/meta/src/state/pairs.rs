@@ -30,9 +30,8 @@ impl MetaState {
         changes.push(put(vec![tag::TIMESTAMP_END], &self.timestamp_end));
         changes.extend(self.next_ids.iter().map(|(kind, next)| put(id_key(*kind), next)));
         changes.extend(self.nodes.iter().map(|(id, node)| put(node_key(*id), node)));
-        changes.extend(
-            self.ranges.pieces().map(|piece| self.range_change(&piece.descriptor.span.start)),
-        );
+        changes
+            .extend(self.ranges.pieces().map(|piece| self.range_change(piece.descriptor.start())));
         changes.extend(self.settings.iter().map(|(name, value)| {
             (tagged(tag::SETTING, name.as_bytes()).into(), Some(value.0.clone()))
         }));

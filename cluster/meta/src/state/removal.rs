@@ -34,7 +34,7 @@ impl MetaState {
         }
 
         let from = Key::MIN;
-        let mut ranges = self.ranges.current(&from).map(|piece| &piece.descriptor);
+        let mut ranges = self.ranges.current_pieces(&from).map(|piece| &piece.descriptor);
         match ranges.find(|range| range.replica_on(node).is_some()) {
             Some(range) => {
                 Err(format!("node {} holds a replica of range {}", node.0, range.range.0))

@@ -224,7 +224,7 @@ fn show(response: MetaResponse) -> String {
 }
 
 fn show_range(status: &RangeStatus) -> String {
-    let span = &status.descriptor.span;
+    let span = &status.descriptor.spans[0];
     let bound = |key: &Key| match key {
         key if *key == Key::MIN => "-".to_string(),
         key if *key == Key::max() => "+".to_string(),

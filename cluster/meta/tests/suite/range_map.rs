@@ -3,16 +3,16 @@
 
 use crate::support::report;
 use base::meta_api::RangeReport;
-use base::{Key, NodeId, RangeId, Span};
+use base::{Key, NodeId, RangeId, Span, SpanSet};
 use meta::RangeMap;
 use proptest::prelude::*;
 
 #[derive(Clone, Debug)]
 enum Op {
-    /// Splits the n-th range at a key, if that lies inside.
-    Split(usize, u8),
-    /// Merges the n-th range with its right neighbour.
-    Merge(usize),
+    /// Splits off the n-th range's keys between two keys.
+    Split(usize, u8, u8),
+    /// One range absorbs another.
+    Merge(usize, usize),
     /// Changes the n-th range's replicas.
     Move(usize),
     /// The n-th range gets another leader.
@@ -23,8 +23,8 @@ enum Op {
 
 fn op() -> impl Strategy<Value = Op> {
     prop_oneof![
-        3 => (0..8usize, 1..30u8).prop_map(|(n, key)| Op::Split(n, key)),
-        1 => (0..8usize).prop_map(Op::Merge),
+        3 => (0..8usize, 1..30u8, 1..30u8).prop_map(|(n, key, len)| Op::Split(n, key, key + len)),
+        1 => (0..8usize, 0..8usize).prop_map(|(n, other)| Op::Merge(n, other)),
         2 => (0..8usize).prop_map(Op::Move),
         2 => (0..8usize).prop_map(Op::Elect),
         8 => any::<prop::sample::Index>().prop_map(Op::Deliver),
@@ -39,9 +39,9 @@ fn key(byte: u8) -> Key {
 fn check(map: &RangeMap) {
     let mut from = Key::MIN;
     for piece in map.pieces() {
-        assert_eq!(piece.descriptor.span.start, from);
-        assert!(!piece.descriptor.span.is_empty());
-        from = piece.descriptor.span.end.clone();
+        let [span] = &piece.descriptor.spans[..] else { panic!("a piece has one span") };
+        assert_eq!(span.start, from);
+        from = span.end.clone();
     }
     assert_eq!(from, Key::max());
 }
@@ -57,8 +57,10 @@ impl Truth {
     fn run(&mut self, op: &Op) {
         let count = self.ranges.len();
         match op {
-            Op::Split(n, at) => self.split(n % count, &key(*at)),
-            Op::Merge(n) if n % count + 1 < count => self.merge(n % count),
+            Op::Split(n, from, to) => self.split(n % count, Span::new(key(*from), key(*to))),
+            Op::Merge(n, other) if n % count != other % count => {
+                self.merge(n % count, other % count)
+            }
             Op::Move(n) => {
                 self.ranges[n % count].descriptor.epoch += 1;
                 self.publish(n % count);
@@ -69,13 +71,14 @@ impl Truth {
                 range.leader = NodeId(range.term % 3 + 1);
                 self.publish(n % count);
             }
-            Op::Merge(_) | Op::Deliver(_) => {}
+            Op::Merge(..) | Op::Deliver(_) => {}
         }
     }
 
-    fn split(&mut self, n: usize, at: &Key) {
+    fn split(&mut self, n: usize, span: Span) {
         let left = &mut self.ranges[n];
-        if !left.descriptor.contains(at) || left.descriptor.span.start == *at {
+        let taken = left.descriptor.spans.intersect(&span.into());
+        if taken.is_empty() || taken == left.descriptor.spans {
             return;
         }
         left.descriptor.epoch += 1;
@@ -83,19 +86,20 @@ impl Truth {
         right.descriptor.range = RangeId(self.next_range);
         self.next_range += 1;
         right.term = 1;
-        left.descriptor.span.end = at.clone();
-        right.descriptor.span.start = at.clone();
+        left.descriptor.spans = left.descriptor.spans.subtract(&taken);
+        right.descriptor.spans = taken;
         self.ranges.insert(n + 1, right);
         self.publish(n);
         self.publish(n + 1);
     }
 
-    fn merge(&mut self, n: usize) {
-        let absorbed = self.ranges.remove(n + 1);
+    fn merge(&mut self, n: usize, other: usize) {
+        let absorbed = self.ranges.remove(other);
+        let n = n - usize::from(other < n);
         let merged = &mut self.ranges[n];
         let epoch = merged.descriptor.epoch.max(absorbed.descriptor.epoch);
         merged.descriptor.epoch = epoch + 1;
-        merged.descriptor.span.end = absorbed.descriptor.span.end;
+        merged.descriptor.spans = merged.descriptor.spans.union(&absorbed.descriptor.spans);
         self.publish(n);
     }
 
@@ -140,13 +144,14 @@ proptest! {
         for report in &last {
             deliver(&mut map, report);
         }
-        let current: Vec<_> = map.current(&Key::MIN).cloned().collect();
+        truth.ranges.sort_by_key(|report| report.descriptor.start().clone());
+        let current: Vec<_> = map.current(&Key::MIN).collect();
         prop_assert_eq!(current.len(), truth.ranges.len());
         for (piece, report) in current.iter().zip(&truth.ranges) {
             prop_assert_eq!(&piece.descriptor, &report.descriptor);
             prop_assert_eq!((piece.leader, piece.term), (Some(report.leader), report.term));
             let found = map.find(report.descriptor.range);
-            prop_assert_eq!(found.map(|piece| &piece.descriptor), Some(&report.descriptor));
+            prop_assert_eq!(found.map(|piece| map.whole(piece).descriptor), Some(report.descriptor.clone()));
         }
     }
 
@@ -163,7 +168,7 @@ proptest! {
             let holder = map.get(&key(*cut)).expect("covered").descriptor.range;
             let n = truth.ranges.iter().position(|r| r.descriptor.range == holder).expect("known");
             let before = truth.ranges.len();
-            truth.split(n, &key(*cut));
+            truth.split(n, Span::new(key(*cut), Key::max()));
             if truth.ranges.len() > before {
                 map.split(&truth.ranges[n], &truth.ranges[n + 1]);
             }
@@ -173,15 +178,15 @@ proptest! {
         while truth.ranges.len() > 1 {
             let absorbed = truth.ranges[1].descriptor.range;
             truth.ranges[1].descriptor.epoch += 5;
-map.update(&truth.ranges[1]);
-truth.merge(0);
-map.update(&truth.ranges[0]);
-let read_back = RangeMap::from_pieces(map.pieces().cloned());
+            map.update(&truth.ranges[1]);
+            truth.merge(0, 1);
+            map.update(&truth.ranges[0]);
+            let read_back = RangeMap::from_pieces(map.pieces().cloned());
             prop_assert_eq!(&read_back, &map);
             check(&map);
             prop_assert_eq!(map.find(absorbed), None);
             prop_assert_eq!(map.current(&Key::MIN).count(), truth.ranges.len());
         }
-        prop_assert_eq!(&map.get(&key(7)).expect("covered").descriptor.span, &Span::all());
+        prop_assert_eq!(&map.get(&key(7)).expect("covered").descriptor.spans, &SpanSet::all());
     }
 }

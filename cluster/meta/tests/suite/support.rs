@@ -332,7 +332,7 @@ pub(crate) fn report(
     RangeReport {
         descriptor: RangeDescriptor {
             range: RangeId(range),
-            span: Span::new(from, to),
+            spans: Span::new(from, to).into(),
             replicas: Vec::new(),
             epoch,
             next_replica: ReplicaId(1),
@@ -341,6 +341,7 @@ pub(crate) fn report(
         leader: NodeId(leader),
         term,
         bytes: 0,
+        span_bytes: Default::default(),
     }
 }
 

@@ -11,7 +11,10 @@ use base::api::stats::{StatsRequest, StatsResponse};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::codec::{Needs, Since};
 use base::meta_api::{IdKind, MetaRequest, RangeReport};
-use base::{BoxFuture, Key, KvResult, NodeId, RangeDescriptor, RangeId, Span, Timestamp};
+use base::{
+    BoxFuture, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, Span, SpanSet, Timestamp,
+    Version,
+};
 use std::time::Duration;
 
 /// Shortest pause between two pages of garbage collection.
@@ -50,11 +53,9 @@ impl TxnClient {
     /// Removes the versions of a table that are below the safe point. It leaves other tables alone,
     /// which may lie in the same ranges and be much larger.
     pub async fn collect_garbage_of(&self, span: &Span, safe_point: Timestamp) -> KvResult<()> {
-        for route in self.router().ranges(span).await? {
-            let descriptor = &route.descriptor;
-            let start = span.start.clone().max(descriptor.span.start.clone());
+        for (Span { start, end }, route) in self.router().pieces(span).await? {
             let mut resume = Some(start);
-            self.collect_pages(descriptor.range, safe_point, &mut resume, Some(&span.end)).await?;
+            self.collect_pages(route.descriptor.range, safe_point, &mut resume, Some(&end)).await?;
         }
         Ok(())
     }
@@ -137,23 +138,57 @@ impl TxnClient {
         loop {
             let route = self.core.router.lookup(key).await?;
 
-            // An earlier attempt may have split the range.
-            if route.descriptor.start() == key {
+            // An earlier attempt may have split the range. An operator still makes the cluster's own bound stay.
+            let fixes_bound = !is_automatic
+                && route.descriptor.merging.0.is_allowed
+                && self.active_version() >= Version::INTEGRITY;
+            if route.descriptor.start() == key && !fixes_bound {
                 return Ok(None);
             }
 
-            let op = RangeOp::Split(SplitRequest {
-                key: key.clone(),
-                new_range,
-                is_automatic: Since(is_automatic),
-            });
+            let op = RangeOp::Split(SplitRequest::at(key.clone(), new_range, is_automatic));
             match self.core.send(route, self.patient(), |_| op.clone()).await {
                 Ok(sent) => {
                     self.note_change(&sent.response, sent.node).await;
                     return match sent.response {
                         RangeResponse::Split(split) => Ok(Some(split)),
+                        RangeResponse::Descriptor(_) => Ok(None),
                         _ => Err(mismatch("a split")),
                     };
+                }
+                Err(Failed::Recut { .. }) => backoff.recut(&self.core.env).await?,
+                Err(Failed::Error { error, maybe_done }) => return Err(fate(error, maybe_done)),
+            }
+        }
+    }
+
+    /// Gives a range's part of these spans to a new range. It fails if the range is known to have left this epoch.
+    pub async fn split_off(
+        &self,
+        range: RangeId,
+        epoch: u64,
+        spans: SpanSet,
+        is_automatic: bool,
+    ) -> KvResult<SplitResponse> {
+        let new_range = RangeId(self.next_ids(IdKind::Range, 1).await?);
+        let request = SplitRequest {
+            is_automatic: Since(is_automatic),
+            ..SplitRequest::of(spans, new_range)
+        };
+        let mut backoff = Backoff::default();
+        loop {
+            let route = self.core.router.find(range).await?;
+            if route.descriptor.epoch > epoch {
+                return Err(KvError::StaleEpoch { current: Box::new(route.descriptor.clone()) });
+            }
+
+            match self.core.send(route, self.patient(), |_| RangeOp::Split(request.clone())).await {
+                Ok(sent) => {
+                    self.note_change(&sent.response, sent.node).await;
+                    let RangeResponse::Split(split) = sent.response else {
+                        return Err(mismatch("a split"));
+                    };
+                    return Ok(split);
                 }
                 Err(Failed::Recut { .. }) => backoff.recut(&self.core.env).await?,
                 Err(Failed::Error { error, maybe_done }) => return Err(fate(error, maybe_done)),
@@ -193,7 +228,13 @@ impl TxnClient {
     pub(crate) async fn note_change(&self, response: &RangeResponse, leader: NodeId) {
         let report = |descriptor: &RangeDescriptor| {
             self.core.router.insert(descriptor.clone(), Some(leader));
-            RangeReport { descriptor: descriptor.clone(), leader, term: 0, bytes: 0 }
+            RangeReport {
+                descriptor: descriptor.clone(),
+                leader,
+                term: 0,
+                bytes: 0,
+                span_bytes: Since::default(),
+            }
         };
 
         let news = match response {

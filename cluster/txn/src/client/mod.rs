@@ -10,6 +10,7 @@ pub use feed::Feed;
 use crate::backoff::Backoff;
 use crate::commit::{Batches, Together};
 use crate::config::TxnConfig;
+use crate::gateways::CallCounts;
 use crate::ids::{TxnIds, allocate};
 use crate::keeper::Keeper;
 use crate::lease::Lease;
@@ -61,6 +62,7 @@ pub(crate) struct Core {
     pub(crate) router: Router,
     pub(crate) ids: TxnIds,
     pub(crate) snapshots: ActiveSnapshots,
+    pub(crate) calls: CallCounts,
     pub(crate) keeper: Keeper,
     pub(crate) lease: Lease,
     pub(crate) batches: Batches,
@@ -83,6 +85,7 @@ impl TxnClient {
             // With empty blocks, the search for an id would never end.
             ids: TxnIds::new(meta.clone(), env.config.id_block.max(1)),
             snapshots: ActiveSnapshots::default(),
+            calls: CallCounts::default(),
             keeper: Keeper::default(),
             lease: Lease::default(),
             batches: Batches::default(),
@@ -124,6 +127,7 @@ impl TxnClient {
 
         match transport.answer_now(own, &request)? {
             Ok(RangeResponse::Get(mut response)) => {
+                self.core.calls.note_read(request.range);
                 response.values.pop().map(|value| value.map(|blob| blob.0))
             }
             // The reason does not matter: a transaction reads the key instead.

@@ -16,7 +16,7 @@ use crate::snapshots::PinnedSnapshot;
 use base::api::{Write, WriteOp};
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp, TxnId};
+use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -201,8 +201,7 @@ impl CommitJob {
         // command arrives: then look again.
         while !self.has_intents && self.fits_one_command() {
             let route = self.core.router.lookup(&self.writes[0].key).await?;
-            let last = &self.writes[self.writes.len() - 1].key;
-            if !route.descriptor.contains(last) {
+            if !self.writes.iter().all(|write| route.descriptor.contains(&write.key)) {
                 break;
             }
             if let Some(step) = self.one_phase(route, ts, false).await? {
@@ -217,11 +216,8 @@ impl CommitJob {
     fn is_distributed(&self) -> bool {
         let Some(route) = self.core.router.cached(&self.anchor_key()) else { return true };
         let range = &route.descriptor;
-        let is_elsewhere = |spilled: &Spilled| {
-            let before = Span::new(Key::default(), range.span.start.clone());
-            let behind = Span::new(range.span.end.clone(), Span::all().end);
-            [before, behind].iter().any(|span| !span.is_empty() && spilled.may_be_in(span))
-        };
+        let is_elsewhere =
+            |spilled: &Spilled| spilled.spans().iter().any(|span| !range.spans.covers(span));
         self.writes.iter().any(|write| !range.contains(&write.key))
             || self.spilled.as_deref().is_some_and(is_elsewhere)
     }

@@ -11,7 +11,7 @@ use super::stage::Stage;
 use crate::client::TxnClient;
 use crate::locks::LockSet;
 use crate::read_set::ReadSet;
-use crate::scatter::Routed;
+use crate::scatter::{Routed, by_range};
 use crate::spawned::Spawned;
 use base::api::{Write, WriteCondition};
 use base::{Key, KvError, KvResult, MonoTime, Timestamp, TxnId};
@@ -52,27 +52,29 @@ impl TxnClient {
         let env = &self.core.env;
         let end = env.clock.now() + env.config.outage * OUTAGES_MAX;
         loop {
-            let mut commits = Vec::new();
+            let mut runs = Vec::new();
             while let Some(last) = writes.last() {
                 match self.core.router.lookup(&last.key).await {
                     Ok(route) => {
-                        let part = match writes
-                            .partition_point(|write| write.key < *route.descriptor.start())
-                        {
-                            0 => std::mem::take(&mut writes),
-                            first => writes.split_off(first),
+                        let is_foreign = |write: &Write| !route.descriptor.contains(&write.key);
+                        let run = match writes.iter().rposition(is_foreign) {
+                            None => std::mem::take(&mut writes),
+                            Some(before) => writes.split_off(before + 1),
                         };
-                        commits.push(self.commit_part(part, end));
+                        runs.push((route, run));
                     }
                     Err(error) => self.back_off(error, end).await?,
                 }
             }
 
-            commits.reverse();
+            runs.reverse();
+            let commits: Vec<_> =
+                by_range(runs).into_iter().map(|(_, part)| self.commit_part(part, end)).collect();
             writes = iter(commits).buffered(env.config.parallelism).try_concat().await?;
             if writes.is_empty() {
                 return Ok(());
             }
+            writes.sort_by(|a, b| a.key.cmp(&b.key));
             self.back_off(KvError::Unavailable("ranges keep changing".into()), end).await?;
         }
     }

@@ -175,6 +175,7 @@ impl Txn {
             drawn: self.early_ts.take().filter(|_| self.view.ts().is_none()),
         };
 
+        self.note_written_ranges(&job.writes);
         let clock = self.core.env.clock.clone();
         let running = RunToEnd::new(clock, job.run());
         let outcome = OpenOutcome::new(&self.core, &stage);

@@ -140,7 +140,7 @@ impl CommitJob {
                 self.core.together.note(self.txn, [sent.range].into_iter());
 
                 // The range has released the locks on its own keys.
-                let elsewhere = |key: &base::Key| !sent.span.contains(key);
+                let elsewhere = |key: &base::Key| !sent.spans.contains(key);
                 let keys = self.locks.keys().into_iter().filter(elsewhere).collect();
                 self.release_in_background(keys);
                 Ok(Step::Committed(*ts))

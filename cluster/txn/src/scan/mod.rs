@@ -129,8 +129,9 @@ impl Txn {
 
         // What is read now, and what is left for the next page.
         let (now, left) = self.stretches(&spans, request.share).await?;
+        self.used.is_bulk |= request.share && now.len() + left.len() > 1;
         let answers = loop {
-            let plan = self.plan_read(&all, now.len()).await?;
+            let plan = self.plan_batch(&all, &now).await?;
 
             // Ranges of this node would be read one after the other in this task.
             let mut scanner = self.scanner(plan);

@@ -1,4 +1,4 @@
-//! Reads the part of a scan that lies in one range.
+//! Reads the part of a scan that lies in one span of a range.
 
 use super::{PAGE_BYTES, touch};
 use crate::backoff::Backoff;
@@ -48,7 +48,11 @@ impl Scanner<'_> {
         }
         .map_err(fatal)?;
 
-        let local = request.span.intersect(&route.descriptor.span);
+        let owned = match request.reverse {
+            false => route.descriptor.spans.span_of(&request.span.start),
+            true => route.descriptor.spans.span_before(&request.span.end),
+        };
+        let local = request.span.intersect(owned.unwrap_or(&request.span));
 
         // The range does not know this transaction's own changes, so it cannot run the fragment on them.
         let is_merged = self.buffer.range(&local, self.visibility).next().is_some();

@@ -70,7 +70,7 @@ impl Core {
 
         // If only the replicas have changed, the request still fits the range.
         let is_same = current.range == route.descriptor.range
-            && current.span == route.descriptor.span
+            && current.spans == route.descriptor.spans
             && current.epoch != route.descriptor.epoch;
         if !is_same {
             return Next::Recut;
@@ -81,7 +81,7 @@ impl Core {
 
     /// No replica that was asked leads: asks meta about the range, else goes on to the next replica.
     async fn ask_meta(&self, route: &mut Arc<Route>, target: Option<NodeId>) -> Next {
-        let start = route.descriptor.span.start.clone();
+        let start = route.descriptor.start().clone();
         let refresh = Box::pin(self.router.refresh(&start));
         // Meta may be in the same trouble as the range; then the circle goes on without it.
         let _ = within(&*self.env.clock, REFRESH_WAIT, refresh).await;
@@ -94,7 +94,7 @@ impl Core {
             }
             Some(known)
                 if known.descriptor.range == route.descriptor.range
-                    && known.descriptor.span == route.descriptor.span =>
+                    && known.descriptor.spans == route.descriptor.spans =>
             {
                 *route = known;
                 Next::Again { target: None, at_once: false }

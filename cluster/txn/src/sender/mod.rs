@@ -9,7 +9,7 @@ use crate::costs::RoundTrip;
 use crate::router::Route;
 use crate::spawned::spawn;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::{KvError, NodeId, RangeId, Span, TxnId};
+use base::{KvError, NodeId, RangeId, SpanSet, TxnId};
 use failure::Next;
 use std::sync::Arc;
 use std::time::Duration;
@@ -66,8 +66,8 @@ pub(crate) struct Sent {
     pub(crate) response: RangeResponse,
     pub(crate) range: RangeId,
     pub(crate) node: NodeId,
-    /// The range's bounds when it answered.
-    pub(crate) span: Span,
+    /// The range's keys when it answered.
+    pub(crate) spans: SpanSet,
 }
 
 /// No answer.
@@ -194,7 +194,7 @@ impl Core {
             }
         };
 
-        Ok(Sent { response, range, node, span: route.descriptor.span.clone() })
+        Ok(Sent { response, range, node, spans: route.descriptor.spans.clone() })
     }
 }
 

@@ -11,6 +11,7 @@ use crate::buffer::{Visibility, WriteBuffer};
 use crate::change_log::ChangeLog;
 use crate::client::Core;
 use crate::commit::Spilled;
+use crate::gateways::UsedRanges;
 use crate::keeper::KeptLocks;
 use crate::locks::LockSet;
 use crate::private::PrivateSpans;
@@ -119,6 +120,7 @@ pub struct Txn {
     pub(crate) reads: ReadSet,
     pub(crate) private: PrivateSpans,
     pub(crate) touched: TouchLog,
+    pub(crate) used: UsedRanges,
     /// Shows others what it waits for.
     pub(crate) watch: Option<Arc<TxnWatch>>,
     savepoints: Vec<Savepoint>,
@@ -161,6 +163,7 @@ impl Txn {
             reads: ReadSet::default(),
             private: PrivateSpans::default(),
             touched: TouchLog::default(),
+            used: UsedRanges::begin(),
             watch: None,
 
             savepoints: Vec::new(),
@@ -284,6 +287,7 @@ impl Drop for Txn {
         if let (Some(watch), Some(id)) = (&self.watch, self.id) {
             watch.ended(id);
         }
+        self.count_calls();
         self.abandon_spilled();
         if let Some(release) = self.take_locks() {
             release::in_background(&self.core, release);

@@ -15,6 +15,7 @@ impl Txn {
         self.early_ts = None;
         self.keeps_hidden = false;
         self.buffer.hide(false);
+        self.note_used_ranges();
         self.touched = TouchLog::default();
         if self.isolation == Isolation::ReadCommitted {
             self.view = View::Open;

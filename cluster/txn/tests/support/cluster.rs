@@ -23,8 +23,8 @@ use base::meta_api::{
     LEASE_HORIZON, LeaseEpoch, LeaseGrant, MetaRequest, MetaResponse, RangeStatus,
 };
 use base::{
-    BoxFuture, Clock, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, Span, Timestamp,
-    Transport, TxnId,
+    BoxFuture, Clock, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, Span, SpanSet,
+    Timestamp, Transport, TxnId,
 };
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -161,15 +161,26 @@ impl State {
 
     /// Splits as a real range does; routers find out later.
     pub(crate) fn split(&mut self, key: &Key) {
-        let new = RangeId(self.ranges.len() as u64 + 1);
+        let new =
+            RangeId(self.ranges.iter().map(|own| own.descriptor.range.0).max().unwrap_or(0) + 1);
         let left = self.range_of(key);
         let mut right = left.clone();
-        left.descriptor.span.end = key.clone();
+        let upper = SpanSet::from(Span::new(key.clone(), Key::max()));
+        left.descriptor.spans = left.descriptor.spans.subtract(&upper);
         left.descriptor.epoch += 1;
         right.descriptor.range = new;
-        right.descriptor.span.start = key.clone();
+        right.descriptor.spans = right.descriptor.spans.intersect(&upper);
         right.descriptor.epoch = left.descriptor.epoch;
         self.ranges.push(right);
+    }
+
+    /// The range of the first key absorbs that of the second.
+    pub(crate) fn merge(&mut self, left: &Key, right: &Key) {
+        let gone = self.range_of(right).descriptor.clone();
+        self.ranges.retain(|own| own.descriptor.range != gone.range);
+        let left = &mut self.range_of(left).descriptor;
+        left.spans = left.spans.union(&gone.spans);
+        left.epoch = left.epoch.max(gone.epoch) + 1;
     }
 
     fn meta_request(&mut self, node: NodeId, request: MetaRequest) -> KvResult<MetaResponse> {
@@ -281,10 +292,10 @@ impl State {
                 });
                 Ok(RangeResponse::Done)
             }
-            RangeOp::Commit1Pc(commit) => self.commit_1pc(txn, commit, &range.descriptor.span),
+            RangeOp::Commit1Pc(commit) => self.commit_1pc(txn, commit, &range.descriptor.spans),
             RangeOp::Prewrite(prewrite) => self.prewrite(prewrite),
             RangeOp::Spill(spill) => self.spill(spill),
-            RangeOp::ResolvePage(page) => Ok(self.resolve_page(&page, &range.descriptor.span)),
+            RangeOp::ResolvePage(page) => Ok(self.resolve_page(&page, &range.descriptor.spans)),
             RangeOp::Push(push) => {
                 Ok(RangeResponse::Push(match self.records.get(&push.anchor.txn) {
                     Some(TxnStatus::Aborted) => PushResponse::Finished(TxnStatus::Aborted),
@@ -301,7 +312,7 @@ impl State {
             RangeOp::Cleanup(cleanup) => {
                 let steps = cleanup.steps.into_iter();
                 let statuses =
-                    steps.map(|step| self.clean_up(step, &range.descriptor.span)).collect();
+                    steps.map(|step| self.clean_up(step, &range.descriptor.spans)).collect();
                 Ok(RangeResponse::Cleanup(CleanupResponse { statuses, needs: Needs }))
             }
             RangeOp::QueryCommit(query) => {
@@ -349,7 +360,8 @@ impl State {
 
     fn scan(&mut self, range: &RangeDescriptor, scan: ScanRequest) -> KvResult<RangeResponse> {
         let read_ts = self.read_ts(scan.at, |key| scan.span.contains(key));
-        let part = scan.span.intersect(&range.span);
+        let mut parts = range.spans.parts_of(&scan.span);
+        let part = if scan.reverse { parts.next_back() } else { parts.next() }.expect("own keys");
         let limit = if scan.limit_rows == 0 { usize::MAX } else { scan.limit_rows as usize };
         let keys = self.versions.keys().filter(|key| part.contains(key)).cloned();
         let mut keys: Vec<Key> = keys.collect();
@@ -357,9 +369,9 @@ impl State {
             keys.reverse();
         }
         let (mut rows, mut bytes) = (Vec::new(), 0);
-        let mut resume = (!range.span.covers(&scan.span)).then(|| match scan.reverse {
-            false => Span::new(range.span.end.clone(), scan.span.end.clone()),
-            true => Span::new(scan.span.start.clone(), range.span.start.clone()),
+        let mut resume = (!part.covers(&scan.span)).then(|| match scan.reverse {
+            false => Span::new(part.end.clone(), scan.span.end.clone()),
+            true => Span::new(scan.span.start.clone(), part.start.clone()),
         });
         for key in keys {
             let Some(value) = self.visible(&key, read_ts) else { continue };
@@ -390,13 +402,15 @@ impl State {
     fn probe(&mut self, range: &RangeDescriptor, probe: ProbeRequest) -> KvResult<RangeResponse> {
         let read_ts =
             self.read_ts(probe.at, |key| probe.spans.iter().any(|span| span.contains(key)));
-        let is_wanted =
-            |key: &&Key| range.contains(key) && probe.spans.iter().any(|span| span.contains(key));
+        let foreign = probe.spans.iter().cloned().collect::<SpanSet>().subtract(&range.spans);
+        let resume = foreign.first().map(|span| span.start.clone());
+        let is_wanted = |key: &&Key| {
+            resume.as_ref().is_none_or(|end| *key < end)
+                && probe.spans.iter().any(|span| span.contains(key))
+        };
         let keys: Vec<Key> = self.versions.keys().filter(is_wanted).cloned().collect();
         let row = |key: Key| self.visible(&key, read_ts).map(|value| (key, value.into()));
         let rows = keys.into_iter().filter_map(row).collect();
-        let goes_on = probe.spans.last().is_some_and(|last| last.end > range.span.end);
-        let resume = goes_on.then(|| range.span.end.clone());
         Ok(RangeResponse::Probe(ProbeResponse { rows, resume, read_ts }))
     }
 
@@ -470,7 +484,7 @@ impl State {
         &mut self,
         txn: Option<TxnId>,
         commit: base::api::commit_1pc::Commit1PcRequest,
-        span: &Span,
+        spans: &SpanSet,
     ) -> KvResult<RangeResponse> {
         let done = |ts| Ok(RangeResponse::Commit1Pc(Commit1PcResponse::Committed(ts)));
         if commit.is_retry {
@@ -490,7 +504,7 @@ impl State {
         for write in commit.writes {
             self.apply(write.key, ts, write.op);
         }
-        self.locks.retain(|key, holder| Some(*holder) != txn || !span.contains(key));
+        self.locks.retain(|key, holder| Some(*holder) != txn || !spans.contains(key));
         done(ts)
     }
 
@@ -535,15 +549,15 @@ impl State {
         Ok(RangeResponse::Done)
     }
 
-    fn resolve_page(&mut self, page: &ResolvePageRequest, range: &Span) -> RangeResponse {
-        let part = page.span.intersect(range);
+    fn resolve_page(&mut self, page: &ResolvePageRequest, range: &SpanSet) -> RangeResponse {
+        let part = range.parts_of(&page.span).next().expect("own keys");
         let keys: Vec<Key> =
             self.intents.keys().filter(|key| part.contains(key)).cloned().collect();
         keys.iter().for_each(|key| self.resolve(key, page.txn, page.status));
         RangeResponse::Gc(GcResponse { next: (part.end < page.span.end).then_some(part.end) })
     }
 
-    fn clean_up(&mut self, step: CleanupStep, span: &Span) -> Option<TxnStatus> {
+    fn clean_up(&mut self, step: CleanupStep, spans: &SpanSet) -> Option<TxnStatus> {
         let (txn, status, keys) = match step {
             CleanupStep::Resolve(resolve) => (resolve.txn, resolve.status, resolve.keys),
             CleanupStep::EndTxn(end) => {
@@ -557,7 +571,9 @@ impl State {
                 (end.anchor.txn, ended.status, keys)
             }
         };
-        keys.iter().filter(|key| span.contains(key)).for_each(|key| self.resolve(key, txn, status));
+        keys.iter()
+            .filter(|key| spans.contains(key))
+            .for_each(|key| self.resolve(key, txn, status));
         Some(status)
     }
 
@@ -623,5 +639,10 @@ impl State {
 }
 
 fn status(range: &FakeRange) -> RangeStatus {
-    RangeStatus { descriptor: range.descriptor.clone(), leader: Some(range.leader), bytes: 0 }
+    RangeStatus {
+        descriptor: range.descriptor.clone(),
+        leader: Some(range.leader),
+        bytes: 0,
+        span_bytes: Default::default(),
+    }
 }

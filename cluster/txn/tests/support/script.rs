@@ -59,6 +59,7 @@ impl Interpreter {
         let (name, args) = words.split_first().expect("a command");
         match *name {
             "split" => self.cluster.state.lock().split(&key(args[0])),
+            "merge" => self.cluster.state.lock().merge(&key(args[0]), &key(args[1])),
             "lead" => {
                 let node = base::NodeId(args[1].parse().expect("a node"));
                 self.cluster.state.lock().range_of(&key(args[0])).leader = node;

@@ -1,4 +1,4 @@
-//! `sharddb.ranges`: how the key space is divided, who holds what and who leads.
+//! `sharddb.ranges`: how the key space is divided, who holds what and who leads. A range has a row for each of its spans.
 
 use crate::cell::{array, int8, opt_text, text};
 use crate::pg_catalog::may_read;
@@ -14,17 +14,17 @@ use types::{Datum, SqlResult, oid};
 source! {
     "ranges", Items::Later(ranges), |found: RangeStatus, view| {
         range_id => int8(found.descriptor.range.0),
-        start_key => text(shown_key(view, &found.descriptor.span.start)),
-        end_key => text(shown_key(view, &found.descriptor.span.end)),
+        start_key => text(shown_key(view, found.descriptor.start())),
+        end_key => text(shown_key(view, &found.descriptor.spans[0].end)),
         database_name => {
-            let table = layout::table_of(&found.descriptor.span.start).and_then(|id| view.catalog.table_by_storage(id));
+            let table = layout::table_of(found.descriptor.start()).and_then(|id| view.catalog.table_by_storage(id));
             let schema = table.and_then(|table| view.catalog.schema(table.schema));
             let database = schema.and_then(|schema| view.catalog.database(schema.database));
             opt_text(database.map(|database| &database.name))
         },
         table_name => opt_text(table_of(view, found).map(|table| &table.name)),
         index_name => opt_text(table_of(view, found).and_then(|table| {
-            let (_, index, _) = layout::split_key(&found.descriptor.span.start)?;
+            let (_, index, _) = layout::split_key(found.descriptor.start())?;
             Some(&table.index(index)?.name)
         })),
         leader => found.leader.map_or(Datum::Null, |node| int8(node.0)),
@@ -43,15 +43,15 @@ fn ranges<'a>(
         let request = MetaRequest::Ranges { from: Key::MIN, limit: 0 };
         let answer = view.shared.engine.client().meta(request).await;
         match answer.map_err(|error| errors::from_kv(error, &view.catalog))? {
-            MetaResponse::Ranges(ranges) => Ok(ranges),
+            MetaResponse::Ranges(ranges) => Ok(RangeStatus::by_span(&ranges)),
             _ => Ok(Vec::new()),
         }
     })
 }
 
-/// The table that a range begins in.
+/// The table that a span begins in.
 fn table_of<'v>(view: &'v StatementContext, found: &RangeStatus) -> Option<&'v Arc<Table>> {
-    named_table(view, layout::table_of(&found.descriptor.span.start)?)
+    named_table(view, layout::table_of(found.descriptor.start())?)
 }
 
 /// The tables of other databases have names only for those who monitor the cluster.

@@ -41,10 +41,10 @@ pub(super) fn node_list(nodes: &[NodeId]) -> String {
     format!("{} {}", if ids.len() == 1 { "node" } else { "nodes" }, ids.join(", "))
 }
 
-/// A table with one line for each range.
+/// A table with one line for each span of a range.
 pub(super) fn ranges(ranges: &[RangeStatus]) -> String {
     let header = ["range", "leader", "replicas", "epoch", "MiB", "start", "end"];
-    table(&header, ranges.iter().map(range))
+    table(&header, RangeStatus::by_span(ranges).iter().map(range))
 }
 
 fn node(Member { status, standing }: &Member) -> Vec<String> {
@@ -91,8 +91,8 @@ fn range(status: &RangeStatus) -> Vec<String> {
         replicas.join(","),
         descriptor.epoch.to_string(),
         mebibytes(status.bytes),
-        descriptor.span.start.to_string(),
-        descriptor.span.end.to_string(),
+        descriptor.spans[0].start.to_string(),
+        descriptor.spans[0].end.to_string(),
     ]
 }
 
