@@ -138,6 +138,12 @@ pub enum Bug {
     MergeForgetsChecks,
     /// Recovery does not count check intents.
     RecoveryMissesChecks,
+    /// A writer replaces the intent of an announced commit, and leaves no evidence for recovery.
+    ReplacedIntentLeavesNoEvidence,
+    /// A late copy of a prewrite does not notice that its intent was replaced.
+    LatePrewriteIgnoresEvidence,
+    /// A writer replaces the intent of an announced commit without writing its version.
+    ReplacedIntentLeavesNoVersion,
     /// A gateway whose delegated transaction has no answer runs it again without settling its ticket.
     DelegatedRunsTwice,
     /// A shadow session commits although a function has caught the error that sends it back to its gateway.

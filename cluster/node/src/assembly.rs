@@ -67,7 +67,12 @@ impl Node {
         env: NodeEnv,
     ) -> Result<(Arc<Node>, RaftLoop, Applier), RaftError> {
         let (node, local) = (env.config.descriptor.node, Arc::new(Local::new()));
-        let transport = Arc::new(NodeTransport { node, host: host.clone(), local: local.clone() });
+        let transport = Arc::new(NodeTransport {
+            node,
+            host: host.clone(),
+            local: local.clone(),
+            batcher: Arc::default(),
+        });
         connect(host, transport, local, env)
     }
 }

@@ -12,6 +12,7 @@
 #![recursion_limit = "256"]
 
 mod assembly;
+mod batcher;
 mod broadcast;
 mod config;
 pub mod control;

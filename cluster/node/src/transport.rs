@@ -1,9 +1,12 @@
 //! Delivers requests to ranges and to meta: by a function call if they are in this process, through the host otherwise.
 
 use crate::Host;
-use base::api::{RangeRequest, RangeResponse};
+use crate::batcher::Batcher;
+use base::api::batch::PartResponse;
+use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, KvError, KvResult, NodeId, Transport, Version};
+use futures::future::join_all;
 use meta::MetaService;
 use shard::Store;
 use std::future::ready;
@@ -15,6 +18,7 @@ pub(crate) struct NodeTransport<H> {
     pub(crate) node: NodeId,
     pub(crate) host: Arc<H>,
     pub(crate) local: Arc<Local>,
+    pub(crate) batcher: Arc<Batcher>,
 }
 
 /// What the transport learns after it was created: the local services need it themselves.
@@ -50,7 +54,19 @@ impl<H: Host> Transport for NodeTransport<H> {
         request: RangeRequest,
     ) -> BoxFuture<'static, KvResult<RangeResponse>> {
         if node != self.node {
-            return self.host.call_range(node, request);
+            return match self.active_version() >= Version::INTEGRITY {
+                true => self.batcher.send(&self.host, node, request),
+                false => self.host.call_range(node, request),
+            };
+        }
+
+        if let RangeRequest { body: RangeOp::Batch(parts, needs), txn, timeout_ms, .. } = request {
+            let requests = parts.into_iter().map(|part| part.into_request(txn, timeout_ms));
+            let results = join_all(requests.map(|request| self.send_range(node, request)));
+            return Box::pin(async move {
+                let responses = results.await.into_iter().map(PartResponse::of).collect();
+                Ok(RangeResponse::Batch(responses, needs))
+            });
         }
         match self.local.store.get() {
             Some(store) => self.host.execute_range(store, request),

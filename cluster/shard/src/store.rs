@@ -79,6 +79,7 @@ impl Store {
             wait_counts: WaitCounts::default(),
             resolving: Mutex::default(),
             commits: Commits::default(),
+            announced: Default::default(),
             admission: Admission::default(),
             journal_bytes: Arc::default(),
         });
@@ -167,6 +168,11 @@ impl Store {
             let locks = replica.locks();
             (held + locks.len(), waiting + locks.waiting())
         })
+    }
+
+    /// How many intents of announced commits were replaced by the next writer of their row.
+    pub fn replaced_intents(&self) -> u64 {
+        self.ranges.env.announced.replaced.load(std::sync::atomic::Ordering::Relaxed)
     }
 
     /// How often and for how long requests have waited for locks: for metrics.

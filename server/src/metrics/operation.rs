@@ -38,6 +38,8 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::Spill(_) => "spill",
         RangeOp::ResolvePage(_) => "resolve_page",
         RangeOp::Outcome(..) => "outcome",
+        RangeOp::Committed(..) => "committed",
+        RangeOp::Batch(..) => "batch",
         RangeOp::Ticket(_) => "ticket",
     }
 }

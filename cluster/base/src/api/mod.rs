@@ -30,11 +30,13 @@
 //!   COMMIT ──prewrite a──► intent a, record STAGING
 //!          ──prewrite b────────────────────────────────► intent b
 //!   client ◄─ committed: both intents exist at the record's timestamp
+//!          ──committed───► lock on a released            lock on b too
 //!          ──end_txn─────► record COMMITTED
 //!          ──resolve─────► intent a becomes a version    intent b too
 //! ```
 
 pub mod admin;
+pub mod batch;
 pub mod changes;
 pub mod cleanup;
 pub mod commit_1pc;
@@ -114,6 +116,11 @@ pub enum RangeOp {
     /// Asks the node of a transaction whether it knows it to be committed. The answer is `QueryCommit`.
     Outcome(TxnId, Needs<{ Version::INTEGRITY.0 }>),
     Ticket(ticket::TicketRequest),
+    /// Announces that the request's transaction is committed at this timestamp, whatever its record says so far. The leader
+    /// releases its row locks, and logs nothing.
+    Committed(Timestamp, Needs<{ Version::INTEGRITY.0 }>),
+    /// For the node, which passes each part on to its range.
+    Batch(Vec<batch::BatchPart>, Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -148,6 +155,7 @@ pub enum RangeResponse {
     Frozen(Vec<lock::GrantedLock>, Needs<{ Version::REPAIR.0 }>),
     Changes(changes::ChangesResponse),
     Ticket(ticket::TicketOutcome, Needs<{ Version::INTEGRITY.0 }>),
+    Batch(Vec<batch::PartResponse>, Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// The timestamp of a read.

@@ -51,7 +51,7 @@ impl Plan {
         Plan { trigger: Some(trigger), ..Plan::default() }
     }
 
-    /// Writes a check intent that is not stored yet.
+    /// Writes a check intent.
     pub(crate) fn add_check(&mut self, key: &Key, intent: &Intent) {
         self.effects.put_check_intent(key, intent);
         self.checks_added.push((key.clone(), intent.anchor.txn));
@@ -118,7 +118,9 @@ pub(crate) async fn replicate<L: Send + 'static>(
     if added > 0 {
         replica.intents.add(term, added);
     }
-    let (checks_added, checks_removed) = (plan.checks_added, plan.checks_removed);
+    let (mut checks_added, checks_removed) = (plan.checks_added, plan.checks_removed);
+    // If the command fails, those that were stored before it have to stay in the list.
+    checks_added.retain(|(key, txn)| !replica.checks.contains(key, *txn));
     replica.checks.add(term, &checks_added);
 
     let mut proposal = replica.replication.propose(command);

@@ -10,9 +10,13 @@
 //! * **STAGING, and its coordinator has died**: the request counts the transaction's intents and
 //!   decides it ([`recover()`]).
 //!
+//! A commit that its coordinator has [`announced`] needs no question. Only a write that cannot replace the intent by
+//! itself gets here then, and it stores the decision first.
+//!
 //! **A request never holds latches while it asks.** And it uses the answer only on a state that it
 //! pins afterwards.
 
+pub(crate) mod announced;
 pub(crate) mod commits;
 pub(crate) mod dispatch;
 pub(crate) mod group;
@@ -22,13 +26,14 @@ mod verdict;
 use crate::call::Call;
 use crate::conflict::dispatch::Dispatch;
 use crate::conflict::group::{Alive, Group, by_txn};
-use crate::conflict::recover::recover;
+use crate::conflict::recover::{decide, recover};
 use crate::conflict::verdict::Verdict;
+use crate::locks::probe;
 use crate::locks::watch::WaitWatch;
 use crate::replica::waits::IntentWait;
 use base::api::push::{PushRequest, PushResponse};
 use base::api::{RangeOp, RangeResponse, TxnStatus};
-use base::{Key, KvError, KvResult, Timestamp, TxnId};
+use base::{Key, KvError, KvResult, Timestamp, TxnId, Version};
 use futures::future::{Either, select};
 use std::time::Duration;
 use storage::mvcc::Intent;
@@ -108,7 +113,16 @@ impl Conflicts {
         blocked: Vec<(Key, Intent)>,
         purpose: Purpose,
     ) -> KvResult<Vec<Alive>> {
-        if blocked.is_empty() {
+        let mut unknown = Vec::new();
+        for group in by_txn(blocked) {
+            match (call.replica.env.announced.get(group.anchor.txn), purpose) {
+                (Some(ts), Purpose::Read(_)) => {
+                    self.learn(group.anchor.txn, Verdict::Committed(ts))
+                }
+                (announced, _) => unknown.push((group, announced)),
+            }
+        }
+        if unknown.is_empty() {
             return Ok(Vec::new());
         }
 
@@ -118,8 +132,23 @@ impl Conflicts {
         let now = call.replica.env.oracle.now().await?;
         let mut alive = Vec::new();
 
-        for group in by_txn(blocked) {
+        for (group, announced) in unknown {
+            // Afterwards the record has the decision, or was forgotten with it.
+            if let Some(ts) = announced {
+                decide(&dispatch, &group.anchor, ts, true).await?;
+                self.finish(&dispatch, group, TxnStatus::Committed(ts), purpose).await?;
+                continue;
+            }
+
+            // The announcement may have gone to an earlier leader.
             let answer = push(&dispatch, &group, purpose, now).await?;
+            if answer == PushResponse::Alive
+                && call.replica.env.peers.active_version() >= Version::INTEGRITY
+                && let Some(ts) = probe::commit_of(call, group.anchor.txn).await
+            {
+                self.learn(group.anchor.txn, Verdict::Committed(ts));
+                continue;
+            }
             alive.extend(self.take_answer(&dispatch, group, purpose, answer).await?);
         }
         Ok(alive)
@@ -179,6 +208,10 @@ impl Conflicts {
         self.pauses += 1;
 
         let resolved = call.replica.on_resolved(txn);
+        if call.replica.env.announced.get(txn).is_some() {
+            // The announcement has come since the question.
+            call.replica.resolved(txn);
+        }
         let pause = pause.min(call.deadline.since(call.now())).max(Duration::from_micros(1));
 
         if let Either::Right((_, resolved)) =

@@ -23,8 +23,7 @@ pub(super) async fn run(call: &Call, request: CleanupRequest) -> KvResult<Cleanu
         request.steps.iter().map(txn_of).zip(rows.iter().map(Vec::as_slice)).collect();
 
     let term = call.leading().await?;
-    let latch = latch_to_resolve(call, term, &touched, &records).await?;
-    let view = call.pin(term).await?;
+    let (latch, view) = latch_to_resolve(call, term, &touched, &records).await?;
 
     let (mut plan, mut resolved, mut statuses) = (Plan::default(), Vec::new(), Vec::new());
     for (step, mut keys) in request.steps.iter().zip(rows) {

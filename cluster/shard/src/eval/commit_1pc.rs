@@ -7,6 +7,7 @@
 //! last. If a retry is refused, the first attempt can never succeed later either: the transaction
 //! is marked as finished.
 
+use super::committed::CommittedIntents;
 use super::latched::Latched;
 use super::write::{self, Newest, TimestampChoice};
 use super::{foreign_locks, key_checks, lock_marks};
@@ -78,7 +79,7 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
             }
             Evaluated::Committed(ts) => return Ok(Commit1PcResponse::Committed(ts)),
             Evaluated::TooOld(safe_point) => return Ok(Commit1PcResponse::TooLate(safe_point)),
-            Evaluated::Allowed { floor, intents } => {
+            Evaluated::Allowed { floor, intents, committed } => {
                 // Another transaction may have locked a key meanwhile, and rely on what it has found there.
                 let foreign = foreign_locks::find(call, &request.writes);
                 if !foreign.is_empty() {
@@ -99,7 +100,7 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
                 let checked = request.writes.iter().filter(|write| !write::leaves_version(write));
                 call.replica.sequencer.record(checked.map(|write| &write.key), ts);
 
-                let (plan, begun) = (plan(call, request, ts, &intents), call.now());
+                let (plan, begun) = (plan(call, request, ts, &intents, &committed), call.now());
                 replicate(&call.replica, &view, latch, plan).await?;
                 call.replica.env.admission.note_commit(&request.writes, begun, call.now());
                 taken.into_iter().for_each(|taken| taken.keep());
@@ -138,7 +139,7 @@ enum Evaluated {
     /// The requested timestamp is not above the safe point. Nothing was written.
     TooOld(Timestamp),
     /// All conditions are met. The versions must lie above `floor`. None of the intents is in the way.
-    Allowed { floor: Timestamp, intents: Vec<(Key, Intent)> },
+    Allowed { floor: Timestamp, intents: Vec<(Key, Intent)>, committed: CommittedIntents },
 }
 
 /// Checks the request on one state of the data. The caller holds the latches.
@@ -152,7 +153,7 @@ fn evaluate(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Ev
 
     // Look for an earlier attempt before checking conditions: after its success they may not be met
     // any more.
-    let newest = write::newest(call, view, writes, request.commit_ts)?;
+    let mut newest = write::newest(call, view, writes, request.commit_ts)?;
     if let Some(ts) = write::version_of(view, writes, &newest, request.commit_ts)? {
         return Ok(Evaluated::Committed(ts));
     }
@@ -164,7 +165,9 @@ fn evaluate(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Ev
         return Err(KvError::TxnAborted { txn });
     }
 
-    let intents = write::intents(view, writes)?;
+    let mut intents = write::intents(view, writes)?;
+    let committed = CommittedIntents::take(call, writes, &mut intents, true);
+    committed.overlay(&mut newest);
     let foreign = write::foreign(call, view, writes, &intents)?;
     if !foreign.is_empty() {
         return Ok(Evaluated::Blocked(foreign));
@@ -176,7 +179,7 @@ fn evaluate(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Ev
         write::check(call, write, newest.as_ref())?;
     }
 
-    Ok(allow(call, request, &intents, &newest))
+    Ok(allow(call, request, &intents, &newest, committed))
 }
 
 /// Calculates the lowest timestamp for the versions.
@@ -185,6 +188,7 @@ fn allow(
     request: &Commit1PcRequest,
     intents: &[Option<Intent>],
     newest: &[Option<Newest>],
+    committed: CommittedIntents,
 ) -> Evaluated {
     let writes = &request.writes;
 
@@ -200,7 +204,8 @@ fn allow(
         .zip(intents)
         .filter(|(write, _)| !key_checks::is_key_check(write))
         .filter_map(|(write, intent)| intent.clone().map(|intent| (write.key.clone(), intent)));
-    Evaluated::Allowed { floor: floor.max(newest.unwrap_or_default()), intents: found.collect() }
+    let floor = floor.max(newest.unwrap_or_default()).max(committed.floor());
+    Evaluated::Allowed { floor, intents: found.collect(), committed }
 }
 
 /// Checks that the requested timestamp is above the safe point. Below it the versions of an earlier
@@ -218,23 +223,31 @@ fn check_age(call: &Call, request: &Commit1PcRequest) -> KvResult<Option<Evaluat
 }
 
 /// The command: writes the versions, removes the transaction's own intents, and releases its locks.
-fn plan(call: &Call, request: &Commit1PcRequest, ts: Timestamp, intents: &[(Key, Intent)]) -> Plan {
-    // If the version gets another timestamp, it remembers the requested one. A retry finds it by
-    // that.
-    let requested = (ts != request.commit_ts).then_some(request.commit_ts);
-    let mut effects = Effects::with_capacity(request.writes.len());
-    let written = request.writes.iter().filter(|write| write::leaves_version(write));
-    written.for_each(|w: &Write| effects.put_version(&w.key, ts, write::value(&w.op), requested));
-    lock_marks::leave(call, &mut effects, &request.writes, ts);
-
+fn plan(
+    call: &Call,
+    request: &Commit1PcRequest,
+    ts: Timestamp,
+    intents: &[(Key, Intent)],
+    committed: &CommittedIntents,
+) -> Plan {
     let mut plan = Plan {
-        effects,
+        effects: Effects::with_capacity(request.writes.len()),
         max_ts: ts,
         // Whoever gets a lock at proposal looks for no intents.
         replaced: if intents.is_empty() { replaced(call, &request.writes) } else { Vec::new() },
         unlock: call.txn.map_or(Unlock::Nothing, Unlock::All),
         ..Plan::default()
     };
+    committed.replace(call, &mut plan);
+
+    // If the version gets another timestamp, it remembers the requested one. A retry finds it by
+    // that.
+    let requested = (ts != request.commit_ts).then_some(request.commit_ts);
+    let effects = &mut plan.effects;
+    let written = request.writes.iter().filter(|write| write::leaves_version(write));
+    written.for_each(|w: &Write| effects.put_version(&w.key, ts, write::value(&w.op), requested));
+    lock_marks::leave(call, effects, &request.writes, ts);
+
     if let Some(txn) = call.txn {
         for (key, intent) in intents {
             plan.remove_part(key, intent, txn);

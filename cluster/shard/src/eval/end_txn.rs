@@ -34,7 +34,8 @@ pub(super) async fn run(call: &Call, mut request: EndTxnRequest) -> KvResult<End
     let beside = keys_beside(call, &request)?;
     let record = [record_slot(&request.anchor)];
     let term = call.leading().await?;
-    let latch = latch_to_resolve(call, term, &[(request.anchor.txn, &beside[..])], &record).await?;
+    let (latch, view) =
+        latch_to_resolve(call, term, &[(request.anchor.txn, &beside[..])], &record).await?;
 
     // Under the latch no reader can pass.
     let movable = match &mut request.action {
@@ -50,7 +51,6 @@ pub(super) async fn run(call: &Call, mut request: EndTxnRequest) -> KvResult<End
             *ts = drawn;
         }
     }
-    let view = call.pin(term).await?;
     view.check_keys([&request.anchor.anchor])?;
 
     let mut plan = Plan::default();
@@ -74,7 +74,7 @@ pub(super) fn add(
     beside: &[Key],
 ) -> KvResult<(TxnStatus, usize)> {
     let status = match decide(call, view, request, &record_slot(&request.anchor))? {
-        Step::Stay(status) => return Ok((status, 0)),
+        Step::Stay(status) => status,
         Step::Write(record) => {
             plan.effects.put_record(&request.anchor, &record);
             record.status

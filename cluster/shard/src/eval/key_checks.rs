@@ -2,15 +2,17 @@
 //! (`docs/decisions/0056-key-checks-are-shared.md`).
 //!
 //! **Under a shared latch a command changes nothing of the row but its own transaction's check intent**, and for that
-//! it also latches the transaction's [`intent_slot`].
+//! it also latches the transaction's [`intent_slot`]. That slot alone is enough to remove a check intent: a writer
+//! finds either the intent, or its commit in the timestamp cache.
 
 use super::latched::{Guards, Latched};
-use crate::call::Call;
+use crate::call::{Call, View};
 use crate::replica::check_index::CheckId;
 use crate::replica::intent_slot;
 use base::api::{Write, WriteCondition, WriteOp};
 use base::zoo::Bug;
 use base::{Key, KvResult, Timestamp, TxnId};
+use std::collections::BTreeSet;
 use storage::Snapshot;
 use storage::mvcc::{self, Intent};
 
@@ -27,6 +29,12 @@ pub(super) fn foreign<'a>(
 ) -> KvResult<Vec<(Key, Intent)>> {
     let mut listed = call.replica.checks.of_rows(keys);
     listed.retain(|(_, txn)| call.txn != Some(*txn));
+
+    // A committed check is no obstacle, but the row must not be deleted below its commit.
+    listed.retain(|(key, txn)| {
+        let commit = call.replica.env.announced.get(*txn);
+        commit.inspect(|ts| call.replica.sequencer.record([key], *ts)).is_none()
+    });
     read(snapshot, listed)
 }
 
@@ -53,45 +61,54 @@ pub(super) fn own(
 }
 
 /// Latches what a command needs to resolve the intents of some transactions under their sorted keys, and to change
-/// these records. Rows that were only checked stay open to the checks of others.
+/// these records, and pins the data. Rows that only have check intents of theirs stay open to others.
 pub(super) async fn latch_to_resolve(
     call: &Call,
     term: u64,
     resolved: &[(TxnId, &[Key])],
     records: &[Key],
-) -> KvResult<Guards> {
-    let mut may_share = !call.replica.checks.is_empty();
+) -> KvResult<(Guards, View)> {
+    let mut open = match call.replica.checks.is_empty() {
+        true => BTreeSet::new(),
+        false => only_checked(call, &call.replica.env.engine.snapshot(), resolved)?,
+    };
     loop {
-        let (mut latched, mut shared) = (Latched::default(), Vec::new());
+        let mut latched = Latched::default();
         for &(txn, keys) in resolved {
-            let (checked, written): (Vec<&Key>, Vec<&Key>) =
-                keys.iter().partition(|key| may_share && call.replica.checks.contains(key, txn));
-            latched.written.add(written.into_iter());
-            latched.checked.add(checked.iter().copied());
-            latched.written.keys.extend(checked.first().map(|_| intent_slot(txn)));
-            shared.extend(checked.into_iter().map(|key| (key, txn)));
+            let is_open = |key: &Key| !open.is_empty() && open.contains(&(key.clone(), txn));
+            latched.written.add(keys.iter().filter(|key| !is_open(key)));
+            latched.written.keys.extend(keys.iter().any(is_open).then(|| intent_slot(txn)));
         }
         latched.written.keys.extend_from_slice(records);
         latched.dedup();
 
+        // The writer that it has waited for may have replaced an intent. Then the next one need not wait in turn.
         let guards = latched.acquire(call, Timestamp::MAX).await;
-        if !has_parts(call, term, &shared)? {
-            return Ok(guards);
+        let view = call.pin(term).await?;
+        let found = only_checked(call, &view.snapshot, resolved)?;
+        if found == open {
+            return Ok((guards, view));
         }
-        may_share = false;
+        open = found;
     }
 }
 
-/// True if one of the transactions also has a part in its row's ordinary intent: it has written the row later.
-fn has_parts(call: &Call, term: u64, checks: &[(&Key, TxnId)]) -> KvResult<bool> {
-    if checks.is_empty() || call.replica.intents.is_zero(term) {
-        return Ok(false);
+/// Where the transactions have a check intent, and no part in the row's ordinary intent.
+fn only_checked(
+    call: &Call,
+    snapshot: &Snapshot,
+    resolved: &[(TxnId, &[Key])],
+) -> KvResult<BTreeSet<CheckId>> {
+    let mut found = BTreeSet::new();
+    if call.replica.checks.is_empty() {
+        return Ok(found);
     }
-    let snapshot = call.replica.env.engine.snapshot();
-    for (key, txn) in checks {
-        if mvcc::intent(&snapshot, key)?.is_some_and(|intent| intent.part_of(*txn).is_some()) {
-            return Ok(true);
+    for &(txn, keys) in resolved {
+        for key in keys.iter().filter(|key| call.replica.checks.contains(key, txn)) {
+            if mvcc::intent(snapshot, key)?.is_none_or(|intent| intent.part_of(txn).is_none()) {
+                found.insert((key.clone(), txn));
+            }
         }
     }
-    Ok(false)
+    Ok(found)
 }

@@ -78,7 +78,7 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
         let mut found = intents.find(&view, &wanted)?;
         if found.is_clear() && is_complete {
             let mut values = locked::read(call, &view, keys, &claims, since)?;
-            locked::overlay(keys, &mut values, std::mem::take(&mut found.own));
+            locked::overlay(keys, &mut values, &found);
 
             // All keys are answered as they are at one moment, so a row that has come in between
             // must be locked too.
@@ -89,13 +89,17 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
                     values = leave_empty(&mut taken, keys, &mut claims, values);
                 }
                 let held_since = call.replica.seen().max(call.replica.safe_point());
+                let held_since =
+                    found.committed.iter().fold(held_since, |all, (.., ts)| all.max(*ts));
                 // The next round waits for the latch of whoever has frozen the table.
                 if !taken.try_keep(held_since, since) {
                     continue;
                 }
 
                 // COMMIT need not read these versions again.
-                call.replica.locks().note_rows(locked::found(keys, &values), since);
+                let stored =
+                    locked::found(keys, &values).filter(|(key, _)| found.newest(key).is_none());
+                call.replica.locks().note_rows(stored, since);
                 return Ok(LockResponse { values, since: held_since, is_proposed: Since(false) });
             }
         }

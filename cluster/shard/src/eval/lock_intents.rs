@@ -17,6 +17,8 @@ use storage::mvcc::{self, Intent};
 #[derive(Default)]
 pub(super) struct FoundIntents {
     pub(super) own: Vec<(Key, Intent)>,
+    /// Those of announced commits, with their timestamps. They count as versions.
+    pub(super) committed: Vec<(Key, Intent, Timestamp)>,
     /// The request has to wait for the end of their transactions.
     pub(super) blocking: Vec<(Key, Intent)>,
     /// They are no obstacle unless they are committed: compatible updates, and inserts for a request that wants rows.
@@ -24,6 +26,15 @@ pub(super) struct FoundIntents {
 }
 
 impl FoundIntents {
+    /// The own or committed intent under a key, with its timestamp. An own one has none yet.
+    pub(super) fn newest(&self, key: &Key) -> Option<(&Intent, Timestamp)> {
+        if let Ok(at) = self.own.binary_search_by(|(known, _)| known.cmp(key)) {
+            return Some((&self.own[at].1, Timestamp::ZERO));
+        }
+        let at = self.committed.binary_search_by(|(known, ..)| known.cmp(key)).ok()?;
+        Some((&self.committed[at].1, self.committed[at].2))
+    }
+
     pub(super) fn is_clear(&self) -> bool {
         self.blocking.is_empty() && self.passable.is_empty()
     }
@@ -66,6 +77,8 @@ impl<'a> IntentCheck<'a> {
             for part in intent.iter().flat_map(Intent::parts) {
                 if self.call.txn == Some(part.anchor.txn) {
                     found.own.push((key.clone(), part));
+                } else if let Some(ts) = self.call.replica.env.announced.commit_of(&part) {
+                    found.committed.push((key.clone(), part, ts));
                 } else if self.is_blocking(view, key, &part)? {
                     found.blocking.push((key.clone(), part));
                 } else if part.op != WriteOp::Check && !self.passed.contains(&part.anchor.txn) {

@@ -2,6 +2,7 @@
 //! storage.
 
 use super::lock::Claim;
+use super::lock_intents::FoundIntents;
 use crate::call::{Call, View};
 use crate::locks::table::{Moment, Reign};
 use base::api::WriteOp;
@@ -10,7 +11,7 @@ use base::codec::Blob;
 use base::{Key, KvResult, Timestamp};
 use smallvec::SmallVec;
 use storage::StorageResult;
-use storage::mvcc::{self, Intent, Version};
+use storage::mvcc::{self, Version};
 
 /// The newest committed version under every key that was not skipped. The state was pinned after all writes had
 /// ended that were running at the moment `since`.
@@ -47,17 +48,16 @@ pub(super) fn read(
     Ok(values)
 }
 
-/// Puts what the transaction's own intents write, sorted by key, in place of the committed versions. It has no
-/// timestamp yet.
-pub(super) fn overlay(keys: &[Key], values: &mut [LockedValue], own: Vec<(Key, Intent)>) {
+/// Puts what own and committed intents write in place of the stored versions.
+pub(super) fn overlay(keys: &[Key], values: &mut [LockedValue], found: &FoundIntents) {
     for (key, value) in keys.iter().zip(values) {
-        let Ok(at) = own.binary_search_by(|(known, _)| known.cmp(key)) else { continue };
-        let written = match &own[at].1.op {
+        let Some((intent, observed)) = found.newest(key) else { continue };
+        let written = match &intent.op {
             WriteOp::Put(written) => Some(written.clone()),
             WriteOp::Delete => None,
             WriteOp::Check => continue,
         };
-        *value = LockedValue::Held { value: written, observed: Timestamp::ZERO };
+        *value = LockedValue::Held { value: written, observed };
     }
 }
 

@@ -19,6 +19,7 @@ mod changes;
 mod cleanup;
 mod clear;
 mod commit_1pc;
+mod committed;
 mod end_txn;
 mod follower;
 mod foreign_locks;
@@ -103,6 +104,10 @@ pub(crate) fn run(call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<Answ
         RangeOp::Clear(request) => boxed!(clear(request) => Answer::Gc),
         RangeOp::Changes(request) => boxed!(changes(request) => Answer::Changes),
         RangeOp::Merge(request) => Box::pin(merge::run(call, request)),
+        RangeOp::Committed(ts, _) => boxed!(committed(ts) => done),
+        RangeOp::Batch(..) => {
+            Box::pin(std::future::ready(Err(base::KvError::Fatal("a batch is for a node".into()))))
+        }
         // The store answers these: no range does.
         RangeOp::Running(_) => Box::pin(std::future::ready(Ok(Answer::Running(true)))),
         RangeOp::Outcome(..) => Box::pin(std::future::ready(Ok(Answer::QueryCommit(None, Needs)))),

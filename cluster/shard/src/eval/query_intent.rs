@@ -34,9 +34,12 @@ pub(super) async fn run(call: &Call, request: QueryIntentRequest) -> KvResult<Qu
 fn is_present(snapshot: &Snapshot, key: &Key, request: &QueryIntentRequest) -> KvResult<bool> {
     if let Some(intent) = mvcc::intent(snapshot, key)?
         && let Some(part) = intent.part_of(request.txn)
+        && part.ts <= request.ts
     {
-        return Ok(part.ts <= request.ts);
+        return Ok(true);
     }
+
+    // That of a foreign key check, or what a later writer has left of the intent.
     if let Some(check) = mvcc::check_intent(snapshot, key, request.txn)? {
         return Ok(check.ts <= request.ts && !Bug::RecoveryMissesChecks.is_planted());
     }

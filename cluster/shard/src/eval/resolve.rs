@@ -107,8 +107,7 @@ async fn under(call: &Call, txn: TxnId, status: TxnStatus, mut keys: Vec<Key>) -
 /// Resolves the first of these keys with one command. Returns how many keys that were.
 async fn first_of(call: &Call, txn: TxnId, status: TxnStatus, keys: &[Key]) -> KvResult<usize> {
     let term = call.leading().await?;
-    let latch = latch_to_resolve(call, term, &[(txn, keys)], &[]).await?;
-    let view = call.pin(term).await?;
+    let (latch, view) = latch_to_resolve(call, term, &[(txn, keys)], &[]).await?;
     view.check_keys(keys)?;
 
     let mut plan = Plan::default();
@@ -147,8 +146,13 @@ pub(super) fn add(
     keys: &[Key],
 ) -> KvResult<usize> {
     let commit_ts = commit_ts(status)?;
-    plan.max_ts = plan.max_ts.max(commit_ts.unwrap_or_default());
+    let before = plan.effects.len();
     let seen = add_intents(call, view, plan, txn, commit_ts, keys)?;
+
+    // A command without row latches may run beside a handover of locks, which a timestamp would void.
+    if plan.effects.len() > before {
+        plan.max_ts = plan.max_ts.max(commit_ts.unwrap_or_default());
+    }
     if call.replica.checks.is_empty() {
         return Ok(seen);
     }
@@ -209,7 +213,7 @@ fn add_intents(
 }
 
 /// Writes what an intent becomes if its transaction has committed.
-fn commit(
+pub(super) fn commit(
     call: &Call,
     effects: &mut Effects,
     key: &Key,

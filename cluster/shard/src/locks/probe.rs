@@ -85,8 +85,22 @@ pub(crate) async fn has_ended(call: &Call, txn: TxnId) -> bool {
     matches!(call.within(patience, answer).await, Some(Ok(RangeResponse::Running(false))))
 }
 
-/// The timestamp of a transaction's commit, if its node knows it and answers soon.
+/// The timestamp of a transaction's commit, if it was announced, or its node knows it and answers soon.
 pub(crate) async fn commit_of(call: &Call, txn: TxnId) -> Option<Timestamp> {
+    let announced = &call.replica.env.announced;
+    if let Some(ts) = announced.get(txn) {
+        return Some(ts);
+    }
+    let ts = ask_outcome(call, txn).await?;
+
+    // With this, writers leave check intents.
+    if call.replica.env.peers.active_version() >= base::Version::INTEGRITY {
+        announced.insert(txn, ts);
+    }
+    Some(ts)
+}
+
+async fn ask_outcome(call: &Call, txn: TxnId) -> Option<Timestamp> {
     let env = &call.replica.env;
     let (node, patience) = (txn.coordinator(), env.config.ask_again_max);
     if node == env.node {

@@ -17,6 +17,7 @@ mod row_locks;
 pub(crate) mod waits;
 
 use crate::admission::Admission;
+use crate::conflict::announced::Announced;
 use crate::conflict::commits::Commits;
 use crate::env::{StoreEnv, WaitReporter};
 use crate::locks::counts::WaitCounts;
@@ -47,6 +48,7 @@ pub(crate) struct Env {
     pub(crate) resolving: Mutex<BTreeMap<TxnId, Vec<Key>>>,
     /// Committed transactions whose intents reads have met.
     pub(crate) commits: Commits,
+    pub(crate) announced: Announced,
     pub(crate) admission: Admission,
     /// The memory of all journals.
     pub(crate) journal_bytes: Arc<AtomicUsize>,

@@ -8,7 +8,8 @@
 //! transaction would find them missing and could conclude that the transaction was never complete.
 //! And the record must exist as long as any intent refers to it.
 //!
-//! Small transactions share their commands ([`super::batches`]).
+//! Meanwhile a commit is announced to its ranges, which release its locks at once
+//! (`docs/decisions/0063-commits-are-announced.md`). Small transactions share their commands ([`super::batches`]).
 //!
 //! Cleanup may fail at any point. Transactions that find the remaining intents do the rest.
 
@@ -27,7 +28,7 @@ use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus};
 use base::codec::Needs;
 use base::zoo::Bug;
 use base::{Key, KvResult, Span, Timestamp, TxnId};
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -46,6 +47,9 @@ const MANY_KEYS: usize = 4_096;
 
 /// A transaction with no more keys is cleaned up together with others.
 const FEW_KEYS: usize = 64;
+
+/// A change of a range refuses a whole batch. Its steps would flood the log if each then went by itself.
+const BATCH_ATTEMPTS: usize = 3;
 
 /// The decision about a transaction.
 #[derive(Clone, Copy, Debug)]
@@ -86,9 +90,13 @@ pub(super) fn finish_later(core: &Arc<Core>, record: Record, keys: Vec<Key>, ver
     }
 
     let work = Box::pin(async move {
-        let finished = match finish_in_batches(&own_core, &record, &keys, verdict).await {
-            Some(()) => Ok(()),
-            None => finish(&own_core, record, &keys, verdict).await,
+        let is_known = own_core.env.transport.active_version() >= Version::INTEGRITY;
+        let finished = match verdict {
+            Verdict::Commit(ts) | Verdict::Committed(ts) if is_known && !is_long => {
+                let cleanup = finish_announced(&own_core, record, &keys, verdict);
+                join(announce(&own_core, txn, &keys, ts), cleanup).await.1
+            }
+            _ => finish(&own_core, record, &keys, verdict).await,
         };
         own_core.unresolved.lock().remove(&txn);
         if let Err(error) = finished {
@@ -102,6 +110,34 @@ pub(super) fn finish_later(core: &Arc<Core>, record: Record, keys: Vec<Key>, ver
     if is_long { core.env.clock.spawn_long(work) } else { core.env.clock.spawn(work) }
 }
 
+/// Tells the ranges that the transaction is committed. Where that fails, the resolution releases the locks.
+async fn announce(core: &Core, txn: TxnId, keys: &[Key], ts: Timestamp) {
+    let sending = SendOptions::to_each_range(txn, core.env.config.outage);
+    let make = |_: &[Key], _: Attempt| RangeOp::Committed(ts, Needs);
+    core.scatter(keys.to_vec(), sending, make).await;
+}
+
+/// Cleans up after a commit for which nobody waits.
+async fn finish_announced(
+    core: &Arc<Core>,
+    record: Record,
+    keys: &[Key],
+    verdict: Verdict,
+) -> KvResult<()> {
+    if keys.len() <= FEW_KEYS && !Bug::ResolveBeforeRecord.is_planted() {
+        let begun = core.env.clock.now();
+        for _ in 0..BATCH_ATTEMPTS {
+            if finish_in_batches(core, &record, keys, verdict).await.is_some() {
+                return Ok(());
+            }
+            if core.env.clock.now().since(begun) >= core.env.config.outage {
+                break;
+            }
+        }
+    }
+    Box::pin(finish(core, record, keys, verdict)).await
+}
+
 /// The short way for a small transaction that has committed. `None` if a step is left: all can be repeated.
 async fn finish_in_batches(
     core: &Arc<Core>,
@@ -110,24 +146,16 @@ async fn finish_in_batches(
     verdict: Verdict,
 ) -> Option<()> {
     let (Verdict::Commit(ts) | Verdict::Committed(ts)) = verdict else { return None };
-    let is_known = core.env.transport.active_version() >= Version::REPAIR;
-    if keys.len() > FEW_KEYS
-        || !record.spans.is_empty()
-        || !is_known
-        || Bug::ResolveBeforeRecord.is_planted()
-    {
-        return None;
-    }
     let (Record { anchor, begun, .. }, status) = (record, TxnStatus::Committed(ts));
     let end = |action| {
         CleanupStep::EndTxn(EndTxnRequest { anchor: anchor.clone(), begun: *begun, action })
     };
 
-    let (route, mut rest) = (core.router.cached(&anchor.anchor)?, keys.to_vec());
+    let (route, mut rest) = (core.router.lookup(&anchor.anchor).await.ok()?, keys.to_vec());
     if matches!(verdict, Verdict::Commit(_)) {
         let decision = batches::send(core, route.clone(), end(commit(core, record, ts, keys)));
-        let (_, span) = decision.await.ok().filter(|(recorded, _)| *recorded == status)?;
-        rest.retain(|key| !span.contains(key));
+        decision.await.ok().filter(|recorded| *recorded == status)?;
+        rest.retain(|key| !route.descriptor.contains(key));
     }
 
     let resolves = core.cut(rest).await.ok()?.into_iter().map(|(route, keys)| {
@@ -135,7 +163,7 @@ async fn finish_in_batches(
         batches::send(core, route, CleanupStep::Resolve(request))
     });
     let is_resolved = join_all(resolves).await.iter().all(Result::is_ok);
-    is_resolved.then(|| batches::send_later(core, route, end(EndTxnAction::Forget)))
+    is_resolved.then(|| drop(batches::send(core, route, end(EndTxnAction::Forget))))
 }
 
 /// Carries out the cleanup; see the module for its order.

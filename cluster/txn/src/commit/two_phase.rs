@@ -5,8 +5,8 @@
 //! intents, and the transaction is committed as soon as all of them are written:
 //!
 //! ```text
-//!   parallel:  intents + STAGING record ──► answer to the client ──► COMMITTED record, resolve
-//!   explicit:  intents ──► COMMITTED record ──► answer to the client ──► resolve
+//!   parallel:  intents + STAGING record ──► answer to the client, locks released ──► COMMITTED record, resolve
+//!   explicit:  intents ──► COMMITTED record ──► answer to the client, locks released ──► resolve
 //! ```
 //!
 //! The explicit form is used when a leader had to choose a higher timestamp, for transactions

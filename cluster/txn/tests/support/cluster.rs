@@ -315,6 +315,14 @@ impl State {
                     steps.map(|step| self.clean_up(step, &range.descriptor.spans)).collect();
                 Ok(RangeResponse::Cleanup(CleanupResponse { statuses, needs: Needs }))
             }
+            // For others the intents are versions from now on.
+            RangeOp::Committed(ts, _) => {
+                let keys = self.intents.keys().filter(|key| range.descriptor.contains(key));
+                for key in keys.cloned().collect::<Vec<_>>() {
+                    self.resolve(&key, txn.expect("a transaction"), TxnStatus::Committed(ts));
+                }
+                Ok(RangeResponse::Done)
+            }
             RangeOp::QueryCommit(query) => {
                 let versions = self.versions.get(&query.key);
                 let is_there =

@@ -35,6 +35,7 @@ fn operation(body: &RangeOp) -> String {
             };
             format!("batch({})", cleanup.steps.iter().map(step).collect::<Vec<_>>().join("; "))
         }
+        RangeOp::Committed(ts, _) => format!("announce @{}", ts.0),
         RangeOp::QueryCommit(query) => {
             format!("query commit {} @{}", key(&query.key), query.commit_ts.0)
         }

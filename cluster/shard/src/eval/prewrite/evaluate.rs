@@ -1,6 +1,7 @@
 //! Checks a prewrite on one state of the data.
 
 use crate::call::{Call, View};
+use crate::eval::committed::{CommittedIntents, replaced_intent};
 use crate::eval::key_checks::{self, is_key_check};
 use crate::eval::write::{self, Newest};
 use crate::eval::{end_txn, lock_marks};
@@ -19,7 +20,7 @@ pub(super) enum Evaluated {
     /// An earlier attempt has written everything, at this timestamp.
     Written(Timestamp),
     /// The intents may be written.
-    Allowed(Allowed),
+    Allowed(Box<Allowed>),
 }
 
 /// The details of a request whose conditions are all met.
@@ -32,6 +33,8 @@ pub(super) struct Allowed {
     pub(super) stands: Vec<bool>,
     /// For each write: the intent under its key, whoever has parts in it.
     pub(super) stored: Vec<Option<Intent>>,
+    /// The intents that are left out of `stored`.
+    pub(super) committed: CommittedIntents,
     /// The record, if there was one.
     pub(super) record: Option<TxnRecord>,
 }
@@ -68,8 +71,12 @@ pub(super) fn evaluate(
     if let Some(ts) = committed(call, request, record.as_ref())? {
         return Ok(Evaluated::Written(ts));
     }
+    if let Some(ts) = replaced_intent(call, view, request.anchor.txn, writes)? {
+        return Ok(Evaluated::Written(ts.max(request.ts)));
+    }
 
-    let stored = write::intents(view, writes)?;
+    let mut stored = write::intents(view, writes)?;
+    let committed = CommittedIntents::take(call, writes, &mut stored, shares_checks);
     let foreign = blocking(call, view, writes, &stored, shares_checks)?;
     if !foreign.is_empty() {
         return Ok(Evaluated::Blocked(foreign));
@@ -82,7 +89,8 @@ pub(super) fn evaluate(
         }
     }
 
-    let newest = write::newest(call, view, writes, request.ts)?;
+    let mut newest = write::newest(call, view, writes, request.ts)?;
+    committed.overlay(&mut newest);
 
     let is_bare = intents.iter().all(Option::is_none);
     if is_bare && write::version_of(view, writes, &newest, request.ts)?.is_some() {
@@ -101,13 +109,13 @@ pub(super) fn evaluate(
         write::check(call, write, newest.as_ref())?;
     }
 
-    let allowed = allow(call, request, stored, &intents, &newest, record);
+    let allowed = allow(call, request, stored, committed, &intents, &newest, record);
 
     // If an earlier attempt has written all intents and the record, there is nothing left to do.
     if allowed.is_complete(request) {
         return Ok(Evaluated::Written(request.ts.max(allowed.standing_ts)));
     }
-    Ok(Evaluated::Allowed(allowed))
+    Ok(Evaluated::Allowed(Box::new(allowed)))
 }
 
 /// The parts of other transactions for which the request has to wait.
@@ -153,6 +161,7 @@ fn allow(
     call: &Call,
     request: &PrewriteRequest,
     stored: Vec<Option<Intent>>,
+    committed: CommittedIntents,
     intents: &[Option<Intent>],
     newest: &[Option<Newest>],
     record: Option<TxnRecord>,
@@ -165,9 +174,16 @@ fn allow(
     let stands: Vec<bool> = writes.iter().zip(intents).map(same).collect();
     let standing = intents.iter().zip(&stands).filter(|(_, stands)| **stands);
     let standing_ts = standing.filter_map(|(intent, _)| Some(intent.as_ref()?.ts)).max();
-    let floor = floor(call, request, newest, &stands, record.as_ref());
+    let floor = floor(call, request, newest, &stands, record.as_ref()).max(committed.floor());
 
-    Allowed { floor, standing_ts: standing_ts.unwrap_or_default(), stands, stored, record }
+    Allowed {
+        floor,
+        standing_ts: standing_ts.unwrap_or_default(),
+        stands,
+        stored,
+        committed,
+        record,
+    }
 }
 
 /// The timestamp above which the missing intents must lie.

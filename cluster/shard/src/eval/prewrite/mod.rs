@@ -79,7 +79,7 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
                 assert!(ts > floor, "an intent at {ts} would change what was read at {floor}");
 
                 let (at, begun) = (ts.max(allowed.standing_ts), call.now());
-                let plan = plan(call, &request, allowed, ts, shares_checks);
+                let plan = plan(call, &request, *allowed, ts, shares_checks);
                 replicate(&call.replica, &view, latch, plan).await?;
 
                 // Without a staging record, small writes may be the rest of a load.

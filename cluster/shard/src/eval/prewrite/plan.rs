@@ -24,6 +24,8 @@ pub(super) fn plan(
         max_ts: ts,
         ..Plan::default()
     };
+    allowed.committed.replace(call, &mut plan);
+
     let all = request.writes.iter().zip(&allowed.stored).zip(&allowed.stands);
     let fresh = all.filter(|(_, stands)| !**stands).map(|(found, _)| found);
     for (write, stored) in fresh.clone() {

@@ -119,7 +119,16 @@ impl LockTable {
             mvcc::version_in(&row.key.0, &row.value.0).is_ok_and(|version| version.value.is_some())
         };
         let is_locked = |row: &WrittenRow| self.locks.contains_key(&row.row);
-        rows.filter(|row| is_small(row) && is_locked(row) && is_there(row)).collect()
+
+        // A command that replaces a committed intent writes two versions of its row, the newer one last.
+        let mut worthy: Vec<WrittenRow> = Vec::new();
+        for row in rows.filter(is_locked) {
+            worthy.retain(|older| older.row != row.row);
+            if is_small(&row) && is_there(&row) {
+                worthy.push(row);
+            }
+        }
+        worthy
     }
 
     /// Called when the versions are in the store, while the latches of their keys are still held.

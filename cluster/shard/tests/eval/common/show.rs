@@ -125,6 +125,7 @@ fn show(names: &Names, response: &RangeResponse) -> String {
             format!("blocked by {}", txns.join(" "))
         }
         RangeResponse::Running(is_running) => format!("running: {is_running}"),
+        RangeResponse::Batch(parts, _) => format!("{parts:?}"),
         RangeResponse::Changes(page) => format!("{page:?}"),
         RangeResponse::Done => "done".into(),
     }

@@ -1,0 +1,67 @@
+//! The requests of one phase of a commit to several ranges of one node, in one message. Each part is evaluated and
+//! answered as if it had come alone. Parts have types of their own, so that batches cannot nest.
+
+use super::cleanup::{CleanupRequest, CleanupResponse};
+use super::prewrite::{PrewriteRequest, PrewriteResponse};
+use super::*;
+use crate::{KvError, KvResult};
+
+/// The request to one range. Transaction and timeout are those of the batch.
+#[derive(Clone, Debug, Encode, Decode)]
+pub struct BatchPart {
+    pub range: RangeId,
+    pub epoch: u64,
+    pub op: PartOp,
+}
+
+/// The operations that a batch can carry.
+#[derive(Clone, Debug, Encode, Decode)]
+pub enum PartOp {
+    Prewrite(PrewriteRequest),
+    Committed(Timestamp),
+    Cleanup(CleanupRequest),
+}
+
+/// The answer of one range.
+#[derive(Clone, Debug, Encode, Decode)]
+pub enum PartResponse {
+    Prewrite(PrewriteResponse),
+    Done,
+    Cleanup(CleanupResponse),
+    Failed(KvError),
+}
+
+impl BatchPart {
+    /// The same request outside of a batch.
+    pub fn into_request(self, txn: Option<TxnId>, timeout_ms: u64) -> RangeRequest {
+        let body = match self.op {
+            PartOp::Prewrite(request) => RangeOp::Prewrite(request),
+            PartOp::Committed(ts) => RangeOp::Committed(ts, Needs),
+            PartOp::Cleanup(request) => RangeOp::Cleanup(request),
+        };
+        RangeRequest { range: self.range, epoch: self.epoch, txn, timeout_ms, body }
+    }
+}
+
+impl PartResponse {
+    /// Wraps what a range has answered to a part.
+    pub fn of(result: KvResult<RangeResponse>) -> PartResponse {
+        match result {
+            Ok(RangeResponse::Prewrite(response)) => PartResponse::Prewrite(response),
+            Ok(RangeResponse::Done) => PartResponse::Done,
+            Ok(RangeResponse::Cleanup(response)) => PartResponse::Cleanup(response),
+            Ok(_) => PartResponse::Failed(KvError::Ambiguous("an answer of another kind".into())),
+            Err(error) => PartResponse::Failed(error),
+        }
+    }
+
+    /// The same answer outside of a batch.
+    pub fn into_result(self) -> KvResult<RangeResponse> {
+        match self {
+            PartResponse::Prewrite(response) => Ok(RangeResponse::Prewrite(response)),
+            PartResponse::Done => Ok(RangeResponse::Done),
+            PartResponse::Cleanup(response) => Ok(RangeResponse::Cleanup(response)),
+            PartResponse::Failed(error) => Err(error),
+        }
+    }
+}
