@@ -98,6 +98,16 @@ pub async fn take(
     Ok(None)
 }
 
+/// Takes a fence of each of some tables, which ascend. False, and none is taken, if one of them has a fence already.
+pub async fn take_all(txn: &mut Txn, tables: &[Oid], fence: Fence) -> Result<bool, CatalogError> {
+    let keys: Vec<Key> = tables.iter().map(|table| counter_key(FENCE_TABLE, *table)).collect();
+    if txn.lock_all_past_snapshot(keys.clone()).await?.iter().any(Option::is_some) {
+        return Ok(false);
+    }
+    keys.into_iter().for_each(|key| txn.put(key, encode(&[fence]).into()));
+    Ok(true)
+}
+
 /// Gives a fence to another owner, in its place in the queue; false if it is gone.
 pub async fn hand_over(
     txn: &mut Txn,
@@ -122,15 +132,30 @@ pub fn ahead_of(catalog: &CatalogSnapshot, table: Oid, fence: Fence) -> Option<F
 /// Removes an owner's fences of a table with the transaction's commit; false when there are none any
 /// more.
 pub async fn release(txn: &mut Txn, table: Oid, owner: FenceOwner) -> Result<bool, CatalogError> {
-    let key = counter_key(FENCE_TABLE, table);
-    let before = fences(txn, key.clone()).await?;
-    let after: Vec<Fence> = before.iter().filter(|fence| fence.owner != owner).copied().collect();
-    match after.len() {
-        unchanged if unchanged == before.len() => return Ok(Bug::FenceNotChecked.is_planted()),
-        0 => txn.delete(key),
-        _ => txn.put(key, encode(&after).into()),
+    release_all(txn, &[table], owner).await
+}
+
+/// The same for tables that ascend; false when one of them has none.
+pub async fn release_all(
+    txn: &mut Txn,
+    tables: &[Oid],
+    owner: FenceOwner,
+) -> Result<bool, CatalogError> {
+    let keys: Vec<Key> = tables.iter().map(|table| counter_key(FENCE_TABLE, *table)).collect();
+    let rows = txn.lock_all_past_snapshot(keys.clone()).await?;
+
+    let mut had_all = true;
+    for (key, row) in keys.into_iter().zip(rows) {
+        let before = of_row(row.as_deref())?;
+        let after: Vec<Fence> =
+            before.iter().filter(|fence| fence.owner != owner).copied().collect();
+        match after.len() {
+            unchanged if unchanged == before.len() => had_all = false,
+            0 => txn.delete(key),
+            _ => txn.put(key, encode(&after).into()),
+        }
     }
-    Ok(true)
+    Ok(had_all || Bug::FenceNotChecked.is_planted())
 }
 
 /// The same for fences that the owner has abandoned. Those that it claims stay.

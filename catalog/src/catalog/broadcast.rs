@@ -20,7 +20,7 @@ use crate::{CatalogError, changes};
 use base::meta_api::{CATALOG_VERSION, LEASE_DURATION, MetaRequest, NodeStatus};
 use base::session_wait::SessionWait;
 use base::{BoxFuture, Key, KvResult, MonoTime, NodeId, Timestamp};
-use futures::future::try_join_all;
+use futures::future::{join, try_join_all};
 use schema::FenceOwner;
 use schema::descriptor::Oid;
 use std::sync::Arc;
@@ -66,28 +66,59 @@ pub trait CatalogBroadcast: Send + Sync {
 impl Catalog {
     /// Adopts a change here and everywhere else. `Err` means that some process could not be
     /// reached and might still work under the old version.
-    #[inline(never)]
-    pub fn announce(
-        &self,
-        at: Timestamp,
-        drain: Option<Drain>,
-    ) -> BoxFuture<'_, Result<(), CatalogError>> {
-        Box::pin(async move {
-            self.adopt(at, drain).await?;
-            let value = Some(at.0.to_le_bytes().to_vec().into());
-            self.client
-                .meta(MetaRequest::SetSetting { name: CATALOG_VERSION.into(), value })
-                .await?;
+    pub async fn announce(&self, at: Timestamp, drain: Option<Drain>) -> Result<(), CatalogError> {
+        self.announce_drains(at, drain.as_slice()).await
+    }
 
-            // Every lease that begins from now on includes the change.
-            let noted = self.clock.now();
-            let mut others = self.client.nodes().await?;
-            others.retain(|node| {
-                node.descriptor.is_proxy && node.descriptor.node != self.client.node()
-            });
-            try_join_all(others.iter().map(|node| self.tell(node, at, drain, noted))).await?;
-            Ok(())
+    /// The same with any number of drains. `at` was drawn a moment ago.
+    #[inline(never)]
+    pub fn announce_drains<'a>(
+        &'a self,
+        at: Timestamp,
+        drains: &'a [Drain],
+    ) -> BoxFuture<'a, Result<(), CatalogError>> {
+        Box::pin(async move {
+            // Sessions elsewhere could not pass a fence that waits here ([`Catalog::pin_ahead`]), so they are told later.
+            if drains.iter().any(|drain| self.is_in_use(*drain)) {
+                self.adopt_here(at, drains).await?;
+                return Ok(self.tell_others(at, drains).await?);
+            }
+
+            let (here, elsewhere) =
+                join(self.adopt_here(at, drains), self.tell_others(at, drains)).await;
+            here?;
+            Ok(elsewhere?)
         })
+    }
+
+    async fn adopt_here(&self, at: Timestamp, drains: &[Drain]) -> Result<(), CatalogError> {
+        if self.current.read().at < at {
+            self.load_recent(at).await?;
+        }
+        for drain in drains {
+            self.adopt(at, Some(*drain)).await?;
+        }
+        Ok(())
+    }
+
+    async fn tell_others(&self, at: Timestamp, drains: &[Drain]) -> KvResult<()> {
+        let value = Some(at.0.to_le_bytes().to_vec().into());
+        self.client.meta(MetaRequest::SetSetting { name: CATALOG_VERSION.into(), value }).await?;
+
+        // Every lease that begins from now on includes the change.
+        let noted = self.clock.now();
+        let mut others = self.client.nodes().await?;
+        others
+            .retain(|node| node.descriptor.is_proxy && node.descriptor.node != self.client.node());
+
+        let mut calls = Vec::new();
+        for node in &others {
+            if drains.is_empty() {
+                calls.push(self.tell(node, at, None, noted));
+            }
+            calls.extend(drains.iter().map(|drain| self.tell(node, at, Some(*drain), noted)));
+        }
+        try_join_all(calls).await.map(|_| ())
     }
 
     /// Returns when another process has adopted a change, or can do nothing more without it.

@@ -63,6 +63,11 @@ pub(super) fn is_pinned(
 }
 
 impl Catalog {
+    /// True if a drain would have to wait for a transaction of this process.
+    pub fn is_in_use(&self, drain: Drain) -> bool {
+        is_pinned(&self.pins.lock(), drain, Timestamp::MAX)
+    }
+
     /// A change committed at `at`: loads the catalog as of then or later; with `drain` also waits
     /// for transactions that have used this table under older versions.
     pub async fn adopt(&self, at: Timestamp, drain: Option<Drain>) -> Result<(), CatalogError> {

@@ -32,8 +32,24 @@ impl Catalog {
         Ok(self.current.read().at)
     }
 
-    #[inline(never)]
+    /// Loads the catalog as of a timestamp that was drawn a moment ago, or later.
+    pub async fn load_recent(&self, at: Timestamp) -> Result<(), CatalogError> {
+        // A caller that has to queue up draws, so that its load serves those behind it.
+        let is_alone = self.log.try_lock().is_some();
+        self.load_as_of(at, is_alone).await
+    }
+
     pub(super) fn load(&self, at_least: Timestamp) -> BoxFuture<'_, Result<(), CatalogError>> {
+        self.load_as_of(at_least, false)
+    }
+
+    /// `is_exact`: reads at this very timestamp, which saves a draw.
+    #[inline(never)]
+    fn load_as_of(
+        &self,
+        at_least: Timestamp,
+        is_exact: bool,
+    ) -> BoxFuture<'_, Result<(), CatalogError>> {
         Box::pin(async move {
             // One load at a time. After waiting here, the process may know the change already.
             let mut log = self.log.lock().await;
@@ -44,6 +60,9 @@ impl Catalog {
 
             // All reads are at one snapshot.
             let mut txn = self.client.begin(Isolation::RepeatableRead, true);
+            if is_exact {
+                txn.set_snapshot(at_least);
+            }
             let at = txn.snapshot().await?;
             let page = log.read(&mut txn, known.at).await?;
             let next = match page.news() {

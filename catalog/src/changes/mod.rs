@@ -22,9 +22,9 @@ use crate::CatalogError;
 use crate::pending::CatalogChanges;
 use base::api::lock::{LockStrength, LockWait};
 use base::codec::{Direction, put_i64, put_present};
-use base::{Key, Span, Timestamp, layout};
+use base::{Key, KvResult, Span, Timestamp, layout};
 use bytes::Bytes;
-use futures::future::try_join;
+use futures::future::{join, try_join};
 use rustc_hash::FxHashSet;
 use schema::Malformed;
 use schema::descriptor::Oid;
@@ -53,6 +53,21 @@ pub fn note(txn: &mut Txn, changes: &CatalogChanges, fenced: &[Oid], draw: Times
 
     // The fresh timestamp makes the key unique, so this write conflicts with no other.
     txn.put_unconditional(key, value.into());
+}
+
+/// Does the last work before [`note`], and draws for it in the same round trip.
+pub async fn draw_beside<T>(
+    client: &TxnClient,
+    work: impl Future<Output = T>,
+) -> KvResult<(T, Timestamp)> {
+    let draw = async { (client.now().await, client.clock().now()) };
+    let (done, (draw, drawn)) = join(work, draw).await;
+
+    // After a wait for a lock the change would come late.
+    match client.clock().now().since(drawn).as_millis() > u128::from(LATE_MILLIS / 10) {
+        true => Ok((done, client.now().await?)),
+        false => Ok((done, draw?)),
+    }
 }
 
 /// Makes all processes read the whole log if a change was committed too long after its draw. Answers the time

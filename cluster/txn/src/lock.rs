@@ -54,13 +54,25 @@ impl Txn {
     /// the snapshot shows. For rows that others write on the transaction's behalf, as those of fences.
     #[inline(never)]
     pub fn lock_past_snapshot(&mut self, key: Key) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
+        Box::pin(async move { Ok(self.lock_all_past_snapshot(vec![key]).await?.pop().flatten()) })
+    }
+
+    /// The same for several keys, which ascend.
+    #[inline(never)]
+    pub fn lock_all_past_snapshot(
+        &mut self,
+        keys: Vec<Key>,
+    ) -> BoxFuture<'_, KvResult<Vec<Option<Bytes>>>> {
         Box::pin(async move {
             let locked =
-                self.lock_newest(vec![key], LockStrength::Exclusive, LockWait::Block).await?;
-            match locked.into_iter().next() {
-                Some((_, LockedValue::Held { value, .. })) => Ok(value.map(|value| value.0)),
+                self.lock_newest(keys.clone(), LockStrength::Exclusive, LockWait::Block).await?;
+            let value = |key: &Key| match locked.get(key) {
+                Some(LockedValue::Held { value, .. }) => {
+                    Ok(value.as_ref().map(|value| value.0.clone()))
+                }
                 _ => Err(mismatch("a locking read")),
-            }
+            };
+            keys.iter().map(value).collect()
         })
     }
 

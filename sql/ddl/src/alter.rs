@@ -76,6 +76,23 @@ impl Ddl<'_> {
             true => TableLock::ShareRowExclusive,
             false => TableLock::Definition,
         };
+
+        let mut tables = vec![table.oid];
+        for change in changes {
+            if let TableChange::Plain(AlterTableOperation::AddConstraint { constraint, .. }) =
+                change
+            {
+                tables.extend(self.referenced_by(&table, constraint));
+            }
+        }
+        // The ends of new foreign keys take the same lock.
+        if tables.len() > 1
+            && lock == TableLock::ShareRowExclusive
+            && (!alter.only || table.children.is_empty())
+        {
+            self.keep_writers_out_together(&tables, lock).await?;
+        }
+
         match all(lets_others_write) {
             // Another session may have the table's fence, and change the table.
             true => fence_wait::wait(self.shared, self.tx, table.oid, lock).await?,

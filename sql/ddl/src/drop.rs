@@ -101,6 +101,8 @@ impl Ddl<'_> {
 
     async fn drop_relations(&mut self, found: &[Relation], cascade: bool) -> SqlResult<()> {
         // Rows that others write from now on belong into a table that may take the place of a dropped one.
+        let named: Vec<Oid> = found.iter().map(Relation::oid).collect();
+        self.keep_writers_out_together(&named, catalog::TableLock::Definition).await?;
         for relation in found {
             if let Relation::Table(table) = relation {
                 self.keep_writers_out_below(table, catalog::TableLock::Definition).await?;

@@ -8,7 +8,7 @@ use base::{BoxFuture, KvError, Timestamp};
 use catalog::{
     CatalogChanges, Drain, Fence, FenceOwner, Oid, Pin, Table, TableLock, changes, fence,
 };
-use futures::future::{Either, select};
+use futures::future::{Either, select, try_join};
 use sql::deparse::partition_text::ancestors;
 use sql::execute::pins::is_own_temporary;
 use sql::locks::deadlock::{LOOK_AFTER, check_deadlock_again};
@@ -18,8 +18,8 @@ use sql::state::errors::{self, catalog_changed};
 use sql::transaction::info::{AwaitedLock, Wait};
 use sql::transaction::prepared;
 use std::pin::pin;
-use txn::Isolation;
-use types::SqlResult;
+use txn::{Isolation, Txn};
+use types::{SqlError, SqlResult};
 
 // How a DDL statement gets a fence: it is taken, then other transactions are waited for.
 
@@ -72,6 +72,7 @@ impl Ddl<'_> {
 
     /// The same for all tables that hold the table's rows.
     pub(super) async fn fence_all_below(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
+        self.fence_together(&[table], lock, true).await?;
         let mut tables = vec![table];
         let mut at = 0;
         while let Some(table) = tables.get(at).copied() {
@@ -110,7 +111,7 @@ impl Ddl<'_> {
             }
 
             self.tx.fences.claim(table, lock);
-            self.take_turn(table, lock).await?;
+            let taken = self.take_turn(table, lock).await?;
 
             // It does not have to wait for itself. The row of the fence has these locks now.
             if lock > TableLock::ShareUpdateExclusive {
@@ -122,7 +123,7 @@ impl Ddl<'_> {
             }
 
             // A transaction that is waited for may take a fence itself, which goes first.
-            self.drain(table, lock).await?;
+            self.drain_below(taken, Drain { table, lock }).await?;
             while self.wait_for_those_ahead(table, lock).await? {
                 self.drain(table, lock).await?;
             }
@@ -134,23 +135,25 @@ impl Ddl<'_> {
         })
     }
 
-    /// Takes a fence as soon as no other session keeps it out.
-    async fn take_turn(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
+    /// Takes a fence as soon as no other session keeps it out. Answers the time from which on the catalog shows it.
+    async fn take_turn(&mut self, table: Oid, lock: TableLock) -> SqlResult<Timestamp> {
         let mut waiting = FenceWaiter::new(self.shared);
         let mut shown = None;
-        while let Some(other) = self.try_fence(table, lock).await? {
+        loop {
+            let other = match self.try_fence(table, lock).await? {
+                Ok(at) => return Ok(at),
+                Err(other) => other,
+            };
             shown.get_or_insert_with(|| self.show_wait(table, lock));
             self.check_may_wait(table)?;
             waiting.look_or_pass(self.tx, table, lock, other).await?;
         }
-        Ok(())
     }
 
-    /// Waits for the fences that have gone before this one; false if there are none.
+    /// After a drain: waits for the fences that have gone before this one; false if there are none.
     async fn wait_for_those_ahead(&mut self, table: Oid, lock: TableLock) -> SqlResult<bool> {
         let catalog = self.shared.engine.catalog();
         let own = Fence { owner: self.shared.fence_owner(), lock };
-        self.catch_up().await?;
 
         let (mut waiting, mut shown) = (FenceWaiter::new(self.shared), None);
         while let Some(other) = fence::ahead_of(&catalog.current(), table, own) {
@@ -176,15 +179,26 @@ impl Ddl<'_> {
 
     /// Waits for transactions that have used the table in a way that a fence does not allow.
     pub(super) async fn drain(&self, table: Oid, lock: TableLock) -> SqlResult<()> {
-        // A client that sees this wait may rely on its place in the queue. So the fence has to keep
-        // out later statements of this node first.
-        let (engine, now) = (&self.shared.engine, self.catch_up().await?);
-        let _shown = self.show_wait(table, lock);
+        self.drain_below(self.catch_up().await?, Drain { table, lock }).await
+    }
 
+    /// The same for those that began under a catalog older than `at`. Afterwards the catalog shows what they have done.
+    async fn drain_below(&self, at: Timestamp, wanted: Drain) -> SqlResult<()> {
+        let (engine, Drain { table, lock }) = (&self.shared.engine, wanted);
         let drain = async {
-            let announced = engine.catalog().announce(now, Some(Drain { table, lock })).await;
-            announced.map_err(|error| errors::from_catalog(error, &engine.catalog().current()))?;
-            prepared::wait_for(engine, table, lock).await
+            // A client that sees this wait may rely on its place in the queue. So the fence has to keep
+            // out later statements of this node first.
+            let show = async {
+                engine.catalog().load_recent(at).await.map(|()| self.show_wait(table, lock))
+            };
+            let announced = try_join(show, engine.catalog().announce(at, Some(wanted))).await;
+            let _shown = announced.map_err(|error| self.catalog_error(error))?;
+
+            if self.meets_prepared(&[wanted]).await? {
+                prepared::wait_for(engine, table, lock).await?;
+                self.catch_up().await?;
+            }
+            SqlResult::Ok(())
         };
 
         // The transactions that are waited for may in turn wait for this one.
@@ -203,6 +217,11 @@ impl Ddl<'_> {
                 }
             }
         }
+    }
+
+    /// After the pins have drained: loads the catalog, and answers whether a prepared transaction is in the way.
+    pub(super) async fn meets_prepared(&self, drains: &[Drain]) -> SqlResult<bool> {
+        Ok(try_join(prepared::holds_up(&self.shared.engine, drains), self.catch_up()).await?.0)
     }
 
     /// The epoch of the lease on which the transaction's fences rest. Fails if that is over.
@@ -234,7 +253,11 @@ impl Ddl<'_> {
     }
 
     /// Takes a fence that no other session keeps out; answers the one that does.
-    async fn try_fence(&self, table: Oid, lock: TableLock) -> SqlResult<Option<FenceOwner>> {
+    async fn try_fence(
+        &self,
+        table: Oid,
+        lock: TableLock,
+    ) -> SqlResult<Result<Timestamp, FenceOwner>> {
         let engine = &self.shared.engine;
         let catalog = engine.catalog().current();
         let to_sql = |error| errors::from_kv(error, &catalog);
@@ -251,17 +274,26 @@ impl Ddl<'_> {
             txn.require_lease(epoch);
         }
 
-        let taken = fence::take(&mut txn, table, fence, &held).await;
+        let take = fence::take(&mut txn, table, fence, &held);
+        let (taken, draw) = changes::draw_beside(engine.client(), take).await.map_err(to_sql)?;
         if let Some(other) = taken.map_err(|e| errors::from_catalog(e, &catalog))? {
             txn.rollback().await;
-            return Ok(Some(other));
+            return Ok(Err(other));
         }
-        let draw = engine.client().now().await.map_err(to_sql)?;
-        changes::note(&mut txn, &CatalogChanges::default(), &[table], draw);
-        if let Some(at) = txn.commit().await.map_err(to_sql)? {
-            let settled = engine.catalog().settle(draw, at).await;
-            settled.map_err(|error| errors::from_catalog(error, &catalog))?;
-        }
-        Ok(None)
+        self.commit_fences(txn, &[table], draw).await.map(Ok)
+    }
+
+    /// Answers the time from which on the catalog shows them.
+    pub(super) async fn commit_fences(
+        &self,
+        mut txn: Txn,
+        tables: &[Oid],
+        draw: Timestamp,
+    ) -> SqlResult<Timestamp> {
+        changes::note(&mut txn, &CatalogChanges::default(), tables, draw);
+        let at = txn.commit().await.map_err(|error| self.kv(error))?;
+        let at = at.ok_or_else(|| SqlError::internal("a fence was committed without a write"))?;
+        let settled = self.shared.engine.catalog().settle(draw, at).await;
+        settled.map_err(|error| self.catalog_error(error))
     }
 }

@@ -30,6 +30,7 @@ mod event_trigger;
 mod exclusion;
 mod extension;
 mod fence;
+mod fence_batch;
 mod find;
 mod function;
 mod garbage;

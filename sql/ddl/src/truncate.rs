@@ -36,6 +36,10 @@ impl Ddl<'_> {
         for table in &tables {
             // A trigger that still writes to the table, or a deferred check, would lose its rows.
             self.check_settled("TRUNCATE", table)?;
+        }
+        let sorted = Vec::from_iter(seen);
+        self.fence_together(&sorted, TableLock::AccessExclusive, false).await?;
+        for table in &tables {
             self.fence_as(table.oid, TableLock::AccessExclusive).await?;
         }
 

@@ -4,7 +4,8 @@
 //! about to be replaced.
 
 use super::Ddl;
-use catalog::{Table, TableKind, TableLock};
+use catalog::acl::right;
+use catalog::{Oid, Table, TableKind, TableLock};
 use sql::state::errors::catalog_changed;
 use sqlparser::ast::{AlterTableOperation, TableConstraint};
 use types::SqlResult;
@@ -32,12 +33,42 @@ impl Ddl<'_> {
         }
     }
 
-    /// The same for a table and all those that hold rows of it.
+    /// Saves requests ahead of [`Ddl::keep_writers_out_below`] for each of these tables.
+    pub(super) async fn keep_writers_out_together(
+        &mut self,
+        tables: &[Oid],
+        lock: TableLock,
+    ) -> SqlResult<()> {
+        let before = self.shared.engine.catalog().current();
+        self.fence_together(tables, lock, true).await?;
+        let after = self.shared.engine.catalog().current();
+        match before.id() == after.id()
+            || tables.iter().all(|oid| before.table(*oid) == after.table(*oid))
+        {
+            true => Ok(()),
+            false => Err(catalog_changed()),
+        }
+    }
+
+    /// The table that a new foreign key will fence, unless it fails before that.
+    pub(super) fn referenced_by(
+        &mut self,
+        table: &Table,
+        constraint: &TableConstraint,
+    ) -> Option<Oid> {
+        let TableConstraint::ForeignKey(key) = constraint else { return None };
+        let (parent, is_self) = self.referenced_table(table, &key.foreign_table).ok()?;
+        (!is_self && self.view().need_of(parent.oid, right::REFERENCES).is_ok())
+            .then_some(parent.oid)
+    }
+
+    /// [`Ddl::keep_writers_out`] for a table and all those that hold rows of it.
     pub(super) async fn keep_writers_out_below(
         &mut self,
         table: &Table,
         lock: TableLock,
     ) -> SqlResult<()> {
+        self.keep_writers_out_together(&[table.oid], lock).await?;
         self.keep_writers_out(table, lock).await?;
         match table.kind {
             TableKind::Ordinary => self.fence_all_below(table.oid, lock).await,

@@ -79,7 +79,11 @@ impl Ddl<'_> {
     }
 
     /// The table that a foreign key names, and whether it is the new table itself.
-    fn referenced_table(&mut self, table: &Table, name: &ObjectName) -> SqlResult<(Table, bool)> {
+    pub(crate) fn referenced_table(
+        &mut self,
+        table: &Table,
+        name: &ObjectName,
+    ) -> SqlResult<(Table, bool)> {
         let (schema, plain) = self.qualified(name)?;
 
         // A new table is not in the catalog yet: a key to the table itself refers to what is built

@@ -38,6 +38,10 @@ impl Ddl<'_> {
         constraints: &[TableConstraint],
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<()> {
+        let parents: Vec<_> =
+            constraints.iter().filter_map(|key| self.referenced_by(table, key)).collect();
+        self.keep_writers_out_together(&parents, catalog::TableLock::ShareRowExclusive).await?;
+
         // The primary key comes first: it is what foreign keys to the table itself refer to.
         let (first, rest): (Vec<_>, Vec<_>) =
             constraints.iter().partition(|c| matches!(c, TableConstraint::PrimaryKey(_)));

@@ -282,19 +282,23 @@ async fn prepare(
     }
 
     require_lease(shared, transaction, has_ddl)?;
-    let released = match has_ddl {
+    let (released, mut draw) = match has_ddl {
         true => transaction.fences.release_with(&mut transaction.txn).await?,
-        false => Vec::new(),
+        false => (Vec::new(), None),
     };
     // Others that notify wait from here on.
     if !shared.pending.lock().is_empty() {
         Box::pin(notify::before_commit(shared, transaction)).await?;
+        draw = None;
     }
 
     if transaction.changes.is_empty() && released.is_empty() {
         return Ok(None);
     }
-    let draw = shared.engine.client().now().await;
+    let draw = match draw {
+        Some(draw) => Ok(draw),
+        None => shared.engine.client().now().await,
+    };
     let draw = draw.map_err(|error| errors::from_kv(error, &shared.engine.catalog().current()))?;
     changes::note(&mut transaction.txn, &transaction.changes, &released, draw);
     Ok(Some(draw))

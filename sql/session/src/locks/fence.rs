@@ -3,6 +3,7 @@
 use crate::state::engine::Engine;
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
+use base::Timestamp;
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
 use catalog::{CatalogChanges, Claim, Fence, FenceOwner, Oid, TableLock, changes, fence};
@@ -77,19 +78,26 @@ impl Fences {
     }
 
     /// Makes the transaction's commit remove those that no other session can have as well. Answers their
-    /// tables.
-    pub(crate) async fn release_with(&self, txn: &mut Txn) -> SqlResult<Vec<Oid>> {
+    /// tables, and if there are any, a draw for the log of changes.
+    pub(crate) async fn release_with(
+        &self,
+        txn: &mut Txn,
+    ) -> SqlResult<(Vec<Oid>, Option<Timestamp>)> {
         let catalog = self.shared.engine.catalog().current();
 
         // Locks that several sessions can have at once are released after the commit.
         let tables: Vec<Oid> = self.tables().into_iter().filter(|table| self.has(*table)).collect();
-        for table in &tables {
-            let released = fence::release(txn, *table, self.shared.fence_owner()).await;
-            if !released.map_err(|error| errors::from_catalog(error, &catalog))? {
-                return Err(catalog_changed());
-            }
+        if tables.is_empty() {
+            return Ok((tables, None));
         }
-        Ok(tables)
+
+        let release = fence::release_all(txn, &tables, self.shared.fence_owner());
+        let both = Box::pin(changes::draw_beside(self.shared.engine.client(), release)).await;
+        let (released, draw) = both.map_err(|error| errors::from_kv(error, &catalog))?;
+        match released.map_err(|error| errors::from_catalog(error, &catalog))? {
+            true => Ok((tables, Some(draw))),
+            false => Err(catalog_changed()),
+        }
     }
 
     /// Those that [`Fences::release_with`] has removed are gone with the commit.
@@ -102,6 +110,12 @@ impl Fences {
     /// Removes those that are left after the transaction's end.
     pub async fn release(&mut self) -> SqlResult<()> {
         self.retain(&BTreeSet::new()).await
+    }
+
+    /// Removes those of some tables, on which nothing has relied yet.
+    pub async fn withdraw(&mut self, tables: &[Oid]) -> SqlResult<()> {
+        let others = self.tables().into_iter().filter(|table| !tables.contains(table)).collect();
+        self.retain(&others).await
     }
 
     /// Removes all but those of some tables.

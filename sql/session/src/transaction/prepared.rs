@@ -137,6 +137,13 @@ pub fn all(engine: &Engine) -> BoxFuture<'_, SqlResult<Vec<Entry>>> {
     Box::pin(async move { pending(engine, |_| true).await })
 }
 
+/// True if one of them holds a lock that one of these drains has to wait for.
+pub async fn holds_up(engine: &Engine, drains: &[catalog::Drain]) -> SqlResult<bool> {
+    let is_meant =
+        |entry: &Entry| drains.iter().any(|drain| entry.is_in_the_way(drain.table, drain.lock));
+    Ok(!pending(engine, is_meant).await?.is_empty())
+}
+
 /// Some of them.
 pub(super) async fn pending(
     engine: &Engine,
