@@ -132,6 +132,9 @@ fn check_version(table: &Table, active: Version) -> SqlResult<()> {
     let feature = match table {
         _ if active >= Version::INTEGRITY => return Ok(()),
         _ if table.indexes.iter().any(|index| index.buckets > 0) => "hash buckets",
+        _ if table.triggers.iter().any(|trigger| !trigger.partition_firings.is_empty()) => {
+            "a trigger that is enabled for only some partitions"
+        }
         _ => return Ok(()),
     };
     Err(SqlError::not_supported(format!(

@@ -14,7 +14,13 @@ use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// A trigger for the rows of a partitioned table as a table below it has it: its columns have other numbers
 /// there.
-pub fn trigger_below(trigger: &Trigger, above: &Table, table: &Table) -> Trigger {
+/// `path`: the partition, and those between it and `above`.
+pub fn trigger_below(
+    trigger: &Trigger,
+    above: &Table,
+    table: &Table,
+    path: &[types::Oid],
+) -> Trigger {
     let here = |id: &ColumnId| {
         let name = &above.column(*id)?.name;
         table.column_named(name).map(|column| column.id)
@@ -28,7 +34,8 @@ pub fn trigger_below(trigger: &Trigger, above: &Table, table: &Table) -> Trigger
     };
     let condition = trigger.condition.as_ref();
     let condition = condition.and_then(|kept| grammar::renumbered(kept, number_here));
-    Trigger { columns, condition, ..trigger.clone() }
+    let (firing, partition_firings) = (trigger.firing_on(path), Vec::new());
+    Trigger { columns, condition, firing, partition_firings, ..trigger.clone() }
 }
 
 /// Checks the condition of a new trigger.

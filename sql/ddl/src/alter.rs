@@ -269,6 +269,16 @@ impl Ddl<'_> {
             Op::RenameColumn { old_column_name, new_column_name } => {
                 self.rename_column(oid, &fold(old_column_name), fold(new_column_name)).await
             }
+            Op::DisableTrigger { name } => {
+                self.fire_named(oid, Firing::Disable, name, is_only).await
+            }
+            Op::EnableTrigger { name } => self.fire_named(oid, Firing::Enable, name, is_only).await,
+            Op::EnableReplicaTrigger { name } => {
+                self.fire_named(oid, Firing::Replica, name, is_only).await
+            }
+            Op::EnableAlwaysTrigger { name } => {
+                self.fire_named(oid, Firing::Always, name, is_only).await
+            }
             other => self.alter_constraints(oid, other).await,
         }
     }
@@ -333,7 +343,7 @@ impl Ddl<'_> {
         }
     }
 
-    /// Operations that say when policies, triggers and rules of a table have effect.
+    /// Operations that say when policies and rules of a table have effect.
     async fn alter_effects(
         &mut self,
         oid: catalog::Oid,
@@ -354,10 +364,6 @@ impl Ddl<'_> {
             Op::NoForceRowLevelSecurity => {
                 self.set_row_security(oid, |t| t.force_row_security = false).await
             }
-            Op::DisableTrigger { name } => self.fire_named(oid, Firing::Disable, name).await,
-            Op::EnableTrigger { name } => self.fire_named(oid, Firing::Enable, name).await,
-            Op::EnableReplicaTrigger { name } => self.fire_named(oid, Firing::Replica, name).await,
-            Op::EnableAlwaysTrigger { name } => self.fire_named(oid, Firing::Always, name).await,
             // Views have rules too, so these take a relation of any kind.
             Op::EnableRule { .. }
             | Op::DisableRule { .. }

@@ -9,10 +9,12 @@ use catalog::{
 use executor::{TransitionTables, TriggerEvent};
 use grammar::utility::trigger::{Firing, TriggerChoice};
 use sql::common::names::fold;
+use sql::deparse::partition_text::ancestors;
 use sql::depend::{Address, TRIGGER};
 use sql::execute::internal;
 use sql::routine::language;
 use sqlparser::ast::{Ident, ObjectName};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use types::{Datum, Field, RowType, SqlError, SqlResult, sqlstate};
 
@@ -180,10 +182,11 @@ impl Ddl<'_> {
         &mut self,
         table: &ObjectName,
         changes: &[(Firing, TriggerChoice)],
+        is_only: bool,
     ) -> SqlResult<()> {
         let table = self.find_owned_table(table)?;
         for (firing, choice) in changes {
-            self.fire_chosen(table.oid, *firing, choice).await?;
+            self.fire_chosen(table.oid, *firing, choice, is_only).await?;
         }
         Ok(())
     }
@@ -194,6 +197,7 @@ impl Ddl<'_> {
         table: Oid,
         firing: Firing,
         name: &Ident,
+        is_only: bool,
     ) -> SqlResult<()> {
         // `ENABLE TRIGGER "all"` is about one trigger, which has this name.
         let choice = match (name.quote_style, fold(name).as_str()) {
@@ -201,7 +205,7 @@ impl Ddl<'_> {
             (None, "user") => TriggerChoice::User,
             _ => TriggerChoice::Named(name.clone()),
         };
-        self.fire_chosen(table, firing, &choice).await
+        self.fire_chosen(table, firing, &choice, is_only).await
     }
 
     async fn fire_chosen(
@@ -209,30 +213,102 @@ impl Ddl<'_> {
         table: Oid,
         firing: Firing,
         choice: &TriggerChoice,
+        is_only: bool,
     ) -> SqlResult<()> {
+        let lock = catalog::TableLock::ShareRowExclusive;
+        match self.view().catalog.table(table).cloned() {
+            Some(table) if table.is_partitioned() => {
+                self.keep_writers_out_below(&table, lock).await?
+            }
+            Some(table) => self.keep_writers_out(&table, lock).await?,
+            None => {}
+        }
         let table = self.lock_table(table).await?;
         let name = match choice {
             TriggerChoice::Named(name) => Some(fold(name)),
             TriggerChoice::All | TriggerChoice::User => None,
         };
 
-        // Without a name the change is for all triggers.
-        let is_meant = |trigger: &Trigger| name.as_ref().is_none_or(|n| *n == trigger.name);
-        if name.is_some() && !table.triggers.iter().any(is_meant) {
-            return Err(no_part_of_table("trigger", &name.unwrap_or_default(), &table.name));
-        }
-
         let firing = firing_of(firing);
-        self.change_attached(table.oid, |triggers: &mut Vec<Trigger>| {
-            triggers.iter_mut().filter(|t| is_meant(t)).for_each(|t| t.firing = firing);
-        })
-        .await?;
+        let changed =
+            if is_only { BTreeSet::from([table.oid]) } else { self.partition_tree(table.oid) };
+        let view = self.view();
+        let is_spared =
+            |child: &Oid| is_only && table.is_partitioned() && view.catalog.table(*child).is_some();
+        let spared: Vec<Oid> = table.children.iter().copied().filter(is_spared).collect();
+
+        // A partition's copies of row triggers are kept with the tables above it.
+        let (mut path, mut is_found) = (Vec::new(), false);
+        for holder in ancestors(&view.catalog, &table) {
+            self.change_firings(holder.oid, |trigger| {
+                let is_named = name.as_ref().is_none_or(|name| *name == trigger.name);
+                if is_named && (trigger.is_for_rows || path.is_empty()) {
+                    set_firing(trigger, firing, &path, &changed, &spared);
+                    is_found = true;
+                }
+            })
+            .await?;
+            path.push(holder.oid);
+        }
+        if let Some(name) = name.filter(|_| !is_found) {
+            return Err(no_part_of_table("trigger", &name, &table.name));
+        }
 
         // Foreign keys are triggers in PostgreSQL. ALL means them too, USER does not.
         if *choice == TriggerChoice::All {
-            self.check_foreign_keys(table.oid, firing != TriggerFiring::Disabled).await?;
+            for table in changed {
+                self.check_foreign_keys(table, firing != TriggerFiring::Disabled).await?;
+            }
         }
         Ok(())
+    }
+
+    /// A partition that is detached loses its copies of triggers, and with them their states.
+    pub(super) async fn forget_firings(&mut self, partition: &Arc<Table>) -> SqlResult<()> {
+        let (gone, view) = (self.partition_tree(partition.oid), self.view());
+        for holder in ancestors(&view.catalog, partition).into_iter().skip(1) {
+            self.change_firings(holder.oid, |trigger| {
+                trigger.partition_firings.retain(|(table, _)| !gone.contains(table));
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
+    /// A table with its partitions at any depth.
+    fn partition_tree(&mut self, table: Oid) -> BTreeSet<Oid> {
+        let (view, mut open, mut found) = (self.view(), vec![table], BTreeSet::new());
+        while let Some(oid) = open.pop() {
+            let Some(own) = view.catalog.table(oid) else { continue };
+            open.extend(own.children.iter().filter(|_| own.is_partitioned()));
+            found.insert(oid);
+        }
+        found
+    }
+
+    /// Changes each trigger of a fenced table.
+    async fn change_firings(
+        &mut self,
+        table: Oid,
+        mut change: impl FnMut(&mut Trigger),
+    ) -> SqlResult<()> {
+        let old = self.lock_table(table).await?;
+        let (mut new, view) = ((*old).clone(), self.view());
+        for trigger in &mut new.triggers {
+            trigger.partition_firings.retain(|(table, _)| view.catalog.table(*table).is_some());
+            change(trigger);
+        }
+        if new.triggers == old.triggers {
+            return Ok(());
+        }
+
+        if new.triggers.iter().any(|trigger| !trigger.partition_firings.is_empty())
+            && self.shared.engine.client().active_version() < base::Version::INTEGRITY
+        {
+            let message = "a trigger cannot be changed for only some partitions before the cluster's upgrade is complete";
+            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        }
+        self.replace(&Descriptor::Table(old), new.into()).await
     }
 
     /// Foreign keys are triggers of their tables, too, as far as ALL means them.
@@ -244,6 +320,33 @@ impl Ddl<'_> {
         }
         self.replace(&old, new).await
     }
+}
+
+/// Sets when a trigger fires on a table. `path` leads from there up to the trigger's own table, which is not part of it.
+/// `changed`: the table and the partitions that follow it. `spared`: its partitions that stay as they are.
+fn set_firing(
+    trigger: &mut Trigger,
+    firing: TriggerFiring,
+    path: &[Oid],
+    changed: &BTreeSet<Oid>,
+    spared: &[Oid],
+) {
+    let before = trigger.firing_on(path);
+    let mut own: BTreeMap<Oid, TriggerFiring> = trigger.partition_firings.iter().copied().collect();
+    own.retain(|table, _| !changed.contains(table));
+    for partition in spared.iter().filter(|_| trigger.is_for_rows) {
+        if *own.entry(*partition).or_insert(before) == firing {
+            own.remove(partition);
+        }
+    }
+
+    match path.split_first() {
+        None => trigger.firing = firing,
+        Some((table, above)) => {
+            own.extend((trigger.firing_on(above) != firing).then_some((*table, firing)))
+        }
+    }
+    trigger.partition_firings = own.into_iter().collect();
 }
 
 /// When a trigger runs, as the catalog keeps it.

@@ -99,9 +99,9 @@ impl Ddl<'_> {
                 self.rename_sequence(name, *if_exists, to).await?
             }
             Utility::AlterTable { table, changes } => self.change_table(table, changes).await?,
-            Utility::FireTriggers { table, if_exists, changes } => {
+            Utility::FireTriggers { table, if_exists, is_only, changes } => {
                 if self.is_there(table, *if_exists)? {
-                    self.fire_triggers(table, changes).await?;
+                    self.fire_triggers(table, changes, *is_only).await?;
                 }
             }
             other => self.change_index(other).await?,

@@ -56,15 +56,16 @@ pub(super) fn triggers(view: &StatementContext, oids: Option<&[Oid]>) -> Vec<Tri
 /// the partition.
 fn of_partition(view: &StatementContext, table: &Arc<Table>) -> Vec<TriggerRow> {
     let mut out = Vec::new();
-    let mut below = table.clone();
+    let (mut below, mut path) = (table.clone(), Vec::new());
 
     // A partition has copies from all partitioned tables above it, not only from the next one.
     while let Some(above) = below.parents.first().filter(|_| below.is_partition())
         && let Some(above) = view.catalog.table(*above).cloned()
     {
+        path.push(below.oid);
         let direct = table.parents.first().copied().unwrap_or_default();
         for trigger in above.triggers.iter().filter(|trigger| trigger.is_for_rows) {
-            let copy = binder::trigger_below(trigger, &above, table);
+            let copy = binder::trigger_below(trigger, &above, table, &path);
 
             // The table directly above has the trigger itself or a copy of it, too.
             let parent = match above.oid == direct {

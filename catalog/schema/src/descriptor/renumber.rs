@@ -186,6 +186,7 @@ impl Places<'_> {
                 &mut trigger.constraint,
                 &mut trigger.references,
             ]);
+            self.all(trigger.partition_firings.iter_mut().map(|(table, _)| table));
             self.texts(&mut trigger.condition);
         }
         for rule in rules {

@@ -27,6 +27,8 @@ pub struct Trigger {
     pub old_table: Option<String>,
     pub new_table: Option<String>,
     pub firing: TriggerFiring,
+    /// Partitions on which it fires otherwise than on the table above them. Since [`base::Version::INTEGRITY`].
+    pub partition_firings: Vec<(Oid, TriggerFiring)>,
     /// OID of the constraint, for CREATE CONSTRAINT TRIGGER.
     pub constraint: Oid,
     /// FROM: the other table that such a constraint is about.
@@ -57,9 +59,16 @@ record!(Trigger {
     18: is_deferrable,
     19: initially_deferred,
     20: comment,
+    21: partition_firings,
 });
 
 impl Trigger {
+    /// When it fires on the first of these tables, each of which is a partition of the next.
+    pub fn firing_on(&self, path: &[Oid]) -> TriggerFiring {
+        let own = |table: &Oid| self.partition_firings.iter().find(|(known, _)| known == table);
+        path.iter().find_map(own).map_or(self.firing, |(_, firing)| *firing)
+    }
+
     /// When it runs as a constraint.
     pub fn constraint_timing(&self) -> Timing {
         Timing {

@@ -98,11 +98,12 @@ impl Binder<'_> {
 
         // Triggers for rows of a partitioned table run with its partitions, where its columns have
         // other numbers.
-        let mut lower = table.clone();
+        let (mut lower, mut path) = (table.clone(), Vec::new());
         while lower.is_partition() {
             let Some(parent) = self.parent_of(&lower) else { break };
+            path.push(lower.oid);
             for trigger in parent.triggers.iter().filter(|trigger| trigger.is_for_rows) {
-                out.push(trigger_below(trigger, &parent, table));
+                out.push(trigger_below(trigger, &parent, table, &path));
             }
             lower = parent;
         }

@@ -252,6 +252,7 @@ impl Ddl<'_> {
         let old = self.lock_table(child).await?;
         if old.is_partition() {
             self.forget_partition(&old).await?;
+            self.forget_firings(&old).await?;
         }
         let old = self.lock_table(child).await?;
         let mut new = (*old).clone();

@@ -48,6 +48,7 @@ pub(super) fn firing(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 
 fn only_firing(parser: &mut Parser<'_>) -> Parsed<Utility> {
     parser.need("alter table")?;
+    let is_only = parser.is_ahead(0, "only") || parser.are_ahead(0, "if exists only");
     let (if_exists, table) = altered_object(parser)?;
 
     // `t *` means the same as `t`.
@@ -73,7 +74,7 @@ fn only_firing(parser: &mut Parser<'_>) -> Parsed<Utility> {
         };
         changes.push((firing, choice));
         if !parser.consume_token(&Token::Comma) {
-            return Ok(Utility::FireTriggers { table, if_exists, changes });
+            return Ok(Utility::FireTriggers { table, if_exists, is_only, changes });
         }
     }
 }

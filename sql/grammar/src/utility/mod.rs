@@ -171,7 +171,12 @@ pub enum Utility {
     /// COMMENT ON TRIGGER.
     CommentOnTrigger { name: Ident, table: ObjectName, text: Option<String> },
     /// ALTER TABLE … ENABLE TRIGGER and DISABLE TRIGGER.
-    FireTriggers { table: ObjectName, if_exists: bool, changes: Vec<(Firing, TriggerChoice)> },
+    FireTriggers {
+        table: ObjectName,
+        if_exists: bool,
+        is_only: bool,
+        changes: Vec<(Firing, TriggerChoice)>,
+    },
     /// CREATE CAST.
     CreateCast { types: CastTypes, method: CastMethod, applies: CastUse },
     /// DROP CAST.

@@ -241,7 +241,10 @@ fn check_allowed(
 /// Triggers see all rows as one statement's, and a row may refer to one that comes later in the data. A replica
 /// checks no foreign keys.
 fn needs_one_statement(table: &Table, is_replica: bool) -> bool {
-    table.triggers.iter().any(|trigger| trigger.on_insert && fires(trigger.firing, is_replica))
+    let may_fire = |trigger: &catalog::Trigger| {
+        fires(trigger.firing, is_replica) || !trigger.partition_firings.is_empty()
+    };
+    table.triggers.iter().any(|trigger| trigger.on_insert && may_fire(trigger))
         || table.foreign_keys.iter().any(|key| !is_replica && key.references == table.oid)
 }
 
