@@ -21,6 +21,8 @@ pub trait MetaGroup: Send + Sync {
     fn leader(&self) -> Option<NodeId>;
     /// The members as applied here; `None` on a node without a replica.
     fn descriptor(&self) -> Option<Arc<RangeDescriptor>>;
+    /// Makes the voter on a node the leader. Completes when that has succeeded or failed.
+    fn transfer_leader(&self, target: NodeId) -> BoxFuture<'static, KvResult<()>>;
     /// Changes the members, as for a range. Completes when the change is.
     fn change_replicas(
         &self,

@@ -1,8 +1,14 @@
-//! How the ranges are used, as the leader of one term has heard it. Only what lasts counts: a figure has to hold in
-//! both halves of the window.
+//! How the ranges are used, as the leader of one term has heard it. Reports are summed over *periods* of half a window,
+//! and what a range has served with other spans is forgotten.
 
+mod callers;
+mod load;
+
+use crate::placement::{Demand, RangeView};
 use base::meta_api::Traffic;
-use base::{MonoTime, RangeId};
+use base::{MonoTime, NodeId, RangeId, SpanSet};
+use callers::{Callers, Draws};
+use load::LoadEstimate;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -12,28 +18,37 @@ const QUIET_WINDOWS: u32 = 10;
 /// It is busy above this share of the load at which it would be split.
 const BUSY_SHARE: u64 = 100;
 
-/// Fewer sampled commits in half a window make no partners.
-const COMMITS_MIN: u64 = 8;
+/// Nodes report no more often.
+const PERIOD_MIN: Duration = Duration::from_secs(1);
+
+/// What is left of all older counts after a period.
+const DECAY: f64 = 31.0 / 32.0;
+
+/// A range that no layout has named for so long is gone.
+const FORGET_AFTER: Duration = Duration::from_secs(600);
 
 /// The use of all ranges.
 #[derive(Debug, Default)]
 pub(crate) struct Usage {
-    running: Period,
-    /// The last two halves of a window, the older first.
-    ended: [Period; 2],
+    ranges: BTreeMap<RangeId, RangeUsage>,
+    draws: Draws,
+    /// When the period began.
     since: MonoTime,
-    /// When a range was last busy, or first seen.
-    busy: BTreeMap<RangeId, MonoTime>,
 }
 
-/// Half a window.
 #[derive(Debug, Default)]
-struct Period {
-    /// By range and epoch. Counts while it runs, and rates for a second afterwards.
-    requests: BTreeMap<(RangeId, u64), u64>,
-    commits: BTreeMap<(RangeId, RangeId), u64>,
-    /// For each range the lowest one with which it mostly commits, and which mostly commits with it.
-    partners: BTreeMap<RangeId, RangeId>,
+struct RangeUsage {
+    spans: SpanSet,
+    /// The epoch and the time at which it was first seen with these spans.
+    epoch: u64,
+    since: MonoTime,
+    seen: MonoTime,
+    /// When it was last busy, or first seen.
+    busy: MonoTime,
+    /// In this period.
+    requests: u64,
+    load: LoadEstimate,
+    callers: Callers,
 }
 
 impl Usage {
@@ -50,63 +65,73 @@ impl Usage {
         window: Duration,
         load_max: u64,
     ) {
-        for own in &traffic.requests {
-            *self.running.requests.entry((own.range, own.epoch)).or_default() += own.requests;
-        }
-        for (pair, count) in &traffic.commits {
-            *self.running.commits.entry(*pair).or_default() += count;
-        }
-
-        let lasted = now.since(self.since);
-        if lasted >= window / 2 {
-            let period = std::mem::take(&mut self.running).end(lasted);
-            let busy = period.requests.iter().filter(|(_, rate)| **rate > load_max / BUSY_SHARE);
-            self.busy.extend(busy.map(|((range, _), _)| (*range, now)));
-            self.ended = [std::mem::take(&mut self.ended[1]), period];
-            self.since = now;
-        }
-    }
-
-    /// Requests a second. What a range has served under other bounds says nothing.
-    pub(crate) fn load(&self, range: RangeId, epoch: u64) -> u64 {
-        let rates = self
-            .ended
-            .iter()
-            .map(|period| period.requests.get(&(range, epoch)).copied().unwrap_or(0));
-        rates.min().unwrap_or(0)
-    }
-
-    pub(crate) fn is_quiet(&mut self, range: RangeId, now: MonoTime, window: Duration) -> bool {
-        now.since(*self.busy.entry(range).or_insert(now)) >= window * QUIET_WINDOWS
-    }
-
-    /// The range beside whose leader this one should be led. That of the first of several is itself.
-    pub(crate) fn partner(&self, range: RangeId) -> Option<RangeId> {
-        let [older, newer] =
-            self.ended.each_ref().map(|period| period.partners.get(&range).copied());
-        newer.filter(|_| older == newer)
-    }
-}
-
-impl Period {
-    fn end(mut self, lasted: Duration) -> Period {
-        self.requests
-            .values_mut()
-            .for_each(|count| *count = *count * 1000 / lasted.as_millis().max(1) as u64);
-
-        let commits = std::mem::take(&mut self.commits);
-        for (&(low, high), &both) in
-            commits.iter().filter(|((low, high), both)| low != high && **both >= COMMITS_MIN)
-        {
-            let is_most =
-                |range| commits.get(&(range, range)).is_some_and(|all| 4 * both >= 3 * all);
-            if is_most(low) && is_most(high) {
-                // The pairs come in order, so the lowest partner stays.
-                let first = *self.partners.entry(low).or_insert(low);
-                self.partners.entry(high).or_insert(first);
+        for served in &traffic.requests {
+            if let Some(own) =
+                self.ranges.get_mut(&served.range).filter(|own| served.epoch >= own.epoch)
+            {
+                own.requests += served.requests;
             }
         }
-        self
+        for calls in &traffic.calls.0 {
+            if calls.range == RangeId::META {
+                self.draws.add(calls.gateway, calls.count);
+            } else if let Some(own) = self.ranges.get_mut(&calls.range) {
+                own.callers.add(calls.gateway, calls.count);
+            }
+        }
+
+        if now.since(self.since) >= PERIOD_MIN.max(window / 2) {
+            self.end_period(now, load_max);
+        }
+    }
+
+    fn end_period(&mut self, now: MonoTime, load_max: u64) {
+        let begun = std::mem::replace(&mut self.since, now);
+        self.draws.end_period(now.since(begun).as_secs_f64());
+        self.ranges.retain(|_, own| now.since(own.seen) < FORGET_AFTER);
+
+        let mut gateways: BTreeMap<NodeId, f64> = BTreeMap::new();
+        for own in self.ranges.values_mut() {
+            let seconds = now.since(begun.max(own.since)).max(PERIOD_MIN).as_secs_f64();
+            let requests = std::mem::take(&mut own.requests) as f64;
+            if (requests / seconds) as u64 > load_max / BUSY_SHARE {
+                own.busy = now;
+            }
+            own.load.add(requests, seconds);
+            own.callers.end_period();
+            own.callers
+                .counts()
+                .for_each(|(node, count)| *gateways.entry(node).or_default() += count);
+        }
+
+        let all: f64 = gateways.values().sum();
+        self.ranges.values_mut().for_each(|own| own.callers.decide(|node| gateways[&node] / all));
+    }
+
+    /// Fills in what is known of a range's use. Its reports count from the first call on.
+    pub(crate) fn describe(&mut self, range: &mut RangeView, now: MonoTime, window: Duration) {
+        if range.range == RangeId::META {
+            range.demand.caller = self.draws.dominant();
+            return;
+        }
+
+        let own = self
+            .ranges
+            .entry(range.range)
+            .or_insert_with(|| RangeUsage { busy: now, ..RangeUsage::default() });
+        if own.spans != range.spans {
+            let (spans, epoch) = (range.spans.clone(), range.epoch);
+            *own = RangeUsage { spans, epoch, since: now, busy: own.busy, ..RangeUsage::default() };
+        }
+        own.seen = now;
+
+        range.load = own.load.rate().unwrap_or(0.0).round() as u64;
+        range.is_quiet = now.since(own.busy) >= window * QUIET_WINDOWS;
+        range.demand = Demand {
+            caller: own.callers.dominant(),
+            variance: own.load.variance().round() as u64,
+            is_unmeasured: own.load.rate().is_none(),
+        };
     }
 }
 
@@ -114,53 +139,35 @@ impl Period {
 mod tests {
     use super::*;
     use base::meta_api::RangeTraffic;
+    use base::{Key, RangeDescriptor, Span};
 
     const WINDOW: Duration = Duration::from_secs(10);
 
-    fn at(seconds: u64) -> MonoTime {
-        MonoTime(seconds * 1_000_000_000)
-    }
-
     #[test]
-    fn a_burst_is_no_load_and_ends_the_quiet() {
-        let (mut usage, range) = (Usage::default(), RangeId(1));
-        let hear = |usage: &mut Usage, second, requests| {
-            let requests = vec![RangeTraffic { range, epoch: 1, requests }];
-            usage.hear(&Traffic { requests, commits: Vec::new() }, at(second), WINDOW, 1000);
-        };
-        assert!(!usage.is_quiet(range, at(0), WINDOW));
-        (1..=100).for_each(|second| hear(&mut usage, second, 2));
-        assert!(usage.is_quiet(range, at(100), WINDOW));
-
-        (101..=105).for_each(|second| hear(&mut usage, second, 5000));
-        assert_eq!((usage.load(range, 1), usage.is_quiet(range, at(105), WINDOW)), (2, false));
-        (106..=110).for_each(|second| hear(&mut usage, second, 4000));
-        assert_eq!((usage.load(range, 1), usage.load(range, 2)), (4000, 0));
-    }
-
-    #[test]
-    fn partners_commit_mostly_with_each_other() {
-        // Each commit writes to 1 and 2, and to one of 3 and 4.
-        let pairs = [
-            (1, 1, 40),
-            (2, 2, 40),
-            (1, 2, 40),
-            (3, 3, 20),
-            (4, 4, 20),
-            (1, 3, 20),
-            (2, 3, 20),
-            (1, 4, 20),
-            (2, 4, 20),
-        ];
-        let commits = pairs.map(|(low, high, count)| ((RangeId(low), RangeId(high)), count)).into();
-        let (mut usage, traffic) = (Usage::default(), Traffic { requests: Vec::new(), commits });
-        let partners = |usage: &Usage| {
-            [1, 2, 3, 4].map(|range| usage.partner(RangeId(range)).map(|own| own.0))
+    fn a_load_has_to_last_and_outlives_a_move_but_no_split() {
+        let mut range = RangeView::of(&RangeDescriptor::first(&[NodeId(1)]), None, 0);
+        let (mut usage, mut now) = (Usage::default(), MonoTime(0));
+        usage.describe(&mut range, now, WINDOW);
+        let mut serve = |range: &mut RangeView, seconds, requests| {
+            for _ in 0..seconds {
+                now = MonoTime(now.0 + 1_000_000_000);
+                let requests =
+                    vec![RangeTraffic { range: range.range, epoch: range.epoch, requests }];
+                usage.hear(&Traffic { requests, ..Traffic::default() }, now, WINDOW, 1000);
+                usage.describe(range, now, WINDOW);
+            }
+            (range.load, range.is_quiet)
         };
 
-        usage.hear(&traffic, at(5), WINDOW, 1000);
-        assert_eq!(partners(&usage), [None; 4]);
-        usage.hear(&traffic, at(10), WINDOW, 1000);
-        assert_eq!(partners(&usage), [Some(1), Some(1), None, None]);
+        assert_eq!(serve(&mut range, 100, 2), (2, true));
+        assert_eq!(serve(&mut range, 5, 5000), (2, false));
+        assert_eq!(serve(&mut range, 5, 4000), (4500, false));
+        range.epoch += 1;
+        assert_eq!(serve(&mut range, 5, 4500).0, 4500);
+        assert_eq!(serve(&mut range, 10, 100).0, 100);
+
+        range.spans = Span::new(Key::MIN, Key::copy_from(b"m")).into();
+        assert_eq!(serve(&mut range, 5, 50).0, 0);
+        assert_eq!(serve(&mut range, 5, 50).0, 50);
     }
 }

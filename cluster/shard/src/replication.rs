@@ -17,6 +17,8 @@ pub trait Replication: Send + Sync {
     /// have a lease, and during a split. Then `read_index` helps. It reads only atomics, so it is
     /// cheap.
     fn lead(&self, now: MonoTime) -> KvResult<u64>;
+    /// A statement uses the range, so its leader keeps the lease for a while. Cheap.
+    fn note_use(&self) {}
     /// The replica believed to lead.
     fn leader(&self) -> Option<ReplicaDescriptor>;
     /// Confirms leadership with a quorum, and waits until everything that was committed before the

@@ -24,6 +24,18 @@ record!(DbRoleSetting { 1: header, 2: database, 3: role, 4: settings });
 /// said of the roles counts more.
 pub const SYSTEM: Oid = 1;
 
+impl DbRoleSetting {
+    /// The parameter by which a database prefers a zone for its leaders.
+    pub const LEADER_ZONE: &str = "sharddb.leader_zone";
+
+    /// That zone. It counts only in the settings of one database for all roles.
+    pub fn leader_zone(&self) -> Option<&str> {
+        let found =
+            self.settings.iter().find(|own| own.name.eq_ignore_ascii_case(Self::LEADER_ZONE))?;
+        Some(found.value.as_str()).filter(|zone| !zone.is_empty())
+    }
+}
+
 impl Object for DbRoleSetting {
     const CLASS: Oid = 2964;
     kind_of!(DbRoleSetting);

@@ -1,5 +1,4 @@
-//! Keeps the voters of each group in different zones, spreads replicas by their size, and leaders by their load and
-//! their number.
+//! Keeps the voters of each group in different zones, and spreads replicas by their size.
 
 use super::Round;
 use super::layout::{Health, Layout, RangeView, Reason};
@@ -7,24 +6,14 @@ use super::repair::without;
 use super::tally::Holder;
 use base::placement::Action;
 use base::{NodeId, RangeId};
-use std::collections::BTreeMap;
 
 /// Most changes of leader at a time.
 pub(super) const TRANSFERS_MAX: usize = 8;
 
 /// Two nodes count as even if their numbers differ by one step, or by this share of the larger at most.
-const TOLERANCE: usize = 10;
+pub(super) const TOLERANCE: usize = 10;
 
-/// A transaction over several leaders costs more than one over one. So a cluster with no more ranges than
-/// this leaves the leaders of small ones where they are.
-const FEW_RANGES: usize = 8;
-/// A range is small below this share of the limit.
-const SMALL: u64 = 8;
-
-/// A range above this share of the limit of load is led where there is least load, whatever the numbers of leaders.
-const HOT: u64 = 8;
-
-fn is_uneven(more: usize, fewer: usize, step: usize) -> bool {
+pub(super) fn is_uneven(more: usize, fewer: usize, step: usize) -> bool {
     more > fewer + (more / TOLERANCE).max(step)
 }
 
@@ -37,34 +26,37 @@ impl Round<'_> {
             return;
         }
 
+        let pinned = self.follow_callers(layout);
+        self.follow_zones(layout, &pinned);
+        self.spread_load(layout, &pinned);
+
         // A leader has to hand over before its replica can go, so followers go first.
-        for moves_leaders in [false, true] {
-            for range in &layout.ranges {
-                let is_idle = self.tally.changes == 0 && self.tally.transfers == 0;
-                let may_lose_leader = is_idle && range.partner.is_none();
-                if (may_lose_leader || !moves_leaders) && self.is_sound(range) {
-                    self.move_replica(range, moves_leaders);
-                }
+        for range in &layout.ranges {
+            if self.is_sound(range) {
+                self.move_replica(range, false);
+            }
+        }
+        for range in &layout.ranges {
+            let is_idle = self.tally.changes == 0 && self.tally.transfers == 0;
+            if is_idle
+                && self.is_sound(range)
+                && !pinned.contains_key(&range.range)
+                && self.is_light(range)
+            {
+                self.move_replica(range, true);
             }
         }
 
-        let ranges = || layout.ranges.iter().filter(|range| range.range != RangeId::META);
-        let bytes_min =
-            if ranges().count() > FEW_RANGES { 0 } else { self.goal.range_bytes_max / SMALL };
-        let firsts = ranges().filter(|range| range.partner == Some(range.range));
-        let firsts: BTreeMap<RangeId, NodeId> =
-            firsts.map(|range| (range.range, range.leader)).collect();
-        for range in ranges() {
-            if self.tally.transfers >= TRANSFERS_MAX || !self.is_sound(range) {
-                continue;
-            }
-            match range.partner {
-                Some(partner) => self.follow(range, partner, firsts.get(&partner)),
-                None if range.load > self.goal.range_load_max / HOT => self.move_load(range),
-                None if range.bytes >= bytes_min => self.move_leader(range),
-                None => {}
-            }
-        }
+        self.spread_leaders(layout, &pinned);
+        self.follow_draws(layout);
+    }
+
+    /// True if no voter would hand the range back for its load.
+    fn is_light(&self, range: &RangeView) -> bool {
+        let has_room = |node: &NodeId| {
+            self.tally.node(*node).load + range.load <= self.goal.range_load_max / 4
+        };
+        range.load == 0 || range.voters.iter().all(has_room)
     }
 
     /// True if the range is ready, and none of its voters is away or leaving.
@@ -86,7 +78,12 @@ impl Round<'_> {
         let found = for_zones
             .or_else(|| givers.iter().find_map(|giver| self.on_emptier_node(range, giver)));
         if let Some((from, to, reason)) = found {
-            self.take_change(range, Action::Change { add: vec![to], remove: vec![from] }, reason);
+            // A leader that has left its preferred zone would be brought back before the change.
+            let change = Action::Change { add: vec![to], remove: vec![from] };
+            match range.leader_zone {
+                Some(_) => self.take(range, change, reason),
+                None => self.take_change(range, change, reason),
+            }
         }
     }
 
@@ -115,32 +112,25 @@ impl Round<'_> {
         if range.range == RangeId::META || range.voters.len() < 3 {
             return None;
         }
-        let (from, crowd) = (giver.view.id, self.tally.beside(giver, &range.voters));
         let emptier = self
             .tally
             .takers()
             .take_while(|taker| is_uneven(giver.replicas, taker.replicas, self.goal.weight(range)));
         let mut idle = emptier.filter(|taker| taker.incoming == 0 && taker.suits(range));
-        let taker = idle.find(|taker| {
-            self.tally.beside(taker, &range.voters) - usize::from(taker.zone == giver.zone) <= crowd
-        })?;
-        Some((from, taker.view.id, Reason::Replicas(giver.replicas, taker.replicas)))
+        let taker = idle.find(|taker| self.keeps_zones(range, giver, taker))?;
+        Some((giver.view.id, taker.view.id, Reason::Replicas(giver.replicas, taker.replicas)))
     }
 
-    /// Brings a leader to that of its partner: their commits then need no messages.
-    fn follow(&mut self, range: &RangeView, partner: RangeId, leader: Option<&NodeId>) {
-        if let Some(node) =
-            leader.filter(|node| **node != range.leader && range.voters.contains(node))
-        {
-            self.take(range, Action::Transfer(*node), Reason::Partner(partner));
-        }
-    }
-
-    fn move_load(&mut self, range: &RangeView) {
-        if let Some(node) = self.relief(range, range.load) {
-            let loads = [range.leader, node].map(|node| self.tally.node(node).load);
-            self.take(range, Action::Transfer(node), Reason::Load(loads[0], loads[1]));
-        }
+    /// True if a move puts no more voters into one zone, and takes none from the preferred one.
+    pub(super) fn keeps_zones(
+        &self,
+        range: &RangeView,
+        giver: &Holder<'_>,
+        taker: &Holder<'_>,
+    ) -> bool {
+        let crowd = |node: &Holder<'_>| self.tally.beside(node, &range.voters);
+        let is_preferred = range.leader_zone.as_ref() == Some(&giver.view.zone);
+        taker.zone == giver.zone || (crowd(taker) <= crowd(giver) && !is_preferred)
     }
 
     /// The voter that should take so much load off the range's leader, if that has too much. On one node there is none.
@@ -149,13 +139,5 @@ impl Round<'_> {
         let voters = range.voters.iter().filter(|node| self.tally.is_up(**node));
         let (fewer, node) = voters.map(|node| (self.tally.node(*node).load, *node)).min()?;
         (more > self.goal.range_load_max && more > fewer + load + load / 2).then_some(node)
-    }
-
-    fn move_leader(&mut self, range: &RangeView) {
-        let more = self.tally.node(range.leader).leaders;
-        let voters = range.voters.iter().map(|node| (self.tally.node(*node).leaders, *node));
-        if let Some((fewer, node)) = voters.min().filter(|(fewer, _)| is_uneven(more, *fewer, 1)) {
-            self.take(range, Action::Transfer(node), Reason::Leaders(more, fewer));
-        }
     }
 }

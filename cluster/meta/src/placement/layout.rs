@@ -1,7 +1,7 @@
 //! What placement knows of the cluster, what it aims at, and the reasons that it gives.
 
 use base::placement::PlacementMode;
-use base::{MergePhase, NodeId, RangeDescriptor, RangeId};
+use base::{MergePhase, NodeId, RangeDescriptor, RangeId, SpanSet};
 use std::fmt;
 
 /// The cluster as the leader of meta sees it.
@@ -68,6 +68,7 @@ impl NodeView {
 pub struct RangeView {
     pub range: RangeId,
     pub epoch: u64,
+    pub spans: SpanSet,
     pub voters: Vec<NodeId>,
     /// It has a learner, or takes part in a merge.
     pub is_changing: bool,
@@ -80,8 +81,20 @@ pub struct RangeView {
     pub is_quiet: bool,
     /// It may be merged into the range before it.
     pub may_merge: bool,
-    /// The first of the ranges with which it mostly commits, which may be itself.
-    pub partner: Option<RangeId>,
+    pub demand: Demand,
+    /// The zone in which its database wants it led.
+    pub leader_zone: Option<String>,
+}
+
+/// Where a range's load comes from, and how well it is known.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Demand {
+    /// The gateway of clearly most of its transactions. For meta: the node that draws most timestamps.
+    pub caller: Option<NodeId>,
+    /// That of the estimated load.
+    pub variance: u64,
+    /// Its spans are too new for an estimate.
+    pub is_unmeasured: bool,
 }
 
 impl RangeView {
@@ -95,12 +108,14 @@ impl RangeView {
         RangeView {
             range: descriptor.range,
             epoch: descriptor.epoch,
+            spans: descriptor.spans.clone(),
             is_changing: voters.len() < descriptor.replicas.len()
                 || descriptor.merge_phase() != MergePhase::Idle,
             load: 0,
             is_quiet: false,
             may_merge: descriptor.merging.0.is_allowed,
-            partner: None,
+            demand: Demand::default(),
+            leader_zone: None,
             voters,
             leader: leader.unwrap_or_default(),
             bytes,
@@ -144,7 +159,8 @@ pub enum Reason {
     Busy(u64),
     /// The bytes of two neighbours.
     Small(u64),
-    Partner(RangeId),
+    Caller(NodeId),
+    PreferredZone,
     /// The requests a second on the node that gives and on the one that takes.
     Load(u64, u64),
     SameZone(NodeId),
@@ -166,7 +182,8 @@ impl fmt::Display for Reason {
             Reason::Large(bytes) => write!(f, "{bytes} bytes"),
             Reason::Busy(load) => write!(f, "{load} requests a second"),
             Reason::Small(bytes) => write!(f, "{bytes} bytes with its quiet neighbour"),
-            Reason::Partner(range) => write!(f, "commits with range {}", range.0),
+            Reason::Caller(node) => write!(f, "mostly used through node {}", node.0),
+            Reason::PreferredZone => f.write_str("its database prefers that zone"),
             Reason::Load(more, fewer) => write!(f, "{more} requests a second against {fewer}"),
             Reason::SameZone(node) => {
                 write!(f, "node {} shares its zone with another replica", node.0)

@@ -12,10 +12,11 @@
 mod balance;
 mod bounds;
 mod layout;
+mod leaders;
 mod repair;
 mod tally;
 
-pub use layout::{Goal, Health, Layout, NodeView, RangeView, Reason};
+pub use layout::{Demand, Goal, Health, Layout, NodeView, RangeView, Reason};
 
 use base::RangeId;
 use base::placement::{Action, PlacementMode, Step};

@@ -19,6 +19,11 @@ pub(super) struct Holder<'a> {
     pub(super) leaders: usize,
     /// That of the ranges which it leads.
     pub(super) load: u64,
+    pub(super) variance: u64,
+    /// It may have more load than that.
+    pub(super) has_unmeasured: bool,
+    /// It leads or joins a range whose voters are changing, or just have.
+    pub(super) is_in_change: bool,
     /// Snapshots on their way to it.
     pub(super) incoming: usize,
 }
@@ -43,7 +48,17 @@ impl<'a> Tally<'a> {
                 if view.zone.is_empty() { at } else { *zones.entry(&view.zone).or_insert(at) };
             nodes.insert(
                 view.id,
-                Holder { view, zone, replicas: 0, leaders: 0, load: 0, incoming: 0 },
+                Holder {
+                    view,
+                    zone,
+                    replicas: 0,
+                    leaders: 0,
+                    load: 0,
+                    variance: 0,
+                    has_unmeasured: false,
+                    is_in_change: false,
+                    incoming: 0,
+                },
             );
         }
 
@@ -71,6 +86,9 @@ impl<'a> Tally<'a> {
         match &step.action {
             Action::Change { add, remove } => {
                 self.changes += running;
+                for node in add.iter().chain([&step.leader]) {
+                    self.change(*node, |own| own.is_in_change = true);
+                }
                 for node in add {
                     self.change(*node, |own| own.incoming += running);
                     self.change(*node, |own| {
@@ -89,9 +107,7 @@ impl<'a> Tally<'a> {
                     self.change(*to, |own| own.lead(range));
                 }
             }
-            Action::Split { .. } | Action::SplitByLoad | Action::Merge { .. } => {
-                self.splits += running
-            }
+            _ => self.splits += running,
         }
     }
 
@@ -133,11 +149,14 @@ impl Holder<'_> {
     fn lead(&mut self, range: &RangeView) {
         self.leaders += 1;
         self.load += range.load;
+        self.variance += range.demand.variance;
+        self.has_unmeasured |= range.demand.is_unmeasured;
     }
 
     fn resign(&mut self, range: &RangeView) {
         self.leaders = self.leaders.saturating_sub(1);
         self.load = self.load.saturating_sub(range.load);
+        self.variance = self.variance.saturating_sub(range.demand.variance);
     }
 
     /// True if it could get a replica of the range.

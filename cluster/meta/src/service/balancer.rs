@@ -56,7 +56,7 @@ impl MetaService {
             };
             for (step, reason) in planned {
                 let work = match step.range {
-                    RangeId::META => self.change_members(&step),
+                    RangeId::META => self.change_meta(&step),
                     _ => carry_out(step.clone()),
                 };
                 steps.insert(step.range, (step.clone(), Stage::Running));
@@ -116,7 +116,11 @@ impl MetaService {
         }
     }
 
-    fn change_members(&self, step: &Step) -> BoxFuture<'static, KvResult<bool>> {
+    fn change_meta(&self, step: &Step) -> BoxFuture<'static, KvResult<bool>> {
+        if let Action::Transfer(target) = step.action {
+            let transfer = self.group.transfer_leader(target);
+            return Box::pin(async move { transfer.await.map(|()| true) });
+        }
         let Action::Change { add, remove } = step.action.clone() else {
             return Box::pin(std::future::ready(Ok(false)));
         };

@@ -69,9 +69,7 @@ impl MetaService {
         self.in_term(term, |leading| {
             for range in &mut ranges {
                 range.bytes = leading.liveness.bytes(range.range).unwrap_or(range.bytes);
-                range.load = leading.usage.load(range.range, range.epoch);
-                range.is_quiet = leading.usage.is_quiet(range.range, now, window);
-                range.partner = leading.usage.partner(range.range);
+                leading.usage.describe(range, now, window);
             }
             let nodes = self.view.read(|state| {
                 // A first member may hold replicas and never have started.

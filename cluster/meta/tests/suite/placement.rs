@@ -49,12 +49,14 @@ impl Model {
         self.layout.ranges.push(RangeView {
             range,
             epoch: 1,
+            spans: Default::default(),
             voters,
             is_changing: false,
             load: 0,
             is_quiet: false,
             may_merge: false,
-            partner: None,
+            demand: Default::default(),
+            leader_zone: None,
             leader,
             bytes,
         });
@@ -183,7 +185,9 @@ fn run(model: &mut Model, words: &[&str]) -> String {
                     ["load", load] => range.load = number(load),
                     ["quiet"] => range.is_quiet = true,
                     ["automatic"] => range.may_merge = true,
-                    ["partner", first] => range.partner = Some(RangeId(number(first))),
+                    ["caller", node] => range.demand.caller = Some(NodeId(number(node))),
+                    ["zone", zone] => range.leader_zone = Some((*zone).into()),
+                    ["variance", variance] => range.demand.variance = number(variance),
                     ["leader", node] => range.leader = NodeId(number(node)),
                     other => panic!("unknown facts {other:?}"),
                 }
@@ -219,7 +223,8 @@ proptest! {
         zones in prop::collection::vec("[a-d]?", 4..9),
         ranges in prop::collection::vec((0..9_usize, prop::sample::select(&[1_usize, 3][..]), 0..3000_u64), 1..40),
         leaving in 0..9_usize,
-uses in prop::collection::vec((any::<bool>(), 0..3000_u64), 40),
+        uses in prop::collection::vec((any::<bool>(), 0..3000_u64), 40),
+        wishes in prop::collection::vec((prop::option::of(1..9_u64), prop::option::weighted(0.2, "[a-d]")), 0..40),
     ) {
         let mut model = Model::new();
         zones.iter().for_each(|zone| model.add_node(zone));
@@ -230,6 +235,9 @@ uses in prop::collection::vec((any::<bool>(), 0..3000_u64), 40),
         for (range, (is_quiet, load)) in model.layout.ranges.iter_mut().skip(1).zip(uses) {
             (range.is_quiet, range.may_merge, range.load) = (is_quiet, true, if is_quiet { 0 } else { load });
             range.bytes /= if is_quiet { 20 } else { 1 };
+        }
+        for (range, (caller, zone)) in model.layout.ranges.iter_mut().skip(1).zip(wishes) {
+            (range.demand.caller, range.leader_zone) = (caller.map(NodeId), zone);
         }
         let leaving = NodeId((leaving % zones.len()) as u64 + 1);
         model.node(leaving.0).is_draining = true;
@@ -246,6 +254,8 @@ uses in prop::collection::vec((any::<bool>(), 0..3000_u64), 40),
         for range in &model.layout.ranges {
             prop_assert!(range.voters.len() == 3 && !range.voters.contains(&leaving) && range.bytes <= 1000);
             prop_assert_eq!(zones_of(&range.voters), zones_of(&staying).min(3));
+            let is_preferred = |node: &NodeId| range.leader_zone.as_ref() == Some(&zones[node.0 as usize - 1]);
+            prop_assert_eq!(is_preferred(&range.leader), staying.iter().any(is_preferred));
         }
     }
 }

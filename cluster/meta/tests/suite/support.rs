@@ -191,6 +191,10 @@ impl MetaGroup for TestGroup {
         None
     }
 
+    fn transfer_leader(&self, _: NodeId) -> BoxFuture<'static, KvResult<()>> {
+        Box::pin(std::future::ready(Err(self.not_leader())))
+    }
+
     fn change_replicas(
         &self,
         _: Vec<NodeId>,

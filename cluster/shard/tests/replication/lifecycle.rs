@@ -193,9 +193,14 @@ fn idle_groups_are_silent_and_wake_for_writes_reads_and_dead_leaders() {
     assert!(matches!(replica.lead(cluster.now), Err(KvError::Unavailable(_))));
     let read = replica.read_index();
     assert!(cluster.wait(read).is_ok(), "a read wakes the group");
-    assert_eq!(cluster.leader(R1), Some(leader));
+    for _ in 0..4 {
+        replica.note_use();
+        cluster.run(Duration::from_secs(8));
+        assert_eq!(cluster.leader(R1), Some(leader), "a group in use keeps its lease");
+    }
 
     cluster.run(Duration::from_secs(10));
+    assert_eq!(cluster.leader(R1), None, "and then hibernates");
     cluster.crash(leader);
     let gone_at = cluster.now;
     cluster.write_acked(key(1, 1), b"value");

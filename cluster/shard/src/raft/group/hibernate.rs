@@ -36,6 +36,11 @@ impl Peers {
     }
 }
 
+/// A group that statements use stays awake so many times as long: without a lease, a read waits for a quorum.
+const USED_FACTOR: u64 = 15;
+/// That holds while no more groups are awake, which bounds the heartbeats after a scan of very many ranges.
+const AWAKE_MAX: usize = 1_024;
+
 /// Ticks between the elections of two replicas that have lost their leader.
 const TURN_TICKS: usize = 3;
 
@@ -158,7 +163,14 @@ impl RaftLoop {
 
     /// Makes an idle group hibernate. A hibernating group gets no ticks.
     pub(crate) fn maybe_hibernate(&mut self, range: RangeId) {
+        let factor = if self.groups.awake().len() <= AWAKE_MAX { USED_FACTOR } else { 1 };
         let Some(slot) = self.groups.get_mut(range) else { return };
+        if slot.shared.take_use() {
+            slot.used_at = Some(self.ticks);
+        }
+        let is_in_use =
+            slot.used_at.is_some_and(|at| self.ticks - at < factor * self.config.hibernate_ticks);
+
         let is_calm = slot.is_calm();
         if slot.group.is_hibernating() {
             if is_calm {
@@ -186,7 +198,7 @@ impl RaftLoop {
 
         // Wait if a heartbeat is about to leave: it would arrive after the message about
         // hibernation and wake all replicas.
-        let is_time = is_lone || slot.idle_ticks >= self.config.hibernate_ticks;
+        let is_time = is_lone || (!is_in_use && slot.idle_ticks >= self.config.hibernate_ticks);
         if is_time && !slot.group.has_ready() {
             slot.idle_ticks = 0;
             let messages = slot.group.hibernate();

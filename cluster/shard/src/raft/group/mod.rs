@@ -67,6 +67,8 @@ pub(crate) struct Slot {
     pub(crate) log_bytes: u64,
     /// Number of idle ticks.
     pub(crate) idle_ticks: u64,
+    /// The tick at which a statement has last used it.
+    pub(crate) used_at: Option<u64>,
     /// For this many ticks the replica keeps starting elections while there is no leader.
     pub(crate) eager_ticks: u64,
     /// Until this tick no snapshots are sent. The group was created by a split, and followers
@@ -105,6 +107,7 @@ impl Slot {
             last_written,
             log_bytes: 0,
             idle_ticks: 0,
+            used_at: None,
             eager_ticks: 0,
             young_until: 0,
             heard_at: 0,

@@ -29,6 +29,10 @@ impl Replication for RangeReplica {
         self.shared.lead(now)
     }
 
+    fn note_use(&self) {
+        self.shared.note_use();
+    }
+
     fn leader(&self) -> Option<ReplicaDescriptor> {
         self.shared.leader()
     }
@@ -165,7 +169,18 @@ impl MetaGroup for MachineReplica {
     }
 
     fn lead(&self, now: MonoTime) -> KvResult<u64> {
-        self.shared()?.lead(now)
+        let shared = self.shared()?;
+        shared.note_use();
+        shared.lead(now)
+    }
+
+    fn transfer_leader(&self, target: NodeId) -> BoxFuture<'static, KvResult<()>> {
+        match self.shared() {
+            Ok(shared) => {
+                RangeReplica { core: self.core.clone(), shared }.transfer_leader(Some(target))
+            }
+            Err(not_open) => failed(not_open),
+        }
     }
 
     fn read_index(&self) -> BoxFuture<'static, KvResult<u64>> {

@@ -32,6 +32,8 @@ pub(crate) struct ReplicaShared {
     /// Number of open proposals.
     pub(crate) waiting: AtomicUsize,
     pub(crate) waiting_bytes: AtomicUsize,
+    /// A statement has used it since the Raft loop last looked.
+    is_used: AtomicBool,
     destroyed: AtomicBool,
 }
 
@@ -61,6 +63,7 @@ impl ReplicaShared {
 
             waiting: AtomicUsize::new(0),
             waiting_bytes: AtomicUsize::new(0),
+            is_used: AtomicBool::new(false),
             destroyed: AtomicBool::new(false),
         })
     }
@@ -83,6 +86,19 @@ impl ReplicaShared {
         } else {
             Err(KvError::Unavailable(format!("{} has no lease", self.range)))
         }
+    }
+
+    /// See [`crate::replication::Replication::note_use`].
+    pub(crate) fn note_use(&self) {
+        // Readers on many cores share the cache line.
+        if !self.is_used.load(Ordering::Relaxed) {
+            self.is_used.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// True if it was used since the last call.
+    pub(crate) fn take_use(&self) -> bool {
+        self.is_used.swap(false, Ordering::Relaxed)
     }
 
     /// The term in which this replica leads and may serve.

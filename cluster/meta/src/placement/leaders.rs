@@ -1,0 +1,211 @@
+//! Decides where ranges are led (`docs/decisions/0058-leaders-follow-their-callers.md`): in the preferred zone, then at
+//! their callers, then by load, then by number. **A later rule never undoes an earlier one.**
+
+use super::Round;
+use super::balance::{TOLERANCE, TRANSFERS_MAX, is_uneven};
+use super::layout::{Layout, RangeView, Reason};
+use super::tally::Holder;
+use base::placement::Action;
+use base::{NodeId, RangeId};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// A transaction over several leaders costs more than one over one. So a cluster with no more ranges than
+/// this does not spread small ones for their number alone.
+const FEW_RANGES: usize = 8;
+/// A range is small below this share of the limit.
+const SMALL: u64 = 8;
+
+/// The ranges that are led at their callers, or are about to be.
+pub(super) type Pinned = BTreeMap<RangeId, NodeId>;
+
+fn data_ranges(layout: &Layout) -> impl Iterator<Item = &RangeView> {
+    layout.ranges.iter().filter(|range| range.range != RangeId::META)
+}
+
+impl<'a> Round<'a> {
+    /// Brings leaders to their dominant gateways, as far as those have room.
+    pub(super) fn follow_callers(&mut self, layout: &Layout) -> Pinned {
+        let shards = || self.tally.takers().filter(|node| node.view.holds_ranges);
+        let count = shards().count().max(1);
+        let mean = shards().map(|node| node.load).sum::<u64>() / count as u64;
+        let replicas_max = shards().map(|node| node.replicas).sum::<usize>() * 3 / (2 * count);
+
+        // A node takes less than it may keep, so that noise sends nothing back.
+        let limit = self.goal.range_load_max;
+        let (to_take, to_keep) = ((limit * 4 / 5).max(mean * 6 / 5), limit.max(mean * 7 / 5));
+
+        let mut called: Vec<_> =
+            data_ranges(layout).filter_map(|range| Some((range, range.demand.caller?))).collect();
+        called.retain(|(range, caller)| {
+            self.tally.is_up(*caller) && self.may_lead(range, self.tally.node(*caller))
+        });
+        called.sort_by_key(|(range, caller)| {
+            (range.leader != *caller, !range.voters.contains(caller))
+        });
+
+        let (mut pinned, mut loads) = (Pinned::new(), BTreeMap::<NodeId, u64>::new());
+        for (range, caller) in called {
+            let (node, load) = (self.tally.node(caller), loads.entry(caller).or_default());
+            let room = if range.leader == caller { to_keep } else { to_take };
+            let is_in_reach = range.voters.contains(&caller)
+                || (node.replicas <= replicas_max && self.replaced_by(range, node).is_some());
+            if is_in_reach && (*load == 0 || *load + range.load <= room) {
+                *load += range.load;
+                pinned.insert(range.range, caller);
+                self.lead_on(range, caller, Reason::Caller(caller));
+            }
+        }
+        pinned
+    }
+
+    /// Brings leaders to the zones that their databases prefer.
+    pub(super) fn follow_zones(&mut self, layout: &Layout, pinned: &Pinned) {
+        for range in data_ranges(layout).filter(|range| range.leader_zone.is_some()) {
+            if pinned.contains_key(&range.range)
+                || !self.is_sound(range)
+                || self.may_lead(range, self.tally.node(range.leader))
+            {
+                continue;
+            }
+            let voter = self.eligible_voters(range).min_by_key(|node| (node.load, node.leaders));
+            let other = || self.tally.takers().find(|node| self.may_join(range, node));
+            if let Some(node) = voter.or_else(other).map(|node| node.view.id) {
+                self.lead_on(range, node, Reason::PreferredZone);
+            }
+        }
+    }
+
+    /// Brings the oracle to the voter that draws most. A new leader of meta knows of no running step, so there is none.
+    pub(super) fn follow_draws(&mut self, layout: &Layout) {
+        if let Some(meta) = layout.ranges.first().filter(|first| first.range == RangeId::META)
+            && let Some(node) = meta.demand.caller.filter(|node| meta.voters.contains(node))
+            && self.tally.changes + self.tally.transfers + self.tally.splits == 0
+        {
+            self.lead_on(meta, node, Reason::Caller(node));
+        }
+    }
+
+    /// Takes load off busy nodes: to other voters, and only if that does not help, to nodes without a replica.
+    pub(super) fn spread_load(&mut self, layout: &Layout, pinned: &Pinned) {
+        let is_free = |range: &&RangeView| range.load > 0 && !pinned.contains_key(&range.range);
+        let mut ranges: Vec<&RangeView> = data_ranges(layout).filter(is_free).collect();
+        ranges.sort_by_key(|range| Reverse(range.load));
+
+        for moves_replicas in [false, true] {
+            for range in &ranges {
+                if let Some(node) = self.less_loaded(range, moves_replicas) {
+                    let [more, fewer] = [range.leader, node].map(|node| self.tally.node(node).load);
+                    self.lead_on(range, node, Reason::Load(more, fewer));
+                }
+            }
+        }
+    }
+
+    /// The node that would have clearly less load with the range than its leader has now.
+    fn less_loaded(&self, range: &RangeView, moves_replica: bool) -> Option<NodeId> {
+        if !self.is_sound(range)
+            || self.tally.node(range.leader).load <= self.goal.range_load_max / 2
+        {
+            return None;
+        }
+        // A range far below the node's average is not worth a step.
+        let giver = self.tally.node(range.leader);
+        if 4 * range.load * (giver.leaders as u64) < giver.load {
+            return None;
+        }
+
+        let gains = |taker: &&Holder<'_>| {
+            let margin =
+                (giver.load / TOLERANCE as u64).max((giver.variance + taker.variance).isqrt());
+            !taker.has_unmeasured && giver.load > taker.load + range.load + margin
+        };
+        let taker = match moves_replica {
+            false => self.eligible_voters(range).filter(gains).min_by_key(|node| node.load),
+            true if self.tally.transfers > 0 || giver.is_in_change => None,
+            true => {
+                let free = self.tally.takers().filter(gains).filter(|node| !node.is_in_change);
+                free.filter(|node| self.may_join(range, node)).min_by_key(|node| node.load)
+            }
+        };
+        taker.map(|node| node.view.id)
+    }
+
+    /// Evens out the numbers of leaders, where that leaves the loads low or makes them more even.
+    pub(super) fn spread_leaders(&mut self, layout: &Layout, pinned: &Pinned) {
+        let is_few = data_ranges(layout).count() <= FEW_RANGES;
+        let bytes_min = if is_few { self.goal.range_bytes_max / SMALL } else { 0 };
+        for range in data_ranges(layout).filter(|range| range.bytes >= bytes_min) {
+            if self.tally.transfers >= TRANSFERS_MAX
+                || pinned.contains_key(&range.range)
+                || !self.is_sound(range)
+            {
+                continue;
+            }
+
+            let giver = self.tally.node(range.leader);
+            let (more, load_max) = (giver.leaders, giver.load.max(self.goal.range_load_max / 4));
+            let takers = self
+                .eligible_voters(range)
+                .filter(|node| range.load == 0 || node.load + range.load <= load_max);
+            let taker = takers.map(|node| (node.leaders, node.view.id)).min();
+            if let Some((fewer, node)) = taker.filter(|(fewer, _)| is_uneven(more, *fewer, 1)) {
+                self.lead_on(range, node, Reason::Leaders(more, fewer));
+            }
+        }
+    }
+
+    /// Takes the next step towards a leader on this node. If that has to wait, the range gets no other.
+    fn lead_on(&mut self, range: &RangeView, node: NodeId, reason: Reason) {
+        if range.leader == node || !self.is_sound(range) {
+            return;
+        }
+        self.busy.insert(range.range);
+
+        let taker = self.tally.node(node);
+        if range.voters.contains(&node) {
+            if self.tally.transfers < TRANSFERS_MAX {
+                self.take(range, Action::Transfer(node), reason);
+            }
+        } else if let Some(from) = self.replaced_by(range, taker).filter(|_| taker.incoming == 0) {
+            self.take(range, Action::Change { add: vec![node], remove: vec![from] }, reason);
+        }
+    }
+
+    /// The voter whose place a node could take: a follower on a full node, if the zones allow it.
+    fn replaced_by(&self, range: &RangeView, taker: &Holder<'_>) -> Option<NodeId> {
+        if range.voters.len() < 3 || !taker.suits(range) {
+            return None;
+        }
+        let givers = range.voters.iter().map(|node| self.tally.node(*node));
+        let givers = givers.filter(|giver| self.keeps_zones(range, giver, taker));
+        givers
+            .max_by_key(|giver| (giver.view.id != range.leader, giver.replicas))
+            .map(|giver| giver.view.id)
+    }
+
+    /// A preferred zone counts only while it has a node.
+    fn may_lead(&self, range: &RangeView, node: &Holder<'_>) -> bool {
+        let is_there = |zone: &String| {
+            self.tally.takers().any(|other| other.view.holds_ranges && other.view.zone == *zone)
+        };
+        node.view.may_hold(range.range)
+            && range
+                .leader_zone
+                .as_ref()
+                .is_none_or(|zone| node.view.zone == *zone || !is_there(zone))
+    }
+
+    /// True if the node could get a replica, and lead.
+    fn may_join(&self, range: &RangeView, node: &Holder<'_>) -> bool {
+        self.may_lead(range, node) && self.replaced_by(range, node).is_some()
+    }
+
+    fn eligible_voters<'r>(&'r self, range: &'r RangeView) -> impl Iterator<Item = &'r Holder<'a>> {
+        range
+            .voters
+            .iter()
+            .map(move |node| self.tally.node(*node))
+            .filter(move |node| self.may_lead(range, node))
+    }
+}
