@@ -4,17 +4,17 @@
 //!  chunk: version byte, then pairs: keyspace (u8), key length (u32 LE), value length (u32 LE), key, value
 //! ```
 
-use crate::mvcc::range_parts;
+use crate::mvcc::{is_within, range_parts};
 use crate::{Iter, Keyspace, Snapshot, StorageError, StorageResult, WriteBatch};
-use base::Span;
+use base::SpanSet;
 
 const LAYOUT: u8 = 1;
 /// Bytes of the keyspace and the two lengths before each pair.
 const HEADER_LEN: usize = 9;
 
-/// Cuts everything of a span into chunks of about `limit_bytes`, in order.
-pub fn export(snapshot: &Snapshot, span: &Span, limit_bytes: usize) -> Export {
-    let parts = if span.is_empty() { Vec::new() } else { range_parts(span) };
+/// Cuts everything of some spans into chunks of about `limit_bytes`, span by span.
+pub fn export(snapshot: &Snapshot, spans: &SpanSet, limit_bytes: usize) -> Export {
+    let parts: Vec<_> = spans.iter().flat_map(range_parts).collect();
     Export { snapshot: snapshot.clone(), parts: parts.into_iter(), open: None, limit_bytes }
 }
 
@@ -78,13 +78,12 @@ impl Iterator for Export {
     }
 }
 
-/// Adds the pairs of a chunk to a batch. Clear the span first ([`crate::mvcc::clear`]).
+/// Adds the pairs of a chunk to a batch. Clear the spans first ([`crate::mvcc::clear`]).
 ///
-/// Fails if a pair lies outside of the span: it would overwrite the data of another range.
-pub fn ingest(batch: &mut WriteBatch, span: &Span, chunk: &[u8]) -> StorageResult<()> {
+/// Fails if a pair lies outside of the spans: it would overwrite the data of another range.
+pub fn ingest(batch: &mut WriteBatch, spans: &SpanSet, chunk: &[u8]) -> StorageResult<()> {
     let malformed = || StorageError::Corrupt("malformed snapshot chunk".into());
     let mut rest = chunk.strip_prefix(&[LAYOUT]).ok_or_else(malformed)?;
-    let parts = range_parts(span);
 
     while !rest.is_empty() {
         let (header, body) = rest.split_first_chunk::<HEADER_LEN>().ok_or_else(malformed)?;
@@ -98,10 +97,7 @@ pub fn ingest(batch: &mut WriteBatch, span: &Span, chunk: &[u8]) -> StorageResul
         let (value, body) = body.split_at_checked(value_len).ok_or_else(malformed)?;
 
         // A wrong pair must not overwrite the data of a neighbouring range.
-        let belongs = parts
-            .iter()
-            .any(|(part, lower, upper)| *part == keyspace && &lower[..] <= key && key < &upper[..]);
-        if !belongs {
+        if !is_within(spans, keyspace, key) {
             return Err(StorageError::Corrupt("snapshot chunk reaches beyond its range".into()));
         }
 

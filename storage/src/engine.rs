@@ -9,7 +9,7 @@ use crate::snapshot::Pinned;
 use crate::sorted_files::{Entries, SortedFiles};
 use crate::{DiskUsage, Durability, EngineOptions, Iter, Keyspace, Room, Snapshot};
 use crate::{StorageError, StorageResult, WriteBatch};
-use base::Span;
+use base::{Span, SpanSet};
 use bytes::Bytes;
 use std::path::Path;
 use std::sync::Arc;
@@ -104,30 +104,30 @@ impl Engine {
         }
     }
 
-    /// Begins files with the versions of a span. `None` if it has versions already.
-    pub fn sorted_files(&self, span: &Span) -> StorageResult<Option<SortedFiles>> {
-        if self.iter(Keyspace::Data, &span.start, &span.end).seek_to_first()? {
-            return Ok(None);
+    /// Begins files with the versions of some spans. `None` if they have versions already.
+    pub fn sorted_files(&self, spans: &SpanSet) -> StorageResult<Option<SortedFiles>> {
+        for span in spans {
+            if self.iter(Keyspace::Data, &span.start, &span.end).seek_to_first()? {
+                return Ok(None);
+            }
         }
         let entries = match &self.inner {
             Inner::Rocks(engine) => Entries::Rocks(engine.table_files()?),
             Inner::Memory(_) => Entries::Memory(WriteBatch::new()),
         };
-        Ok(Some(SortedFiles { span: span.clone(), entries }))
+        Ok(Some(SortedFiles { spans: spans.clone(), current: 0, entries }))
     }
 
     /// Makes the files' entries visible and durable, all or none. Older snapshots may see them too. It fails where
     /// the store still remembers deleted entries: then they have to be written as batches.
     pub fn ingest(&self, files: SortedFiles) -> StorageResult<()> {
-        let SortedFiles { span, entries } = files;
+        let SortedFiles { spans, entries, .. } = files;
         let mut touched = WriteBatch::new();
-        touched.delete_range(Keyspace::Data, &span.start, &span.end);
-        let _writing = (self.dead_spans.begin_span(&span), self.blocks.begin(&touched));
+        spans.iter().for_each(|span| touched.delete_range(Keyspace::Data, &span.start, &span.end));
+        let _writing = (self.dead_spans.begin_spans(&spans), self.blocks.begin(&touched));
 
         match (entries, &self.inner) {
-            (Entries::Rocks(files), Inner::Rocks(engine)) => {
-                engine.ingest(files, &span.start, &span.end)
-            }
+            (Entries::Rocks(files), Inner::Rocks(engine)) => engine.ingest(files, &touched),
             (Entries::Memory(batch), Inner::Memory(engine)) => {
                 engine.write(&batch, Durability::Synced)
             }

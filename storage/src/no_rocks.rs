@@ -40,7 +40,7 @@ uninhabited!(RocksEngine {
     fn iter(self: &Self, Keyspace, &[u8], &[u8]) -> RocksIter;
     fn write(self: &Self, &WriteBatch, Durability) -> StorageResult<()>;
     fn table_files(self: &Self) -> StorageResult<TableFiles>;
-    fn ingest(self: &Self, TableFiles, &[u8], &[u8]) -> StorageResult<()>;
+    fn ingest(self: &Self, TableFiles, &WriteBatch) -> StorageResult<()>;
     fn sync(self: &Self) -> StorageResult<()>;
     fn damage_log(self: &Self) -> &DamageLog;
     fn is_behind(self: &Self) -> bool;
@@ -57,6 +57,7 @@ uninhabited!(RocksEngine {
 });
 
 uninhabited!(TableFiles {
+    fn close(self: &mut Self) -> StorageResult<()>;
     fn put(self: &mut Self, &[u8], &[u8]) -> StorageResult<()>;
 });
 

@@ -2,12 +2,14 @@
 
 use crate::rocks::TableFiles;
 use crate::{Keyspace, StorageResult, WriteBatch};
-use base::Span;
+use base::SpanSet;
 
-/// Entries of [`Keyspace::Data`] for an empty span. They are invisible until [`crate::Engine::ingest`], and dropping
+/// Entries of [`Keyspace::Data`] for empty spans. They are invisible until [`crate::Engine::ingest`], and dropping
 /// them leaves nothing.
 pub struct SortedFiles {
-    pub(crate) span: Span,
+    pub(crate) spans: SpanSet,
+    /// The number of the span with the last entry.
+    pub(crate) current: usize,
     pub(crate) entries: Entries,
 }
 
@@ -17,10 +19,17 @@ pub(crate) enum Entries {
 }
 
 impl SortedFiles {
-    /// Adds an entry of the span, behind all earlier ones.
+    /// Adds an entry of the spans, behind all earlier ones.
     pub fn put(&mut self, key: &[u8], value: &[u8]) -> StorageResult<()> {
         match &mut self.entries {
-            Entries::Rocks(files) => return files.put(key, value),
+            Entries::Rocks(files) => {
+                // The store would refuse a file that reaches over the keys of another range.
+                while self.spans.get(self.current).is_some_and(|span| &span.end[..] <= key) {
+                    self.current += 1;
+                    files.close()?;
+                }
+                files.put(key, value)?;
+            }
             Entries::Memory(batch) => batch.put(Keyspace::Data, key, value),
         }
         Ok(())

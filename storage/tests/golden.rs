@@ -199,7 +199,7 @@ impl State {
             }
             ["export", from, to, bytes] => {
                 let bytes = bytes.parse().expect("number");
-                let span = span(from, to);
+                let span = span(from, to).into();
                 for chunk in chunks::export(&self.engine.snapshot(), &span, bytes) {
                     let chunk = chunk?;
                     let mut batch = WriteBatch::new();

@@ -210,8 +210,9 @@ fn check(engine: &Engine, ops: &[Op]) {
     for op in ops {
         run(engine, &mut model, &mut safe_point, op);
     }
-    // Everything of a span travels in chunks, and nothing else does.
-    let span = Span::new(row_key(b"\x01"), row_key(b"\xff"));
+    // Everything of the spans travels in chunks, and nothing else does.
+    let hull = base::SpanSet::from(Span::new(row_key(b"\x01"), row_key(b"\xff")));
+    let span = hull.subtract(&model.0.keys().step_by(3).cloned().map(Span::point).collect());
     let target = Engine::in_memory(MemDisk::new());
     for chunk in chunks::export(&engine.snapshot(), &span, 64) {
         let mut batch = WriteBatch::new();

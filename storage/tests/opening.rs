@@ -648,7 +648,7 @@ fn a_simulated_disk_does_not_grow_with_every_write() {
 
 fn ingest(engine: &Engine, prefix: u8) -> Result<(), StorageError> {
     let span = Span::new(vec![prefix].into(), vec![prefix + 1].into());
-    let mut files = engine.sorted_files(&span)?.expect("the span is empty");
+    let mut files = engine.sorted_files(&span.into())?.expect("the span is empty");
     (0..100).try_for_each(|n| files.put(&[prefix, n], b"ingested"))?;
     assert_eq!(engine.get(Keyspace::Data, &[prefix, 7]).unwrap(), None);
     engine.ingest(files)
@@ -666,7 +666,24 @@ fn ingested_files_are_kept_and_leave_no_hole_in_the_log() {
     let engine = open(directory.path()).unwrap();
     assert!(engine.get(Keyspace::Data, &[5, 7]).unwrap().is_some_and(|read| read == "ingested"));
     assert!(engine.get(Keyspace::Local, b"after").unwrap().is_some());
-    assert!(engine.sorted_files(&Span::new(vec![5].into(), vec![6].into())).unwrap().is_none());
+    assert!(
+        engine.sorted_files(&Span::new(vec![5].into(), vec![6].into()).into()).unwrap().is_none()
+    );
+}
+
+#[test]
+fn files_are_ingested_around_the_keys_of_others() {
+    let directory = tempfile::tempdir().unwrap();
+    let (engine, mut batch) = (open(directory.path()).unwrap(), WriteBatch::new());
+    batch.put(Keyspace::Data, &[6, 1], b"row");
+    engine.write(batch, Durability::Synced).unwrap();
+
+    let spans = [3, 5, 7].into_iter().map(|prefix| Span::prefix(vec![prefix].into())).collect();
+    let mut files = engine.sorted_files(&spans).unwrap().expect("the spans are empty");
+    files.put(&[5, 1], b"row").unwrap();
+    files.put(&[7, 1], b"row").unwrap();
+    engine.ingest(files).unwrap();
+    assert!((5..8).all(|prefix| engine.get(Keyspace::Data, &[prefix, 1]).unwrap().is_some()));
 }
 
 #[test]

@@ -54,7 +54,7 @@ pub struct SnapshotChunk {
     pub data: Blob,
     /// Set on the last chunk: the Raft snapshot message.
     pub last: Option<Blob>,
-    /// The descriptor that the state belongs to.
+    /// The descriptor that the state belongs to. It has no spans once a part is acknowledged.
     pub descriptor: RangeDescriptor,
 }
 

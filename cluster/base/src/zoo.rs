@@ -136,6 +136,12 @@ pub enum Bug {
     NewLeaderForgetsChecks,
     /// A merged range does not know the check intents of its right half.
     MergeForgetsChecks,
+    /// A replica that is removed or replaced deletes the keys between its spans too.
+    GapsCleared,
+    /// A range whose merge has failed thaws a range that is frozen for another one.
+    RivalMergeThaws,
+    /// A snapshot shows a merge only if the range's last key has risen.
+    InnerMergeMissed,
     /// Recovery does not count check intents.
     RecoveryMissesChecks,
     /// A writer replaces the intent of an announced commit, and leaves no evidence for recovery.

@@ -135,8 +135,14 @@ impl Node {
         let (usage, found) = (self.host.disk_usage(), memory.survey.round(&self.store));
         let condition =
             NodeCondition { zone: self.zone.clone(), is_damaged: self.disk.is_damaged() };
+        let calls = self.client.take_calls();
+        let calls = Since(if self.client.active_version() >= Version::INTEGRITY {
+            calls
+        } else {
+            Vec::new()
+        });
         let traffic =
-            Traffic { requests: found.traffic, commits: self.client.take_commit_counts() };
+            Traffic { requests: found.traffic, commits: self.client.take_commit_counts(), calls };
 
         let is_known = self.client.active_version() >= Version::REPAIR;
         NodeHeartbeat {

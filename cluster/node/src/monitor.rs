@@ -4,7 +4,7 @@ use crate::Node;
 use crate::control::{ControlRequest, ControlResponse};
 use crate::timeout::timeout;
 use base::codec::Needs;
-use base::{BoxFuture, KvResult, NodeId, Span, Version, layout};
+use base::{BoxFuture, KvResult, NodeId, SpanSet, Version, layout};
 use futures::future::join_all;
 use sql::monitor::{Answer, Nodes, Question};
 use std::sync::{Arc, Weak};
@@ -105,16 +105,11 @@ impl Node {
     fn sizes(&self, indexes: &[(u32, u16)]) -> Vec<u64> {
         let ranges = self.store.ranges().into_iter();
         let led = ranges.filter(|range| range.leader.is_some_and(|leader| leader.node == self.id));
-        let mut led: Vec<Span> = led.map(|range| range.descriptor.span).collect();
-        led.sort_by(|a, b| a.start.cmp(&b.start));
+        let led: SpanSet = led.flat_map(|range| range.descriptor.spans.to_vec()).collect();
 
         let size = |(storage, index): &(u32, u16)| {
             let span = layout::index_span(*storage, *index);
-            let later = &led[led.partition_point(|range| range.end <= span.start)..];
-            let parts = later
-                .iter()
-                .take_while(|range| range.start < span.end)
-                .map(|range| range.intersect(&span));
+            let parts = led.parts_of(&span);
             parts.map(|part| self.disk.stored_bytes(Keyspace::Data, &part.start, &part.end)).sum()
         };
         indexes.iter().map(size).collect()

@@ -31,25 +31,20 @@ impl Lookup for FromTxn {
         Box::pin(async move {
             let route = client.router().lookup(&key).await?;
             let leader = route.first_target(client.node()).unwrap_or(NodeId(0));
-            Ok(Route {
-                range: route.descriptor.range,
-                epoch: route.descriptor.epoch,
-                span: route.descriptor.span.clone(),
-                leader,
-            })
+            Ok(Route { descriptor: route.descriptor.clone(), leader })
         })
     }
 
-    fn refused(&self, route: &Route, error: &KvError) {
+    fn refused(&self, key: &Key, error: &KvError) {
         let client = self.0.clone();
-        let (start, error) = (route.span.start.clone(), error.clone());
+        let (key, error) = (key.clone(), error.clone());
         let clock = client.clock().clone();
         clock.spawn(Box::pin(async move {
             match error {
                 KvError::StaleEpoch { current } => client.router().insert(*current, None),
                 // If meta cannot be reached, the router keeps the old route. The next request will
                 // be refused again and come back here.
-                _ => drop(client.router().refresh(&start).await),
+                _ => drop(client.router().refresh(&key).await),
             }
         }));
     }

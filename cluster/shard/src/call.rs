@@ -200,14 +200,60 @@ pub(crate) fn check_keys<'a>(
     if keys.into_iter().all(|key| descriptor.contains(key)) {
         return Ok(());
     }
-    Err(KvError::StaleEpoch { current: Box::new(descriptor.clone()) })
+    Err(stale(descriptor))
 }
 
-/// The part of a span that the range holds. An error if there is none.
-pub(crate) fn cut(descriptor: &RangeDescriptor, span: &Span) -> KvResult<Span> {
-    let part = span.intersect(&descriptor.span);
-    if part.is_empty() && !span.is_empty() {
-        return Err(KvError::StaleEpoch { current: Box::new(descriptor.clone()) });
+fn stale(descriptor: &RangeDescriptor) -> KvError {
+    KvError::StaleEpoch { current: Box::new(descriptor.clone()) }
+}
+
+/// The parts of a span that the range holds. An error if there is none.
+pub(crate) fn own_parts<'a>(
+    descriptor: &'a RangeDescriptor,
+    span: &'a Span,
+) -> KvResult<impl Iterator<Item = Span> + 'a> {
+    if !span.is_empty() && !descriptor.spans.overlaps(span) {
+        return Err(stale(descriptor));
     }
-    Ok(part)
+    Ok(descriptor.spans.parts_of(span))
+}
+
+/// The first of those parts, or the last for a request that goes backwards. An error if the request begins in a gap.
+pub(crate) fn near_part(
+    descriptor: &RangeDescriptor,
+    span: &Span,
+    reverse: bool,
+) -> KvResult<Span> {
+    if span.is_empty() {
+        return Ok(span.clone());
+    }
+    let spans = &descriptor.spans;
+    let own = match reverse {
+        false => spans.span_of((&span.start).max(spans.start())),
+        true => spans.last().and_then(|last| spans.span_before((&span.end).min(&last.end))),
+    };
+    own.filter(|own| own.overlaps(span))
+        .map(|own| own.intersect(span))
+        .ok_or_else(|| stale(descriptor))
+}
+
+/// Cuts sorted spans off at the first key that the range does not hold, and returns that key too. An error if they
+/// begin with it.
+pub(crate) fn leading_parts(
+    descriptor: &RangeDescriptor,
+    mut spans: Vec<Span>,
+) -> KvResult<(Vec<Span>, Option<Key>)> {
+    let is_foreign = |span: &Span| !span.is_empty() && !descriptor.spans.covers(span);
+    let Some(at) = spans.iter().position(is_foreign) else { return Ok((spans, None)) };
+    let start = spans[at].start.clone();
+    spans.truncate(at);
+
+    match descriptor.spans.span_of(&start) {
+        Some(own) => {
+            spans.push(Span::new(start, own.end.clone()));
+            Ok((spans, Some(own.end.clone())))
+        }
+        None if at == 0 => Err(stale(descriptor)),
+        None => Ok((spans, Some(start))),
+    }
 }

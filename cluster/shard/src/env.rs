@@ -1,7 +1,7 @@
 //! What the store needs from the process around it.
 
 use base::meta_api::{WaitEdge, WaitEnd};
-use base::{BoxFuture, Clock, Key, KvError, KvResult, NodeId, Pushdown, RangeId, Span};
+use base::{BoxFuture, Clock, Key, KvError, KvResult, NodeId, Pushdown, RangeDescriptor};
 use base::{Timestamp, Transport, TxnId};
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,11 +17,7 @@ pub trait Oracle: Send + Sync {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Route {
     /// The range.
-    pub range: RangeId,
-    /// Its epoch.
-    pub epoch: u64,
-    /// Its keys.
-    pub span: Span,
+    pub descriptor: RangeDescriptor,
     /// The node that leads it.
     pub leader: NodeId,
 }
@@ -30,8 +26,8 @@ pub struct Route {
 pub trait Lookup: Send + Sync {
     /// The range that holds a key.
     fn lookup(&self, key: Key) -> BoxFuture<'static, KvResult<Route>>;
-    /// A request along this route was refused: the next lookup must get a newer one.
-    fn refused(&self, route: &Route, error: &KvError);
+    /// A request for this key was refused: the next lookup must get a newer route.
+    fn refused(&self, key: &Key, error: &KvError);
 }
 
 /// Where waits that last are reported, so that deadlocks are found.

@@ -4,6 +4,7 @@ use crate::Store;
 use crate::eval::stats::bytes_of;
 use crate::replica::Replica;
 use base::RangeId;
+use base::codec::Since;
 use base::meta_api::{RangeReport, RangeTraffic};
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
@@ -15,6 +16,9 @@ const REPEAT_ROUNDS_MIN: u64 = 10;
 
 /// About so many are in each round at most.
 const REPEATED_MAX: u64 = 100;
+
+/// A range with more spans is not measured in every round.
+const SPANS_PER_ROUND: usize = 64;
 
 /// What has changed since the last round.
 #[derive(Debug, Default)]
@@ -38,6 +42,10 @@ pub struct Survey {
 struct Known {
     /// The epoch, the term and the size in the last report.
     reported: Option<(u64, u64, u64)>,
+    /// Rounds until it may be measured again, unless its epoch or term changes.
+    pause: usize,
+    /// Its report is to be repeated.
+    is_due: bool,
     writes: u64,
     requests: u64,
 }
@@ -67,9 +75,7 @@ impl Survey {
         self.led.reserve(led.len());
         for replica in led {
             let mut known = before.remove(&replica.range).unwrap_or_else(|| Known::at(replica));
-            if replica.range.0.wrapping_add(self.round).is_multiple_of(period) {
-                known.reported = None;
-            }
+            known.is_due |= replica.range.0.wrapping_add(self.round).is_multiple_of(period);
             known.look(replica, &mut found);
             self.led.insert(replica.range, known);
         }
@@ -94,17 +100,23 @@ impl Known {
         found.traffic.extend((requests > 0).then_some(RangeTraffic { range, epoch, requests }));
 
         let writes = replica.writes.load(Ordering::Relaxed);
-        let is_written = std::mem::replace(&mut self.writes, writes) != writes;
         let reported = self.reported.filter(|known| (known.0, known.1) == (epoch, term));
-        if reported.is_some() && !is_written {
+        self.pause = self.pause.saturating_sub(1);
+        if reported.is_some() && (self.pause > 0 || (self.writes == writes && !self.is_due)) {
             return;
         }
+        (self.writes, self.pause) = (writes, descriptor.spans.len().div_ceil(SPANS_PER_ROUND));
 
-        let bytes = bytes_of(&replica.env.engine, &descriptor.span);
-        if reported.is_none_or(|(_, _, known)| known.abs_diff(bytes) > known / 16) {
+        let sizes: Vec<u64> =
+            descriptor.spans.iter().map(|span| bytes_of(&replica.env.engine, span)).collect();
+        let bytes: u64 = sizes.iter().sum();
+        if std::mem::take(&mut self.is_due)
+            || reported.is_none_or(|(_, _, known)| known.abs_diff(bytes) > known / 16)
+        {
             self.reported = Some((epoch, term, bytes));
             let (descriptor, leader) = ((*descriptor).clone(), replica.env.node);
-            found.reports.push(RangeReport { descriptor, leader, term, bytes });
+            let span_bytes = Since(if sizes.len() > 1 { sizes } else { Vec::new() });
+            found.reports.push(RangeReport { descriptor, leader, term, bytes, span_bytes });
         }
     }
 }

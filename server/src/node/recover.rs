@@ -65,16 +65,16 @@ fn checked_survivors(engine: &Engine) -> Result<Vec<Survivor>, Failure> {
         Failure::new(format!("the node lacks {what}: try another, or restore a backup"))
     };
     let descriptors = survivors.iter().map(|own| &own.descriptor);
-    let (meta, mut ranges): (Vec<_>, Vec<_>) =
-        descriptors.partition(|own| own.range == RangeId::META);
+    let (meta, ranges): (Vec<_>, Vec<_>) = descriptors.partition(|own| own.range == RangeId::META);
     if meta.is_empty() {
         return Err(lacks("a replica of meta".into()));
     }
 
-    ranges.sort_by_key(|range| range.start());
+    let mut spans: Vec<_> = ranges.iter().flat_map(|range| &range.spans).collect();
+    spans.sort_by_key(|span| &span.start);
     let (min, max) = (Key::MIN, Key::max());
-    let ends = std::iter::once(&min).chain(ranges.iter().map(|range| &range.span.end));
-    let starts = ranges.iter().map(|range| range.start()).chain([&max]);
+    let ends = std::iter::once(&min).chain(spans.iter().map(|span| &span.end));
+    let starts = spans.iter().map(|span| &span.start).chain([&max]);
     if let Some((end, start)) = ends.zip(starts).find(|(end, start)| end != start) {
         return Err(lacks(format!("the keys from {end} to {start}")));
     }

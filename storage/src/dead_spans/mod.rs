@@ -147,9 +147,9 @@ impl AllDeadSpans {
         self.0.each_ref().map(|spans| spans.kind.is_touched_by(batch).then(|| spans.begin(batch)))
     }
 
-    /// The same for a write of any versions in a span.
-    pub(crate) fn begin_span(&self, span: &Span) -> [Writing<'_>; 2] {
-        [Kind::Versions, Kind::Rows].map(|kind| self.of(kind).begin_span(span))
+    /// The same for a write of any versions in some spans.
+    pub(crate) fn begin_spans(&self, written: &[Span]) -> [Writing<'_>; 2] {
+        [Kind::Versions, Kind::Rows].map(|kind| self.of(kind).begin_spans(written))
     }
 }
 
@@ -217,12 +217,14 @@ impl DeadSpans {
     }
 
     /// Rule 1 for a write whose keys are not known. No scan that has missed it leaves a dead span.
-    fn begin_span(&self, span: &Span) -> Writing<'_> {
+    fn begin_spans(&self, written: &[Span]) -> Writing<'_> {
         let State { changes, spans } = &mut *self.state.lock();
         let number = changes.begin();
         self.begun.store(number, Ordering::SeqCst);
         changes.forget(number);
-        spans.cut(&span.start, &Bound::border(&span.end));
+        for span in written {
+            spans.cut(&span.start, &Bound::border(&span.end));
+        }
         Writing { spans: self, number }
     }
 

@@ -69,8 +69,9 @@ mod tests {
         assert_eq!(mvcc::intents(&source.snapshot(), &Span::all(), 0), Ok(Vec::new()));
 
         let (span, mut batch) = (Span::point(checks[0].0.clone()), WriteBatch::new());
-        for chunk in chunks::export(&source.snapshot(), &span, 64) {
-            chunks::ingest(&mut batch, &span, &chunk.expect("reads")).expect("fits");
+        let spans = span.clone().into();
+        for chunk in chunks::export(&source.snapshot(), &spans, 64) {
+            chunks::ingest(&mut batch, &spans, &chunk.expect("reads")).expect("fits");
         }
         copy.write(batch, Durability::Buffered).expect("writes");
         assert_eq!(check_intents(&copy.snapshot(), &Span::all()), Ok(checks[..2].to_vec()));

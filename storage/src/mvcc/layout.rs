@@ -3,7 +3,7 @@
 use super::version::RawVersion;
 use crate::{Keyspace, StorageError, StorageResult};
 use base::api::TxnAnchor;
-use base::{Key, Span, Timestamp, TxnId};
+use base::{Key, Span, SpanSet, Timestamp, TxnId};
 use bytes::Bytes;
 
 /// Length of the inverted timestamp after a version's key. It is inverted so that newer versions
@@ -17,6 +17,8 @@ pub(super) const RECORD: u8 = 0x02;
 pub(super) const CHECK: u8 = 0x03;
 /// First byte of the key of a ticket's state.
 pub(super) const TICKET: u8 = 0x04;
+/// All that is kept beside a key, and changes its range with it.
+const TAGS: [u8; 4] = [INTENT, RECORD, CHECK, TICKET];
 /// Bytes of the transaction id behind a record's anchor.
 pub(super) const TXN_LEN: usize = 16;
 
@@ -24,11 +26,20 @@ pub(super) const TXN_LEN: usize = 16;
 /// records. Snapshots of a range, its destruction and its statistics use this list.
 pub fn range_parts(span: &Span) -> Vec<(Keyspace, Vec<u8>, Vec<u8>)> {
     let mut parts = vec![(Keyspace::Data, span.start.to_vec(), span.end.to_vec())];
-    for tag in [INTENT, RECORD, CHECK, TICKET] {
+    for tag in TAGS {
         let (lower, upper) = lock_bounds(tag, span);
         parts.push((Keyspace::Locks, lower, upper));
     }
     parts
+}
+
+/// True if a stored entry lies in the [`range_parts`] of one of the spans.
+pub(crate) fn is_within(spans: &SpanSet, keyspace: Keyspace, entry: &[u8]) -> bool {
+    match (keyspace, entry) {
+        (Keyspace::Data, key) => spans.contains(key),
+        (Keyspace::Locks, [tag, key @ ..]) => TAGS.contains(tag) && spans.contains(key),
+        _ => false,
+    }
 }
 
 /// The bounds of the intents or of the records of a span.

@@ -12,7 +12,7 @@
 //! The inverted timestamp puts the newest version of a key first, so a read at a snapshot is one
 //! seek to `key ++ !snapshot`. Keys are prefix-free (see [`base::Key`]), so appending to a key never
 //! moves it past another key, and a key's versions stand together. Everything that belongs to a
-//! range lies in the stretches that [`range_parts`] names.
+//! span lies in the stretches that [`range_parts`] names.
 //!
 //! All functions read a [`crate::Snapshot`] or add to a [`WriteBatch`]; none decides anything.
 
@@ -46,7 +46,7 @@ pub use count::count;
 pub use cuts::cuts;
 pub use history::History;
 pub use intent_lock::IntentLock;
-pub(crate) use layout::{TIMESTAMP_LEN, row_made_by};
+pub(crate) use layout::{TIMESTAMP_LEN, is_within, row_made_by};
 pub use layout::{range_parts, row_in, row_of};
 pub use locks::{
     Intent, TxnRecord, bare_intents, count_intents, intent, intents, put_intent, put_record,

@@ -168,16 +168,9 @@ impl RocksEngine {
         TableFiles::create(self.path.join(INCOMING).join(number.to_string()))
     }
 
-    pub(crate) fn ingest(
-        &self,
-        files: TableFiles,
-        lower: &[u8],
-        upper: &[u8],
-    ) -> StorageResult<()> {
+    pub(crate) fn ingest(&self, files: TableFiles, touched: &WriteBatch) -> StorageResult<()> {
         // For the pages it is a write to all these keys.
-        let mut touched = WriteBatch::new();
-        touched.delete_range(Keyspace::Data, lower, upper);
-        let _writing = self.pages.begin(&touched);
+        let _writing = self.pages.begin(touched);
 
         self.unchecked_bytes.store(0, Ordering::Relaxed);
         files.ingest(&self.db, column(&self.db, Keyspace::Data))

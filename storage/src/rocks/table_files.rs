@@ -42,7 +42,8 @@ impl TableFiles {
         if writer.file_size() >= FILE_BYTES_MAX { self.close() } else { Ok(()) }
     }
 
-    fn close(&mut self) -> StorageResult<()> {
+    /// Ends a file. The next entry begins another.
+    pub(crate) fn close(&mut self) -> StorageResult<()> {
         self.open.take().map_or(Ok(()), |mut writer| writer.finish().map_err(write_error))
     }
 

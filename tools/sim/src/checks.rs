@@ -6,9 +6,9 @@ use crate::executor::Executor;
 use crate::history;
 use crate::workload::{bank, bulk, counter, ledger, lists, row_key, spill, statements, tags};
 use base::api::lock::{LockStrength, LockWait};
-use base::{BoxFuture, Key, KvResult};
+use base::{BoxFuture, Key, KvResult, Span, SpanSet};
 use std::time::Duration;
-use storage::{Keyspace, mvcc};
+use storage::mvcc;
 use txn::{Isolation, TxnClient};
 
 /// How long the cluster may take to answer once everything is well again.
@@ -153,7 +153,7 @@ async fn check_ledger(clients: &Clients) {
     }
 }
 
-/// All replicas of everything hold the same versions once no client writes any more.
+/// All replicas of everything hold the same entries once no client writes any more.
 async fn check_replicas(cluster: &Cluster, clients: &Clients) {
     let mut differences = Vec::new();
     for _ in 0..CONVERGED_AFTER_MAX {
@@ -175,8 +175,30 @@ async fn check_replicas(cluster: &Cluster, clients: &Clients) {
     clients.model.violation(format!("replicas differ in {count} places: {shown:?}"));
 }
 
+/// Each key has one owner, and no node keeps anything outside of its replicas.
+fn misplaced(cluster: &Cluster) -> Vec<String> {
+    let (mut found, mut unowned) = (Vec::new(), SpanSet::all());
+    for range in ranges(cluster) {
+        if !unowned.is_superset(&range.spans) {
+            found.push(format!("{} shares {}", range.range, range.spans.subtract(&unowned)));
+        }
+        unowned = unowned.subtract(&range.spans);
+    }
+    found.extend(unowned.iter().map(|span| format!("no range serves {span}")));
+
+    for id in cluster.alive() {
+        let Some(life) = cluster.life(id) else { continue };
+        let replicas = life.node.store.ranges();
+        let held: SpanSet =
+            replicas.iter().flat_map(|own| &own.descriptor.spans).cloned().collect();
+        let stray = data_of(&life.node.disk, &SpanSet::all().subtract(&held)).unwrap_or_default();
+        found.extend(stray.first().map(|(key, _)| format!("{id} keeps {}", Key::copy_from(key))));
+    }
+    found
+}
+
 fn differing(cluster: &Cluster) -> Vec<String> {
-    let mut differences = Vec::new();
+    let mut differences = misplaced(cluster);
     for range in ranges(cluster) {
         if range.merge_phase() != base::MergePhase::Idle {
             differences.push(format!("{} stays {:?}", range.range, range.merge_phase()));
@@ -187,7 +209,7 @@ fn differing(cluster: &Cluster) -> Vec<String> {
         for replica in &range.replicas {
             let Some(life) = cluster.life(replica.node) else { continue };
             // Old versions are compared too.
-            let data = match data_of(&life.node.disk, &range.span) {
+            let data = match data_of(&life.node.disk, &range.spans) {
                 Ok(data) => data,
                 Err(error) => {
                     differences.push(format!("{} on {}: {error}", range.range, replica.node));
@@ -231,18 +253,19 @@ fn intents(cluster: &Cluster) -> Vec<String> {
         let Some(life) = cluster.life(id) else { continue };
         for report in life.led_by(id) {
             let range = report.descriptor;
+            for span in &range.spans {
+                let checks = mvcc::check_intents(&life.node.disk.snapshot(), span);
+                if checks != Ok(Vec::new()) {
+                    found.push(format!("{} has the checks {checks:?}", range.range));
+                }
 
-            let checks = mvcc::check_intents(&life.node.disk.snapshot(), &range.span);
-            if checks != Ok(Vec::new()) {
-                found.push(format!("{} has the checks {checks:?}", range.range));
-            }
-
-            // A few of them are enough for the message.
-            match mvcc::intents(&life.node.disk.snapshot(), &range.span, 3) {
-                Ok(intents) => found.extend(intents.iter().map(|(key, intent)| {
-                    format!("{} {key} at {} of {:?}", range.range, intent.ts, intent.anchor)
-                })),
-                Err(error) => found.push(format!("{}: {error}", range.range)),
+                // A few of them are enough for the message.
+                match mvcc::intents(&life.node.disk.snapshot(), span, 3) {
+                    Ok(intents) => found.extend(intents.iter().map(|(key, intent)| {
+                        format!("{} {key} at {} of {:?}", range.range, intent.ts, intent.anchor)
+                    })),
+                    Err(error) => found.push(format!("{}: {error}", range.range)),
+                }
             }
         }
     }
@@ -257,14 +280,16 @@ fn ranges(cluster: &Cluster) -> Vec<base::RangeDescriptor> {
 
 fn data_of(
     engine: &storage::Engine,
-    span: &base::Span,
+    spans: &[Span],
 ) -> Result<Vec<(Vec<u8>, Vec<u8>)>, storage::StorageError> {
-    let mut iter = engine.iter(Keyspace::Data, &span.start, &span.end);
     let mut pairs = Vec::new();
-    let mut is_valid = iter.seek_to_first()?;
-    while is_valid {
-        pairs.push((iter.key().to_vec(), iter.value().to_vec()));
-        is_valid = iter.next()?;
+    for (keyspace, lower, upper) in spans.iter().flat_map(mvcc::range_parts) {
+        let mut iter = engine.iter(keyspace, &lower, &upper);
+        let mut is_valid = iter.seek_to_first()?;
+        while is_valid {
+            pairs.push((iter.key().to_vec(), iter.value().to_vec()));
+            is_valid = iter.next()?;
+        }
     }
     Ok(pairs)
 }

@@ -30,6 +30,7 @@ mod nemesis;
 mod network;
 mod node;
 mod placement;
+mod regroup;
 mod run;
 mod scenario;
 mod schedules;

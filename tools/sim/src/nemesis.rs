@@ -5,6 +5,7 @@ use crate::clients::Clients;
 use crate::cluster::Cluster;
 use crate::executor::Executor;
 use crate::network::within;
+use crate::regroup;
 use crate::scenario::Theme;
 use crate::trap::{Aim, Catch, Moment, Step};
 use base::Version;
@@ -52,6 +53,8 @@ pub enum Fault {
     Split,
     /// Two ranges are merged, and split again a little later.
     Merge,
+    /// Some spans of a range are handed to another.
+    Regroup,
     /// A leader is moved.
     Transfer,
     /// A replica is exchanged for one on another node, added, or removed.
@@ -62,7 +65,7 @@ pub enum Fault {
 
 impl Fault {
     /// The kinds that strike at a random moment.
-    pub const UNAIMED: [Fault; 10] = [
+    pub const UNAIMED: [Fault; 11] = [
         Fault::Crash,
         Fault::PowerFailure,
         Fault::BadDisk,
@@ -71,6 +74,7 @@ impl Fault {
         Fault::ClockJump,
         Fault::Split,
         Fault::Merge,
+        Fault::Regroup,
         Fault::Transfer,
         Fault::Move,
     ];
@@ -111,6 +115,7 @@ pub(crate) async fn run(clients: Clients, trouble: Trouble, end: u64) {
             }
             Fault::Split => split(&clients, random_key(&cluster)).await,
             Fault::Merge => merge(&clients, random_key(&cluster)).await,
+            Fault::Regroup => regroup::hand_over(&clients).await,
             Fault::Transfer => transfer(&clients, random_key(&cluster), node).await,
             Fault::Move => move_replica(&clients, node).await,
             Fault::Ambush if cluster.theme() == Theme::Spills && world.chance(0.6) => {
@@ -248,6 +253,10 @@ pub(crate) async fn spread(clients: &Clients) {
             transfer(clients, key, world.pick(&clients.cluster.ids())).await;
         }
     }
+
+    for _ in 0..world.pick(&[0, 0, 2, 5]) {
+        regroup::hand_over(clients).await;
+    }
 }
 
 /// Splits where rows are.
@@ -264,12 +273,25 @@ async fn split(clients: &Clients, key: Key) {
 
 async fn merge(clients: &Clients, key: Key) {
     let world = &clients.cluster.executor;
-    let Some(left) = descriptor_at(clients, key).await.filter(|left| left.span.end < Key::max())
-    else {
-        return;
-    };
-    let Some(right) = descriptor_at(clients, left.span.end.clone()).await else { return };
+    let Some(left) = descriptor_at(clients, key.clone()).await else { return };
+    let end = left.spans.span_of(&key).map(|span| span.end.clone());
+    let Some(end) = end.filter(|end| *end < Key::max()) else { return };
+    let Some(right) = descriptor_at(clients, end.clone()).await else { return };
 
+    // The workloads need their many ranges.
+    if absorb(clients, &left, &right).await {
+        world.sleep(world.between(Duration::ZERO, Duration::from_secs(1))).await;
+        split(clients, end).await;
+    }
+}
+
+/// Merges the right range into the left one. True if that is acknowledged.
+pub(crate) async fn absorb(
+    clients: &Clients,
+    left: &RangeDescriptor,
+    right: &RangeDescriptor,
+) -> bool {
+    let left = left.range;
     let request = MergeRequest {
         step: MergeStep::Absorb,
         right: right.range,
@@ -285,20 +307,15 @@ async fn merge(clients: &Clients, key: Key) {
 
             // Most simulated nodes are given their version. Meta has to know it too, or it refuses their reports.
             client.meta(meta::Roster::activate(active)).await?;
-            client.admin(left.range, RangeOp::Merge(request)).await.map(|_| true)
+            client.admin(left, RangeOp::Merge(request)).await.map(|_| true)
         })
     });
     let result = run.await;
-    world.note(|| format!("merge of {} and {}: {result:?}", left.range, right.range));
-
-    // The workloads need their many ranges.
-    if result == Some(Ok(true)) {
-        world.sleep(world.between(Duration::ZERO, Duration::from_secs(1))).await;
-        split(clients, left.span.end).await;
-    }
+    clients.world().note(|| format!("merge of {left} and {}: {result:?}", right.range));
+    result == Some(Ok(true))
 }
 
-async fn transfer(clients: &Clients, key: Key, target: NodeId) {
+pub(crate) async fn transfer(clients: &Clients, key: Key, target: NodeId) {
     let Some(RangeDescriptor { range, .. }) = descriptor_at(clients, key).await else { return };
     let op = RangeOp::TransferLeader(TransferLeaderRequest { target });
     let run =
@@ -329,7 +346,7 @@ async fn move_replica(clients: &Clients, node: NodeId) {
     clients.cluster.executor.note(|| format!("{change}: {result:?}"));
 }
 
-async fn descriptor_at(clients: &Clients, key: Key) -> Option<RangeDescriptor> {
+pub(crate) async fn descriptor_at(clients: &Clients, key: Key) -> Option<RangeDescriptor> {
     let run = clients.through_some_node(|client| {
         Box::pin(
             async move { client.router().lookup(&key).await.map(|route| route.descriptor.clone()) },
@@ -348,6 +365,6 @@ fn split_keys(cluster: &Cluster) -> Vec<Key> {
     cluster.executor.random(|rng| cluster.scenario().split_keys(&tables, rng))
 }
 
-fn random_key(cluster: &Cluster) -> Key {
+pub(crate) fn random_key(cluster: &Cluster) -> Key {
     cluster.executor.pick(&split_keys(cluster))
 }

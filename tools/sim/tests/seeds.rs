@@ -142,6 +142,7 @@ fn seeds() {
     }
 
     // A cluster that does nothing breaks no promise.
+    assert!(tally["regrouping done"] > count / 2, "few ranges have interleaved");
     let on_keys =
         ["transfer", "audit", "increment", "read", "insert", "find", "duty", "lists", "spill"];
     let in_sql = ["child", "orphans", "item", "ddl", "index", "locked increment", "shared read"];
@@ -205,7 +206,7 @@ fn run_theme(theme: Theme) {
     let (failed, idle, count) = (Mutex::new(Vec::new()), Mutex::new(0), seeds.end - seeds.start);
     on_all_cores(seeds, |seed| {
         let outcome = run_with(seed, theme, None);
-        if !outcome.tally.keys().any(|(_, how)| *how == "done") {
+        if !outcome.tally.keys().any(|(what, how)| *how == "done" && *what != "regrouping") {
             *idle.lock().expect("no worker panics") += 1;
         }
         if let Some(first) = outcome.violations.first() {

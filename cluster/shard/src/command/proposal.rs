@@ -11,7 +11,7 @@ use crate::locks::table::Reign;
 use crate::replica::Replica;
 use crate::replica::check_index::CheckId;
 use base::codec::Blob;
-use base::{BoxFuture, Clock, Key, KvError, KvResult, Span, Timestamp, TxnId};
+use base::{BoxFuture, Clock, Key, KvError, KvResult, SpanSet, Timestamp, TxnId};
 use futures::FutureExt;
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -41,8 +41,8 @@ pub(crate) struct Plan {
     pub(crate) unlock: Unlock,
     /// The rows, with their new values, whose locks [`Unlock::All`] may pass on before the command is applied.
     pub(crate) replaced: Vec<(Key, Blob)>,
-    /// For a split: the remaining span. Its intents must be counted again.
-    pub(crate) shrunk_to: Option<Span>,
+    /// For a split: the remaining spans. Their intents must be counted again.
+    pub(crate) shrunk_to: Option<SpanSet>,
 }
 
 impl Plan {
@@ -149,9 +149,11 @@ pub(crate) async fn replicate<L: Send + 'static>(
                 }
                 owner.intents.remove(term, removed);
                 owner.checks.remove(term, &checks_removed);
-                if let Some(span) = &shrunk_to {
-                    owner.checks.retain(term, span);
-                    owner.intents.set(term, owner.count_intents(span));
+                if let Some(spans) = &shrunk_to {
+                    owner.checks.retain(term, spans);
+                    if !owner.intents.is_zero(term) {
+                        owner.intents.set(term, owner.count_intents(spans));
+                    }
                 }
             }
             // The intents may have been written, so the count stays.

@@ -2,7 +2,7 @@
 //! the upper one.
 
 use super::read::{self, ReadView, check_safe_point};
-use crate::call::{Call, cut};
+use crate::call::{Call, leading_parts};
 use crate::conflict::{IntentVisibility, Outcome};
 use crate::sequencer::latches::LatchSpans;
 use base::api::ReadAt;
@@ -24,20 +24,12 @@ const BLOCKED_MAX: usize = 256;
 pub(super) async fn run(call: &Call, mut request: ChangesRequest) -> KvResult<ChangesResponse> {
     base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
     request.limit_bytes = request.limit_bytes.min(call.config().page_bytes_max as u64);
-    let descriptor = call.descriptor()?;
-    let end = &descriptor.span.end;
-
-    // The first span has to lie here, or the request was routed wrongly.
-    let here =
-        request.spans.iter().enumerate().take_while(|(at, span)| *at == 0 || span.start < *end);
-    let parts: Vec<Span> = here.map(|(_, span)| cut(&descriptor, span)).collect::<KvResult<_>>()?;
+    let (parts, beyond) = leading_parts(&*call.descriptor()?, request.spans.clone())?;
 
     let look = |read_view: &ReadView<'_>| evaluate(call, read_view, &request, &parts);
     let at = ReadAt::Snapshot(request.upto);
     let (mut page, _) = read::read(call, at, LatchSpans::spans(&parts), look).await?;
-    if page.resume.is_none() && request.spans.last().is_some_and(|last| last.end > *end) {
-        page.resume = Some((end.clone(), request.upto));
-    }
+    page.resume = page.resume.or(beyond.map(|key| (key, request.upto)));
     Ok(page)
 }
 

@@ -1,8 +1,8 @@
-//! Clear: removes the versions of a dropped table or index with one short command. Touches the span's part inside
+//! Clear: removes the versions of a dropped table or index with one short command. Touches the span's first part inside
 //! the range.
 
 use super::gc::raise_safe_point;
-use crate::call::{Call, cut};
+use crate::call::{Call, near_part};
 use crate::command::Trigger;
 use crate::command::proposal::{Plan, replicate};
 use crate::sequencer::latches::LatchSpans;
@@ -13,7 +13,7 @@ pub(super) async fn run(call: &Call, request: ClearRequest) -> KvResult<GcRespon
     // An older snapshot is refused instead of finding the table empty.
     raise_safe_point(call, request.safe_point).await?;
 
-    let part = [cut(&*call.descriptor()?, &request.span)?];
+    let part = [near_part(&*call.descriptor()?, &request.span, false)?];
     let term = call.leading().await?;
     let latch = call.replica.sequencer.write(LatchSpans::spans(&part), Timestamp::MAX).await;
     let view = call.pin(term).await?;

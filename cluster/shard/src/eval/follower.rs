@@ -11,7 +11,7 @@
 //! So the rows come from this node, and the leader handles only two short messages.
 
 use super::read::{ReadView, check_safe_point};
-use crate::call::{Call, cut};
+use crate::call::{Call, near_part};
 use crate::conflict::{Conflicts, Outcome, Purpose};
 use crate::sequencer::latches::LatchSpans;
 use base::api::refresh::RefreshRequest;
@@ -75,7 +75,9 @@ async fn announce(call: &Call, leader: NodeId, spans: Vec<Span>, at: Timestamp) 
 fn spans(call: &Call, latch_spans: LatchSpans<'_>) -> KvResult<Vec<Span>> {
     let descriptor = call.descriptor()?;
     let keys = latch_spans.keys.iter().map(|key| Span::point(key.clone()));
-    keys.chain(latch_spans.spans.iter().cloned()).map(|span| cut(&descriptor, &span)).collect()
+    keys.chain(latch_spans.spans.iter().cloned())
+        .map(|span| near_part(&descriptor, &span, false))
+        .collect()
 }
 
 /// Sends a request to the leader's replica of this range.

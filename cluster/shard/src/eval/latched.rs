@@ -4,11 +4,14 @@ use crate::call::Call;
 use crate::sequencer::LatchGuard;
 use crate::sequencer::latches::{Access, LatchSpans};
 use base::api::Write;
+use base::layout::INDEX_PREFIX_LEN;
 use base::{Key, Span, Timestamp};
 
-/// From so many keys on, a request latches everything between its first and its last one. Others in
+/// From so many keys on, a request latches everything between its first and its last one of each index. Others in
 /// between wait a little longer, but a load of many rows does not enter each of them into the latches.
 const SPANNED_KEYS_MIN: usize = 256;
+/// Fewer keys of one index are latched one by one even then.
+const RUN_KEYS_MIN: usize = 16;
 
 /// The write latch of a request, and its shared one.
 pub(super) type Guards = (LatchGuard, Option<LatchGuard>);
@@ -66,14 +69,24 @@ impl Latched {
 }
 
 impl KeyCover {
-    pub(super) fn add<'a>(&mut self, mut keys: impl DoubleEndedIterator<Item = &'a Key> + Clone) {
+    pub(super) fn add<'a>(&mut self, keys: impl Iterator<Item = &'a Key> + Clone) {
         let count = keys.clone().count();
         if count < SPANNED_KEYS_MIN || !keys.clone().is_sorted_by(|a, b| a < b) {
             self.keys.reserve(count);
             self.keys.extend(keys.cloned());
-        } else if let (Some(first), Some(last)) = (keys.next(), keys.next_back()) {
-            // One latch on a span costs less than latches on many keys in a row.
-            self.spans.push(Span::new(first.clone(), last.after()));
+            return;
+        }
+
+        // One latch on a span costs less than latches on many keys in a row. But between two indexes lie the rows of
+        // all other tenants of the range.
+        let keys: Vec<&Key> = keys.collect();
+        for run in keys.chunk_by(|a, b| a.get(..INDEX_PREFIX_LEN) == b.get(..INDEX_PREFIX_LEN)) {
+            match run {
+                [first, .., last] if run.len() >= RUN_KEYS_MIN => {
+                    self.spans.push(Span::new(Key::clone(first), last.after()))
+                }
+                few => self.keys.extend(few.iter().copied().cloned()),
+            }
         }
     }
 

@@ -1,4 +1,4 @@
-//! Merge: a range takes the keys of its right neighbour (`docs/decisions/0036-merges.md`).
+//! Merge: the *left* range takes the keys of the *right* one, wherever those lie (`docs/decisions/0036-merges.md`).
 //!
 //! ```text
 //!   left     Absorbing ──────────► all replicas of both have it on disk ──► merged
@@ -19,18 +19,22 @@ use base::api::admin::{MergeRequest, MergeStep};
 use base::api::lock::GrantedLock;
 use base::api::stats::StatsRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::codec::Needs;
+use base::codec::{Needs, Since};
 use base::zoo::Bug;
-use base::{KvError, KvResult, MergePhase, RangeDescriptor, RangeId, Span, Timestamp};
+use base::{
+    KvError, KvResult, MergePhase, Merging, NodeId, RangeDescriptor, RangeId, Span, Timestamp,
+    Version,
+};
 use futures::channel::oneshot;
+use futures::future::try_join_all;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// How long the replicas may take to apply a phase. Requests to the frozen range wait meanwhile.
 const REPLICAS_WAIT: Duration = Duration::from_secs(2);
 
-/// Pause between two questions to a replica, and between two attempts to thaw.
-const ASK_AGAIN: Duration = Duration::from_millis(10);
+/// Pause between two questions to a replica, and longest between two attempts to thaw.
+const ASK_AGAIN: Duration = Duration::from_millis(2);
 const THAW_AGAIN: Duration = Duration::from_millis(200);
 
 /// The number of intents of a range that has too many to count them.
@@ -57,40 +61,48 @@ pub(super) async fn run(call: Call, request: MergeRequest) -> KvResult<RangeResp
 
 async fn absorb(call: &Call, request: MergeRequest) -> KvResult<RangeDescriptor> {
     let term = call.leading().await?;
-    let (left, right) = (call.descriptor()?, neighbour(call, request)?);
+    let (left, right) = (call.descriptor()?, right_range(call, request)?);
+    let start = Since((*right.start() != left.spans.hull().end).then(|| right.start().clone()));
+    if start.0.is_some() && call.replica.env.peers.active_version() < Version::INTEGRITY {
+        return Err(KvError::Unavailable("only neighbours merge at this cluster version".into()));
+    }
+
     // With a replica away, the right range would be frozen in vain.
     await_replicas(call, [(left.range, left.epoch), (right.range, right.epoch)]).await?;
 
-    let phase = MergePhase::Absorbing { right: right.range, epoch: right.epoch };
+    let phase = MergePhase::Absorbing { right: right.range, epoch: right.epoch, start };
     let absorbing = set_phase(call, term, phase).await?;
     let call = Call::new(Arc::clone(&call.replica), absorbing.epoch, None);
     let result = complete(&call, term, &right, request).await;
 
     // If the outcome is unknown, this replica leads no more, and the merge may still happen.
     if result.as_ref().is_err_and(|error| !error.is_ambiguous()) {
-        give_up(call, term, request).await;
+        give_up(call, term).await;
     }
     result
 }
 
 /// The descriptor of the right range, if the two can be merged.
-fn neighbour(call: &Call, request: MergeRequest) -> KvResult<Arc<RangeDescriptor>> {
+fn right_range(call: &Call, request: MergeRequest) -> KvResult<Arc<RangeDescriptor>> {
     let (left, store) = (call.descriptor()?, call.replica.store.upgrade());
     let right = store.and_then(|store| store.replica(request.right));
     let fits = |right: &Arc<RangeDescriptor>| {
         right.epoch == request.epoch
-            && right.span.start == left.span.end
+            && right.spans.is_disjoint(&left.spans)
             && [&left, right].iter().all(|range| range.merge_phase() == MergePhase::Idle)
             && [&left, right].iter().all(|range| range.replicas.len() == left.voters().count())
             && right.voters().count() == left.replicas.len()
             && right.voters().all(|node| left.replica_on(node).is_some())
     };
-    right.map(|right| right.replication.descriptor()).filter(fits).ok_or_else(|| {
-        KvError::Fatal(format!(
-            "{} is no idle neighbour of {} on the same nodes",
-            request.right, left.range
-        ))
-    })
+
+    let refuse = |why: &str| {
+        Err(KvError::Fatal(format!("cannot merge {} into {}: {why}", request.right, left.range)))
+    };
+    match right.map(|right| right.replication.descriptor()).filter(fits) {
+        Some(right) if RangeDescriptor::can_hold(&left.spans.union(&right.spans)) => Ok(right),
+        Some(_) => refuse("they have too many spans"),
+        None => refuse("they are not idle on the same nodes"),
+    }
 }
 
 /// Freezes the right range and takes its keys.
@@ -106,12 +118,17 @@ async fn complete(
         KvError::Unavailable(format!("{} is not merged: {error}", right.range))
     })?;
 
-    let latch = replica.sequencer.write(LatchSpans::spans(&[Span::all()]), Timestamp::MAX).await;
-    let view = call.pin(term).await?;
+    // The right range changes no more, so no write has to wait while it is read.
+    let intents_added =
+        replica.count_intents(&right.spans).map_or(COUNTLESS, |count| count as usize);
     let checks_added = match Bug::MergeForgetsChecks.is_planted() {
         true => Vec::new(),
-        false => storage::mvcc::check_intents(&view.snapshot, &right.span)?,
+        false => replica.stored_checks(&right.spans)?,
     };
+    let merged = merged(&left, right);
+
+    let latch = replica.sequencer.write(LatchSpans::spans(&[Span::all()]), Timestamp::MAX).await;
+    let view = call.pin(term).await?;
     if !Bug::MergeForgetsReads.is_planted() {
         replica.sequencer.reset(drawn);
     }
@@ -123,18 +140,25 @@ async fn complete(
         return Err(replica.not_leader());
     }
 
-    let (span, epoch) = (
-        Span::new(left.start().clone(), right.span.end.clone()),
-        left.epoch.max(right.epoch + 1) + 1,
-    );
-    let mut merged = RangeDescriptor { span, epoch, ..(*left).clone() };
-    merged.merging.0.phase = MergePhase::Idle;
-    let intents_added =
-        replica.count_intents(&right.span).map_or(COUNTLESS, |count| count as usize);
     let trigger = Trigger::Merge { merged: merged.clone(), right: right.range, needs: Needs };
     replicate(replica, &view, latch, Plan { intents_added, checks_added, ..Plan::of(trigger) })
         .await?;
     Ok(merged)
+}
+
+/// The descriptor after the merge. `right` is that from before the freeze.
+fn merged(left: &RangeDescriptor, right: &RangeDescriptor) -> RangeDescriptor {
+    let lower = if left.start() < right.start() { left } else { right };
+    RangeDescriptor {
+        spans: left.spans.union(&right.spans),
+        epoch: left.epoch.max(right.epoch + 1) + 1,
+        merging: Since(in_phase(lower, MergePhase::Idle)),
+        ..left.clone()
+    }
+}
+
+fn in_phase(descriptor: &RangeDescriptor, phase: MergePhase) -> Merging {
+    Merging { is_allowed: descriptor.merging.0.is_allowed, phase }
 }
 
 /// Returns the locks of the right range, and a timestamp above all that it has ever read or written.
@@ -159,46 +183,65 @@ async fn prepare(
 
 /// Waits until the replicas of these ranges on all nodes have these epochs.
 async fn await_replicas(call: &Call, ranges: [(RangeId, u64); 2]) -> KvResult<()> {
-    let (env, end) = (&call.replica.env, call.now() + REPLICAS_WAIT);
-    let nodes: Vec<_> = call.descriptor()?.voters().collect();
-    for (node, (range, epoch)) in
-        nodes.into_iter().flat_map(|node| ranges.map(|range| (node, range)))
-    {
-        loop {
-            let (timeout_ms, body) =
-                (REPLICAS_WAIT.as_millis() as u64, RangeOp::Stats(StatsRequest::default()));
-            let asking = env
-                .peers
-                .send_range(node, RangeRequest { range, epoch, txn: None, timeout_ms, body });
+    let mut waits = Vec::new();
+    for node in call.descriptor()?.voters() {
+        waits.extend(ranges.map(|(range, epoch)| await_replica(call, node, range, epoch)));
+    }
+    try_join_all(waits).await.map(drop)
+}
 
-            match call.within(end.since(call.now()), asking).await {
-                Some(Ok(RangeResponse::Stats(stats))) if stats.descriptor.epoch == epoch => break,
-                Some(Ok(_)) if call.now() < end => env.clock.sleep(ASK_AGAIN).await,
-                _ => return Err(KvError::Unavailable(format!("{range} is behind on {node}"))),
+async fn await_replica(call: &Call, node: NodeId, range: RangeId, epoch: u64) -> KvResult<()> {
+    let (env, end) = (&call.replica.env, call.now() + REPLICAS_WAIT);
+    loop {
+        let (timeout_ms, body) =
+            (REPLICAS_WAIT.as_millis() as u64, RangeOp::Stats(StatsRequest::default()));
+        let asking =
+            env.peers.send_range(node, RangeRequest { range, epoch, txn: None, timeout_ms, body });
+
+        let reached = match call.within(end.since(call.now()), asking).await {
+            Some(Ok(RangeResponse::Stats(stats))) => Some(stats.descriptor.epoch),
+            // It has yet to apply the split that has made the range.
+            Some(Err(KvError::RangeNotFound(_))) => Some(0),
+            _ => None,
+        };
+        match reached {
+            Some(reached) if reached == epoch => return Ok(()),
+            Some(reached) if reached < epoch && call.now() < end => {
+                env.clock.sleep(ASK_AGAIN).await
             }
+            _ => return Err(KvError::Unavailable(format!("{range} is not ready on {node}"))),
         }
     }
-    Ok(())
 }
 
 /// Replicates another phase of the range. Returns the new descriptor.
 async fn set_phase(call: &Call, term: u64, phase: MergePhase) -> KvResult<RangeDescriptor> {
+    let merging = in_phase(&*call.descriptor()?, phase);
+    set_merging(call, term, merging).await
+}
+
+/// The same for all of its part in merges.
+pub(super) async fn set_merging(
+    call: &Call,
+    term: u64,
+    merging: Merging,
+) -> KvResult<RangeDescriptor> {
     // The new epoch would refuse a commit that is proposed behind it, and whose locks have passed on.
     let spans = if Bug::MergeRefusesCommits.is_planted() { Vec::new() } else { vec![Span::all()] };
     let latch = call.replica.sequencer.write(LatchSpans::spans(&spans), Timestamp::MAX).await;
-    replicate_phase(call, term, latch, phase).await
+    replicate_merging(call, term, latch, merging).await
 }
 
 /// The same under latches on all keys.
-async fn replicate_phase(
+async fn replicate_merging(
     call: &Call,
     term: u64,
     latches: impl Send + 'static,
-    phase: MergePhase,
+    merging: Merging,
 ) -> KvResult<RangeDescriptor> {
     let view = call.pin(term).await?;
     let mut descriptor = RangeDescriptor { epoch: call.epoch + 1, ..(*view.descriptor).clone() };
-    descriptor.merging.0.phase = phase;
+    descriptor.merging.0 = merging;
     let plan = Plan::of(Trigger::MergePhase { descriptor: descriptor.clone(), needs: Needs });
     replicate(&call.replica, &view, latches, plan).await?;
     Ok(descriptor)
@@ -216,7 +259,7 @@ async fn freeze(call: &Call, request: MergeRequest, left: RangeId) -> KvResult<V
     }
 
     if !is_repeated {
-        replicate_phase(call, view.term, frozen, phase).await?;
+        replicate_merging(call, view.term, frozen, in_phase(own, phase)).await?;
     }
     Ok(locks)
 }
@@ -234,30 +277,40 @@ async fn thaw(call: &Call, request: MergeRequest) -> KvResult<()> {
 
 /// Called when a replica begins to lead: gives up the merge of an earlier leader.
 pub(crate) fn give_up_later(replica: &Arc<Replica>, term: u64) {
-    if let MergePhase::Absorbing { right, epoch } = replica.replication.descriptor().merge_phase() {
-        let request = MergeRequest { step: MergeStep::Thaw, right, epoch, needs: Needs };
-        replica.env.clock.spawn(Box::pin(give_up(Call::own(replica), term, request)));
+    if let MergePhase::Absorbing { .. } = replica.replication.descriptor().merge_phase() {
+        replica.env.clock.spawn(Box::pin(give_up(Call::own(replica), term)));
     }
 }
 
 /// Thaws the right range, and only then forgets the merge. It tries for as long as the term lasts.
-async fn give_up(call: Call, term: u64, request: MergeRequest) {
-    let replica = &call.replica;
-    let thaw = RangeOp::Merge(MergeRequest { step: MergeStep::Thaw, ..request });
+async fn give_up(call: Call, term: u64) {
+    let (replica, mut pause) = (&call.replica, ASK_AGAIN);
     while replica.leadership.is_leading(term) {
         let Ok(own) = call.descriptor() else { return };
-        let attempt = async {
-            replica
-                .locks()
-                .retain(&own.span, &KvError::StaleEpoch { current: Box::new((*own).clone()) });
-            Dispatch::of(&call).send(&own.span.end, thaw.clone()).await?;
-            set_phase(&call, term, MergePhase::Idle).await
-        };
-
-        match attempt.await {
-            Ok(_) => return,
+        match undo(&call, term, &own).await {
+            Ok(()) => return,
             Err(error) => tracing::debug!(range = %own.range, %error, "a merge is not undone yet"),
         }
-        replica.env.clock.sleep(THAW_AGAIN).await;
+
+        replica.env.clock.sleep(pause).await;
+        pause = THAW_AGAIN.min(pause * 2);
     }
+}
+
+async fn undo(call: &Call, term: u64, own: &RangeDescriptor) -> KvResult<()> {
+    let MergePhase::Absorbing { right, epoch, start } = own.merge_phase() else { return Ok(()) };
+    call.replica
+        .locks()
+        .retain(&own.spans, &KvError::StaleEpoch { current: Box::new(own.clone()) });
+
+    // Another range may have frozen it first, and be about to take its keys.
+    let is_taken = |seen: &RangeDescriptor| {
+        (seen.range, seen.epoch) == (right, epoch + 1)
+            && matches!(seen.merge_phase(), MergePhase::Frozen { left } if left != own.range)
+            && !Bug::RivalMergeThaws.is_planted()
+    };
+    let thaw = RangeOp::Merge(MergeRequest { step: MergeStep::Thaw, right, epoch, needs: Needs });
+    let start = start.0.unwrap_or_else(|| own.spans.hull().end);
+    Dispatch::of(call).try_unless(&start, thaw, is_taken).await?;
+    set_phase(call, term, MergePhase::Idle).await.map(drop)
 }

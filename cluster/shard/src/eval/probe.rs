@@ -4,12 +4,12 @@
 use super::merged;
 use super::overlay::Overlay;
 use super::read::{self, ReadView};
-use crate::call::{Call, cut};
+use crate::call::{Call, leading_parts};
 use crate::conflict::Outcome;
 use crate::sequencer::latches::LatchSpans;
 use base::api::probe::{ProbeRequest, ProbeResponse};
 use base::codec::Blob;
-use base::{Key, KvResult, RangeDescriptor, Span};
+use base::{Key, KvResult, Span};
 use std::ops::ControlFlow;
 use storage::mvcc::{self, RowSink, ScanMode};
 
@@ -18,7 +18,7 @@ const ROW_OVERHEAD: usize = 16;
 
 pub(super) async fn run(call: &Call, request: ProbeRequest) -> KvResult<ProbeResponse> {
     let ProbeRequest { spans, at, limit_bytes } = request;
-    let (spans, beyond) = own_part(&*call.descriptor()?, spans)?;
+    let (spans, beyond) = leading_parts(&*call.descriptor()?, spans)?;
 
     let limit = usize::try_from(limit_bytes).unwrap_or(usize::MAX);
     let bytes_max = limit.min(call.config().page_bytes_max);
@@ -26,29 +26,6 @@ pub(super) async fn run(call: &Call, request: ProbeRequest) -> KvResult<ProbeRes
     let (rows, read_ts) = read::read(call, at, LatchSpans::spans(&spans), look).await?;
 
     Ok(ProbeResponse { resume: rows.resume.or(beyond), rows: rows.found, read_ts })
-}
-
-/// The parts of the spans that the range holds, and where the others begin. An error if the first one
-/// does not begin here.
-fn own_part(
-    descriptor: &RangeDescriptor,
-    mut spans: Vec<Span>,
-) -> KvResult<(Vec<Span>, Option<Key>)> {
-    if let Some(first) = spans.first() {
-        cut(descriptor, first)?;
-    }
-    let end = &descriptor.span.end;
-    let is_all = spans.last().is_none_or(|last| last.end <= *end);
-    if is_all {
-        return Ok((spans, None));
-    }
-
-    // The caller asks the next range for the rest.
-    spans.retain(|span| span.start < *end);
-    if let Some(last) = spans.last_mut() {
-        last.end = end.clone().min(last.end.clone());
-    }
-    Ok((spans, Some(end.clone())))
 }
 
 /// Rows that were found.
@@ -76,7 +53,15 @@ impl RowSink for Rows {
 fn evaluate(read_view: &ReadView<'_>, spans: &[Span], bytes_max: usize) -> KvResult<Outcome<Rows>> {
     let mut rows = Rows { found: Vec::new(), bytes: 0, bytes_max, resume: None };
     if read_view.view.is_free_of_intents {
-        read_stored(read_view, spans, &mut rows)?;
+        // An iterator looks beyond each span, and must not look into a gap.
+        let own = &read_view.view.descriptor.spans;
+        let has_no_gap =
+            |a: &Span, b: &Span| own.span_of(&a.start).is_some_and(|own| b.end <= own.end);
+        for spans in spans.chunk_by(has_no_gap) {
+            if rows.resume.is_none() {
+                read_stored(read_view, spans, &mut rows)?;
+            }
+        }
         return Ok(Outcome::Done(rows));
     }
 

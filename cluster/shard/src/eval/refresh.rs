@@ -2,7 +2,7 @@
 //! whose owner may still write there itself.
 
 use super::read::check_safe_point;
-use crate::call::{Call, View, cut};
+use crate::call::{Call, View, own_parts};
 use crate::conflict::{Conflicts, IntentVisibility, Purpose};
 use crate::sequencer::latches::LatchSpans;
 use base::api::refresh::RefreshRequest;
@@ -22,8 +22,10 @@ const INTENTS_MAX: usize = 256;
 
 pub(super) async fn run(call: &Call, request: RefreshRequest) -> KvResult<()> {
     let descriptor = call.descriptor()?;
-    let cut = request.spans.iter().map(|span| cut(&descriptor, span));
-    let spans: Vec<Span> = cut.collect::<KvResult<_>>()?;
+    let mut spans = Vec::with_capacity(request.spans.len());
+    for span in &request.spans {
+        spans.extend(own_parts(&descriptor, span)?);
+    }
     let RefreshRequest { from, to, .. } = request;
     let mut conflicts = Conflicts::default();
     for _ in 0..ROUNDS_MAX {

@@ -3,7 +3,7 @@
 
 use super::key_checks::latch_to_resolve;
 use crate::admission::admit;
-use crate::call::{Call, View, cut};
+use crate::call::{Call, View, near_part, own_parts};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, Unlock, replicate};
 use base::api::TxnStatus;
@@ -32,7 +32,7 @@ pub(super) async fn run(call: &Call, request: ResolveRequest) -> KvResult<()> {
 
 pub(super) async fn page(call: &Call, request: ResolvePageRequest) -> KvResult<GcResponse> {
     let ResolvePageRequest { txn, status, span, .. } = request;
-    let part = cut(&*call.descriptor()?, &span)?;
+    let part = near_part(&*call.descriptor()?, &span, false)?;
     let next = first_inside(call, txn, status, &part).await?;
 
     // Locks that were on their way to become intents are known nowhere else.
@@ -42,9 +42,11 @@ pub(super) async fn page(call: &Call, request: ResolvePageRequest) -> KvResult<G
 
 /// Resolves the transaction's intents in a span, some at a time.
 async fn inside(call: &Call, txn: TxnId, status: TxnStatus, span: Span) -> KvResult<()> {
-    let mut rest = cut(&*call.descriptor()?, &span)?;
-    while let Some(next) = first_inside(call, txn, status, &rest).await? {
-        rest.start = next;
+    let parts: Vec<Span> = own_parts(&*call.descriptor()?, &span)?.collect();
+    for mut rest in parts {
+        while let Some(next) = first_inside(call, txn, status, &rest).await? {
+            rest.start = next;
+        }
     }
     Ok(())
 }

@@ -1,15 +1,15 @@
 //! Scan: one page of the live rows of a span, raw or through a plan fragment. Touches the span's
-//! part inside the range, as a read.
+//! nearest part inside the range, as a read.
 
 use super::overlay::Overlay;
 use super::read::{self, ReadView};
 use super::scan_page::{Feed, Page};
 use super::{merged, scan_blocks};
-use crate::call::{Call, cut};
+use crate::call::{Call, near_part};
 use crate::conflict::Outcome;
 use crate::sequencer::latches::LatchSpans;
 use base::api::scan::{ScanRequest, ScanResponse};
-use base::{Key, KvResult, RangeDescriptor, Span};
+use base::{Key, KvResult, Span};
 use storage::mvcc::{self, ScanMode};
 
 /// About how many versions a page of a forward scan covers while there are many intents.
@@ -23,7 +23,7 @@ pub(super) async fn run(call: &Call, request: ScanRequest) -> KvResult<ScanRespo
     // Several pages may be wanted of one task at once.
     base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
     let descriptor = call.descriptor()?;
-    let part = cut(&descriptor, &request.span)?;
+    let part = near_part(&descriptor, &request.span, request.reverse)?;
     let spans = [part];
     let look = |read_view: &ReadView<'_>| evaluate(call, read_view, &request, &spans[0]);
     let (mut page, read_ts) = read::read(call, request.at, LatchSpans::spans(&spans), look).await?;
@@ -35,10 +35,10 @@ fn evaluate(
     call: &Call,
     read_view: &ReadView<'_>,
     request: &ScanRequest,
-    part: &Span,
+    own: &Span,
 ) -> KvResult<Outcome<ScanResponse>> {
     let (snapshot, at) = (&read_view.view.snapshot, read_view.at);
-    let part = &mvcc::without_deleted(snapshot, part, at, request.reverse);
+    let part = &mvcc::without_deleted(snapshot, own, at, request.reverse);
     let has_many =
         !read_view.view.is_free_of_intents && call.replica.intents.is_large(read_view.view.term);
     let mut span = if has_many { near(read_view, part, request.reverse)? } else { part.clone() };
@@ -79,13 +79,13 @@ fn evaluate(
         (None, true) if part.start < span.start => {
             Some(Span::new(wanted.start.clone(), span.start))
         }
-        (None, reverse) => beyond(wanted, reverse, &read_view.view.descriptor),
+        (None, reverse) => beyond(wanted, reverse, own),
     };
 
     // The caller may want to read the rest at several places at once.
     let cuts = match &resume {
         Some(rest) if request.parts > 1 && !request.reverse => {
-            let here = rest.intersect(&read_view.view.descriptor.span);
+            let here = rest.intersect(own);
             match storage::blocks::cuts(snapshot, &here, request.parts as usize) {
                 Some(cuts) => cuts,
                 None => mvcc::cuts(snapshot, &here, request.parts as usize, has_many)?,
@@ -144,11 +144,10 @@ fn behind(span: &Span, reverse: bool, last: &Key) -> Option<Span> {
 }
 
 /// What is unread once the range's part has been read.
-fn beyond(span: &Span, reverse: bool, descriptor: &RangeDescriptor) -> Option<Span> {
-    let range = &descriptor.span;
+fn beyond(span: &Span, reverse: bool, own: &Span) -> Option<Span> {
     let rest = match reverse {
-        false => Span::new(range.end.clone().max(span.start.clone()), span.end.clone()),
-        true => Span::new(span.start.clone(), range.start.clone().min(span.end.clone())),
+        false => Span::new(own.end.clone().max(span.start.clone()), span.end.clone()),
+        true => Span::new(span.start.clone(), own.start.clone().min(span.end.clone())),
     };
     (!rest.is_empty()).then_some(rest)
 }

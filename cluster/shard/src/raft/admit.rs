@@ -77,6 +77,7 @@ impl RaftLoop {
     ) -> Result<(), RaftError> {
         self.absent.creating.remove(&range);
         self.absent.wanted.remove(&range);
+        self.absent.early_votes.remove(&range);
         if is_new && !self.groups.contains(range) {
             let slot = self.empty_slot(range, replica, now)?;
             self.groups.insert(range, slot);

@@ -2,6 +2,7 @@
 //! loop looks only at those that something has happened to.
 
 use crate::raft::group::Slot;
+use base::peer_api::RaftEnvelope;
 use base::{RangeId, ReplicaId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -100,6 +101,8 @@ pub(crate) struct Absent {
     pub(crate) creating: BTreeSet<RangeId>,
     /// A candidate has first asked for the vote of the missing replica at this tick.
     pub(crate) wanted: BTreeMap<RangeId, u64>,
+    /// The latest of those requests. It is answered if a split makes the replica.
+    pub(crate) early_votes: BTreeMap<RangeId, RaftEnvelope>,
     /// The applier is removing the replica with this id.
     pub(crate) destroying: BTreeMap<RangeId, ReplicaId>,
     /// The replica with this id is damaged and takes no part any more.

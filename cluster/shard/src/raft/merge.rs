@@ -1,6 +1,6 @@
 //! Applies the merge of two ranges, on every replica ([`crate::eval::merge`] has the protocol).
 //!
-//! **A frozen replica stays as long as the replica of its left neighbour on this node may apply the merge**, which
+//! **A frozen replica stays as long as the replica of the left range on this node may apply the merge**, which
 //! needs its rows. It ends in one of three ways: the left replica applies the merge; the left replica gets a snapshot
 //! from after the merge; or the left replica is gone, and another node tells it that it was absorbed.
 
@@ -8,18 +8,18 @@ use crate::raft::apply::flush::AfterWrite;
 use crate::raft::events::{ApplyEvent, InstallSnapshot};
 use crate::raft::local::{self, KnownState, ReplicaState, Tombstone};
 use crate::raft::{Applier, RaftError, RaftLoop};
+use base::zoo::Bug;
 use base::{KvError, KvResult, MergePhase, RangeDescriptor, RangeId};
 
-/// The range that a snapshot shows as absorbed, for a replica that is still at `own`.
+/// The range that a snapshot shows as absorbed, for a replica that is still at `own`. Every merge waits for this
+/// replica, so new keys can only come from the one that it knows of.
 pub(crate) fn absorbed_in(own: &RangeDescriptor, snapshot: &RangeDescriptor) -> Option<RangeId> {
-    match own.merge_phase() {
-        MergePhase::Absorbing { right, .. }
-            if snapshot.epoch > own.epoch && snapshot.span.end > own.span.end =>
-        {
-            Some(right)
-        }
-        _ => None,
-    }
+    let MergePhase::Absorbing { right, .. } = own.merge_phase() else { return None };
+    let has_grown = match Bug::InnerMergeMissed.is_planted() {
+        true => snapshot.spans.hull().end > own.spans.hull().end,
+        false => !own.spans.is_superset(&snapshot.spans),
+    };
+    (snapshot.epoch > own.epoch && has_grown).then_some(right)
 }
 
 impl Applier {
@@ -43,7 +43,7 @@ impl Applier {
         let left = merged.range;
         let frozen = self.states.get(&right).filter(|state| {
             let own = &state.known.descriptor;
-            own.merge_phase() == MergePhase::Frozen { left } && own.span.end == merged.span.end
+            own.merge_phase() == MergePhase::Frozen { left } && merged.spans.is_superset(&own.spans)
         });
         let Some(floor) = frozen.map(|state| state.applied) else {
             return Err(RaftError::Corrupt(format!(

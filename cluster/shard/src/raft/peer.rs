@@ -33,9 +33,13 @@ impl RaftLoop {
     }
 
     /// Handles a Raft message.
-    fn on_raft(&mut self, envelope: RaftEnvelope, now: MonoTime) -> Result<(), RaftError> {
-        let RaftEnvelope { range, from_node, from, to, message } = envelope;
-        let Ok(message) = Envelope::decode(&message) else {
+    pub(super) fn on_raft(
+        &mut self,
+        envelope: RaftEnvelope,
+        now: MonoTime,
+    ) -> Result<(), RaftError> {
+        let RaftEnvelope { range, from_node, from, to, .. } = envelope;
+        let Ok(message) = Envelope::decode(&envelope.message) else {
             tracing::warn!(%range, node = %from_node, "malformed message");
             return Ok(());
         };
@@ -55,6 +59,9 @@ impl RaftLoop {
             return Ok(());
         }
 
+        if message.asks_for_vote() && !self.groups.contains(range) {
+            self.absent.early_votes.insert(range, envelope);
+        }
         let can_create =
             message.is_from_leader() || (message.asks_for_vote() && self.has_missed_split(range));
         let asked = if message.payload == Payload::AskMembership { message.stamp } else { 0 };

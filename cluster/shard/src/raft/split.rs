@@ -16,10 +16,10 @@ use crate::raft::events::{ApplyEvent, OpenReplica};
 use crate::raft::group::shared::ReplicaShared;
 use crate::raft::local::{self, AppliedState, KnownState};
 use crate::raft::raft_loop::RaftLoop;
+use crate::raft::snapshot::exchange::clear_spans;
 use base::MergePhase;
 use base::{KvError, KvResult, MonoTime, RangeDescriptor, RangeId};
 use std::sync::Arc;
-use storage::mvcc;
 
 impl Applier {
     /// Refuses a split that does not match the present descriptor.
@@ -35,11 +35,10 @@ impl Applier {
             && right.range != old.range
             && left.epoch == old.epoch + 1
             && left.replicas == old.replicas
-            && left.span.start == old.span.start
-            && left.span.end == right.span.start
-            && right.span.end == old.span.end
-            && !left.span.is_empty()
-            && !right.span.is_empty();
+            && left.spans.is_disjoint(&right.spans)
+            && left.spans.union(&right.spans) == old.spans
+            && !left.spans.is_empty()
+            && !right.spans.is_empty();
 
         if !fits {
             return Err(KvError::Fatal(format!("split of {} does not fit", old.range)));
@@ -67,7 +66,7 @@ impl Applier {
         if newer || own.replica <= local::tombstone(&self.engine, range)?.replica {
             // This node's replica of the new range was removed before it was created here: the
             // other nodes were faster. So its data is not needed.
-            mvcc::clear(&mut self.batch, &right.span);
+            clear_spans(&mut self.batch, &right.spans);
             let event = ApplyEvent::Split { left, right: None, campaign: false };
             self.after_write.push(AfterWrite::Tell(event));
             return Ok(());
@@ -117,7 +116,8 @@ impl RaftLoop {
             }
         }
 
+        // The new range serves nothing until it has a leader, whose next attempt is some ticks away.
         self.groups.touch(range);
-        Ok(())
+        self.absent.early_votes.remove(&range).map_or(Ok(()), |request| self.on_raft(request, now))
     }
 }

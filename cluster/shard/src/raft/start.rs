@@ -16,7 +16,7 @@ use crate::raft::raft_loop::RaftLoop;
 use crate::raft::snapshot::exchange::finish_exchanges;
 use crate::raft::stored::{Stored, load};
 use crate::replication::ReplicaHost;
-use base::{MonoTime, RangeDescriptor, RangeId, ReplicaId, Span};
+use base::{MonoTime, RangeDescriptor, RangeId, ReplicaId, SpanSet};
 use consensus::{Group, GroupState};
 use std::sync::Arc;
 use storage::{Durability, Engine, WriteBatch};
@@ -156,7 +156,7 @@ impl RaftLoop {
 fn unknown(range: RangeId) -> RangeDescriptor {
     RangeDescriptor {
         range,
-        span: Span::default(),
+        spans: SpanSet::default(),
         replicas: Vec::new(),
         epoch: 0,
         next_replica: ReplicaId(0),

@@ -3,7 +3,7 @@
 //! **It never lacks one that is stored.** An entry is added before its command is proposed, and removed after the
 //! command that resolves it is applied. A list belongs to one term, so late updates of an earlier one are ignored.
 
-use base::{Key, Span, TxnId};
+use base::{Key, Span, SpanSet, TxnId};
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 
@@ -64,8 +64,8 @@ impl CheckIndex {
     }
 
     /// Called after a split, with what is left of the range.
-    pub(crate) fn retain(&self, term: u64, span: &Span) {
-        self.update(term, |checks| checks.retain(|(key, _)| span.contains(key)));
+    pub(crate) fn retain(&self, term: u64, spans: &SpanSet) {
+        self.update(term, |checks| checks.retain(|(key, _)| spans.contains(key)));
     }
 
     fn update<T>(&self, term: u64, change: impl FnOnce(&mut BTreeSet<CheckId>) -> T) {

@@ -6,7 +6,7 @@
 
 use crate::command::effects::Effects;
 use base::layout::INDEX_PREFIX_LEN;
-use base::{Key, MonoTime, Span, Timestamp};
+use base::{Key, MonoTime, Span, SpanSet, Timestamp};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -115,7 +115,7 @@ impl Garbage {
     /// Begins a round: takes the spans that are worth collecting, cut to the range's.
     pub(crate) fn take_due(
         &self,
-        range: &Span,
+        range: &SpanSet,
         safe_point: Timestamp,
         now: MonoTime,
         bytes_of: impl Fn(&Span) -> u64,
@@ -124,10 +124,13 @@ impl Garbage {
         let mut ripe = self.0.lock().ripen(safe_point, now);
         let mut due = Vec::new();
         ripe.retain(|_, (stretch, since)| {
-            let span = Span::new(stretch.first.clone(), stretch.last.after()).intersect(range);
-            let stays = !span.is_empty() && !stretch.is_due(bytes_of(&span), now.since(*since));
-            due.extend((!stays && !span.is_empty()).then_some(span));
-            stays
+            let span = Span::new(stretch.first.clone(), stretch.last.after());
+            let bytes = range.parts_of(&span).map(|part| bytes_of(&part)).sum();
+            let is_due = stretch.is_due(bytes, now.since(*since));
+            if is_due {
+                due.extend(range.parts_of(&span));
+            }
+            !is_due
         });
         self.0.lock().ripe = ripe;
         due
@@ -183,7 +186,7 @@ mod tests {
 
     fn due(garbage: &Garbage, safe_point: u64, seconds: u64, bytes: u64) -> Vec<Span> {
         garbage.take_due(
-            &Span::all(),
+            &SpanSet::all(),
             Timestamp(safe_point),
             MonoTime(seconds * 1_000_000_000),
             |_| bytes,

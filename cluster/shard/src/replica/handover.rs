@@ -17,7 +17,7 @@ use crate::sequencer::latches::LatchSpans;
 use base::api::lock::GrantedLock;
 use base::codec::Needs;
 use base::zoo::Bug;
-use base::{KvResult, MonoTime, RangeDescriptor, Span, Timestamp, Version};
+use base::{KvResult, MonoTime, RangeDescriptor, Span, SpanSet, Timestamp, Version};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -47,13 +47,13 @@ impl Drop for FrozenLocks {
 }
 
 impl FrozenLocks {
-    /// Freezes the table of a range whose keys are all latched. Also returns the locks in `span`.
+    /// Freezes the table of a range whose keys are all latched. Also returns the locks in `spans`.
     pub(crate) fn new(
         call: &Call,
         latches: Vec<LatchGuard>,
-        span: &Span,
+        spans: &SpanSet,
     ) -> (FrozenLocks, Vec<GrantedLock>) {
-        let locks = call.replica.locks().freeze(span);
+        let locks = call.replica.locks().freeze(spans);
         (FrozenLocks { replica: Arc::clone(&call.replica), _latches: latches }, locks)
     }
 
@@ -63,7 +63,7 @@ impl FrozenLocks {
         let latch =
             call.replica.sequencer.write(LatchSpans::spans(&[Span::all()]), Timestamp::MAX).await;
         let view = call.pin(term).await?;
-        let (frozen, locks) = FrozenLocks::new(call, vec![latch], &view.descriptor.span);
+        let (frozen, locks) = FrozenLocks::new(call, vec![latch], &view.descriptor.spans);
         Ok((frozen, view, locks))
     }
 }

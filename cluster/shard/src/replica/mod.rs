@@ -30,7 +30,7 @@ use crate::replica::recent::RecentTxns;
 use crate::replication::Replication;
 use crate::sequencer::Sequencer;
 use crate::store::ReplicaSet;
-use base::{Key, KvError, RangeId, Span, Timestamp, TxnId};
+use base::{Key, KvError, RangeId, SpanSet, Timestamp, TxnId};
 use futures::channel::oneshot;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -100,7 +100,8 @@ pub(crate) struct Replica {
     /// Each request that changes the members holds a reference.
     pub(crate) member_changes: Arc<()>,
     pub(crate) probes: Probes,
-    span: Mutex<Span>,
+    /// The spans under which the store lists it.
+    pub(crate) spans: Mutex<SpanSet>,
     pub(crate) reads: AtomicU64,
     pub(crate) writes: AtomicU64,
 }
@@ -115,7 +116,7 @@ impl Replica {
     ) -> Arc<Replica> {
         // `prepare` raises this timestamp before the replica serves as a leader.
         let sequencer = Sequencer::new(Timestamp::ZERO, env.config.ts_cache_bytes);
-        let span = replication.descriptor().span.clone();
+        let spans = replication.descriptor().spans.clone();
 
         Arc::new(Replica {
             range,
@@ -142,7 +143,7 @@ impl Replica {
             seen: AtomicU64::new(0),
             newest_lock_mark: AtomicU64::new(0),
             probes: Probes::default(),
-            span: Mutex::new(span),
+            spans: Mutex::new(spans),
             reads: AtomicU64::new(0),
             writes: AtomicU64::new(0),
             replication,

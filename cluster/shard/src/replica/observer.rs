@@ -43,11 +43,13 @@ impl ReplicaObserver for Observer {
     fn on_descriptor(&self, descriptor: &Arc<RangeDescriptor>) {
         let Some(replica) = self.0.upgrade() else { return };
         replica.check_inheritance(descriptor);
-        let is_new = std::mem::replace(&mut *replica.span.lock(), descriptor.span.clone())
-            != descriptor.span;
-        if is_new {
+        let old = std::mem::replace(&mut *replica.spans.lock(), descriptor.spans.clone());
+        if old != descriptor.spans {
+            if let Some(store) = replica.store.upgrade() {
+                store.reindex(replica.range, &old, &descriptor.spans);
+            }
             let error = KvError::StaleEpoch { current: Box::new((**descriptor).clone()) };
-            replica.locks.lock().retain(&descriptor.span, &error);
+            replica.locks.lock().retain(&descriptor.spans, &error);
         }
     }
 

@@ -1,11 +1,12 @@
 //! Prepares a new leader for its term.
 
 use crate::replica::Replica;
-use base::Span;
+use crate::replica::check_index::CheckId;
+use base::SpanSet;
 use base::zoo::Bug;
 use std::sync::Arc;
 use std::time::Duration;
-use storage::mvcc;
+use storage::{StorageResult, mvcc};
 
 /// Pause before a new leader asks the oracle again.
 const ORACLE_PAUSE: Duration = Duration::from_millis(50);
@@ -33,10 +34,7 @@ impl Replica {
 
         // Without the check intents it would let referenced rows be deleted.
         let checks = loop {
-            let stored = mvcc::check_intents(
-                &self.env.engine.snapshot(),
-                &self.replication.descriptor().span,
-            );
+            let stored = self.stored_checks(&self.replication.descriptor().spans);
             match stored {
                 Ok(_) if Bug::NewLeaderForgetsChecks.is_planted() => break Vec::new(),
                 Ok(checks) => break checks,
@@ -49,7 +47,7 @@ impl Replica {
         };
 
         // Only leaders know the number of intents, in memory, so a new one must count.
-        let intents = self.count_intents(&self.replication.descriptor().span);
+        let intents = self.count_intents(&self.replication.descriptor().spans);
         self.leadership.serve(term, || {
             if !Bug::NewLeaderForgetsReads.is_planted() {
                 self.sequencer.reset(low_water);
@@ -65,17 +63,31 @@ impl Replica {
         });
     }
 
-    /// The number of intents in the span; `None` if there are too many to count.
-    pub(crate) fn count_intents(&self, span: &Span) -> Option<u64> {
-        let limit = self.env.config.intents_counted_max;
+    /// The check intents in these spans.
+    pub(crate) fn stored_checks(&self, spans: &SpanSet) -> StorageResult<Vec<CheckId>> {
+        let (snapshot, mut found) = (self.env.engine.snapshot(), Vec::new());
+        for span in spans {
+            found.extend(mvcc::check_intents(&snapshot, span)?);
+        }
+        Ok(found)
+    }
+
+    /// The number of intents in these spans; `None` if there are too many to count.
+    pub(crate) fn count_intents(&self, spans: &SpanSet) -> Option<u64> {
+        let (snapshot, limit) = (self.env.engine.snapshot(), self.env.config.intents_counted_max);
+
         // Count without reading the values: a bulk load may have left large ones.
-        match mvcc::count_intents(&self.env.engine.snapshot(), span, limit) {
-            Ok(found) if found < limit => Some(found as u64),
-            Ok(_) => None,
-            Err(error) => {
-                tracing::error!(range = %self.range, %error, "cannot read intents");
-                None
+        let mut count = 0;
+        for span in spans {
+            count += mvcc::count_intents(&snapshot, span, limit - count)
+                .inspect_err(
+                    |error| tracing::error!(range = %self.range, %error, "cannot read intents"),
+                )
+                .ok()?;
+            if count >= limit {
+                return None;
             }
         }
+        Some(count as u64)
     }
 }

@@ -51,14 +51,14 @@ async fn recount(call: &Call) -> KvResult<()> {
 /// `None` if there are many.
 async fn count_few(call: &Call, term: u64) -> KvResult<Option<u64>> {
     let (view, mut count) = (call.pin(term).await?, 0);
-    let refused = mvcc::visit_intents(
-        &view.snapshot,
-        &view.descriptor.span,
-        ScanMode::Forward,
-        &mut |_, _| {
+    for span in &view.descriptor.spans {
+        let refused = mvcc::visit_intents(&view.snapshot, span, ScanMode::Forward, &mut |_, _| {
             count += 1;
             if count < LARGE { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-        },
-    )?;
-    Ok(refused.is_none().then_some(count))
+        })?;
+        if refused.is_some() {
+            return Ok(None);
+        }
+    }
+    Ok(Some(count))
 }

@@ -3,7 +3,7 @@
 use crate::locks::table::{LockTable, Waker};
 use crate::replica::Replica;
 use crate::replica::waits::wake;
-use base::{Key, KvError, NodeId, Span, TxnId};
+use base::{Key, KvError, NodeId, SpanSet, TxnId};
 
 impl Replica {
     /// Changes the lock table, and then wakes the requests that got a lock by the change.
@@ -61,7 +61,7 @@ impl Replica {
 
     /// Removes all locks. Waiting requests get the error.
     pub(super) fn drop_locks(&self, error: &KvError) {
-        self.locks.lock().retain(&Span::default(), error);
+        self.locks.lock().retain(&SpanSet::default(), error);
         let waiters = std::mem::take(&mut *self.resolved.lock());
         wake(waiters.into_values().flatten().collect());
     }

@@ -1,7 +1,7 @@
 //! Everything at once, from a seed.
 
 use crate::cluster::{Cluster, key};
-use base::{NodeId, RangeId};
+use base::{NodeId, RangeId, Span};
 use shard::raft::RaftStoreConfig;
 use std::time::Duration;
 
@@ -80,14 +80,17 @@ fn disturb(cluster: &mut Cluster, next_range: &mut u64) {
         }
         10 => {
             let range = cluster.some_range();
-            let spot = key(1 + cluster.random(RANGES), cluster.random(1_000_000));
-            if let Some(leader) = cluster.leader(range) {
-                let span = cluster.replica(leader, range).unwrap().descriptor().span.clone();
-                if span.contains(&spot) && span.start != spot {
-                    *next_range += 1;
-                    cluster.split_soon(range, spot, RangeId(*next_range));
-                }
-            }
+            let (start, len) = (cluster.random(300_000), 1 + cluster.random(200_000));
+            let stripe = |n: u64| {
+                let (table, start) = (1 + n % RANGES, start + n / RANGES * 300_000);
+                Span::new(key(table, start), key(table, start + len))
+            };
+            *next_range += 1;
+            drop(cluster.propose_split(
+                range,
+                (0..3 * RANGES).map(stripe).collect(),
+                RangeId(*next_range),
+            ));
         }
         11 => drop(cluster.frozen.insert(id)),
         12 => cluster.frozen.clear(),

@@ -1,7 +1,7 @@
 //! Conditions that must hold in every cluster.
 
 use crate::cluster::{Cluster, Node, content};
-use base::{NodeId, RangeDescriptor, RangeId, Span, Timestamp};
+use base::{NodeId, RangeDescriptor, RangeId, SpanSet, Timestamp};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,16 +11,16 @@ impl Cluster {
     /// No two nodes may serve reads of the same key at once, and none may begin to lead while
     /// another serves on.
     pub(crate) fn check_leases(&self) {
-        let mut serving: Vec<(Span, NodeId)> = Vec::new();
+        let mut serving: Vec<(SpanSet, NodeId)> = Vec::new();
         for (id, node) in &self.nodes {
             for replica in node.host.replicas.lock().values() {
                 if let Ok(term) = replica.lead(self.now) {
                     let descriptor = replica.descriptor();
                     self.check_successors(*id, descriptor.range, term);
-                    let span = descriptor.span.clone();
+                    let span = descriptor.spans.clone();
                     for (other_span, other) in &serving {
                         assert!(
-                            other == id || !other_span.overlaps(&span),
+                            other == id || other_span.is_disjoint(&span),
                             "{id} and {other} both hold a lease over {span}"
                         );
                     }
@@ -86,7 +86,7 @@ impl Cluster {
             for (range, replica) in node.host.replicas.lock().iter() {
                 let descriptor = (*replica.descriptor()).clone();
                 let (_, applied) = replica.progress();
-                let content = content(&node.engine, &descriptor.span);
+                let content = content(&node.engine, &descriptor.spans);
                 match seen.get(range) {
                     None => drop(seen.insert(*range, (applied, descriptor, content))),
                     Some(other) if other.0 != applied || other.1 != descriptor => {

@@ -4,7 +4,9 @@
 use crate::host::Host;
 use base::Timestamp;
 use base::peer_api::{PeerMessage, RaftEnvelope};
-use base::{BoxFuture, Key, KvError, KvResult, MonoTime, NodeId, RangeDescriptor, RangeId, Span};
+use base::{
+    BoxFuture, Key, KvError, KvResult, MonoTime, NodeId, RangeDescriptor, RangeId, Span, SpanSet,
+};
 use futures::task::noop_waker;
 use parking_lot::Mutex;
 use shard::command::{Command, Effect, Trigger};
@@ -135,10 +137,8 @@ impl Cluster {
         for n in 1..=ranges {
             let mut descriptor = RangeDescriptor::bootstrap(RangeId(n), &members);
             let bound = |n: u64| if n > ranges { Key::max() } else { range_start(n) };
-            descriptor.span = Span::new(bound(n), bound(n + 1));
-            if n == 1 {
-                descriptor.span.start = Key::MIN;
-            }
+            let start = if n == 1 { Key::MIN } else { bound(n) };
+            descriptor.spans = Span::new(start, bound(n + 1)).into();
             for member in &members {
                 cluster.nodes[member].handle.bootstrap(descriptor.clone());
             }
@@ -394,19 +394,19 @@ impl Cluster {
     }
 
     pub(crate) fn split(&mut self, range: RangeId, key: Key, new_range: RangeId) -> KvResult<()> {
-        let future = self.propose_split(range, key, new_range)?;
+        let future = self.propose_split(range, Span::new(key, Key::max()).into(), new_range)?;
         self.wait(future)
     }
 
     /// Splits without waiting for the outcome.
     pub(crate) fn split_soon(&mut self, range: RangeId, key: Key, new_range: RangeId) {
-        drop(self.propose_split(range, key, new_range));
+        drop(self.propose_split(range, Span::new(key, Key::max()).into(), new_range));
     }
 
-    fn propose_split(
+    pub(crate) fn propose_split(
         &mut self,
         range: RangeId,
-        key: Key,
+        taken: SpanSet,
         new_range: RangeId,
     ) -> KvResult<BoxFuture<'static, KvResult<()>>> {
         let id = self.leader(range).ok_or(KvError::RangeNotFound(range))?;
@@ -414,11 +414,11 @@ impl Cluster {
         let term = replica.lead(self.now)?;
         let old = replica.descriptor();
         let mut left = (*old).clone();
-        left.span.end = key.clone();
+        left.spans = old.spans.subtract(&taken);
         left.epoch += 1;
         let mut right = (*old).clone();
         right.range = new_range;
-        right.span.start = key;
+        right.spans = old.spans.intersect(&taken);
         right.epoch = left.epoch;
         let command = Command {
             epoch: old.epoch,
@@ -469,8 +469,8 @@ impl Cluster {
     }
 }
 
-pub(crate) fn content(engine: &Engine, span: &Span) -> Vec<Vec<u8>> {
-    chunks::export(&engine.snapshot(), span, 1 << 20).map(Result::unwrap).collect()
+pub(crate) fn content(engine: &Engine, spans: &SpanSet) -> Vec<Vec<u8>> {
+    chunks::export(&engine.snapshot(), spans, 1 << 20).map(Result::unwrap).collect()
 }
 
 pub(crate) fn range_start(n: u64) -> Key {

@@ -18,7 +18,7 @@ fn both_halves_of_a_split_serve_at_once() {
     let split_at = cluster.now;
     cluster.until("the right half has a leader", |c| c.leader(RangeId(2)).is_some());
     let gap = cluster.now.since(split_at);
-    assert!(gap < Duration::from_millis(500), "the right half was led after {gap:?}");
+    assert!(gap < Duration::from_millis(150), "the right half was led after {gap:?}");
     assert_eq!(cluster.leader(RangeId(2)), Some(leader), "where the left half is led");
     cluster.write_acked(key(1, 11), b"left");
     cluster.write_acked(key(1, 151), b"right");

@@ -60,6 +60,7 @@ fn reports(ranges: Vec<StatsResponse>, id: NodeId) -> Vec<RangeReport> {
         leader: id,
         term: range.term,
         bytes: range.bytes,
+        span_bytes: Default::default(),
     })
     .collect()
 }

@@ -142,7 +142,7 @@ impl Client {
         let nodes = cluster.ids().into_iter().filter_map(|id| cluster.network.endpoint(id));
         let ranges = nodes.flat_map(|endpoint| endpoint.node.store.ranges());
         ranges
-            .filter(|range| range.descriptor.span.start >= self.first_key)
+            .filter(|range| *range.descriptor.start() >= self.first_key)
             .map(|range| range.writes)
             .sum()
     }

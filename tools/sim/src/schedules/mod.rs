@@ -9,6 +9,7 @@ mod locks;
 mod nodes;
 mod reads;
 mod script;
+mod span_sets;
 
 pub use costs::CostScript;
 
@@ -72,6 +73,13 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leaders::merge_with_a_lagging_replica => Some(Bug::MergeDoesNotWait),
         leaders::commit_to_a_frozen_range => Some(Bug::FrozenRangeServes),
         leaders::hot_row_beside_merges => Some(Bug::MergeRefusesCommits),
+        span_sets::removal_around_a_gap => Some(Bug::GapsCleared),
+        span_sets::snapshot_around_a_gap => Some(Bug::GapsCleared),
+        span_sets::snapshot_after_a_missed_merge => Some(Bug::InnerMergeMissed),
+        span_sets::two_ranges_want_a_third => Some(Bug::RivalMergeThaws),
+        span_sets::transactions_beside_regrouping => None,
+        span_sets::an_operators_bound_stays => None,
+        span_sets::thousands_of_spans => None,
         commits::crash_during_cleanup => Some(Bug::ResolveBeforeRecord),
         commits::decision_after_the_record_is_forgotten => Some(Bug::ForgottenMeansAborted),
         commits::read_below_the_safe_point => Some(Bug::SafePointIgnored),

@@ -170,7 +170,7 @@ impl Script {
         get(&mut self.begin(2), row).await.expect("a read")
     }
 
-    async fn range_of(&self, row: u32) -> RangeDescriptor {
+    pub(super) async fn range_of(&self, row: u32) -> RangeDescriptor {
         let (client, key) = (self.client(PROXY), key(row));
         client.router().lookup(&key).await.expect("a range").descriptor.clone()
     }
@@ -191,7 +191,7 @@ impl Script {
         self.merge_step(row, MergeStep::Freeze { left }, row).await.expect("a freeze");
     }
 
-    async fn merge_step(&self, row: u32, step: MergeStep, sent_to: u32) -> KvResult<()> {
+    pub(super) async fn merge_step(&self, row: u32, step: MergeStep, sent_to: u32) -> KvResult<()> {
         let RangeDescriptor { range: right, epoch, .. } = self.range_of(row).await;
         let request = MergeRequest { step, right, epoch, needs: Needs };
         self.admin(sent_to, RangeOp::Merge(request)).await
@@ -208,7 +208,7 @@ impl Script {
         self.sleep(500).await;
     }
 
-    async fn admin(&self, row: u32, op: RangeOp) -> KvResult<()> {
+    pub(super) async fn admin(&self, row: u32, op: RangeOp) -> KvResult<()> {
         let range = self.range_of(row).await.range;
         self.client(PROXY).admin(range, op).await.map(drop)
     }

@@ -7,11 +7,10 @@ mod retry;
 
 use crate::call::Call;
 use crate::conflict::dispatch::retry::{Retry, is_transient};
-use crate::env::Route;
 use crate::replica::Env;
 use crate::store::ReplicaSet;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::{Key, KvError, KvResult, MonoTime, RangeId, Span};
+use base::{Key, KvError, KvResult, MonoTime, NodeId, RangeDescriptor};
 use std::sync::{Arc, Weak};
 
 /// Sends requests to the leaders of other ranges.
@@ -24,11 +23,10 @@ pub(crate) struct Dispatch {
 
 /// The range that holds a key.
 struct Target {
-    range: RangeId,
-    epoch: u64,
-    span: Span,
-    /// The route to its node. `None` if this node leads it.
-    route: Option<Route>,
+    key: Key,
+    descriptor: Arc<RangeDescriptor>,
+    /// `None` if this node leads it.
+    leader: Option<NodeId>,
 }
 
 impl Dispatch {
@@ -63,6 +61,20 @@ impl Dispatch {
         }
     }
 
+    /// One attempt, unless the range's descriptor shows it to be needless. Under any other descriptor it is refused.
+    pub(crate) async fn try_unless(
+        &self,
+        key: &Key,
+        body: RangeOp,
+        is_needless: impl Fn(&RangeDescriptor) -> bool,
+    ) -> KvResult<()> {
+        let target = self.locate(key).await?;
+        if !is_needless(&target.descriptor) {
+            self.attempt(&target, body).await?;
+        }
+        Ok(())
+    }
+
     /// Groups sorted keys by range and sends one request for each group. After each answer
     /// `keep_on` decides whether to go on.
     pub(crate) async fn send_each(
@@ -74,8 +86,8 @@ impl Dispatch {
         let mut retry = Retry::default();
         while !keys.is_empty() {
             match self.send_first(&keys, &make).await {
-                Ok((count, answer)) => {
-                    keys.drain(..count);
+                Ok((rest, answer)) => {
+                    keys = rest;
 
                     // The pauses grow from failure to failure, and begin anew after a success.
                     retry = Retry::default();
@@ -90,33 +102,33 @@ impl Dispatch {
         Ok(())
     }
 
-    /// Sends the request for the keys of the first range. Returns how many keys these were.
+    /// Sends the request for the keys of the first range. Returns the other keys.
     async fn send_first(
         &self,
         keys: &[Key],
         make: &impl Fn(Vec<Key>) -> RangeOp,
-    ) -> KvResult<(usize, RangeResponse)> {
+    ) -> KvResult<(Vec<Key>, RangeResponse)> {
         let target = self.locate(&keys[0]).await?;
 
-        // The keys are sorted, so those of this range come first. At least one is sent, or the loop
-        // of the caller would never end.
-        let count = keys.iter().take_while(|key| target.span.contains(key)).count();
-        let count = count.max(1);
-        let answer = self.attempt(&target, make(keys[..count].to_vec())).await;
-        answer.map(|answer| (count, answer))
+        // At least one is sent, or the loop of the caller would never end.
+        let is_own = |key: &Key| *key == target.key || target.descriptor.contains(key);
+        let (own, rest): (Vec<Key>, Vec<Key>) = keys.iter().cloned().partition(is_own);
+        Ok((rest, self.attempt(&target, make(own)).await?))
     }
 
     /// Finds the range that holds a key.
     async fn locate(&self, key: &Key) -> KvResult<Target> {
         let store = self.store.upgrade().ok_or(KvError::Shutdown)?;
-        if let Some((range, descriptor)) = store.serving(key) {
-            let (epoch, span) = (descriptor.epoch, descriptor.span.clone());
-            return Ok(Target { range, epoch, span, route: None });
+        if let Some(descriptor) = store.serving(key) {
+            return Ok(Target { key: key.clone(), descriptor, leader: None });
         }
 
         let route = self.env.router.lookup(key.clone()).await?;
-        let Route { range, epoch, span, .. } = route.clone();
-        Ok(Target { range, epoch, span, route: Some(route) })
+        Ok(Target {
+            key: key.clone(),
+            descriptor: Arc::new(route.descriptor),
+            leader: Some(route.leader),
+        })
     }
 
     /// Sends a request once.
@@ -124,25 +136,24 @@ impl Dispatch {
         // The other side stops its work when the time of this request is over.
         let left = self.deadline.since(self.env.clock.now());
         let request = RangeRequest {
-            range: target.range,
-            epoch: target.epoch,
+            range: target.descriptor.range,
+            epoch: target.descriptor.epoch,
             txn: None,
             timeout_ms: (left.as_millis() as u64).max(1),
             body,
         };
 
-        // Without a route the range is on this node.
-        let Some(route) = &target.route else {
+        let Some(leader) = target.leader else {
             let store = self.store.upgrade().ok_or(KvError::Shutdown)?;
             return store.execute(request).await;
         };
 
         // Let the router correct its cache before the next attempt.
-        let result = self.env.peers.send_range(route.leader, request).await;
+        let result = self.env.peers.send_range(leader, request).await;
         if let Err(error) = &result
             && is_transient(error)
         {
-            self.env.router.refused(route, error);
+            self.env.router.refused(&target.key, error);
         }
         result
     }

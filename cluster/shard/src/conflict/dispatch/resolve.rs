@@ -1,5 +1,6 @@
 //! Resolves the intents of finished transactions in all ranges.
 
+use crate::call::near_part;
 use crate::conflict::dispatch::Dispatch;
 use crate::conflict::dispatch::retry::{Retry, is_transient};
 use base::api::resolve::ResolveRequest;
@@ -53,7 +54,7 @@ impl Dispatch {
         let target = self.locate(&span.start).await?;
 
         // The span may go on in the next range.
-        let part = span.intersect(&target.span);
+        let part = near_part(&target.descriptor, span, false)?;
         let (keys, spans) = (Vec::new(), vec![part.clone()]);
         let body = RangeOp::Resolve(ResolveRequest { txn, status, keys, spans });
         self.attempt(&target, body).await.map(|_| part.end)

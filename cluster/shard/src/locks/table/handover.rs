@@ -5,7 +5,7 @@ use super::rows::Row;
 use super::txns::Hold;
 use super::{LockTable, Moment, Ticket};
 use base::api::lock::GrantedLock;
-use base::{MonoTime, Span};
+use base::{MonoTime, SpanSet};
 
 /// Whether a table is frozen.
 #[derive(Default)]
@@ -16,12 +16,12 @@ pub(super) struct Freeze {
 }
 
 impl LockTable {
-    /// Freezes the table, and returns the locks in a span that their transactions have been told of.
-    pub(crate) fn freeze(&mut self, span: &Span) -> Vec<GrantedLock> {
+    /// Freezes the table, and returns the locks in some spans that their transactions have been told of.
+    pub(crate) fn freeze(&mut self, spans: &SpanSet) -> Vec<GrantedLock> {
         self.freeze.is_on = true;
         let mut granted = Vec::new();
         for (txn, locks) in self.txns.iter() {
-            for (key, hold) in locks.held.iter().filter(|(key, _)| span.contains(key)) {
+            for (key, hold) in locks.held.iter().filter(|(key, _)| spans.contains(key)) {
                 let strength = self.locks.get(key).and_then(|lock| lock.holds(txn));
                 if let (Hold::Kept(since), Some(strength)) = (hold, strength) {
                     granted.push(GrantedLock { txn, key: key.clone(), strength, since: *since });

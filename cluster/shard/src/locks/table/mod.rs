@@ -34,7 +34,7 @@ mod txns;
 
 use crate::replica::recent::RecentTxns;
 use base::api::lock::LockStrength;
-use base::{FingerMap, Key, KvError, KvResult, MonoTime, NodeId, Span, TxnId};
+use base::{FingerMap, Key, KvError, KvResult, MonoTime, NodeId, SpanSet, TxnId};
 use futures::channel::oneshot;
 use lock::{Lock, Waiter};
 use recent::Recent;
@@ -191,15 +191,16 @@ impl LockTable {
         self.txns.seen(txn)
     }
 
-    /// Removes all locks outside the span. Requests that wait for them get the error.
-    pub(crate) fn retain(&mut self, span: &Span, error: &KvError) {
-        let gone: Vec<Key> = self.locks.keys().filter(|key| !span.contains(key)).cloned().collect();
+    /// Removes all locks outside the spans. Requests that wait for them get the error.
+    pub(crate) fn retain(&mut self, spans: &SpanSet, error: &KvError) {
+        let gone: Vec<Key> =
+            self.locks.keys().filter(|key| !spans.contains(key)).cloned().collect();
         for key in gone {
             if let Some(lock) = self.locks.remove(&key) {
                 dismiss(lock.queue, error);
             }
         }
-        self.txns.retain(span);
+        self.txns.retain(spans);
         self.recent = Recent::default();
     }
 }

@@ -1,7 +1,7 @@
 //! The locks by transaction: which keys each one holds, and for which it waits.
 
 use super::Ticket;
-use base::{FingerMap, Key, MonoTime, NodeId, Span, Timestamp, TxnId};
+use base::{FingerMap, Key, MonoTime, NodeId, SpanSet, Timestamp, TxnId};
 use smallvec::SmallVec;
 use std::collections::BTreeMap;
 
@@ -119,11 +119,11 @@ impl Txns {
         self.0.range(first..=last).map(|(txn, _)| *txn).collect()
     }
 
-    /// Removes all keys outside the span.
-    pub(super) fn retain(&mut self, span: &Span) {
+    /// Removes all keys outside the spans.
+    pub(super) fn retain(&mut self, spans: &SpanSet) {
         self.0.retain(|_, txn| {
-            txn.held.retain(|key, _| span.contains(key));
-            txn.awaited.retain(|key| span.contains(key));
+            txn.held.retain(|key, _| spans.contains(key));
+            txn.awaited.retain(|key| spans.contains(key));
             !txn.is_idle()
         });
     }

@@ -143,13 +143,16 @@ impl Applier {
                 self.after_write.push(AfterWrite::Tell(ApplyEvent::Truncate { range, index }));
             }
             Trigger::Clear { start, end } => {
-                let span = Span::new(start, end).intersect(&state.known.descriptor.span);
-                if !span.is_empty() {
+                let own = state.known.descriptor.spans.clone();
+                for span in own.parts_of(&Span::new(start, end)) {
                     // A range that is left nearly empty has to be seen so, or it does not merge.
                     let bytes = |span: &Span| {
                         self.engine.approximate_bytes(Keyspace::Data, &span.start, &span.end)
                     };
-                    if 2 * bytes(&span) >= bytes(&state.known.descriptor.span) {
+                    let left = own
+                        .iter()
+                        .try_fold(2 * bytes(&span), |left, own| left.checked_sub(bytes(own)));
+                    if left.is_some() {
                         self.after_write.push(AfterWrite::Compact(span.clone()));
                     } else {
                         self.compact_later(&span);

@@ -85,7 +85,7 @@ impl Applier {
 }
 
 fn write(engine: &Engine, span: &Span, effects: &[Effect]) -> StorageResult<bool> {
-    let Some(mut files) = engine.sorted_files(span)? else { return Ok(false) };
+    let Some(mut files) = engine.sorted_files(&span.clone().into())? else { return Ok(false) };
     for effect in effects {
         files.put(&effect.key, effect.value.as_deref().unwrap_or_default())?;
     }

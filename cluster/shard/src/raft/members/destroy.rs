@@ -12,11 +12,12 @@ use crate::raft::events::{ApplyEvent, ApplyTask};
 use crate::raft::local::{self, Tombstone};
 use crate::raft::members::job::end_job;
 use crate::raft::raft_loop::RaftLoop;
+use crate::raft::snapshot::exchange::clear_spans;
 use base::MergePhase;
 use base::zoo::Bug;
 use base::{KvError, NodeId, RangeId, ReplicaId};
 use consensus::{Envelope, Message, Payload};
-use storage::{mvcc, raft_log};
+use storage::raft_log;
 
 /// A replica that has heard nothing for this many election timeouts asks whether it is still a
 /// member.
@@ -56,7 +57,7 @@ impl RaftLoop {
 
     /// Removes a damaged replica that is no longer a member.
     pub(crate) fn destroy_damaged(&mut self, range: RangeId, teller: (NodeId, ReplicaId)) {
-        // Its left neighbour may need its rows. It is not known here whether it is frozen.
+        // A range that absorbs it may need its rows. It is not known here whether it is frozen.
         let absorbs =
             |phase| matches!(phase, MergePhase::Absorbing { right, .. } if right == range);
         if self.groups.iter().any(|(_, slot)| absorbs(slot.shared.descriptor().merge_phase())) {
@@ -109,8 +110,9 @@ impl Applier {
         // The descriptor of meta has all keys as its span, and none of them is its own.
         let has_rows = range != RangeId::META || Bug::MetaRemovalClearsRows.is_planted();
         if let Some(state) = state.as_ref().filter(|_| has_rows) {
-            self.compact_later(&state.known.descriptor.span);
-            mvcc::clear(&mut self.batch, &state.known.descriptor.span);
+            let spans = &state.known.descriptor.spans;
+            spans.iter().for_each(|span| self.compact_later(span));
+            clear_spans(&mut self.batch, spans);
         }
 
         // One batch removes everything, so that a crash cannot leave a part of the replica.

@@ -13,17 +13,21 @@ use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyEvent, ApplyTask, InstallSnapshot, LoopInput};
 use crate::raft::local::{self, ReplicaState};
 use crate::raft::snapshot::install::read_part;
-use base::{MonoTime, RangeId, Span};
+use base::zoo::Bug;
+use base::{MonoTime, RangeId, SpanSet};
 use storage::StorageError;
 use storage::{BatchOp, Keyspace, SortedFiles, StorageResult};
 use storage::{Durability, Engine, WriteBatch, chunks, mvcc};
+
+/// Each span takes a file of its own, and a sync. Spans that are smaller on average are written as batches.
+const FILES_PER_BATCH: u64 = 4;
 
 /// The replacement of one range's data, while it is running.
 pub(crate) struct Exchange {
     install: InstallSnapshot,
     /// The spans that are cleared: those of the old and of the new state. After a crash they are
     /// cleared again, so no other replica may write there meanwhile.
-    pub(crate) spans: Vec<Span>,
+    pub(crate) spans: SpanSet,
     /// The next part to write.
     part: u64,
     /// Takes the versions, unless they go into the batches.
@@ -35,9 +39,9 @@ pub(crate) struct Exchange {
 impl Exchange {
     pub(crate) fn new(engine: &Engine, install: InstallSnapshot) -> Result<Exchange, RaftError> {
         let old = local::replica(&engine.snapshot(), install.range)?;
-        let mut spans = vec![install.known.descriptor.span.clone()];
+        let mut spans = install.known.descriptor.spans.clone();
         if let Some(ReplicaState { known: Some(old), .. }) = old {
-            spans.push(old.descriptor.span);
+            spans = spans.union(&old.descriptor.spans);
         }
         Ok(Exchange { install, spans, part: 0, files: None, waiting: Vec::new() })
     }
@@ -52,8 +56,10 @@ impl Exchange {
     ) -> Result<bool, RaftError> {
         // Keys that the snapshot does not have must not survive.
         if self.part == 0 {
-            let clear = if self.files.is_some() { mvcc::clear_locks } else { mvcc::clear };
-            self.spans.iter().for_each(|span| clear(batch, span));
+            match self.files {
+                Some(_) => self.spans.iter().for_each(|span| mvcc::clear_locks(batch, span)),
+                None => clear_spans(batch, &self.spans),
+            }
         }
 
         let mut written = 0;
@@ -65,7 +71,7 @@ impl Exchange {
             // The last part has no data: it only ends the snapshot.
             let mut pairs = WriteBatch::new();
             if !bytes.is_empty() {
-                chunks::ingest(&mut pairs, &self.install.known.descriptor.span, &bytes)?;
+                chunks::ingest(&mut pairs, &self.install.known.descriptor.spans, &bytes)?;
             }
             if let Err(error) = self.add(&pairs, batch) {
                 return Ok(self.begin_again(&error));
@@ -111,9 +117,12 @@ impl Applier {
     /// Starts a replacement with several batches. The replica serves no requests until it is done.
     pub(crate) fn begin_exchange(&mut self, mut exchange: Exchange) -> Result<(), RaftError> {
         let range = exchange.install.range;
-        if !self.states.contains_key(&range) {
+        let batches = exchange.install.bytes / self.install_batch_bytes.max(1);
+        if !self.states.contains_key(&range)
+            && exchange.spans.len() as u64 <= FILES_PER_BATCH * batches
+        {
             // Without files it only takes longer.
-            exchange.files = self.engine.sorted_files(&exchange.spans[0]).ok().flatten();
+            exchange.files = self.engine.sorted_files(&exchange.spans).ok().flatten();
         }
 
         // After a crash, this record makes the next start repeat the replacement. An absorbed replica ends in the same
@@ -203,4 +212,12 @@ pub(crate) fn put_records(batch: &mut WriteBatch, install: &InstallSnapshot) {
     local::put_replica(batch, range, &record);
     local::clear_installing(batch, range);
     local::clear_staged(batch, range, install.stage, install.parts);
+}
+
+/// Removes the versions, intents and records of a replica.
+pub(crate) fn clear_spans(batch: &mut WriteBatch, spans: &SpanSet) {
+    if Bug::GapsCleared.is_planted() {
+        mvcc::clear(batch, &spans.hull());
+    }
+    spans.iter().for_each(|span| mvcc::clear(batch, span));
 }

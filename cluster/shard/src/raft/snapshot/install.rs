@@ -8,7 +8,7 @@ use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyEvent, InstallSnapshot, OpenReplica};
 use crate::raft::group::shared::ReplicaShared;
 use crate::raft::local::{self, ReplicaState};
-use crate::raft::snapshot::exchange::{Exchange, put_records};
+use crate::raft::snapshot::exchange::{Exchange, clear_spans, put_records};
 use crate::raft::snapshot::pinned::{PinnedData, PinnedState};
 use base::MergePhase;
 use base::RangeDescriptor;
@@ -16,7 +16,6 @@ use base::codec::{Blob, from_message};
 use base::{RangeId, ReplicaId};
 use bytes::Bytes;
 use std::sync::Arc;
-use storage::mvcc;
 use storage::{Engine, Room};
 
 impl Applier {
@@ -117,9 +116,9 @@ impl Applier {
             *id != install.range
                 && Some(*id) != absorbed
                 && matches!(other.service, Service::Range(_))
-                && other.known.descriptor.span.overlaps(&descriptor.span)
+                && !other.known.descriptor.spans.is_disjoint(&descriptor.spans)
         };
-        let mut exchanged = self.exchanges.values().flat_map(|exchange| &exchange.spans);
+        let mut exchanged = self.exchanges.values().map(|exchange| &exchange.spans);
         let is_range = install.range != RangeId::META;
 
         let is_there = local::staged(&self.engine, install.range, (install.stage, 0))?.is_some();
@@ -133,7 +132,7 @@ impl Applier {
             && descriptor.replica_on(self.node).is_some_and(|r| r.replica == install.replica)
             && install.known.membership.contains(install.replica.0)
             && !(is_range && self.states.iter().any(overlaps))
-            && !exchanged.any(|span| span.overlaps(&descriptor.span)))
+            && exchanged.all(|spans| spans.is_disjoint(&descriptor.spans)))
     }
 
     /// Ends the replica that the snapshot's range has absorbed, if there is one. Its rows go too: the range may have
@@ -143,8 +142,8 @@ impl Applier {
         else {
             return;
         };
-        let RangeDescriptor { range, span, .. } = &state.known.descriptor;
-        mvcc::clear(&mut self.batch, span);
+        let RangeDescriptor { range, spans, .. } = &state.known.descriptor;
+        clear_spans(&mut self.batch, spans);
         self.absorb(*range);
     }
 

@@ -18,15 +18,19 @@ const SMALL_MAX: usize = 32;
 /// A sender that has been silent for so many election timeouts has lost its place.
 const SILENCE_MAX: u64 = 3;
 
+/// A range with more spans counts as large: the Raft loop has no time to measure it.
+const MEASURED_SPANS_MAX: usize = 64;
+
 impl RaftLoop {
     /// True if the range's snapshot has more than a few parts.
     pub(super) fn is_large(&self, descriptor: &RangeDescriptor) -> bool {
-        let parts = mvcc::range_parts(&descriptor.span);
-        let sizes = parts
-            .iter()
-            .map(|(keyspace, lower, upper)| self.engine.approximate_bytes(*keyspace, lower, upper));
+        let parts = descriptor.spans.iter().flat_map(mvcc::range_parts);
+        let sizes = parts.map(|(keyspace, lower, upper)| {
+            self.engine.approximate_bytes(keyspace, &lower, &upper)
+        });
         descriptor.range != RangeId::META
-            && sizes.sum::<u64>() > 2 * self.config.snapshot_chunk_bytes as u64
+            && (descriptor.spans.len() > MEASURED_SPANS_MAX
+                || sizes.sum::<u64>() > 2 * self.config.snapshot_chunk_bytes as u64)
     }
 
     /// The number of large or of small snapshots that are on their way from this node.

@@ -5,7 +5,7 @@ use crate::raft::group::Slot;
 use crate::raft::raft_loop::RaftLoop;
 use crate::raft::snapshot::send::Phase;
 use base::peer_api::{PeerMessage, SnapshotChunk};
-use base::{MonoTime, RangeId, ReplicaId};
+use base::{MonoTime, RangeId, ReplicaId, SpanSet};
 use storage::StorageError;
 
 impl RaftLoop {
@@ -76,6 +76,12 @@ impl RaftLoop {
         };
         let Some(part) = part else { return Ok(()) };
         stream.due = now + pace;
+        // The receiver looks at the spans only before it acknowledges the first part.
+        let mut descriptor = stream.tail.known.descriptor.clone();
+        if stream.acknowledged() > 0 {
+            descriptor.spans = SpanSet::default();
+        }
+
         let chunk = SnapshotChunk {
             range,
             from_node: self.config.node,
@@ -85,7 +91,7 @@ impl RaftLoop {
             sequence: part.sequence,
             acknowledged: stream.acknowledged(),
             data: part.data,
-            descriptor: stream.tail.known.descriptor.clone(),
+            descriptor,
             last: part.tail,
         };
 

@@ -146,7 +146,7 @@ impl RaftLoop {
         let overlaps = |(id, slot): &(RangeId, &Slot)| {
             ![Some(range), Some(RangeId::META), absorbed].contains(&Some(*id))
                 && slot.is_known
-                && slot.shared.descriptor().span.overlaps(&descriptor.span)
+                && !slot.shared.descriptor().spans.is_disjoint(&descriptor.spans)
         };
         let Some((other, _)) = self.groups.iter().find(overlaps).filter(|_| range != RangeId::META)
         else {

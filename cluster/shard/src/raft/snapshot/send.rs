@@ -101,9 +101,9 @@ impl Slot {
         }
 
         let PinnedState { known, applied, data } = *state;
-        let span = known.descriptor.span.clone();
+        let spans = &known.descriptor.spans;
         let parts: Parts = match data {
-            PinnedData::Range(view) => Box::new(chunks::export(&view, &span, part_bytes)),
+            PinnedData::Range(view) => Box::new(chunks::export(&view, spans, part_bytes)),
             PinnedData::Pairs(pairs) => Box::new(cut_pairs(pairs, part_bytes)),
         };
 

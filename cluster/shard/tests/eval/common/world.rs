@@ -56,14 +56,13 @@ impl Lookup for Router {
         let found = self.0.lock().values().find_map(|group| {
             let descriptor = group.descriptor();
             let leader = group.leader()?.node;
-            let RangeDescriptor { range, epoch, span, .. } = descriptor;
-            span.contains(&key).then_some(Route { range, epoch, span, leader })
+            descriptor.contains(&key).then_some(Route { descriptor, leader })
         });
         let found = found.ok_or_else(|| KvError::Unavailable("no replica leads".into()));
         Box::pin(std::future::ready(found))
     }
 
-    fn refused(&self, _route: &Route, _error: &KvError) {}
+    fn refused(&self, _key: &Key, _error: &KvError) {}
 }
 
 struct Peers {

@@ -1,0 +1,73 @@
+//! Hands random spans from range to range, so that ranges interleave.
+
+use crate::clients::Clients;
+use crate::model::Fate;
+use crate::nemesis::{absorb, descriptor_at, random_key, transfer};
+use base::{Key, RangeDescriptor, Span, SpanSet, Version};
+use futures::future::join;
+use std::time::Duration;
+use storage::{Keyspace, mvcc};
+
+/// Splits some spans off one range, and merges them with another.
+pub(crate) async fn hand_over(clients: &Clients) {
+    let (cluster, world) = (&clients.cluster, clients.world());
+    let Some(source) = descriptor_at(clients, random_key(cluster)).await else { return };
+    let Some(part) = carve(clients, &source).await else { return };
+    if world.chance(0.3) {
+        transfer(clients, part.start().clone(), world.pick(&cluster.ids())).await;
+    }
+    world.sleep(world.between(Duration::ZERO, Duration::from_millis(200))).await;
+
+    // Two ranges may want the same one.
+    match world.chance(0.2) {
+        true => join(merge_with_any(clients, &part), merge_with_any(clients, &part)).await.0,
+        false => merge_with_any(clients, &part).await,
+    }
+}
+
+async fn carve(clients: &Clients, source: &RangeDescriptor) -> Option<RangeDescriptor> {
+    let (range, epoch, spans) = (source.range, source.epoch, random_subset(clients, source)?);
+    let run = clients.through_some_node(|client| {
+        Box::pin(async move {
+            let active = client.active_version();
+            if active < Version::INTEGRITY {
+                return Ok(None);
+            }
+            client.meta(meta::Roster::activate(active)).await?;
+            client.split_off(range, epoch, spans, true).await.map(|split| Some(split.right))
+        })
+    });
+
+    let result = run.await;
+    clients.world().note(|| format!("spans split off {range}: {result:?}"));
+    result?.ok()?
+}
+
+async fn merge_with_any(clients: &Clients, part: &RangeDescriptor) {
+    let Some(other) = descriptor_at(clients, random_key(&clients.cluster)).await else { return };
+    let (left, right) = if clients.world().chance(0.7) { (&other, part) } else { (part, &other) };
+    let is_done = absorb(clients, left, right).await;
+    clients.model.count("regrouping", if is_done { Fate::Done } else { Fate::Unknown });
+}
+
+/// Cuts the range at some of its rows, and takes every second piece.
+fn random_subset(clients: &Clients, source: &RangeDescriptor) -> Option<SpanSet> {
+    let world = clients.world();
+    let disk = source.voters().find_map(|node| clients.cluster.life(node))?.node.disk.clone();
+    let mut rows = vec![source.start().clone(), Key::max()];
+    for span in &source.spans {
+        let mut iter = disk.iter(Keyspace::Data, &span.start, &span.end);
+        let mut is_valid = iter.seek_to_first().ok()?;
+        while is_valid {
+            rows.push(Key::copy_from(mvcc::row_in(iter.key())));
+            is_valid = iter.next().ok()?;
+        }
+    }
+
+    // A row is picked the more often, the more versions it has.
+    let mut bounds: Vec<Key> = (0..world.pick(&[2, 4, 8])).map(|_| world.pick(&rows)).collect();
+    bounds.sort();
+    let pieces = bounds.chunks(2).map(|pair| Span::new(pair[0].clone(), pair[1].clone()));
+    let taken = source.spans.intersect(&pieces.collect());
+    (!taken.is_empty() && taken != source.spans).then_some(taken)
+}
