@@ -167,6 +167,7 @@ fn commit(key: Key, ts: Timestamp) -> RangeOp {
     let writes = vec![Write { key, op, condition }];
     let (commit_ts, exact, is_retry) = (ts, false, false);
     RangeOp::Commit1Pc(Commit1PcRequest {
+        receipt: Default::default(),
         writes,
         commit_ts,
         exact,

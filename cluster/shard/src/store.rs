@@ -148,7 +148,10 @@ impl Store {
             let is_worth_it = 4 * gained >= seen.millis().saturating_sub(safe_point.millis());
             let has_records = safe_point > own && seen >= own && is_worth_it;
             let has_intents = !replica.intents.is_zero(term) || !replica.checks.is_empty();
-            let is_due = has_records || !spans.is_empty() || has_intents;
+            let is_due = has_records
+                || !spans.is_empty()
+                || has_intents
+                || eval::ticket::are_stored(&replica);
             is_due.then_some(Collection { range: replica.range, spans })
         };
         self.ranges.all().into_iter().filter_map(of).collect()

@@ -9,6 +9,7 @@
 
 use super::committed::CommittedIntents;
 use super::latched::Latched;
+use super::ticket::{self, TicketCheck};
 use super::write::{self, Newest, TimestampChoice};
 use super::{foreign_locks, key_checks, lock_marks};
 use crate::call::{Call, View};
@@ -48,7 +49,11 @@ pub(super) async fn run(call: &Call, request: Commit1PcRequest) -> KvResult<Comm
 /// Repeats the evaluation until no intent or lock of another transaction blocks it.
 async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcResponse> {
     write::check_disk(call, &request.writes)?;
-    let latched = Latched::of(&request.writes, key_checks::is_key_check);
+    let mut latched = Latched::of(&request.writes, key_checks::is_key_check);
+    latched
+        .written
+        .keys
+        .extend(request.receipt.0.iter().map(|receipt| ticket::slot(&receipt.ticket)));
 
     let mut conflicts = Conflicts::default();
     let foreign = foreign_locks::find(call, &request.writes);
@@ -165,6 +170,10 @@ fn evaluate(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Ev
         return Err(KvError::TxnAborted { txn });
     }
 
+    if let TicketCheck::Blocked(claim) = ticket::check(call, view, request.receipt.0.as_ref())? {
+        return Ok(Evaluated::Blocked(claim));
+    }
+
     let mut intents = write::intents(view, writes)?;
     let committed = CommittedIntents::take(call, writes, &mut intents, true);
     committed.overlay(&mut newest);
@@ -247,6 +256,9 @@ fn plan(
     let written = request.writes.iter().filter(|write| write::leaves_version(write));
     written.for_each(|w: &Write| effects.put_version(&w.key, ts, write::value(&w.op), requested));
     lock_marks::leave(call, effects, &request.writes, ts);
+    if let Some(receipt) = &request.receipt.0 {
+        ticket::commit(&mut plan, receipt, ts);
+    }
 
     if let Some(txn) = call.txn {
         for (key, intent) in intents {

@@ -81,6 +81,9 @@ pub(super) fn add(
         }
         Step::Remove(status) => {
             plan.effects.remove_record(&request.anchor);
+            if matches!(status, TxnStatus::Committed(_)) {
+                super::ticket::confirm_claim(view, plan, &request.anchor)?;
+            }
             status
         }
     };
@@ -182,7 +185,7 @@ impl Step {
 }
 
 /// Creates a record that no reader has restricted.
-fn record(status: TxnStatus, heartbeat: Timestamp, keys: Vec<Key>) -> TxnRecord {
+pub(super) fn record(status: TxnStatus, heartbeat: Timestamp, keys: Vec<Key>) -> TxnRecord {
     TxnRecord { status, heartbeat, min_commit_ts: Timestamp::ZERO, keys, spans: Vec::new() }
 }
 

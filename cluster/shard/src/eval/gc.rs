@@ -71,6 +71,7 @@ async fn remove_versions(
 }
 
 async fn settle_abandoned(call: &Call, safe_point: Timestamp) -> KvResult<()> {
+    super::ticket::collect(call).await?;
     settle_intents(call).await?;
     settle_checks(call).await?;
     settle_records(call, safe_point).await

@@ -53,6 +53,7 @@ mod snapshot;
 mod spill;
 mod split;
 pub(crate) mod stats;
+pub(crate) mod ticket;
 pub(crate) mod transfer_leader;
 mod unlock;
 mod write;
@@ -100,6 +101,9 @@ pub(crate) fn run(call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<Answ
         RangeOp::Cleanup(request) => boxed!(cleanup(request) => Answer::Cleanup),
         RangeOp::QueryCommit(request) => {
             boxed!(query_commit(request) => |ts| Answer::QueryCommit(ts, Needs))
+        }
+        RangeOp::Ticket(request) => {
+            boxed!(ticket(request) => |outcome| Answer::Ticket(outcome, Needs))
         }
         RangeOp::Clear(request) => boxed!(clear(request) => Answer::Gc),
         RangeOp::Changes(request) => boxed!(changes(request) => Answer::Changes),

@@ -117,6 +117,7 @@ mod tests {
                 exact: false,
                 deadline,
                 is_retry: false,
+                receipt: Default::default(),
             }));
         }
         load.split_key().map(|key| u32::from_be_bytes(key[..].try_into().unwrap()))

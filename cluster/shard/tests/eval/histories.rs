@@ -234,6 +234,7 @@ impl Client {
         let make = |is_retry| {
             let (writes, exact) = (writes.clone(), false);
             RangeOp::Commit1Pc(Commit1PcRequest {
+                receipt: Default::default(),
                 writes,
                 commit_ts: ts,
                 exact,
@@ -302,6 +303,7 @@ impl Client {
             let staging = (*key == anchor.anchor).then(|| Staging { ts, keys: keys.clone() });
             let make = |_| {
                 RangeOp::Prewrite(PrewriteRequest {
+                    receipt: Default::default(),
                     deadline: Timestamp::MAX,
                     anchor: anchor.clone(),
                     begun: ts,

@@ -13,6 +13,7 @@ use crate::release::{self, Release};
 use crate::scatter::Routed;
 use crate::sender::SendOptions;
 use crate::snapshots::PinnedSnapshot;
+use base::api::ticket::Receipt;
 use base::api::{Write, WriteOp};
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
@@ -100,6 +101,8 @@ pub(super) struct CommitJob {
     pub(super) lease: Option<LeaseEpoch>,
     /// The transaction may commit up to here. [`CommitJob::extend_deadline`] raises it.
     pub(super) deadline: Timestamp,
+    /// What it leaves for a gateway.
+    pub(super) receipt: Option<Box<Receipt>>,
     /// A STAGING record was sent, so others may commit the transaction.
     pub(super) is_staged: bool,
     /// All intents of an explicit commit are written.
@@ -201,7 +204,7 @@ impl CommitJob {
         // command arrives: then look again.
         while !self.has_intents && self.fits_one_command() {
             let route = self.core.router.lookup(&self.writes[0].key).await?;
-            if !self.writes.iter().all(|write| route.descriptor.contains(&write.key)) {
+            if !self.lies_in(&route.descriptor) {
                 break;
             }
             if let Some(step) = self.one_phase(route, ts, false).await? {
@@ -210,6 +213,16 @@ impl CommitJob {
             backoff.recut(&self.core.env).await?;
         }
         self.two_phase(ts, true).await
+    }
+
+    /// True if the range holds all its keys, and its ticket.
+    pub(super) fn lies_in(&self, range: &base::RangeDescriptor) -> bool {
+        let mut keys = self.writes.iter().map(|write| &write.key).chain(self.ticket_key());
+        keys.all(|key| range.contains(key))
+    }
+
+    pub(super) fn ticket_key(&self) -> Option<&Key> {
+        self.receipt.as_ref().map(|receipt| &receipt.ticket.key)
     }
 
     /// True if its keys lie in several ranges, as far as the router knows.
@@ -234,10 +247,13 @@ impl CommitJob {
         self.writes.len() == 1 || bytes <= self.core.env.config.command_bytes_max
     }
 
-    /// The key next to which the record lies: the first one that is written and not only checked.
+    /// The key next to which the record lies: that of the ticket, or the first one that is written and not only checked.
     pub(super) fn anchor_key(&self) -> Key {
         if let Some(spilled) = &self.spilled {
             return spilled.record().anchor.anchor;
+        }
+        if let Some(key) = self.ticket_key() {
+            return key.clone();
         }
         let written = self.writes.iter().find(|write| write.op != WriteOp::Check);
         written.or(self.writes.first()).map(|write| write.key.clone()).unwrap_or_default()

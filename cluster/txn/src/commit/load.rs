@@ -136,6 +136,7 @@ impl TxnClient {
             lease: None,
             deadline: Timestamp::MAX,
             is_staged: false,
+            receipt: None,
             is_prewritten: false,
             drawn: None,
         }

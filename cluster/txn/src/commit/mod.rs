@@ -100,6 +100,15 @@ impl Txn {
         loop {
             let done = self.run_commit(txn, interrupt.as_mut()).await?;
             let key = match done.result {
+                // Another run has claimed the ticket and takes long. The gateway finds out how it ends.
+                Err(KvError::LockNotAvailable { key })
+                    if self.receipt.as_ref().is_some_and(|receipt| receipt.ticket.key == key) =>
+                {
+                    return Err(KvError::TicketRefused {
+                        is_used: true,
+                        needs: base::codec::Needs,
+                    });
+                }
                 // What has been spilled is lost with the id of the transaction, so it cannot begin anew.
                 Err(KvError::LockNotAvailable { key }) if has_spilled => {
                     return Err(KvError::LockTimeout { key });
@@ -171,6 +180,7 @@ impl Txn {
             lease: self.lease.filter(|_| !Bug::DeadlineIgnored.is_planted()),
             deadline: Timestamp::ZERO,
             is_staged: false,
+            receipt: self.receipt.clone(),
             is_prewritten: false,
             drawn: self.early_ts.take().filter(|_| self.view.ts().is_none()),
         };

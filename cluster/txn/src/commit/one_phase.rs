@@ -13,7 +13,7 @@ use base::api::WriteOp;
 use base::api::commit_1pc::QueryCommitRequest;
 use base::api::commit_1pc::{Commit1PcRequest, Commit1PcResponse};
 use base::api::{RangeOp, RangeResponse};
-use base::codec::Needs;
+use base::codec::{Needs, Since};
 use base::{KvError, KvResult, Timestamp};
 use std::sync::Arc;
 
@@ -51,6 +51,7 @@ impl CommitJob {
                     exact: self.is_exact,
                     deadline: self.deadline,
                     is_retry: is_retry || attempt == Attempt::Retry,
+                    receipt: Since(self.receipt.as_deref().cloned()),
                 })
             };
 
@@ -102,7 +103,7 @@ impl CommitJob {
         loop {
             backoff.recut(&self.core.env).await?;
             let route = self.core.router.lookup(key).await?;
-            if self.writes.iter().all(|write| route.descriptor.contains(&write.key)) {
+            if self.lies_in(&route.descriptor) {
                 return Ok(Outcome::Retry(route));
             }
 

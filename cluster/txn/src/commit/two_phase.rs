@@ -27,8 +27,8 @@ use crate::sender::{Attempt, SendOptions};
 use crate::snapshots::PinnedSnapshot;
 use base::api::end_txn::EndTxnAction;
 use base::api::prewrite::{PrewriteRequest, PrewriteResponse, Staging};
-use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus, Write};
-use base::codec::Needs;
+use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus, Write, WriteCondition, WriteOp};
+use base::codec::{Needs, Since};
 use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp, Version};
 use futures::future::{BoxFuture, Either, select};
@@ -156,18 +156,30 @@ impl CommitJob {
 
             // Only the range of the anchor writes the record.
             let has_anchor = writes.iter().any(|write| write.key == record.anchor.anchor);
+            let rows = writes.iter().filter(|write| Some(&write.key) != self.ticket_key());
             RangeOp::Prewrite(PrewriteRequest {
                 anchor: record.anchor.clone(),
                 begun: record.begun,
-                writes: writes.iter().map(|write| (*write).clone()).collect(),
+                writes: rows.map(|write| (*write).clone()).collect(),
                 ts,
                 exact: self.is_exact && staging.is_some(),
                 deadline,
                 staging: staging.clone().filter(|_| has_anchor),
+                receipt: Since(self.receipt.as_deref().filter(|_| has_anchor).cloned()),
             })
         };
 
-        let prewrites = pin!(self.core.scatter(self.writes.iter().collect(), sending, make));
+        // A placeholder leads a prewrite to the range of the ticket, even if nothing is written there.
+        let placeholder = self.ticket_key().map(|key| Write {
+            key: key.clone(),
+            op: WriteOp::Check,
+            condition: WriteCondition::Absent,
+        });
+        let mut routed: Vec<&Write> = self.writes.iter().collect();
+        if let Some(ticket) = &placeholder {
+            routed.insert(routed.partition_point(|write| write.key < ticket.key), ticket);
+        }
+        let prewrites = pin!(self.core.scatter(routed, sending, make));
 
         // Many prewrites keep this task busy for so long that others could take the transaction for dead.
         let heartbeats: BoxFuture<'_, _> = match self.writes.len() > WRITES_BESIDE_HEARTBEATS {

@@ -224,7 +224,14 @@ pub fn from_kv(error: KvError, catalog: &CatalogSnapshot) -> SqlError {
         // The answer to a request was lost. Clients must look whether its changes are there.
         KvError::Ambiguous(_)
         | KvError::Unreachable { maybe_sent: true, .. }
+        | KvError::TicketRefused { is_used: true, .. }
         | KvError::TxnForgotten { .. } => ambiguous(message),
+        // Another attempt with the same ticket would fail too.
+        KvError::TicketRefused { .. } => {
+            let mut error = SqlError::new(sqlstate::T_R_SERIALIZATION_FAILURE, message);
+            error.is_raised = true;
+            error
+        }
         // Clients repeat a transaction when the error is of class 40.
         error @ (KvError::WriteConflict { .. }
         | KvError::ReadConflict { .. }

@@ -1,8 +1,10 @@
 //! Checks a prewrite on one state of the data.
 
+use super::writes_record;
 use crate::call::{Call, View};
 use crate::eval::committed::{CommittedIntents, replaced_intent};
 use crate::eval::key_checks::{self, is_key_check};
+use crate::eval::ticket::{self, TicketCheck};
 use crate::eval::write::{self, Newest};
 use crate::eval::{end_txn, lock_marks};
 use crate::replica::{intent_slot, record_slot};
@@ -62,9 +64,9 @@ pub(super) fn evaluate(
     view.check_keys(writes.iter().map(|write| &write.key))?;
 
     // Only the range of the anchor has the record.
-    let record = match &request.staging {
-        Some(_) => mvcc::record(&view.snapshot, &request.anchor)?,
-        None => None,
+    let record = match writes_record(request) {
+        true => mvcc::record(&view.snapshot, &request.anchor)?,
+        false => None,
     };
 
     // First the state of the transaction: it may have ended while this request was on its way.
@@ -74,6 +76,11 @@ pub(super) fn evaluate(
     if let Some(ts) = replaced_intent(call, view, request.anchor.txn, writes)? {
         return Ok(Evaluated::Written(ts.max(request.ts)));
     }
+
+    let needs_claim = match ticket::check(call, view, request.receipt.0.as_ref())? {
+        TicketCheck::Blocked(claim) => return Ok(Evaluated::Blocked(claim)),
+        checked => checked == TicketCheck::Unused,
+    };
 
     let mut stored = write::intents(view, writes)?;
     let committed = CommittedIntents::take(call, writes, &mut stored, shares_checks);
@@ -112,7 +119,7 @@ pub(super) fn evaluate(
     let allowed = allow(call, request, stored, committed, &intents, &newest, record);
 
     // If an earlier attempt has written all intents and the record, there is nothing left to do.
-    if allowed.is_complete(request) {
+    if allowed.is_complete(request) && !needs_claim {
         return Ok(Evaluated::Written(request.ts.max(allowed.standing_ts)));
     }
     Ok(Evaluated::Allowed(Box::new(allowed)))
@@ -140,7 +147,7 @@ fn committed(
     record: Option<&TxnRecord>,
 ) -> KvResult<Option<Timestamp>> {
     let txn = request.anchor.txn;
-    if request.staging.is_some() {
+    if writes_record(request) {
         end_txn::check_not_forgotten(call, txn, request.begun, record)?;
     }
 

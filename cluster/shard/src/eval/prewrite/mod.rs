@@ -21,6 +21,7 @@ use crate::eval::key_checks::is_key_check;
 use crate::eval::latched::Latched;
 use crate::eval::prewrite::evaluate::{Evaluated, evaluate};
 use crate::eval::prewrite::plan::plan;
+use crate::eval::ticket;
 use crate::eval::write::{self, TimestampChoice};
 use crate::locks::wait::Taken;
 use crate::replica::{intent_slot, record_slot};
@@ -35,10 +36,14 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
     write::check_disk(call, &request.writes)?;
     admit(call, bytes_of(&request.writes)).await;
 
-    let record = request.staging.as_ref().map(|_| record_slot(&request.anchor));
+    let record = writes_record(&request).then(|| record_slot(&request.anchor));
     let shares_checks = call.replica.env.peers.active_version() >= Version::INTEGRITY;
     let mut latched = Latched::of(&request.writes, |write| shares_checks && is_key_check(write));
     latched.written.keys.extend(record);
+    latched
+        .written
+        .keys
+        .extend(request.receipt.0.iter().map(|receipt| ticket::slot(&receipt.ticket)));
     if !latched.checked.is_empty() {
         latched.written.keys.push(intent_slot(request.anchor.txn));
     }
@@ -93,6 +98,11 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
             }
         }
     }
+}
+
+/// The claim of a ticket needs a record too, be it a PENDING one.
+fn writes_record(request: &PrewriteRequest) -> bool {
+    request.staging.is_some() || request.receipt.0.is_some()
 }
 
 /// The row locks for which the request has to wait.

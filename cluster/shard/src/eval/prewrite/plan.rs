@@ -5,7 +5,7 @@ use crate::command::effects::Effects;
 use crate::command::proposal::Plan;
 use crate::eval::key_checks::is_key_check;
 use crate::eval::prewrite::evaluate::Allowed;
-use crate::eval::{lock_marks, write};
+use crate::eval::{end_txn, lock_marks, ticket, write};
 use base::Timestamp;
 use base::api::TxnStatus;
 use base::api::prewrite::{PrewriteRequest, Staging};
@@ -45,6 +45,14 @@ pub(super) fn plan(
     // An intent does not tell how its row was locked. If the transaction aborts, a mark fails only those
     // that have lost their lock.
     lock_marks::leave(call, &mut plan.effects, fresh.map(|(write, _)| write), ts);
+
+    if let Some(receipt) = &request.receipt.0 {
+        ticket::claim(&mut plan, receipt, request.anchor.txn, ts);
+        if request.staging.is_none() && allowed.record.is_none() {
+            let pending = end_txn::record(TxnStatus::Pending, ts, Vec::new());
+            plan.effects.put_record(&request.anchor, &pending);
+        }
+    }
 
     if let Some(staging) = &request.staging {
         // This becomes the commit timestamp. An intent above it would not count.

@@ -12,6 +12,7 @@ use super::show;
 use super::world::World;
 use base::api::resolve::ResolvePageRequest;
 use base::api::spill::SpillRequest;
+use base::api::ticket::{Receipt, TICKET_LIFETIME, Ticket, TicketAction, TicketRequest};
 use base::api::{
     self, RangeOp, RangeRequest, RangeResponse, ReadAt, TxnAnchor, TxnStatus, admin::SplitRequest,
     commit_1pc::Commit1PcRequest, end_txn::EndTxnAction, end_txn::EndTxnRequest, gc::GcRequest,
@@ -21,7 +22,7 @@ use base::api::{
     recover::RecoverRequest, refresh::RefreshRequest, resolve::ResolveRequest, scan::ScanRequest,
     snapshot::IngestRequest, snapshot::SnapshotRequest, stats::StatsRequest,
 };
-use base::codec::Needs;
+use base::codec::{Needs, Since};
 use base::{Key, KvResult, NodeId, RangeId, Span, Timestamp, TxnId};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -167,6 +168,18 @@ fn deadline(args: &Words<'_>) -> Timestamp {
     args.arg("deadline").map_or(Timestamp::MAX, |name| args.names.get(name))
 }
 
+/// `ticket=` names its key, `issued=` a timestamp.
+fn receipt(args: &Words<'_>) -> Option<Receipt> {
+    let key = key(args.arg("ticket")?);
+    let ticket = Ticket { key, expires: args.ts("issued").plus(TICKET_LIFETIME) };
+    Some(Receipt { ticket, answer: args.arg("answer").map(blob) })
+}
+
+fn ticket(args: &Words<'_>, action: TicketAction) -> (Key, RangeOp) {
+    let ticket = receipt(args).expect("ticket=").ticket;
+    (ticket.key.clone(), RangeOp::Ticket(TicketRequest { ticket, action, needs: Needs }))
+}
+
 fn read_at(args: &Words<'_>) -> ReadAt {
     match args.arg("at") {
         None | Some("leader") => ReadAt::Leader,
@@ -204,12 +217,20 @@ fn body(command: &str, args: &mut Words<'_>) -> (Key, RangeOp) {
             let (exact, is_retry) = (args.flag("exact"), args.flag("retry"));
             let (writes, commit_ts) = (args.writes(), args.ts("ts"));
             let at = writes[0].key.clone();
-            let request =
-                Commit1PcRequest { writes, commit_ts, exact, deadline: deadline(args), is_retry };
+            let request = Commit1PcRequest {
+                writes,
+                commit_ts,
+                exact,
+                deadline: deadline(args),
+                is_retry,
+                receipt: Since(receipt(args)),
+            };
             (at, RangeOp::Commit1Pc(request))
         }
         "prewrite" => prewrite(args),
         "spill" => spill(args),
+        "settle" => ticket(args, TicketAction::Settle),
+        "renew" => ticket(args, TicketAction::Renew),
         "page" => page(args),
         "end" => end(args),
         "resolve" => {
@@ -284,7 +305,7 @@ fn lock(args: &mut Words<'_>) -> (Key, RangeOp) {
         _ => LockWait::Block,
     };
     let rows_only = args.flag("rows");
-    let accepts_proposed = base::codec::Since(args.flag("blind"));
+    let accepts_proposed = Since(args.flag("blind"));
     let keys = args.keys();
     let at = keys.first().cloned().unwrap_or_default();
     (at, RangeOp::Lock(LockRequest { keys, strength, wait, rows_only, accepts_proposed }))
@@ -297,8 +318,16 @@ fn prewrite(args: &mut Words<'_>) -> (Key, RangeOp) {
     let at = writes[0].key.clone();
     let staging = staging.then(|| Staging { ts, keys: args.key_list() });
     let (anchor, begun) = (anchor(args), begun(args, ts));
-    let request =
-        PrewriteRequest { anchor, begun, writes, ts, exact, deadline: deadline(args), staging };
+    let request = PrewriteRequest {
+        anchor,
+        begun,
+        writes,
+        ts,
+        exact,
+        deadline: deadline(args),
+        staging,
+        receipt: Since(receipt(args)),
+    };
     (at, RangeOp::Prewrite(request))
 }
 

@@ -71,6 +71,9 @@ const ARGUMENTS: &[&str] = &[
     "begun",
     "resume",
     "deadline",
+    "ticket",
+    "issued",
+    "answer",
     "since",
     "sharing",
 ];

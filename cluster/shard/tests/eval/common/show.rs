@@ -5,6 +5,7 @@ use base::api::commit_1pc::Commit1PcResponse;
 use base::api::lock::LockedValue;
 use base::api::prewrite::PrewriteResponse;
 use base::api::push::PushResponse;
+use base::api::ticket::TicketOutcome;
 use base::api::{RangeResponse, TxnStatus};
 use base::{Key, KvError, KvResult, Span};
 
@@ -127,6 +128,10 @@ fn show(names: &Names, response: &RangeResponse) -> String {
         RangeResponse::Running(is_running) => format!("running: {is_running}"),
         RangeResponse::Batch(parts, _) => format!("{parts:?}"),
         RangeResponse::Changes(page) => format!("{page:?}"),
+        RangeResponse::Ticket(TicketOutcome::Committed(answer), _) => {
+            format!("receipt {}", value(answer.as_deref()))
+        }
+        RangeResponse::Ticket(outcome, _) => format!("{outcome:?}").to_lowercase(),
         RangeResponse::Done => "done".into(),
     }
 }
@@ -136,6 +141,7 @@ fn failure(names: &Names, error: &KvError) -> String {
         KvError::WriteConflict { key: at, newer } => {
             format!("write conflict on {} with {}", key(at), names.show(*newer))
         }
+        KvError::TicketRefused { is_used, .. } => format!("ticket refused, used: {is_used}"),
         KvError::KeyExists { key: at } => format!("key {} exists", key(at)),
         KvError::LockNotAvailable { key: at } => format!("lock on {} not available", key(at)),
         KvError::SnapshotTooOld { read_ts, safe_point } => {
