@@ -25,6 +25,11 @@ impl Catalog {
         self.last_change.load(Ordering::Acquire) <= at.0
     }
 
+    /// The time of the newest change that this process knows.
+    pub fn last_change(&self) -> Timestamp {
+        Timestamp(self.last_change.load(Ordering::Acquire))
+    }
+
     /// A table whose storage has certainly been the same from a time up to now. `own`: a session whose fences do not count.
     pub fn settled_table(
         &self,

@@ -99,6 +99,7 @@ impl Node {
                     .cloned()
                     .collect();
                 self.host.see_members(&members, &removed.0);
+                self.client.note_recent(drawn.prev());
                 self.watermark.update(safe_point, drawn, gc_retention_ms);
                 self.release_stale_locks(memory, &nodes);
 

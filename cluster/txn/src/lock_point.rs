@@ -46,23 +46,27 @@ impl Txn {
         key: &Key,
         request: LockRequest,
     ) -> KvResult<FingerMap<Key, LockedValue>> {
-        // With another node as the leader, the draw for the commit need not be a round trip of its own.
-        let core = self.core.clone();
-        let transport = &core.env.transport;
-        let is_remote = || {
-            core.router
-                .cached(key)
-                .is_some_and(|route| route.leader != Some(transport.local_node()))
-        };
-        let draws = self.is_alone && self.takes_newest() && self.locks.is_empty() && is_remote();
-        let draw = async { if draws { Box::pin(core.oracle.now()).await.ok() } else { None } };
-
+        let draw = self.draw_early(key);
         let (locked, drawn) = join(self.send_lock(request), draw).await;
-
-        // It serves if it lies above the commits of all earlier holders.
-        self.early_ts =
-            drawn.filter(|drawn| self.locks.get(key).is_some_and(|held| *drawn > held.since));
+        self.keep_early(drawn, std::slice::from_ref(key));
         locked
+    }
+
+    /// With another node as the leader of a written key, the draw for the commit need not be a round trip of its own.
+    pub(crate) fn draw_early(&self, key: &Key) -> impl Future<Output = Option<Timestamp>> + use<> {
+        let own = Some(self.core.env.transport.local_node());
+        let is_remote = || self.core.router.cached(key).is_some_and(|route| route.leader != own);
+        let draws = self.is_alone && self.takes_newest() && self.locks.is_empty() && is_remote();
+        let core = draws.then(|| self.core.clone());
+        async move { Box::pin(core?.oracle.now()).await.ok() }
+    }
+
+    /// Such a draw serves if it lies above the commits of all earlier holders of the locks.
+    pub(crate) fn keep_early(&mut self, drawn: Option<Timestamp>, locked: &[Key]) {
+        let is_above = |drawn: Timestamp, key| {
+            self.locks.get(key).is_some_and(|held| drawn > held.since.max(held.observed))
+        };
+        self.early_ts = drawn.filter(|drawn| locked.iter().all(|key| is_above(*drawn, key)));
     }
 
     /// The version under a key that was just locked is only proposed.

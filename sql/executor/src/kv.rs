@@ -3,7 +3,7 @@
 
 use base::api::lock::{LockStrength, LockWait};
 use base::change_log::LogEntry;
-use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
+use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span, Timestamp};
 use bytes::Bytes;
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -45,6 +45,22 @@ pub trait Kv: Send {
         strength: LockStrength,
         wait: LockWait,
     ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>>;
+    /// See [`Txn::holds_row`].
+    fn holds_row(&self, _key: &Key) -> bool {
+        false
+    }
+    /// Locks rows that foreign keys refer to: see [`Txn::lock_parents`].
+    fn lock_parents(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+        self.lock(keys, LockStrength::KeyShared, LockWait::Block)
+    }
+    /// See [`Txn::begin_search`].
+    fn begin_search(&mut self, _floor: Timestamp) -> bool {
+        false
+    }
+    /// See [`Txn::pin_search`].
+    fn pin_search(&mut self) {}
+    /// See [`Txn::end_search`].
+    fn end_search(&mut self) {}
     /// Finds and locks the rows of the snapshot whose keys [`Kv::lock`] has found changed.
     fn follow_rows(
         &mut self,

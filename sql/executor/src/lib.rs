@@ -110,6 +110,12 @@ impl Execution {
         self.state.is_read_lazily = true;
     }
 
+    /// No other statement shares its snapshot, so it may find the rows to lock without a draw. The storage of its tables was
+    /// complete at `floor`.
+    pub fn search_optimistically(&mut self, floor: base::Timestamp) {
+        self.state.search_floor = Some(floor);
+    }
+
     /// Whether it runs to its end before it gives a row, so that it can still restart.
     pub fn hold_rows(&mut self, on: bool) {
         self.holds_rows = on;

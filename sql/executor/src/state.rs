@@ -47,6 +47,8 @@ pub struct State {
     pub affected: u64,
     /// The reader of the plan may stop before its end.
     pub(crate) is_read_lazily: bool,
+    /// See [`crate::Execution::search_optimistically`].
+    pub(crate) search_floor: Option<base::Timestamp>,
     /// An operator, and how many of its rows that reader is sure to ask for.
     pub(crate) demand: Option<(usize, usize)>,
     /// Set if the plan scrolls.
@@ -129,6 +131,7 @@ impl State {
             settings: context.settings,
             affected: 0,
             is_read_lazily: false,
+            search_floor: None,
             demand: None,
             direction: None,
             ctes: BTreeMap::new(),

@@ -166,6 +166,11 @@ impl WriteBuffer {
         keys
     }
 
+    /// No more inserts than this are unchecked.
+    pub(crate) fn unchecked_at_most(&self) -> usize {
+        self.unchecked.len()
+    }
+
     /// The insert's key was locked and found absent.
     pub(crate) fn set_checked(&mut self, key: &Key) {
         if let Some(slot) = self.slots.get_mut(key)

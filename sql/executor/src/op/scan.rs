@@ -6,6 +6,7 @@
 
 mod buckets;
 mod locking;
+mod optimistic;
 
 use super::fragment::fragment;
 use super::limit::bounds;
@@ -68,6 +69,8 @@ pub(super) struct ScanOp {
     unlocked: VecDeque<Key>,
     /// The row of a unique key, as it has satisfied the conditions.
     tested: Option<Bytes>,
+    /// Rows are being found at an optimistic snapshot, so none may be locked yet.
+    is_searching: bool,
     /// Locked rows under new keys, which come behind all others.
     moved: Vec<(Key, Bytes)>,
     /// Outputs of fragments that have run ahead, with the key at which each begins.
@@ -131,6 +134,7 @@ impl ScanOp {
             unfiltered: (VecDeque::new(), 0),
             unlocked: VecDeque::new(),
             tested: None,
+            is_searching: false,
             moved: Vec::new(),
             waiting: Vec::new(),
             output: None,
@@ -235,6 +239,9 @@ impl Step for ScanOp {
             cx.state.host.count(TableUse::Read { scan, scans: 1, rows: 0 });
             self.search(scan, cx).await?;
             self.take_ahead(scan, cx).await?;
+            if let Some(lock) = scan.lock.filter(|_| optimistic::is_eligible(node, scan, cx)) {
+                Box::pin(self.lock_optimistically(scan, lock, cx)).await?;
+            }
         }
 
         loop {

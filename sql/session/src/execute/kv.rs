@@ -4,7 +4,7 @@
 use crate::transaction::Transaction;
 use base::api::lock::{LockStrength, LockWait};
 use base::change_log::LogEntry;
-use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span};
+use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span, Timestamp};
 use bytes::Bytes;
 use executor::Kv;
 use std::any::Any;
@@ -49,6 +49,30 @@ impl Kv for Transaction {
         wait: LockWait,
     ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
         Kv::lock(&mut self.txn, keys, strength, wait)
+    }
+
+    fn holds_row(&self, key: &Key) -> bool {
+        self.txn.holds_row(key)
+    }
+
+    fn lock_parents(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+        match self.copied_keys {
+            // COPY checks its keys itself, to tell the line of a duplicate.
+            Some(_) => self.txn.lock_rows(keys, LockStrength::KeyShared, LockWait::Block),
+            None => self.txn.lock_parents(keys),
+        }
+    }
+
+    fn begin_search(&mut self, floor: Timestamp) -> bool {
+        self.txn.begin_search(floor)
+    }
+
+    fn pin_search(&mut self) {
+        self.txn.pin_search();
+    }
+
+    fn end_search(&mut self) {
+        self.txn.end_search();
     }
 
     fn follow_rows(

@@ -23,6 +23,11 @@ pub(super) async fn read_ahead(
     transaction: &mut Transaction,
     run: &mut Run,
 ) -> SqlResult<()> {
+    // What the transaction's own DDL has loaded is younger than the committed catalog.
+    if !run.planned.view.catalog.is_private() {
+        run.execution.search_optimistically(shared.engine.catalog().last_change());
+    }
+
     let plan = run.execution.plan();
     let is_repeatable = plan.is_read_only && plan.pace.is_empty() && !run.planned.runs_code;
     if !is_repeatable || run.planned.read.is_empty() || !transaction.txn.begin_optimistic() {

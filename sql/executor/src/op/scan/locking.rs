@@ -39,7 +39,9 @@ impl ScanOp {
             return Ok(());
         }
 
-        if let ([key], Some(lock), true) = (keys, scan.lock, scan.keys.is_point()) {
+        if let ([key], Some(lock), true) =
+            (keys, scan.lock, scan.keys.is_point() && !self.is_searching)
+        {
             return Box::pin(self.queue_point(scan, key, lock, cx)).await;
         }
 

@@ -6,7 +6,6 @@ use crate::errors::ExecResult;
 use crate::state::Cx;
 use crate::write::table_error;
 use base::Key;
-use base::api::lock::{LockStrength, LockWait};
 use plan::batch::BATCH_ROWS;
 use plan::physical::WriteTarget;
 use plan::references::ParentKey;
@@ -96,11 +95,12 @@ pub(super) struct WantedKeys {
 impl QueueRun<'_> {
     /// Every row that is referenced has to exist, and stays locked against removal.
     pub(super) async fn check_wanted(&mut self, wanted: &[WantedKeys]) -> ExecResult<()> {
-        let all: Vec<(&WantedKeys, &Key)> =
+        let mut all: Vec<(&WantedKeys, &Key)> =
             wanted.iter().flat_map(|of| of.keys.keys().map(move |key| (of, key))).collect();
+        all.retain(|(_, key)| !self.txn.holds_row(key));
         for chunk in all.chunks(BATCH_ROWS) {
             let keys = chunk.iter().map(|(_, key)| (*key).clone()).collect();
-            let locked = self.txn.lock(keys, LockStrength::KeyShared, LockWait::Block).await?;
+            let locked = self.txn.lock_parents(keys).await?;
 
             for (&(of, key), found) in chunk.iter().zip(locked) {
                 let parent = &of.target.parents[of.number];

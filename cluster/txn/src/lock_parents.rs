@@ -1,0 +1,103 @@
+//! Locks the rows that foreign keys refer to, in the same round trip as the keys that the statement has inserted.
+//!
+//! **The two requests run together only if neither waits.** Otherwise the inserted keys come first, as in PostgreSQL, and
+//! no parent of the statement is held meanwhile.
+
+use crate::sender::{Attempt, SendOptions};
+use crate::txn::{Isolation, Txn, TxnLocked};
+use base::api::RangeOp;
+use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
+use base::codec::Since;
+use base::{BoxFuture, FingerMap, Key, KvError, KvResult};
+use futures::future::join;
+
+/// Beside more inserted keys a round trip does not count, and an attempt in vain would.
+const INSERTS_MAX: usize = 1_024;
+
+impl Txn {
+    /// True if a row is there and stays, because the transaction has written or locked it.
+    pub fn holds_row(&self, key: &Key) -> bool {
+        if let Some(slot) = self.buffer.get(key) {
+            return slot.change.value().is_some();
+        }
+        let snapshot = self.snapshot_ts().filter(|_| self.isolation != Isolation::ReadCommitted);
+        let held = self.locks.get(key);
+        held.is_some_and(|held| held.is_live && snapshot.is_none_or(|ts| held.observed <= ts))
+    }
+
+    /// Like [`Txn::lock_rows`] FOR KEY SHARE. It may also do the work of [`Txn::check_inserts`], and fail like that.
+    #[inline(never)]
+    pub fn lock_parents(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+        Box::pin(async move {
+            if self.is_alone {
+                return self.lock_before_commit(keys).await;
+            }
+            if !self.has_spilled() && self.buffer.unchecked_at_most() <= INSERTS_MAX {
+                let inserts = self.unchecked_inserts();
+                if !inserts.is_empty()
+                    && let Some(parents) = self.try_lock_both(inserts, keys.clone()).await?
+                {
+                    return Ok(parents);
+                }
+                self.check_inserts().await?;
+            }
+            self.lock_rows(keys, LockStrength::KeyShared, LockWait::Block).await
+        })
+    }
+
+    /// The commit follows at once, and checks the inserted keys itself. Its timestamp is drawn meanwhile.
+    async fn lock_before_commit(&mut self, keys: Vec<Key>) -> KvResult<Vec<TxnLocked>> {
+        let draw = self.draw_early(&self.buffer.keys().next().cloned().unwrap_or_default());
+        let locking = self.lock_rows(keys.clone(), LockStrength::KeyShared, LockWait::Block);
+        let (locked, drawn) = join(locking, draw).await;
+        self.keep_early(drawn, &keys);
+        locked
+    }
+
+    /// `None` if it would have to wait, or a key is taken. Then it holds no parent, and all inserted keys or none.
+    async fn try_lock_both(
+        &mut self,
+        inserts: Vec<Key>,
+        parents: Vec<Key>,
+    ) -> KvResult<Option<Vec<TxnLocked>>> {
+        self.confirm().await?;
+        let id = self.ensure_id().await?;
+        self.count_as_running(id);
+        let (core, mark) = (self.core.clone(), self.locks.mark());
+        self.locks.suspect(inserts.iter().cloned());
+
+        let (strength, wait) = (LockStrength::Exclusive, LockWait::Error);
+        let make = |keys: &[Key], _: Attempt| {
+            let keys = keys.to_vec();
+            RangeOp::Lock(LockRequest {
+                keys,
+                strength,
+                wait,
+                rows_only: false,
+                accepts_proposed: Since(false),
+            })
+        };
+        let sending = SendOptions::new(Some(id), self.lock_wait());
+        let inserting = core.scatter(inserts.clone(), sending, make);
+        let (scattered, parents) =
+            join(inserting, self.lock_rows(parents, LockStrength::KeyShared, wait)).await;
+
+        let mut locked = FingerMap::default();
+        let noted = self.note_answers(id, scattered.parts, strength, &mut locked);
+        let are_free = match scattered.error.or(noted.err()) {
+            None => {
+                locked.values().all(|found| matches!(found, LockedValue::Held { value: None, .. }))
+            }
+            Some(KvError::LockNotAvailable { .. }) => false,
+            Some(error) => return Err(error),
+        };
+
+        let undone = match parents {
+            _ if !are_free => self.locks.undo_to(mark),
+            Err(KvError::LockNotAvailable { .. }) => self.locks.undo_besides(mark, &inserts),
+            parents => return parents.map(Some),
+        };
+        self.give_back(undone).await;
+        Ok(None)
+    }
+}
