@@ -2,13 +2,16 @@
 //! counter once and then used up in memory by all sessions of the process; what is left of it when
 //! the process ends is skipped for ever. Index numbers are drawn one by one.
 //!
+//! A sequence that is in steady use fetches its next block in the background, when a quarter of the last one is left.
+//!
 //! A block of a busy sequence holds what the process takes in about a second. The rest goes back when the rate falls, and
 //! after a large statement. **Values go back only if the counter was not written since they were fetched**, which the
 //! commit checks, and only after the process has forgotten them. So none is handed out twice.
 
 use base::api::increment::{Counter, IncrementOp};
-use base::{KvError, KvResult, MonoTime, Timestamp};
+use base::{BoxFuture, KvError, KvResult, MonoTime, Timestamp};
 use bytes::Bytes;
+use futures::future::{FutureExt, Shared, ready};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use schema::descriptor::{Sequence, Table};
@@ -27,7 +30,9 @@ pub const BULK_VALUES: i64 = 128;
 const BLOCK_TIME: Duration = Duration::from_secs(1);
 /// What is left of it after this time goes back.
 const BLOCK_TIME_MAX: Duration = Duration::from_secs(3);
-/// It has at most so many times the values that were taken in succession, up to a limit.
+/// A block that lasts less belongs to a burst, whose end must not leave another one unused.
+const STEADY_TIME: Duration = Duration::from_millis(500);
+/// A block has at most so many times the values that were taken in succession, up to a limit.
 const GROWTH: i64 = 8;
 const BLOCK_MAX: i64 = 65_536;
 /// It takes no more than this part of what the sequence has left: other nodes must not find it used up.
@@ -49,7 +54,60 @@ pub struct Counters {
 
 /// A sequence's block. Locked while it is fetched or the sequence is set: what was fetched before a
 /// setval, or before another session's refill, must not be handed out after it.
-type SequenceSlot = futures::lock::Mutex<Option<SequenceBlock>>;
+type SequenceSlot = futures::lock::Mutex<SequenceBlocks>;
+
+#[derive(Default)]
+struct SequenceBlocks {
+    current: Option<SequenceBlock>,
+    /// The next one, of the same generation. Whatever else writes the counter waits for it.
+    ahead: Option<Shared<BoxFuture<'static, Option<SequenceBlock>>>>,
+    /// The process has needed more than one block.
+    is_refilled: bool,
+}
+
+impl SequenceBlocks {
+    async fn take_ahead(&mut self) -> Option<SequenceBlock> {
+        // If the caller is cancelled, the next one still has to wait.
+        let block = self.ahead.clone()?.await;
+        self.ahead = None;
+        block
+    }
+
+    /// Begins to fetch the next block, if it is due.
+    fn fetch_ahead(&mut self, client: &TxnClient, sequence: &Sequence) {
+        let Some(current) =
+            self.current.as_ref().filter(|own| (1..=own.size / 4).contains(&own.block.left))
+        else {
+            return;
+        };
+        let now = client.clock().now();
+        let is_steady = self.is_refilled && now.since(current.fetched) >= STEADY_TIME;
+        if self.ahead.is_some() || !is_steady || share(sequence, current) < usual_size(sequence) {
+            return;
+        }
+
+        let (own, size) =
+            ((client.clone(), sequence.clone()), block_size(sequence, Some(current), now));
+        // After a failure the session that needs the block tries again, and gets the error.
+        let next = async move { fetch(&own.0, &own.1, size).await.ok().flatten() }.boxed().shared();
+        client.clock().spawn(Box::pin(next.clone().map(drop)));
+        self.ahead = Some(next);
+    }
+
+    /// Gives back the unused values of both.
+    async fn give_back(&mut self, client: &TxnClient, sequence: &Sequence) {
+        if let Some(ahead) = self.take_ahead().await {
+            let Some(both) = self.current.and_then(|current| current.followed_by(ahead)) else {
+                let mut rest = Some(ahead);
+                give_back(client, sequence, &mut rest).await;
+                self.ahead = Some(ready(rest).boxed().shared());
+                return;
+            };
+            self.current = Some(both);
+        }
+        give_back(client, sequence, &mut self.current).await;
+    }
+}
 
 #[derive(Clone, Copy)]
 struct SequenceBlock {
@@ -66,6 +124,17 @@ struct SequenceBlock {
     fetched: MonoTime,
     /// The values of the blocks before it, back to the last time that the sequence was slow.
     streak: i64,
+}
+
+impl SequenceBlock {
+    /// Both as one, if no value lies between them.
+    fn followed_by(self, later: SequenceBlock) -> Option<SequenceBlock> {
+        let next = if self.block.left > 0 { self.block.next } else { later.block.next };
+        let block = Block { next, left: self.block.left + later.block.left, ..self.block };
+        let both =
+            SequenceBlock { block, size: self.size + later.size, fetched: self.fetched, ..later };
+        (self.end.checked_add(block.by) == Some(later.block.next)).then_some(both)
+    }
 }
 
 impl Counters {
@@ -111,42 +180,34 @@ impl Counters {
         // of their own.
         let shared = self.slot(sequence);
         let mut slot = shared.lock().await;
-        if let Some(entry) = &mut *slot
-            && entry.generation == sequence.generation
-            && let Some(value) = take(Some(&mut entry.block), 1)
+        let is_current = slot.current.is_some_and(|entry| entry.generation == sequence.generation);
+        if is_current {
+            slot.fetch_ahead(client, sequence);
+        }
+        if is_current
+            && let Some(value) = take(slot.current.as_mut().map(|entry| &mut entry.block), 1)
         {
             return Ok(Some(value));
         }
 
-        // After an ALTER SEQUENCE on another node the values follow those that were handed out here.
-        let (count, streak) = block_size(sequence, slot.as_ref(), client.clock().now());
-        Box::pin(give_back(client, sequence, &mut slot)).await;
-
-        let op = IncrementOp::Next {
-            by: sequence.increment,
-            count,
-            min: sequence.min,
-            max: sequence.max,
-            start: sequence.first_value(),
-            cycle: sequence.cycle,
-        };
-
-        let written = client.now().await?;
-        let got = client.increment_at(sequence_key(sequence), op, written).await?;
+        let ahead = if is_current { slot.take_ahead().await } else { None };
+        let mut next = ahead.filter(|entry| entry.block.left > 0);
+        if next.is_none() {
+            // After an ALTER SEQUENCE on another node the values follow those that were handed out here.
+            let size = block_size(sequence, slot.current.as_ref(), client.clock().now());
+            Box::pin(slot.give_back(client, sequence)).await;
+            slot.ahead = None;
+            next = fetch(client, sequence, size).await?;
+        }
 
         // The caller reports "nextval: reached maximum value of sequence".
-        let Some(first) = got.first else { return Ok(None) };
-        let mut block = Block { next: first, left: got.count, by: sequence.increment };
-        let value = take(Some(&mut block), 1);
-        let Sequence { generation, cache, .. } = *sequence;
-        let (size, fetched) = (got.count, client.clock().now());
-        // The end lies within the bounds, though its distance may not fit.
-        let end = first.wrapping_add(block.by.wrapping_mul(size - 1));
-        *slot =
-            Some(SequenceBlock { block, generation, cache, size, written, end, fetched, streak });
+        let Some(mut entry) = next else { return Ok(None) };
+        let value = take(Some(&mut entry.block), 1);
+        slot.current = Some(SequenceBlock { fetched: client.clock().now(), ..entry });
+        slot.is_refilled = is_current;
 
-        if size > usual_size(sequence) {
-            let expiry = expire(client.clone(), sequence.clone(), shared.clone(), written);
+        if entry.size > usual_size(sequence) {
+            let expiry = expire(client.clone(), sequence.clone(), shared.clone(), entry.written);
             client.clock().spawn(Box::pin(expiry));
         }
         Ok(value)
@@ -155,29 +216,33 @@ impl Counters {
     /// Gives back what is left of a block, so that the sequence goes on behind the last value that was handed out.
     /// Nothing happens if another node has used the sequence since.
     pub async fn give_back(&self, client: &TxnClient, sequence: &Sequence) {
-        give_back(client, sequence, &mut *self.slot(sequence).lock().await).await;
+        self.slot(sequence).lock().await.give_back(client, sequence).await;
     }
 
     /// The same after a statement that has `taken` many values, unless others are using the block too.
     pub async fn end_bulk(&self, client: &TxnClient, sequence: &Sequence, taken: i64) {
         let slot = self.slot(sequence);
         let mut slot = slot.lock().await;
-        if slot.is_some_and(|entry| entry.size - entry.block.left <= taken) {
-            give_back(client, sequence, &mut slot).await;
+        if slot.current.is_some_and(|entry| entry.size - entry.block.left <= taken) {
+            slot.give_back(client, sequence).await;
         }
     }
 
     /// How many values of a sequence are fetched but not yet handed out: the counter runs ahead
     /// of `last_value` by as much, unless another node has moved it to `counter` since.
-    pub fn unused_values(&self, sequence: &Sequence, counter: i64) -> i64 {
-        match self.slot(sequence).try_lock().as_deref() {
-            Some(Some(entry))
-                if entry.generation == sequence.generation && entry.end == counter =>
-            {
-                entry.block.left
-            }
-            // Never used here, set since, or being refilled right now.
-            _ => 0,
+    pub async fn unused_values(&self, sequence: &Sequence, counter: i64) -> i64 {
+        // Nothing is left while it is being refilled.
+        let blocks = self.slot(sequence).try_lock().map(|slot| (slot.current, slot.ahead.clone()));
+        let Some((Some(mut entry), ahead)) = blocks else { return 0 };
+        if let Some(ahead) = ahead.filter(|_| entry.end != counter)
+            && let Some(ahead) = ahead.await
+        {
+            entry = entry.followed_by(ahead).unwrap_or(ahead);
+        }
+        if entry.generation == sequence.generation && entry.end == counter {
+            entry.block.left
+        } else {
+            0
         }
     }
 
@@ -192,14 +257,41 @@ impl Counters {
         let op = IncrementOp::Set { value, is_called };
         let slot = self.slot(sequence);
         let mut slot = slot.lock().await;
+        slot.take_ahead().await;
         // The sequence may be set even if no answer arrives, so the old values go first.
-        *slot = None;
+        slot.current = None;
         client.increment(sequence_key(sequence), op).await.map(drop)
     }
 
     fn slot(&self, sequence: &Sequence) -> Arc<SequenceSlot> {
         self.sequences.lock().entry(sequence.storage_id).or_default().clone()
     }
+}
+
+/// Takes the next block from the counter; `None` at the end of the sequence.
+async fn fetch(
+    client: &TxnClient,
+    sequence: &Sequence,
+    (count, streak): (i64, i64),
+) -> KvResult<Option<SequenceBlock>> {
+    let Sequence { generation, cache, increment: by, min, max, cycle, .. } = *sequence;
+    let op = IncrementOp::Next { by, count, min, max, start: sequence.first_value(), cycle };
+    let written = client.now().await?;
+    let got = client.increment_at(sequence_key(sequence), op, written).await?;
+
+    let Some(first) = got.first else { return Ok(None) };
+    let (size, fetched) = (got.count, client.clock().now());
+    // The end lies within the bounds, though its distance may not fit.
+    let end = first.wrapping_add(by.wrapping_mul(size - 1));
+    let block = Block { next: first, left: size, by };
+    Ok(Some(SequenceBlock { block, generation, cache, size, written, end, fetched, streak }))
+}
+
+/// Most values that a block may take in advance, after the `last` one.
+fn share(sequence: &Sequence, last: &SequenceBlock) -> i64 {
+    let bound = if sequence.increment > 0 { sequence.max } else { sequence.min };
+    let left = (i128::from(bound) - i128::from(last.end)) / i128::from(sequence.increment);
+    (left / BLOCK_PART).clamp(0, BLOCK_MAX.into()) as i64
 }
 
 /// Values that are left in a block are lost at a restart, as in PostgreSQL after a crash.
@@ -214,16 +306,14 @@ fn block_size(sequence: &Sequence, last: Option<&SequenceBlock>, now: MonoTime) 
         return (usual, 0);
     };
     let lasted = now.since(last.fetched).max(Duration::from_micros(1));
-    let by_rate = (last.size as f64 * BLOCK_TIME.div_duration_f64(lasted)) as i64;
+    let by_rate =
+        ((last.size - last.block.left) as f64 * BLOCK_TIME.div_duration_f64(lasted)) as i64;
     let streak = if by_rate > usual { last.streak.saturating_add(last.size) } else { 0 };
     if streak < BULK_VALUES {
         return (usual, streak);
     }
 
-    let bound = if sequence.increment > 0 { sequence.max } else { sequence.min };
-    let left = (i128::from(bound) - i128::from(last.block.next)) / i128::from(sequence.increment);
-    let share = (left / BLOCK_PART).clamp(0, BLOCK_MAX.into()) as i64;
-    let size = by_rate.min(streak.saturating_mul(GROWTH)).min(share);
+    let size = by_rate.min(streak.saturating_mul(GROWTH)).min(share(sequence, last));
 
     // Whole multiples of CACHE, so that the counter goes back to where PostgreSQL's would be.
     ((size - size % sequence.cache).max(usual), streak)
@@ -238,8 +328,8 @@ async fn expire(
 ) {
     client.clock().sleep(BLOCK_TIME_MAX).await;
     let mut slot = slot.lock().await;
-    if slot.is_some_and(|entry| entry.written == written) {
-        give_back(&client, &sequence, &mut slot).await;
+    if slot.current.is_some_and(|entry| entry.written == written) {
+        slot.give_back(&client, &sequence).await;
     }
 }
 

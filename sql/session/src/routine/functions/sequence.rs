@@ -150,8 +150,10 @@ pub async fn state(
 
     let counter = counter.transpose()?;
     let present = counter.filter(|_| !view.shared.is_in_past());
-    let unused =
-        present.map_or(0, |counter| engine.counters().unused_values(sequence, counter.value));
+    let unused = match present {
+        Some(counter) => engine.counters().unused_values(sequence, counter.value).await,
+        None => 0,
+    };
     let (last, is_called) = match counter {
         None => (sequence.first_value(), false),
         Some(Counter { value, is_called: false }) => (value, false),
