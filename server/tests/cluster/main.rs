@@ -28,6 +28,7 @@ mod foreign_keys;
 mod gc;
 mod gin;
 mod handover;
+mod hash_buckets;
 mod hba;
 mod http;
 mod ignored;

@@ -46,6 +46,9 @@ async fn strike(connection: &mut Connection, workload: Workload) -> SqlResult<()
     let world = connection.world();
     let ((table, column), how) = (world.pick(targets(workload)), world.pick(&["", "CONCURRENTLY"]));
     let statement = match world.pick(&[0, 0, 1, 2, 3, 4, 5, 5]) {
+        0 if world.chance(0.5) => format!(
+            "CREATE INDEX {how} IF NOT EXISTS {table}_plain ON {table} ({column}) WITH (buckets = 3)"
+        ),
         0 => format!("CREATE INDEX {how} IF NOT EXISTS {table}_plain ON {table} ({column})"),
         1 => format!("DROP INDEX {how} IF EXISTS {table}_plain"),
         2 => format!("REINDEX TABLE {how} {table}"),
@@ -53,6 +56,10 @@ async fn strike(connection: &mut Connection, workload: Workload) -> SqlResult<()
             "DROP INDEX IF EXISTS {table}_sum; CREATE INDEX {table}_sum ON {table} (({column} + 7))"
         ),
         5 if workload == Workload::Snapshots => format!("REFRESH MATERIALIZED VIEW {how} listed"),
+        // Fences both tables at once.
+        5 if workload == Workload::References => {
+            "BEGIN; ALTER TABLE child ADD FOREIGN KEY (parent) REFERENCES parent; ROLLBACK".into()
+        }
         5 if workload == Workload::Orders => return orders::detach(connection).await,
         _ => format!("ALTER TABLE {table} ALTER {column} TYPE int USING {column} + 0"),
     };

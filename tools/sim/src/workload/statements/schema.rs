@@ -74,6 +74,8 @@ async fn change_concurrently(connection: &mut Connection) -> SqlResult<()> {
     let (name, kind, columns) = world.pick(&[
         ("item_v", "INDEX", "(v)"),
         ("item_u", "UNIQUE INDEX", "(u) INCLUDE (v)"),
+        ("item_u", "UNIQUE INDEX", "(u) INCLUDE (v) WITH (buckets = 3)"),
+        ("item_v", "INDEX", "(v, id) WITH (buckets = 3)"),
         ("item_e", "INDEX", "((v * 2))"),
     ]);
 
@@ -85,6 +87,10 @@ async fn change_concurrently(connection: &mut Connection) -> SqlResult<()> {
     connection
         .run(&format!("CREATE {kind} CONCURRENTLY IF NOT EXISTS {name} ON item {columns}"))
         .await?;
+    if columns.contains("buckets") {
+        connection.model().count("hash buckets", crate::model::Fate::Done);
+    }
+
     let how = world.pick(&["", "CONCURRENTLY", "CONCURRENTLY"]);
     connection.run(&format!("REINDEX INDEX {how} {name}")).await?;
     check_index(connection).await
@@ -100,6 +106,10 @@ async fn check_index(connection: &mut Connection) -> SqlResult<()> {
         ("v * 2 = 0".to_owned(), "v + 0 = 0".to_owned()),
         ("v * 2 = 2".to_owned(), "v + 0 = 1".to_owned()),
     ];
+
+    // The buckets of an index are merged.
+    let last = |v: &str| format!("id IN (SELECT id FROM item ORDER BY {v} DESC, id DESC LIMIT 3)");
+    pairs.push((last("v"), last("v + 0")));
 
     // A row that a unique index has let in beside another one is not found by its key.
     pairs.extend(KEYS.map(|u| (format!("u = {u}"), format!("u + 0 = {u}"))));
