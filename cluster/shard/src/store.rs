@@ -65,7 +65,7 @@ pub struct Store {
 pub(crate) struct ReplicaSet {
     pub(crate) env: Arc<Env>,
     replicas: RwLock<FxHashMap<RangeId, Arc<Replica>>>,
-    /// The start of a range never changes.
+    /// The ranges by the start of each of their spans.
     by_start: RwLock<BTreeMap<Key, RangeId>>,
 }
 
@@ -140,7 +140,7 @@ impl Store {
             replica.journal.trim(env.clock.now());
             let (term, own) = (replica.leadership.serving()?, replica.safe_point());
             let bytes_of = |span: &Span| eval::stats::bytes_of(&env.engine, span);
-            let range = &replica.replication.descriptor().span;
+            let range = &replica.replication.descriptor().spans;
             let spans = replica.garbage.take_due(range, safe_point, env.clock.now(), bytes_of);
 
             // The longer the retention, the more seldom: a range that is idle within it should sleep.
@@ -193,11 +193,10 @@ impl ReplicaHost for Store {
         let ranges = Arc::downgrade(&self.ranges);
         let replica = Replica::new(range, Arc::clone(&self.ranges.env), ranges, replication);
         let observer = Observer(Arc::downgrade(&replica));
-        self.ranges
-            .by_start
-            .write()
-            .insert(replica.replication.descriptor().start().clone(), range);
-        self.ranges.replicas.write().insert(range, replica);
+        let spans = replica.spans.lock().clone();
+        let replaced = self.ranges.replicas.write().insert(range, replica);
+        let old = replaced.map(|old| old.spans.lock().clone()).unwrap_or_default();
+        self.ranges.reindex(range, &old, &spans);
         Arc::new(observer)
     }
 }
@@ -268,13 +267,13 @@ impl ReplicaSet {
         replicas
     }
 
-    /// The replica on this node that serves a key, with its descriptor.
-    pub(crate) fn serving(&self, key: &Key) -> Option<(RangeId, Arc<RangeDescriptor>)> {
+    /// The descriptor of the replica on this node that serves a key.
+    pub(crate) fn serving(&self, key: &Key) -> Option<Arc<RangeDescriptor>> {
         let range = *self.by_start.read().range(..=key).next_back()?.1;
         let replica = self.replica(range)?;
         replica.leadership.serving()?;
         let descriptor = replica.replication.descriptor();
-        descriptor.contains(key).then_some((range, descriptor))
+        descriptor.contains(key).then_some(descriptor)
     }
 
     pub(crate) fn remove(&self, gone: &Arc<Replica>) {
@@ -283,11 +282,19 @@ impl ReplicaSet {
         if replicas.get(&gone.range).is_some_and(|known| Arc::ptr_eq(known, gone)) {
             replicas.remove(&gone.range);
             drop(replicas);
-            let (descriptor, mut by_start) = (gone.replication.descriptor(), self.by_start.write());
-            if by_start.get(descriptor.start()) == Some(&gone.range) {
-                by_start.remove(descriptor.start());
+            self.reindex(gone.range, &gone.spans.lock(), &[]);
+        }
+    }
+
+    /// Notes that a replica holds other spans now.
+    pub(crate) fn reindex(&self, range: RangeId, old: &[Span], new: &[Span]) {
+        let mut by_start = self.by_start.write();
+        for span in old {
+            if by_start.get(&span.start) == Some(&range) {
+                by_start.remove(&span.start);
             }
         }
+        by_start.extend(new.iter().map(|span| (span.start.clone(), range)));
     }
 }
 

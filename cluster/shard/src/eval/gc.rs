@@ -6,7 +6,7 @@
 //! forgets the records that no request has asked about for as long.
 
 use super::{end_txn, key_checks, lock_marks};
-use crate::call::Call;
+use crate::call::{Call, View};
 use crate::command::Trigger;
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
@@ -20,6 +20,7 @@ use base::api::{TxnAnchor, TxnStatus};
 use base::{Key, KvError, KvResult, Span, Timestamp};
 use std::time::Duration;
 use storage::mvcc::{self, TxnRecord};
+use storage::{Snapshot, StorageResult};
 
 /// Intents and records that a collection reads at once.
 const ABANDONED_MAX: usize = 1_024;
@@ -58,8 +59,11 @@ async fn remove_versions(
 ) -> KvResult<Option<Key>> {
     let term = call.leading().await?;
     let view = call.pin(term).await?;
-    let (span, limit) = (&view.descriptor.span, call.config().gc_versions_max);
+    let spans = view.descriptor.spans.at_or_after(resume.as_deref().unwrap_or_default());
+    let Some((span, later)) = spans.split_first() else { return Ok(None) };
+    let limit = call.config().gc_versions_max;
     let (batch, next) = mvcc::gc::collect(&view.snapshot, span, safe_point, resume, limit)?;
+    let next = next.or_else(|| later.first().map(|span| span.start.clone()));
     if !batch.is_empty() {
         let mut effects = Effects::with_capacity(batch.len());
         effects.append(&batch);
@@ -85,11 +89,10 @@ async fn settle_intents(call: &Call) -> KvResult<()> {
         let term = call.leading().await?;
         let view = call.pin(term).await?;
         let from = std::mem::take(&mut *call.replica.intent_cursor.lock());
-        let rest = view.descriptor.span.intersect(&Span::new(from, Key::max()));
-        if view.is_free_of_intents || rest.is_empty() {
+        if view.is_free_of_intents {
             return Ok(());
         }
-        let intents = mvcc::bare_intents(&view.snapshot, &rest, ABANDONED_MAX)?;
+        let intents = gather(&view, &from, mvcc::bare_intents)?;
         drop(view);
 
         // A running load must not hide the intents behind its own from the next collection.
@@ -109,18 +112,17 @@ async fn settle_intents(call: &Call) -> KvResult<()> {
 async fn settle_checks(call: &Call) -> KvResult<()> {
     let term = call.leading().await?;
     let view = call.pin(term).await?;
-    let checks =
-        key_checks::read(&view.snapshot, call.replica.checks.within(&view.descriptor.span))?;
+    let checks = key_checks::read(&view.snapshot, call.replica.checks.within(&Span::all()))?;
     drop(view);
     Conflicts::default().ask(call, checks, Purpose::Write).await.map(drop)
 }
 
 async fn settle_records(call: &Call, safe_point: Timestamp) -> KvResult<()> {
-    let mut rest = call.descriptor()?.span.clone();
+    let mut from = Key::MIN;
     loop {
         let term = call.leading().await?;
         let view = call.pin(term).await?;
-        let records = mvcc::records(&view.snapshot, &rest, ABANDONED_MAX)?;
+        let records = gather(&view, &from, mvcc::records)?;
         drop(view);
         let next = records.get(ABANDONED_MAX - 1).map(|(last, _)| last.anchor.after());
 
@@ -137,9 +139,25 @@ async fn settle_records(call: &Call, safe_point: Timestamp) -> KvResult<()> {
         }
 
         let Some(next) = next else { return Ok(()) };
-        rest.start = next;
+        from = next;
         call.check_deadline()?;
     }
+}
+
+/// Reads up to [`ABANDONED_MAX`] entries of the range, from a key on.
+fn gather<T>(
+    view: &View,
+    from: &Key,
+    read: impl Fn(&Snapshot, &Span, usize) -> StorageResult<Vec<T>>,
+) -> KvResult<Vec<T>> {
+    let mut found = Vec::new();
+    for part in view.descriptor.spans.parts_of(&Span::new(from.clone(), Key::max())) {
+        found.extend(read(&view.snapshot, &part, ABANDONED_MAX - found.len())?);
+        if found.len() == ABANDONED_MAX {
+            break;
+        }
+    }
+    Ok(found)
 }
 
 fn last_sign(record: &TxnRecord) -> Timestamp {

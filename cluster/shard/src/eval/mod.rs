@@ -93,7 +93,7 @@ pub(crate) fn run(call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<Answ
         RangeOp::Refresh(request) => boxed!(refresh(request) => done),
         RangeOp::Increment(request) => boxed!(increment(request) => Answer::Increment),
         RangeOp::Gc(request) => boxed!(gc(request) => Answer::Gc),
-        RangeOp::Split(request) => boxed!(split(request) => Answer::Split),
+        RangeOp::Split(request) => boxed!(split(request) => std::convert::identity),
         RangeOp::ChangeReplicas(request) => boxed!(change_replicas(request) => Answer::Descriptor),
         RangeOp::TransferLeader(request) => boxed!(transfer_leader(request) => done),
         RangeOp::Snapshot(request) => boxed!(snapshot(request) => Answer::Snapshot),

@@ -495,11 +495,7 @@ fn split(world: &Arc<World>) {
         epoch: descriptor.epoch,
         txn: None,
         timeout_ms: 1_000,
-        body: RangeOp::Split(SplitRequest {
-            key: Key::copy_from(b"m"),
-            new_range: RangeId(2),
-            is_automatic: Default::default(),
-        }),
+        body: RangeOp::Split(SplitRequest::at(Key::copy_from(b"m"), RangeId(2), false)),
     };
     let future = world.store(leader).execute(request);
     world.executor.start(Box::pin(async move {

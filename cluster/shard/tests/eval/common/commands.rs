@@ -5,7 +5,8 @@
 //! `release`: what range 1 (or `range=`) proposes waits; `write` makes it visible already.
 //! `elect 2`: node 2 leads, in a new term.
 //! `lease off`: the leader has no lease. `cancel x`: drops a request. `over 1`: transaction 1 has ended, as its
-//! node says. Everything else is a request to the range of its first key; without `&` time passes until it is answered.
+//! node says. Everything else is a request to the range of its first key, or of `via=`;
+//! without `&` time passes until it is answered.
 
 use super::parse::{Names, Words, blob, key};
 use super::show;
@@ -140,7 +141,7 @@ impl Session {
     fn request(&self, words: &[&str]) -> (NodeId, RangeRequest) {
         let mut args = Words::new(&words[1..], &self.names);
         let (at, body) = body(words[0], &mut args);
-        let group = self.world.group_of(&at);
+        let group = self.world.group_of(&args.arg("via").map_or(at, key));
         let descriptor = group.descriptor();
         let leader = group.leader().map_or(NodeId(1), |leader| leader.node);
         let request = RangeRequest {
@@ -410,14 +411,11 @@ fn admin(command: &str, args: &mut Words<'_>) -> (Key, RangeOp) {
         "split" => {
             let at = args.keys().remove(0);
             let new_range = args.number("range").map_or(RangeId(2), RangeId);
-            (
-                at.clone(),
-                RangeOp::Split(SplitRequest {
-                    key: at,
-                    new_range,
-                    is_automatic: Default::default(),
-                }),
-            )
+            let request = match args.span_list() {
+                spans if spans.is_empty() => SplitRequest::at(at.clone(), new_range, false),
+                spans => SplitRequest::of(spans.into_iter().collect(), new_range),
+            };
+            (at, RangeOp::Split(request))
         }
         "export" => {
             let span = span(args);

@@ -28,6 +28,10 @@ fn span(span: &Span) -> String {
     format!("[{}, {})", key(&span.start), key(&span.end))
 }
 
+fn spans(spans: &[Span]) -> String {
+    spans.iter().map(span).collect::<Vec<_>>().join(" ")
+}
+
 fn value(value: Option<&[u8]>) -> String {
     value.map_or("-".into(), |bytes| String::from_utf8_lossy(bytes).into_owned())
 }
@@ -109,7 +113,7 @@ fn show(names: &Names, response: &RangeResponse) -> String {
             None => "done".into(),
         },
         RangeResponse::Split(halves) => {
-            format!("{} | {}", span(&halves.left.span), span(&halves.right.span))
+            format!("{} | {}", spans(&halves.left.spans), spans(&halves.right.spans))
         }
         RangeResponse::Snapshot(page) => {
             let rows = page.rows.iter().map(|(k, v)| format!("{}={}", key(k), value(Some(v))));
@@ -117,9 +121,13 @@ fn show(names: &Names, response: &RangeResponse) -> String {
             out.extend(page.resume.as_ref().map(|rest| format!("resume {}", span(rest))));
             out.join(" ")
         }
-        RangeResponse::Descriptor(descriptor) => span(&descriptor.span),
+        RangeResponse::Descriptor(descriptor) => spans(&descriptor.spans),
         RangeResponse::Stats(stats) => {
-            format!("{} safe point {}", span(&stats.descriptor.span), names.show(stats.safe_point))
+            format!(
+                "{} safe point {}",
+                spans(&stats.descriptor.spans),
+                names.show(stats.safe_point)
+            )
         }
         RangeResponse::Blockers(answer) => {
             let txns: Vec<String> = answer.txns.iter().map(|txn| format!("{txn:?}")).collect();
