@@ -30,6 +30,8 @@ pub struct TxnConfig {
     pub own_scans_max: usize,
     /// Transaction ids fetched from meta at once.
     pub id_block: u64,
+    /// Most bytes of all copies of cached tables.
+    pub table_cache_bytes: usize,
 }
 
 impl Default for TxnConfig {
@@ -46,6 +48,7 @@ impl Default for TxnConfig {
             parallelism: 16,
             own_scans_max: 1,
             id_block: 1 << 16,
+            table_cache_bytes: 64 << 20,
         }
     }
 }

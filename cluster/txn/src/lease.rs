@@ -8,14 +8,17 @@
 
 use crate::client::{Core, TxnClient};
 use crate::meta_client::mismatch;
-use base::meta_api::{LeaseEpoch, LeaseGrant, MetaRequest, MetaResponse};
+use base::meta_api::{LEASE_DURATION, LeaseEpoch, LeaseGrant, MetaRequest, MetaResponse};
 use base::zoo::Bug;
-use base::{KvError, KvResult, NodeId, Timestamp};
+use base::{KvError, KvResult, MonoTime, NodeId, Timestamp};
 use parking_lot::Mutex;
 use std::time::Duration;
 
 /// Pause between two looks whether the oracle has passed a deadline.
 const SETTLE_POLL: Duration = Duration::from_millis(50);
+
+/// The lease ends so much earlier here than at meta, whose clock may run faster.
+const DRIFT_MARGIN: Duration = Duration::from_millis(500);
 
 /// What the process knows of its lease.
 #[derive(Default)]
@@ -25,11 +28,28 @@ pub(crate) struct Lease(Mutex<State>);
 struct State {
     /// The grant with the latest deadline.
     grant: Option<LeaseGrant>,
+    /// Its epoch is not revoked before this.
+    until: MonoTime,
     /// Commits that no caller waits for may still arrive up to here.
     unsettled: Option<Timestamp>,
 }
 
 impl Lease {
+    pub(crate) fn epoch(&self) -> Option<LeaseEpoch> {
+        self.0.lock().grant.map(|grant| grant.epoch)
+    }
+
+    /// True if an epoch has certainly not been revoked by now.
+    pub(crate) fn lasts(&self, epoch: LeaseEpoch, now: MonoTime) -> bool {
+        let state = self.0.lock();
+        state.grant.is_some_and(|grant| grant.epoch == epoch) && now < state.until
+    }
+
+    /// True if every draw after the revocation of an epoch lies above this timestamp.
+    pub(crate) fn reaches(&self, epoch: LeaseEpoch, ts: Timestamp) -> bool {
+        self.0.lock().grant.is_some_and(|grant| grant.epoch == epoch && ts <= grant.deadline)
+    }
+
     /// The latest deadline, which tells the oracle's time within a few seconds.
     pub(crate) fn deadline(&self) -> Option<Timestamp> {
         self.0.lock().grant.map(|grant| grant.deadline)
@@ -44,7 +64,7 @@ impl Lease {
 
 impl Core {
     async fn renew_lease(&self) -> KvResult<LeaseGrant> {
-        let node = self.env.transport.local_node();
+        let (node, sent) = (self.env.transport.local_node(), self.env.clock.now());
         let MetaResponse::Lease(grant) = self.meta.call(MetaRequest::RenewLease { node }).await?
         else {
             return Err(mismatch("the renewal of a lease"));
@@ -57,6 +77,7 @@ impl Core {
         }
         if state.grant.is_none_or(|known| known.deadline < grant.deadline) {
             state.grant = Some(grant);
+            state.until = sent + (LEASE_DURATION - DRIFT_MARGIN);
         }
         Ok(grant)
     }

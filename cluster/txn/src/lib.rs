@@ -17,6 +17,7 @@
 
 mod backoff;
 mod buffer;
+mod cache;
 mod change_log;
 mod client;
 mod commit;
@@ -54,6 +55,7 @@ mod scan_types;
 mod scatter;
 mod sender;
 mod snapshots;
+mod span_copy;
 mod spawned;
 mod steps;
 mod stretches;
@@ -62,6 +64,9 @@ mod txn;
 mod view;
 mod watch;
 
+pub use cache::{
+    CacheCatalog, CacheCounts, CacheManager, CacheProfile, CachedTable, LeasePeers, LeaseRequest,
+};
 pub use client::{Feed, TxnClient, TxnEnv};
 pub use commit::PreparedTxn;
 pub use config::TxnConfig;

@@ -236,6 +236,12 @@ impl Txn {
         // `scatter` expects sorted keys, and a key that is named twice is locked once.
         keys.sort();
         keys.dedup();
+        if request.strength == LockStrength::KeyShared {
+            self.lock_cached(id, &mut keys, &mut locked);
+        } else {
+            let leased = self.enter_tables(keys.iter());
+            self.revoke_leases(leased).await?;
+        }
         if let (true, Some(first), Some(last)) = (self.has_spilled(), keys.first(), keys.last()) {
             Box::pin(self.settle_within(&Span::new(first.clone(), last.after()))).await?;
         }

@@ -85,6 +85,19 @@ impl Txn {
         }
     }
 
+    /// Records a read from the copy of a span, which has been its latest state since `ts`. False if earlier reads keep the
+    /// snapshot below that.
+    pub(crate) fn accept_copy(&mut self, span: &Span, ts: Timestamp) -> bool {
+        let View::Optimistic(snapshot) = &mut self.view else { return false };
+        if snapshot.spans.is_empty() {
+            snapshot.ts = snapshot.ts.max(ts);
+        }
+        if snapshot.ts >= ts && !snapshot.spans.contains(span) {
+            snapshot.spans.push(span.clone());
+        }
+        snapshot.ts >= ts
+    }
+
     /// Moves the snapshot to the answers of one read. False if they do not agree, so that the read has to be repeated.
     pub(crate) async fn accept(&mut self, answers: ReadTimes) -> KvResult<bool> {
         let (View::Optimistic(snapshot), Some((lowest, highest))) = (&mut self.view, answers.0)
@@ -113,7 +126,9 @@ impl Txn {
             assert!(snapshot.ts <= to, "a snapshot goes back from {} to {to}", snapshot.ts);
             let mut reads = ReadSet::default();
             if !Bug::SnapshotAdvancesUnchecked.is_planted() {
-                snapshot.spans.iter().for_each(|span| reads.add(span));
+                // Before they merge: the spans of two cached tables may touch.
+                let is_open = |span: &&Span| !self.core.is_leased(span, snapshot.ts, to);
+                snapshot.spans.iter().filter(is_open).for_each(|span| reads.add(span));
             }
 
             match refresh::run(&self.core, sending, reads.spans(), snapshot.ts, to).await {

@@ -4,10 +4,9 @@
 //! snapshots, and with the write buffer it answers them without a request. That ends when own writes reach the ranges before
 //! the commit, by a spill or a load. Nor does it hold for a snapshot that is older than the transaction.
 
-use crate::scan_types::TxnScan;
-use crate::txn::{Isolation, Txn};
-use base::{BoxFuture, Key, KvResult, Span, Timestamp};
-use bytes::Bytes;
+use crate::span_copy::SpanCopy;
+use crate::txn::Txn;
+use base::{Key, KvResult, Span, Timestamp};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -15,7 +14,7 @@ use std::sync::Arc;
 const READS_BEFORE_COPY: u32 = 2;
 
 /// Larger spans are read faster next to the data.
-const COPY_BYTES_MAX: usize = 64 << 10;
+const COPY_BYTES_MAX: usize = 192 << 10;
 
 /// Bounds the memory of a transaction's copies.
 const SPANS_MAX: usize = 128;
@@ -33,24 +32,6 @@ struct PrivateSpan {
     span: Span,
     reads: u32,
     copy: Option<Arc<SpanCopy>>,
-}
-
-/// All that is committed in a span.
-pub(crate) struct SpanCopy {
-    pub(crate) ts: Timestamp,
-    rows: Vec<(Key, Bytes)>,
-}
-
-impl SpanCopy {
-    pub(crate) fn get(&self, key: &Key) -> Option<Bytes> {
-        let found = self.rows.binary_search_by(|(other, _)| other.cmp(key));
-        found.ok().map(|at| self.rows[at].1.clone())
-    }
-
-    pub(crate) fn within(&self, span: &Span) -> &[(Key, Bytes)] {
-        let rest = &self.rows[self.rows.partition_point(|(key, _)| *key < span.start)..];
-        &rest[..rest.partition_point(|(key, _)| *key < span.end)]
-    }
 }
 
 impl PrivateSpans {
@@ -89,31 +70,11 @@ impl Txn {
         let Some(private) = self.private.covering(span) else { return Ok(None) };
 
         if private.reads == READS_BEFORE_COPY {
-            let reader = Box::new(Txn::new(self.core.clone(), Isolation::RepeatableRead, true));
-            private.copy = read_copy(reader, private.span.clone()).await?.map(Arc::new);
+            let copy =
+                SpanCopy::read(self.core.clone(), private.span.clone(), COPY_BYTES_MAX, false);
+            private.copy = copy.await?.map(Arc::new);
         }
         private.reads = private.reads.saturating_add(1);
         Ok(private.copy.clone())
     }
-}
-
-/// `None` if the span holds too much.
-#[inline(never)]
-fn read_copy(mut reader: Box<Txn>, span: Span) -> BoxFuture<'static, KvResult<Option<SpanCopy>>> {
-    Box::pin(async move {
-        let mut copy = SpanCopy { ts: reader.snapshot().await?, rows: Vec::new() };
-        let (mut next, mut bytes) = (Some(span), 0);
-
-        while let Some(span) = next {
-            let request = TxnScan { limit_bytes: COPY_BYTES_MAX as u64, ..TxnScan::forward(span) };
-            let page = reader.scan(request).await?;
-            bytes += page.rows.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>();
-            if bytes >= COPY_BYTES_MAX {
-                return Ok(None);
-            }
-            copy.rows.extend(page.rows);
-            next = page.resume;
-        }
-        Ok(Some(copy))
-    })
 }

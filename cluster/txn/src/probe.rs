@@ -50,8 +50,14 @@ impl Txn {
         self.confirm().await?;
         let mut rows = Vec::new();
         let mut left = spans.clone();
-        if let Some(copy) = self.private_copy(&all).await? {
-            left.drain(..).for_each(|span| rows.extend_from_slice(copy.within(&span)));
+        if let Some(copy) = self.local_copy(&all).await? {
+            for span in left.drain(..) {
+                let found = copy.within(&span);
+                if copy.is_shared && rows.len() + found.len() > rows_max {
+                    return Ok(None);
+                }
+                rows.extend_from_slice(found);
+            }
         }
 
         let limit_bytes =

@@ -163,7 +163,10 @@ impl Txn {
 
     /// Reads sorted keys, all within `span`, from their ranges.
     async fn get_sorted(&mut self, keys: Vec<Key>, span: &Span) -> KvResult<Vec<Option<Bytes>>> {
-        if let Some(copy) = self.private_copy(span).await? {
+        if let Some(copy) = self.local_copy(span).await? {
+            if copy.is_shared {
+                self.note_keys(&keys);
+            }
             return Ok(keys.iter().map(|key| copy.get(key)).collect());
         }
 

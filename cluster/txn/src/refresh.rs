@@ -21,7 +21,9 @@ pub(crate) async fn check(
     from: Timestamp,
     to: Timestamp,
 ) -> KvResult<()> {
-    let refreshed = run(core, sending, reads.spans(), from, to).await;
+    let mut spans = reads.spans();
+    spans.retain(|span| !core.is_leased(span, from, to));
+    let refreshed = run(core, sending, spans, from, to).await;
     refreshed.map_err(|error| match error {
         KvError::WriteConflict { key, newer } => KvError::ReadConflict { key, newer },
         other => other,

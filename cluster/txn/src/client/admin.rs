@@ -79,6 +79,7 @@ impl TxnClient {
 
     /// Removes all versions in a span: see [`ClearRequest`].
     pub async fn clear(&self, mut span: Span, safe_point: Timestamp) -> KvResult<()> {
+        let _writer = self.exclude_read_leases(std::iter::once(&span.start)).await?;
         loop {
             let request = ClearRequest { span: span.clone(), safe_point, needs: Needs };
             match self.admin_at(&span.start, RangeOp::Clear(request)).await? {

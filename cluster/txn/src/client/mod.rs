@@ -8,6 +8,7 @@ mod replicas;
 pub use feed::Feed;
 
 use crate::backoff::Backoff;
+use crate::cache::TableCache;
 use crate::commit::{Batches, Together};
 use crate::config::TxnConfig;
 use crate::gateways::CallCounts;
@@ -65,6 +66,7 @@ pub(crate) struct Core {
     pub(crate) calls: CallCounts,
     pub(crate) keeper: Keeper,
     pub(crate) lease: Lease,
+    pub(crate) cache: TableCache,
     pub(crate) batches: Batches,
     pub(crate) together: Together,
     pub(crate) contradicted_commits: AtomicU64,
@@ -88,6 +90,7 @@ impl TxnClient {
             calls: CallCounts::default(),
             keeper: Keeper::default(),
             lease: Lease::default(),
+            cache: TableCache::default(),
             batches: Batches::default(),
             together: Together::default(),
             contradicted_commits: AtomicU64::new(0),
@@ -105,10 +108,13 @@ impl TxnClient {
     }
 
     /// Reads one key at once, without a transaction and without waiting. This is possible if this
-    /// node leads the key's range and no lock, intent or other request blocks the read. It sees
+    /// node caches the table, or leads the key's range and no lock, intent or other request blocks the read. It sees
     /// everything that was acknowledged before the call, like [`base::api::ReadAt::Latest`]. `None`
     /// says nothing about the key: then a transaction must read it.
     pub fn read_now(&self, key: &Key) -> Option<Option<Bytes>> {
+        if let Some(value) = self.core.read_cached(key) {
+            return Some(value);
+        }
         let transport = &self.core.env.transport;
         let own = transport.local_node();
 
@@ -125,6 +131,7 @@ impl TxnClient {
             body: RangeOp::Get(GetRequest { keys: vec![key.clone()], at }),
         };
 
+        self.core.cache.usage.note_request(&request.body, false);
         match transport.answer_now(own, &request)? {
             Ok(RangeResponse::Get(mut response)) => {
                 self.core.calls.note_read(request.range);

@@ -38,7 +38,9 @@ impl TxnClient {
     /// It works beside the caller, who may wait for the answer later.
     pub fn load(&self, writes: Vec<Write>) -> Spawned<()> {
         let client = self.clone();
+        let writer = self.exclude_read_leases(writes.iter().map(|write| &write.key));
         let work = async move {
+            let _writer = writer.await?;
             let limit = CHUNK_BYTES.min(client.core.env.config.command_bytes_max / 2);
             let commits =
                 chunks(in_order(writes)?, limit).into_iter().map(|chunk| client.commit(chunk));

@@ -93,6 +93,14 @@ impl Txn {
             return Ok(None);
         }
 
+        let leased = self.enter_buffered_tables();
+        if !leased.is_empty() {
+            match select(Box::pin(self.revoke_leases(leased)), interrupt.as_mut()).await {
+                Either::Left((revoked, _)) => revoked?,
+                Either::Right(_) => return Err(KvError::Cancelled),
+            }
+        }
+
         let mut txn = self.ensure_id().await?;
         self.count_as_running(txn);
 
@@ -144,6 +152,7 @@ impl Txn {
             .add_checks(self.buffer.writes())
             .into_iter()
             .map(|write| write.key)
+            .filter(|key| !self.is_locked_in_copy(key))
             .collect();
         Some(self.core.cut(keys).await.ok()?.len())
     }
@@ -158,6 +167,8 @@ impl Txn {
         // transaction's own snapshot.
 
         self.read_snapshot();
+        let _leases = self.omit_cached_checks();
+        self.early_ts.take_if(|ts| !self.core.cache.writers.allows(*ts));
         let locks = std::mem::take(&mut self.locks);
 
         let is_exact = self.isolation == Isolation::Serializable && !self.reads.is_empty();
@@ -185,6 +196,7 @@ impl Txn {
             drawn: self.early_ts.take().filter(|_| self.view.ts().is_none()),
         };
 
+        self.core.note_key_checks(&job.writes);
         self.note_written_ranges(&job.writes);
         let clock = self.core.env.clock.clone();
         let running = RunToEnd::new(clock, job.run());

@@ -116,6 +116,12 @@ impl LockSet {
         }
     }
 
+    /// Takes a lock out if it is only FOR KEY SHARE. The transaction returns to no savepoint afterwards.
+    pub(crate) fn take_key_shared(&mut self, key: &Key) -> Option<HeldLock> {
+        self.held.get(key).filter(|held| held.strength == LockStrength::KeyShared)?;
+        self.held.remove(key)
+    }
+
     /// Makes the commit depend on the key's lock.
     pub(crate) fn need(&mut self, key: &Key) {
         if let Some(held) = self.held.get_mut(key) {

@@ -19,7 +19,7 @@ impl Txn {
             };
             let all = Span::new(first.span.start.clone(), last.span.end.clone());
             self.confirm().await?;
-            if let Some(copy) = self.private_copy(&all).await? {
+            if let Some(copy) = self.local_copy(&all).await? {
                 return requests
                     .into_iter()
                     .map(|request| self.scan_copy(request, &copy))

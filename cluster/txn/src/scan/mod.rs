@@ -5,10 +5,10 @@ mod scanner;
 
 use crate::backoff::Backoff;
 use crate::optimistic::{ReadTimes, restart};
-use crate::private::SpanCopy;
 use crate::read::ReadPlan;
 use crate::scan_types::{TxnScan, TxnScanPage};
 use crate::sender::Failed;
+use crate::span_copy::SpanCopy;
 use crate::stretches::part_at;
 use crate::txn::Txn;
 use base::api::ReadAt;
@@ -29,7 +29,9 @@ impl Txn {
                 return Ok(TxnScanPage { more: request.also, ..TxnScanPage::default() });
             }
             self.confirm().await?;
-            if let Some(copy) = self.private_copy(&request.span).await? {
+            if let Some(copy) = self.local_copy(&request.span).await? {
+                let clock = &self.core.env.clock;
+                base::yield_if_due(|| clock.is_time_slice_over()).await;
                 return self.scan_copy(request, &copy);
             }
 
@@ -67,12 +69,16 @@ impl Txn {
         })
     }
 
-    /// The next page of a private span.
-    fn scan_copy(&self, mut request: TxnScan, copy: &SpanCopy) -> KvResult<TxnScanPage> {
-        let scanner = self.scanner(ReadPlan { at: ReadAt::Snapshot(copy.ts) });
+    /// The next page of a copy.
+    fn scan_copy(&mut self, mut request: TxnScan, copy: &SpanCopy) -> KvResult<TxnScanPage> {
+        let plan = ReadPlan { at: ReadAt::Snapshot(copy.ts) };
         let mut page = TxnScanPage::default();
         let resume = loop {
-            match scanner.in_copy(&request, copy)?.add_to(&request.span.start, &mut page) {
+            let part = self.scanner(plan).in_copy(&request, copy)?;
+            if copy.is_shared {
+                self.note_read(&request_part(&request, part.resume.as_ref()));
+            }
+            match part.add_to(&request.span.start, &mut page) {
                 Some(rest) if page.rows.is_empty() && page.outputs.is_empty() => {
                     request.span = rest
                 }

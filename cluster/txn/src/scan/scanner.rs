@@ -6,13 +6,16 @@ use crate::buffer::{Visibility, WriteBuffer};
 use crate::client::Core;
 use crate::merge::{merge, run_fragment};
 use crate::meta_client::mismatch;
-use crate::private::SpanCopy;
 use crate::read::ReadPlan;
 use crate::scan_types::{TxnScan, TxnScanPage};
 use crate::sender::{Failed, SendOptions, Sent};
+use crate::span_copy::SpanCopy;
 use base::api::scan::{ScanRequest, ScanResponse};
 use base::api::{RangeOp, RangeResponse};
-use base::{Key, KvResult, Span};
+use base::{Key, KvResult, RowFlow, Span};
+
+/// A fragment over a copy looks at the time after so many rows, unless they may take long.
+const ROWS_BETWEEN_CHECKS: usize = 1_024;
 
 /// Scans at one snapshot.
 pub(super) struct Scanner<'a> {
@@ -78,23 +81,42 @@ impl Scanner<'_> {
         self.finish(request, Part::of(sent, response), is_merged).map_err(fatal)
     }
 
-    /// Reads one page of a private span without a request.
+    /// Reads one page of a copy, without a request.
     pub(super) fn in_copy(&self, request: &TxnScan, copy: &SpanCopy) -> KvResult<Part> {
-        // One row beyond the limit shows that there are more.
-        let wanted = match request.limit_rows {
-            0 => usize::MAX,
-            limit => (limit as usize).saturating_add(1),
-        };
-        let stored = copy.within(&request.span).iter();
-        let rows = match request.reverse {
-            false => stored.take(wanted).cloned().collect(),
-            true => stored.rev().take(wanted).cloned().collect(),
-        };
+        let is_merged = self.buffer.range(&request.span, self.visibility).next().is_some();
+        let fragment = request.fragment.as_ref().filter(|_| !is_merged);
+        let mut run =
+            fragment.map(|fragment| self.core.env.pushdown.start(fragment)).transpose()?;
+        let limit_bytes = if request.limit_bytes == 0 { PAGE_BYTES } else { request.limit_bytes };
 
-        let mut part = Part { read_ts: copy.ts, rows, ..Part::default() };
-        self.cut_to_limit(request, &mut part);
-        part.rows_read = part.rows.len() as u64;
-        self.finish(request, part, true)
+        let (mut part, mut bytes) = (Part { read_ts: copy.ts, ..Part::default() }, 0);
+        let mut stored = copy.within(&request.span).iter();
+        while let Some((key, value)) =
+            if request.reverse { stored.next_back() } else { stored.next() }
+        {
+            part.rows_read += 1;
+            let mut is_late = false;
+            if let Some(run) = &mut run {
+                if run.push(key, value)? == RowFlow::Done {
+                    break;
+                }
+                let every = run.few_rows().unwrap_or(ROWS_BETWEEN_CHECKS).max(1);
+                is_late = part.rows_read.is_multiple_of(every as u64)
+                    && self.core.env.clock.is_time_slice_over();
+                bytes = run.output_bytes();
+            } else {
+                part.rows.push((key.clone(), value.clone()));
+                bytes += key.len() + value.len();
+            }
+
+            if is_late || part.rows_read == request.limit_rows || bytes as u64 >= limit_bytes {
+                part.resume = stored.next().map(|_| rest_behind(request, key));
+                break;
+            }
+        }
+
+        part.output = run.map(|run| run.finish()).transpose()?;
+        self.finish(request, part, is_merged)
     }
 
     /// Merges own changes in and runs the fragment here where the range could not.
@@ -131,17 +153,22 @@ impl Scanner<'_> {
         }
         part.rows.truncate(limit);
         let Some((last, _)) = part.rows.last() else { return };
-        part.resume = Some(match request.reverse {
-            false => Span::new(last.after(), request.span.end.clone()),
-            true => Span::new(request.span.start.clone(), last.clone()),
-        });
+        part.resume = Some(rest_behind(request, last));
+    }
+}
+
+/// What a scan has not read when it has come to this row.
+fn rest_behind(request: &TxnScan, last: &Key) -> Span {
+    match request.reverse {
+        false => Span::new(last.after(), request.span.end.clone()),
+        true => Span::new(request.span.start.clone(), last.clone()),
     }
 }
 
 /// What one range answered, own changes merged in.
 #[derive(Default)]
 pub(super) struct Part {
-    /// `None` for the copy of a private span.
+    /// `None` for a copy.
     sent: Option<Sent>,
     pub(super) read_ts: base::Timestamp,
     rows: Vec<(base::Key, bytes::Bytes)>,

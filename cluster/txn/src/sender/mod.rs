@@ -177,6 +177,8 @@ impl Core {
             body,
         };
 
+        self.cache.usage.note_request(&request.body, node != self.env.transport.local_node());
+
         // A point read on this node needs no task and no timer.
         let response = match self.env.transport.answer_now(node, &request) {
             Some(answer) => answer?,

@@ -8,6 +8,7 @@ mod write;
 pub use savepoint::SavepointId;
 
 use crate::buffer::{Visibility, WriteBuffer};
+use crate::cache::CacheUse;
 use crate::change_log::ChangeLog;
 use crate::client::Core;
 use crate::commit::Spilled;
@@ -119,6 +120,7 @@ pub struct Txn {
     pub(crate) kept: Option<KeptLocks>,
     pub(crate) reads: ReadSet,
     pub(crate) private: PrivateSpans,
+    pub(crate) cache: CacheUse,
     pub(crate) touched: TouchLog,
     pub(crate) used: UsedRanges,
     /// Shows others what it waits for.
@@ -162,6 +164,7 @@ impl Txn {
             kept: None,
             reads: ReadSet::default(),
             private: PrivateSpans::default(),
+            cache: CacheUse::default(),
             touched: TouchLog::default(),
             used: UsedRanges::begin(),
             watch: None,
@@ -276,6 +279,7 @@ impl Txn {
 
     /// Takes over the duty to release all locks.
     pub(crate) fn take_locks(&mut self) -> Option<release::Release> {
+        self.unlock_all_cached();
         let locks = std::mem::take(&mut self.locks);
         let txn = self.id?;
         (!locks.is_empty()).then(|| release::Release { txn, keys: locks.keys() })
@@ -289,6 +293,7 @@ impl Drop for Txn {
         }
         self.count_calls();
         self.abandon_spilled();
+        self.leave_tables();
         if let Some(release) = self.take_locks() {
             release::in_background(&self.core, release);
         }

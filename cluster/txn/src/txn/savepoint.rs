@@ -75,7 +75,8 @@ impl Txn {
 
     /// Tells the ranges which locks the transaction does not hold any more.
     pub(crate) async fn give_back(&mut self, undone: Undone) {
-        let Undone { released: keys, weakened } = undone;
+        let Undone { released: mut keys, weakened } = undone;
+        self.unlock_cached(&mut keys);
         let Some(id) = self.id else { return };
         if !keys.is_empty() && !release::unlock_keys(&self.core, id, keys.clone()).await {
             // The end of the transaction releases them again.

@@ -139,6 +139,9 @@ impl Txn {
             // The writes are nowhere else any more. If the caller stops waiting, the transaction must not commit.
             let was_losing = std::mem::replace(&mut self.is_losing_writes, true);
             let writes = in_order(writes)?;
+            let leased = self.enter_written_tables(&writes);
+            self.revoke_leases(leased).await?;
+
             if let Some(first) = writes.first() {
                 if self.spilled.is_none() {
                     self.spilled = Some(self.begin_spilling(&first.key).await?);
