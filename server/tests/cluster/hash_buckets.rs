@@ -1,7 +1,7 @@
 //! What hash buckets store, read and split. `hash_buckets.slt` has the answers of queries.
 
 use crate::common::{Cluster, eventually, http, rows, value};
-use crate::past::run;
+use crate::past::{failure, run};
 use base::layout::{INDEX_PREFIX_LEN, table_span};
 use tokio_postgres::Client;
 
@@ -84,4 +84,15 @@ async fn ascending_inserts_spread_the_buckets_over_nodes() {
         value(&client, spread).await == "t"
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn buckets_wait_for_the_upgrade() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
+    let client = cluster.client(0).await;
+    for key in ["PRIMARY KEY", "UNIQUE"] {
+        let table = format!("CREATE TABLE t (id int {key} WITH (buckets = 2))");
+        assert_eq!(failure(&client, &table).await, "55000");
+    }
 }

@@ -22,6 +22,7 @@ mod damage;
 mod databases;
 mod ddl;
 mod disk_full;
+mod fence_batch;
 mod follower_reads;
 mod foreign_key_requests;
 mod foreign_keys;

@@ -155,7 +155,10 @@ async fn transactions_come_as_from_postgresql() {
     assert!(wanted.len() > 650);
 
     let spills = "SET sharddb.transaction_spill_bytes = 1; SELECT sharddb.split_table('t', '3')";
-    for (database, settings) in [("plain", ""), ("spilling", spills)] {
+    let buckets =
+        "ALTER TABLE t DROP CONSTRAINT t_pkey CASCADE, ADD PRIMARY KEY (id) WITH (buckets = 4);
+        ALTER TABLE c ADD FOREIGN KEY (t) REFERENCES t ON DELETE CASCADE ON UPDATE CASCADE";
+    for (database, settings) in [("plain", ""), ("spilling", spills), ("buckets", buckets)] {
         let found = decoded(&cluster.url(1), database, settings).await;
         for (at, line) in wanted.iter().enumerate() {
             assert_eq!(

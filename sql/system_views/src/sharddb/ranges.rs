@@ -101,6 +101,9 @@ fn readable(view: &StatementContext, key: &Key) -> Option<String> {
     if !view.is_superuser && (is_out_of_reach || !may_read(view, table)) {
         return Some(shown);
     }
+
+    let (bucket, rest) = layout::split_bucket(rest);
+    shown.extend(bucket.map(|bucket| format!("/#{bucket}")));
     let mut reader = base::codec::KeyReader::new(rest);
     let settings = types::Settings::default();
     for column in columns {

@@ -7,7 +7,7 @@ use base::api::RangeOp;
 use base::api::admin::TransferLeaderRequest;
 use base::{Key, NodeId, RangeId, layout};
 use catalog::Table;
-use catalog::layout::put_key_prefix;
+use catalog::layout::key_bounds;
 use txn::MoveError;
 use types::{Datum, Oid, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -37,10 +37,14 @@ pub(super) async fn split_table(
         values.push(types::text::parse(column.ty, &text, &settings)?);
     }
 
-    // Ranges are split by stored keys, which begin with the table and its index.
-    let mut key = layout::index_prefix(table.storage_id, layout::PRIMARY_INDEX);
-    put_key_prefix(&table, &table.key, &values, &mut key)?;
-    split(view, &key.into()).await
+    // Each hash bucket is split, and the last new range is returned.
+    let mut new = Datum::Null;
+    for key in key_bounds(&table, layout::PRIMARY_INDEX, &values)? {
+        if let range @ Datum::Int8(_) = split(view, &key).await? {
+            new = range;
+        }
+    }
+    Ok(new)
 }
 
 fn wrong_key_length(table: &Table, given: usize) -> SqlError {
