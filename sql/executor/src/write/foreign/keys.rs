@@ -91,7 +91,10 @@ pub(super) fn referenced_key(
 
 /// The primary key and the other unique indexes, each with its columns.
 fn unique_indexes(table: &Table) -> impl Iterator<Item = (u16, &[IndexColumn])> {
-    let others = table.secondary_indexes().filter(|index| index.is_unique);
+    // A partial or invalid one lacks rows.
+    let others = table
+        .secondary_indexes()
+        .filter(|index| index.is_unique && index.predicate.is_none() && index.is_valid());
     let others = others.map(|index| (index.id, index.columns.as_slice()));
     std::iter::once((layout::PRIMARY_INDEX, table.key.as_slice())).chain(others)
 }
