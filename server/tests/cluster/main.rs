@@ -58,6 +58,7 @@ mod process;
 mod protocol;
 mod psql;
 mod replication;
+mod rolling;
 mod rows_read;
 mod rpc_tls;
 mod sequences;

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import psycopg
 
-from compare import idle, scale, speed, tpcc, tpch
+from compare import idle, rolling, scale, speed, tpcc, tpch
 from compare.launch import Launcher
 from compare.server import BenchmarkError
 from compare.shop import Shop
@@ -57,6 +57,12 @@ def parse_arguments() -> argparse.Namespace:
 
     add("idle", "start time, and what an idle node uses", seconds=5)
 
+    command = add("rolling", "pgbench's p99 and failures while nodes join and restart", seconds=15)
+    command.add_argument("--joining", type=count, default=2, help="nodes that join the first three")
+    command.add_argument("--scale", type=count, default=4, help="size of the data, in 100,000 rows")
+    command.add_argument("--rate", type=count, default=100, help="transactions a second")
+    command.add_argument("--kill", action="store_true", help="also kill nodes, which may fail the holders of row locks")
+
     trips = add("trips", "network round trips per transaction on three nodes")
     trips.add_argument("--transactions", type=count, default=25, help="of each kind, through each node")
     growth = add("growth", "processor time per transaction, by cluster size", nodes=[1, 3, 9], seconds=3)
@@ -84,6 +90,8 @@ def run(args: argparse.Namespace) -> None:
             tpch.measure(launcher, args.scale)
         case "idle":
             idle.measure(launcher, args.seconds)
+        case "rolling":
+            rolling.measure(launcher, rolling.Options(args.joining, args.scale, args.rate, args.seconds, args.kill))
         case "trips":
             scale.trips(launcher, shop(), args.transactions)
         case "growth":

@@ -66,27 +66,34 @@ class Launcher:
         with tempfile.TemporaryDirectory(prefix="sharddb-perf-", dir=self.parent) as name:
             yield Path(name)
 
+    def node(self, folder: Path, number: int, founders: int, links: Links | None = None) -> tuple[Server, Process]:
+        """Starts a node, or starts it again. Numbers begin at 1. The caller stops it."""
+
+        def advertised(node: int) -> str:
+            return f"{HOST}:{self.port + 10 * node + (3 if links else 1)}"
+
+        port = self.port + 10 * number
+        data = folder / f"node-{port}"
+        command = [self.binary, "start", "--data-dir", data, "--advertise-rpc", advertised(number)]
+        for offset, kind in enumerate(["sql", "rpc", "http"]):
+            command += [f"--{kind}-listen", f"{HOST}:{port + offset}"]
+        if founders > 1:
+            command += ["--join", ",".join(map(advertised, range(1, founders + 1)))]
+        if links:
+            links.add(port + 3, port + 1)
+
+        process = Process(command, data.with_suffix(".log"))
+        return Server(port, process.child.pid, data), process
+
     @contextmanager
     def cluster(self, size: int, links: Links | None = None) -> Iterator[list[Server]]:
         """Nodes with default settings. With `links`, they reach each other through its relays."""
-        ports = [self.port + 10 * number for number in range(1, size + 1)]
-        advertised = [f"{HOST}:{port + (3 if links else 1)}" for port in ports]
-
         with self.folder() as folder, ExitStack() as stack:
             nodes: dict[Server, Process] = {}
-            for port, address in zip(ports, advertised, strict=True):
-                data = folder / f"node-{port}"
-                command = [self.binary, "start", "--data-dir", data, "--advertise-rpc", address]
-                for offset, kind in enumerate(["sql", "rpc", "http"]):
-                    command += [f"--{kind}-listen", f"{HOST}:{port + offset}"]
-                if size > 1:
-                    command += ["--join", ",".join(advertised[:3])]
-                if links:
-                    links.add(port + 3, port + 1)
-
-                process = Process(command, data.with_suffix(".log"))
+            for number in range(1, size + 1):
+                server, process = self.node(folder, number, min(size, 3), links)
                 stack.callback(process.stop, signal.SIGKILL)
-                nodes[Server(port, process.child.pid, data)] = process
+                nodes[server] = process
 
             for process in nodes.values():
                 process.await_output("ready: ")
