@@ -236,6 +236,9 @@ impl ReplicaSet {
         if !matches!(body, RangeOp::Get(_)) {
             replica.load.note(&body);
         }
+        if txn.is_some() || matches!(body, RangeOp::Get(_) | RangeOp::Scan(_) | RangeOp::Probe(_)) {
+            replica.replication.note_use();
+        }
         let mut call = Call::new(replica.clone(), epoch, txn);
 
         // Without a time limit the request may wait for as long as it takes.
@@ -250,6 +253,7 @@ impl ReplicaSet {
         let replica = self.replica(request.range)?;
         let RangeRequest { epoch, txn, .. } = *request;
         replica.load.note(&request.body);
+        replica.replication.note_use();
         let call = Call::new(replica, epoch, txn);
         let result = eval::get::try_now(&call, get)?;
         Some(result.map(RangeResponse::Get).map_err(|error| retry_if_damaged(&call.replica, error)))

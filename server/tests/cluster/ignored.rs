@@ -14,6 +14,8 @@ const STATEMENTS: &[(&str, Option<&str>)] = &[
     ),
     ("SET sharddb.follower_reads = on; SET sharddb.transaction_bytes_max = '1GB'; RESET ALL", None),
     ("SET standard_conforming_strings = off; RESET ALL", Some("inside functions")),
+    ("SET sharddb.leader_zone = 'a'", Some("sharddb.leader_zone")),
+    ("ALTER DATABASE postgres SET sharddb.leader_zone = 'a'", None),
     ("SET sharddb.readat = '-1s'", Some("sharddb.readat")),
     ("SET sharddb.follower_reads = 'maybe'", Some("maybe")),
     ("SELECT set_config('lc_numeric', 'xx_YY', false)", Some("xx_YY")),

@@ -234,3 +234,47 @@ async fn a_dropped_table_leaves_neither_versions_nor_ranges() {
     wait_for(&client, "count(*) <= 2 FROM sharddb.ranges").await;
     assert_eq!(value(&client, "SELECT sum(i) FROM kept").await, "55");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn leaders_follow_their_callers_and_the_preferred_zone() {
+    let cluster = three(["a", "b", "c"]).await;
+    let clients = [cluster.client(0).await, cluster.client(1).await, cluster.client(2).await];
+    let steps = [
+        "SELECT sharddb.set_setting('placement.window_ms', '1000')",
+        "CREATE TABLE t (tenant int, id uuid, PRIMARY KEY (tenant, id))",
+        "SELECT sharddb.split_table('t', tenant) FROM generate_series(1, 4) tenant",
+    ];
+    for sql in steps {
+        clients[0].batch_execute(sql).await.expect(sql);
+    }
+
+    // The clients of node n keep to tenant n.
+    let leaders =
+        "array_agg(node_id ORDER BY n) FROM generate_series(1, 3) n, sharddb.leader_of('t', n)";
+    let work = async {
+        loop {
+            for (tenant, client) in (1..).zip(&clients) {
+                let sql = format!("INSERT INTO t VALUES ({tenant}, gen_random_uuid())");
+                client.batch_execute(&sql).await.expect("inserts");
+            }
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    };
+    let checks = async {
+        let admin = cluster.client(0).await;
+        wait_for(&admin, &format!("(SELECT {leaders}) = '{{1,2,3}}'")).await;
+        admin
+            .batch_execute("ALTER DATABASE postgres SET sharddb.leader_zone = 'b'")
+            .await
+            .expect("sets");
+        wait_for(&admin, &format!("(SELECT {leaders}) = '{{2,2,2}}'")).await;
+    };
+    tokio::select! {
+        () = work => {}
+        () = checks => {}
+    }
+
+    let sql = "SELECT node_id FROM sharddb.nodes
+        WHERE sql_address = (sharddb.leader_of('t', 3, gen_random_uuid())).sql_address";
+    assert_eq!(value(&clients[0], sql).await, "2");
+}

@@ -43,7 +43,7 @@ impl Ddl<'_> {
                 ..DbRoleSetting::default()
             },
         };
-        self.change_settings(&mut preset.settings, change)?;
+        self.change_settings(&mut preset.settings, change, database != 0)?;
 
         // A list without settings is not kept.
         match old {
@@ -63,6 +63,7 @@ impl Ddl<'_> {
         &mut self,
         settings: &mut Vec<Setting>,
         change: &FunctionOption,
+        is_of_database: bool,
     ) -> SqlResult<()> {
         let (name, value) = match change {
             // RESET ALL.
@@ -89,7 +90,9 @@ impl Ddl<'_> {
         check_may_set(&name, self.view().is_superuser)?;
         let mut trial = self.shared.guc.lock().clone();
         trial.set(&name, Some(&value), false)?;
-        sql::state::identity::warn_if_ignored(self.shared, &name, Some(&value));
+        if !is_of_database || !name.eq_ignore_ascii_case(DbRoleSetting::LEADER_ZONE) {
+            sql::state::identity::warn_if_ignored(self.shared, &name, Some(&value));
+        }
 
         let name = kept_name(name);
         match settings.iter_mut().find(|setting| setting.name.eq_ignore_ascii_case(&name)) {

@@ -52,4 +52,4 @@ pub use network::{Network, Weather};
 pub use node::{Life, Node};
 pub use run::{Outcome, run};
 pub use scenario::{Scenario, Theme};
-pub use schedules::{CostScript, SCHEDULES, Schedule};
+pub use schedules::{CostScript, SCHEDULES, Schedule, place_leaders};

@@ -201,6 +201,14 @@ fn schedules_hold_and_catch_their_bugs() {
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
+#[test]
+fn leaders_spread_and_follow_their_callers() {
+    zoo::plant(None);
+    for seed in testkit::seeds(1..2) {
+        assert_eq!(sim::place_leaders(seed), Ok(()), "seed {seed}");
+    }
+}
+
 fn run_theme(theme: Theme) {
     let seeds = testkit::seeds(1..THEME_SEEDS + 1);
     let (failed, idle, count) = (Mutex::new(Vec::new()), Mutex::new(0), seeds.end - seeds.start);

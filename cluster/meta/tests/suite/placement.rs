@@ -195,6 +195,15 @@ fn run(model: &mut Model, words: &[&str]) -> String {
         }
         ["factor", factor] => model.goal.factor = number(factor) as usize,
         ["mode", mode] => model.goal.mode = PlacementMode::parse(mode.as_bytes()).expect("a mode"),
+        ["loads"] => {
+            let mut loads = vec![0; model.layout.nodes.len()];
+            model
+                .layout
+                .ranges
+                .iter()
+                .for_each(|range| loads[range.leader.0 as usize - 1] += range.load);
+            return format!("{loads:?}");
+        }
         ["round"] => {
             let steps = model.round();
             return if steps.is_empty() { "nothing".into() } else { steps.join("\n") };

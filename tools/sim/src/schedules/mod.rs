@@ -4,6 +4,7 @@ mod commits;
 mod costs;
 mod key_checks;
 mod leaders;
+mod leadership;
 mod leases;
 mod locks;
 mod nodes;
@@ -12,6 +13,7 @@ mod script;
 mod span_sets;
 
 pub use costs::CostScript;
+pub use leadership::place_leaders;
 
 use crate::scenario::Scenario;
 use base::BoxFuture;

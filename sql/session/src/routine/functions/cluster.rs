@@ -22,8 +22,26 @@ pub(super) async fn split_table(
         view.catalog.table(table).cloned().ok_or_else(|| {
             SqlError::new(sqlstate::WRONG_OBJECT_TYPE, "only tables can be split")
         })?;
+    let values = key_values(view, &table, at)?;
+
+    // Each hash bucket is split, and the last new range is returned.
+    let mut new = Datum::Null;
+    for key in key_bounds(&table, layout::PRIMARY_INDEX, &values)? {
+        if let range @ Datum::Int8(_) = split(view, &key).await? {
+            new = range;
+        }
+    }
+    Ok(new)
+}
+
+/// Converts arguments to the types of the first columns of a primary key.
+pub(super) fn key_values(
+    view: &StatementContext,
+    table: &Table,
+    at: &[Datum],
+) -> SqlResult<Vec<Datum>> {
     if at.is_empty() || at.len() > table.key.len() {
-        return Err(wrong_key_length(&table, at.len()));
+        return Err(wrong_key_length(table, at.len()));
     }
 
     let settings = view.shared.settings();
@@ -37,14 +55,7 @@ pub(super) async fn split_table(
         values.push(types::text::parse(column.ty, &text, &settings)?);
     }
 
-    // Each hash bucket is split, and the last new range is returned.
-    let mut new = Datum::Null;
-    for key in key_bounds(&table, layout::PRIMARY_INDEX, &values)? {
-        if let range @ Datum::Int8(_) = split(view, &key).await? {
-            new = range;
-        }
-    }
-    Ok(new)
+    Ok(values)
 }
 
 fn wrong_key_length(table: &Table, given: usize) -> SqlError {

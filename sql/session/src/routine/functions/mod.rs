@@ -5,6 +5,7 @@ mod backup;
 mod blocking;
 mod cluster;
 mod inspect;
+mod leader_of;
 mod locks;
 pub mod sequence;
 mod settings;
@@ -53,6 +54,7 @@ static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
         pg("pg_terminate_backend", &[oid::INT4], SqlType::BOOL),
         f("sharddb", "split_table", &[oid::REGCLASS, oid::INT8], true, SqlType::INT8),
         f("sharddb", "split_table", &[oid::REGCLASS, oid::TEXT], true, SqlType::INT8),
+        Arc::new(leader_of::declaration()),
         own("reset_statements", &[oid::OID, oid::OID, oid::INT8], VOID),
         own("split_at_key", &[oid::BYTEA], SqlType::INT8),
         own("move_range", &[oid::INT8, oid::INT8], VOID),
@@ -88,7 +90,11 @@ pub(crate) async fn call(
         return Ok(Datum::Null);
     }
 
-    // The functions of this schema change the cluster.
+    if function.name == leader_of::NAME {
+        return Ok(one_value(function, Box::pin(leader_of::call(view, &args)).await?));
+    }
+
+    // The other functions of this schema change the cluster.
     if function.schema == "sharddb" && !view.is_superuser {
         return Err(denied("function", &function.name));
     }
@@ -165,10 +171,12 @@ pub(crate) async fn call_rows(
     if function.name == check::NAME {
         return Box::pin(check::run(view, oid_arg(&args, 0).ok())).await;
     }
-    match slots::has(&function.name) {
+    let is_leader_of = function.name == leader_of::NAME;
+    match is_leader_of || slots::has(&function.name) {
         true if function.strict && has_null(&args) => {
             Ok(vec![vec![Datum::Null; function.columns.len().max(1)]])
         }
+        true if is_leader_of => Ok(vec![Box::pin(leader_of::call(view, &args)).await?]),
         true => Box::pin(slots::call(view, &function.name, &args)).await,
         false => Ok(vec![vec![call(view, function, args).await?]]),
     }

@@ -3,13 +3,19 @@
 use super::units::parse_integer;
 use super::{Guc, parameter, parse_bool};
 use crate::transaction::misplaced::warning;
+use catalog::DbRoleSetting;
 use types::locale::FormatLocale;
 use types::{SqlError, sqlstate};
 
 impl Guc {
     /// Those for the settings with which a session begins.
     pub(crate) fn warnings(&self) -> Vec<SqlError> {
-        self.values.iter().filter_map(|(name, value)| warning_if_ignored(name, value)).collect()
+        // A session inherits the zone from its database, where it does have an effect.
+        let own = self
+            .values
+            .iter()
+            .filter(|(name, _)| !name.eq_ignore_ascii_case(DbRoleSetting::LEADER_ZONE));
+        own.filter_map(|(name, value)| warning_if_ignored(name, value)).collect()
     }
 }
 
@@ -52,6 +58,7 @@ fn reason(name: &str, value: &str) -> Option<&'static str> {
 
         // An empty value resets a parameter of our own.
         _ if value.is_empty() || !name.starts_with("sharddb.") => return None,
+        DbRoleSetting::LEADER_ZONE => (true, "Only ALTER DATABASE sets the zone of leaders."),
         "sharddb.read_at" | "sharddb.enum_hash_oids" => return None,
         "sharddb.follower_reads" => (parse_bool(value).is_none(), "A Boolean value is required."),
         "sharddb.transaction_bytes_max" | "sharddb.transaction_spill_bytes" => (
