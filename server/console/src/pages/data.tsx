@@ -67,6 +67,43 @@ function Indexes({ database, table }: { database: string; table: string }): JSX.
   );
 }
 
+interface Member {
+  name: string;
+  index_name: string | null;
+  group_name: string;
+  key: string | null;
+  reason: string;
+}
+
+const COLOCATION = `SELECT schema_name || '.' || table_name AS name, index_name, group_name, key::text, reason
+  FROM sharddb.colocation WHERE group_name IS NOT NULL ORDER BY group_name, 1, 2`;
+
+const MEMBER_COLUMNS: Column<Member>[] = [
+  { title: "Group", cell: (own) => own.group_name },
+  { title: "Table", cell: (own) => own.name },
+  { title: "Index", cell: (own) => own.index_name },
+  { title: "Key", cell: (own) => own.key },
+  { title: "Reason", cell: (own) => own.reason, wide: true },
+];
+
+function Colocation({ database }: { database: string }): JSX.Element {
+  const live = useLive((signal) => query<Member>(COLOCATION, { database, signal }), 10_000, [database]);
+  return (
+    <Card title="Colocation groups">
+      <Loaded live={live}>
+        {(rows) => (
+          <Table
+            columns={MEMBER_COLUMNS}
+            rows={rows}
+            id={(own) => `${own.name} ${own.index_name}`}
+            empty="No tables share a key."
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
 function Tables({ database }: { database: string }): JSX.Element {
   const [filter, setFilter] = useState("");
   const [open, setOpen] = useState<string>();
@@ -144,6 +181,7 @@ export function Data(): JSX.Element {
             <Table columns={columns} rows={all} id={(own) => own.name} empty="You may connect to no database." />
           </Card>
           <Tables database={database} />
+          <Colocation database={database} />
         </>
       )}
     </Loaded>

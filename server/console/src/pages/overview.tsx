@@ -80,7 +80,9 @@ export function Overview(): JSX.Element {
     (signal) =>
       Promise.all([
         query<Node>("SELECT * FROM sharddb.nodes ORDER BY node_id", { signal }),
-        query<Placement>("SELECT replicas, count(*) AS ranges FROM sharddb.ranges GROUP BY 1", { signal }),
+        query<Placement>("SELECT replicas, count(DISTINCT range_id) AS ranges FROM sharddb.ranges GROUP BY 1", {
+          signal,
+        }),
       ]),
     2000,
   );

@@ -1,4 +1,4 @@
-// The key space: a strip of ranges for each table, and below it a lane for each node.
+// The key space: a strip of spans for each table, and below it a lane for each node.
 
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
@@ -7,6 +7,7 @@ import { bytes, count, nodeColor, plural } from "../format";
 import { Loaded, useLive } from "../live";
 import { Card, Filter, NodeName, matches } from "../parts";
 
+/** One span of a range. */
 interface Range {
   range_id: number;
   start_key: string;
@@ -16,7 +17,9 @@ interface Range {
   replicas: number[];
   learners: number[];
   bytes: number;
-  /** Requests a second. */
+  /** All spans of the range. */
+  spans: Range[];
+  /** Requests a second of the whole range. */
   heat: number;
 }
 
@@ -25,16 +28,22 @@ interface Lane {
   is_live: boolean;
 }
 
-/** A strip has so many cells at most. Beyond that a cell stands for several ranges, and a click opens it. */
+/** A strip has so many cells at most. Beyond that a cell stands for several spans, and a click opens it. */
 const CELLS_MAX = 48;
 const STRIPS_MAX = 30;
 const LANES_MAX = 12;
+const SPANS_MAX = 6;
 
 const RANGES = `SELECT range_id, start_key, end_key, coalesce(database_name || '.' || table_name, '') AS name, leader, replicas, learners, bytes
   FROM sharddb.ranges`;
 
-function sum(ranges: Range[], field: "bytes" | "heat"): number {
-  return ranges.reduce((sum, range) => sum + range[field], 0);
+/** One span for each range. */
+function distinct(spans: Range[]): Range[] {
+  return [...new Map(spans.map((span) => [span.range_id, span])).values()];
+}
+
+function sum(spans: Range[], field: "bytes" | "heat"): number {
+  return (field === "heat" ? distinct(spans) : spans).reduce((sum, span) => sum + span[field], 0);
 }
 
 function heatColor(heat: number): string {
@@ -61,7 +70,7 @@ function Detail({ ranges }: { ranges: Range[] }): JSX.Element {
   const own = ranges.length === 1 ? first : undefined;
   return (
     <>
-      <strong>{own ? `Range ${own.range_id}` : plural(ranges.length, "range")}</strong>
+      <strong>{own ? `Range ${own.range_id}` : plural(distinct(ranges).length, "range")}</strong>
       <code>
         {first?.start_key} → {last?.end_key}
       </code>
@@ -71,6 +80,18 @@ function Detail({ ranges }: { ranges: Range[] }): JSX.Element {
       {own && (
         <span>
           on nodes {own.replicas.join(", ")} · led by {own.leader ?? "none"}
+        </span>
+      )}
+      {own && own.spans.length > 1 && (
+        <span>
+          one of {own.spans.length} spans with {bytes(sum(own.spans, "bytes"))}, which begin at{" "}
+          <code>
+            {own.spans
+              .slice(0, SPANS_MAX)
+              .map((span) => span.start_key)
+              .join(", ")}
+            {own.spans.length > SPANS_MAX && ", …"}
+          </code>
         </span>
       )}
     </>
@@ -90,21 +111,21 @@ function Strip({ name, ranges, lanes }: { name: string; ranges: Range[]; lanes: 
     lanes.length <= LANES_MAX
       ? lanes
       : lanes.filter((lane) => shown.some((range) => range.replicas.includes(lane.node_id))).slice(0, LANES_MAX);
-  const detail = cells.find((cell) => cell[0]?.range_id === pointed);
+  const detail = pointed === undefined ? undefined : cells[pointed];
 
   const cell = (own: Range[], at: number): JSX.Element => {
     const [id, heat] = [own[0]?.range_id, Math.max(...own.map((range) => range.heat))];
-    const label = own.length === 1 ? `Range ${id}` : `${own.length} ranges from ${own[0]?.start_key}`;
-    const open = (): void => (step > 1 ? setZoom([from + at * step, from + (at + 1) * step]) : setPointed(id));
+    const label = own.length === 1 ? `Range ${id}` : `${own.length} spans from ${own[0]?.start_key}`;
+    const open = (): void => (step > 1 ? setZoom([from + at * step, from + (at + 1) * step]) : setPointed(at));
     return (
       <button
-        key={id}
+        key={at}
         class="cell"
         style={{ flexGrow: 1 + (3 * sum(own, "bytes")) / mean }}
         aria-label={label}
         onClick={open}
-        onFocus={() => setPointed(id)}
-        onPointerEnter={() => setPointed(id)}
+        onFocus={() => setPointed(at)}
+        onPointerEnter={() => setPointed(at)}
       >
         <b style={{ background: heatColor(heat) }}>{cells.length <= 16 && bytes(sum(own, "bytes"))}</b>
         {used.map((lane) => (
@@ -121,7 +142,7 @@ function Strip({ name, ranges, lanes }: { name: string; ranges: Range[]; lanes: 
           Show all
         </button>
       )}{" "}
-      {plural(shown.length, "range")} · {bytes(sum(shown, "bytes"))} · {count(sum(shown, "heat"))} requests/s
+      {plural(distinct(shown).length, "range")} · {bytes(sum(shown, "bytes"))} · {count(sum(shown, "heat"))} requests/s
     </span>
   );
   return (
@@ -165,10 +186,13 @@ export function Ranges(): JSX.Element {
     }
     before.current = { time, served };
 
-    const tables = new Map<string, Range[]>();
+    const [tables, byRange] = [new Map<string, Range[]>(), new Map<number, Range[]>()];
     for (const range of ranges) {
       const own = tables.get(range.name) ?? [];
-      own.push({ ...range, heat: heat.get(range.range_id) ?? 0 });
+      const spans = byRange.get(range.range_id) ?? [];
+      spans.push(range);
+      byRange.set(range.range_id, spans);
+      own.push({ ...range, spans, heat: heat.get(range.range_id) ?? 0 });
       tables.set(range.name, own);
     }
     return {
@@ -214,7 +238,7 @@ export function Ranges(): JSX.Element {
               ))}
               {found.length === 0 && (
                 <Card>
-                  <p class="empty">No range begins in a table of this name.</p>
+                  <p class="empty">No span begins in a table of this name.</p>
                 </Card>
               )}
               {found.length > STRIPS_MAX && (
