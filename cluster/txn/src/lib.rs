@@ -31,6 +31,7 @@ mod keeper;
 mod lease;
 mod lock;
 mod lock_candidate;
+mod lock_parents;
 mod lock_point;
 mod lock_rows;
 mod locks;

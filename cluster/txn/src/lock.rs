@@ -116,13 +116,32 @@ impl Txn {
         }
 
         loop {
-            let keys = self.buffer.unchecked();
+            let keys = self.unchecked_inserts();
             if keys.is_empty() {
                 return Ok(());
             }
 
             // In a box, the rest takes no room in the futures of statements that insert nothing.
             self.check_free(keys).await?;
+        }
+    }
+
+    /// The next inserted keys to lock. One that was found empty under an exclusive lock needs no other.
+    pub(crate) fn unchecked_inserts(&mut self) -> Vec<Key> {
+        loop {
+            let mut keys = self.buffer.unchecked();
+            if keys.is_empty() || self.has_spilled() {
+                return keys;
+            }
+
+            let is_free =
+                |held: &HeldLock| !held.is_live && held.strength >= LockStrength::NoKeyExclusive;
+            for key in keys.extract_if(.., |key| self.locks.get(key).is_some_and(is_free)) {
+                self.buffer.set_checked(&key);
+            }
+            if !keys.is_empty() {
+                return keys;
+            }
         }
     }
 
@@ -318,8 +337,27 @@ impl Txn {
         };
 
         let scattered = self.core.scatter(keys, sending, make).await;
+        self.note_answers(id, scattered.parts, strength, locked)?;
 
-        for (part, sent) in scattered.parts {
+        match scattered.error {
+            // With NOWAIT this answer means that the lock is taken. Here the wait was too long.
+            Some(KvError::LockNotAvailable { key }) if wait == LockWait::Block => {
+                Err(KvError::LockTimeout { key })
+            }
+            Some(error) => Err(error),
+            None => Ok(()),
+        }
+    }
+
+    /// Records what ranges have granted, and adds it to `locked`.
+    pub(crate) fn note_answers(
+        &mut self,
+        id: TxnId,
+        parts: Vec<(Vec<Key>, Sent)>,
+        strength: LockStrength,
+        locked: &mut FingerMap<Key, LockedValue>,
+    ) -> KvResult<()> {
+        for (part, sent) in parts {
             self.note_range(id, &sent);
             let RangeResponse::Lock(response) = sent.response else {
                 return Err(mismatch("a locking read"));
@@ -333,14 +371,7 @@ impl Txn {
             }
         }
 
-        match scattered.error {
-            // With NOWAIT this answer means that the lock is taken. Here the wait was too long.
-            Some(KvError::LockNotAvailable { key }) if wait == LockWait::Block => {
-                Err(KvError::LockTimeout { key })
-            }
-            Some(error) => Err(error),
-            None => Ok(()),
-        }
+        Ok(())
     }
 
     /// From now on this node answers that the transaction is running. So others do not release its

@@ -64,6 +64,33 @@ impl Txn {
         is_allowed
     }
 
+    /// The same for the search of rows that the statement goes on to lock. No storage that it reads is younger than `floor`.
+    /// [`Txn::end_search`] has to follow.
+    pub fn begin_search(&mut self, floor: Timestamp) -> bool {
+        let is_allowed = self.takes_newest() && !self.has_spilled() && self.begin_optimistic();
+        if let (true, View::Optimistic(snapshot)) = (is_allowed, &mut self.view) {
+            let recent = Timestamp(self.core.recent.load(Ordering::Relaxed));
+            snapshot.ts = snapshot.ts.max(floor).max(recent);
+        }
+        is_allowed
+    }
+
+    /// The search is complete, and locks compare their rows with its snapshot. That may be stale for any other key.
+    pub fn pin_search(&mut self) {
+        if let View::Optimistic(snapshot) = &self.view {
+            self.view = match snapshot.spans.is_empty() || Bug::StaleIndexEntryTrusted.is_planted()
+            {
+                true => View::Open,
+                false => View::Drawn(self.core.snapshots.pin(snapshot.ts)),
+            };
+        }
+    }
+
+    /// Gives up the snapshot of a search. The next read draws another.
+    pub fn end_search(&mut self) {
+        self.view = View::Open;
+    }
+
     /// True while the snapshot may still advance.
     pub fn is_optimistic(&self) -> bool {
         matches!(self.view, View::Optimistic(_))

@@ -72,6 +72,8 @@ pub(crate) struct Core {
     pub(crate) contradicted_commits: AtomicU64,
     /// See [`Core::observe`].
     pub(crate) observed: AtomicU64,
+    /// See [`TxnClient::note_recent`].
+    pub(crate) recent: AtomicU64,
     /// Commits whose cleanup is running.
     pub(crate) unresolved: Mutex<BTreeMap<TxnId, Timestamp>>,
 }
@@ -95,6 +97,7 @@ impl TxnClient {
             together: Together::default(),
             contradicted_commits: AtomicU64::new(0),
             observed: AtomicU64::new(0),
+            recent: AtomicU64::new(0),
             unresolved: Mutex::default(),
             meta,
             env,
@@ -146,6 +149,11 @@ impl TxnClient {
     #[inline(never)]
     pub fn now(&self) -> BoxFuture<'_, KvResult<Timestamp>> {
         Box::pin(async move { self.core.oracle.now().await })
+    }
+
+    /// Tells a timestamp below all later draws, which garbage collection is not about to pass.
+    pub fn note_recent(&self, ts: Timestamp) {
+        self.core.recent.fetch_max(ts.0, Ordering::Relaxed);
     }
 
     /// Allocates `count` consecutive ids and returns the first.

@@ -177,6 +177,15 @@ impl LockSet {
         undone
     }
 
+    /// The same, but the locks on these sorted keys stay.
+    pub(crate) fn undo_besides(&mut self, mark: usize, keys: &[Key]) -> Undone {
+        let stays = |taken: &mut Taken| keys.binary_search(&taken.key).is_ok();
+        let kept: Vec<Taken> = self.order.extract_if(mark.., stays).collect();
+        let undone = self.undo_to(mark);
+        self.order.extend(kept);
+        undone
+    }
+
     /// Removes locks on these keys that were taken since the mark. Returns their keys, which the caller
     /// must release.
     pub(crate) fn give_up(&mut self, keys: &BTreeSet<Key>, mark: usize) -> Vec<Key> {
