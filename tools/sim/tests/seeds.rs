@@ -1,7 +1,7 @@
 //! Many seeds. `SEED=17` replays one, `SEEDS=500` runs more of them ([`testkit::seeds`]).
 //!
 //! The zoo plants one bug at a time, and expects a violation. `BUG=NoDrain` plants one in `seeds` and
-//! `the_same_seed_makes_the_same_run` too, and limits the zoo to it.
+//! `the_same_seed_makes_the_same_run` too, and limits the zoo to it. `SCHEDULE=tickets` picks schedules by name.
 
 mod costs;
 
@@ -143,8 +143,18 @@ fn seeds() {
 
     // A cluster that does nothing breaks no promise.
     assert!(tally["regrouping done"] > count / 2, "few ranges have interleaved");
-    let on_keys =
-        ["transfer", "audit", "increment", "read", "insert", "find", "duty", "lists", "spill"];
+    let on_keys = [
+        "transfer",
+        "audit",
+        "increment",
+        "read",
+        "insert",
+        "find",
+        "duty",
+        "lists",
+        "spill",
+        "ticket",
+    ];
     let in_sql = ["child", "orphans", "item", "ddl", "index", "locked increment", "shared read"];
     for what in on_keys.into_iter().chain(in_sql) {
         let done = tally.get(&format!("{what} done")).copied().unwrap_or_default();
@@ -185,6 +195,7 @@ fn schedules_hold_and_catch_their_bugs() {
     let runs = SCHEDULES
         .iter()
         .filter(|schedule| named_bug().is_none_or(|named| schedule.bug == Some(named)))
+        .filter(|schedule| schedule.name.contains(&std::env::var("SCHEDULE").unwrap_or_default()))
         .flat_map(|schedule| testkit::seeds(1..3).map(move |seed| (schedule, seed)));
     on_all_cores(runs, |(schedule, seed)| {
         for bug in std::iter::once(None).chain(schedule.bug.map(Some)) {

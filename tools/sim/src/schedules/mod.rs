@@ -10,7 +10,9 @@ mod locks;
 mod nodes;
 mod reads;
 mod script;
+mod short_writes;
 mod span_sets;
+mod tickets;
 
 pub use costs::CostScript;
 pub use leadership::place_leaders;
@@ -51,6 +53,8 @@ macro_rules! schedules {
 /// All of them.
 pub const SCHEDULES: &[Schedule] = schedules! {
     Schema: [
+        short_writes::row_changes_behind_its_entry => Some(Bug::StaleIndexEntryTrusted),
+        short_writes::steady_sequence => None,
         reads::function_beside_transfers => Some(Bug::OptimisticRowsStreamed),
         reads::queries_beside_a_slow_commit => None,
         nodes::panic_in_every_loop => None,
@@ -58,6 +62,10 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
     ]
     Mixed: [
+        tickets::commit_after_the_fence => Some(Bug::FencedTicketCommits),
+        tickets::coordinator_dies_while_staging => Some(Bug::ClaimedTicketFenced),
+        tickets::receipts_outlive_records_and_ranges => Some(Bug::ReceiptLostWithRecord),
+        tickets::only_a_held_ticket_lasts => Some(Bug::ExpiredTicketUnused),
         reads::newer_version_in_the_second_range => Some(Bug::NewerVersionPassed),
         reads::acknowledged_but_staging => Some(Bug::NewerIntentPassed),
         reads::commit_between_two_reads => Some(Bug::SnapshotAdvancesUnchecked),

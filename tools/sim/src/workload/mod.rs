@@ -10,6 +10,7 @@
 //! * `lists`: lists to which all clients append at SERIALIZABLE; an order of all transactions exists.
 //! * `bulk`: transactions of many commands; every snapshot shows all of one or nothing.
 //! * `spill`: transactions whose writes leave before COMMIT; all of them are there, or none.
+//! * `tickets`: forwarded commits; each happens once if its ticket has a receipt, and never if that is fenced.
 //! * `statements`: the workloads in SQL.
 
 pub mod bank;
@@ -21,6 +22,7 @@ pub mod lists;
 pub mod spill;
 pub(crate) mod statements;
 pub mod tags;
+pub(crate) mod tickets;
 
 use base::codec::put_i32;
 use base::layout::{PRIMARY_INDEX, index_prefix};
