@@ -29,6 +29,8 @@ use tokio::task::JoinHandle;
 const STATEMENTS: Duration = Duration::from_secs(10);
 /// Time limit for interrupted statements to end.
 const INTERRUPTED: Duration = Duration::from_secs(2);
+/// Time limit for the cleanup after the last commits.
+const CLEANUP: Duration = Duration::from_secs(2);
 /// After transferring its leaders, the node answers for this long, so that requests on their way
 /// learn the new leader.
 const REDIRECT_TIME: Duration = Duration::from_millis(200);
@@ -169,7 +171,9 @@ async fn leave(process: Process, serving: Option<(JoinHandle<()>, Arc<PgServer>)
         }
     };
     tokio::join!(process.drain(), sessions);
-    tokio::time::sleep(REDIRECT_TIME).await;
+    let cleanup = tokio::time::timeout(CLEANUP, process.node.client.drain_cleanup());
+    // What is left then, other nodes recover.
+    let _ = tokio::join!(cleanup, tokio::time::sleep(REDIRECT_TIME));
     process.stop();
 }
 

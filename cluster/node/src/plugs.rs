@@ -36,16 +36,23 @@ impl Lookup for FromTxn {
     }
 
     fn refused(&self, key: &Key, error: &KvError) {
-        let client = self.0.clone();
-        let (key, error) = (key.clone(), error.clone());
-        let clock = client.clock().clone();
-        clock.spawn(Box::pin(async move {
-            match error {
-                KvError::StaleEpoch { current } => client.router().insert(*current, None),
-                // If meta cannot be reached, the router keeps the old route. The next request will
-                // be refused again and come back here.
-                _ => drop(client.router().refresh(&key).await),
+        let (client, key) = (self.0.clone(), key.clone());
+        match (error, client.router().cached(&key)) {
+            (KvError::StaleEpoch { current }, _) => {
+                client.router().insert((**current).clone(), None)
             }
-        }));
+            // Meta hears of a new leader only with its next heartbeat.
+            (KvError::NotLeader { range, leader: Some(leader) }, Some(known))
+                if known.descriptor.range == *range && known.leader != Some(leader.node) =>
+            {
+                client.router().insert(known.descriptor.clone(), Some(leader.node))
+            }
+            // If meta cannot be reached, the router keeps the old route. The next request will
+            // be refused again and come back here.
+            _ => self
+                .0
+                .clock()
+                .spawn(Box::pin(async move { drop(client.router().refresh(&key).await) })),
+        }
     }
 }

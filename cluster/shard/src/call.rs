@@ -90,7 +90,7 @@ impl Call {
     }
 
     /// True if this replica believes that it leads. It may still lack a lease.
-    fn leads_by_name(&self) -> bool {
+    pub(crate) fn leads_by_name(&self) -> bool {
         self.replica.replication.leader().is_some_and(|l| l.node == self.replica.env.node)
     }
 

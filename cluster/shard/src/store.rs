@@ -48,6 +48,10 @@ use storage::StorageError;
 /// Most ranges that are handed over at a time. Each stops its writes meanwhile.
 const HANDOVERS_MAX: usize = 64;
 
+/// For so long a stopping node looks again for ranges that it still leads, with such pauses.
+const HANDOVER_PATIENCE: Duration = Duration::from_millis(500);
+const HANDOVER_PAUSE: Duration = Duration::from_millis(20);
+
 /// What garbage collection has to do in a range.
 #[derive(Debug)]
 pub struct Collection {
@@ -81,6 +85,7 @@ impl Store {
             commits: Commits::default(),
             announced: Default::default(),
             admission: Admission::default(),
+            is_stopping: Default::default(),
             journal_bytes: Arc::default(),
         });
         let ranges = ReplicaSet { env, replicas: RwLock::default(), by_start: RwLock::default() };
@@ -118,11 +123,26 @@ impl Store {
 
     /// Transfers the leadership of all ranges with their row locks, as far as other nodes accept it.
     pub async fn hand_over_all(&self) {
+        self.ranges.env.is_stopping.store(true, std::sync::atomic::Ordering::Relaxed);
+
+        // Splits, merges and transfers that were under way refuse a handover, or bring further ranges.
+        let clock = &self.ranges.env.clock;
+        let mut end = None;
+        while self.hand_over_once().await
+            && clock.now() < *end.get_or_insert(clock.now() + HANDOVER_PATIENCE)
+        {
+            clock.sleep(HANDOVER_PAUSE).await;
+        }
+    }
+
+    /// False if there was nothing to hand over.
+    async fn hand_over_once(&self) -> bool {
         let mut calls: Vec<Call> = self.ranges.all().iter().map(Call::own).collect();
         calls.retain(|call| {
-            call.replica.leadership.serving().is_some()
-                && call.descriptor().is_ok_and(|own| own.voters().count() > 1)
+            call.leads_by_name() && call.replica.replication.descriptor().voters().count() > 1
         });
+        let has_ranges = !calls.is_empty();
+
         let handovers =
             futures::stream::iter(calls).for_each_concurrent(HANDOVERS_MAX, |call| async move {
                 if let Err(error) = hand_over(&call, None).await {
@@ -130,6 +150,7 @@ impl Store {
                 }
             });
         handovers.await;
+        has_ranges
     }
 
     /// Begins a round of garbage collection in the ranges that this node leads. An idle range is collected once

@@ -44,7 +44,11 @@ impl Backoff {
             return Ok(());
         }
 
-        self.pause = (self.pause * 2).clamp(env.config.backoff_min, env.config.backoff_max);
+        // After a pause, the next hint is news again.
+        self.quick = self.quick.min(QUICK_ATTEMPTS_MAX - 1);
+
+        // Most outages are planned changes of leader, and take a few syncs. The last pause should not be longer.
+        self.pause = (self.pause * 3 / 2).clamp(env.config.backoff_min, env.config.backoff_max);
         env.clock.sleep(self.pause).await;
         Ok(())
     }

@@ -10,7 +10,7 @@ pub struct TxnConfig {
     pub outage: Duration,
     /// How long one attempt at meta may take before the next node is asked.
     pub meta_attempt: Duration,
-    /// First pause between attempts; doubles up to `backoff_max`.
+    /// First pause between attempts; grows up to `backoff_max`.
     pub backoff_min: Duration,
     /// Longest pause between attempts.
     pub backoff_max: Duration,
@@ -39,7 +39,7 @@ impl Default for TxnConfig {
         TxnConfig {
             outage: Duration::from_secs(10),
             meta_attempt: Duration::from_secs(2),
-            backoff_min: Duration::from_millis(5),
+            backoff_min: Duration::from_millis(2),
             backoff_max: Duration::from_millis(250),
             command_bytes_max: 4 << 20,
             record_bytes_max: 1 << 20,

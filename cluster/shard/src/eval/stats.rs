@@ -27,6 +27,11 @@ pub(crate) enum Detail {
 }
 
 pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse> {
+    // Other replicas name an epoch. They ask before a transfer or a merge, which must not count on this node.
+    if call.epoch != 0 && call.replica.env.is_stopping.load(std::sync::atomic::Ordering::Relaxed) {
+        return Err(base::KvError::Shutdown);
+    }
+
     let detail = match request.hint.0 {
         Some(SplitBy::Load) => Detail::Size,
         None if !request.count => Detail::Progress,

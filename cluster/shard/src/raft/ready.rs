@@ -48,6 +48,8 @@ impl RaftLoop {
             }
 
             self.observe_role(range);
+            // Writes wait for the end of a transfer, so it cannot wait for a tick.
+            self.watch_transfer(range);
             self.request_snapshots(range);
         }
         round

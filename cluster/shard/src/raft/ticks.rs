@@ -80,7 +80,6 @@ impl RaftLoop {
         self.expire_proposals(range);
         self.drive_change(range, now);
         self.send_removal_notices(range, now);
-        self.watch_transfer(range);
         self.cut_log(range)?;
         self.ask_membership(range);
         self.maybe_hibernate(range);

@@ -35,7 +35,7 @@ use futures::channel::oneshot;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::ops::Deref;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 
 /// The state that all replicas of a node share.
@@ -50,6 +50,8 @@ pub(crate) struct Env {
     pub(crate) commits: Commits,
     pub(crate) announced: Announced,
     pub(crate) admission: Admission,
+    /// The node is handing its ranges over, and takes none back.
+    pub(crate) is_stopping: AtomicBool,
     /// The memory of all journals.
     pub(crate) journal_bytes: Arc<AtomicUsize>,
 }

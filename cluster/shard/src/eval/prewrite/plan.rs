@@ -21,7 +21,8 @@ pub(super) fn plan(
 ) -> Plan {
     let mut plan = Plan {
         effects: Effects::with_capacity(request.writes.len() + 1),
-        max_ts: ts,
+        // Without rows it may run beside a handover of locks, which a timestamp would void.
+        max_ts: if request.writes.is_empty() { Timestamp::ZERO } else { ts },
         ..Plan::default()
     };
     allowed.committed.replace(call, &mut plan);

@@ -67,6 +67,9 @@ impl RaftLoop {
 
         StatsBoard::add(&self.core.stats.elections_won, 1);
         self.tasks.push(ApplyTask::Lead { range, term });
+
+        // Reads that came during the election would otherwise wait for a tick.
+        self.start_reads(range, now);
     }
 
     /// Ends the open proposals of a former leader with an unknown outcome, if no new leader has
