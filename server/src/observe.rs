@@ -98,6 +98,7 @@ impl Running {
         let proxy = self.server.as_ref().map(|server| ProxySample {
             connections: server.sessions() as u64,
             contradicted_commits: self.node.client.contradicted_commits(),
+            table_cache: self.node.client.cache_counts(),
         });
         let meta = self.node.meta.as_ref().map(|meta| meta.counts());
         let storage_damage_errors = self.node.disk.damage().map_or(0, |damage| damage.errors);
@@ -230,6 +231,8 @@ impl HttpState for Observed {
         let client = self.client();
         Box::pin(async move {
             let client = client?;
+            let writer = client.exclude_read_leases(rows.iter().map(|(key, _)| key));
+            let _writer = writer.await?;
 
             // Each range writes its rows with one command.
             let mut by_range: BTreeMap<RangeId, Vec<(Key, Blob)>> = BTreeMap::new();

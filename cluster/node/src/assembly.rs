@@ -5,6 +5,7 @@ use crate::gc::GcWatermark;
 use crate::heartbeat::MetaContact;
 use crate::monitor::AllNodes;
 use crate::plugs::FromTxn;
+use crate::table_cache::ControlPeers;
 use crate::transport::{Local, NodeTransport};
 use crate::{Host, Intervals, NodeConfig, Supervisor};
 use base::placement::REPLICATION_FACTOR;
@@ -96,6 +97,7 @@ fn connect(
         pushdown: Arc::new(FragmentHost),
         config: config.txn,
     });
+    client.set_lease_peers(Box::new(ControlPeers(host.clone())));
 
     let plugs = Arc::new(FromTxn(client.clone()));
     let store = Store::new(StoreEnv {

@@ -1,7 +1,8 @@
 //! The control messages between processes: finding the cluster at the first start, news between SQL
 //! nodes, and the requests of the command line. `rpc` carries them as bytes.
 
-use base::{ClusterId, NodeDescriptor, NodeId, Timestamp};
+use base::codec::Needs;
+use base::{ClusterId, NodeDescriptor, NodeId, Timestamp, Version};
 use bincode::{Decode, Encode};
 
 /// A request between two processes that is neither for a range nor for meta.
@@ -44,6 +45,15 @@ pub enum ControlRequest {
     Advisory(catalog::advisory::Question),
     /// For the views of statistics, and to interrupt a session.
     Monitor(sql::monitor::Question),
+    /// See [`txn::LeaseRequest::Agree`].
+    AgreeToReadLease {
+        table: u32,
+        quiet_ms: u64,
+        is_binding: bool,
+        needs: Needs<{ Version::INTEGRITY.0 }>,
+    },
+    /// See [`txn::LeaseRequest::Revoke`].
+    RevokeReadLease { table: u32, id: Timestamp, needs: Needs<{ Version::INTEGRITY.0 }> },
 }
 
 impl ControlRequest {

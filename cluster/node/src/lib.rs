@@ -26,6 +26,7 @@ mod roster;
 mod service;
 mod startup;
 mod supervisor;
+mod table_cache;
 mod timeout;
 mod transport;
 

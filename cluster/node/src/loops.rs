@@ -1,6 +1,6 @@
 //! The background loops of a node, by the names under which `sharddb.background_loops` shows them.
 
-use crate::{Node, Reporter, gc, heartbeat, roster};
+use crate::{Node, Reporter, gc, heartbeat, roster, table_cache};
 use jobs::Runner;
 use sql::Engine;
 use std::sync::Arc;
@@ -56,6 +56,7 @@ impl Node {
         self.supervisor.spawn("sweeper", engine.clone(), sweep);
         self.supervisor.spawn("slot_cleanup", engine.clone(), clear_slots);
         self.supervisor.spawn("notifications", engine.clone(), deliver_notifications);
+        self.supervisor.spawn("table_cache", engine.clone(), table_cache::run);
     }
 
     /// Runs jobs on this node. One that serves SQL does so by itself.

@@ -12,7 +12,7 @@ use catalog::{DRAIN_TIMEOUT, Drain, FenceOwner, TableLock};
 use futures::channel::oneshot;
 use std::sync::Arc;
 use std::time::Duration;
-use txn::{MoveError, TxnClient};
+use txn::{LeaseRequest, MoveError, TxnClient};
 
 /// Time limit for a request that is passed on to another node.
 const PROXY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -67,6 +67,13 @@ impl Node {
                 self.is_claimed(owner, lock).await
             }
             ControlRequest::Advisory(question) => self.advisory(question).await,
+            ControlRequest::AgreeToReadLease { table, quiet_ms, is_binding, .. } => {
+                let quiet = Duration::from_millis(quiet_ms);
+                self.serve_lease_request(LeaseRequest::Agree { table, quiet, is_binding }).await
+            }
+            ControlRequest::RevokeReadLease { table, id, .. } => {
+                self.serve_lease_request(LeaseRequest::Revoke { table, id }).await
+            }
             ControlRequest::Monitor(question) => {
                 self.answer(question).await.map(ControlResponse::Monitor)
             }

@@ -9,6 +9,9 @@ use serde::Deserialize;
 const BLOCK_SHARE: usize = 12;
 const SCAN_SHARE: usize = 6;
 
+/// The same for cached tables, which take nothing until a table is chosen.
+const TABLE_SHARE: usize = 16;
+
 /// The setting of a cache's size.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 #[serde(try_from = "String")]
@@ -39,11 +42,12 @@ impl CacheSize {
     }
 }
 
-/// The bytes of both caches.
+/// The bytes of each cache.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Caches {
     pub block_bytes: usize,
     pub scan_bytes: usize,
+    pub table_bytes: usize,
 }
 
 impl Caches {
@@ -52,6 +56,7 @@ impl Caches {
         Caches {
             block_bytes: settings.cache_bytes.or(budget / BLOCK_SHARE),
             scan_bytes: settings.scan_cache_bytes.or(budget / SCAN_SHARE),
+            table_bytes: settings.table_cache_bytes.or(budget / TABLE_SHARE),
         }
     }
 }

@@ -38,6 +38,7 @@ pub(crate) struct ProxySample {
     pub(crate) connections: u64,
     /// Commits whose record has contradicted what their client was told.
     pub(crate) contradicted_commits: u64,
+    pub(crate) table_cache: txn::CacheCounts,
 }
 
 /// Numbers of the role shard. Counts begin at the start of the process.
@@ -122,6 +123,10 @@ impl NodeMetrics {
 struct ProxyMetrics {
     connections: Gauge,
     contradicted_commits: Counter,
+    cached_tables: Gauge,
+    cached_bytes: Gauge,
+    cache_hits: Counter,
+    cache_revocations: Counter,
 }
 
 impl ProxyMetrics {
@@ -130,12 +135,24 @@ impl ProxyMetrics {
         ProxyMetrics {
             connections: gauge(registry, "sql_connections", "SQL connections open"),
             contradicted_commits: counter(registry, "txn_contradicted_commits", help),
+            cached_tables: gauge(registry, "table_cache_tables", "Tables cached on this node"),
+            cached_bytes: gauge(registry, "table_cache_bytes", "Memory of their copies"),
+            cache_hits: counter(registry, "table_cache_hits", "Reads and row locks in copies"),
+            cache_revocations: counter(
+                registry,
+                "table_cache_revocations",
+                "Copies that writers have ended",
+            ),
         }
     }
 
     fn update(&self, sample: &ProxySample) {
         set(&self.connections, sample.connections);
         count(&self.contradicted_commits, sample.contradicted_commits);
+        set(&self.cached_tables, sample.table_cache.tables);
+        set(&self.cached_bytes, sample.table_cache.bytes);
+        count(&self.cache_hits, sample.table_cache.hits);
+        count(&self.cache_revocations, sample.table_cache.revocations);
     }
 }
 

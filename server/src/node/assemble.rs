@@ -8,6 +8,7 @@ use super::threads::Notify;
 use super::{Foundation, Process, replication, statistics};
 use crate::cli::Role;
 use crate::exit::Failure;
+use crate::memory::Caches;
 use crate::remote;
 use crate::stores::NodeStores;
 use crate::subscription::Subscriber;
@@ -112,7 +113,11 @@ impl Foundation {
                 upgrade_delay: unless_zero(Duration::from_secs(settings.upgrade_after_s)),
                 ..Intervals::default()
             },
-            txn: TxnConfig { own_scans_max: processors(), ..TxnConfig::default() },
+            txn: TxnConfig {
+                own_scans_max: processors(),
+                table_cache_bytes: Caches::of(settings).table_bytes,
+                ..TxnConfig::default()
+            },
             store: shard::StoreConfig {
                 block_rows: settings.column_block_rows,
                 page_bytes_max: settings.scan_page_bytes,

@@ -99,8 +99,10 @@ impl Process {
         foundation.assemble(identity).await
     }
 
-    /// Transfers the leadership of all ranges to other nodes.
+    /// Gives the read leases back, and transfers the leadership of all ranges to other nodes.
     pub(crate) async fn drain(&self) {
+        let _ = tokio::time::timeout(DRAIN_TIMEOUT, self.node.client.close_table_cache()).await;
+
         // Without other running nodes there is no successor: stop after the time limit.
         let _ = tokio::time::timeout(DRAIN_TIMEOUT, self.node.store.hand_over_all()).await;
 

@@ -67,6 +67,8 @@ pub(crate) struct Settings {
     pub cache_bytes: CacheSize,
     /// Most bytes of rows that large scans leave in memory for the next ones; 0: none.
     pub scan_cache_bytes: CacheSize,
+    /// Most bytes of the copies of tables that rarely change; 0: none.
+    pub table_cache_bytes: CacheSize,
     /// Most rows of a column block.
     pub column_block_rows: usize,
     /// A page of a scan ends with the row that brings it to so many bytes.
@@ -310,6 +312,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("memory_bytes", "0"),
     ("cache_bytes", "auto"),
     ("scan_cache_bytes", "auto"),
+    ("table_cache_bytes", "auto"),
     ("column_block_rows", "4096"),
     ("scan_page_bytes", "8388608"),
     ("reserve_bytes", "67108864"),

@@ -185,6 +185,7 @@ const TABLE: Parameters = &[
     ("autovacuum_vacuum_insert_threshold", Int(-1, MOST)),
     ("autovacuum_vacuum_scale_factor", Real(0.0, 100.0)),
     ("autovacuum_vacuum_threshold", Int(0, MOST)),
+    ("cached", Word(&["auto", "on", "off", "true", "false"])),
     ("fillfactor", FILL),
     ("log_autovacuum_min_duration", Int(-1, MOST)),
     ("parallel_workers", Int(0, 1024)),

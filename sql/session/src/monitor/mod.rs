@@ -47,6 +47,7 @@ pub enum Question {
     /// Whether a session of the database exports this snapshot.
     Exports(Needs<{ Version::INTEGRITY.0 }>, Oid, Timestamp),
     Loops(Needs<{ Version::INTEGRITY.0 }>),
+    CachedTables(Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// A node's part.
@@ -64,6 +65,8 @@ pub enum Answer {
     Requests(Vec<(RangeId, u64, u64)>),
     Exported(Needs<{ Version::INTEGRITY.0 }>),
     Loops(Needs<{ Version::INTEGRITY.0 }>, Vec<LoopStatus>),
+    /// Storage, timestamp of the copy, bytes and hits.
+    CachedTables(Needs<{ Version::INTEGRITY.0 }>, Vec<(u32, Timestamp, u64, u64)>),
 }
 
 /// How a background loop has fared since its process started. Times are milliseconds since 1970.
@@ -117,6 +120,11 @@ impl Engine {
             Question::Counters => return Answer::Counters(counters::of_node(self)),
             Question::Statements => {
                 return self.statement_statistics.reports(self.client().active_version());
+            }
+            Question::CachedTables(_) => {
+                let tables = self.client().cached_tables().into_iter();
+                let tables = tables.map(|copy| (copy.table, copy.since, copy.bytes, copy.hits));
+                return Answer::CachedTables(Needs, tables.collect());
             }
             Question::Exports(_, database, at) if is_exported(self, database, at) => {
                 return Answer::Exported(Needs);

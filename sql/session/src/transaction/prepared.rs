@@ -144,6 +144,15 @@ pub async fn holds_up(engine: &Engine, drains: &[catalog::Drain]) -> SqlResult<b
     Ok(!pending(engine, is_meant).await?.is_empty())
 }
 
+/// True if one of them may have written or locked keys of a span.
+#[inline(never)]
+pub fn has_intents_in(engine: &Engine, span: Span) -> BoxFuture<'_, SqlResult<bool>> {
+    Box::pin(async move {
+        let is_meant = |entry: &Entry| entry.txn().spans.iter().any(|own| own.overlaps(&span));
+        Ok(!pending(engine, is_meant).await?.is_empty())
+    })
+}
+
 /// Some of them.
 pub(super) async fn pending(
     engine: &Engine,

@@ -55,7 +55,7 @@ fn table_of<'v>(view: &'v StatementContext, found: &RangeStatus) -> Option<&'v A
 }
 
 /// The tables of other databases have names only for those who monitor the cluster.
-fn named_table(view: &StatementContext, storage: u32) -> Option<&Arc<Table>> {
+pub(super) fn named_table(view: &StatementContext, storage: u32) -> Option<&Arc<Table>> {
     let table = view.catalog.table_by_storage(storage)?;
     (view.current().has(PG_READ_ALL_STATS) || !view.is_in_other_database(table.oid))
         .then_some(table)

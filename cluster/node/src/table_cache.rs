@@ -1,0 +1,115 @@
+//! Connects the cache of tables with the other nodes and with the catalog (`docs/decisions/0062-cached-tables.md`).
+
+use crate::control::{ControlRequest, ControlResponse};
+use crate::{Host, Node, Reporter};
+use base::codec::Needs;
+use base::{BoxFuture, KvError, KvResult, NodeId, layout};
+use catalog::{CatalogSnapshot, Table, TableKind};
+use sql::Engine;
+use sql::state::guc::parse_bool;
+use sql::transaction::prepared;
+use std::sync::Arc;
+use std::time::Duration;
+use txn::{CacheCatalog, CacheManager, CacheProfile, LeasePeers, LeaseRequest};
+
+/// Time between two rounds of the manager.
+const ROUND: Duration = Duration::from_millis(500);
+
+/// How long another node may take to answer. A writer then asks again.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Sends requests about read leases as control requests.
+pub(crate) struct ControlPeers(pub(crate) Arc<dyn Host>);
+
+impl LeasePeers for ControlPeers {
+    fn ask(&self, node: NodeId, request: LeaseRequest) -> BoxFuture<'static, bool> {
+        let request = match request {
+            LeaseRequest::Agree { table, quiet, is_binding } => {
+                let quiet_ms = quiet.as_millis() as u64;
+                ControlRequest::AgreeToReadLease { table, quiet_ms, is_binding, needs: Needs }
+            }
+            LeaseRequest::Revoke { table, id } => {
+                ControlRequest::RevokeReadLease { table, id, needs: Needs }
+            }
+        };
+        let call = self.0.call_control(node, &request, ANSWER_TIMEOUT);
+        Box::pin(async move { matches!(call.await, Ok(ControlResponse::Done)) })
+    }
+}
+
+impl Node {
+    pub(crate) async fn serve_lease_request(
+        &self,
+        request: LeaseRequest,
+    ) -> KvResult<ControlResponse> {
+        Ok(match self.client.answer_lease_request(request).await? {
+            true => ControlResponse::Done,
+            false => ControlResponse::Failed("the table is being written".into()),
+        })
+    }
+}
+
+/// Takes and returns read leases until the process ends.
+pub(crate) async fn run(engine: Arc<Engine>, reporter: Reporter) {
+    let tables = Tables { engine: engine.clone(), catalog_id: None, forced: Vec::new() };
+    let mut manager = CacheManager::new(engine.client().clone(), Box::new(tables));
+    loop {
+        engine.clock().sleep(ROUND).await;
+        reporter.report(manager.round().await);
+    }
+}
+
+struct Tables {
+    engine: Arc<Engine>,
+    /// The version of the catalog from which `forced` was collected.
+    catalog_id: Option<u64>,
+    forced: Vec<u32>,
+}
+
+/// The table option `cached`; `None` leaves it to the table's use. A partition without one has that of its parent.
+fn option(catalog: &CatalogSnapshot, table: &Table) -> Option<bool> {
+    match table.options.iter().find_map(|option| option.strip_prefix("cached=")) {
+        Some(value) => parse_bool(value),
+        None if table.bound.is_some() => option(catalog, catalog.table(*table.parents.first()?)?),
+        None => None,
+    }
+}
+
+fn has_shared_rows(table: &Table) -> bool {
+    table.kind == TableKind::Ordinary && table.partition_key.is_none()
+}
+
+impl CacheCatalog for Tables {
+    fn forced(&mut self) -> Vec<u32> {
+        let catalog = self.engine.catalog().current();
+        if self.catalog_id.replace(catalog.id()) != Some(catalog.id()) {
+            let forced = catalog
+                .tables()
+                .filter(|table| has_shared_rows(table) && option(&catalog, table) == Some(true));
+            self.forced = forced.map(|table| table.storage_id).collect();
+        }
+        self.forced.clone()
+    }
+
+    fn profile(&self, storage: u32) -> Option<CacheProfile> {
+        let catalog = self.engine.catalog().current();
+        let table = catalog.table_by_storage(storage)?;
+        if !has_shared_rows(table) || option(&catalog, table) == Some(false) {
+            return None;
+        }
+
+        let statistics = self.engine.catalog().statistics(table.oid);
+        Some(CacheProfile {
+            is_forced: option(&catalog, table) == Some(true),
+            is_colocated: table.key.len() > 1,
+            rows: statistics.map_or(0, |statistics| statistics.rows),
+        })
+    }
+
+    fn has_prepared_writer(&self, storage: u32) -> BoxFuture<'_, KvResult<bool>> {
+        Box::pin(async move {
+            let found = prepared::has_intents_in(&self.engine, layout::table_span(storage)).await;
+            found.map_err(|error| KvError::Unavailable(error.message.to_string()))
+        })
+    }
+}
