@@ -131,8 +131,11 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
     if cluster.contradicted_commits() > 0 {
         clients.violation("the record of a transaction has contradicted its coordinator".into());
     }
-    let (violations, tally) =
+    let (violations, mut tally) =
         clients.model.with(|known| (known.violations.clone(), known.tally.clone()));
+    let lives = cluster.ids().into_iter().filter_map(|id| cluster.life(id));
+    tally
+        .insert(("intent", "replaced"), lives.map(|life| life.node.store.replaced_intents()).sum());
     let trace_hash = executor.trace_hash();
     cluster.end();
     Outcome { trace_hash, violations, tally }

@@ -24,6 +24,8 @@ pub(crate) enum Step {
     MovedStaging,
     /// Any other prewrite.
     Prewrite,
+    /// A range is told of the commit, in memory.
+    Committed,
     /// The record is told of the commit.
     Decision,
     Resolve,
@@ -36,7 +38,7 @@ pub(crate) enum Step {
 
 impl Step {
     /// Those that traps are set for. The steps of a commit stand twice.
-    pub(crate) const AIMS: [Step; 16] = [
+    pub(crate) const AIMS: [Step; 17] = [
         Step::Read,
         Step::Lock,
         Step::Refresh,
@@ -47,6 +49,7 @@ impl Step {
         Step::MovedStaging,
         Step::Prewrite,
         Step::Prewrite,
+        Step::Committed,
         Step::Decision,
         Step::Decision,
         Step::Resolve,
@@ -73,6 +76,7 @@ impl Step {
             {
                 Step::Decision
             }
+            RangeOp::Committed(..) => Step::Committed,
             RangeOp::Cleanup(batch) if batch.has_commit() => Step::Decision,
             RangeOp::Resolve(_) | RangeOp::ResolvePage(_) | RangeOp::Cleanup(_) => Step::Resolve,
             RangeOp::QueryIntent(_) | RangeOp::Recover(_) => Step::Recovery,

@@ -141,6 +141,8 @@ fn seeds() {
         return;
     }
 
+    assert!(tally["intent replaced"] > count, "writers seldom meet announced commits");
+
     // A cluster that does nothing breaks no promise.
     assert!(tally["regrouping done"] > count / 2, "few ranges have interleaved");
     let on_keys = [

@@ -5,7 +5,7 @@
 use super::calls::Awaited;
 use super::{Endpoint, Network};
 use crate::executor::{Executor, Owner};
-use base::api::{RangeRequest, RangeResponse};
+use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::codec::{from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, KvError, KvResult, NodeId, limits};
@@ -45,6 +45,16 @@ impl Network {
         to: NodeId,
         request: RangeRequest,
     ) -> BoxFuture<'static, KvResult<RangeResponse>> {
+        if let RangeOp::Prewrite(_)
+        | RangeOp::Committed(..)
+        | RangeOp::Cleanup(_)
+        | RangeOp::Batch(..)
+        | RangeOp::EndTxn(_)
+        | RangeOp::Resolve(_) = request.body
+        {
+            self.state.lock().calls.commit_messages += 1;
+        }
+
         let timeout = match request.timeout_ms {
             0 => limits::DEFAULT_TIMEOUT,
             ms => Duration::from_millis(ms) + limits::ANSWER_GRACE,
@@ -52,6 +62,10 @@ impl Network {
         self.call((from, to), request, timeout, |endpoint, request| {
             endpoint.node.serve_range(request)
         })
+    }
+
+    pub(crate) fn commit_messages(&self) -> u64 {
+        self.state.lock().calls.commit_messages
     }
 
     /// A request that the network keeps until it is released, maybe long after its sender has given up.

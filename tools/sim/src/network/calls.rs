@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub(super) struct Calls {
     next: u64,
+    /// How many messages commits across ranges have sent, their cleanup included.
+    pub(super) commit_messages: u64,
     /// Their callers, who wait for an answer.
     pub(super) waiting: BTreeMap<u64, Call>,
     /// What works on them, with the connection that they came over.

@@ -15,10 +15,11 @@ pub(super) async fn crash_during_cleanup(script: Script) -> Verdict {
     let mut txn = script.writer(1, 1);
     lock(&mut txn, &[2], LockStrength::KeyShared).await.expect("a lock");
 
-    // Neither the decision nor the resolution of row 1 leaves. That of row 2 would leave no version.
-    let traps = [Step::Decision, Step::Resolve].map(|step| script.trap(step, Moment::Sending));
+    // Neither announcements, the decision nor the resolution of row 1 leave. That of row 2 would leave no version.
+    let traps = [Step::Committed, Step::Committed, Step::Decision, Step::Resolve]
+        .map(|step| script.trap(step, Moment::Sending));
     txn.commit().await.expect("a commit");
-    script.sleep(500).await;
+    script.sleep(100).await;
     script.cluster.crash(NodeId(PROXY));
     drop(traps);
     require(script.read(1).await == Some(1), "an acknowledged commit is lost")

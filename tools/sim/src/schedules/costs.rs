@@ -6,6 +6,7 @@
 //! | `split` | gives each table and index a range of its own |
 //! | `step TEXT` | adds a statement to the transaction; `:i` is the number of the run |
 //! | `steps N TEXT` | the same N times; `:n` counts them |
+//! | `hot_row NODE…` | queues writers of one row that also write a range on each of these nodes; shows the cost of one, rounded down |
 //! | `count` | runs the transaction several times, and shows the least of each count |
 //!
 //! The session's node has no replicas, so every request is a round trip. Round trips and draws are the session's own, and
@@ -82,6 +83,11 @@ impl Client {
             "split" => self.split().await,
             "count" => return self.count().await,
 
+            "hot_row" => {
+                let leaders: Vec<u64> =
+                    text.split(' ').map(|node| node.parse().expect("a node")).collect();
+                return super::announcements::hot_row_costs(&self.script, &leaders).await;
+            }
             "step" => self.steps.push(text),
             "steps" => {
                 let (times, text) = text.split_once(' ').expect("a number and a statement");

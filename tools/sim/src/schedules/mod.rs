@@ -1,5 +1,6 @@
 //! Scripted schedules: each leads a calm cluster through the exact steps of one race that random faults seldom find.
 
+mod announcements;
 mod commits;
 mod costs;
 mod key_checks;
@@ -12,6 +13,7 @@ mod reads;
 mod script;
 mod short_writes;
 mod span_sets;
+mod stalls;
 mod tickets;
 
 pub use costs::CostScript;
@@ -90,6 +92,16 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         span_sets::transactions_beside_regrouping => None,
         span_sets::an_operators_bound_stays => None,
         span_sets::thousands_of_spans => None,
+        announcements::recovery_at_a_new_leader => Some(Bug::ReplacedIntentLeavesNoEvidence),
+        announcements::recovery_after_a_split => Some(Bug::ReplacedIntentLeavesNoEvidence),
+        announcements::recovery_after_a_merge => Some(Bug::ReplacedIntentLeavesNoEvidence),
+        announcements::recovery_after_a_collection => Some(Bug::ReplacedIntentLeavesNoEvidence),
+        announcements::feed_of_replaced_intents => Some(Bug::ReplacedIntentLeavesNoVersion),
+        announcements::late_prewrite_after_a_replacement => Some(Bug::LatePrewriteIgnoresEvidence),
+        announcements::nobody_waits_for_the_cleanup => None,
+        stalls::transfers => None,
+        stalls::splits => None,
+        stalls::rolling_restart => None,
         commits::crash_during_cleanup => Some(Bug::ResolveBeforeRecord),
         commits::decision_after_the_record_is_forgotten => Some(Bug::ForgottenMeansAborted),
         commits::read_below_the_safe_point => Some(Bug::SafePointIgnored),
