@@ -11,6 +11,7 @@ mod backup;
 mod bad_start;
 mod bank;
 mod bench;
+mod cached_tables;
 mod check;
 mod column_blocks;
 mod commands;

@@ -44,6 +44,15 @@ pub enum Theme {
     Ddl,
     /// A replication slot reads the change logs of the sessions.
     Slots,
+    /// Nodes read a table from their copies, and writers revoke those now and then.
+    CachedTables,
+}
+
+impl Theme {
+    /// True if sessions commit in two steps.
+    pub(crate) fn prepares(self) -> bool {
+        matches!(self, Theme::Prepared | Theme::CachedTables)
+    }
 }
 
 impl Scenario {

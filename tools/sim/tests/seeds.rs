@@ -277,6 +277,25 @@ fn seeds_with_hot_rows() {
 }
 
 #[test]
+fn seeds_with_cached_tables() {
+    let tally = Mutex::new(BTreeMap::<_, u64>::new());
+    on_all_cores(testkit::seeds(1..15).filter(|seed| Scenario::of(*seed).has_sql()), |seed| {
+        let outcome = run_with(seed, Theme::CachedTables, named_bug());
+        assert_eq!(outcome.violations.first(), None, "seed {seed}");
+        for (what, times) in outcome.tally {
+            *tally.lock().expect("no worker panics").entry(what).or_default() += times;
+        }
+    });
+
+    let tally = tally.into_inner().expect("done");
+    eprintln!("{tally:?}");
+    let is_replay = std::env::var_os("SEED").is_some();
+    for what in ["beside a copy", "beside a revocation", "price change", "product change", "sale"] {
+        assert!(is_replay || tally.contains_key(&(what, "done")), "no {what}");
+    }
+}
+
+#[test]
 fn seeds_with_ddl() {
     run_theme(Theme::Ddl);
 }

@@ -1,6 +1,7 @@
 //! Scripted schedules: each leads a calm cluster through the exact steps of one race that random faults seldom find.
 
 mod announcements;
+mod cached_tables;
 mod commits;
 mod costs;
 mod key_checks;
@@ -55,6 +56,17 @@ macro_rules! schedules {
 /// All of them.
 pub const SCHEDULES: &[Schedule] = schedules! {
     Schema: [
+        cached_tables::holder_is_cut_off => Some(Bug::ExpiredCopyRead),
+        cached_tables::holder_is_cut_off_from_the_writer => None,
+        cached_tables::snapshot_older_than_the_copy => Some(Bug::YoungCopyRead),
+        cached_tables::writer_older_than_the_lease => Some(Bug::ReadLeaseBesideWriter),
+        cached_tables::prepared_writer => Some(Bug::ReadLeaseBesidePrepared),
+        cached_tables::writer_has_restarted => Some(Bug::ReadLeasesForgotten),
+        cached_tables::writers_wait_as_in_postgresql => Some(Bug::LocalLocksDropped),
+        cached_tables::deadlock_over_a_lock_in_a_copy => Some(Bug::LocalLocksDropped),
+        cached_tables::unchecked_commit_arrives_late => Some(Bug::UncheckedCommitNotAwaited),
+        cached_tables::holder_stops_in_order => None,
+        cached_tables::tables_are_chosen_by_their_use => None,
         short_writes::row_changes_behind_its_entry => Some(Bug::StaleIndexEntryTrusted),
         short_writes::steady_sequence => None,
         reads::function_beside_transfers => Some(Bug::OptimisticRowsStreamed),

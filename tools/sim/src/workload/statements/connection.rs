@@ -20,6 +20,7 @@ const CANCELLED_AFTER_MAX: Duration = Duration::from_millis(1500);
 /// A session. All values that it reads are whole numbers; NULL counts as 0.
 pub(crate) struct Connection {
     session: Session,
+    client: txn::TxnClient,
     clients: Clients,
 }
 
@@ -33,18 +34,23 @@ impl Connection {
             ConnectParams { user: "postgres".into(), database, ..ConnectParams::default() };
         let session = engine.connect(params).await.map_err(|_| KvError::Shutdown)?;
         let is_spilling = clients.cluster.theme() == Theme::Spills;
-        let mut connection = Connection { session, clients };
+        let mut connection = Connection { session, client: engine.client().clone(), clients };
         if is_spilling {
             let set = connection.run("SET sharddb.transaction_spill_bytes = 1").await;
             set.map_err(|_| KvError::Shutdown)?;
         }
 
         // Only a later session ends what a dead one has prepared, so none waits for ever.
-        if connection.theme() == Theme::Prepared {
+        if connection.theme().prepares() {
             connection.run("SET lock_timeout = '3s'").await.map_err(|_| KvError::Shutdown)?;
             two_phase::recover(&mut connection).await.map_err(|_| KvError::Shutdown)?;
         }
         Ok(connection)
+    }
+
+    /// The coordinator of the session's node.
+    pub(super) fn client(&self) -> txn::TxnClient {
+        self.client.clone()
     }
 
     pub(super) fn theme(&self) -> Theme {

@@ -28,6 +28,7 @@ fn targets(workload: Workload) -> &'static [(&'static str, &'static str)] {
         Workload::References => &[("parent", "n"), ("child", "parent")],
         Workload::Schema => &[("item", "u")],
         Workload::Locks => &[("mutex", "n"), ("mutex", "n"), ("counter", "n")],
+        Workload::Prices => &[("product", "price"), ("ledger", "price"), ("sale", "product")],
         Workload::Slots => &[("outbox", "n")],
         Workload::HotRows => &[("tally", "n")],
         Workload::Bids | Workload::Templates => &[("bid", "n"), ("rival_bid", "n")],

@@ -7,6 +7,7 @@
 //! * `two_phase`: write skew among prepared transactions; also the commits of `schema` and `locks` in two steps.
 //! * `snapshots`: snapshots that outlast DDL, and changes of primary keys; every statement finds all its rows.
 //! * `orders`: foreign key checks that stay open during DDL; no orphan.
+//! * `prices`: a cached table; no stale read and no orphan.
 //! * `templates`: copies of a database beside the sweeper.
 //! * `slots`: an outbox whose replication slot has each commit once, in order.
 //! * `backups`: copies of the database, by backup and restore.
@@ -17,6 +18,7 @@ pub(crate) mod ddl_fault;
 mod hot_rows;
 mod locks;
 mod orders;
+mod prices;
 mod references;
 mod schema;
 mod slots;
@@ -46,6 +48,7 @@ enum Workload {
     Bids,
     Snapshots,
     Orders,
+    Prices,
     Slots,
     /// Bids, and now and then a copy.
     Templates,
@@ -54,6 +57,7 @@ enum Workload {
 impl Workload {
     fn of(clients: &Clients) -> Workload {
         match (clients.cluster.theme(), clients.cluster.scenario()) {
+            (Theme::CachedTables, _) => Workload::Prices,
             (Theme::Slots, _) => Workload::Slots,
             (Theme::HotRows, _) => Workload::HotRows,
             (Theme::Prepared, Scenario::References) => Workload::Bids,
@@ -105,6 +109,7 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
         Workload::Locks => locks::TABLES,
         Workload::Snapshots => snapshots::TABLES,
         Workload::Orders => orders::TABLES,
+        Workload::Prices => prices::TABLES,
         Workload::Slots => slots::TABLES,
     };
     let made =
@@ -130,6 +135,7 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
                     Workload::Locks => locks::one(connection, id).await,
                     Workload::Snapshots => snapshots::one(connection, id).await,
                     Workload::Orders => orders::one(connection, id).await,
+                    Workload::Prices => prices::one(connection, id).await,
                     Workload::Slots => slots::one(connection, id).await,
                 };
                 connection.end_operation(what, &result).await?;
@@ -158,6 +164,7 @@ pub(crate) async fn check_at_end(clients: &Clients, limit: Duration) {
                     Workload::Locks => locks::check_at_end(connection).await,
                     Workload::Snapshots => snapshots::read_again(connection).await,
                     Workload::Orders => orders::audit(connection).await,
+                    Workload::Prices => prices::audit(connection).await,
                     Workload::Slots => slots::audit(connection).await,
                 }
             })

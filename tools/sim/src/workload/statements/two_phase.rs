@@ -39,7 +39,7 @@ pub(super) async fn outbid(connection: &mut Connection) -> SqlResult<()> {
 /// Ends a block; often in two steps, if that is the theme.
 pub(super) async fn commit(connection: &mut Connection) -> SqlResult<()> {
     let world = connection.world();
-    if connection.theme() != Theme::Prepared || world.chance(0.4) {
+    if !connection.theme().prepares() || world.chance(0.4) {
         return connection.run("COMMIT").await;
     }
     let name: u32 = world.random(|rng| rng.random());
