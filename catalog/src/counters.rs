@@ -213,6 +213,35 @@ impl Counters {
         Ok(value)
     }
 
+    /// Hands out values again that the caller has taken and not used, unless a later one was taken since.
+    pub fn put_back(&self, sequence: &Sequence, values: &[i64]) {
+        let slot = self.slot(sequence);
+        let Some(mut slot) = slot.try_lock() else { return };
+        let Some(entry) = slot.current.as_mut().filter(|own| own.generation == sequence.generation)
+        else {
+            return;
+        };
+
+        for value in values.iter().rev() {
+            let Block { left, by, .. } = entry.block;
+            if i128::from(entry.end) - i128::from(by) * i128::from(left) != i128::from(*value) {
+                break;
+            }
+            entry.block = Block { next: *value, left: left + 1, by };
+            entry.size = entry.size.max(left + 1);
+        }
+    }
+
+    /// The same for consecutive row ids.
+    pub fn put_back_row_ids(&self, storage_id: u32, ids: &[i64]) {
+        if let Some(block) = self.row_ids.lock().get_mut(&storage_id)
+            && block.left > 0
+            && ids.last() == Some(&(block.next - 1))
+        {
+            (block.next, block.left) = (ids[0], block.left + ids.len() as i64);
+        }
+    }
+
     /// Gives back what is left of a block, so that the sequence goes on behind the last value that was handed out.
     /// Nothing happens if another node has used the sequence since.
     pub async fn give_back(&self, client: &TxnClient, sequence: &Sequence) {

@@ -98,6 +98,7 @@ impl Running {
         let proxy = self.server.as_ref().map(|server| ProxySample {
             connections: server.sessions() as u64,
             contradicted_commits: self.node.client.contradicted_commits(),
+            delegated: server.engine.delegation.counts.read(),
             table_cache: self.node.client.cache_counts(),
         });
         let meta = self.node.meta.as_ref().map(|meta| meta.counts());

@@ -94,6 +94,7 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
         credentials,
         metrics.clone(),
         supervisor.clone(),
+        sessions.clone(),
     );
     let process = tokio::select! {
         process = starting => process?,
@@ -170,7 +171,11 @@ async fn leave(process: Process, serving: Option<(JoinHandle<()>, Arc<PgServer>)
             end_sessions(serving, &server).await;
         }
     };
-    tokio::join!(process.drain(), sessions);
+    // A gateway finds out what has become of a transaction that takes longer.
+    let delegated = async {
+        let _ = tokio::time::timeout(STATEMENTS, process.node.finish_delegated()).await;
+    };
+    tokio::join!(delegated, process.drain(), sessions);
     let cleanup = tokio::time::timeout(CLEANUP, process.node.client.drain_cleanup());
     // What is left then, other nodes recover.
     let _ = tokio::join!(cleanup, tokio::time::sleep(REDIRECT_TIME));

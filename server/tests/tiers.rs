@@ -7,7 +7,18 @@ use std::path::Path;
 /// The folders of `sql/session/src`, lowest tier first. ARCHITECTURE.md says what they hold.
 const TIERS: &[&[&str]] = &[
     &["common", "auth", "extensions"],
-    &["state", "transaction", "resolve", "locks", "monitor", "access", "depend", "deparse", "load"],
+    &[
+        "state",
+        "transaction",
+        "resolve",
+        "locks",
+        "monitor",
+        "access",
+        "depend",
+        "deparse",
+        "load",
+        "delegation",
+    ],
     &["prepare", "execute", "portal", "routine", "utility", "copy", "logical"],
     &["session"],
 ];

@@ -87,6 +87,9 @@ impl Catalog {
                 history.trim(self.client.oldest_snapshot().min(at));
                 self.last_change.store(history.last_change().0, Ordering::Release);
 
+                if current.snapshot.id() != next.snapshot.id() {
+                    self.changed_at.store(at.0, Ordering::Release);
+                }
                 self.current_id.store(next.snapshot.id(), Ordering::Release);
                 *current = next;
                 self.counts_id.fetch_add(u64::from(has_counts), Ordering::AcqRel);

@@ -54,6 +54,8 @@ pub struct Catalog {
     current: RwLock<LoadedCatalog>,
     /// Id of the current snapshot, to be compared without a lock.
     current_id: AtomicU64,
+    /// The time of the load that has brought it.
+    changed_at: AtomicU64,
     history: Mutex<History>,
     /// [`History::last_change`], to be compared without a lock.
     last_change: AtomicU64,
@@ -96,6 +98,7 @@ impl Catalog {
                 at: Timestamp::ZERO,
                 statistics: Map::default(),
             }),
+            changed_at: AtomicU64::new(0),
             history: Mutex::default(),
             last_change: AtomicU64::new(0),
             lease: Lease::default(),
@@ -124,6 +127,11 @@ impl Catalog {
     /// [`CatalogSnapshot::id`] of [`Catalog::current`], cheaply.
     pub fn current_id(&self) -> u64 {
         self.current_id.load(Ordering::Acquire)
+    }
+
+    /// A process that has adopted this time knows all definitions that this one knows.
+    pub fn changed_at(&self) -> Timestamp {
+        Timestamp(self.changed_at.load(Ordering::Acquire))
     }
 
     /// What ANALYZE has found out about a table, if it ever has run.

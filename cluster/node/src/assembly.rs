@@ -1,6 +1,7 @@
 //! Creates the services of a node and connects them with each other.
 
 use crate::broadcast::Broadcast;
+use crate::delegation::OtherNodes;
 use crate::gc::GcWatermark;
 use crate::heartbeat::MetaContact;
 use crate::monitor::AllNodes;
@@ -47,6 +48,8 @@ pub struct Node {
     pub engine: Option<Arc<sql::Engine>>,
     pub supervisor: Arc<Supervisor>,
 
+    /// They run the transactions that other nodes delegate.
+    pub(crate) shadows: sql::Shadows,
     pub(crate) host: Arc<dyn Host>,
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) local: Arc<Local>,
@@ -153,8 +156,10 @@ fn connect(
         watermark: GcWatermark::default(),
         meta_contact: MetaContact::default(),
         others: Mutex::default(),
+        shadows: sql::Shadows::default(),
     });
     if let Some(engine) = &node.engine {
+        engine.delegation.set_delegates(Arc::new(OtherNodes(node.host.clone())));
         engine.set_nodes(Arc::new(AllNodes(Arc::downgrade(&node))));
     }
     Ok((node, raft_loop, applier))

@@ -13,34 +13,63 @@ pub enum ControlRequest {
     /// An initial member asks the founder for its id. `instance` identifies its data directory: an
     /// id is given to one directory only. Otherwise a member that lost its disk could return with
     /// the same id and vote twice.
-    Claim { address: String, instance: u128 },
+    Claim {
+        address: String,
+        instance: u128,
+    },
     /// A process asks to become a new node, or a returning one reports its addresses.
-    Join { node: NodeDescriptor },
+    Join {
+        node: NodeDescriptor,
+    },
     /// The catalog has changed: adopt the version of `at` or later and answer; with `drain` also
     /// wait for transactions that have used this table under an older version in the way of the lock of
     /// this number.
-    Catalog { at: Timestamp, drain: Option<(u32, u8)> },
+    Catalog {
+        at: Timestamp,
+        drain: Option<(u32, u8)>,
+    },
     /// There are new notifications (`NOTIFY`).
     Notifications,
     /// Asks for the sessions that wait, to find a deadlock over several nodes.
     Waits,
     /// DROP DATABASE asks how many sessions use a database here; `end` tells them to end.
-    Sessions { database: u32, end: bool },
+    Sessions {
+        database: u32,
+        end: bool,
+    },
     /// A snapshot asks for the transactions that had not committed at a time.
-    Transactions { at: Timestamp },
+    Transactions {
+        at: Timestamp,
+    },
     /// A request of the command line to meta (`sharddb status`, `sharddb cluster`).
     Meta(base::meta_api::MetaRequest),
     /// A request of the command line to a range. The receiving node passes it on to the range's
     /// leader.
-    Admin { range: base::RangeId, op: base::api::RangeOp },
+    Admin {
+        range: base::RangeId,
+        op: base::api::RangeOp,
+    },
     /// Moves a replica of a range.
-    Move { range: base::RangeId, to: NodeId, from: Option<NodeId> },
+    Move {
+        range: base::RangeId,
+        to: NodeId,
+        from: Option<NodeId>,
+    },
     /// Splits the range that holds a key, at this key.
-    SplitKey { key: base::Key },
+    SplitKey {
+        key: base::Key,
+    },
     /// Splits a table before a primary key, given as SQL literals.
-    SplitTable { table: String, at: Vec<String> },
+    SplitTable {
+        table: String,
+        at: Vec<String>,
+    },
     /// Asks whether a session of this node claims a fence.
-    Claimed { session: u64, process_started: u64, lock: base::Key },
+    Claimed {
+        session: u64,
+        process_started: u64,
+        lock: base::Key,
+    },
     /// Asks what this node has in the way of an advisory lock.
     Advisory(catalog::advisory::Question),
     /// For the views of statistics, and to interrupt a session.
@@ -53,7 +82,14 @@ pub enum ControlRequest {
         needs: Needs<{ Version::INTEGRITY.0 }>,
     },
     /// See [`txn::LeaseRequest::Revoke`].
-    RevokeReadLease { table: u32, id: Timestamp, needs: Needs<{ Version::INTEGRITY.0 }> },
+    RevokeReadLease {
+        table: u32,
+        id: Timestamp,
+        needs: Needs<{ Version::INTEGRITY.0 }>,
+    },
+    /// Runs a transaction for a session of the caller.
+    Delegate(Needs<{ Version::INTEGRITY.0 }>, Box<sql::delegation::Request>),
+    CancelDelegated(Needs<{ Version::INTEGRITY.0 }>, sql::delegation::RequestId),
 }
 
 impl ControlRequest {
@@ -108,6 +144,7 @@ pub enum ControlResponse {
     IsClaimed(bool),
     Advisory(catalog::advisory::Answer),
     Monitor(sql::monitor::Answer),
+    Delegated(Needs<{ Version::INTEGRITY.0 }>, sql::delegation::Response),
 }
 
 /// One of the nodes with which a cluster began.

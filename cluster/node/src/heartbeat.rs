@@ -102,6 +102,7 @@ impl Node {
                 self.client.note_recent(drawn.prev());
                 self.watermark.update(safe_point, drawn, gc_retention_ms);
                 self.release_stale_locks(memory, &nodes);
+                self.see_delegates(&nodes);
 
                 // Sizes are in the memory of meta's leader alone.
                 let leader =

@@ -28,13 +28,13 @@ pub trait Host: Outbox + Send + Sync + 'static {
         request: MetaRequest,
     ) -> BoxFuture<'static, KvResult<MetaResponse>>;
 
-    /// Has another node call [`crate::Node::serve_control`]. The error is one line.
+    /// Has another node call [`crate::Node::serve_control`]. The error is ambiguous if the request may have arrived.
     fn call_control(
         &self,
         node: NodeId,
         request: &ControlRequest,
         timeout: Duration,
-    ) -> BoxFuture<'static, Result<ControlResponse, String>>;
+    ) -> BoxFuture<'static, KvResult<ControlResponse>>;
 
     /// Nodes that may hold meta replicas, best guess first.
     fn meta_nodes(&self) -> Vec<NodeId>;

@@ -16,6 +16,7 @@ mod batcher;
 mod broadcast;
 mod config;
 pub mod control;
+mod delegation;
 mod gc;
 mod heartbeat;
 mod host;

@@ -1,6 +1,6 @@
 //! The background loops of a node, by the names under which `sharddb.background_loops` shows them.
 
-use crate::{Node, Reporter, gc, heartbeat, roster, table_cache};
+use crate::{Node, Reporter, delegation, gc, heartbeat, roster, table_cache};
 use jobs::Runner;
 use sql::Engine;
 use std::sync::Arc;
@@ -51,11 +51,12 @@ impl Node {
     }
 
     /// Those that begin once the catalog is open.
-    pub(crate) fn start_sql_loops(&self, engine: &Arc<Engine>) {
+    pub(crate) fn start_sql_loops(self: &Arc<Self>, engine: &Arc<Engine>) {
         self.start_jobs(engine.jobs().clone());
         self.supervisor.spawn("sweeper", engine.clone(), sweep);
         self.supervisor.spawn("slot_cleanup", engine.clone(), clear_slots);
         self.supervisor.spawn("notifications", engine.clone(), deliver_notifications);
+        self.supervisor.spawn("shadow_cleanup", self.clone(), delegation::trim_shadows);
         self.supervisor.spawn("table_cache", engine.clone(), table_cache::run);
     }
 

@@ -77,6 +77,11 @@ impl Node {
             ControlRequest::Monitor(question) => {
                 self.answer(question).await.map(ControlResponse::Monitor)
             }
+            ControlRequest::Delegate(_, request) => Ok(self.serve_delegated(*request).await),
+            ControlRequest::CancelDelegated(_, id) => {
+                self.shadows.cancel(id);
+                Ok(ControlResponse::Done)
+            }
             ControlRequest::Meta(request) => {
                 self.client.meta(request).await.map(ControlResponse::Meta)
             }

@@ -47,6 +47,16 @@ impl Costs {
         })
     }
 
+    /// Adds what another node has done for the running work.
+    pub fn note(more: Costs) {
+        update(|costs| {
+            costs.round_trips += more.round_trips;
+            costs.draws += more.draws;
+            costs.commits += more.commits;
+            costs.distributed_commits += more.distributed_commits;
+        });
+    }
+
     pub(crate) fn note_draw() {
         update(|costs| costs.draws += 1);
     }

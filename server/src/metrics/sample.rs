@@ -38,6 +38,8 @@ pub(crate) struct ProxySample {
     pub(crate) connections: u64,
     /// Commits whose record has contradicted what their client was told.
     pub(crate) contradicted_commits: u64,
+    /// Transactions that were sent to other nodes: answered, declined and lost.
+    pub(crate) delegated: [u64; 3],
     pub(crate) table_cache: txn::CacheCounts,
 }
 
@@ -123,6 +125,7 @@ impl NodeMetrics {
 struct ProxyMetrics {
     connections: Gauge,
     contradicted_commits: Counter,
+    delegated: [Counter; 3],
     cached_tables: Gauge,
     cached_bytes: Gauge,
     cache_hits: Counter,
@@ -135,6 +138,19 @@ impl ProxyMetrics {
         ProxyMetrics {
             connections: gauge(registry, "sql_connections", "SQL connections open"),
             contradicted_commits: counter(registry, "txn_contradicted_commits", help),
+            delegated: [
+                counter(registry, "sql_delegated", "Transactions that another node has run"),
+                counter(
+                    registry,
+                    "sql_delegations_declined",
+                    "Transactions that another node has sent back",
+                ),
+                counter(
+                    registry,
+                    "sql_delegations_lost",
+                    "Delegated transactions without an answer",
+                ),
+            ],
             cached_tables: gauge(registry, "table_cache_tables", "Tables cached on this node"),
             cached_bytes: gauge(registry, "table_cache_bytes", "Memory of their copies"),
             cache_hits: counter(registry, "table_cache_hits", "Reads and row locks in copies"),
@@ -149,6 +165,10 @@ impl ProxyMetrics {
     fn update(&self, sample: &ProxySample) {
         set(&self.connections, sample.connections);
         count(&self.contradicted_commits, sample.contradicted_commits);
+        self.delegated
+            .iter()
+            .zip(sample.delegated)
+            .for_each(|(counter, value)| count(counter, value));
         set(&self.cached_tables, sample.table_cache.tables);
         set(&self.cached_bytes, sample.table_cache.bytes);
         count(&self.cache_hits, sample.table_cache.hits);

@@ -56,11 +56,12 @@ impl Host for ProcessHost {
         node: NodeId,
         request: &ControlRequest,
         timeout: Duration,
-    ) -> BoxFuture<'static, Result<ControlResponse, String>> {
+    ) -> BoxFuture<'static, KvResult<ControlResponse>> {
         let (peers, payload) = (self.peers.clone(), to_message(request));
         Box::pin(async move {
             let answer = peers.call_control(node, &payload, timeout).await?;
-            from_message(&answer).map_err(|_| format!("{node} speaks another version"))
+            from_message(&answer)
+                .map_err(|_| KvError::Ambiguous(format!("{node} speaks another version")))
         })
     }
 

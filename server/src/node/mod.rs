@@ -87,10 +87,12 @@ impl Process {
         credentials: Option<Arc<dyn Credentials>>,
         metrics: Arc<Metrics>,
         supervisor: Arc<Supervisor>,
+        sessions: tokio::runtime::Handle,
     ) -> Result<Process, Failure> {
         let address = rpc.local_addr().map_err(|e| Failure::new(format!("cannot listen: {e}")))?;
         let foundation =
             Foundation::open(settings, files, address, credentials, metrics, supervisor)?;
+        foundation.handler.sessions.get_or_init(|| sessions);
 
         // Serve other processes before this one has an identity: the first nodes of a new cluster
         // have to find each other.

@@ -120,14 +120,21 @@ impl Peers {
         }
     }
 
-    /// Sends a control request to another node. The error is one line.
+    /// Sends a control request to another node. The error keeps the reason, for the log.
     pub(crate) async fn call_control(
         &self,
         node: NodeId,
         payload: &[u8],
         timeout: Duration,
-    ) -> Result<Vec<u8>, String> {
-        self.pool.call_control(node, payload, timeout).await.map_err(|e| e.to_string())
+    ) -> KvResult<Vec<u8>> {
+        self.pool.call_control(node, payload, timeout).await.map_err(|error| {
+            let reason = error.to_string();
+            if error.into_kv(node).is_ambiguous() {
+                KvError::Ambiguous(reason)
+            } else {
+                KvError::Unavailable(reason)
+            }
+        })
     }
 
     /// Returns a refusal if all other meta nodes refuse this one for good, or another cluster answers

@@ -67,6 +67,10 @@ pub(super) struct Client {
     pub(super) binary: Vec<u8>,
     /// SQLSTATE of the last statement's error, until it has been counted.
     pub(super) failure: Option<&'static str>,
+    /// A Parse or Bind has come since the last Sync.
+    pub(super) is_in_pipeline: bool,
+    /// Time that counts for the next Execute, which has run on another node before its turn.
+    pub(super) delegated_for: Duration,
 }
 
 impl Client {
@@ -90,6 +94,8 @@ impl Client {
             text: String::new(),
             binary: Vec::new(),
             failure: None,
+            is_in_pipeline: false,
+            delegated_for: Duration::ZERO,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::client::Client;
 use super::errors;
-use sql::{BindParams, Format, Session, TxnStatus};
+use sql::{BindParams, DELEGATED_BYTES_MAX, Format, Message, Session, TxnStatus};
 use types::{SqlError, SqlResult};
 use wire::frontend::{Bind, Params};
 use wire::{FrontendEvent, Target, TransactionStatus};
@@ -26,6 +26,20 @@ pub(super) async fn dispatch(
     client: &mut Client,
 ) -> Next {
     tracing::trace!(target: "statement", "pg::dispatch");
+
+    // Each pipeline is looked at once, before its first Parse or Bind.
+    match &event {
+        FrontendEvent::Sync | FrontendEvent::Query(_) => client.is_in_pipeline = false,
+        FrontendEvent::Parse(_) | FrontendEvent::Bind(_) if !client.is_in_pipeline => {
+            client.is_in_pipeline = true;
+            if let Some(messages) = pipeline(&event, session, client) {
+                let begun = std::time::Instant::now();
+                session.look_ahead(&messages).await;
+                client.delegated_for = begun.elapsed();
+            }
+        }
+        _ => {}
+    }
 
     match event {
         FrontendEvent::Query(sql) => {
@@ -58,6 +72,42 @@ pub(super) async fn dispatch(
             }
         },
     }
+}
+
+/// This message and those up to Sync, if they have arrived and the session may run them on another node.
+fn pipeline(first: &FrontendEvent, session: &Session, client: &Client) -> Option<Vec<Message>> {
+    let bytes = match first {
+        FrontendEvent::Parse(parse) => parse.sql.len(),
+        FrontendEvent::Bind(bind) => bind.params.size(),
+        _ => 0,
+    };
+    let room = DELEGATED_BYTES_MAX.checked_sub(bytes).filter(|_| session.may_delegate())?;
+    let rest = client.input.peek_pipeline(room)?;
+    Some(std::iter::once(first.clone()).chain(rest).filter_map(message).collect())
+}
+
+/// `None` for Flush: output is sent only after the messages that have arrived.
+fn message(event: FrontendEvent) -> Option<Message> {
+    Some(match event {
+        FrontendEvent::Parse(parse) => {
+            Message::Parse { name: parse.name, sql: parse.sql, types: parse.param_types }
+        }
+        FrontendEvent::Bind(bind) => Message::Bind {
+            params: bind_params(&bind),
+            portal: bind.portal,
+            statement: bind.statement,
+        },
+        FrontendEvent::Execute(execute) => Message::Execute {
+            portal: execute.portal,
+            max_rows: execute.max_rows.map_or(0, u64::from),
+        },
+
+        FrontendEvent::Describe(Target::Statement(name)) => Message::DescribeStatement(name),
+        FrontendEvent::Describe(Target::Portal(name)) => Message::DescribePortal(name),
+        FrontendEvent::Close(Target::Statement(name)) => Message::CloseStatement(name),
+        FrontendEvent::Close(Target::Portal(name)) => Message::ClosePortal(name),
+        _ => return None,
+    })
 }
 
 async fn fail(error: &SqlError, session: &mut Session, client: &mut Client) {

@@ -154,7 +154,7 @@ impl Ddl<'_> {
         let is_in_the_way = |(used, other): &(catalog::Oid, TableLock)| {
             *used == table.oid && lock.conflicts(*other)
         };
-        let others = engine.sessions();
+        let others = engine.sessions_and_shadows();
         let mut others = others.iter().filter(|session| session.id != own);
         others.any(|session| session.transaction.tables().iter().any(is_in_the_way))
     }

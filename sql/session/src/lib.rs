@@ -8,7 +8,7 @@
 //! ```text
 //! 4  session
 //! 3  prepare  execute  portal  routine  utility  copy  logical
-//! 2  state  transaction  resolve  locks  monitor  access  depend  deparse  load
+//! 2  state  transaction  resolve  locks  monitor  access  depend  deparse  load  delegation
 //! 1  common  auth  extensions
 //! ```
 //!
@@ -18,6 +18,7 @@ pub mod access;
 pub mod auth;
 pub mod common;
 pub mod copy;
+pub mod delegation;
 pub mod deparse;
 pub mod depend;
 pub mod execute;
@@ -36,14 +37,16 @@ pub mod transaction;
 pub mod utility;
 
 pub use common::api::{
-    BindParams, ClientCertificate, ConnectParams, HbaRule, PortalDescription, StatementDescription,
-    TlsInfo, TxnStatus,
+    BindParams, ClientCertificate, ConnectParams, HbaRule, Message, PortalDescription,
+    StatementDescription, TlsInfo, TxnStatus,
 };
 pub use common::sink::{Backpressure, CopyFormat, CopyInput, Field, Format, RowSink};
 pub use functions::Charset;
 pub use logical::sender::Sender;
 pub use session::Session;
 pub use session::function_call::Returned;
+pub use session::gateway::DELEGATED_BYTES_MAX;
+pub use session::shadow::Shadows;
 pub use state::cancel::{CLIENT_CHECK_INTERVAL, CLIENT_GRACE_INTERVALS, CancelToken};
 pub use state::changed_rows::StaleTable;
 pub use state::engine::{Engine, EngineEnv};

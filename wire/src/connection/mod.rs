@@ -128,6 +128,26 @@ impl Connection {
         result
     }
 
+    /// The messages before the next Sync, which stay in the input. `None` unless it has arrived within so many bytes, and they
+    /// are all valid messages of the extended protocol.
+    pub fn peek_pipeline(&self, bytes_max: usize) -> Option<Vec<FrontendEvent>> {
+        let arrived = &self.input[..self.input.len().min(bytes_max)];
+        let mut end = 0;
+        loop {
+            match frame::header(arrived.get(end..)?, &self.limits, false).ok()?? {
+                (Tag::Sync, 4) => break,
+                (tag, length) if tag.is_extended() => end += 1 + length,
+                _ => return None,
+            }
+        }
+
+        let (mut copy, mut events) = (BytesMut::from(&arrived[..end]), Vec::new());
+        while let Some(frame) = frame::take(&mut copy, &self.limits, false).ok()? {
+            events.push(self.decoded(frame).ok()?);
+        }
+        Some(events)
+    }
+
     /// The server sends a question of an authentication method: answers to it are decoded.
     pub fn ask_password(&mut self) {
         assert_eq!(self.phase, Phase::Authenticating, "asked after startup");

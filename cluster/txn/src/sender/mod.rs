@@ -6,6 +6,7 @@ mod failure;
 use crate::backoff::{Backoff, within};
 use crate::client::Core;
 use crate::costs::RoundTrip;
+use crate::footprint::Footprint;
 use crate::router::Route;
 use crate::spawned::spawn;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
@@ -177,7 +178,9 @@ impl Core {
             body,
         };
 
-        self.cache.usage.note_request(&request.body, node != self.env.transport.local_node());
+        let is_remote = node != self.env.transport.local_node();
+        self.cache.usage.note_request(&request.body, is_remote);
+        Footprint::note(&request.body, is_remote);
 
         // A point read on this node needs no task and no timer.
         let response = match self.env.transport.answer_now(node, &request) {

@@ -214,7 +214,7 @@ async fn measured(
 
     let failure = client.failure.take();
     if runs || failure.is_some() {
-        metrics.sql(protocol, start.elapsed(), failure);
+        metrics.sql(protocol, start.elapsed() + std::mem::take(&mut client.delegated_for), failure);
     }
 
     // The statement's error has told the client that its session ends.

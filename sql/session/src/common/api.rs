@@ -2,6 +2,7 @@
 
 use super::sink::{Field, Format};
 use bytes::Bytes;
+use bytestring::ByteString;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use types::Oid;
@@ -74,6 +75,28 @@ pub struct BindParams {
     pub params: Vec<Option<Bytes>>,
     /// Formats of the result columns: none, one for all, or one each.
     pub result_formats: Vec<Format>,
+}
+
+impl BindParams {
+    pub(crate) fn param_format(&self, index: usize) -> Format {
+        // A single format holds for all parameters.
+        match self.param_formats.as_slice() {
+            [one] => *one,
+            each => each.get(index).copied().unwrap_or_default(),
+        }
+    }
+}
+
+/// A message of the extended protocol that has arrived, and has not been handled yet.
+#[derive(Clone, Debug)]
+pub enum Message {
+    Parse { name: String, sql: ByteString, types: Vec<Oid> },
+    Bind { portal: String, statement: String, params: BindParams },
+    DescribeStatement(String),
+    DescribePortal(String),
+    Execute { portal: String, max_rows: u64 },
+    CloseStatement(String),
+    ClosePortal(String),
 }
 
 /// What Describe of a statement answers.

@@ -32,7 +32,7 @@ impl Field {
 }
 
 /// How a value is written on the wire.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, bincode::Encode, bincode::Decode)]
 pub enum Format {
     #[default]
     Text,

@@ -17,6 +17,7 @@ pub fn next_transaction<'a>(
     commits: bool,
 ) -> BoxFuture<'a, SqlResult<()>> {
     Box::pin(async move {
+        shared.require_gateway()?;
         finish_loop_queries(transaction).await?;
 
         // The statement may be cancelled while the old one ends. What that has notified is still to be sent.

@@ -98,6 +98,9 @@ async fn finish(
 
     let has_ddl = !transaction.changes.is_empty() || !transaction.fences.is_empty();
     let draw = prepare(shared, transaction, has_ddl).await?;
+    if let Some(shadow) = &shared.shadow {
+        shadow.before_commit(shared, &mut transaction.txn)?;
+    }
     Ok((has_ddl, draw))
 }
 
@@ -159,7 +162,11 @@ pub(crate) fn commit(
         }
         let (token, clock) = (shared.cancel.clone(), shared.engine.clock().clone());
 
-        let result = match txn.commit_unless(interruption(&token, &clock)).await {
+        let committed = txn.commit_unless(interruption(&token, &clock)).await;
+        if let Some(shadow) = &shared.shadow {
+            shadow.after_commit(&committed);
+        }
+        let result = match committed {
             Ok(at) => {
                 // A transaction that has written nothing has no time of its own.
                 let outcome = Outcome::Committed(at.unwrap_or_default());

@@ -22,6 +22,9 @@ pub(crate) async fn prepare_write(
     planned: &CachedPlan,
 ) -> SqlResult<()> {
     shared.check_read_at()?;
+    if let Some(shadow) = &shared.shadow {
+        shadow.check_plan(planned.is_write(), planned.has_locks())?;
+    }
     let fixed = transaction.txn.fix_snapshot().await;
     fixed.map_err(|error| errors::from_kv(error, &planned.view.catalog))?;
     if transaction.is_read_only {
@@ -128,6 +131,11 @@ fn refuse_materialized(planned: &CachedPlan, table: Oid) -> SqlResult<()> {
 
 /// What a transaction writes stays in memory until its end, which must not be that of the process.
 pub fn check_size(shared: &SessionState, transaction: &Transaction) -> SqlResult<()> {
+    if transaction.txn.buffered_bytes() > crate::delegation::shadow::WRITTEN_BYTES_MAX
+        || transaction.txn.has_spilled()
+    {
+        shared.require_gateway()?;
+    }
     let bytes = transaction.txn.limited_bytes();
     if bytes == 0 || bytes <= shared.guc.lock().derived().transaction_bytes_max {
         return Ok(());

@@ -138,7 +138,7 @@ impl Engine {
 
     async fn waits_seen_by(&self, own: Option<u64>) -> Vec<SessionWait> {
         let mut out = Vec::new();
-        for session in self.sessions() {
+        for session in self.sessions_and_shadows() {
             if own != Some(session.id) && self.deadlock_victims.lock().contains(&session.id) {
                 continue;
             }

@@ -20,6 +20,11 @@ pub fn wait<'a>(
     lock: TableLock,
 ) -> BoxFuture<'a, SqlResult<()>> {
     Box::pin(async move {
+        // The holder may be waiting for the gateway's transaction.
+        if let Some(shadow) = &shared.shadow {
+            return Err(shadow.decline(crate::delegation::Decline::Transient));
+        }
+
         let mut waiting = FenceWaiter::new(shared);
         let _shown = shared.transaction.wait_for(AwaitedLock::Table(table, lock));
         let wanted = Fence { owner: shared.fence_owner(), lock };

@@ -15,7 +15,7 @@ pub(crate) struct Fingerprint {
 }
 
 #[derive(PartialEq)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Blank,
     Constant,
     /// In dollar quotes: the body of a function, or a constant.
@@ -58,7 +58,7 @@ impl Fingerprint {
 }
 
 /// The first token of a text that is not empty, and its length.
-pub(super) fn token(text: &[u8]) -> (Kind, usize) {
+pub(crate) fn token(text: &[u8]) -> (Kind, usize) {
     let run = |from: usize, is: &dyn Fn(u8) -> bool| {
         from + text[from..].iter().take_while(|byte| is(**byte)).count()
     };

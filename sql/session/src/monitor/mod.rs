@@ -2,7 +2,7 @@
 //! all of them.
 
 pub mod counters;
-mod fingerprint;
+pub(crate) mod fingerprint;
 pub mod sessions;
 pub mod statements;
 

@@ -2,7 +2,7 @@
 
 use super::{Answer, Question, gather};
 use crate::state::engine::Engine;
-use crate::state::listed_session::SessionInfo;
+use crate::state::listed_session::{SessionInfo, has_process_id};
 use crate::state::session_state::SessionState;
 use crate::transaction::info::AwaitedLock;
 use base::session_wait::SessionId;
@@ -10,6 +10,7 @@ use base::{NodeId, TxnId};
 use bincode::{Decode, Encode};
 use catalog::advisory::AdvisoryKey;
 use catalog::{CatalogSnapshot, Oid, TableLock};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -98,7 +99,7 @@ pub(super) async fn reports(engine: &Engine, with_locks: bool) -> Vec<SessionRep
         }
         report
     };
-    futures::future::join_all(engine.sessions().into_iter().map(report)).await
+    futures::future::join_all(engine.sessions_and_shadows().into_iter().map(report)).await
 }
 
 fn report(engine: &Engine, session: &SessionInfo) -> SessionReport {
@@ -159,10 +160,34 @@ pub async fn of_cluster(shared: &SessionState, with_locks: bool) -> Vec<SessionR
     let reports = |(_, answer): (NodeId, Answer)| {
         if let Answer::Sessions(reports) = answer { reports } else { Vec::new() }
     };
-    gather(shared, Question::Sessions { with_locks }).await.into_iter().flat_map(reports).collect()
+    let all = gather(shared, Question::Sessions { with_locks }).await.into_iter().flat_map(reports);
+    let (mut sessions, shadows): (Vec<SessionReport>, Vec<_>) =
+        all.partition(|own| has_process_id(own.id.0, own.pid));
+
+    // A shadow shows as the session for which it works.
+    let mut shadows: BTreeMap<i32, SessionReport> =
+        shadows.into_iter().map(|own| (own.pid, own)).collect();
+    for session in &mut sessions {
+        if let Some(shadow) =
+            shadows.remove(&session.pid).filter(|own| own.state == "active" || own.txn.is_some())
+        {
+            session.absorb(shadow);
+        }
+    }
+    sessions
 }
 
 impl SessionReport {
+    fn absorb(&mut self, mut shadow: SessionReport) {
+        if self.state == "active" {
+            (self.query, self.txn, self.wait) =
+                (shadow.query, shadow.txn.or(self.txn), shadow.wait);
+            shadow.locks.tables.retain(|table| !self.locks.tables.contains(table));
+            self.locks.tables.extend(shadow.locks.tables);
+            self.locks.behind_txns.extend(shadow.locks.behind_txns);
+        }
+    }
+
     /// The process ids of the sessions that it waits for, sorted. One that is not listed is 0, as a prepared
     /// transaction is in PostgreSQL.
     pub fn blockers(&self, all: &[SessionReport], catalog: &CatalogSnapshot) -> Vec<i32> {

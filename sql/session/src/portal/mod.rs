@@ -154,6 +154,15 @@ impl Portals {
         named.last
     }
 
+    /// How many names were made up.
+    pub(crate) fn unnamed(&self) -> u64 {
+        self.0.lock().unnamed
+    }
+
+    pub(crate) fn set_unnamed(&self, count: u64) {
+        self.0.lock().unnamed = count;
+    }
+
     /// A name for a cursor that has none.
     pub(crate) fn new_name(&self) -> String {
         let mut named = self.0.lock();

@@ -25,6 +25,7 @@ fn with_arguments(
     name: &Ident,
     arguments: &[&Expr],
 ) -> SqlResult<(Statement, Vec<SqlType>, Vec<Expr>)> {
+    view.shared.require_gateway()?;
     let name = fold(name);
     let known = view.shared.statements.lock().get(&name).cloned();
     let prepared = known.ok_or_else(|| errors::no_statement(&name))?;

@@ -70,6 +70,11 @@ impl SharedStatement {
         self.fingerprint.get_or_init(|| Fingerprint::of(&self.text, self.class == Class::Plan))
     }
 
+    /// What `sharddb.statements` shows as an example.
+    pub(crate) fn sample(&self) -> Option<&str> {
+        (self.class == Class::Plan).then_some(&*self.text)
+    }
+
     /// Itself as something to run without a plan; `None` for an empty query.
     pub(crate) fn command(&self) -> Option<Command<'_>> {
         let utility = self.utility.as_ref().map(Command::Utility);
@@ -140,6 +145,8 @@ pub struct Statement {
     pub is_from_sql: bool,
     /// When it got its name, microseconds since 2000.
     pub prepared: i64,
+    /// The `types_key` of the session at its Parse message.
+    pub(crate) parsed_under: Option<u64>,
     /// The columns that the client was told of first.
     pub(crate) fields: OnceLock<Option<Arc<[Field]>>>,
 }
@@ -182,6 +189,7 @@ impl Statement {
             declared,
             is_from_sql: false,
             prepared: 0,
+            parsed_under: None,
             fields: OnceLock::new(),
         }
     }

@@ -73,7 +73,7 @@ impl FunctionEnv for StatementContext {
     }
 
     fn listening_channels(&self) -> Vec<String> {
-        self.shared.inbox.channels()
+        self.shared.require_gateway().map_or(Vec::new(), |()| self.shared.inbox.channels())
     }
 
     fn backend_pid(&self) -> i32 {
@@ -127,6 +127,13 @@ impl FunctionEnv for StatementContext {
     }
 
     fn catalog_function(&self, name: &str, args: &[Datum]) -> Option<SqlResult<Datum>> {
+        if self.shared.shadow.is_some()
+            && !reads_only_catalog(name)
+            && let Err(error) = self.shared.require_gateway()
+        {
+            return Some(Err(error));
+        }
+
         let system_views = self.shared.engine.system_views;
         let found = system_views.call(self, name, args);
         // An object that was dropped after the transaction's snapshot is still there for it.
@@ -139,4 +146,18 @@ impl FunctionEnv for StatementContext {
             _ => found,
         }
     }
+}
+
+/// The functions of the catalog that applications call, and that answer the same on every node.
+fn reads_only_catalog(name: &str) -> bool {
+    let names = [
+        "pg_has_role",
+        "pg_get_serial_sequence",
+        "pg_get_userbyid",
+        "pg_trigger_depth",
+        "format_type",
+        "row_security_active",
+        "satisfies_hash_partition",
+    ];
+    names.contains(&name) || (name.starts_with("has_") && name.ends_with("_privilege"))
 }

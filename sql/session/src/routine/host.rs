@@ -1,6 +1,7 @@
 //! The session as the executor sees it: functions with side effects, virtual tables, numbers.
 
 use super::{functions, language, large_objects, transaction_functions, user_ordering};
+use crate::delegation::reserve::Counter;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::{acting_owner, errors};
 use crate::transaction::{action_order, exclusion, referential, shared_snapshot};
@@ -29,6 +30,13 @@ impl Host for StatementContext {
     ) -> BoxFuture<'a, ExecResult<Datum>> {
         match function.code.is_some() {
             true => Box::pin(language::call(self, function, args, txn)),
+            false
+                if self.shared.shadow.is_some()
+                    && !runs_in_shadow(function)
+                    && let Err(error) = self.shared.require_gateway() =>
+            {
+                Box::pin(async move { Err(error.into()) })
+            }
             // These need the transaction of the query that calls them.
             false if function.name == "pg_export_snapshot" => {
                 Box::pin(shared_snapshot::export(&self.shared, txn))
@@ -54,6 +62,13 @@ impl Host for StatementContext {
     ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
         match function.code.is_some() {
             true => Box::pin(language::call_rows(self, function, args, txn)),
+            false
+                if self.shared.shadow.is_some()
+                    && !runs_in_shadow(function)
+                    && let Err(error) = self.shared.require_gateway() =>
+            {
+                Box::pin(async move { Err(error.into()) })
+            }
             false => Box::pin(async move { Ok(functions::call_rows(self, function, args).await?) }),
         }
     }
@@ -83,6 +98,7 @@ impl Host for StatementContext {
                 return Ok(rows.iter().map(|row| picked(row, columns)).collect());
             }
 
+            self.shared.require_gateway()?;
             match wanted.relation {
                 Relation::Table(table) => {
                     self.shared.engine.system_views.rows(self.shown(), table, wanted).await
@@ -125,6 +141,9 @@ impl Host for StatementContext {
 
     fn row_ids<'a>(&'a self, table: &'a Table, count: u64) -> BoxFuture<'a, SqlResult<i64>> {
         Box::pin(async move {
+            if let Some(shadow) = &self.shared.shadow {
+                return shadow.take(Counter::RowIds(table.storage_id), (0, 0), count);
+            }
             let engine = &self.shared.engine;
             let ids = engine.counters().row_ids(engine.client(), table.storage_id, count).await;
             ids.map_err(|error| errors::from_kv(error, &self.catalog))
@@ -180,4 +199,10 @@ impl Host for StatementContext {
 /// The values that a row has in these columns.
 fn picked(row: &[Datum], columns: &[usize]) -> Vec<Datum> {
     columns.iter().map(|at| row[*at].clone()).collect()
+}
+
+/// The functions of the server that need no more of a session than its shadow has.
+fn runs_in_shadow(function: &HostFunction) -> bool {
+    matches!(function.name.as_str(), "nextval" | "currval" | "lastval")
+        || user_ordering::has(function)
 }

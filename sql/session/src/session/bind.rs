@@ -34,6 +34,9 @@ impl Session {
         statement: &str,
         params: BindParams,
     ) -> SqlResult<()> {
+        if self.gateway.replay.is_some() {
+            return Ok(());
+        }
         self.note_time();
         self.follow_read_at().await;
         let result = self.make_portal(portal, statement, params);
@@ -55,14 +58,25 @@ impl Session {
             return Err(errors::duplicate_cursor(name));
         }
 
-        let (types, fields) = self.shape_of(&statement)?;
+        let shape = self.shape_of(&statement)?;
+        let portal = self.new_portal((name, statement_name), statement, shape, bind)?;
+        self.shared.portals.put(name, portal);
+        Ok(())
+    }
 
+    pub(super) fn new_portal(
+        &mut self,
+        (name, statement_name): (&str, &str),
+        statement: Arc<Statement>,
+        (types, fields): (Vec<SqlType>, Option<Arc<[Field]>>),
+        bind: BindParams,
+    ) -> SqlResult<Portal> {
         check_count(bind.params.len(), types.len(), statement_name)?;
         let params = self.decode_params(name, &types, &bind)?;
         check_result_formats(&bind.result_formats, fields.as_deref())?;
 
         // Nothing runs before Execute.
-        let portal = Portal {
+        Ok(Portal {
             statement,
             params,
             formats: bind.result_formats.into(),
@@ -78,13 +92,11 @@ impl Session {
             position: 0,
             has_failed: false,
             current: None,
-        };
-        self.shared.portals.put(name, portal);
-        Ok(())
+        })
     }
 
     /// The types of a statement's parameters, and the fields of its rows.
-    fn shape_of(
+    pub(super) fn shape_of(
         &mut self,
         statement: &Arc<Statement>,
     ) -> SqlResult<(Vec<SqlType>, Option<Arc<[Field]>>)> {
@@ -163,16 +175,6 @@ impl Session {
     }
 }
 
-impl BindParams {
-    fn param_format(&self, index: usize) -> Format {
-        // A single format holds for all parameters.
-        match self.param_formats.as_slice() {
-            [one] => *one,
-            each => each.get(index).copied().unwrap_or_default(),
-        }
-    }
-}
-
 /// True for types whose binary format is a text.
 fn is_text(ty: SqlType) -> bool {
     matches!(
@@ -216,7 +218,7 @@ fn in_parameter(mut error: SqlError, portal: &str, index: usize, text: Option<&B
     errors::with_context_line(error, &format!("{portal} parameter ${}{value}", index + 1))
 }
 
-fn check_result_formats(formats: &[Format], fields: Option<&[Field]>) -> SqlResult<()> {
+pub(super) fn check_result_formats(formats: &[Format], fields: Option<&[Field]>) -> SqlResult<()> {
     let columns = fields.map_or(0, <[Field]>::len);
     if formats.len() > 1 && formats.len() != columns {
         return Err(SqlError::new(

@@ -64,6 +64,7 @@ impl Session {
                 }
                 ast::Statement::Commit { chain, modifier, .. } => {
                     refuse_modifier(modifier.as_ref())?;
+                    self.shared.note_last_tag("COMMIT");
                     self.commit_block(*chain).await?
                 }
                 ast::Statement::Rollback { chain, savepoint: None } => {
@@ -309,6 +310,7 @@ impl Session {
     /// A statement has failed: its transaction fails with it.
     #[inline(never)]
     pub(super) fn statement_failed(&mut self) -> BoxFuture<'_, ()> {
+        (self.gateway.observation, self.gateway.replay) = (None, None);
         Box::pin(async move {
             match std::mem::take(&mut self.state) {
                 State::Idle => self.shared.guc.lock().rollback(),

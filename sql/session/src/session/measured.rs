@@ -7,7 +7,7 @@ use crate::monitor::counters::Counter;
 use crate::monitor::sessions::{self, Wait};
 use crate::monitor::statements::redaction::{has_secret, redacted};
 use crate::prepare::classify::Class;
-use crate::prepare::prepared::Statement;
+use crate::prepare::prepared::{SharedStatement, Statement};
 use crate::state::guc::{LogStatement, Logging};
 use crate::state::session_state::SessionState;
 use base::MonoTime;
@@ -22,6 +22,9 @@ use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Most bytes of a statement, or of its parameters, in the log.
 const LOGGED_BYTES_MAX: usize = 16 << 10;
+
+/// Milliseconds, rows and costs.
+pub(super) type Measurement = (f64, u64, Costs);
 
 /// A statement under way.
 pub(super) struct Begun {
@@ -113,7 +116,7 @@ impl Session {
     }
 
     pub(super) fn end_measuring(
-        &self,
+        &mut self,
         begun: Begun,
         statement: &Statement,
         params: &[Datum],
@@ -132,14 +135,34 @@ impl Session {
             self.log(&format!("duration: {millis:.3} ms"), &begun, statement, params);
         }
         if error.is_none() && !self.info.is_untracked && !statement.is_empty() {
-            let sample = (statement.class == Class::Plan).then_some(&*statement.text);
-            self.engine().statement_statistics.record(
-                (begun.role, database),
-                statement.fingerprint(),
-                sample,
-                (millis, self.rows, begun.costs),
-            );
+            let measurement = (millis, self.rows, begun.costs);
+            match &mut self.shadowing {
+                Some(own) => {
+                    own.measured.push((begun.role, statement.shared().clone(), measurement))
+                }
+                None => self.record(
+                    begun.role,
+                    statement,
+                    statement.sample().and(Some(&*statement.text)),
+                    measurement,
+                ),
+            }
         }
+    }
+
+    pub(super) fn record(
+        &self,
+        role: catalog::Oid,
+        statement: &SharedStatement,
+        sample: Option<&str>,
+        measurement: Measurement,
+    ) {
+        self.engine().statement_statistics.record(
+            (role, self.shared.database),
+            statement.fingerprint(),
+            sample,
+            measurement,
+        );
     }
 
     fn log(&self, message: &str, begun: &Begun, statement: &Statement, params: &[Datum]) {

@@ -8,6 +8,7 @@
 //! startup      engine.connect(ConnectParams{user, database, options}).await -> Session | FATAL
 //!              then session.parameters() are sent as ParameterStatus
 //! Query        session.simple_query(text, &mut sink).await
+//! a pipeline   session.look_ahead(messages).await   first, if its Sync has arrived
 //! Parse        session.parse(name, text, param_type_oids).await
 //! Bind         session.bind(portal, statement, BindParams{..}).await
 //! Describe     session.describe_statement(name).await / session.describe_portal(name)
@@ -71,12 +72,14 @@ mod blocks;
 mod commands;
 mod first_password;
 pub(crate) mod function_call;
+pub(crate) mod gateway;
 mod login;
 mod measured;
 mod named_statements;
 mod open;
 mod parameters;
 mod parse;
+mod pipeline;
 mod point;
 mod portals;
 mod prepare;
@@ -84,6 +87,7 @@ mod read_at;
 mod replication;
 mod restore;
 mod run;
+pub(crate) mod shadow;
 mod simple;
 
 use crate::common::api::TxnStatus;
@@ -116,6 +120,9 @@ pub struct Session {
     unreachable_past: Option<SqlError>,
     /// The rows that the last statement has returned or changed.
     rows: u64,
+    gateway: gateway::Gateway,
+    /// While it runs a transaction for another node.
+    shadowing: Option<shadow::Shadowing>,
 }
 
 /// What a view was made from: a new one is needed when it differs.

@@ -18,28 +18,44 @@ use types::{Oid, SqlError, SqlResult, sqlstate};
 impl Session {
     /// Parse: prepares a statement. The empty name is replaced silently.
     pub async fn parse(&mut self, name: &str, sql: &ByteString, params: &[Oid]) -> SqlResult<()> {
-        self.note_time();
-        self.follow_read_at().await;
-        let result = self.prepare(name, sql, params).await;
+        let statement =
+            match self.gateway.replay.as_mut().and_then(|replay| replay.parsed.pop_front()) {
+                Some(statement) => Ok(statement),
+                None => {
+                    self.note_time();
+                    self.follow_read_at().await;
+                    self.prepared(name, sql, params).await
+                }
+            };
+
+        let result = statement.map(|statement| {
+            drop(self.shared.statements.lock().insert(name.to_owned(), statement))
+        });
         if result.is_err() {
             self.statement_failed().await;
         }
         result
     }
 
-    async fn prepare(&mut self, name: &str, sql: &ByteString, params: &[Oid]) -> SqlResult<()> {
+    /// The statement of a Parse message, before it gets its name.
+    pub(super) async fn prepared(
+        &mut self,
+        name: &str,
+        sql: &ByteString,
+        params: &[Oid],
+    ) -> SqlResult<Arc<Statement>> {
         self.check_new(name, params)?;
 
         let sql = self.standard_text(sql)?;
 
         // `pg_prepared_statements` shows the time. The unnamed statement is not listed there.
         let prepared = if name.is_empty() { 0 } else { self.now_micros() };
+        let parsed_under = Some(self.shared.guc.lock().derived().types_key);
 
         // A text that was prepared before, in whatever session, is not parsed again.
         if let Some(mut known) = self.known_text(&sql, params) {
-            known.prepared = prepared;
-            self.shared.statements.lock().insert(name.to_owned(), Arc::new(known));
-            return Ok(());
+            (known.prepared, known.parsed_under) = (prepared, parsed_under);
+            return Ok(Arc::new(known));
         }
 
         let mut parsed = self.parse_text(&sql).await?;
@@ -56,13 +72,13 @@ impl Session {
 
         let mut statement = Trees::new(&self.shared, sql.len(), statement);
         statement.prepared = prepared;
+        statement.parsed_under = parsed_under;
 
         // After an error, a block takes only the statements that end it.
         self.check_not_failed(&statement)?;
 
         self.plan_new(&sql, params, &mut statement)?;
-        self.shared.statements.lock().insert(name.to_owned(), Arc::new(statement.into_inner()));
-        Ok(())
+        Ok(Arc::new(statement.into_inner()))
     }
 
     /// Whether a statement can get this name, and its parameters these types.
@@ -106,20 +122,25 @@ impl Session {
 
     /// Describe of a statement.
     pub async fn describe_statement(&mut self, name: &str) -> SqlResult<StatementDescription> {
+        if let Some(known) =
+            self.gateway.replay.as_mut().and_then(|replay| replay.described.pop_front())
+        {
+            return Ok(known);
+        }
+
         self.note_time();
         self.follow_read_at().await;
-        let result = self.describe_prepared(name);
+        let result = self.statement(name).and_then(|statement| self.describe(&statement));
         if result.is_err() {
             self.statement_failed().await;
         }
         result
     }
 
-    fn describe_prepared(&mut self, name: &str) -> SqlResult<StatementDescription> {
-        let statement = self.statement(name)?;
+    pub(super) fn describe(&mut self, statement: &Statement) -> SqlResult<StatementDescription> {
         if statement.class == Class::Plan {
-            self.check_not_failed(&statement)?;
-            let planned = self.current_plan(&statement)?;
+            self.check_not_failed(statement)?;
+            let planned = self.current_plan(statement)?;
             return Ok(StatementDescription {
                 params: planned.params.clone(),
                 fields: planned.fields.clone(),
@@ -129,7 +150,7 @@ impl Session {
         // Of the statements without a plan, only a few return rows, such as SHOW.
         Ok(StatementDescription {
             params: statement.declared.clone().into(),
-            fields: self.utility_fields(&statement)?,
+            fields: self.utility_fields(statement)?,
         })
     }
 

@@ -77,7 +77,10 @@ impl Session {
             ));
         }
         let guc = login::parameters(catalog, &role, database.oid, &params)?;
-        Session::start(engine, catalog, (&role, database), params, guc)
+        let serves_client = !params.is_replication() && !params.is_untracked;
+        let mut session = Session::start(engine, catalog, (&role, database), params, guc)?;
+        session.gateway.serves_client = serves_client;
+        Ok(session)
     }
 
     fn start(
@@ -91,8 +94,6 @@ impl Session {
         let info = engine.register(&params, role.oid, database.oid, cancel);
         info.activity.lock().application_name = guc.get("application_name").unwrap_or("").into();
 
-        let path = guc.derived().search_path.clone();
-        let path_version = guc.path_version();
         let is_replication = params.is_replication();
         let shared = Arc::new(SessionState {
             is_replication,
@@ -102,10 +103,17 @@ impl Session {
         let warnings = shared.guc.lock().warnings();
         warnings.into_iter().for_each(|warning| shared.notice(warning));
         shared.count_in_database(Counter::Sessions);
+        Ok(Session::of(shared, catalog))
+    }
+
+    pub(super) fn of(shared: Arc<SessionState>, catalog: &Arc<CatalogSnapshot>) -> Session {
+        let path = shared.guc.lock().derived().search_path.clone();
+        let path_version = shared.guc.lock().path_version();
         let view = Arc::new(StatementContext::new(shared.clone(), catalog.clone(), path));
-        Ok(Session {
+
+        Session {
+            info: shared.info.clone(),
             shared,
-            info,
             state: State::Idle,
             rows: 0,
             view,
@@ -117,6 +125,8 @@ impl Session {
                 path: path_version,
             },
             unreachable_past: None,
-        })
+            gateway: Default::default(),
+            shadowing: None,
+        }
     }
 }

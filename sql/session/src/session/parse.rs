@@ -47,7 +47,7 @@ fn name_too_long(written: &str, cut: &str) -> SqlError {
 }
 
 /// Longer texts are not kept.
-const TEXT_BYTES_MAX: usize = 8 << 10;
+pub(super) const TEXT_BYTES_MAX: usize = 8 << 10;
 
 impl Session {
     /// The statement of a simple query if only its constants are new, with these as parameters.

@@ -22,6 +22,10 @@ use types::{Datum, SqlError, SqlResult, sqlstate};
 impl Session {
     /// Describe of a portal.
     pub fn describe_portal(&mut self, name: &str) -> SqlResult<PortalDescription> {
+        if let Some(known) = self.gateway.replay.as_ref().and_then(|replay| replay.portals.front())
+        {
+            return Ok(known.clone());
+        }
         let describe = |portal: &Portal| PortalDescription {
             fields: portal.fields.clone(),
             formats: portal.formats.clone(),
@@ -42,9 +46,18 @@ impl Session {
         sync_follows: bool,
         sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
-        self.shared.cancel.begin_message();
-        self.follow_read_at().await;
-        let result = self.execute_portal(portal, max_rows, sync_follows, sink).await;
+        let (mut replay, mut observation) =
+            (self.gateway.replay.take(), self.gateway.observation.take());
+        let result = if let Some(replay) = &mut replay {
+            self.replay(replay, true, sink)
+        } else {
+            self.shared.cancel.begin_message();
+            self.follow_read_at().await;
+            let work = std::pin::pin!(self.execute_portal(portal, max_rows, sync_follows, sink));
+            txn::Footprint::record(observation.as_mut().map(|own| &mut own.footprint), work).await
+        };
+        (self.gateway.replay, self.gateway.observation) = (replay, observation);
+
         if result.is_err() {
             self.statement_failed().await;
         }
@@ -111,6 +124,9 @@ impl Session {
     ) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {
             self.start_statement();
+            if self.shadowing.is_some() {
+                self.check_settings()?;
+            }
             // What writes is run, and measured, as a whole.
             let is_first =
                 matches!(portal.progress, Progress::Fresh) && portal.statement.class == Class::Plan;

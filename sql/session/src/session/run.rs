@@ -115,6 +115,9 @@ impl Session {
                 let work = pin!(work(&self.shared, &mut transaction, &mut job, true, sink));
                 run_statement(&self.shared, work).await
             };
+            if let Ok(JobResult::Tag(tag)) = &result {
+                self.shared.note_last_tag(tag);
+            }
             let is_continued = transaction.endings > 0;
 
             let error = match result {

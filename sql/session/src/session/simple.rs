@@ -12,8 +12,10 @@ use crate::transaction::State;
 use binder::TextIndex;
 use bytestring::ByteString;
 use grammar::Parsed;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use txn::Footprint;
 use types::{Datum, SqlResult};
 
 impl Session {
@@ -25,11 +27,23 @@ impl Session {
     ) -> SqlResult<()> {
         tracing::trace!(target: "statement", "Session::simple_query");
         self.begin_activity(sql);
-        let mut result = self.query_string(sql, sink).await;
+        let delegated = match self.target_of_query(sql) {
+            Some(target) => Box::pin(self.delegate_query(target, sql, sink)).await,
+            None => None,
+        };
+
+        let mut observation = self.gateway.observation.take();
+        let mut result = if let Some(result) = delegated {
+            result
+        } else {
+            let work = pin!(self.query_string(sql, sink));
+            Footprint::record(observation.as_mut().map(|own| &mut own.footprint), work).await
+        };
 
         // Several statements without BEGIN are committed together at the end.
         if result.is_ok() {
-            result = self.end_implicit().await;
+            self.gateway.observation = observation;
+            result = self.end_observed().await;
         }
         if result.is_err() {
             self.statement_failed().await;
@@ -39,12 +53,16 @@ impl Session {
         result
     }
 
+    /// The unnamed statement and portal do not survive a simple query.
+    pub(super) fn drop_unnamed(&self) {
+        self.shared.statements.lock().remove("");
+        self.shared.portals.take("");
+    }
+
     async fn query_string(&mut self, sql: &ByteString, sink: &mut dyn RowSink) -> SqlResult<()> {
         self.note_time();
 
-        // The unnamed statement and portal do not survive a simple query.
-        self.shared.statements.lock().remove("");
-        self.shared.portals.take("");
+        self.drop_unnamed();
 
         let sql = self.standard_text(sql)?;
         self.follow_read_at().await;
@@ -62,6 +80,10 @@ impl Session {
             return Ok(());
         }
 
+        self.check_script(parsed.iter().map(|parsed| match parsed {
+            Parsed::Statement(statement) => Some(&statement.ast),
+            Parsed::Utility(..) => None,
+        }))?;
         self.run_all(&sql, parsed, sink).await
     }
 
@@ -118,6 +140,9 @@ impl Session {
         alone: bool,
         sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
+        if self.shadowing.is_some() {
+            self.check_settings()?;
+        }
         self.start_statement();
         if statement.is_empty() {
             sink.empty_query();
@@ -174,12 +199,30 @@ impl Session {
 
     /// Sync: the end of an implicit transaction, which may fail only now.
     pub async fn sync(&mut self, sink: &mut dyn RowSink) -> SqlResult<()> {
-        let result = self.end_implicit().await;
+        let mut result = self
+            .gateway
+            .replay
+            .take()
+            .map_or(Ok(()), |mut replay| self.replay(&mut replay, false, sink));
+        if result.is_ok() {
+            result = self.end_observed().await;
+        }
         if result.is_err() {
             self.statement_failed().await;
         }
         self.send_last_reports(sink);
         result
+    }
+
+    /// Ends the implicit transaction, and learns from its requests where such transactions should run.
+    async fn end_observed(&mut self) -> SqlResult<()> {
+        let mut observation = self.gateway.observation.take();
+        let footprint = observation.as_mut().map(|own| &mut own.footprint);
+        Footprint::record(footprint, pin!(self.end_implicit())).await?;
+        if let Some(observation) = observation {
+            self.learn(&observation);
+        }
+        Ok(())
     }
 
     async fn end_implicit(&mut self) -> SqlResult<()> {

@@ -38,9 +38,16 @@ pub struct CancelToken {
     next_client_check: AtomicU64,
     /// The intervals of grace that this message has begun.
     grace_used: AtomicU8,
+    /// A request holds for all later messages too.
+    is_sticky: bool,
 }
 
 impl CancelToken {
+    /// That of a shadow session, whose messages are all one request.
+    pub(crate) fn sticky() -> CancelToken {
+        CancelToken { is_sticky: true, ..CancelToken::default() }
+    }
+
     /// Ends the statement that is running now, if any, with 57014.
     pub fn cancel(&self) {
         let _ = self.request.compare_exchange(RUNNING, CANCEL, Ordering::AcqRel, Ordering::Acquire);
@@ -109,7 +116,9 @@ impl CancelToken {
     /// A message of the client begins: an earlier cancel request came too late. A later one holds for
     /// the whole message, also if it comes between two statements of a query string.
     pub(crate) fn begin_message(&self) {
-        let forget = |request| matches!(request, CANCEL | CLIENT_LOST).then_some(RUNNING);
+        let forget = |request| {
+            (matches!(request, CANCEL | CLIENT_LOST) && !self.is_sticky).then_some(RUNNING)
+        };
         let _ = self.request.fetch_update(Ordering::AcqRel, Ordering::Acquire, forget);
         self.clear_deadline();
         self.next_client_check.store(0, Ordering::Relaxed);

@@ -8,6 +8,7 @@ use super::notify::Listeners;
 use super::session_state::EPOCH_MICROS;
 use super::system_views::SystemViews;
 use crate::common::api::HbaRule;
+use crate::delegation::Delegation;
 use crate::locks::advisory;
 use crate::locks::fence::{self, FenceWaits};
 use crate::monitor::statements::StatementStatistics;
@@ -75,6 +76,7 @@ pub struct Engine {
     /// Those of the sessions that have ended.
     pub(crate) ended_counters: Mutex<counters::Counters>,
     pub(crate) statement_statistics: StatementStatistics,
+    pub delegation: Delegation,
     jobs: Arc<Runner>,
     pub(crate) stores: OnceLock<Arc<dyn Stores>>,
     publishers: OnceLock<Arc<dyn Publishers>>,
@@ -99,6 +101,7 @@ impl Engine {
         let started_millis = env.clock.wall_millis();
         Arc::new(Engine {
             jobs: Runner::new(env.client.clone()),
+            delegation: Delegation::default(),
             stores: OnceLock::new(),
             nodes: OnceLock::new(),
             ended_counters: Mutex::default(),

@@ -2,6 +2,7 @@
 
 use super::engine::Engine;
 use crate::common::api::{ConnectParams, TlsInfo};
+use crate::delegation::message::Principal;
 use crate::monitor::counters::Counters;
 use crate::monitor::sessions::Progress;
 use crate::transaction::info::TransactionInfo;
@@ -38,6 +39,8 @@ pub struct SessionInfo {
     pub process_id: i32,
     pub(crate) secret: Option<i32>,
     pub(crate) is_untracked: bool,
+    /// It works for a session of another node, whose process id it has, and is listed only meanwhile.
+    pub(crate) is_shadow: bool,
     pub(crate) counters: Mutex<Counters>,
     pub(crate) exports: Mutex<Exports>,
     /// The role that has logged in. It may get another name meanwhile.
@@ -50,6 +53,28 @@ pub struct SessionInfo {
     pub cancel: Arc<super::cancel::CancelToken>,
     pub activity: Mutex<Activity>,
     pub transaction: Arc<TransactionInfo>,
+}
+
+impl SessionInfo {
+    pub(crate) fn of_shadow(engine: &Engine, principal: Principal) -> SessionInfo {
+        SessionInfo {
+            id: engine.next_session.fetch_add(1, Ordering::Relaxed),
+            process_id: principal.process_id,
+            secret: None,
+            is_untracked: false,
+            is_shadow: true,
+            counters: Mutex::default(),
+            exports: Mutex::default(),
+            role: principal.login,
+            database: principal.database,
+            started_millis: engine.clock.wall_millis(),
+            connection: principal.connection,
+            tls: None,
+            cancel: Arc::new(super::cancel::CancelToken::sticky()),
+            activity: Mutex::default(),
+            transaction: Arc::default(),
+        }
+    }
 }
 
 /// What a session is doing.
@@ -83,6 +108,11 @@ impl Activity {
 impl Engine {
     /// The sessions of this process, in the order in which they began.
     pub fn sessions(&self) -> Vec<Arc<SessionInfo>> {
+        self.sessions.lock().values().filter(|session| !session.is_shadow).cloned().collect()
+    }
+
+    /// The same with the shadows that are running: all that may hold locks.
+    pub fn sessions_and_shadows(&self) -> Vec<Arc<SessionInfo>> {
         self.sessions.lock().values().cloned().collect()
     }
 
@@ -119,6 +149,7 @@ impl Engine {
             process_id,
             secret: params.secret,
             is_untracked: params.is_untracked,
+            is_shadow: false,
             counters: Mutex::default(),
             exports: Mutex::default(),
             role,

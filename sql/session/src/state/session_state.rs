@@ -8,6 +8,7 @@ use super::listed_cursors::ListedCursors;
 use super::listed_session::SessionInfo;
 use super::notify::{Inbox, Pending};
 use super::past::Past;
+use crate::delegation::shadow::Shadow;
 use crate::portal::Portals;
 use crate::portal::current_row::CursorRows;
 use crate::prepare::prepared::Statement;
@@ -32,7 +33,7 @@ const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
 /// Microseconds between 1970 and 2000.
 pub(super) const EPOCH_MICROS: i64 = 946_684_800_000_000;
 
-/// The shared part of a session.
+/// The shared part of a session. New state that outlives a transaction must go with delegated ones, or keep them at their gateway.
 pub struct SessionState {
     pub engine: Arc<Engine>,
     pub database: Oid,
@@ -94,6 +95,8 @@ pub struct SessionState {
     /// It has made temporary replication slots.
     pub(crate) has_slots: AtomicBool,
     pub(crate) copy_checkpoint: Mutex<Option<CopyCheckpoint>>,
+    /// If it works for a session of another node.
+    pub(crate) shadow: Option<Box<Shadow>>,
 }
 
 /// By storage and the id of an index.
@@ -134,6 +137,10 @@ impl Random {
     /// Starts again.
     pub(crate) fn seed(&mut self, seed: u64) {
         *self = Random { state: seed, step: STEP };
+    }
+
+    pub(crate) fn is_seeded(&self) -> bool {
+        self.step == STEP
     }
 
     /// The next 64 bits.
@@ -274,6 +281,7 @@ impl SessionState {
             sizes: Mutex::default(),
             has_slots: AtomicBool::new(false),
             copy_checkpoint: Mutex::default(),
+            shadow: None,
         }
     }
 
@@ -347,7 +355,8 @@ impl SessionState {
 
     /// Microseconds since 2000.
     pub fn now_micros(&self) -> i64 {
-        self.engine.clock().wall_micros() as i64 - EPOCH_MICROS
+        let skew = self.shadow.as_ref().map_or(0, |shadow| shadow.skew.load(Ordering::Relaxed));
+        self.engine.clock().wall_micros() as i64 - EPOCH_MICROS + skew
     }
 
     /// This session as the owner of fences.

@@ -112,6 +112,7 @@ impl Command<'_> {
         Self: 'f,
     {
         Box::pin(async move {
+            shared.require_gateway()?;
             let name = match self {
                 Command::Node(Statement::CreateTable(create)) if create.query.is_some() => {
                     "CREATE TABLE AS".to_owned()

@@ -56,17 +56,11 @@ impl Host for SimHost {
         node: NodeId,
         request: &ControlRequest,
         timeout: Duration,
-    ) -> BoxFuture<'static, Result<ControlResponse, String>> {
-        let call = self.site.network.call(
-            (self.id, node),
-            request.clone(),
-            timeout,
-            |endpoint, request| {
-                let answer = endpoint.node.clone().serve_control(request);
-                Box::pin(async move { Ok(answer.await) })
-            },
-        );
-        Box::pin(async move { call.await.map_err(|error| error.to_string()) })
+    ) -> BoxFuture<'static, KvResult<ControlResponse>> {
+        self.site.network.call((self.id, node), request.clone(), timeout, |endpoint, request| {
+            let answer = endpoint.node.clone().serve_control(request);
+            Box::pin(async move { Ok(answer.await) })
+        })
     }
 
     fn meta_nodes(&self) -> Vec<NodeId> {

@@ -1,5 +1,6 @@
 //! nextval, currval, lastval, setval, and a sequence read as a table.
 
+use crate::delegation::reserve;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::engine::Engine;
 use crate::state::errors;
@@ -32,6 +33,11 @@ pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datu
         used.take_unused(&sequence)
     };
     let value = match unused {
+        None if let Some(shadow) = &view.shared.shadow => Ok(Some(shadow.take(
+            reserve::Counter::Sequence(oid),
+            reserve::edition(&sequence),
+            1,
+        )?)),
         None => engine.counters().next_value(engine.client(), &sequence).await,
         unused => Ok(unused),
     };

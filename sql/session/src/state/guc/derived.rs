@@ -1,9 +1,10 @@
 //! What the session needs from its parameters in a form that costs nothing to use.
 
-use super::Logging;
 use super::extra::ExtraChecks;
 use super::values::{interval_style, parse_date_style, split_names};
 use super::{Guc, Identity, parse_bool};
+use super::{LogStatement, Logging};
+use crate::delegation::Mode;
 use ::functions::Charset;
 use rustc_hash::FxHasher;
 use std::hash::{Hash, Hasher};
@@ -39,6 +40,8 @@ pub struct Derived {
     pub(crate) is_replica: bool,
     /// A setting of our own: plain reads may be answered by this node's replicas.
     pub(crate) follower_reads: bool,
+    /// A setting of our own: whether transactions may run on other nodes.
+    pub(crate) delegation: Mode,
     /// A setting of our own: the time at which the session wants to read.
     pub(crate) read_at: Option<String>,
     /// Whether each run gets a plan of its own, if `plan_cache_mode` does not leave that to the planner.
@@ -80,6 +83,7 @@ impl Default for Derived {
             is_deferrable: false,
             is_replica: false,
             follower_reads: false,
+            delegation: Mode::On,
             read_at: None,
 
             custom_plans: None,
@@ -134,6 +138,7 @@ impl Derived {
                 .filter(|mode| *mode != "auto")
                 .map(|mode| mode == "force_custom_plan"),
             follower_reads: parse_bool(text("sharddb.follower_reads")).unwrap_or(false),
+            delegation: Mode::parse(text("sharddb.delegation")).unwrap_or_default(),
             read_at: Some(text("sharddb.read_at"))
                 .filter(|text| !text.is_empty())
                 .map(str::to_owned),
@@ -151,6 +156,16 @@ impl Derived {
             strings_have_escapes: !parse_bool(text("standard_conforming_strings")).unwrap_or(true),
             charset: Charset::named(text("client_encoding")).and_then(Charset::if_foreign),
         }
+    }
+
+    /// A row that the client's character set lacks must fail before the commit, and a log of statements is kept in one place.
+    pub(crate) fn allows_delegation(&self) -> bool {
+        self.delegation != Mode::Off
+            && !self.follower_reads
+            && self.read_at.is_none()
+            && self.charset.is_none()
+            && !self.strings_have_escapes
+            && matches!(self.logging.statement, LogStatement::None | LogStatement::Ddl)
     }
 
     /// Should a notice of this severity be sent?
@@ -210,7 +225,7 @@ fn least_level(name: &str) -> usize {
 }
 
 /// The name of an isolation level as it was given.
-fn given_isolation(name: &str) -> &'static str {
+pub(crate) fn given_isolation(name: &str) -> &'static str {
     match name {
         "read uncommitted" => "read uncommitted",
         name => isolation_name(isolation(name)),

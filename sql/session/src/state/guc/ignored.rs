@@ -60,6 +60,9 @@ fn reason(name: &str, value: &str) -> Option<&'static str> {
         _ if value.is_empty() || !name.starts_with("sharddb.") => return None,
         DbRoleSetting::LEADER_ZONE => (true, "Only ALTER DATABASE sets the zone of leaders."),
         "sharddb.read_at" | "sharddb.enum_hash_oids" => return None,
+        "sharddb.delegation" => {
+            (crate::delegation::Mode::parse(value).is_none(), "Available values: on, off, always.")
+        }
         "sharddb.follower_reads" => (parse_bool(value).is_none(), "A Boolean value is required."),
         "sharddb.transaction_bytes_max" | "sharddb.transaction_spill_bytes" => (
             parse_integer(value, "B").is_none_or(|bytes| bytes < 0),

@@ -13,6 +13,7 @@ mod identity;
 mod ignored;
 mod logging;
 mod parameter;
+mod snapshot;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -22,7 +23,7 @@ mod values;
 
 pub use change::check;
 pub use connection::TcpSettings;
-pub(crate) use derived::{Derived, isolation, isolation_name};
+pub(crate) use derived::{Derived, given_isolation, isolation, isolation_name};
 pub(crate) use extra::ExtraChecks;
 pub use flags::flags;
 pub(crate) use identity::{ActingAs, Identity, role_value};
@@ -30,6 +31,7 @@ pub(crate) use ignored::warning_if_ignored;
 pub(crate) use logging::{LogStatement, Logging};
 pub(crate) use parameter::Context;
 pub use parameter::{Parameter, parse_bool};
+pub(crate) use snapshot::GucSnapshot;
 pub use undo::GucMark;
 pub(crate) use values::on_off;
 pub use values::{boolean_option, split_names};

@@ -1,0 +1,91 @@
+//! Carries delegated transactions between nodes (`docs/decisions/0060-delegation.md`).
+
+use crate::control::{ControlRequest, ControlResponse};
+use crate::{Host, Node, Reporter};
+use base::codec::Needs;
+use base::meta_api::NodeStatus;
+use base::{BoxFuture, KvError, KvResult, NodeId, Version};
+use sql::delegation::{Decline, Delegates, Request, RequestId, Response};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// As long as a lock is waited for. A silent node loses its connection within seconds.
+const RUN_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
+const CANCEL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Time between two looks for idle shadow sessions.
+const TRIM_EVERY: Duration = Duration::from_secs(10);
+
+/// Time between two looks whether the last transaction has ended.
+const DRAIN_POLL: Duration = Duration::from_millis(10);
+
+/// Sends them as control requests.
+pub(crate) struct OtherNodes(pub(crate) Arc<dyn Host>);
+
+impl Delegates for OtherNodes {
+    fn run(&self, node: NodeId, request: Request) -> BoxFuture<'static, KvResult<Response>> {
+        let call = self.0.call_control(
+            node,
+            &ControlRequest::Delegate(Needs, Box::new(request)),
+            RUN_TIMEOUT,
+        );
+        Box::pin(async move {
+            match call.await? {
+                ControlResponse::Delegated(_, response) => Ok(response),
+                // Its host has not passed the request on.
+                ControlResponse::Failed(reason) => Err(KvError::Unavailable(reason)),
+                _ => Ok(Response::Unknown),
+            }
+        })
+    }
+
+    fn cancel(&self, node: NodeId, id: RequestId) -> BoxFuture<'static, ()> {
+        let call =
+            self.0.call_control(node, &ControlRequest::CancelDelegated(Needs, id), CANCEL_TIMEOUT);
+        Box::pin(async move { drop(call.await) })
+    }
+}
+
+impl Node {
+    /// Runs a transaction for another node's session.
+    pub async fn serve_delegated(&self, request: Request) -> ControlResponse {
+        let response = match self
+            .engine
+            .as_ref()
+            .filter(|_| self.client.active_version() >= Version::INTEGRITY)
+        {
+            Some(engine) => self.shadows.run(engine, request).await,
+            None => Response::Declined(Decline::Unavailable),
+        };
+        ControlResponse::Delegated(Needs, response)
+    }
+
+    /// Declines further transactions of other nodes, and waits for those that run.
+    pub async fn finish_delegated(&self) {
+        self.shadows.set_open(false);
+        while self.shadows.running() > 0 {
+            self.clock.sleep(DRAIN_POLL).await;
+        }
+    }
+
+    /// Meta has listed the nodes.
+    pub(crate) fn see_delegates(&self, nodes: &[NodeStatus]) {
+        if let Some(engine) =
+            self.engine.as_ref().filter(|_| self.client.active_version() >= Version::INTEGRITY)
+        {
+            let proxies = nodes.iter().filter(|node| node.is_live && node.descriptor.is_proxy);
+            engine.delegation.set_peers(
+                proxies.map(|node| node.descriptor.node).filter(|node| *node != self.id),
+            );
+        }
+    }
+}
+
+/// Ends idle shadow sessions until the process ends.
+pub(crate) async fn trim_shadows(node: Arc<Node>, reporter: Reporter) {
+    loop {
+        node.clock.sleep(TRIM_EVERY).await;
+        node.shadows.trim();
+        reporter.report(KvResult::Ok(()));
+    }
+}
