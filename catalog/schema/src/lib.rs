@@ -4,6 +4,7 @@
 pub mod acl;
 pub mod buckets;
 pub mod builtin_roles;
+pub mod colocation;
 mod copied;
 mod definitions;
 pub mod descriptor;

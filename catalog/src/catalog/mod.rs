@@ -124,6 +124,12 @@ impl Catalog {
         self.current.read().snapshot.clone()
     }
 
+    /// The same, with the timestamp at which it was read.
+    pub fn versioned(&self) -> (Timestamp, Arc<CatalogSnapshot>) {
+        let current = self.current.read();
+        (current.at, current.snapshot.clone())
+    }
+
     /// [`CatalogSnapshot::id`] of [`Catalog::current`], cheaply.
     pub fn current_id(&self) -> u64 {
         self.current_id.load(Ordering::Acquire)

@@ -8,6 +8,7 @@ pub mod api;
 pub mod change_log;
 mod clock;
 pub mod codec;
+pub mod colocation;
 mod descriptor;
 mod error;
 mod finger_map;

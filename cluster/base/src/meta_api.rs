@@ -2,6 +2,7 @@
 //! of the cluster.
 
 use crate::codec::{Blob, Needs, Since};
+use crate::colocation::{ColocationReport, Membership, TableKeys};
 use crate::{
     ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, RangeId, RemovedNode, Timestamp,
     TxnId, Version,
@@ -77,6 +78,10 @@ pub enum MetaRequest {
     RemoveNode { node: NodeId, needs: Needs<{ Version::REPAIR.0 }> },
     /// Begins or cancels the move of all replicas away from a node. Answers [`MetaResponse::Held`].
     DrainNode { node: NodeId, is_draining: bool, needs: Needs<{ Version::REPAIR.0 }> },
+    /// Answers [`MetaResponse::TablesWanted`] or [`MetaResponse::Done`].
+    ReportColocation(ColocationReport),
+    /// The colocation groups of these tables. Answers [`MetaResponse::Memberships`].
+    Memberships(Vec<TableKeys>, Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.
@@ -126,6 +131,9 @@ pub enum MetaResponse {
     Revoked(bool),
     /// How many groups have a replica on the node, meta included.
     Held(u64, Needs<{ Version::REPAIR.0 }>),
+    /// The node knows a newer catalog than meta, and should report again with its tables.
+    TablesWanted(Needs<{ Version::INTEGRITY.0 }>),
+    Memberships(Vec<Membership>, Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// The time between two revocations of a node's lease. What the node's sessions hold (pins, fences,
@@ -189,8 +197,7 @@ pub struct Traffic {
     pub calls: Since<{ Version::INTEGRITY.0 }, Vec<RangeCalls>>,
     /// The ranges that it leads and that were used.
     pub requests: Vec<RangeTraffic>,
-    /// Of a sample of its commits, how many have written to both of two ranges, the lower one first. A range is
-    /// paired with itself, too.
+    /// Only older programs fill and read it: how often two ranges were in one commit.
     pub commits: Vec<((RangeId, RangeId), u64)>,
 }
 

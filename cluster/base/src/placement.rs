@@ -1,6 +1,7 @@
 //! What the cluster does to its ranges by itself: its settings, its steps, and their record.
 
-use crate::{NodeId, RangeId};
+use crate::colocation::CutRequest;
+use crate::{NodeId, RangeId, SpanSet};
 use bincode::{Decode, Encode};
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -31,6 +32,13 @@ pub const REPAIR_AFTER_MS: NumberSetting =
 /// A larger range is split.
 pub const RANGE_MAX_BYTES: NumberSetting =
     NumberSetting { name: "range.max_bytes", default: 256 << 20, allowed: 1 << 10..=1 << 40 };
+
+/// What commits together stays in one range up to this size.
+pub const RANGE_MAX_COLOCATED_BYTES: NumberSetting = NumberSetting {
+    name: "range.max_colocated_bytes",
+    default: 8 << 30,
+    allowed: 1 << 10..=1 << 40,
+};
 
 /// A range with more requests a second is split, if that spreads them.
 pub const RANGE_MAX_LOAD: NumberSetting =
@@ -86,7 +94,11 @@ pub enum Action {
     Split { above: u64 },
     /// Splits the range so that its requests are divided.
     SplitByLoad,
-    /// Takes the keys of the right neighbour, which has this epoch.
+    /// Splits the range by size or by load, keeping together what commits together. It replaces those two from version 7 on.
+    Divide(CutRequest),
+    /// Gives these keys to a new range.
+    SplitOff(SpanSet),
+    /// Takes the keys of another range, which has this epoch.
     Merge { right: RangeId, epoch: u64 },
 }
 
@@ -104,7 +116,10 @@ impl fmt::Display for Action {
                 write!(f, "move from {} to {}", ids(remove), ids(add))
             }
             Action::Transfer(node) => write!(f, "lead on {}", node.0),
-            Action::Split { .. } | Action::SplitByLoad => f.write_str("split"),
+            Action::Split { .. }
+            | Action::SplitByLoad
+            | Action::Divide(_)
+            | Action::SplitOff(_) => f.write_str("split"),
             Action::Merge { right, .. } => write!(f, "merge with range {}", right.0),
         }
     }

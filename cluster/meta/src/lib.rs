@@ -5,6 +5,7 @@
 //!     ├─ Oracle         timestamps, from a window whose end is replicated
 //!     ├─ Liveness       who is alive, who still reads what        leader's memory
 //!     ├─ Usage          which ranges are busy, and together       leader's memory
+//!     ├─ Colocator      what belongs in one range                 leader's memory
 //!     ├─ Detector       who waits for whom                        leader's memory
 //!     ├─ placement      what to repair, split and move next       a pure function
 //!     └─ MetaGroup ───► MetaMachine ───► MetaState                replicated
@@ -17,6 +18,7 @@
 //!   themselves know better.
 //! * The state machine reads no clock and draws no random number; the service is given both.
 
+pub mod colocation;
 mod command;
 mod config;
 mod deadlock;

@@ -35,6 +35,8 @@ pub struct Intervals {
     pub idle_jobs: Duration,
     /// Between rounds of placement; `None` turns it off.
     pub placement: Option<Duration>,
+    /// Between reports of commits and tables to meta; `None` where no node runs placement.
+    pub colocation: Option<Duration>,
     /// How long all nodes must have known a version before this one begins the upgrade; `None`: never.
     pub upgrade_delay: Option<Duration>,
 }
@@ -47,6 +49,7 @@ impl Default for Intervals {
             gc: (Duration::from_secs(1), Duration::from_secs(30)),
             idle_jobs: Duration::from_secs(1),
             placement: None,
+            colocation: Some(Duration::from_secs(1)),
             upgrade_delay: None,
         }
     }

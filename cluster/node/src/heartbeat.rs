@@ -143,8 +143,7 @@ impl Node {
         } else {
             Vec::new()
         });
-        let traffic =
-            Traffic { requests: found.traffic, commits: self.client.take_commit_counts(), calls };
+        let traffic = Traffic { requests: found.traffic, commits: Vec::new(), calls };
 
         let is_known = self.client.active_version() >= Version::REPAIR;
         NodeHeartbeat {

@@ -14,6 +14,7 @@
 mod assembly;
 mod batcher;
 mod broadcast;
+mod colocation;
 mod config;
 pub mod control;
 mod delegation;

@@ -1,6 +1,6 @@
 //! The background loops of a node, by the names under which `sharddb.background_loops` shows them.
 
-use crate::{Node, Reporter, delegation, gc, heartbeat, roster, table_cache};
+use crate::{Node, Reporter, colocation, delegation, gc, heartbeat, roster, table_cache};
 use jobs::Runner;
 use sql::Engine;
 use std::sync::Arc;
@@ -56,6 +56,11 @@ impl Node {
         self.supervisor.spawn("sweeper", engine.clone(), sweep);
         self.supervisor.spawn("slot_cleanup", engine.clone(), clear_slots);
         self.supervisor.spawn("notifications", engine.clone(), deliver_notifications);
+        if let Some(every) = self.intervals.colocation {
+            self.supervisor.spawn("colocation", engine.clone(), move |engine, reporter| {
+                colocation::run(engine, every, reporter)
+            });
+        }
         self.supervisor.spawn("shadow_cleanup", self.clone(), delegation::trim_shadows);
         self.supervisor.spawn("table_cache", engine.clone(), table_cache::run);
     }

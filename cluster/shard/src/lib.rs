@@ -16,6 +16,7 @@ mod admission;
 mod call;
 pub mod command;
 mod conflict;
+mod cut;
 mod env;
 mod eval;
 mod locks;

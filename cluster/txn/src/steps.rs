@@ -36,6 +36,16 @@ impl TxnClient {
                 return self.split_by(SplitBy::Size, leader, range, above + 1).await;
             }
             Action::SplitByLoad => return self.split_by(SplitBy::Load, leader, range, 0).await,
+
+            Action::Divide(request) => {
+                let hint = Since(Some(SplitBy::Groups(Box::new(request))));
+                let stats = self.stats(leader, range, StatsRequest { count: false, hint }).await?;
+                let Some(keys) = stats.cut.0 else { return Ok(false) };
+                return self.split_off(range, epoch, keys, true).await.map(|_| true);
+            }
+            Action::SplitOff(keys) => {
+                return self.split_off(range, epoch, keys, true).await.map(|_| true);
+            }
         };
 
         let request =

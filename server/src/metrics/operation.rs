@@ -56,6 +56,8 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::Nodes => "nodes",
         MetaRequest::ReportRange(_) => "report_range",
         MetaRequest::ReportSplit { .. } => "report_split",
+        MetaRequest::ReportColocation(_) => "report_colocation",
+        MetaRequest::Memberships(..) => "memberships",
 
         MetaRequest::GetSettings { .. } => "get_settings",
         MetaRequest::SetSetting { .. } => "set_setting",

@@ -158,6 +158,8 @@ enum Kind {
     Int(i64, i64),
     Real(f64, f64),
     Word(&'static [&'static str]),
+    /// `auto`, `off` or the name of a group: see [`catalog::colocation`].
+    Colocation,
 }
 
 type Parameters = &'static [(&'static str, Kind)];
@@ -186,6 +188,7 @@ const TABLE: Parameters = &[
     ("autovacuum_vacuum_scale_factor", Real(0.0, 100.0)),
     ("autovacuum_vacuum_threshold", Int(0, MOST)),
     ("cached", Word(&["auto", "on", "off", "true", "false"])),
+    ("colocation", Kind::Colocation),
     ("fillfactor", FILL),
     ("log_autovacuum_min_duration", Int(-1, MOST)),
     ("parallel_workers", Int(0, 1024)),
@@ -255,6 +258,12 @@ fn check(name: &str, value: &str, kind: Kind) -> SqlResult<()> {
         Bool => return Err(wrong("boolean")),
         Word(words) if words.contains(&value) => true,
         Word(_) => return Err(wrong("enum")),
+
+        Kind::Colocation if value == "off" || is_group_name(value) => true,
+        Kind::Colocation => {
+            let detail = "Valid values are \"auto\", \"off\", and names of lower-case letters, digits and underscores.";
+            return Err(wrong("string").with_detail(detail));
+        }
         Int(least, most) => {
             let number: i64 = value.parse().map_err(|_| wrong("integer"))?;
             (least..=most).contains(&number)
@@ -271,12 +280,20 @@ fn check(name: &str, value: &str, kind: Kind) -> SqlResult<()> {
     }
 }
 
+/// Words that look like a switch would put all tables that have them into one group.
+fn is_group_name(value: &str) -> bool {
+    value.len() < 64
+        && value.starts_with(|first: char| first.is_ascii_lowercase())
+        && value.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'))
+        && !["on", "true", "false", "yes", "no", "none", "default"].contains(&value)
+}
+
 fn out_of_bounds(name: &str, value: &str, kind: Kind) -> SqlError {
     // PostgreSQL shows the bounds of real numbers with six digits.
     let range = match kind {
         Int(least, most) => format!("\"{least}\" and \"{most}\""),
         Real(least, most) => format!("\"{least:.6}\" and \"{most:.6}\""),
-        Bool | Word(_) => String::new(),
+        Bool | Word(_) | Kind::Colocation => String::new(),
     };
     invalid(format!("value {value} out of bounds for option \"{name}\""))
         .with_detail(format!("Valid values are between {range}."))

@@ -3,7 +3,8 @@
 
 use super::*;
 use crate::codec::Since;
-use crate::{ReplicaDescriptor, Version};
+use crate::colocation::CutRequest;
+use crate::{ReplicaDescriptor, SpanSet, Version};
 
 /// Asks a replica for its state.
 #[derive(Clone, Debug, Default, Encode, Decode)]
@@ -16,11 +17,13 @@ pub struct StatsRequest {
 }
 
 /// What a split divides evenly.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum SplitBy {
     Size,
     /// The latest requests. There is no key where a split would not divide the coming ones.
     Load,
+    /// Either, keeping together what commits together. The answer is [`StatsResponse::cut`].
+    Groups(Box<CutRequest>),
 }
 
 /// A range as one of its replicas sees it.
@@ -51,6 +54,8 @@ pub struct StatsResponse {
     pub split_hint: Option<Key>,
     /// Numbers of versions and intents, if the request asked for them.
     pub counts: Option<StoredCounts>,
+    /// The keys to split off, if they were asked for and a split is due.
+    pub cut: Since<{ Version::INTEGRITY.0 }, Option<SpanSet>>,
 }
 
 /// The contents of one replica, counted.

@@ -132,12 +132,4 @@ impl Round<'_> {
         let is_preferred = range.leader_zone.as_ref() == Some(&giver.view.zone);
         taker.zone == giver.zone || (crowd(taker) <= crowd(giver) && !is_preferred)
     }
-
-    /// The voter that should take so much load off the range's leader, if that has too much. On one node there is none.
-    pub(super) fn relief(&self, range: &RangeView, load: u64) -> Option<NodeId> {
-        let more = self.tally.node(range.leader).load;
-        let voters = range.voters.iter().filter(|node| self.tally.is_up(**node));
-        let (fewer, node) = voters.map(|node| (self.tally.node(*node).load, *node)).min()?;
-        (more > self.goal.range_load_max && more > fewer + load + load / 2).then_some(node)
-    }
 }

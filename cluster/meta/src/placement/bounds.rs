@@ -1,75 +1,143 @@
 //! Splits large and busy ranges, and merges small quiet ones.
 
-use super::{Layout, RangeView, Reason, Round};
+use super::{Layout, Owners, RangeView, Reason, Round};
+use base::codec::Needs;
+use base::colocation::CutRequest;
 use base::placement::Action;
-use base::{NodeId, RangeId};
+use base::{NodeId, RangeDescriptor, RangeId};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 /// Most splits and merges that run at a time.
-const SPLITS_MAX: usize = 4;
+pub(super) const RESHAPES_MAX: usize = 4;
 
 /// Two neighbours merge below this share of the limit.
 const MERGED_SHARE: u64 = 4;
 
+impl RangeView {
+    /// True if the two may become one range: see [`RangeDescriptor::may_merge`].
+    pub(super) fn may_join(&self, other: &RangeView) -> bool {
+        let higher = if self.spans.start() < other.spans.start() { other } else { self };
+        higher.may_merge
+            && self.leader_zone == other.leader_zone
+            && RangeDescriptor::can_hold(&self.spans.union(&other.spans))
+    }
+}
+
+/// The nodes with a voter of one range and none of the other.
+pub(super) fn only_in(one: &RangeView, other: &RangeView) -> Vec<NodeId> {
+    one.voters.iter().copied().filter(|node| !other.voters.contains(node)).collect()
+}
+
 impl Round<'_> {
     pub(super) fn split(&mut self, layout: &Layout, unsplit: &BTreeSet<RangeId>) {
         let (above, load_max) = (self.goal.range_bytes_max, self.goal.range_load_max);
-        let is_amiss = |range: &&RangeView| range.bytes > above || range.load > load_max;
+        let is_amiss = |range: &&RangeView| {
+            range.range != RangeId::META && (range.bytes > above || range.load > load_max)
+        };
         let mut amiss: Vec<&RangeView> = layout.ranges.iter().filter(is_amiss).collect();
         amiss.sort_by_key(|range| Reverse(range.bytes));
 
         for range in amiss {
-            if self.tally.splits >= SPLITS_MAX
+            if self.tally.splits >= RESHAPES_MAX
                 || !self.is_ready(range)
                 || unsplit.contains(&range.range)
             {
                 continue;
             }
-            if range.bytes > above {
-                self.take(range, Action::Split { above }, Reason::Large(range.bytes));
-            } else if self.relief(range, range.load / 2).is_some() {
-                self.take(range, Action::SplitByLoad, Reason::Busy(range.load));
-            }
+            let is_busy = range.load > load_max && self.exceeds_share(range);
+            let reason = match (range.bytes > above, is_busy) {
+                (true, true) => Reason::LargeAndBusy(range.bytes, range.load),
+                (true, false) => Reason::Large(range.bytes),
+                (false, true) => Reason::Busy(range.load),
+                (false, false) => continue,
+            };
+
+            let action = match &layout.colocation {
+                Some(colocation) => {
+                    let sets = colocation
+                        .sets
+                        .iter()
+                        .filter(|set| !set.spans().is_disjoint(&range.spans))
+                        .cloned()
+                        .collect();
+                    Action::Divide(CutRequest {
+                        sets,
+                        bytes_max: above,
+                        colocated_bytes_max: colocation.bytes_max,
+                        is_busy,
+                        needs: Needs,
+                    })
+                }
+                None if range.bytes > above => Action::Split { above },
+                None => Action::SplitByLoad,
+            };
+            self.take(range, action, reason);
         }
+    }
+
+    /// True if its leader has a fifth more than the mean of the nodes that could lead it, and the range is too large a part of
+    /// that for moves alone to even it out.
+    fn exceeds_share(&self, range: &RangeView) -> bool {
+        let nodes = self.tally.takers().filter(|node| {
+            range.voters.contains(&node.view.id)
+                || (range.voters.len() >= 3 && node.view.may_hold(range.range))
+        });
+        let (preferred, others): (Vec<_>, Vec<_>) =
+            nodes.partition(|node| range.leader_zone.as_ref() == Some(&node.view.zone));
+        let nodes = if preferred.is_empty() { others } else { preferred };
+
+        let mean = nodes.iter().map(|node| node.load).sum::<u64>() / nodes.len().max(1) as u64;
+        nodes.len() > 1
+            && self.tally.node(range.leader).load > mean + mean / 5
+            && range.load > mean / 4
     }
 
     pub(super) fn merge(&mut self, layout: &Layout) {
         let mut waiting = Vec::new();
-        for pair in layout.ranges.windows(2) {
-            let [left, right] = pair else { continue };
+        for (one, other) in Owners::of(layout).neighbours() {
+            // Two ranges can meet at several bounds, and always the same one has to move.
+            let (left, right) = (&layout.ranges[one.min(other)], &layout.ranges[one.max(other)]);
             let bytes = left.bytes + right.bytes;
-            let is_due = left.range != RangeId::META
-                && right.may_merge
-                && (left.is_quiet && right.is_quiet)
+            let is_due = (left.is_quiet && right.is_quiet)
                 && bytes <= self.goal.range_bytes_max / MERGED_SHARE
-                && left.voters.len() == right.voters.len();
+                && left.voters.len() == right.voters.len()
+                && left.may_join(right);
+            if !is_due {
+                continue;
+            }
 
-            if is_due && self.is_sound(left) && self.is_sound(right) {
-                self.join(left, right, Reason::Small(bytes));
+            // While one of two rests, balancing must not move the other one away from it.
+            waiting.extend([left.range, right.range]);
+            if self.is_sound(left) && self.is_sound(right) {
+                if only_in(left, right).is_empty() {
+                    self.absorb(left, right, Reason::Small(bytes));
+                } else if self.tally.changes == 0 {
+                    self.bring(right, left, Reason::Small(bytes));
+                }
                 self.busy.extend([left.range, right.range]);
-            } else if is_due {
-                waiting.extend([left.range, right.range]);
             }
         }
-
-        // While one of two rests, balancing must not move the other one away from it.
         self.busy.extend(waiting);
     }
 
-    /// Merges two ranges, or first brings the right one to the nodes of the left one.
-    fn join(&mut self, left: &RangeView, right: &RangeView, reason: Reason) {
-        let only = |one: &RangeView, other: &RangeView| -> Vec<NodeId> {
-            one.voters.iter().copied().filter(|node| !other.voters.contains(node)).collect()
-        };
-        let (add, remove) = (only(left, right), only(right, left));
-
-        let may_move =
-            self.tally.changes == 0 && add.iter().all(|node| self.tally.node(*node).suits(right));
-        if add.is_empty() && self.tally.splits < SPLITS_MAX {
+    /// Merges two ranges on the same nodes.
+    pub(super) fn absorb(&mut self, left: &RangeView, right: &RangeView, reason: Reason) {
+        if self.tally.splits < RESHAPES_MAX {
             self.take(left, Action::Merge { right: right.range, epoch: right.epoch }, reason);
-        } else if !add.is_empty() && may_move {
-            self.take(right, Action::Change { add, remove }, reason);
+            self.busy.insert(right.range);
+        }
+    }
+
+    /// Moves a range to the nodes of another.
+    pub(super) fn bring(&mut self, range: &RangeView, to: &RangeView, reason: Reason) {
+        let (add, remove) = (only_in(to, range), only_in(range, to));
+        if add
+            .iter()
+            .map(|node| self.tally.node(*node))
+            .all(|node| node.incoming == 0 && node.suits(range))
+        {
+            self.take(range, Action::Change { add, remove }, reason);
         }
     }
 }

@@ -1,5 +1,6 @@
 //! What placement knows of the cluster, what it aims at, and the reasons that it gives.
 
+use super::Colocation;
 use base::placement::PlacementMode;
 use base::{MergePhase, NodeId, RangeDescriptor, RangeId, SpanSet};
 use std::fmt;
@@ -11,6 +12,8 @@ pub struct Layout {
     pub nodes: Vec<NodeView>,
     /// The meta group, and all ranges in the order of their keys.
     pub ranges: Vec<RangeView>,
+    /// `None` while a range can own only one span.
+    pub colocation: Option<Colocation>,
 }
 
 /// A node.
@@ -130,6 +133,8 @@ pub struct Goal {
     /// Voters of each group.
     pub factor: usize,
     pub range_bytes_max: u64,
+    /// The same for what commits together.
+    pub colocated_bytes_max: u64,
     /// Requests a second.
     pub range_load_max: u64,
 }
@@ -157,6 +162,12 @@ pub enum Reason {
     },
     Large(u64),
     Busy(u64),
+    LargeAndBusy(u64, u64),
+    /// Keys belong with those of this range, by their group or their affinity set.
+    SameKey(RangeId),
+    Affinity(RangeId),
+    OwnZone,
+    Dropped,
     /// The bytes of two neighbours.
     Small(u64),
     Caller(NodeId),
@@ -181,6 +192,14 @@ impl fmt::Display for Reason {
             }
             Reason::Large(bytes) => write!(f, "{bytes} bytes"),
             Reason::Busy(load) => write!(f, "{load} requests a second"),
+            Reason::LargeAndBusy(bytes, load) => {
+                write!(f, "{bytes} bytes, {load} requests a second")
+            }
+
+            Reason::SameKey(range) => write!(f, "colocated by key with range {}", range.0),
+            Reason::Affinity(range) => write!(f, "commits with range {}", range.0),
+            Reason::OwnZone => f.write_str("a database in it prefers a zone"),
+            Reason::Dropped => f.write_str("keys of dropped tables or indexes"),
             Reason::Small(bytes) => write!(f, "{bytes} bytes with its quiet neighbour"),
             Reason::Caller(node) => write!(f, "mostly used through node {}", node.0),
             Reason::PreferredZone => f.write_str("its database prefers that zone"),

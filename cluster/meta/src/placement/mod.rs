@@ -1,6 +1,6 @@
 //! Decides what the cluster does to its ranges next. [`plan`] is a pure function of a [`Layout`].
 //!
-//! In the order of urgency: repair, split, merge, keep zones apart, spread replicas, spread leaders.
+//! In the order of urgency: repair, regroup, split, merge, keep zones apart, spread replicas, spread leaders.
 //!
 //! * **One step a range at a time**, and only for a range whose majority is alive.
 //! * **No step leaves a range with fewer voters than it should have**: a replacement adds and removes in
@@ -13,10 +13,14 @@ mod balance;
 mod bounds;
 mod layout;
 mod leaders;
+mod owners;
+mod regroup;
 mod repair;
 mod tally;
 
 pub use layout::{Demand, Goal, Health, Layout, NodeView, RangeView, Reason};
+pub(crate) use owners::Owners;
+pub use regroup::{Colocation, Handover};
 
 use base::RangeId;
 use base::placement::{Action, PlacementMode, Step};
@@ -59,8 +63,13 @@ pub fn plan(layout: &Layout, goal: &Goal, pending: &Pending) -> Vec<(Step, Reaso
         round.repair(layout);
     }
     if goal.mode >= PlacementMode::Balance {
-        round.split(layout, &pending.unsplit);
-        round.merge(layout);
+        if !layout.colocation.as_ref().is_some_and(|colocation| colocation.is_incomplete) {
+            if let Some(colocation) = &layout.colocation {
+                round.regroup(layout, colocation);
+            }
+            round.split(layout, &pending.unsplit);
+            round.merge(layout);
+        }
         round.balance(layout);
     }
     round.steps

@@ -18,7 +18,7 @@ use std::time::Duration;
 const HASTE: Duration = Duration::from_millis(100);
 /// After a step, its range rests until its leader's report has surely arrived.
 const REST: Duration = Duration::from_secs(2);
-/// After one that was in vain, it rests longer.
+/// After one that has failed, it rests longer.
 const REST_AFTER_FAILURE: Duration = Duration::from_secs(5);
 
 /// A cluster at rest waits so many times as long as it takes to plan a round.
@@ -46,7 +46,10 @@ impl MetaService {
     ) {
         let mut steps: BTreeMap<RangeId, (Step, Stage)> = BTreeMap::new();
         let mut running = FuturesUnordered::new();
+        // The ranges in which the last look for a cut was in vain: their epochs, and how long they have rested.
+        let mut uncut: BTreeMap<RangeId, (u64, Duration)> = BTreeMap::new();
         loop {
+            let observed = self.observe_commits().await;
             let begun = self.clock.now();
             let planned = self.next_steps(&mut steps);
             let idle = if steps.is_empty() && planned.is_empty() {
@@ -63,9 +66,10 @@ impl MetaService {
                 running.push(async move { (work.await, step, reason) });
             }
 
-            report(Ok(()));
+            report(observed);
 
-            let mut next = self.clock.now() + idle.min(IDLE_MAX).max(every);
+            let mut next =
+                self.clock.now() + idle.min(IDLE_MAX).min(self.load_window() / 3).max(every);
             while self.clock.now() < next {
                 let pause = self.clock.sleep(next.since(self.clock.now()));
                 if running.is_empty() {
@@ -78,16 +82,36 @@ impl MetaService {
                     break;
                 };
 
-                let stage = match outcome {
-                    Ok(true) => Stage::Done { until: self.clock.now() + REST },
-                    _ => Stage::Failed { until: self.clock.now() + REST_AFTER_FAILURE },
-                };
+                let stage = self.stage_after(&step, &outcome, &mut uncut);
                 report(outcome.clone().map(drop));
                 self.record(&step, reason, outcome).await;
                 steps.insert(step.range, (step, stage));
                 next = next.min(self.clock.now() + HASTE);
             }
         }
+    }
+
+    fn stage_after(
+        &self,
+        step: &Step,
+        outcome: &KvResult<bool>,
+        uncut: &mut BTreeMap<RangeId, (u64, Duration)>,
+    ) -> Stage {
+        let before = uncut.remove(&step.range).filter(|(epoch, _)| *epoch == step.epoch);
+        let rest = match outcome {
+            Ok(true) => return Stage::Done { until: self.clock.now() + REST },
+            Err(KvError::StaleEpoch { .. } | KvError::NotLeader { .. }) => REST,
+            Err(_) => REST_AFTER_FAILURE,
+
+            // It may only have waited for a flush or for samples. But a range that is to stay whole never has a cut.
+            Ok(false) => {
+                let rest = before
+                    .map_or(REST / 2, |(_, rest)| (rest * 2).min(self.load_window().max(REST)));
+                uncut.insert(step.range, (step.epoch, rest));
+                rest
+            }
+        };
+        Stage::Failed { until: self.clock.now() + rest }
     }
 
     /// Forgets the steps whose rest is over, and plans.
@@ -99,7 +123,10 @@ impl MetaService {
                 Stage::Running => pending.running.push(step.clone()),
                 Stage::Done { .. } => pending.done.push(step.clone()),
                 Stage::Failed { .. }
-                    if matches!(step.action, Action::Split { .. } | Action::SplitByLoad) =>
+                    if matches!(
+                        step.action,
+                        Action::Split { .. } | Action::SplitByLoad | Action::Divide(_)
+                    ) =>
                 {
                     pending.unsplit.insert(*range);
                 }
@@ -111,6 +138,9 @@ impl MetaService {
         // Older programs cannot become members of the meta group.
         let active = self.view.read(|state| roster::active_version(&state.settings));
         match self.layout() {
+            Ok(layout) if active >= Version::INTEGRITY => {
+                self.plan_colocated(layout, &self.goal(), &pending)
+            }
             Ok(layout) if active >= Version::REPAIR => plan(&layout, &self.goal(), &pending),
             _ => Vec::new(),
         }

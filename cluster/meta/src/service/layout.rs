@@ -10,8 +10,8 @@ use crate::state::MetaState;
 use base::codec::{Blob, Needs};
 use base::meta_api::MetaResponse;
 use base::placement::{
-    LOAD_WINDOW_MS, NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES, RANGE_MAX_LOAD,
-    REPAIR_AFTER_MS, REPLICATION_FACTOR,
+    LOAD_WINDOW_MS, NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES,
+    RANGE_MAX_COLOCATED_BYTES, RANGE_MAX_LOAD, REPAIR_AFTER_MS, REPLICATION_FACTOR,
 };
 use base::{Key, KvError, KvResult, MonoTime, NodeDescriptor, NodeId, RangeId, Version};
 use std::collections::BTreeSet;
@@ -33,6 +33,7 @@ impl MetaService {
             mode: mode.unwrap_or_default(),
             factor: self.number(&REPLICATION_FACTOR) as usize,
             range_bytes_max: self.number(&RANGE_MAX_BYTES),
+            colocated_bytes_max: self.number(&RANGE_MAX_COLOCATED_BYTES),
             range_load_max: self.number(&RANGE_MAX_LOAD),
         }
     }
@@ -77,7 +78,7 @@ impl MetaService {
                 let view = |id| self.node_view(id, state, &leading.liveness, now, patience);
                 ids.into_iter().map(view).collect()
             });
-            Layout { nodes, ranges }
+            Layout { nodes, ranges, colocation: None }
         })
     }
 

@@ -7,6 +7,7 @@
 mod balancer;
 mod clock_samples;
 mod cluster;
+mod colocation;
 mod counts;
 mod layout;
 mod leases;
@@ -48,6 +49,7 @@ pub struct MetaService {
     config: MetaConfig,
     oracle: Oracle,
     leading: Mutex<Leading>,
+    colocation: Mutex<colocation::ColocationTerm>,
     /// The running reservation of a timestamp window, with its term.
     reserving: Mutex<Option<(u64, Joint)>>,
     this: Weak<MetaService>,
@@ -78,6 +80,7 @@ impl MetaService {
             config,
             oracle: Oracle::default(),
             leading: Mutex::new(leading),
+            colocation: Mutex::default(),
             reserving: Mutex::new(None),
             this: this.clone(),
         })
@@ -148,6 +151,8 @@ impl MetaService {
             MetaRequest::RevokeLease { node } => self.revoke_lease(term, node).await,
             MetaRequest::RemoveNode { node, .. } => self.remove(node).await,
             MetaRequest::DrainNode { node, is_draining, .. } => self.drain(node, is_draining).await,
+            MetaRequest::ReportColocation(report) => Ok(self.hear_colocation(term, report)),
+            MetaRequest::Memberships(tables, _) => Ok(self.memberships(&tables)),
             // `execute` answers these two itself.
             MetaRequest::Timestamps { .. } | MetaRequest::Leader => {
                 Err(KvError::Fatal("answered before".into()))

@@ -218,6 +218,8 @@ fn show(response: MetaResponse) -> String {
             "epoch {} until {}, earlier until {}; catalog {}",
             grant.epoch.0, grant.deadline, grant.earlier_deadline, grant.catalog_version.0
         ),
+        MetaResponse::TablesWanted(_) => "tables wanted".into(),
+        MetaResponse::Memberships(found, _) => format!("{found:?}"),
         MetaResponse::Held(groups, _) => format!("in {groups} groups"),
         MetaResponse::Revoked(is_revoked) => format!("revoked: {is_revoked}"),
     }

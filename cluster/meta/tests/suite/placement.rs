@@ -2,7 +2,7 @@
 //! random clusters that have to come to rest.
 
 use base::placement::{Action, PlacementMode, Step};
-use base::{NodeId, RangeId};
+use base::{Key, NodeId, RangeId, Span};
 use meta::placement::{Goal, Health, Layout, NodeView, Pending, RangeView, plan};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -20,6 +20,7 @@ impl Model {
             mode: PlacementMode::Balance,
             factor: 3,
             range_bytes_max: 1000,
+            colocated_bytes_max: 1000,
             range_load_max: 1000,
         };
         Model { layout: Layout::default(), goal, next_range: 0 }
@@ -49,7 +50,7 @@ impl Model {
         self.layout.ranges.push(RangeView {
             range,
             epoch: 1,
-            spans: Default::default(),
+            spans: Span::new(key(range.0 << 32), key((range.0 + 1) << 32)).into(),
             voters,
             is_changing: false,
             load: 0,
@@ -110,7 +111,17 @@ impl Model {
             Action::Transfer(node) => range.leader = *node,
             Action::Split { .. } | Action::SplitByLoad => {
                 (range.bytes, range.load) = (range.bytes / 2, range.load / 2);
-                let right = RangeView { may_merge: true, ..range.clone() };
+                let Span { start, end } = range.spans.hull();
+                let [low, high] = [&start, &end]
+                    .map(|key| u64::from_be_bytes(key[..].try_into().expect("a number")));
+                let middle = key(low.midpoint(high));
+                range.spans = Span::new(start, middle.clone()).into();
+
+                let right = RangeView {
+                    may_merge: true,
+                    spans: Span::new(middle, end).into(),
+                    ..range.clone()
+                };
                 let range = self.new_id();
                 self.layout.ranges.insert(place + 1, RangeView { range, ..right });
             }
@@ -122,7 +133,9 @@ impl Model {
                         && gone.voters.iter().all(|node| left.voters.contains(node))
                 );
                 left.bytes += gone.bytes;
+                left.spans = left.spans.union(&gone.spans);
             }
+            Action::Divide(_) | Action::SplitOff(_) => panic!("{step:?} without colocation"),
         }
     }
 
@@ -144,6 +157,10 @@ impl Model {
         }
         counts
     }
+}
+
+fn key(number: u64) -> Key {
+    Key::copy_from(&number.to_be_bytes())
 }
 
 fn number(text: &str) -> u64 {

@@ -9,7 +9,7 @@ pub use feed::Feed;
 
 use crate::backoff::Backoff;
 use crate::cache::TableCache;
-use crate::commit::{Batches, Together};
+use crate::commit::{Batches, CommitSamples};
 use crate::config::TxnConfig;
 use crate::gateways::CallCounts;
 use crate::ids::{TxnIds, allocate};
@@ -68,7 +68,7 @@ pub(crate) struct Core {
     pub(crate) lease: Lease,
     pub(crate) cache: TableCache,
     pub(crate) batches: Batches,
-    pub(crate) together: Together,
+    pub(crate) commit_samples: CommitSamples,
     pub(crate) contradicted_commits: AtomicU64,
     /// See [`Core::observe`].
     pub(crate) observed: AtomicU64,
@@ -94,7 +94,7 @@ impl TxnClient {
             lease: Lease::default(),
             cache: TableCache::default(),
             batches: Batches::default(),
-            together: Together::default(),
+            commit_samples: CommitSamples::default(),
             contradicted_commits: AtomicU64::new(0),
             observed: AtomicU64::new(0),
             recent: AtomicU64::new(0),

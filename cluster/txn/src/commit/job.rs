@@ -151,6 +151,9 @@ impl CommitJob {
                     assert!(ts <= self.deadline, "committed at {ts}, beyond {}", self.deadline);
                     self.core.observe(ts);
                     Costs::note_commit(self.has_intents && self.is_distributed());
+                    if self.spilled.is_none() {
+                        self.core.commit_samples.note(&self.writes);
+                    }
                     return Ok(ts);
                 }
                 // The next attempt checks the reads again, at a later timestamp.

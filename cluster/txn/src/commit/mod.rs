@@ -22,9 +22,9 @@ mod job;
 mod load;
 mod one_phase;
 mod prepared;
+mod samples;
 mod spill;
 mod stage;
-mod together;
 mod two_phase;
 
 use crate::locks::LockSet;
@@ -39,13 +39,13 @@ pub(crate) use batches::Batches;
 use futures::future::{Either, join, select};
 use job::{CommitJob, Done, Next};
 pub use prepared::PreparedTxn;
+pub(crate) use samples::CommitSamples;
 pub(crate) use spill::Spilled;
 use stage::{OpenOutcome, Stage};
 use std::future::pending;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
-pub(crate) use together::Together;
 
 /// How long a commit itself waits for another transaction's lock. After that it returns to its
 /// caller and waits there, where the wait can be cancelled.

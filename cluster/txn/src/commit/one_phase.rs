@@ -138,8 +138,6 @@ impl CommitJob {
                 // A commit below the drawn timestamp could lie below a snapshot that missed it.
                 assert!(*ts >= drawn, "committed at {ts}, below the drawn timestamp {drawn}");
 
-                self.core.together.note(self.txn, [sent.range].into_iter());
-
                 // The range has released the locks on its own keys.
                 let elsewhere = |key: &base::Key| !sent.spans.contains(key);
                 let keys = self.locks.keys().into_iter().filter(elsewhere).collect();

@@ -196,9 +196,6 @@ impl CommitJob {
         match scattered.error.take() {
             Some(error) => Err((error, scattered.maybe_done)),
             None => {
-                self.core
-                    .together
-                    .note(self.txn, scattered.parts.iter().map(|(_, sent)| sent.range));
                 let has_lost_answer = scattered.maybe_done || is_repeated.load(Ordering::Relaxed);
                 match highest(&scattered, ts).map_err(|error| (error, true))? {
                     Prewritten::TooLate if has_lost_answer && staging.is_some() => {

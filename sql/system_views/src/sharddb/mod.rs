@@ -2,6 +2,7 @@
 
 mod background_loops;
 mod cached_tables;
+mod colocation;
 mod events;
 mod jobs;
 mod nodes;
@@ -31,12 +32,14 @@ processor_seconds:701 connections:20 memory_bytes:20 disk_bytes:20 free_bytes:20
 sharddb range_requests 13108 v 0 0 range_id:20 node_id:20 reads:20 writes:20
 sharddb waits 13109 v 0 0 pid:23 node_id:20 blocked_by:1007
 sharddb cached_tables 13114 v 0 0 node_id:20 database_name:25 schema_name:25 table_name:25 since:1184 bytes:20 hits:20
+sharddb colocation 13112 v 0 0 schema_name:25 table_name:25 index_name:25 group_name:25 key:25 reason:25 affinity_set:25
 sharddb background_loops 13110 v 0 0 node_id:20 name:25 last_success:1184 last_error_time:1184 last_error:25 panics:20";
 
 /// The relations that have rows.
 pub(super) const SOURCES: &[&dyn Source] = &[
     &background_loops::SOURCE,
     &cached_tables::SOURCE,
+    &colocation::SOURCE,
     &events::SOURCE,
     &jobs::SOURCE,
     &nodes::SOURCE,

@@ -244,6 +244,7 @@ fn intervals(theme: Theme) -> Intervals {
         gc: (Duration::from_secs(3), Duration::from_secs(3)),
         idle_jobs: if theme == Theme::Jobs { usual.idle_jobs } else { seldom },
         placement: (theme == Theme::Placement).then_some(placement::ROUND),
+        colocation: usual.colocation.filter(|_| theme == Theme::Placement),
         upgrade_delay: None,
     }
 }

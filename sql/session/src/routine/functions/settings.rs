@@ -6,8 +6,8 @@ use crate::state::errors;
 use base::codec::Blob;
 use base::meta_api::{GC_PROTECTION_MS, GC_RETENTION_MS, MetaRequest};
 use base::placement::{
-    LOAD_WINDOW_MS, NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES, RANGE_MAX_LOAD,
-    REPAIR_AFTER_MS, REPLICATION_FACTOR,
+    LOAD_WINDOW_MS, NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES,
+    RANGE_MAX_COLOCATED_BYTES, RANGE_MAX_LOAD, REPAIR_AFTER_MS, REPLICATION_FACTOR,
 };
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -26,6 +26,10 @@ const SETTINGS: &[Setting] = &[
     Setting { name: GC_PROTECTION_MS, check: retention },
     Setting { name: PLACEMENT_MODE, check: placement_mode },
     Setting { name: RANGE_MAX_BYTES.name, check: |value| number(&RANGE_MAX_BYTES, value) },
+    Setting {
+        name: RANGE_MAX_COLOCATED_BYTES.name,
+        check: |value| number(&RANGE_MAX_COLOCATED_BYTES, value),
+    },
     Setting { name: RANGE_MAX_LOAD.name, check: |value| number(&RANGE_MAX_LOAD, value) },
     Setting { name: LOAD_WINDOW_MS.name, check: |value| number(&LOAD_WINDOW_MS, value) },
     Setting { name: REPAIR_AFTER_MS.name, check: |value| number(&REPAIR_AFTER_MS, value) },

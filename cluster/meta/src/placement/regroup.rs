@@ -1,0 +1,212 @@
+//! Brings keys to the ranges in which they belong: they are split off, moved to the nodes of that range, and merged into it.
+//!
+//! Keys for many ranges are halved, and pieces for one range merge in pairs, so the rounds grow with the logarithm of their number.
+
+use super::bounds::{RESHAPES_MAX, only_in};
+use super::{Layout, RangeView, Reason, Round};
+use base::colocation::{AffinitySet, system_span};
+use base::layout::{INDEX_PREFIX_LEN, index_span, split_key};
+use base::placement::Action;
+use base::{Key, RangeDescriptor, RangeId, Span, SpanSet};
+use std::collections::BTreeMap;
+
+/// A range sheds spans between indexes when it has so many.
+const GAPS_MAX: usize = 8;
+
+/// What belongs together, and what is not together yet.
+#[derive(Clone, Debug, Default)]
+pub struct Colocation {
+    /// What splits must respect.
+    pub sets: Vec<AffinitySet>,
+    pub handovers: Vec<Handover>,
+    /// The keys of all indexes and of the system tables. The others go with whatever lies beside them.
+    pub known: SpanSet,
+    /// The keys of the databases that prefer a zone.
+    pub zones: BTreeMap<String, SpanSet>,
+    /// Most bytes of what is kept together.
+    pub bytes_max: u64,
+    /// The tables or the ranges are not all known yet, so no bounds change.
+    pub is_incomplete: bool,
+}
+
+/// Keys that belong in another range. Both are named by their places in the layout.
+#[derive(Clone, Debug)]
+pub struct Handover {
+    pub from: usize,
+    pub to: usize,
+    pub keys: SpanSet,
+    /// All keys of their group or set.
+    pub related: SpanSet,
+    /// True for a group.
+    pub has_key: bool,
+}
+
+impl RangeView {
+    /// The keys that regrouping leaves in it: the system tables, or the part of an index in front of which an operator has split.
+    pub(crate) fn fixed_keys(&self) -> SpanSet {
+        let Some(first) = self.spans.first() else { return SpanSet::default() };
+        let kept = match split_key(&first.start) {
+            _ if system_span().contains(&first.start) => system_span(),
+            _ if self.may_merge => return SpanSet::default(),
+            Some((storage, index, _)) => index_span(storage, index),
+            None => Span::prefix(first.start.clone()),
+        };
+        first.intersect(&kept).into()
+    }
+}
+
+impl Round<'_> {
+    pub(super) fn regroup(&mut self, layout: &Layout, colocation: &Colocation) {
+        self.separate_zones(layout, colocation);
+
+        // For each range what it gives to each other one.
+        let mut leaving: BTreeMap<usize, BTreeMap<usize, (SpanSet, Reason)>> = BTreeMap::new();
+        let mut involved = Vec::new();
+        for handover in &colocation.handovers {
+            let (from, to) = (&layout.ranges[handover.from], &layout.ranges[handover.to]);
+            let (mut keys, fixed) = (handover.keys.subtract(&from.fixed_keys()), to.fixed_keys());
+            let is_foreign = !fixed.is_empty()
+                && fixed.intersect(&colocation.known).is_disjoint(&handover.related);
+            if !to.may_merge && !is_foreign {
+                keys = keys.intersect(&Span::new(to.spans.start().clone(), Key::max()).into());
+            }
+            if keys.is_disjoint(&colocation.known) || !self.can_take(to, from, &keys, colocation) {
+                continue;
+            }
+
+            involved.extend([from.range, to.range]);
+            let reason = |other: RangeId| {
+                if handover.has_key { Reason::SameKey(other) } else { Reason::Affinity(other) }
+            };
+            if is_foreign {
+                self.split_off(to, &handover.related.subtract(&fixed), reason(from.range));
+            } else {
+                let own = leaving.entry(handover.from).or_default();
+                let (all, _) = own
+                    .entry(handover.to)
+                    .or_insert_with(|| (SpanSet::default(), reason(to.range)));
+                *all = all.union(&keys);
+            }
+        }
+
+        for (to, pieces) in self.isolate(layout, colocation, leaving) {
+            self.gather(&layout.ranges[to], &pieces);
+        }
+        // Between their steps, nothing else may split them or move them apart.
+        self.busy.extend(involved);
+        self.shed_leftovers(layout, colocation);
+    }
+
+    /// False if the handover could not end now. Its ranges then get other steps.
+    fn can_take(
+        &self,
+        to: &RangeView,
+        from: &RangeView,
+        keys: &SpanSet,
+        colocation: &Colocation,
+    ) -> bool {
+        let stays = |node: &base::NodeId| {
+            self.tally.is_up(*node) && self.tally.node(*node).view.departure().is_none()
+        };
+        to.voters.len() == from.voters.len()
+            && to.voters.iter().chain(&from.voters).all(stays)
+            && only_in(to, from).iter().all(|node| self.tally.node(*node).suits(from))
+            && to.bytes <= colocation.bytes_max
+            && RangeDescriptor::can_hold(&to.spans.union(keys))
+    }
+
+    /// Splits the ranges that hold keys for several. Returns the others by the range that takes them.
+    fn isolate<'l>(
+        &mut self,
+        layout: &'l Layout,
+        colocation: &Colocation,
+        leaving: BTreeMap<usize, BTreeMap<usize, (SpanSet, Reason)>>,
+    ) -> BTreeMap<usize, Vec<(&'l RangeView, Reason)>> {
+        let mut pieces: BTreeMap<usize, Vec<_>> = BTreeMap::new();
+        for (from, parts) in leaving {
+            let range = &layout.ranges[from];
+            let Some((to, (keys, reason))) = parts.last_key_value() else { continue };
+            let taker = &layout.ranges[*to];
+
+            if range.may_merge
+                && range.may_join(taker)
+                && keys.is_superset(&range.spans.intersect(&colocation.known))
+            {
+                pieces.entry(*to).or_default().push((range, *reason));
+            } else {
+                let half = parts
+                    .values()
+                    .skip(parts.len() / 2)
+                    .flat_map(|(keys, _)| keys)
+                    .cloned()
+                    .collect();
+                self.split_off(range, &half, *reason);
+            }
+        }
+        pieces
+    }
+
+    fn gather(&mut self, home: &RangeView, pieces: &[(&RangeView, Reason)]) {
+        let mut waiting = Some(home).filter(|home| self.is_ready(home));
+        for &(piece, reason) in pieces {
+            if !self.is_ready(piece) {
+                continue;
+            }
+
+            if !only_in(home, piece).is_empty() {
+                // While the home changes its voters, it is not known where to go.
+                if !home.is_changing {
+                    self.bring(piece, home, reason);
+                }
+            } else if let Some(other) = waiting.take().filter(|other| other.may_join(piece)) {
+                self.absorb(other, piece, reason);
+            } else {
+                waiting = Some(piece);
+            }
+        }
+    }
+
+    /// A range has one leader, so a database that prefers a zone shares it with no other.
+    fn separate_zones(&mut self, layout: &Layout, colocation: &Colocation) {
+        for keys in colocation.zones.values() {
+            let known = keys.intersect(&colocation.known);
+            for range in layout
+                .ranges
+                .iter()
+                .filter(|range| range.range != RangeId::META && range.leader_zone.is_none())
+            {
+                if !range.spans.is_disjoint(&known) {
+                    self.split_off(range, keys, Reason::OwnZone);
+                }
+            }
+        }
+    }
+
+    /// A dropped member leaves a span in each range of its group. Split off, these merge as small quiet ranges do.
+    fn shed_leftovers(&mut self, layout: &Layout, colocation: &Colocation) {
+        for range in layout.ranges.iter().filter(|range| range.spans.len() > 1) {
+            let spans = range.spans.iter().skip(usize::from(!range.may_merge));
+            let unused: SpanSet = spans
+                .filter(|span| span.end != Key::max() && !colocation.known.overlaps(span))
+                .cloned()
+                .collect();
+            let was_cut =
+                unused.iter().any(|span| span.start.len().max(span.end.len()) > INDEX_PREFIX_LEN);
+            if (was_cut || unused.len() >= GAPS_MAX) && !range.spans.is_disjoint(&colocation.known)
+            {
+                self.split_off(range, &unused, Reason::Dropped);
+            }
+        }
+    }
+
+    fn split_off(&mut self, range: &RangeView, keys: &SpanSet, reason: Reason) {
+        let keys = keys.intersect(&range.spans);
+        if self.is_ready(range)
+            && self.tally.splits < RESHAPES_MAX
+            && !keys.is_empty()
+            && keys != range.spans
+        {
+            self.take(range, Action::SplitOff(keys), reason);
+        }
+    }
+}

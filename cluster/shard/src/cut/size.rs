@@ -1,0 +1,93 @@
+//! Cuts by size: between unrelated data first, then between the values of a group, and inside a value only if that is too large.
+
+use super::rows::{TOLERANCE, bytes_in, first_row, median};
+use super::{around, from_key};
+use base::colocation::{AffinitySet, CutRequest, Group, system_span, with_gaps};
+use base::{Key, Span, SpanSet};
+use storage::{Engine, mvcc};
+
+/// Unrelated data below this share of the limit is not worth a split.
+const NEGLIGIBLE: u64 = 64;
+/// A cut between values leaves at least this share of the limit on each side.
+const SIDE_MIN: u64 = 8;
+
+/// The keys for the new range. There are none if what the range holds is to stay together.
+pub(crate) fn by_size(engine: &Engine, owned: &SpanSet, request: &CutRequest) -> Option<SpanSet> {
+    let total = bytes_in(engine, owned);
+    if total <= request.bytes_max {
+        return None;
+    }
+
+    let is_negligible = |spans: &[Span]| bytes_in(engine, spans) <= request.bytes_max / NEGLIGIBLE;
+    let padded = |keys: &SpanSet, set: &AffinitySet| {
+        let is_unused = |gap: &Span| is_negligible(&owned.parts_of(gap).collect::<Vec<_>>());
+        with_gaps(&keys.intersect(owned), set.members(), is_unused).intersect(owned)
+    };
+    let units: Vec<SpanSet> = request.sets.iter().map(|set| padded(&set.spans(), set)).collect();
+    let largest = units.iter().enumerate().map(|(at, unit)| (bytes_in(engine, unit), at)).max();
+
+    if largest.is_none_or(|(bytes, _)| 3 * bytes < total) {
+        let cut = around(&from_key(owned, key_by_size(engine, owned)?), &units);
+        if units.is_empty() || (cut != *owned && !is_negligible(&cut)) {
+            return Some(cut);
+        }
+    }
+
+    let (set, unit) = largest.map(|(_, at)| (&request.sets[at], &units[at]))?;
+    let rest = owned.subtract(unit);
+    if rest.overlaps(&system_span()) || !is_negligible(&rest) {
+        return Some(unit.clone());
+    }
+    let group = set.groups.first().filter(|_| !set.is_kept_whole)?;
+    Some(padded(&in_group(engine, unit, group, request)?, set))
+}
+
+/// Cuts beside the value in the middle of the largest member. The others may still be empty.
+fn in_group(
+    engine: &Engine,
+    owned: &SpanSet,
+    group: &Group,
+    request: &CutRequest,
+) -> Option<SpanSet> {
+    let parts = group.members.iter().map(|member| (member, owned.intersect(&member.span().into())));
+    let (member, part) = parts.max_by_key(|(_, part)| bytes_in(engine, part))?;
+    let middle = median(engine, &part).unwrap_or_default();
+    let value = member.value(&first_row(engine, &from_key(&part, middle))?)?;
+
+    let total = bytes_in(engine, owned);
+    let cuts = [group.next_value(&value), value.clone()].map(|from| {
+        let cut = group.between(&from, &Key::max()).intersect(owned);
+        let bytes = bytes_in(engine, &cut);
+        (bytes.min(total.saturating_sub(bytes)), cut)
+    });
+    let (smaller_side, cut) = cuts.into_iter().max_by_key(|(bytes, _)| *bytes)?;
+    if smaller_side >= request.bytes_max / SIDE_MIN {
+        return Some(cut);
+    }
+
+    let tenant = group.with_value(&value).intersect(owned);
+    let key = (total > request.colocated_bytes_max).then(|| median(engine, &tenant))??;
+    Some(from_key(&tenant, key))
+}
+
+/// A single key that divides the bytes.
+pub(crate) fn key_by_size(engine: &Engine, owned: &SpanSet) -> Option<Key> {
+    // Every statement may need the system tables, so they get a range of their own first.
+    let system = owned.intersect(&system_span().into());
+    if !system.is_empty() && 2 * bytes_in(engine, &system) < bytes_in(engine, owned) {
+        return Some(owned.subtract(&system).start().clone());
+    }
+    median(engine, owned)
+}
+
+/// A split does not rest on the guess for the write buffers, which can be several times too high. Where they count,
+/// they are flushed for the next attempt.
+pub(crate) fn bytes_for_split(engine: &Engine, owned: &SpanSet) -> u64 {
+    let parts = owned.iter().flat_map(mvcc::range_parts);
+    let filed: u64 =
+        parts.map(|(keyspace, lower, upper)| engine.bytes_in_files(keyspace, &lower, &upper)).sum();
+    if bytes_in(engine, owned) > filed + filed / TOLERANCE {
+        engine.start_flush();
+    }
+    filed
+}
