@@ -184,6 +184,8 @@ mod tests {
         testkit::kept_bytes! {
             "control_request": ControlRequest,
             "control_response": ControlResponse,
+            "delegated_request": sql::delegation::Request,
+            "delegated_response": sql::delegation::Response,
             "members": Vec<Member>,
             "range_request": api::RangeRequest,
             "range_response": api::RangeResponse,

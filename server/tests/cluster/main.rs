@@ -22,6 +22,7 @@ mod concurrent_index;
 mod damage;
 mod databases;
 mod ddl;
+mod delegation;
 mod disk_full;
 mod fence_batch;
 mod follower_reads;

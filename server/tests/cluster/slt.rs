@@ -218,6 +218,17 @@ async fn on_three_nodes() {
     run_all(&cluster.url(1), files()).await;
 }
 
+/// Each transaction runs on another node if it may, and no answer may differ.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "make delegated"]
+async fn with_delegation() {
+    let cluster = crate::delegation::start().await;
+    let setting = "ALTER ROLE postgres SET sharddb.delegation = always";
+    cluster.client(0).await.batch_execute(setting).await.expect("sets");
+    run_all(&cluster.url(1), files()).await;
+    println!("{} transactions were delegated", crate::delegation::delegated(&cluster));
+}
+
 /// Each transaction spills as early as it can, and no answer may differ.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn with_spills() {

@@ -46,6 +46,8 @@ pub enum Theme {
     Slots,
     /// Nodes read a table from their copies, and writers revoke those now and then.
     CachedTables,
+    /// Sessions send whole transactions, which other nodes run.
+    Delegation,
 }
 
 impl Theme {

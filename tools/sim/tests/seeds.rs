@@ -266,6 +266,27 @@ fn seeds_with_prepared_transactions() {
     run_theme(Theme::Prepared);
 }
 
+/// Only the scenarios with SQL delegate.
+#[test]
+fn seeds_with_delegation() {
+    let seeds: Vec<u64> =
+        testkit::seeds(1..16).filter(|seed| Scenario::of(*seed).has_sql()).collect();
+    let tally = Mutex::new(BTreeMap::<_, u64>::new());
+    on_all_cores(seeds.iter(), |seed| {
+        let outcome = run_with(*seed, Theme::Delegation, named_bug());
+        assert_eq!(outcome.violations.first(), None, "seed {seed}");
+        for (what, times) in outcome.tally {
+            *tally.lock().expect("no worker panics").entry(what).or_default() += times;
+        }
+    });
+
+    let tally = tally.into_inner().expect("done");
+    eprintln!("{tally:?}");
+    for how in ["done", "failed", "unknown"] {
+        assert!(seeds.len() < 9 || tally.contains_key(&("delegation", how)), "none is {how}");
+    }
+}
+
 #[test]
 fn seeds_with_slots() {
     run_theme(Theme::Slots);

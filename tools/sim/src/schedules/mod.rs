@@ -4,6 +4,7 @@ mod announcements;
 mod cached_tables;
 mod commits;
 mod costs;
+mod delegation;
 mod key_checks;
 mod leaders;
 mod leadership;
@@ -73,6 +74,12 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         reads::queries_beside_a_slow_commit => None,
         nodes::panic_in_every_loop => None,
         nodes::deadlock_across_nodes => None,
+        delegation::crash_after_the_commit => Some(Bug::DelegatedRunsTwice),
+        delegation::crash_after_the_commit_of_a_pipeline => Some(Bug::DelegatedRunsTwice),
+        delegation::cut_off_before_the_commit => None,
+        delegation::node_that_stops => None,
+        delegation::handler_around_a_session_lock => Some(Bug::DeclineIsCaught),
+        delegation::routes_follow_tenants_and_leaders => None,
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
     ]
     Mixed: [

@@ -7,9 +7,11 @@ use crate::model::{Fate, Model};
 use crate::scenario::Theme;
 use base::{BoxFuture, KvError, KvResult};
 use sql::{
-    ConnectParams, CopyFormat, CopyInput, Engine, Field, Format, RowSink, Session, TxnStatus,
+    BindParams, ConnectParams, CopyFormat, CopyInput, Engine, Field, Format, Message, RowSink,
+    Session, TxnStatus,
 };
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
@@ -20,7 +22,7 @@ const CANCELLED_AFTER_MAX: Duration = Duration::from_millis(1500);
 /// A session. All values that it reads are whole numbers; NULL counts as 0.
 pub(crate) struct Connection {
     session: Session,
-    client: txn::TxnClient,
+    engine: Arc<Engine>,
     clients: Clients,
 }
 
@@ -34,7 +36,7 @@ impl Connection {
             ConnectParams { user: "postgres".into(), database, ..ConnectParams::default() };
         let session = engine.connect(params).await.map_err(|_| KvError::Shutdown)?;
         let is_spilling = clients.cluster.theme() == Theme::Spills;
-        let mut connection = Connection { session, client: engine.client().clone(), clients };
+        let mut connection = Connection { session, engine: engine.clone(), clients };
         if is_spilling {
             let set = connection.run("SET sharddb.transaction_spill_bytes = 1").await;
             set.map_err(|_| KvError::Shutdown)?;
@@ -50,7 +52,7 @@ impl Connection {
 
     /// The coordinator of the session's node.
     pub(super) fn client(&self) -> txn::TxnClient {
-        self.client.clone()
+        self.engine.client().clone()
     }
 
     pub(super) fn theme(&self) -> Theme {
@@ -121,7 +123,58 @@ impl Connection {
 
         let mut sink = Numbers::default();
         let result = self.session.simple_query(&text.into(), &mut sink).await;
-        world.note(|| match &result {
+        self.judge(text, result, sink)
+    }
+
+    /// Runs statements with the same parameters as one pipeline, and returns their rows.
+    pub(crate) async fn pipeline(
+        &mut self,
+        texts: &[&str],
+        values: &[i64],
+    ) -> SqlResult<Vec<Vec<i64>>> {
+        if self.session.cancel_token().is_terminated() {
+            return Err(SqlError::new(sqlstate::ADMIN_SHUTDOWN, "the connection is closed"));
+        }
+        let params = values.iter().map(|value| Some(value.to_string().into())).collect();
+        let (params, types) =
+            (BindParams { params, ..BindParams::default() }, vec![types::oid::INT4; values.len()]);
+        let mut messages = Vec::new();
+        for text in texts {
+            messages.extend([
+                Message::Parse { name: String::new(), sql: (*text).into(), types: types.clone() },
+                Message::Bind {
+                    portal: String::new(),
+                    statement: String::new(),
+                    params: params.clone(),
+                },
+                Message::Execute { portal: String::new(), max_rows: 0 },
+            ]);
+        }
+
+        let (session, mut sink) = (&mut self.session, Numbers::default());
+        session.look_ahead(&messages).await;
+        let result: SqlResult<()> = async {
+            for (at, text) in texts.iter().enumerate() {
+                session.parse("", &(*text).into(), &types).await?;
+                session.bind("", "", params.clone()).await?;
+                session.execute("", 0, at + 1 == texts.len(), &mut sink).await?;
+            }
+            Ok(())
+        }
+        .await;
+        let result = result.and(session.sync(&mut sink).await);
+        self.judge(&format!("{texts:?} with {values:?}"), result, sink)
+    }
+
+    /// The requests that the node has delegated since the last call: answered, declined and lost.
+    pub(crate) fn take_delegated(&self) -> [u64; 3] {
+        let counts = &self.engine.delegation.counts;
+        [&counts.answered, &counts.declined, &counts.lost]
+            .map(|count| count.swap(0, Ordering::Relaxed))
+    }
+
+    fn judge(&self, text: &str, result: SqlResult<()>, sink: Numbers) -> SqlResult<Vec<Vec<i64>>> {
+        self.world().note(|| match &result {
             Ok(()) => format!("{text}: {:?}", &sink.0[..sink.0.len().min(3)]),
             Err(error) => format!("{text}: {} {}", error.code.0, error.message),
         });

@@ -8,6 +8,7 @@
 //! * `snapshots`: snapshots that outlast DDL, and changes of primary keys; every statement finds all its rows.
 //! * `orders`: foreign key checks that stay open during DDL; no orphan.
 //! * `prices`: a cached table; no stale read and no orphan.
+//! * `payments`: delegated transactions; each takes effect once, and its client gets its own answer.
 //! * `templates`: copies of a database beside the sweeper.
 //! * `slots`: an outbox whose replication slot has each commit once, in order.
 //! * `backups`: copies of the database, by backup and restore.
@@ -18,6 +19,7 @@ pub(crate) mod ddl_fault;
 mod hot_rows;
 mod locks;
 mod orders;
+pub(crate) mod payments;
 mod prices;
 mod references;
 mod schema;
@@ -48,6 +50,7 @@ enum Workload {
     Bids,
     Snapshots,
     Orders,
+    Payments,
     Prices,
     Slots,
     /// Bids, and now and then a copy.
@@ -58,6 +61,7 @@ impl Workload {
     fn of(clients: &Clients) -> Workload {
         match (clients.cluster.theme(), clients.cluster.scenario()) {
             (Theme::CachedTables, _) => Workload::Prices,
+            (Theme::Delegation, _) => Workload::Payments,
             (Theme::Slots, _) => Workload::Slots,
             (Theme::HotRows, _) => Workload::HotRows,
             (Theme::Prepared, Scenario::References) => Workload::Bids,
@@ -110,6 +114,7 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
         Workload::Snapshots => snapshots::TABLES,
         Workload::Orders => orders::TABLES,
         Workload::Prices => prices::TABLES,
+        Workload::Payments => payments::TABLES,
         Workload::Slots => slots::TABLES,
     };
     let made =
@@ -136,6 +141,7 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
                     Workload::Snapshots => snapshots::one(connection, id).await,
                     Workload::Orders => orders::one(connection, id).await,
                     Workload::Prices => prices::one(connection, id).await,
+                    Workload::Payments => payments::one(connection, id).await,
                     Workload::Slots => slots::one(connection, id).await,
                 };
                 connection.end_operation(what, &result).await?;
@@ -165,6 +171,7 @@ pub(crate) async fn check_at_end(clients: &Clients, limit: Duration) {
                     Workload::Snapshots => snapshots::read_again(connection).await,
                     Workload::Orders => orders::audit(connection).await,
                     Workload::Prices => prices::audit(connection).await,
+                    Workload::Payments => payments::audit(connection).await,
                     Workload::Slots => slots::audit(connection).await,
                 }
             })
