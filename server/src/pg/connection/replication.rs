@@ -53,7 +53,7 @@ pub(super) async fn query(
 /// Ends well when the client has sent CopyDone.
 async fn stream(
     sender: &mut Sender,
-    session: &Session,
+    session: &mut Session,
     client: &mut Client,
     stop: &watch::Receiver<bool>,
 ) -> SqlResult<()> {

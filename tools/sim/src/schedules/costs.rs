@@ -7,6 +7,8 @@
 //! | `step TEXT` | adds a statement to the transaction; `:i` is the number of the run |
 //! | `steps N TEXT` | the same N times; `:n` counts them |
 //! | `hot_row NODE…` | queues writers of one row that also write a range on each of these nodes; shows the cost of one, rounded down |
+//! | `together` | gives all tables one range, led by another node than meta |
+//! | `delegate HOW` | lets the next `count` delegate, with its steps as one `query`, a `pipeline` or `singly` |
 //! | `count` | runs the transaction several times, and shows the least of each count |
 //!
 //! The session's node has no replicas, so every request is a round trip. Round trips and draws are the session's own, and
@@ -39,8 +41,15 @@ impl CostScript {
         let script = Script::start(seed, Scenario::Schema);
         let own = script.clone();
         let client = script.block_on(async move {
-            let connection = own.connect(PROXY).await;
-            Client { script: own, connection, steps: Vec::new(), first_key: Key::default() }
+            let mut connection = own.connect(PROXY).await;
+            connection.run("SET sharddb.delegation = off").await.expect("a setting");
+            Client {
+                script: own,
+                connection,
+                steps: Vec::new(),
+                sending: None,
+                first_key: Key::default(),
+            }
         });
         CostScript { script, client: Some(client) }
     }
@@ -69,6 +78,8 @@ struct Client {
     script: Script,
     connection: Connection,
     steps: Vec<String>,
+    /// How they are sent if they may be delegated.
+    sending: Option<String>,
     /// The tables begin here.
     first_key: Key,
 }
@@ -81,6 +92,8 @@ impl Client {
                 return rows.iter().map(|row| format!("{row:?}")).collect::<Vec<_>>().join("\n");
             }
             "split" => self.split().await,
+            "together" => self.together().await,
+            "delegate" => self.sending = Some(text),
             "count" => return self.count().await,
 
             "hot_row" => {
@@ -120,15 +133,53 @@ impl Client {
         self.script.sleep(2_000).await;
     }
 
+    async fn together(&mut self) {
+        let client = self.script.client(PROXY);
+        self.first_key = base::layout::table_span(base::layout::FIRST_USER_OID).start;
+        let range =
+            client.split(&self.first_key).await.expect("a split").expect("a new range").right.range;
+        self.script.sleep(2_000).await;
+
+        let nodes = client.nodes().await.expect("the nodes");
+        let leader = nodes.iter().find(|node| !node.leads_meta).expect("a node").descriptor.node;
+        let transfer = format!("SELECT sharddb.transfer_leader({}, {})", range.0, leader.0);
+        self.connection.run(&transfer).await.expect("a transfer");
+        self.script.sleep(1_000).await;
+    }
+
+    async fn send(
+        &mut self,
+        steps: &[String],
+        sending: Option<&str>,
+        run: u32,
+    ) -> types::SqlResult<()> {
+        let number = if sending == Some("pipeline") { "$1".to_owned() } else { run.to_string() };
+        let steps: Vec<String> = steps.iter().map(|step| step.replace(":i", &number)).collect();
+        let texts: Vec<&str> = steps.iter().map(String::as_str).collect();
+        match sending {
+            None | Some("query") => self.connection.run(&steps.join("; ")).await,
+            Some("pipeline") => self.connection.pipeline(&texts, &[run.into()]).await.map(drop),
+            Some("singly") => self.connection.run_all(&steps).await,
+            Some(other) => panic!("no such way: {other}"),
+        }
+    }
+
     async fn count(&mut self) -> String {
-        let (text, world) =
-            (std::mem::take(&mut self.steps).join("; "), self.script.cluster.executor.clone());
+        let (steps, world) =
+            (std::mem::take(&mut self.steps), self.script.cluster.executor.clone());
+        let sending = self.sending.take();
+        if sending.is_some() {
+            self.connection.run("SET sharddb.delegation = on").await.expect("a setting");
+            for run in 1..=super::delegation::WARM_UP as u32 {
+                self.send(&steps, sending.as_deref(), RUNS + run).await.expect("a run");
+            }
+        }
+
         let mut least = [u64::MAX; 4];
         for run in 1..=RUNS {
-            let text = text.replace(":i", &run.to_string());
             let (entries, begun, mut costs) = (self.entries(), world.now(), Costs::default());
             self.script.cluster.network.set_sync_time(SYNC_TIME);
-            costs.measure(pin!(self.connection.run(&text))).await.expect(&text);
+            costs.measure(pin!(self.send(&steps, sending.as_deref(), run))).await.expect(&steps[0]);
             let syncs = (world.now() - begun) / SYNC_TIME.as_nanos() as u64;
 
             // Time for the cleanup.
@@ -138,6 +189,9 @@ impl Client {
             least = std::array::from_fn(|at| least[at].min(counts[at]));
         }
 
+        if sending.is_some() {
+            self.connection.run("SET sharddb.delegation = off").await.expect("a setting");
+        }
         let [trips, draws, entries, syncs] = least;
         format!("round trips {trips}, draws {draws}, entries {entries}, syncs {syncs}")
     }

@@ -192,7 +192,7 @@ impl Connection {
     }
 
     /// Runs statements one by one, up to the first that fails.
-    pub(super) async fn run_all(&mut self, statements: &[String]) -> SqlResult<()> {
+    pub(crate) async fn run_all(&mut self, statements: &[String]) -> SqlResult<()> {
         for statement in statements {
             self.run(statement).await?;
         }
