@@ -165,6 +165,7 @@ async fn wrong_settings_are_refused() {
         "'replication.factor', '4'",
         "'placement.mode', 'on'",
         "'range.max_bytes', '1GB'",
+        "'range.max_colocated_bytes', '0'",
         "'repair.after_ms', '1'",
     ] {
         let refused = client.batch_execute(&format!("SELECT sharddb.set_setting({setting})")).await;
@@ -277,4 +278,46 @@ async fn leaders_follow_their_callers_and_the_preferred_zone() {
     let sql = "SELECT node_id FROM sharddb.nodes
         WHERE sql_address = (sharddb.leader_of('t', 3, gen_random_uuid())).sql_address";
     assert_eq!(value(&clients[0], sql).await, "2");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tenants_are_cut_alike_and_later_tables_and_indexes_follow() {
+    let cluster = three([""; 3]).await;
+    let client = cluster.client(0).await;
+    let schema = "SELECT sharddb.set_setting('range.max_bytes', '300000'), sharddb.set_setting('placement.window_ms', '1000');
+        CREATE TABLE customer (tenant int, id int, body text, PRIMARY KEY (tenant, id));
+        CREATE TABLE orders (tenant bigint, id serial, customer int, PRIMARY KEY (tenant, id), FOREIGN KEY (tenant, customer) REFERENCES customer);
+        CREATE TABLE note (tenant int, id serial, PRIMARY KEY (tenant, id))";
+    client.batch_execute(schema).await.expect("creates");
+    let load = "INSERT INTO customer SELECT t, c, (SELECT string_agg(md5(concat_ws('.', t, c, n)), '') FROM generate_series(1, 20) n)
+        FROM generate_series(1, 16) t, generate_series(1, 100) c";
+    client.batch_execute(load).await.expect("loads");
+    let ranges = "count(DISTINCT l.range_id) > 2 FROM generate_series(1, 16) t, sharddb.leader_of('orders', t) l";
+    wait_for(&client, ranges).await;
+
+    client.batch_execute("CREATE INDEX ON orders (tenant DESC, customer)").await.expect("builds");
+    let order = "WITH o AS (INSERT INTO orders (tenant, customer) VALUES ($1::int, 1)) INSERT INTO note VALUES ($1)";
+    let crossing = "SELECT coalesce(sum(commits * distributed_share), -1)::int FROM sharddb.statements WHERE query LIKE 'WITH o %'";
+    let stays_in_one_range = async || {
+        let before = value(&client, crossing).await;
+        for tenant in 1..=16_i32 {
+            client.execute(order, &[&tenant]).await.expect("no statement fails");
+        }
+        before != "-1" && value(&client, crossing).await == before
+    };
+    eventually("commits within one range", stays_in_one_range).await;
+
+    wait_for(&client, ranges).await;
+    let groups =
+        "SELECT DISTINCT table_name, group_name, key, reason FROM sharddb.colocation ORDER BY 1";
+    let expected =
+        [("customer", "foreign key"), ("note", "observed commits"), ("orders", "foreign key")];
+    assert_eq!(
+        rows(&client, groups).await,
+        expected.map(|(table, reason)| [table, "customer", "tenant", reason])
+    );
+    assert_eq!(
+        value(&client, "SELECT count(*) - (SELECT count(*) FROM note) FROM orders").await,
+        "0"
+    );
 }

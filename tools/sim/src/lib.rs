@@ -21,6 +21,7 @@ mod checks;
 mod clients;
 mod clock;
 mod cluster;
+mod colocation;
 mod executor;
 mod history;
 mod limits;

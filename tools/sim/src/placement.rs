@@ -116,7 +116,7 @@ fn is_sound(layout: &Layout) -> bool {
 }
 
 /// The layout as the leader of meta sees it, if there is one.
-fn layout(clients: &Clients) -> Option<Layout> {
+pub(crate) fn layout(clients: &Clients) -> Option<Layout> {
     let cluster = &clients.cluster;
     cluster
         .answering()

@@ -3,6 +3,7 @@
 use crate::checks;
 use crate::clients::Clients;
 use crate::cluster::Cluster;
+use crate::colocation;
 use crate::executor::{Executor, Owner};
 use crate::limits::Limits;
 use crate::mirror;
@@ -65,11 +66,19 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
     }
 
     let is_placed = theme == Theme::Placement;
-    let nodes = if is_placed { (placement::NODES, executor.pick(&[1, 3, 3])) } else { NODES };
-    if is_placed {
+    let nodes = match theme {
+        Theme::Placement => (placement::NODES, executor.pick(&[1, 3, 3])),
+        Theme::Colocation => (placement::NODES, 3),
+        _ => NODES,
+    };
+    if theme.places() {
         // The nemeses' moves take voters away, and two silent nodes may be a minority here.
         climate.trouble.kinds.retain(|kind| *kind != Fault::Move);
         climate.has_silence = false;
+    }
+    if theme == Theme::Colocation && executor.chance(0.75) {
+        // These split by hand, which keeps tenants apart.
+        climate.trouble.kinds.retain(|kind| !matches!(kind, Fault::Split | Fault::Merge));
     }
     executor.note(|| format!("seed {seed}: {scenario:?} {climate:?}"));
 
@@ -80,6 +89,10 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
         let operator = (theme == Theme::Upgrade).then(arrive).flatten();
         if is_placed {
             step(&clients, "the start of placement", placement::switch_on(clients.clone()));
+        }
+
+        if theme == Theme::Colocation {
+            step(&clients, "the first splits", colocation::begin(clients.clone()));
         }
 
         let has_mirror = theme == Theme::Jobs && !scenario.has_sql();
@@ -103,7 +116,7 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
             executor.spawn(Owner::OUTSIDE, Box::pin(ddl_fault::run(clients.clone(), pause, end)));
         }
         let copies = Arc::new(Mutex::new(Copies::new()));
-        if theme == Theme::Jobs {
+        if theme.has_jobs() {
             executor.spawn(
                 Owner::OUTSIDE,
                 Box::pin(disturb_jobs(clients.clone(), mirror, end, copies.clone())),
@@ -122,7 +135,7 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
         }
         clients.is_over.store(true, Ordering::Relaxed);
         finish(&clients, theme);
-        if theme == Theme::Jobs {
+        if theme.has_jobs() {
             let copies = std::mem::take(&mut *copies.lock());
             check_jobs(&clients, mirror, copies);
         }
@@ -229,7 +242,7 @@ fn found(clients: &Clients) -> bool {
         while !fill(&founding).await {
             world.sleep(Duration::from_millis(100)).await;
         }
-        if world.chance(0.8) {
+        if founding.cluster.theme() != Theme::Colocation && world.chance(0.8) {
             nemesis::spread(&founding).await;
         }
     });
@@ -265,11 +278,14 @@ fn finish(clients: &Clients, theme: Theme) {
         clients.model.violation(format!("{hanging} clients hang"));
     }
 
-    if theme == Theme::Placement
-        && !until_done(clients, CHECKS_MAX, placement::come_to_rest(clients.clone()))
+    if theme.places() && !until_done(clients, CHECKS_MAX, placement::come_to_rest(clients.clone()))
     {
         clients.model.violation("the cluster does not come to rest".into());
     }
+    if theme == Theme::Colocation {
+        step(clients, "the look at the groups", colocation::check_at_rest(clients.clone()));
+    }
+
     if !until_done(clients, CHECKS_MAX, checks::run(clients.clone())) {
         clients.model.violation("the final checks hang".into());
     }

@@ -46,11 +46,23 @@ pub enum Theme {
     Slots,
     /// Nodes read a table from their copies, and writers revoke those now and then.
     CachedTables,
+    /// Placement regroups the tables of tenants, beside DDL, backups and a slot.
+    Colocation,
     /// Sessions send whole transactions, which other nodes run.
     Delegation,
 }
 
 impl Theme {
+    /// True if the cluster splits, merges and moves its ranges by itself.
+    pub(crate) fn places(self) -> bool {
+        matches!(self, Theme::Placement | Theme::Colocation)
+    }
+
+    /// True if jobs run.
+    pub(crate) fn has_jobs(self) -> bool {
+        matches!(self, Theme::Jobs | Theme::Colocation)
+    }
+
     /// True if sessions commit in two steps.
     pub(crate) fn prepares(self) -> bool {
         matches!(self, Theme::Prepared | Theme::CachedTables)

@@ -17,9 +17,16 @@ const EVIDENCE_MIN: u32 = 8;
 /// An index of a commit is compared with so many of the following ones.
 const NEIGHBOURS_MAX: usize = 16;
 
-/// Commits that have used several indexes, the oldest first.
+/// A table that commits still check after so many rounds is not going to be cached.
+const LOOKUP_ROUNDS_MAX: u32 = 12;
+
 #[derive(Debug, Default)]
-pub(super) struct History(VecDeque<Vec<IndexUse>>);
+pub(super) struct History {
+    /// Those that have used several indexes, the oldest first.
+    commits: VecDeque<Vec<IndexUse>>,
+    /// By storage: in how many rounds in a row it was checked.
+    checked: BTreeMap<u32, u32>,
+}
 
 /// A commit's part in one index.
 #[derive(Debug)]
@@ -53,13 +60,21 @@ impl History {
     pub(super) fn admit(&mut self, commits: &[&CommitSample], grouping: &Grouping) {
         let written: BTreeSet<u32> =
             commits.iter().flat_map(|commit| &commit.written).filter_map(table_of).collect();
+        let checked = commits.iter().flat_map(|commit| &commit.checked).filter_map(table_of);
+        self.checked = checked
+            .map(|storage| (storage, self.checked.get(&storage).map_or(1, |rounds| rounds + 1)))
+            .collect();
+        let is_lookup = |storage| {
+            !written.contains(&storage) && self.checked.get(&storage) <= Some(&LOOKUP_ROUNDS_MAX)
+        };
+
         let uses = |commit: &&CommitSample| {
             let mut uses = BTreeMap::new();
             for (storage, number, columns) in
                 commit.written.iter().chain(&commit.checked).filter_map(|key| split_key(key))
             {
                 let Some(view) = grouping.indexes.get(&(storage, number)) else { continue };
-                let (index, key, is_lookup) = (view.name, view.key, !written.contains(&storage));
+                let (index, key, is_lookup) = (view.name, view.key, is_lookup(storage));
                 let own = uses.entry(index).or_insert(IndexUse {
                     index,
                     key,
@@ -74,13 +89,13 @@ impl History {
         let all: Vec<Vec<IndexUse>> =
             commits.iter().map(uses).filter(|uses| uses.len() > 1).collect();
         let step = all.len().div_ceil(ADMITTED_MAX).max(1);
-        self.0.extend(all.into_iter().step_by(step));
-        self.0.drain(..self.0.len().saturating_sub(COMMITS_MAX));
+        self.commits.extend(all.into_iter().step_by(step));
+        self.commits.drain(..self.commits.len().saturating_sub(COMMITS_MAX));
     }
 
     /// The indexes that the commits have used.
     pub(super) fn indexes(&self) -> BTreeSet<IndexRef> {
-        self.0.iter().flatten().map(|own| own.index).collect()
+        self.commits.iter().flatten().map(|own| own.index).collect()
     }
 
     /// Notes the columns that are equal in three of four commits, and drops those that are in less than half.
@@ -103,7 +118,7 @@ impl History {
 
     fn meetings(&self, grouping: &Grouping) -> BTreeMap<(ColumnRef, ColumnRef), Meetings<'_>> {
         let mut pairs: BTreeMap<_, Meetings<'_>> = BTreeMap::new();
-        for commit in &self.0 {
+        for commit in &self.commits {
             let grouped = commit.iter().filter(|own| grouping.group_of.contains_key(&own.index));
             let mut columns: Vec<_> = grouped
                 .filter_map(|own| {
@@ -182,7 +197,7 @@ impl History {
     /// Also returns, for each commit that a cut by value could part, an index of each of its groups, or two of its only one.
     fn localities(&self, grouping: &Grouping) -> (BTreeMap<usize, Locality>, Vec<Vec<IndexRef>>) {
         let (mut localities, mut crossing) = (BTreeMap::<usize, Locality>::new(), Vec::new());
-        for commit in &self.0 {
+        for commit in &self.commits {
             let mut groups: BTreeMap<usize, Vec<&IndexUse>> = BTreeMap::new();
             for (group, own) in
                 commit.iter().filter_map(|own| Some((grouping.group_of.get(&own.index)?, own)))

@@ -47,7 +47,7 @@ struct SetState {
 #[derive(Debug, Default)]
 struct GroupState {
     /// While it is not aligned: the member that the others follow.
-    anchor: Option<usize>,
+    pivot: Option<usize>,
     /// A value among these keys may be divided for its load, until then.
     busy: Vec<(SpanSet, MonoTime)>,
 }
@@ -218,7 +218,7 @@ impl<'a> Targets<'a> {
         })
     }
 
-    /// Each value belongs in the range that holds it in the anchor. The member in most ranges is the largest, and dearest to move.
+    /// Each value belongs in the range that holds it in the pivot. The member in most ranges is the largest, and dearest to move.
     fn align(&self, group: &Group, state: &mut GroupState) -> Strays {
         // Only the widest integer shows all cuts.
         let rank = |at: &usize| {
@@ -230,15 +230,15 @@ impl<'a> Targets<'a> {
             )
         };
         let at =
-            state.anchor.or_else(|| (0..group.members.len()).max_by_key(rank)).unwrap_or_default();
-        let anchor = &group.members[at];
+            state.pivot.or_else(|| (0..group.members.len()).max_by_key(rank)).unwrap_or_default();
+        let pivot = &group.members[at];
 
         let mut homes: Vec<(Key, usize)> = self
             .owners
-            .pieces(&anchor.span())
-            .map(|(piece, range)| (anchor.lowest_value(&piece), range))
+            .pieces(&pivot.span())
+            .map(|(piece, range)| (pivot.lowest_value(&piece), range))
             .collect();
-        if anchor.key.is_some_and(|key| key.is_descending) {
+        if pivot.key.is_some_and(|key| key.is_descending) {
             homes.reverse();
         }
         let mut strays = Strays::new();
@@ -250,7 +250,7 @@ impl<'a> Targets<'a> {
                 .for_each(|member| self.add_strays(&member.between(from, &to), *home, &mut strays));
         }
 
-        state.anchor = (!strays.is_empty()).then_some(at);
+        state.pivot = (!strays.is_empty()).then_some(at);
         state.busy.retain(|(_, until)| *until > self.now);
         self.spare_divided_values(group, state, &mut strays);
         strays

@@ -54,6 +54,17 @@ pub fn plan(layout: &Layout, goal: &Goal, pending: &Pending) -> Vec<(Step, Reaso
             if let Action::Merge { right, .. } = step.action {
                 round.busy.insert(right);
             }
+            // The new range has not reported its size either.
+            if let Action::SplitOff(keys) = &step.action {
+                round.busy.extend(
+                    layout
+                        .ranges
+                        .iter()
+                        .filter(|range| range.spans == *keys)
+                        .map(|range| range.range),
+                );
+            }
+
             let range = layout.ranges.iter().find(|range| range.range == step.range);
             round.tally.count(step, range, is_running);
         }

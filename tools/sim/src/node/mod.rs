@@ -8,6 +8,7 @@ pub use life::Life;
 
 use crate::bell::Bell;
 use crate::clock::SimClock;
+use crate::colocation;
 use crate::executor::{Executor, Owner};
 use crate::limits::Limits;
 use crate::network::{Endpoint, Network};
@@ -147,7 +148,7 @@ impl Node {
             node: id,
             instance: u128::from(id.0),
             rpc_addr: format!("{id}:1"),
-            is_shard: true,
+            is_shard: site.theme != Theme::Colocation || id != colocation::GATEWAY,
             is_meta: site.theme == Theme::Placement || site.members.contains(&id),
             is_proxy: true,
             ..NodeDescriptor::default()
@@ -156,7 +157,11 @@ impl Node {
         NodeConfig {
             descriptor,
             founders: site.members.clone(),
-            zone: placement::zone(id),
+            zone: if site.theme == Theme::Colocation {
+                id.to_string()
+            } else {
+                placement::zone(id)
+            },
             intervals: intervals(site.theme),
             txn: site.limits.txn(),
             store: match site.theme {
@@ -236,15 +241,11 @@ fn intervals(theme: Theme) -> Intervals {
     let (usual, seldom) = (Intervals::default(), Duration::from_secs(10));
     Intervals {
         first_heartbeats: Duration::from_millis(500),
-        roster: if matches!(theme, Theme::Upgrade | Theme::Placement) {
-            usual.roster
-        } else {
-            seldom
-        },
+        roster: if theme == Theme::Upgrade || theme.places() { usual.roster } else { seldom },
         gc: (Duration::from_secs(3), Duration::from_secs(3)),
-        idle_jobs: if theme == Theme::Jobs { usual.idle_jobs } else { seldom },
-        placement: (theme == Theme::Placement).then_some(placement::ROUND),
-        colocation: usual.colocation.filter(|_| theme == Theme::Placement),
+        idle_jobs: if theme.has_jobs() { usual.idle_jobs } else { seldom },
+        placement: theme.places().then_some(placement::ROUND),
+        colocation: usual.colocation.filter(|_| theme.places()),
         upgrade_delay: None,
     }
 }

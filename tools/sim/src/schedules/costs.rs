@@ -4,6 +4,9 @@
 //! |---|---|
 //! | `sql TEXT` | runs it, and shows its rows |
 //! | `split` | gives each table and index a range of its own |
+//! | `placement` | begins anew, with a cluster that places its data by itself, in ranges of 30 kB |
+//! | `place SECONDS` | lets it do so for this long, beside 20 transactions a second if there are steps, and then stops it |
+//! | `crossing` | runs the transaction 24 times, keeps its steps, and shows how many commits have crossed ranges |
 //! | `step TEXT` | adds a statement to the transaction; `:i` is the number of the run |
 //! | `steps N TEXT` | the same N times; `:n` counts them |
 //! | `hot_row NODE…` | queues writers of one row that also write a range on each of these nodes; shows the cost of one, rounded down |
@@ -16,7 +19,7 @@
 //! minimum leaves out what happens only now and then, such as the next block of a sequence.
 
 use super::script::{PROXY, Script};
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Theme};
 use crate::workload::statements::connection::Connection;
 use base::{Key, NodeId};
 use catalog::layout::{index_span, row_span};
@@ -31,6 +34,7 @@ const SYNC_TIME: Duration = Duration::from_millis(200);
 
 /// A calm cluster that runs such a script.
 pub struct CostScript {
+    seed: u64,
     script: Script,
     client: Option<Client>,
 }
@@ -38,7 +42,11 @@ pub struct CostScript {
 impl CostScript {
     /// The seed only varies delays.
     pub fn start(seed: u64) -> CostScript {
-        let script = Script::start(seed, Scenario::Schema);
+        CostScript::start_with(seed, Theme::Plain)
+    }
+
+    fn start_with(seed: u64, theme: Theme) -> CostScript {
+        let script = Script::start_with(seed, Scenario::Schema, theme);
         let own = script.clone();
         let client = script.block_on(async move {
             let mut connection = own.connect(PROXY).await;
@@ -47,16 +55,21 @@ impl CostScript {
                 script: own,
                 connection,
                 steps: Vec::new(),
+                runs: 100,
                 sending: None,
                 first_key: Key::default(),
             }
         });
-        CostScript { script, client: Some(client) }
+        CostScript { seed, script, client: Some(client) }
     }
 
     /// Runs one command, and returns its output.
     pub fn run(&mut self, words: &[&str]) -> String {
         let (command, text) = (words[0].to_owned(), words[1..].join(" "));
+        if command == "placement" {
+            *self = CostScript::start_with(self.seed, Theme::Colocation);
+        }
+
         let mut client = self.client.take().expect("no command has failed");
         let (output, client) = self.script.block_on(async move {
             let output = client.run(&command, text).await;
@@ -80,6 +93,8 @@ struct Client {
     steps: Vec<String>,
     /// How they are sent if they may be delegated.
     sending: Option<String>,
+    /// Numbers the runs of `place` and `crossing`, above those of `count`.
+    runs: u32,
     /// The tables begin here.
     first_key: Key,
 }
@@ -91,6 +106,14 @@ impl Client {
                 let rows = self.connection.rows(&text).await.expect(&text);
                 return rows.iter().map(|row| format!("{row:?}")).collect::<Vec<_>>().join("\n");
             }
+            "placement" => {
+                self.set("range.max_bytes", "30000").await;
+                self.set("placement.window_ms", "2000").await;
+                self.first_key = base::colocation::system_span().end;
+            }
+            "place" => self.place(text.parse().expect("seconds")).await,
+            "crossing" => return self.crossing().await,
+
             "split" => self.split().await,
             "together" => self.together().await,
             "delegate" => self.sending = Some(text),
@@ -110,6 +133,38 @@ impl Client {
             _ => panic!("no such command: {command}"),
         }
         String::new()
+    }
+
+    async fn set(&mut self, name: &str, value: &str) {
+        self.connection
+            .run(&format!("SELECT sharddb.set_setting('{name}', '{value}')"))
+            .await
+            .expect(name);
+    }
+
+    async fn run_steps(&mut self) {
+        self.runs += 1;
+        let text = self.steps.join("; ").replace(":i", &self.runs.to_string());
+        self.connection.run(&text).await.expect(&text);
+    }
+
+    async fn place(&mut self, seconds: u64) {
+        self.set("placement.mode", "balance").await;
+        let script = self.script.clone();
+        let end = script.cluster.executor.now() + seconds * 1_000_000_000;
+        while script.cluster.executor.now() < end {
+            futures::future::join(self.run_steps(), script.sleep(50)).await;
+        }
+        self.set("placement.mode", "repair").await;
+        script.sleep(1_000).await;
+    }
+
+    async fn crossing(&mut self) -> String {
+        let mut costs = Costs::default();
+        for _ in 0..24 {
+            costs.measure(pin!(self.run_steps())).await;
+        }
+        format!("commits {}, across ranges {}", costs.commits, costs.distributed_commits)
     }
 
     async fn split(&mut self) {

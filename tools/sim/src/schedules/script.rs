@@ -67,6 +67,10 @@ impl Script {
     }
 
     pub(super) fn start(seed: u64, scenario: Scenario) -> Script {
+        Script::start_with(seed, scenario, Theme::Plain)
+    }
+
+    pub(super) fn start_with(seed: u64, scenario: Scenario, theme: Theme) -> Script {
         let executor = Executor::new(seed);
         let limits = Limits {
             shrink: 1,
@@ -75,7 +79,7 @@ impl Script {
             lock_expiry: TIME_MAX,
             apply_time: Duration::from_micros(400),
         };
-        let cluster = Cluster::start(&executor, (PROXY, 3), limits, (scenario, Theme::Plain));
+        let cluster = Cluster::start(&executor, (PROXY, 3), limits, (scenario, theme));
 
         let script = Script { cluster };
         let own = script.clone();

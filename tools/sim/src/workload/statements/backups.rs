@@ -2,10 +2,10 @@
 //!
 //! **A copy has all that was acknowledged before its backup began, and nothing that was refused.** No job fails.
 
-use super::{connected, connected_to, references, schema};
+use super::{connected, connected_to, references, schema, tenants};
 use crate::clients::Clients;
 use crate::model::Fate;
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Theme};
 use backup::{MemoryStore, Store, Stores};
 use base::ClusterId;
 use std::collections::BTreeSet;
@@ -106,6 +106,7 @@ pub(crate) async fn check_at_end(clients: Clients, mut copies: Copies) {
 
 async fn look_into(clients: &Clients, name: &str, done: BTreeSet<u64>) -> Option<()> {
     let query = match clients.cluster.scenario() {
+        _ if clients.cluster.theme() == Theme::Colocation => tenants::EVENTS,
         Scenario::References => references::LASTING,
         Scenario::Schema => schema::ALL,
         _ => "SELECT id FROM witness WHERE false",
@@ -121,6 +122,10 @@ async fn look_into(clients: &Clients, name: &str, done: BTreeSet<u64>) -> Option
             connection.expect(done.is_subset(&found) && !found.iter().any(is_refused), || {
                 "a copy lacks rows, or has refused ones".into()
             });
+
+            if query == tenants::EVENTS {
+                tenants::check_balances(connection).await?;
+            }
             if query == references::LASTING {
                 let orphans = connection
                     .rows("SELECT id FROM child WHERE parent NOT IN (SELECT id FROM parent)")

@@ -29,6 +29,8 @@ fn targets(workload: Workload) -> &'static [(&'static str, &'static str)] {
         Workload::Schema => &[("item", "u")],
         Workload::Locks => &[("mutex", "n"), ("mutex", "n"), ("counter", "n")],
         Workload::Prices => &[("product", "price"), ("ledger", "price"), ("sale", "product")],
+
+        Workload::Tenants { .. } => &[("account", "n"), ("entry", "account"), ("outbox", "n")],
         Workload::Slots => &[("outbox", "n")],
         Workload::HotRows => &[("tally", "n")],
         Workload::Bids | Workload::Templates => &[("bid", "n"), ("rival_bid", "n")],

@@ -9,6 +9,7 @@
 //! * `orders`: foreign key checks that stay open during DDL; no orphan.
 //! * `prices`: a cached table; no stale read and no orphan.
 //! * `payments`: delegated transactions; each takes effect once, and its client gets its own answer.
+//! * `tenants`: accounts and their entries, which placement regroups; with the outbox of `slots`.
 //! * `templates`: copies of a database beside the sweeper.
 //! * `slots`: an outbox whose replication slot has each commit once, in order.
 //! * `backups`: copies of the database, by backup and restore.
@@ -26,6 +27,7 @@ mod schema;
 mod slots;
 mod snapshots;
 mod templates;
+pub(crate) mod tenants;
 mod two_phase;
 
 use crate::clients::Clients;
@@ -53,6 +55,9 @@ enum Workload {
     Payments,
     Prices,
     Slots,
+    Tenants {
+        has_events: bool,
+    },
     /// Bids, and now and then a copy.
     Templates,
 }
@@ -62,6 +67,9 @@ impl Workload {
         match (clients.cluster.theme(), clients.cluster.scenario()) {
             (Theme::CachedTables, _) => Workload::Prices,
             (Theme::Delegation, _) => Workload::Payments,
+            (Theme::Colocation, scenario) => {
+                Workload::Tenants { has_events: scenario == Scenario::Locks }
+            }
             (Theme::Slots, _) => Workload::Slots,
             (Theme::HotRows, _) => Workload::HotRows,
             (Theme::Prepared, Scenario::References) => Workload::Bids,
@@ -116,6 +124,11 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
         Workload::Prices => prices::TABLES,
         Workload::Payments => payments::TABLES,
         Workload::Slots => slots::TABLES,
+
+        Workload::Tenants { .. } => {
+            tenants::run_until_done(clients, tenants::TABLES).await;
+            slots::TABLES
+        }
     };
     let made =
         connected(clients, move |connection| Box::pin(async move { connection.run(text).await }));
@@ -143,6 +156,9 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
                     Workload::Prices => prices::one(connection, id).await,
                     Workload::Payments => payments::one(connection, id).await,
                     Workload::Slots => slots::one(connection, id).await,
+                    Workload::Tenants { has_events } => {
+                        tenants::one(connection, id, has_events).await
+                    }
                 };
                 connection.end_operation(what, &result).await?;
             }
@@ -173,6 +189,7 @@ pub(crate) async fn check_at_end(clients: &Clients, limit: Duration) {
                     Workload::Prices => prices::audit(connection).await,
                     Workload::Payments => payments::audit(connection).await,
                     Workload::Slots => slots::audit(connection).await,
+                    Workload::Tenants { .. } => tenants::audit(connection).await,
                 }
             })
         });

@@ -1,0 +1,349 @@
+//! Colocation on a model in which every step succeeds: what commits show, and random layouts that have to regroup.
+
+use base::codec::{Direction, put_i32, put_i64, put_present};
+use base::colocation::{ColocationReport, CommitSample, KeyForm, LeadingColumn, TableKeys};
+use base::layout::{FIRST_USER_OID, index_prefix};
+use base::placement::{Action, PlacementMode, Step};
+use base::{Key, MonoTime, NodeId, RangeId, Span, SpanSet};
+use meta::colocation::{Colocator, Observation, Observations};
+use meta::placement::{Goal, Health, Layout, NodeView, Pending, RangeView, plan};
+use proptest::prelude::*;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+const WINDOW: Duration = Duration::from_secs(2);
+const NODES: u64 = 5;
+const TENANTS: i32 = 20;
+
+/// Tables 0 to 2 have foreign keys, and 3 to 5 have none.
+const TABLES: u32 = 6;
+
+fn oid(table: u32) -> u32 {
+    FIRST_USER_OID + 10 * table
+}
+
+/// Table 1 has wide integers, and table 2 descends.
+fn key(table: u32, tenant: i32, row: u8) -> Key {
+    let mut key = index_prefix(oid(table), 1);
+    let direction = if table == 2 { Direction::Desc } else { Direction::Asc };
+    put_present(&mut key, direction, |out| {
+        if table == 1 { put_i64(out, tenant.into()) } else { put_i32(out, tenant) }
+    });
+    key.extend([1, row]);
+    key.into()
+}
+
+fn table(table: u32) -> TableKeys {
+    let form = if table == 1 { KeyForm::Int8 } else { KeyForm::Int4 };
+    TableKeys {
+        oid: oid(table),
+        storage: oid(table),
+        indexes: vec![(
+            1,
+            Some(LeadingColumn { column: 1, family: 0, form, is_descending: table == 2 }),
+        )],
+        references: if matches!(table, 1 | 2) {
+            vec![(1, (oid(table - 1), 1))]
+        } else {
+            Vec::new()
+        },
+        ..TableKeys::default()
+    }
+}
+
+struct Model {
+    layout: Layout,
+    goal: Goal,
+    tables: Vec<TableKeys>,
+    colocator: Colocator,
+    observations: Observations,
+    now: MonoTime,
+    next_range: u64,
+}
+
+impl Model {
+    /// Ranges that begin at these keys, each with whether an operator has chosen that.
+    fn new(mut bounds: Vec<(Key, bool)>) -> Model {
+        bounds.extend([(Key::MIN, true), (Key::max(), false)]);
+        bounds.sort();
+        bounds.dedup_by_key(|(key, _)| key.clone());
+        let ranges = (1..).zip(bounds.windows(2)).map(|(id, pair)| RangeView {
+            range: RangeId(id),
+            epoch: 1,
+            spans: Span::new(pair[0].0.clone(), pair[1].0.clone()).into(),
+            voters: (id..id + 3).map(|node| NodeId(node % NODES + 1)).collect(),
+            is_changing: false,
+            leader: NodeId(id % NODES + 1),
+            bytes: 100,
+            load: 0,
+            is_quiet: false,
+            may_merge: !pair[0].1,
+            demand: Default::default(),
+            leader_zone: None,
+        });
+
+        let nodes = (1..=NODES).map(|id| NodeView {
+            id: NodeId(id),
+            zone: id.to_string(),
+            health: Health::Live,
+            is_draining: false,
+            is_damaged: false,
+            holds_ranges: true,
+            holds_meta: false,
+            free_bytes: 1 << 40,
+        });
+
+        Model {
+            layout: Layout { nodes: nodes.collect(), ranges: ranges.collect(), colocation: None },
+            goal: Goal {
+                mode: PlacementMode::Balance,
+                factor: 3,
+                range_bytes_max: 1000,
+                colocated_bytes_max: 100_000,
+                range_load_max: 1000,
+            },
+            tables: (0..TABLES).map(table).collect(),
+            colocator: Colocator::default(),
+            observations: Observations::new(),
+            now: MonoTime(0),
+            next_range: 1000,
+        }
+    }
+
+    /// Each table in two ranges, which meet inside a tenant of its own.
+    fn split_apart() -> Model {
+        Model::new(
+            (0..TABLES)
+                .flat_map(|table| {
+                    [index_prefix(oid(table), 1).into(), key(table, 5 + table as i32, 5)]
+                })
+                .map(|key| (key, false))
+                .collect(),
+        )
+    }
+
+    /// A second with so many commits.
+    fn commit(&mut self, count: i32, written: impl Fn(i32) -> Vec<Key>) {
+        self.now = self.now + Duration::from_secs(1);
+        let commits = (0..count)
+            .map(|n| CommitSample { weight: 1, written: written(n), checked: Vec::new() })
+            .collect();
+        let (tables, catalog_version) = (Some(self.tables.clone()), base::Timestamp(self.now.0));
+        self.colocator.hear(
+            ColocationReport { tables, commits, catalog_version, ..Default::default() },
+            self.now,
+        );
+        self.colocator.learn(&mut self.observations, (self.now, WINDOW), 0);
+    }
+
+    /// False if there was no step. Leaders find no cuts of their own here.
+    fn round(&mut self) -> bool {
+        self.commit(0, |_| Vec::new());
+        let mut layout = self.layout.clone();
+        self.colocator.annotate(&mut layout, &self.goal, &self.observations, (self.now, WINDOW));
+        let unsplit = layout.ranges.iter().map(|range| range.range).collect();
+        let steps = plan(&layout, &self.goal, &Pending { unsplit, ..Pending::default() });
+        steps.iter().for_each(|(step, _)| self.take(step));
+        self.layout.ranges.sort_by_key(|range| range.spans.start().clone());
+        !steps.is_empty()
+    }
+
+    fn settle(&mut self) {
+        assert!((0..300).any(|_| !self.round()), "it does not come to rest");
+    }
+
+    fn remove(&mut self, range: RangeId, epoch: u64) -> RangeView {
+        let place =
+            self.layout.ranges.iter().position(|own| (own.range, own.epoch) == (range, epoch));
+        self.layout.ranges.remove(place.expect("one step a range"))
+    }
+
+    fn take(&mut self, step: &Step) {
+        let mut range = self.remove(step.range, step.epoch);
+        range.epoch += 1;
+        match &step.action {
+            Action::Transfer(node) => range.leader = *node,
+            Action::Change { add, remove } => {
+                range.voters.retain(|node| !remove.contains(node));
+                range.voters.extend(add);
+                range.leader =
+                    if remove.contains(&range.leader) { range.voters[0] } else { range.leader };
+            }
+
+            Action::SplitOff(keys) => {
+                self.next_range += 1;
+                (range.bytes, range.load) = (range.bytes / 2, 0);
+                let takes_start = keys.start() == range.spans.start();
+                let may_merge = range.may_merge || !takes_start;
+                self.layout.ranges.push(RangeView {
+                    range: RangeId(self.next_range),
+                    spans: keys.clone(),
+                    may_merge,
+                    ..range.clone()
+                });
+                range.spans = range.spans.subtract(keys);
+                range.may_merge |= takes_start;
+            }
+
+            Action::Merge { right, epoch } => {
+                let gone = self.remove(*right, *epoch);
+                assert!(gone.voters.iter().all(|node| range.voters.contains(node)));
+                range.spans = range.spans.union(&gone.spans);
+                range.bytes += gone.bytes;
+                range.may_merge &= gone.may_merge;
+            }
+            other => panic!("{other:?}"),
+        }
+        self.layout.ranges.push(range);
+    }
+
+    /// The ranges with rows of these tables and tenants.
+    fn holders(&self, tables: &[u32], tenants: std::ops::Range<i32>) -> BTreeSet<RangeId> {
+        let rows = tenants.flat_map(|tenant| {
+            tables.iter().flat_map(move |table| (0..10).map(move |row| key(*table, tenant, row)))
+        });
+        let rows: SpanSet = rows.map(Span::point).collect();
+        self.layout
+            .ranges
+            .iter()
+            .filter(|range| !range.spans.is_disjoint(&rows))
+            .map(|range| range.range)
+            .collect()
+    }
+
+    fn is_aligned(&self, tables: &[u32]) -> bool {
+        (0..TENANTS).all(|tenant| self.holders(tables, tenant..tenant + 1).len() == 1)
+    }
+
+    fn fixed_bounds(&self) -> Vec<Key> {
+        self.layout
+            .ranges
+            .iter()
+            .filter(|range| !range.may_merge)
+            .map(|range| range.spans.start().clone())
+            .collect()
+    }
+
+    fn observed(&self) -> Vec<Observation> {
+        self.observations.keys().copied().collect()
+    }
+}
+
+fn unrelated_keys(n: i32) -> Vec<Key> {
+    vec![key(3, n % TENANTS, 0), key(4, (7 * n + 3) % TENANTS, 0)]
+}
+
+#[test]
+fn a_common_key_is_learnt_from_commits_until_they_contradict_it() {
+    let mut model = Model::split_apart();
+    model.commit(20, |n| vec![key(1, n, 0), key(3, n, 0)]);
+    model.settle();
+    assert_eq!(model.observed(), [Observation::SameKey((oid(1), 1), (oid(3), 1))]);
+    assert!(model.is_aligned(&[0, 1, 2, 3]) && model.holders(&[3], 0..TENANTS).len() == 2);
+
+    model.colocator = Colocator::default();
+    assert!(!model.round(), "a new leader undoes nothing");
+    model.commit(40, |n| vec![key(1, n, 0), key(3, n + 1, 0)]);
+    assert_eq!(model.observed(), [Observation::Affinity((oid(1), 1), (oid(3), 1))]);
+}
+
+#[test]
+fn a_global_index_holds_a_group_together_only_if_many_commits_write_it() {
+    for (every, ranges) in [(2, 1), (10, 2)] {
+        let mut model = Model::split_apart();
+        model.commit(200, |n| {
+            [key(0, n, 0), key(1, n, 0)]
+                .into_iter()
+                .chain((n % every == 0).then(|| key(5, -1, 0)))
+                .collect()
+        });
+        model.settle();
+        assert_eq!(model.holders(&[0, 1, 2], 0..TENANTS).len(), ranges);
+    }
+}
+
+#[test]
+fn a_set_is_gathered_unless_disk_or_load_forbid_it() {
+    let ranges_with = |change: fn(&mut Model)| {
+        let mut model = Model::split_apart();
+        model.goal.range_bytes_max = 200;
+        change(&mut model);
+        model.commit(100, unrelated_keys);
+        model.settle();
+        model.holders(&[3, 4], 0..TENANTS).len()
+    };
+
+    assert_eq!(ranges_with(|_| {}), 1);
+    assert_eq!(
+        ranges_with(|model| model.goal.range_load_max = 10),
+        1,
+        "one leader has less to do than each of four"
+    );
+    assert_eq!(
+        ranges_with(|model| model.layout.ranges.iter_mut().for_each(|range| range.load = 900)),
+        4,
+        "mostly reads"
+    );
+    assert_eq!(ranges_with(|model| model.goal.colocated_bytes_max = 700), 4);
+    assert_eq!(
+        ranges_with(|model| model.layout.nodes.iter_mut().for_each(|node| node.free_bytes = 2000)),
+        4
+    );
+}
+
+#[test]
+fn a_tenant_beyond_the_limit_stays_divided() {
+    for (bytes_max, is_aligned) in [(100_000, true), (1000, false)] {
+        let mut model = Model::new((1..10).map(|row| (key(0, 3, row), false)).collect());
+        model.goal.colocated_bytes_max = bytes_max;
+        model.settle();
+        assert_eq!(model.is_aligned(&[0, 1, 2]), is_aligned);
+    }
+}
+
+#[test]
+fn a_dropped_member_leaves_no_spans() {
+    let mut model = Model::new((1..6).map(|tenant| (key(0, 3 * tenant, 0), false)).collect());
+    model.settle();
+    assert_eq!(model.holders(&[1], 4..14).len(), 4);
+
+    model.tables.remove(1);
+    model.settle();
+    let dropped = model.holders(&[1], 4..14);
+    model
+        .layout
+        .ranges
+        .iter_mut()
+        .for_each(|range| range.is_quiet = dropped.contains(&range.range));
+    model.settle();
+    assert_eq!(model.holders(&[1], 4..14).len(), 1);
+}
+
+proptest! {
+    #[test]
+    fn any_layout_is_regrouped_and_comes_to_rest(
+        bounds in prop::collection::vec((0..TABLES, 0..TENANTS, 0..10_u8, any::<bool>()), 0..25),
+        has_operator in any::<bool>(),
+        is_quiet in any::<bool>(),
+        first_term in 0..8,
+    ) {
+        let bounds = bounds.into_iter().map(|(table, tenant, row, by_hand)| (key(table, tenant, row), by_hand && has_operator));
+        let mut model = Model::new(bounds.collect());
+        model.tables[5].leader_zone = Some("2".into());
+        model.layout.ranges.iter_mut().for_each(|range| range.is_quiet = is_quiet);
+        let fixed = model.fixed_bounds();
+
+        model.commit(20, unrelated_keys);
+        for _ in 0..first_term {
+            model.round();
+        }
+        model.colocator = Colocator::default();
+        model.commit(20, unrelated_keys);
+        model.settle();
+
+        prop_assert_eq!(model.fixed_bounds(), fixed);
+        prop_assert!(model.holders(&[5], 0..TENANTS).is_disjoint(&model.holders(&[0, 1, 2, 3, 4], 0..TENANTS)));
+        prop_assert!(has_operator || model.is_aligned(&[0, 1, 2]));
+        prop_assert!(has_operator || model.holders(&[3, 4], 0..TENANTS).len() == 1);
+    }
+}
