@@ -11,7 +11,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 /// Spans in order, none of them empty, with a gap between any two. Cheap to clone; it derefs to a slice.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
 pub struct SpanSet(Arc<[Span]>);
 
 impl SpanSet {
@@ -147,6 +147,15 @@ impl FromIterator<Span> for SpanSet {
     }
 }
 
+impl fmt::Debug for SpanSet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0[..] {
+            [only] => write!(f, "{only:?}"),
+            all => write!(f, "{all:?}"),
+        }
+    }
+}
+
 impl fmt::Display for SpanSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some((first, rest)) = self.split_first() else { return f.write_str("no keys") };
@@ -170,6 +179,11 @@ impl<C> Decode<C> for SpanSet {
     fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
         let first = Span::decode(decoder)?;
         let rest: Rest<Vec<Span>> = Decode::decode(decoder)?;
+
+        // The older form is written again exactly as it was read.
+        if rest.0.is_empty() && first != Span::default() {
+            return Ok(SpanSet(Arc::new([first])));
+        }
         Ok(std::iter::once(first).chain(rest.0).collect())
     }
 }
