@@ -53,9 +53,21 @@ impl TxnClient {
     /// Removes the versions of a table that are below the safe point. It leaves other tables alone,
     /// which may lie in the same ranges and be much larger.
     pub async fn collect_garbage_of(&self, span: &Span, safe_point: Timestamp) -> KvResult<()> {
-        for (Span { start, end }, route) in self.router().pieces(span).await? {
-            let mut resume = Some(start);
-            self.collect_pages(route.descriptor.range, safe_point, &mut resume, Some(&end)).await?;
+        let (clock, mut next) = (&self.core.env.clock, span.start.clone());
+        while next < span.end {
+            // By key: the range may be merged away meanwhile.
+            let (begun, page) = (clock.now(), GcRequest { safe_point, resume: Some(next.clone()) });
+            let resume = next_page(self.admin_at(&next, RangeOp::Gc(page)).await?)?;
+
+            // A range skips its gaps.
+            let route = self.core.router.lookup(&next).await?;
+            let end = route.descriptor.spans.span_of(&next).map_or(&span.end, |own| &own.end);
+            next = resume.filter(|resume| resume < end).unwrap_or_else(|| end.clone());
+
+            // Pause for as long as the page took: collection gets at most half of the range's time.
+            if next < *end && next < span.end {
+                clock.sleep(clock.now().since(begun).max(GC_PAUSE_MIN)).await;
+            }
         }
         Ok(())
     }
@@ -67,8 +79,8 @@ impl TxnClient {
         spans: &[Span],
         safe_point: Timestamp,
     ) -> KvResult<()> {
-        let mut next = None;
-        self.collect_pages(range, safe_point, &mut next, Some(&Key::MIN)).await?;
+        let first = RangeOp::Gc(GcRequest { safe_point, resume: None });
+        let next = next_page(self.admin(range, first).await?)?;
         // That page may have been the whole range.
         let Some(next) = next else { return Ok(()) };
         for span in spans.iter().filter(|span| span.end > next) {
@@ -87,33 +99,6 @@ impl TxnClient {
                 RangeResponse::Gc(GcResponse { next: None }) => return Ok(()),
                 _ => return Err(mismatch("the clearing of a span")),
             }
-        }
-    }
-
-    /// Sends one request a page, until the range or what lies below `end` is done.
-    async fn collect_pages(
-        &self,
-        range: RangeId,
-        safe_point: Timestamp,
-        resume: &mut Option<Key>,
-        end: Option<&Key>,
-    ) -> KvResult<()> {
-        let clock = &self.core.env.clock;
-        loop {
-            let begun = clock.now();
-            let page = GcRequest { safe_point, resume: resume.clone() };
-            match self.admin(range, RangeOp::Gc(page)).await? {
-                // If a later page fails, the caller can go on from here.
-                RangeResponse::Gc(GcResponse { next }) => *resume = next,
-                _ => return Err(mismatch("garbage collection")),
-            }
-            let is_past = |next: &Key| end.is_some_and(|end| next >= end);
-            if resume.as_ref().is_none_or(is_past) {
-                return Ok(());
-            }
-
-            // Pause for as long as the page took: collection gets at most half of the range's time.
-            clock.sleep(clock.now().since(begun).max(GC_PAUSE_MIN)).await;
         }
     }
 
@@ -249,5 +234,12 @@ impl TxnClient {
         // If the report fails, the operation is done all the same, and the heartbeats will report
         // it.
         let _ = self.meta(news).await;
+    }
+}
+
+fn next_page(response: RangeResponse) -> KvResult<Option<Key>> {
+    match response {
+        RangeResponse::Gc(GcResponse { next }) => Ok(next),
+        _ => Err(mismatch("garbage collection")),
     }
 }
