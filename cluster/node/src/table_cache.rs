@@ -3,6 +3,7 @@
 use crate::control::{ControlRequest, ControlResponse};
 use crate::{Host, Node, Reporter};
 use base::codec::Needs;
+use base::colocation::TableOption;
 use base::{BoxFuture, KvError, KvResult, NodeId, layout};
 use catalog::{CatalogSnapshot, Table, TableKind};
 use sql::Engine;
@@ -79,6 +80,28 @@ fn has_shared_rows(table: &Table) -> bool {
     table.kind == TableKind::Ordinary && table.partition_key.is_none()
 }
 
+/// True if the schema says that its rows lie with those of another table.
+fn is_colocated(catalog: &CatalogSnapshot, table: &Table) -> bool {
+    let first = |table: &Table| table.key.first().map(|first| first.column);
+    let shares_key = |child: &Table, parent: &Table| {
+        let keys = child.foreign_keys.iter().filter(|key| key.references == parent.oid);
+        let mut pairs = keys.flat_map(|key| key.columns.iter().zip(&key.referenced_columns));
+        pairs.any(|(own, other)| Some(*own) == first(child) && Some(*other) == first(parent))
+    };
+
+    let mut parents = table.foreign_keys.iter().filter_map(|key| catalog.table(key.references));
+    let mut children =
+        catalog.referencing(table.oid).filter_map(|other| catalog.table(other.oid()));
+    match catalog::colocation::option_of(catalog, table) {
+        TableOption::Group(_) => true,
+        TableOption::Off => false,
+        TableOption::Auto => {
+            parents.any(|parent| shares_key(table, parent))
+                || children.any(|child| shares_key(child, table))
+        }
+    }
+}
+
 impl CacheCatalog for Tables {
     fn forced(&mut self) -> Vec<u32> {
         let catalog = self.engine.catalog().current();
@@ -101,7 +124,7 @@ impl CacheCatalog for Tables {
         let statistics = self.engine.catalog().statistics(table.oid);
         Some(CacheProfile {
             is_forced: option(&catalog, table) == Some(true),
-            is_colocated: table.key.len() > 1,
+            is_colocated: is_colocated(&catalog, table),
             rows: statistics.map_or(0, |statistics| statistics.rows),
         })
     }
