@@ -22,11 +22,14 @@ struct LeadingColumn {
     /// With its collation.
     key_type: SqlType,
     direction: Direction,
+    /// Its hash buckets.
+    buckets: u8,
 }
 
 impl LeadingColumn {
     fn of(catalog: &CatalogSnapshot, (storage, id): (u32, u16)) -> Option<LeadingColumn> {
-        let table = catalog.table_by_storage(storage)?;
+        let table =
+            catalog.table_by_storage(storage).filter(|table| table.scattered_over(id, 1) == 0)?;
         let first = if id == PRIMARY_INDEX {
             table.key.first()?
         } else {
@@ -34,13 +37,20 @@ impl LeadingColumn {
         };
         let (ty, key_type) =
             (table.column(first.column)?.ty, catalog::layout::key_type(table, first).ok()?);
-        Some(LeadingColumn { index: (storage, id), ty, key_type, direction: first.direction })
+        Some(LeadingColumn {
+            index: (storage, id),
+            ty,
+            key_type,
+            direction: first.direction,
+            buckets: table.buckets(id),
+        })
     }
 
     fn key(&self, argument: &Argument, settings: &Settings) -> Option<Key> {
         let value = argument.to_datum(self.ty, settings)?;
         let mut key = index_prefix(self.index.0, self.index.1);
         types::key::put(&value, self.key_type, self.direction, &mut key);
+        catalog::buckets::insert_bucket(self.buckets, &mut key);
         Some(key.into())
     }
 }
