@@ -8,6 +8,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// Ranges stay apart if their busiest leader has less than this share of what a single one would have.
 const APART_BELOW: f64 = 0.95;
 
+/// A transaction asks each further range at least once, and a request to another node costs so much more.
+const REMOTE_COST: f64 = 2.0;
+
 /// Commits a second, by the places of their ranges in the layout.
 pub(super) struct CommitRates(BTreeMap<BTreeSet<usize>, f64>);
 
@@ -47,7 +50,7 @@ impl CommitRates {
         // The commits and their cost for each range, and for the merged one.
         let mut each: BTreeMap<usize, (f64, f64)> =
             ranges.iter().map(|range| (*range, (0.0, 0.0))).collect();
-        let (mut requests, mut merged, mut saves_crossings) = (0.0, 0.0, false);
+        let (mut requests, mut merged, mut remote) = (0.0, 0.0, 0.0_f64);
         for (used, &rate) in self.0.iter().filter(|(used, _)| !used.is_disjoint(ranges)) {
             for range in used.intersection(ranges) {
                 let (commits, cost) = each.entry(*range).or_default();
@@ -56,10 +59,10 @@ impl CommitRates {
             }
             requests += rate;
             merged += rate * price(!used.is_subset(ranges));
-            saves_crossings |= used.intersection(ranges).count() > 1;
+            remote += rate * (used.intersection(ranges).count() - 1) as f64;
         }
 
-        let (mut sum, mut busiest) = (0.0, 0.0_f64);
+        let (mut sum, mut busiest) = (remote * REMOTE_COST, 0.0_f64);
         for (range, (commits, cost)) in each {
             let others = (layout.ranges[range].load as f64 - commits).max(0.0);
             requests += others;
@@ -73,6 +76,6 @@ impl CommitRates {
         let apart = busiest.max(sum / nodes as f64);
         let is_bearable =
             requests <= goal.range_load_max as f64 / 2.0 || apart >= APART_BELOW * merged;
-        Estimate { saves_crossings, is_bearable }
+        Estimate { saves_crossings: remote > 0.0, is_bearable }
     }
 }

@@ -278,13 +278,19 @@ impl<'a> Targets<'a> {
                 group.with_value(&value),
                 parts.iter().map(|range| self.layout.ranges[*range].load).sum::<u64>(),
             );
-            if load > self.goal.range_load_max / PART_SHARE && !self.estimate(&all).is_bearable {
-                state.note_busy(keys.clone(), self.now + self.window * WINDOWS_AFTER_LOAD);
+            let estimate =
+                (load > self.goal.range_load_max / PART_SHARE).then(|| self.estimate(&all));
+            let overload = estimate.filter(|estimate| !estimate.is_bearable);
+
+            // Only a split by load has weighed the commits that cross it. Other cuts are undone, and the leader judges anew.
+            let was_split = state.busy.iter().any(|(busy, _)| !busy.is_disjoint(&keys));
+            if was_split && overload.is_some() {
+                state.note_busy(keys, self.now + self.window * WINDOWS_AFTER_LOAD);
             }
 
             let is_large = self.bytes(&parts) > self.bytes_max / PART_SHARE
                 && self.bytes(&all) > self.bytes_max / 2;
-            if is_large || state.busy.iter().any(|(busy, _)| !busy.is_disjoint(&keys)) {
+            if is_large || was_split || overload.is_some_and(|estimate| !estimate.saves_crossings) {
                 for part in parts {
                     strays.remove(&(part, home));
                 }

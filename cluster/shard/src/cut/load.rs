@@ -63,7 +63,7 @@ pub(crate) fn by_load(
     let cuts =
         tiers.iter().enumerate().flat_map(|(tier, cuts)| cuts.iter().map(move |cut| (tier, cut)));
     let relieving = cuts.filter_map(|(tier, cut)| {
-        let cost = relief(&samples, cut)?;
+        let cost = relief(&samples, cut, tier == 2)?;
         Some(((tier == 2, cost.crossing, tier, cost.busier_side()), cut))
     });
     let Some((_, cut)) = relieving.min_by_key(|(rank, _)| *rank) else {
@@ -144,11 +144,20 @@ fn between_buckets(samples: &[Sample], older: &[Key]) -> Option<SpanSet> {
 }
 
 /// The cost of a cut, if it takes a quarter off the leader's work.
-fn relief(samples: &[Sample], cut: &SpanSet) -> Option<Cost> {
+fn relief(samples: &[Sample], cut: &SpanSet, is_inside_value: bool) -> Option<Cost> {
     let [all, newer] =
         [samples, &samples[samples.len() / 2..]].map(|samples| Cost::of(samples, cut));
     let is_certain = 4 * all.crossing <= all.commits || samples.len() >= SAMPLES_FOR_CROSSING;
-    let relieves = |cost: &Cost| 4 * cost.busier_side() <= 3 * cost.whole;
+
+    // A transaction runs at one leader. If the cut parts most of them, its locks at the other are work for both.
+    let parts_writers = if is_inside_value {
+        4 * all.crossing > all.commits
+    } else {
+        3 * all.crossing > 2 * all.commits
+    };
+    let relieves = |cost: &Cost| {
+        4 * cost.busier_side() + 3 * cost.locks * u32::from(parts_writers) <= 3 * cost.whole
+    };
     (is_certain && relieves(&all) && relieves(&newer)).then_some(all)
 }
 
@@ -159,6 +168,7 @@ struct Cost {
     sides: [u32; 2],
     commits: u32,
     crossing: u32,
+    locks: u32,
 }
 
 impl Cost {
@@ -177,13 +187,14 @@ impl Cost {
 
             let crosses = sides == [true; 2];
             let (before, after, commits) = match sample.kind {
-                RequestKind::Lookup | RequestKind::Scan => (1, 1, 0),
+                RequestKind::Lookup | RequestKind::Lock | RequestKind::Scan => (1, 1, 0),
                 RequestKind::Commit if crosses => (COMMIT_COST, CROSSING_COST, 1),
                 RequestKind::Commit => (COMMIT_COST, COMMIT_COST, 1),
                 RequestKind::Prewrite => (CROSSING_COST, CROSSING_COST, 1),
             };
 
             cost.whole += before;
+            cost.locks += u32::from(sample.kind == RequestKind::Lock);
             cost.commits += commits;
             cost.crossing += commits * u32::from(crosses);
             for (sum, is_used) in cost.sides.iter_mut().zip(sides) {
@@ -243,6 +254,22 @@ mod tests {
         let with_history = |n| vec![key(3, scattered(n), 0), key(4, n, 0)];
         assert_eq!(cut_for(2, with_history), None, "commits over both halves");
         assert!(cut_for(15, with_history).is_some(), "mostly reads");
+    }
+
+    #[test]
+    fn long_writers_are_not_parted_for_their_many_locks() {
+        let samples = (0..12).flat_map(|n| {
+            let keys: Vec<Key> = (0..20).map(|row| key(3 + row / 10, n, row)).collect();
+            let locks = keys
+                .clone()
+                .into_iter()
+                .map(|key| Sample { keys: vec![key], kind: RequestKind::Lock });
+            locks.chain([Sample { keys, kind: RequestKind::Commit }])
+        });
+        assert_eq!(
+            by_load(samples.collect(), &SpanSet::all(), &[], &|keys| Some(keys.start().clone())),
+            None
+        );
     }
 
     #[test]

@@ -33,6 +33,7 @@ pub(crate) struct Sample {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RequestKind {
     Lookup,
+    Lock,
     Scan,
     Commit,
     /// A part of a commit across ranges.
@@ -46,7 +47,7 @@ impl Load {
             |kind, writes: &[Write]| self.count(kind, writes.iter().map(|write| &write.key));
         match body {
             RangeOp::Get(get) => self.count(RequestKind::Lookup, get.keys.iter()),
-            RangeOp::Lock(lock) => self.count(RequestKind::Lookup, lock.keys.iter()),
+            RangeOp::Lock(lock) => self.count(RequestKind::Lock, lock.keys.iter()),
             RangeOp::Probe(probe) => {
                 self.count(RequestKind::Lookup, probe.spans.iter().map(|span| &span.start))
             }
