@@ -57,15 +57,14 @@ pub(super) async fn commit_after_the_fence(script: Script) -> Verdict {
 /// One transaction has all its intents, and the other lacks one.
 pub(super) async fn coordinator_dies_while_staging(script: Script) -> Verdict {
     script.split(2).await;
+    script.lead(2, 3).await;
     let (whole, partial) = (issue(&script, 1).await, issue(&script, 1).await);
+    let prewrite = script.trap(Step::Prewrite, Moment::Sending);
+    let _stopped = select(writer(&script, &partial, &[0, 3], 2).commit(), prewrite).await;
+    script.sleep(100).await;
+
     let _decision = script.trap(Step::Decision, Moment::Sending);
     writer(&script, &whole, &[1, 2], 1).commit().await.expect("a commit");
-
-    script.split(3).await;
-    script.lead(3, 3).await;
-    script.cut(PROXY, &[3]);
-    let _running =
-        select(writer(&script, &partial, &[0, 3], 2).commit(), Box::pin(script.sleep(300))).await;
     script.cluster.crash(NodeId(PROXY));
 
     settles_as(&script, &whole, receipt(1)).await?;
