@@ -12,7 +12,7 @@ use std::pin::pin;
 const FAR: u32 = 100;
 
 /// Below one tick of Raft, in virtual time. The median counts, since the simulated disks are slow now and then.
-const STALL_MILLIS_MAX: u64 = 60;
+const STALL_MILLIS_MAX: u64 = 45;
 
 /// The times of the commits, in milliseconds.
 type Commits = Mutex<Vec<u64>>;
@@ -59,7 +59,6 @@ async fn beside_writers(
             stalls.push(stall_of(script, &commits, step).await);
         }
         stalls.sort_unstable();
-        eprintln!("STALLS {stalls:?}");
         require(
             stalls[stalls.len() / 2] <= stall_max,
             format!("writers have stalled for {stalls:?} ms"),
@@ -98,7 +97,7 @@ pub(super) async fn rolling_restart(script: Script) -> Verdict {
 
         script.cluster.crash(NodeId(id));
         script.cluster.restart(NodeId(id));
-        script.sleep(1_000).await;
+        script.sleep(600).await;
     };
 
     // Far below an election timeout.
