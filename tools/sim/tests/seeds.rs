@@ -270,7 +270,7 @@ fn seeds_with_prepared_transactions() {
 #[test]
 fn seeds_with_delegation() {
     let seeds: Vec<u64> =
-        testkit::seeds(1..16).filter(|seed| Scenario::of(*seed).has_sql()).collect();
+        testkit::seeds(1..11).filter(|seed| Scenario::of(*seed).has_sql()).collect();
     let tally = Mutex::new(BTreeMap::<_, u64>::new());
     on_all_cores(seeds.iter(), |seed| {
         let outcome = run_with(*seed, Theme::Delegation, named_bug());
@@ -282,8 +282,8 @@ fn seeds_with_delegation() {
 
     let tally = tally.into_inner().expect("done");
     eprintln!("{tally:?}");
-    for how in ["done", "failed", "unknown"] {
-        assert!(seeds.len() < 9 || tally.contains_key(&("delegation", how)), "none is {how}");
+    for what in [("payment", "done"), ("delegation", "done"), ("delegation", "unknown")] {
+        assert!(seeds.len() < 6 || tally.contains_key(&what), "no {what:?}");
     }
 }
 

@@ -86,7 +86,7 @@ impl Shadow {
 
     /// Ends the transaction without an effect, also if the error is caught or dropped. No client sees it.
     pub(crate) fn decline(&self, reason: Decline) -> SqlError {
-        if !Bug::DeclineIsCaught.is_planted() {
+        if !(Bug::DeclineIsCaught.is_planted() && reason == Decline::Unsuited) {
             self.run.lock().declined.get_or_insert(reason);
             self.cancel.cancel();
         }

@@ -136,8 +136,10 @@ impl Connection {
             return Err(SqlError::new(sqlstate::ADMIN_SHUTDOWN, "the connection is closed"));
         }
         let params = values.iter().map(|value| Some(value.to_string().into())).collect();
-        let (params, types) =
-            (BindParams { params, ..BindParams::default() }, vec![types::oid::INT4; values.len()]);
+        let params = BindParams { params, ..BindParams::default() };
+        let type_of =
+            |value: &i64| i32::try_from(*value).map_or(types::oid::INT8, |_| types::oid::INT4);
+        let types: Vec<_> = values.iter().map(type_of).collect();
         let mut messages = Vec::new();
         for text in texts {
             messages.extend([

@@ -32,7 +32,7 @@ fn targets(workload: Workload) -> &'static [(&'static str, &'static str)] {
 
         Workload::Tenants { .. } => &[("account", "n"), ("entry", "account"), ("outbox", "n")],
         Workload::Slots => &[("outbox", "n")],
-        Workload::Payments => &[("wallet", "paid"), ("payment", "id")],
+        Workload::Payments => &[("wallet", "paid"), ("payment", "wallet")],
         Workload::HotRows => &[("tally", "n")],
         Workload::Bids | Workload::Templates => &[("bid", "n"), ("rival_bid", "n")],
         Workload::Snapshots => &[("stock", "item")],

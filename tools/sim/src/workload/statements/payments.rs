@@ -6,8 +6,8 @@ use types::SqlResult;
 
 pub(crate) const TABLES: &str = "
     CREATE TABLE IF NOT EXISTS wallet (id int PRIMARY KEY, paid int NOT NULL);
-    CREATE TABLE IF NOT EXISTS payment (wallet int, number bigserial, id int NOT NULL, PRIMARY KEY (wallet, number));
-    CREATE OR REPLACE FUNCTION pay(w int, p int) RETURNS bigint LANGUAGE sql AS $$
+    CREATE TABLE IF NOT EXISTS payment (wallet int, number bigserial, id bigint NOT NULL, PRIMARY KEY (wallet, number));
+    CREATE OR REPLACE FUNCTION pay(w int, p bigint) RETURNS bigint LANGUAGE sql AS $$
         UPDATE wallet SET paid = paid + 1 WHERE id = w;
         INSERT INTO payment (wallet, id) VALUES (w, p) RETURNING number $$;
     INSERT INTO wallet SELECT id, 0 FROM generate_series(1, 6) id ON CONFLICT DO NOTHING";
@@ -44,6 +44,7 @@ pub(crate) async fn pay(
 
 /// One operation, with its name.
 pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, SqlResult<()>) {
+    connection.think().await;
     let done = match connection.world().chance(0.15) {
         true => ("payment audit", audit(connection).await),
         false => ("payment", checked_payment(connection, id).await),
