@@ -53,8 +53,6 @@ pub enum Fault {
     Split,
     /// Two ranges are merged, and split again a little later.
     Merge,
-    /// Some spans of a range are handed to another.
-    Regroup,
     /// A leader is moved.
     Transfer,
     /// A replica is exchanged for one on another node, added, or removed.
@@ -65,7 +63,7 @@ pub enum Fault {
 
 impl Fault {
     /// The kinds that strike at a random moment.
-    pub const UNAIMED: [Fault; 11] = [
+    pub const UNAIMED: [Fault; 10] = [
         Fault::Crash,
         Fault::PowerFailure,
         Fault::BadDisk,
@@ -74,7 +72,6 @@ impl Fault {
         Fault::ClockJump,
         Fault::Split,
         Fault::Merge,
-        Fault::Regroup,
         Fault::Transfer,
         Fault::Move,
     ];
@@ -115,7 +112,6 @@ pub(crate) async fn run(clients: Clients, trouble: Trouble, end: u64) {
             }
             Fault::Split => split(&clients, random_key(&cluster)).await,
             Fault::Merge => merge(&clients, random_key(&cluster)).await,
-            Fault::Regroup => regroup::hand_over(&clients).await,
             Fault::Transfer => transfer(&clients, random_key(&cluster), node).await,
             Fault::Move => move_replica(&clients, node).await,
             Fault::Ambush if cluster.theme() == Theme::Spills && world.chance(0.6) => {
@@ -348,9 +344,11 @@ async fn move_replica(clients: &Clients, node: NodeId) {
 
 pub(crate) async fn descriptor_at(clients: &Clients, key: Key) -> Option<RangeDescriptor> {
     let run = clients.through_some_node(|client| {
-        Box::pin(
-            async move { client.router().lookup(&key).await.map(|route| route.descriptor.clone()) },
-        )
+        Box::pin(async move {
+            // A split or merge with an old epoch is refused.
+            client.router().refresh(&key).await?;
+            client.router().lookup(&key).await.map(|route| route.descriptor.clone())
+        })
     });
     run.await?.ok()
 }

@@ -8,6 +8,15 @@ use futures::future::join;
 use std::time::Duration;
 use storage::{Keyspace, mvcc};
 
+/// Keeps at it until then, beside the faults.
+pub(crate) async fn run(clients: Clients, end: u64) {
+    let world = clients.world();
+    while world.now() < end {
+        hand_over(&clients).await;
+        world.sleep(world.between(Duration::ZERO, Duration::from_millis(800))).await;
+    }
+}
+
 /// Splits some spans off one range, and merges them with another.
 pub(crate) async fn hand_over(clients: &Clients) {
     let (cluster, world) = (&clients.cluster, clients.world());
@@ -26,7 +35,8 @@ pub(crate) async fn hand_over(clients: &Clients) {
 }
 
 async fn carve(clients: &Clients, source: &RangeDescriptor) -> Option<RangeDescriptor> {
-    let (range, epoch, spans) = (source.range, source.epoch, random_subset(clients, source)?);
+    let (range, epoch) = (source.range, source.epoch);
+    let spans = (0..4).find_map(|_| random_subset(clients, source))?;
     let run = clients.through_some_node(|client| {
         Box::pin(async move {
             let active = client.active_version();

@@ -10,6 +10,7 @@ use crate::mirror;
 use crate::nemesis::{self, Fault, Trouble};
 use crate::network::Weather;
 use crate::placement;
+use crate::regroup;
 use crate::scenario::{Scenario, Theme};
 use crate::upgrade::Operator;
 use crate::workload::statements::backups::{self, Copies};
@@ -114,6 +115,9 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
             join_all(is_placed.then(|| placement::disturb(clients.clone(), nodes.1 > 1, end)));
         if let Some(pause) = ddl_pause(&executor, scenario, theme) {
             executor.spawn(Owner::OUTSIDE, Box::pin(ddl_fault::run(clients.clone(), pause, end)));
+        }
+        if executor.chance(0.5) {
+            executor.spawn(Owner::OUTSIDE, Box::pin(regroup::run(clients.clone(), end)));
         }
         let copies = Arc::new(Mutex::new(Copies::new()));
         if theme.has_jobs() {
