@@ -163,6 +163,11 @@ fn places(parser: &mut Parser<'_>) -> Parsed<Option<AlterTableOperation>> {
     if parser.take("set access method") {
         return ignored::access_method(parser).map(|()| Some(nothing()));
     }
+    // `sqlparser` reads the values as expressions, which `on` is not.
+    if *parser.ahead(1) == Token::LParen && parser.take("set") {
+        let options = super::view::options(parser)?;
+        return Ok(Some(AlterTableOperation::SetOptionsParens { options }));
+    }
     if parser.take("set without cluster") {
         return Ok(Some(storage::operation("cluster", None, None)));
     }
