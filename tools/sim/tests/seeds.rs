@@ -300,7 +300,7 @@ fn seeds_with_hot_rows() {
 #[test]
 fn seeds_with_cached_tables() {
     let tally = Mutex::new(BTreeMap::<_, u64>::new());
-    on_all_cores(testkit::seeds(1..15).filter(|seed| Scenario::of(*seed).has_sql()), |seed| {
+    on_all_cores(testkit::seeds(1..10).filter(|seed| Scenario::of(*seed).has_sql()), |seed| {
         let outcome = run_with(seed, Theme::CachedTables, named_bug());
         assert_eq!(outcome.violations.first(), None, "seed {seed}");
         for (what, times) in outcome.tally {

@@ -271,7 +271,7 @@ impl CacheManager {
 
     async fn take(&mut self, table: u32, quiet: Duration, bytes_max: usize) -> KvResult<Outcome> {
         // A table that others write costs no entry in meta's log.
-        if !self.all_agree(LeaseRequest::Agree { table, quiet, is_binding: false }).await? {
+        if !self.has_no_writer(table, quiet, false).await? {
             return Ok(Outcome::Refused);
         }
         let id = self.client.now().await?;
@@ -287,7 +287,7 @@ impl CacheManager {
         Ok(outcome)
     }
 
-    /// The order matters. A node that starts finds the entry or is asked; a writer that prepares is open or listed.
+    /// The entry comes first: a node that starts either finds it or is asked.
     async fn establish(
         &mut self,
         holding: &Holding,
@@ -296,12 +296,7 @@ impl CacheManager {
     ) -> KvResult<Outcome> {
         let table = holding.lease.table;
         registry::add(&self.client, LEASES, holding.lease).await?;
-        if !self.all_agree(LeaseRequest::Agree { table, quiet, is_binding: true }).await? {
-            return Ok(Outcome::Refused);
-        }
-        if self.catalog.has_prepared_writer(table).await?
-            && !Bug::ReadLeaseBesidePrepared.is_planted()
-        {
+        if !self.has_no_writer(table, quiet, true).await? {
             return Ok(Outcome::Refused);
         }
 
@@ -313,6 +308,18 @@ impl CacheManager {
         };
         core.observe(copy.ts);
         Ok(if holding.install(copy) { Outcome::Taken } else { Outcome::Refused })
+    }
+
+    /// The list comes last: a writer that prepares is still open on its node, or listed by then.
+    async fn has_no_writer(
+        &mut self,
+        table: u32,
+        quiet: Duration,
+        is_binding: bool,
+    ) -> KvResult<bool> {
+        Ok(self.all_agree(LeaseRequest::Agree { table, quiet, is_binding }).await?
+            && (Bug::ReadLeaseBesidePrepared.is_planted()
+                || !self.catalog.has_prepared_writer(table).await?))
     }
 
     /// True if every node that serves SQL agrees, or has lost its lease.
