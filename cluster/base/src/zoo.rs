@@ -44,6 +44,8 @@ pub enum Bug {
     NewLeaderForgetsReads,
     /// SERIALIZABLE commits without a refresh.
     NoRefresh,
+    /// A span is cut at the bounds of each range as it is looked up, although a merge makes them overlap.
+    PiecesOverlap,
     /// A reader passes an intent without making its transaction commit later.
     PushNotRecorded,
     /// Intents are resolved before the record has the decision.

@@ -6,6 +6,7 @@ use crate::client::TxnEnv;
 use crate::meta_client::{MetaClient, mismatch};
 use crate::range_map::RangeMap;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
+use base::zoo::Bug;
 use base::{
     BoxFuture, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, ReplicaKind, Span,
 };
@@ -96,6 +97,10 @@ impl Router {
             let route = self.lookup(&from).await?;
             let owned = route.descriptor.spans.span_of(&from).unwrap_or(span);
             let end = owned.end.clone().min(span.end.clone());
+            // A range may have absorbed the one before it since that was cached, so its own start says nothing.
+            if Bug::PiecesOverlap.is_planted() {
+                from = owned.intersect(span).start;
+            }
             pieces.push((Span::new(from, end.clone()), route));
             from = end;
         }

@@ -135,7 +135,7 @@ impl Txn {
 
         // What is read now, and what is left for the next page.
         let (now, left) = self.stretches(&spans, request.share).await?;
-        self.used.is_bulk |= request.share && now.len() + left.len() > 1;
+        self.used.is_bulk |= request.share && now.len() + left.len() > spans.len();
         let answers = loop {
             let plan = self.plan_batch(&all, &now).await?;
 

@@ -191,7 +191,8 @@ pub(crate) fn error(error: &KvError) -> String {
         KvError::LockNotAvailable { key: k } => format!("{} is locked", key(k)),
         KvError::LockTimeout { key: k } => format!("{} is locked for too long", key(k)),
         KvError::StaleEpoch { current } => {
-            format!("stale: {} is {}", current.range, span(&current.span))
+            let spans: Vec<String> = current.spans.iter().map(span).collect();
+            format!("stale: {} is {}", current.range, spans.join(" "))
         }
         KvError::Unreachable { maybe_sent, .. } => {
             if *maybe_sent {

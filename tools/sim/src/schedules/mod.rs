@@ -88,6 +88,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         tickets::receipts_outlive_records_and_ranges => Some(Bug::ReceiptLostWithRecord),
         tickets::only_a_held_ticket_lasts => Some(Bug::ExpiredTicketUnused),
         reads::newer_version_in_the_second_range => Some(Bug::NewerVersionPassed),
+        reads::parallel_scan_after_a_merge => Some(Bug::PiecesOverlap),
         reads::acknowledged_but_staging => Some(Bug::NewerIntentPassed),
         reads::commit_between_two_reads => Some(Bug::SnapshotAdvancesUnchecked),
         reads::delete_collected_between_two_reads => None,

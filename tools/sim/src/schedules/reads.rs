@@ -174,3 +174,16 @@ pub(super) async fn queries_beside_a_slow_commit(script: Script) -> Verdict {
     }
     Ok(())
 }
+
+/// The router knows only the left one of two ranges that have merged since.
+pub(super) async fn parallel_scan_after_a_merge(script: Script) -> Verdict {
+    script.split(1).await;
+    script.split(2).await;
+    script.client(2).router().clear();
+    script.read(1).await;
+    script.merge(2).await.expect("a merge");
+
+    let scan = TxnScan { scatter: true, ..TxnScan::forward(Span::new(key(1), key(3))) };
+    let rows = script.begin(2).scan(scan).await.expect("a scan").rows.len();
+    require(rows == 2, format!("{rows} of 2 rows"))
+}
