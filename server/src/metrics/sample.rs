@@ -135,6 +135,7 @@ struct ProxyMetrics {
 impl ProxyMetrics {
     fn register(registry: &mut Registry) -> ProxyMetrics {
         let help = "Commits whose record has contradicted what their client was told";
+
         ProxyMetrics {
             connections: gauge(registry, "sql_connections", "SQL connections open"),
             contradicted_commits: counter(registry, "txn_contradicted_commits", help),

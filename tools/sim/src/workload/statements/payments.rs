@@ -27,6 +27,7 @@ pub(crate) async fn pay(
 ) -> SqlResult<Vec<Vec<i64>>> {
     let inlined =
         |text: &str| text.replace("$1", &wallet.to_string()).replace("$2", &id.to_string());
+
     match style {
         0 => connection.rows(&inlined("SELECT pay($1, $2)")).await,
         1 => connection.rows(&inlined(&format!("BEGIN; {UPDATE}; {INSERT}; COMMIT"))).await,
