@@ -11,6 +11,8 @@
 //! while a request is on its way waits for the next one. One of the waiting callers sends it; there
 //! is no separate task. If that caller stops waiting, another one takes over.
 //!
+//! That wait costs up to a round trip, so several requests may be on their way to a distant oracle.
+//!
 //! While meta does not answer, every caller waits as long as it would alone: its time limit counts
 //! from its own call.
 
@@ -24,6 +26,11 @@ use futures::channel::oneshot;
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Duration;
+
+/// One more request may be on its way for each such part of the round trip, up to a limit.
+const SPACING: Duration = Duration::from_millis(2);
+const REQUESTS_MAX: u32 = 16;
 
 /// The oracle as the transactions of this process see it.
 pub(crate) struct Oracle {
@@ -40,8 +47,21 @@ struct Shared {
 struct Queue {
     /// Since the last heartbeat.
     draws: u64,
-    is_driven: bool,
+    drivers: u32,
+    /// The shortest of the recent round trips.
+    round_trip: Duration,
     waiting: VecDeque<Waiter>,
+}
+
+impl Queue {
+    fn has_room(&self) -> bool {
+        self.drivers < REQUESTS_MAX && SPACING * self.drivers <= self.round_trip
+    }
+
+    /// It rises step by step: one slow answer says nothing of the distance.
+    fn note_round_trip(&mut self, took: Duration) {
+        self.round_trip = took.min(self.round_trip * 2 + SPACING / 2);
+    }
 }
 
 /// A caller that waits for a timestamp.
@@ -87,12 +107,12 @@ impl Oracle {
         std::mem::take(&mut self.shared.queue.lock().draws)
     }
 
-    /// Joins the queue. `None` if no request is on its way: then the caller must send one.
+    /// Joins the queue. `None` if there is room for a request: then the caller must send it.
     fn enqueue(&self, since: MonoTime) -> Option<oneshot::Receiver<Wakeup>> {
         let mut queue = self.shared.queue.lock();
         queue.draws += 1;
-        if !queue.is_driven {
-            queue.is_driven = true;
+        if queue.has_room() {
+            queue.drivers += 1;
             return None;
         }
         let (wakeup, receiver) = oneshot::channel();
@@ -120,13 +140,15 @@ impl Driver {
 
         // One timestamp for each waiting caller, and one for this one.
         let count = self.batch.len() as u32 + 1;
-        let request = MetaRequest::Timestamps { count };
+        let (request, sent) = (MetaRequest::Timestamps { count }, self.shared.env.clock.now());
         let first = match self.shared.meta.call_with(Backoff::since(since), request).await {
             Ok(MetaResponse::Timestamps { first, count: drawn }) if drawn >= count => first,
             Ok(_) => return Err(self.fail(mismatch("a draw of timestamps"))),
             Err(error) => return Err(self.fail(error)),
         };
 
+        let took = self.shared.env.clock.now().since(sent);
+        self.shared.queue.lock().note_round_trip(took);
         for (i, waiting) in self.batch.drain(..).enumerate() {
             // Sending fails if the caller has stopped waiting. Its timestamp is lost, which does no
             // harm.
@@ -161,8 +183,9 @@ impl Drop for Driver {
                 queue.waiting.push_front(unanswered);
             }
             queue.waiting.retain(|waiting| !waiting.wakeup.is_canceled());
-            let next = queue.waiting.pop_front();
-            queue.is_driven = next.is_some();
+            queue.drivers -= 1;
+            let next = if queue.has_room() { queue.waiting.pop_front() } else { None };
+            queue.drivers += u32::from(next.is_some());
             next
         };
 
