@@ -104,6 +104,28 @@ fn late_callers_wait_for_the_next_request() {
 }
 
 #[test]
+fn callers_do_not_queue_for_a_distant_oracle() {
+    let (held, mut runner, client) = client();
+    let draw = || {
+        let client = client.clone();
+        async move { client.now().await }
+    };
+    for first in 1..5 {
+        let early = runner.start(draw());
+        runner.settle();
+        runner.pass(Duration::from_millis(40));
+        held.answer(first);
+        assert_eq!(runner.finish(&early), Some(Ok(Timestamp(first))));
+    }
+
+    let draws = [runner.start(draw()), runner.start(draw()), runner.start(draw())];
+    runner.settle();
+    assert_eq!([30, 20, 10].map(|first| held.answer(first)), [1; 3]);
+    runner.settle();
+    assert!(draws.iter().all(|draw| matches!(*draw.borrow(), Some(Ok(_)))));
+}
+
+#[test]
 fn a_caller_that_goes_away_hands_its_turn_on() {
     let (held, mut runner, client) = client();
     let abandoned = {
