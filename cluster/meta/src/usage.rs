@@ -129,6 +129,7 @@ impl Usage {
         range.is_quiet = now.since(own.busy) >= window * QUIET_WINDOWS;
         range.demand = Demand {
             caller: own.callers.dominant(),
+            is_shared: own.callers.is_shared(),
             variance: own.load.variance().round() as u64,
             is_unmeasured: own.load.rate().is_none(),
         };

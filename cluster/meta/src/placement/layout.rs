@@ -94,6 +94,8 @@ pub struct RangeView {
 pub struct Demand {
     /// The gateway of clearly most of its transactions. For meta: the node that draws most timestamps.
     pub caller: Option<NodeId>,
+    /// It has transactions, and no gateway has the share of a dominant one.
+    pub is_shared: bool,
     /// That of the estimated load.
     pub variance: u64,
     /// Its spans are too new for an estimate.
@@ -171,6 +173,7 @@ pub enum Reason {
     /// The bytes of two neighbours.
     Small(u64),
     Caller(NodeId),
+    Oracle,
     PreferredZone,
     /// The requests a second on the node that gives and on the one that takes.
     Load(u64, u64),
@@ -202,6 +205,7 @@ impl fmt::Display for Reason {
             Reason::Dropped => f.write_str("keys of dropped tables or indexes"),
             Reason::Small(bytes) => write!(f, "{bytes} bytes with its quiet neighbour"),
             Reason::Caller(node) => write!(f, "mostly used through node {}", node.0),
+            Reason::Oracle => f.write_str("most of the load, and meta is led there"),
             Reason::PreferredZone => f.write_str("its database prefers that zone"),
             Reason::Load(more, fewer) => write!(f, "{more} requests a second against {fewer}"),
             Reason::SameZone(node) => {

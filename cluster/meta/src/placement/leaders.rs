@@ -16,7 +16,10 @@ const FEW_RANGES: usize = 8;
 /// A range is small below this share of the limit.
 const SMALL: u64 = 8;
 
-/// The ranges that are led at their callers, or are about to be.
+/// Fewer requests a second make no main range.
+const MAIN_LOAD_MIN: u64 = 10;
+
+/// The ranges that are led at their callers or the oracle, or are about to be.
 pub(super) type Pinned = BTreeMap<RangeId, NodeId>;
 
 fn data_ranges(layout: &Layout) -> impl Iterator<Item = &RangeView> {
@@ -24,7 +27,7 @@ fn data_ranges(layout: &Layout) -> impl Iterator<Item = &RangeView> {
 }
 
 impl<'a> Round<'a> {
-    /// Brings leaders to their dominant gateways, as far as those have room.
+    /// Brings leaders to their dominant gateways, and the main range to the oracle, as far as those have room.
     pub(super) fn follow_callers(&mut self, layout: &Layout) -> Pinned {
         let shards = || self.tally.takers().filter(|node| node.view.holds_ranges);
         let count = shards().count().max(1);
@@ -43,6 +46,10 @@ impl<'a> Round<'a> {
         called.sort_by_key(|(range, caller)| {
             (range.leader != *caller, !range.voters.contains(caller))
         });
+        let main = self
+            .main_range(layout)
+            .filter(|(main, _)| called.iter().all(|(other, _)| other.range != main.range));
+        called.extend(main);
 
         let (mut pinned, mut loads) = (Pinned::new(), BTreeMap::<NodeId, u64>::new());
         for (range, caller) in called {
@@ -53,10 +60,29 @@ impl<'a> Round<'a> {
             if is_in_reach && (*load == 0 || *load + range.load <= room) {
                 *load += range.load;
                 pinned.insert(range.range, caller);
-                self.lead_on(range, caller, Reason::Caller(caller));
+                let is_caller = range.demand.caller == Some(caller);
+                self.lead_on(
+                    range,
+                    caller,
+                    if is_caller { Reason::Caller(caller) } else { Reason::Oracle },
+                );
             }
         }
         pinned
+    }
+
+    /// The range with most of all load, and meta's leader: transactions that are forwarded to it draw there for free.
+    fn main_range<'l>(&self, layout: &'l Layout) -> Option<(&'l RangeView, NodeId)> {
+        let oracle = layout.ranges.first().filter(|first| first.range == RangeId::META)?.leader;
+        let main = data_ranges(layout).max_by_key(|range| range.load)?;
+        let rest = data_ranges(layout).map(|range| range.load).sum::<u64>() - main.load;
+        let least = if main.leader == oracle { rest } else { rest * 3 / 2 };
+
+        // Otherwise a gateway may be about to prove dominant.
+        let is_known = main.demand.is_shared || main.demand.caller.is_some();
+        let is_due = is_known && main.load > least.max(MAIN_LOAD_MIN);
+        (is_due && self.tally.is_up(oracle) && self.may_lead(main, self.tally.node(oracle)))
+            .then_some((main, oracle))
     }
 
     /// Brings leaders to the zones that their databases prefer.

@@ -80,6 +80,12 @@ impl Callers {
     pub(super) fn dominant(&self) -> Option<NodeId> {
         self.dominant
     }
+
+    /// True if there are transactions, and no gateway has the share of a dominant one.
+    pub(super) fn is_shared(&self) -> bool {
+        let all: f64 = self.counts().map(|(_, count)| count).sum();
+        all > 0.0 && self.counts().all(|(_, count)| count < all * SHARE_TO_WIN)
+    }
 }
 
 /// The Kullback-Leibler divergence of two Bernoulli distributions.

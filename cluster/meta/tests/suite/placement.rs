@@ -203,6 +203,7 @@ fn run(model: &mut Model, words: &[&str]) -> String {
                     ["quiet"] => range.is_quiet = true,
                     ["automatic"] => range.may_merge = true,
                     ["caller", node] => range.demand.caller = Some(NodeId(number(node))),
+                    ["shared"] => range.demand.is_shared = true,
                     ["zone", zone] => range.leader_zone = Some((*zone).into()),
                     ["variance", variance] => range.demand.variance = number(variance),
                     ["leader", node] => range.leader = NodeId(number(node)),
@@ -264,6 +265,7 @@ proptest! {
         }
         for (range, (caller, zone)) in model.layout.ranges.iter_mut().skip(1).zip(wishes) {
             (range.demand.caller, range.leader_zone) = (caller.map(NodeId), zone);
+            range.demand.is_shared = caller.is_none();
         }
         let leaving = NodeId((leaving % zones.len()) as u64 + 1);
         model.node(leaving.0).is_draining = true;
