@@ -58,6 +58,13 @@ impl SessionState {
         self.shadow.as_ref().map_or(Ok(()), |shadow| Err(shadow.decline(Decline::Unsuited)))
     }
 
+    /// The same for a query of the gateway's block. Equal values would not show that it has changed the block's modes, or
+    /// made a local setting last.
+    pub(crate) fn require_gateway_in_block(&self) -> SqlResult<()> {
+        let is_in_block = self.shadow.as_ref().is_some_and(|shadow| shadow.run.lock().is_in_block);
+        if is_in_block { self.require_gateway() } else { Ok(()) }
+    }
+
     /// The commit that follows completes a statement.
     pub(crate) fn note_last_tag(&self, tag: &str) {
         if let Some(shadow) = &self.shadow {

@@ -105,6 +105,9 @@ impl FunctionEnv for StatementContext {
     }
 
     fn set_setting(&self, name: &str, value: &str, local: bool) -> SqlResult<String> {
+        if !local {
+            self.shared.require_gateway_in_block()?;
+        }
         set_parameter(&self.shared, &self.catalog, name, Some(value), local)?;
         self.shared.guc.lock().show(name)
     }

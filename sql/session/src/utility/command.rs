@@ -223,6 +223,8 @@ fn set_in_function(
     tx: &mut Transaction,
     statement: &Statement,
 ) -> SqlResult<String> {
+    shared.require_gateway_in_block()?;
+
     let command = command_name(statement);
     match statement {
         // Behind its COMMIT, a procedure may choose the modes of the transaction that follows.
