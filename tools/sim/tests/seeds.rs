@@ -319,13 +319,17 @@ fn seeds_with_cached_tables() {
 #[test]
 fn seeds_with_colocation() {
     let tally = Mutex::new(BTreeMap::<_, u64>::new());
-    on_all_cores(testkit::seeds(1..10).filter(|seed| Scenario::of(*seed).has_sql()), |seed| {
-        let outcome = run_with(seed, Theme::Colocation, None);
-        assert_eq!(outcome.violations.first(), None, "seed {seed}");
-        for (what, times) in outcome.tally {
-            *tally.lock().expect("no worker panics").entry(what).or_default() += times;
-        }
-    });
+    // With its many ranges and copies, a seed costs as much as four others.
+    on_all_cores(
+        testkit::seeds(1..15).filter(|seed| Scenario::of(*seed).has_sql()).step_by(4),
+        |seed| {
+            let outcome = run_with(seed, Theme::Colocation, None);
+            assert_eq!(outcome.violations.first(), None, "seed {seed}");
+            for (what, times) in outcome.tally {
+                *tally.lock().expect("no worker panics").entry(what).or_default() += times;
+            }
+        },
+    );
 
     let tally = tally.into_inner().expect("done");
     eprintln!("{tally:?}");

@@ -68,6 +68,7 @@ impl Grouping {
         grouping.known = spans.chain([system_span()]).collect();
         grouping.form_groups();
         grouping.find_affinities(tables, observations);
+        grouping.add_own_indexes();
         grouping.form_sets();
         grouping
     }
@@ -124,6 +125,19 @@ impl Grouping {
             .flat_map(|(one, other)| [one, other])
             .map(|group| (group, sets.root(group)))
             .collect();
+    }
+
+    /// Rows in a set bring the indexes that share a group with no other table. However seldom those are written, each lookup
+    /// goes on to the rows.
+    fn add_own_indexes(&mut self) {
+        for (&(table, _), &group) in &self.group_of {
+            let rows = self.group_of.get(&(table, PRIMARY_INDEX));
+            let Some(&set) = rows.and_then(|rows| self.set_of.get(rows)) else { continue };
+            let members = &self.groups[group];
+            if members[0].0 == members[members.len() - 1].0 {
+                self.set_of.entry(group).or_insert(set);
+            }
+        }
     }
 
     fn form_sets(&mut self) {
