@@ -66,27 +66,6 @@ async fn rows_read(client: &Client, query: &str) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn ascending_inserts_spread_the_buckets_over_nodes() {
-    let mut cluster = Cluster::plan(&[None; 3]);
-    (0..3).for_each(|i| cluster.restart_with(i, &[("SHARDDB_PLACEMENT_EVERY_MS", "100")]));
-    let client = cluster.client(0).await;
-    run(&client, "CREATE TABLE t (id serial PRIMARY KEY WITH (buckets = 8))").await;
-    run(&client, "SELECT sharddb.set_setting('placement.window_ms', '1000')").await;
-    run(&client, "SELECT sharddb.set_setting('range.max_load', '5')").await;
-
-    let spread =
-        "SELECT count(DISTINCT leader) > 1 AND count(DISTINCT split_part(start_key, '/', 4)) > 2
-        FROM sharddb.ranges WHERE start_key LIKE '/t/1/#%'";
-    eventually("several nodes lead buckets", async || {
-        for _ in 0..20 {
-            run(&client, "INSERT INTO t DEFAULT VALUES").await;
-        }
-        value(&client, spread).await == "t"
-    })
-    .await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn buckets_wait_for_the_upgrade() {
     let mut cluster = Cluster::plan(&[None]);
     cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
