@@ -70,6 +70,7 @@ const ARGUMENTS: &[&str] = &[
     "coordinator",
     "begun",
     "resume",
+    "via",
     "deadline",
     "ticket",
     "issued",
