@@ -173,6 +173,8 @@ impl Txn {
 
         let is_exact = self.isolation == Isolation::Serializable && !self.reads.is_empty();
         let spilled = self.spilled.take();
+        // Spilled intents may lie above an early draw, and a commit below them would leave them out.
+        let drawn = self.early_ts.take().filter(|_| self.view.ts().is_none() && spilled.is_none());
         let stage = Arc::new(Stage::default());
 
         let job = CommitJob {
@@ -193,7 +195,7 @@ impl Txn {
             is_staged: false,
             receipt: self.receipt.clone(),
             is_prewritten: false,
-            drawn: self.early_ts.take().filter(|_| self.view.ts().is_none()),
+            drawn,
         };
 
         self.core.note_key_checks(&job.writes);
