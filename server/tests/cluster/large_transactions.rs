@@ -203,3 +203,23 @@ async fn a_dead_coordinator_leaves_all_of_a_transaction_or_nothing() {
     assert!(update().await);
     assert_eq!(value(&other, SUMS).await, "20000 60000 60000");
 }
+
+/// A node that does not lead draws beside the check of the parents, which is before the last rows spill.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_spilled_insert_with_a_foreign_key_keeps_its_last_rows() {
+    let cluster = Cluster::start(3).await;
+    for node in 0..3 {
+        let client = cluster.client(node).await;
+        for statement in [
+            "SET sharddb.transaction_spill_bytes = 1",
+            "DROP TABLE IF EXISTS line, t",
+            "CREATE TABLE t (id int PRIMARY KEY)",
+            "INSERT INTO t SELECT generate_series(1, 600)",
+            "CREATE TABLE line (t bigint REFERENCES t, n int, code text, PRIMARY KEY (t, n))",
+            "INSERT INTO line SELECT 1 + g / 4, g, 'c0' || 300 + g % 9 FROM generate_series(1, 80) g",
+        ] {
+            client.batch_execute(statement).await.expect(statement);
+        }
+        assert_eq!(value(&client, "SELECT count(*) FROM line").await, "80");
+    }
+}
