@@ -32,6 +32,7 @@ mod keeper;
 mod lease;
 mod lock;
 mod lock_candidate;
+mod lock_order;
 mod lock_parents;
 mod lock_point;
 mod lock_rows;

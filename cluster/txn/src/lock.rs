@@ -362,6 +362,9 @@ impl Txn {
             let RangeResponse::Lock(response) = sent.response else {
                 return Err(mismatch("a locking read"));
             };
+            if let Some(watch) = &self.watch {
+                watch.order.lock().note_locks(&part, strength, &response);
+            }
             for (key, value) in part.into_iter().zip(response.values) {
                 self.note_lock(&key, &value, strength, response.since);
                 if response.is_proposed.0 {

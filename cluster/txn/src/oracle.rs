@@ -48,6 +48,7 @@ struct Queue {
     /// Since the last heartbeat.
     draws: u64,
     drivers: u32,
+    last_drawn: Timestamp,
     /// The shortest of the recent round trips.
     round_trip: Duration,
     waiting: VecDeque<Waiter>,
@@ -102,6 +103,10 @@ impl Oracle {
         }
     }
 
+    pub(crate) fn last_drawn(&self) -> Timestamp {
+        self.shared.queue.lock().last_drawn
+    }
+
     /// The number of draws since the last call.
     pub(crate) fn take_draws(&self) -> u64 {
         std::mem::take(&mut self.shared.queue.lock().draws)
@@ -148,7 +153,11 @@ impl Driver {
         };
 
         let took = self.shared.env.clock.now().since(sent);
-        self.shared.queue.lock().note_round_trip(took);
+        {
+            let mut queue = self.shared.queue.lock();
+            queue.note_round_trip(took);
+            queue.last_drawn = queue.last_drawn.max(first);
+        }
         for (i, waiting) in self.batch.drain(..).enumerate() {
             // Sending fails if the caller has stopped waiting. Its timestamp is lost, which does no
             // harm.

@@ -2,6 +2,7 @@
 //! `pg_blocking_pids`, `pg_locks` and `pg_stat_activity`.
 
 use crate::client::TxnClient;
+use crate::lock_order::LockOrder;
 use crate::sender::{Attempt, SendOptions};
 use base::api::lock::BlockersRequest;
 use base::api::{RangeOp, RangeResponse};
@@ -13,6 +14,7 @@ use std::sync::Arc;
 #[derive(Debug, Default)]
 pub struct TxnWatch {
     state: Mutex<WatchState>,
+    pub(crate) order: Mutex<LockOrder>,
 }
 
 #[derive(Debug, Default)]

@@ -169,6 +169,9 @@ impl Txn {
         self.read_snapshot();
         let _leases = self.omit_cached_checks();
         self.early_ts.take_if(|ts| !self.core.cache.writers.allows(*ts));
+        self.early_ts.take_if(|_| {
+            self.watch.as_ref().is_some_and(|watch| watch.order.lock().ends_with_value)
+        });
         let locks = std::mem::take(&mut self.locks);
 
         let is_exact = self.isolation == Isolation::Serializable && !self.reads.is_empty();

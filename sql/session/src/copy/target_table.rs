@@ -231,7 +231,7 @@ fn check_allowed(
     }
     // As in PostgreSQL, a read-only transaction may write to temporary tables.
     if shared.is_in_past()
-        || tx.is_read_only && !pins::is_own_temporary(shared, &view.catalog, table)
+        || tx.refuses_writes(shared) && !pins::is_own_temporary(shared, &view.catalog, table)
     {
         return Err(read_only("COPY FROM"));
     }

@@ -40,6 +40,8 @@ pub struct Request {
     pub(crate) catalog: Timestamp,
     /// The gateway's clock, in microseconds since 2000.
     pub(crate) now: i64,
+    /// The gateway knew it before it read its clock and reserved values.
+    pub(crate) horizon: Timestamp,
     pub(crate) carried: Carried,
     pub(crate) reserves: Vec<Reserve>,
     /// Without one it may not write.
@@ -116,6 +118,8 @@ pub enum Decline {
     NeedsTicket,
     /// It takes at least so many values.
     NeedsValues(Counter, u32),
+    /// An earlier holder of one of its locks may have later sequence values or clock readings.
+    Overtaken,
 }
 
 /// What the client gets, and what changes in its session.
@@ -141,6 +145,8 @@ pub struct Feedback {
     pub(crate) costs: [u64; 4],
     /// Most requests went to other nodes, or it took long.
     pub(crate) is_miss: bool,
+    /// That of the shadow's node, after the commit.
+    pub(crate) horizon: Timestamp,
     /// The range of the routing key and its leader, if the gateway knows others.
     pub(crate) range: Option<(RangeDescriptor, Option<NodeId>)>,
 }

@@ -25,6 +25,10 @@ const PAUSE_MAX: u32 = 64;
 const PENALTY_MIN: u32 = 16;
 const PENALTY_MAX: u32 = 4096;
 
+/// When so many more runs were overtaken than answered, the next ones stay at the gateway.
+const CONTENTION_MAX: u32 = 8;
+const CONTENDED_RUNS: u32 = 256;
+
 /// What to do with a run.
 pub(crate) enum Advice {
     Stay,
@@ -52,6 +56,7 @@ pub(crate) struct Profile {
     skip: u32,
     pause: u32,
     penalty: u32,
+    contention: u32,
 }
 
 impl Profile {
@@ -110,6 +115,7 @@ impl Profile {
         }
         demands.retain(|demand| demand.count > 0);
         self.penalty /= 2;
+        self.contention = self.contention.saturating_sub(1);
     }
 
     /// True if another request, with more provisions, may succeed.
@@ -134,6 +140,8 @@ impl Profile {
                 self.penalty = (self.penalty * 2).clamp(PENALTY_MIN, PENALTY_MAX);
                 self.skip = self.penalty;
             }
+            Decline::Overtaken if self.contention < CONTENTION_MAX => self.contention += 1,
+            Decline::Overtaken => self.skip = self.skip.max(CONTENDED_RUNS),
             Decline::Transient => self.judge(true),
             Decline::Unavailable => {}
         }

@@ -3,7 +3,7 @@
 use super::message::{Answer, Carried, Column, Decline, Event, Report};
 use super::reserve::{Counter, Reserve};
 use crate::common::sink::{CopyFormat, CopyInput, Field, Format, RowSink};
-use crate::state::cancel::CancelToken;
+use crate::state::cancel::{CancelToken, interruptible};
 use crate::state::guc::GucSnapshot;
 use crate::state::session_state::SessionState;
 use base::api::ticket::{ANSWER_BYTES_MAX, Ticket};
@@ -63,6 +63,14 @@ impl SessionState {
     pub(crate) fn require_gateway_in_block(&self) -> SqlResult<()> {
         let is_in_block = self.shadow.as_ref().is_some_and(|shadow| shadow.run.lock().is_in_block);
         if is_in_block { self.require_gateway() } else { Ok(()) }
+    }
+
+    /// Before a sequence value or the clock is used: both have to ascend in the order of row locks.
+    pub(crate) fn note_ordered_value(&self) -> SqlResult<()> {
+        match (self.transaction.rows.note_value(), &self.shadow) {
+            (false, Some(shadow)) => Err(shadow.decline(Decline::Overtaken)),
+            _ => Ok(()),
+        }
     }
 
     /// The commit that follows completes a statement.
@@ -145,6 +153,15 @@ impl Shadow {
             return Err(self.decline(Decline::Unsuited));
         }
         Ok(())
+    }
+
+    /// Declines if the values that it has used were overtaken by a transaction that has only locked a row.
+    pub(crate) async fn check_lock_order(&self, shared: &SessionState) -> SqlResult<()> {
+        let check = async {
+            let holds = shared.engine.client().is_in_lock_order(&shared.transaction.rows).await;
+            if holds { Ok(()) } else { Err(self.decline(Decline::Overtaken)) }
+        };
+        interruptible(&self.cancel, shared.engine.clock(), check).await
     }
 
     /// The last step before COMMIT is sent: the receipt gets the answer as it will be.

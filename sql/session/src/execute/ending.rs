@@ -99,6 +99,7 @@ async fn finish(
     let has_ddl = !transaction.changes.is_empty() || !transaction.fences.is_empty();
     let draw = prepare(shared, transaction, has_ddl).await?;
     if let Some(shadow) = &shared.shadow {
+        Box::pin(shadow.check_lock_order(shared)).await?;
         shadow.before_commit(shared, &mut transaction.txn)?;
     }
     Ok((has_ddl, draw))

@@ -27,7 +27,7 @@ pub(crate) async fn prepare_write(
     }
     let fixed = transaction.txn.fix_snapshot().await;
     fixed.map_err(|error| errors::from_kv(error, &planned.view.catalog))?;
-    if transaction.is_read_only {
+    if transaction.refuses_writes(shared) {
         check_read_only(shared, planned)?;
     }
 

@@ -25,6 +25,7 @@ pub(crate) struct RetryPoint {
     guc: GucMark,
     advisory: u64,
     sequences: usize,
+    is_read_only: bool,
 }
 
 impl RetryPoint {
@@ -42,6 +43,7 @@ impl RetryPoint {
             guc,
             advisory,
             sequences,
+            is_read_only: shared.modes.lock().is_read_only,
         }
     }
 
@@ -57,6 +59,8 @@ impl RetryPoint {
         let undone = undo_attempt(&mut transaction.txn, savepoint, error).await;
         let keeps_locks =
             undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;
+
+        shared.modes.lock().is_read_only = self.is_read_only;
 
         // Values that were drawn under a lock have to rise in the order of its holders.
         if keeps_locks && shared.transaction.advisory.lock().mark() == self.advisory {

@@ -4,6 +4,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::guc::on_off;
 use crate::state::identity::set_parameter;
 use crate::state::listed_session::SessionInfo;
+use crate::transaction::modes::NamedMode;
 use ::functions::{FunctionEnv, Waiter};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -18,6 +19,8 @@ impl StatementContext {
 
 impl FunctionEnv for StatementContext {
     fn clock_timestamp(&self) -> i64 {
+        // A decline holds without its error.
+        let _ = self.shared.note_ordered_value();
         self.shared.now_micros()
     }
 
@@ -105,6 +108,9 @@ impl FunctionEnv for StatementContext {
     }
 
     fn set_setting(&self, name: &str, value: &str, local: bool) -> SqlResult<String> {
+        if let Some(mode) = NamedMode::parse(name, Some(value))? {
+            return mode.set_in_query(&self.shared);
+        }
         if !local {
             self.shared.require_gateway_in_block()?;
         }

@@ -60,6 +60,8 @@ pub(super) struct Gateway {
     pub(super) serves_client: bool,
     pub(super) observation: Option<Box<Observation>>,
     pub(super) replay: Option<Box<Replay>>,
+    /// When a lone statement was delegated. If it returns, its timeout still counts from then.
+    pub(super) delegated_at: Option<MonoTime>,
     requests: u64,
     /// The parameters as they were last sent.
     settings: Option<(GucSnapshot, Blob)>,
@@ -259,7 +261,7 @@ impl Session {
     }
 
     /// The shadow times each statement. The gateway's deadline is for a node that has fallen silent.
-    fn begin_waiting(&self, script: &Script) {
+    fn begin_waiting(&mut self, script: &Script) {
         if self.is_idle() {
             self.shared.transaction.begin(self.now_micros());
         }
@@ -268,6 +270,7 @@ impl Session {
             Script::Query(sql) => arguments::statement_count(&String::from_utf8_lossy(sql)),
             Script::Pipeline(steps) => steps.len(),
         };
+        self.gateway.delegated_at = (statements == 1).then(|| self.clock().now());
         let limit = (timeout * statements as u32).min(Duration::from_millis(u32::MAX.into()));
         self.shared.cancel.begin_timeout(self.clock().now() + limit + TIMEOUT_GRACE);
     }
@@ -334,6 +337,7 @@ impl Session {
     ) -> SqlResult<Request> {
         let shared = self.shared.clone();
         let engine = &shared.engine;
+        let horizon = engine.client().horizon();
         let provide = async {
             let mut reserves = Vec::new();
             for demand in &provisions.demands {
@@ -363,6 +367,7 @@ impl Session {
             settings,
             catalog: engine.catalog().changed_at(),
             now: shared.now_micros(),
+            horizon,
             carried: shared.carried(),
             reserves,
             ticket,
@@ -375,6 +380,7 @@ impl Session {
     fn take_feedback(&self, target: &Target, feedback: Feedback) {
         let [round_trips, draws, commits, distributed_commits] = feedback.costs;
         Costs::note(Costs { round_trips: round_trips + 1, draws, commits, distributed_commits });
+        self.engine().client().note_recent(feedback.horizon);
 
         if commits == 0 && target.range.is_some() {
             self.engine().client().note_forwarded_read(&target.key);

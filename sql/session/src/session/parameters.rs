@@ -9,7 +9,7 @@ use crate::state::guc::connection::TcpSettings;
 use crate::state::guc::{self, on_off};
 use crate::state::identity::set_parameter;
 use crate::transaction::State;
-use crate::transaction::modes::{set_deferrable, set_modes};
+use crate::transaction::modes::{NamedMode, set_modes};
 use crate::transaction::shared_snapshot::may_import;
 use crate::utility::set::{assignment_of, characteristic};
 use crate::utility::show::{fields_of_all, show_name, text, text_fields, title};
@@ -38,8 +38,11 @@ impl Session {
         value: Option<&str>,
         is_local: bool,
     ) -> SqlResult<()> {
-        if self.set_of_transaction(name, value)? {
-            return Ok(());
+        if let Some(mode) = NamedMode::parse(name, value)? {
+            return match &mut self.state {
+                State::Implicit(open) | State::Block(open) => mode.set(&self.shared, open),
+                _ => Ok(()),
+            };
         }
 
         // The setting would end with this statement.
@@ -99,51 +102,6 @@ impl Session {
         }
         self.set_transaction_modes(modes)
     }
-
-    /// Sets a parameter that belongs to the open transaction, not to the session; false for others.
-    fn set_of_transaction(&mut self, name: &str, value: Option<&str>) -> SqlResult<bool> {
-        match name.to_ascii_lowercase().as_str() {
-            "transaction_isolation" => {
-                let mode = transaction_mode(value.unwrap_or("read committed"))?;
-                self.set_transaction_modes(&[mode])?;
-            }
-            "transaction_deferrable" => self.set_transaction_deferrable(is_on(name, value)?)?,
-            "transaction_read_only" => {
-                let mode = if is_on(name, value)? {
-                    ast::TransactionAccessMode::ReadOnly
-                } else {
-                    ast::TransactionAccessMode::ReadWrite
-                };
-                self.set_transaction_modes(&[TransactionMode::AccessMode(mode)])?;
-            }
-            _ => return Ok(false),
-        }
-        Ok(true)
-    }
-}
-
-fn transaction_mode(value: &str) -> SqlResult<TransactionMode> {
-    use ast::TransactionIsolationLevel as Level;
-    let level = match value.to_ascii_lowercase().as_str() {
-        "serializable" => Level::Serializable,
-        "repeatable read" => Level::RepeatableRead,
-        "read committed" => Level::ReadCommitted,
-        "read uncommitted" => Level::ReadUncommitted,
-        _ => return Err(unknown_isolation(value)),
-    };
-
-    Ok(TransactionMode::IsolationLevel(level))
-}
-
-fn unknown_isolation(value: &str) -> SqlError {
-    let message = format!("invalid value for parameter \"transaction_isolation\": \"{value}\"");
-    let hint = "Available values: serializable, repeatable read, read committed, read uncommitted.";
-    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message).with_hint(hint)
-}
-
-/// Reads the value of a Boolean parameter whose default is off.
-fn is_on(name: &str, value: Option<&str>) -> SqlResult<bool> {
-    Ok(guc::check(name, value.unwrap_or("off"))? == "on")
 }
 
 impl Session {
@@ -151,14 +109,6 @@ impl Session {
     pub(super) fn set_transaction_modes(&mut self, modes: &[TransactionMode]) -> SqlResult<()> {
         match &mut self.state {
             State::Implicit(open) | State::Block(open) => set_modes(&self.shared, open, modes),
-            _ => Ok(()),
-        }
-    }
-
-    /// SET transaction_deferrable.
-    fn set_transaction_deferrable(&mut self, on: bool) -> SqlResult<()> {
-        match &self.state {
-            State::Implicit(open) | State::Block(open) => set_deferrable(&self.shared, open, on),
             _ => Ok(()),
         }
     }
@@ -263,9 +213,9 @@ impl Session {
                 let name = open.map(|_| self.shared.modes.lock().isolation);
                 Ok(name.unwrap_or(guc.derived().isolation_name).to_owned())
             }
-            "transaction_read_only" => {
-                Ok(on_off(open.map_or(guc.derived().is_read_only, |open| open.is_read_only)))
-            }
+            "transaction_read_only" => Ok(on_off(
+                open.map_or(guc.derived().is_read_only, |open| open.refuses_writes(&self.shared)),
+            )),
             "transaction_deferrable" => {
                 let is_deferrable = open.map(|_| self.shared.modes.lock().is_deferrable);
                 Ok(on_off(is_deferrable.unwrap_or(guc.derived().is_deferrable)))

@@ -179,6 +179,9 @@ impl ShadowSession {
         // Its locks must be gone before the gateway asks for them.
         if result.is_err() {
             self.session.fail().await;
+
+            // A value out of order may have caused the error.
+            let _ = shadow.check_lock_order(&shared).await;
         }
 
         // A fault of this node is not the client's.
@@ -191,6 +194,7 @@ impl ShadowSession {
         }
         let feedback = Box::new(Feedback {
             costs: [costs.round_trips, costs.draws, costs.commits, costs.distributed_commits],
+            horizon: engine.client().horizon(),
             is_miss: footprint.remote > footprint.local
                 || engine.clock().now().since(begun) > LONG_RUN,
             range: request
@@ -207,6 +211,7 @@ impl ShadowSession {
         let (shared, session) = (self.session.shared.clone(), &mut self.session);
         let (engine, catalog) = (&shared.engine, shared.engine.catalog());
         shared.cancel.clear_deadline();
+        shared.transaction.rows.set_horizon(request.horizon);
         shadow.skew.fetch_add(request.now - shared.now_micros(), Ordering::Relaxed);
 
         let at = request.catalog;

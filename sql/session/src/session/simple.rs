@@ -40,6 +40,8 @@ impl Session {
             Footprint::record(observation.as_mut().map(|own| &mut own.footprint), work).await
         };
 
+        self.gateway.delegated_at = None;
+
         // Several statements without BEGIN are committed together at the end.
         if result.is_ok() {
             self.gateway.observation = observation;
@@ -192,13 +194,16 @@ impl Session {
         }
 
         if let Some(timeout) = guc.derived().statement_timeout {
-            self.shared.cancel.begin_timeout(self.shared.engine.clock().now() + timeout);
+            let begun =
+                self.gateway.delegated_at.unwrap_or_else(|| self.shared.engine.clock().now());
+            self.shared.cancel.begin_timeout(begun + timeout);
         }
         self.shared.trigger_depth.store(0, Ordering::Relaxed);
     }
 
     /// Sync: the end of an implicit transaction, which may fail only now.
     pub async fn sync(&mut self, sink: &mut dyn RowSink) -> SqlResult<()> {
+        self.gateway.delegated_at = None;
         let mut result = self
             .gateway
             .replay

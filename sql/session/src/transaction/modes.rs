@@ -1,13 +1,101 @@
 //! SET TRANSACTION, and the modes of BEGIN.
 
 use super::{Transaction, begin};
-use crate::state::guc::{Guc, isolation_name};
+use crate::state::guc::{self, Guc, isolation_name, on_off};
 use crate::state::past;
 use crate::state::session_state::SessionState;
 use grammar::node::deferrable;
 use sqlparser::ast::{TransactionAccessMode, TransactionIsolationLevel, TransactionMode};
 use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
+
+const LATE_READ_WRITE: &str = "transaction read-write mode must be set before any query";
+const LATE_DEFERRABLE: &str = "SET TRANSACTION [NOT] DEFERRABLE must be called before any query";
+const LATE_ISOLATION: &str = "SET TRANSACTION ISOLATION LEVEL must be called before any query";
+
+/// A mode that is set by the name of its parameter.
+pub(crate) enum NamedMode {
+    Isolation(TransactionIsolationLevel),
+    ReadOnly(bool),
+    Deferrable(bool),
+}
+
+impl NamedMode {
+    /// `None` for a parameter of the session.
+    pub(crate) fn parse(name: &str, value: Option<&str>) -> SqlResult<Option<NamedMode>> {
+        Ok(Some(match name.to_ascii_lowercase().as_str() {
+            "transaction_isolation" => {
+                NamedMode::Isolation(level_named(value.unwrap_or("read committed"))?)
+            }
+            "transaction_read_only" => NamedMode::ReadOnly(is_on(name, value)?),
+            "transaction_deferrable" => NamedMode::Deferrable(is_on(name, value)?),
+            _ => return Ok(None),
+        }))
+    }
+
+    pub(crate) fn set(self, shared: &SessionState, open: &mut Transaction) -> SqlResult<()> {
+        let mode = match self {
+            NamedMode::Isolation(level) => TransactionMode::IsolationLevel(level),
+            NamedMode::ReadOnly(true) => {
+                TransactionMode::AccessMode(TransactionAccessMode::ReadOnly)
+            }
+            NamedMode::ReadOnly(false) => {
+                TransactionMode::AccessMode(TransactionAccessMode::ReadWrite)
+            }
+            NamedMode::Deferrable(on) => return set_deferrable(shared, open, on),
+        };
+        set_modes(shared, open, &[mode])
+    }
+
+    /// `set_config`: a query is running, so the transaction can only become read-only. Returns the new value.
+    pub(crate) fn set_in_query(self, shared: &SessionState) -> SqlResult<String> {
+        shared.require_gateway_in_block()?;
+        let mut modes = shared.modes.lock();
+        match self {
+            NamedMode::Isolation(level) if name_of(&level) == modes.isolation => {
+                Ok(modes.isolation.to_owned())
+            }
+            NamedMode::Isolation(_) => Err(too_late(LATE_ISOLATION)),
+            NamedMode::Deferrable(_) => Err(too_late(LATE_DEFERRABLE)),
+            NamedMode::ReadOnly(false) if modes.is_read_only => Err(too_late(LATE_READ_WRITE)),
+            NamedMode::ReadOnly(on) => {
+                modes.is_read_only = on;
+                Ok(on_off(on))
+            }
+        }
+    }
+}
+
+impl Transaction {
+    /// True if it is read-only, also through `set_config`, which reaches only the session's modes.
+    pub(crate) fn refuses_writes(&self, shared: &SessionState) -> bool {
+        self.is_read_only || shared.modes.lock().is_read_only
+    }
+}
+
+fn level_named(value: &str) -> SqlResult<TransactionIsolationLevel> {
+    use TransactionIsolationLevel as Level;
+    let level = match value.to_ascii_lowercase().as_str() {
+        "serializable" => Level::Serializable,
+        "repeatable read" => Level::RepeatableRead,
+        "read committed" => Level::ReadCommitted,
+        "read uncommitted" => Level::ReadUncommitted,
+        _ => return Err(unknown_isolation(value)),
+    };
+
+    Ok(level)
+}
+
+fn unknown_isolation(value: &str) -> SqlError {
+    let message = format!("invalid value for parameter \"transaction_isolation\": \"{value}\"");
+    let hint = "Available values: serializable, repeatable read, read committed, read uncommitted.";
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message).with_hint(hint)
+}
+
+/// Reads the value of a Boolean parameter whose default is off.
+fn is_on(name: &str, value: Option<&str>) -> SqlResult<bool> {
+    Ok(guc::check(name, value.unwrap_or("off"))? == "on")
+}
 
 /// Gives an open transaction other modes.
 pub(crate) fn set_modes(
@@ -28,7 +116,7 @@ pub(crate) fn set_modes(
                 if shared.is_in_past() {
                     return Err(past::unchangeable("a read-write transaction"));
                 }
-                check_may_write(open)?;
+                check_may_write(shared, open)?;
                 open.is_read_only = false;
                 shared.modes.lock().is_read_only = false;
             }
@@ -42,9 +130,9 @@ pub(crate) fn set_modes(
 }
 
 /// A transaction can become read-write only before its first query.
-fn check_may_write(open: &Transaction) -> SqlResult<()> {
-    if open.is_read_only && open.has_run {
-        return Err(too_late("transaction read-write mode must be set before any query"));
+fn check_may_write(shared: &SessionState, open: &Transaction) -> SqlResult<()> {
+    if open.refuses_writes(shared) && open.has_run {
+        return Err(too_late(LATE_READ_WRITE));
     }
     if open.is_read_only && !open.savepoints.is_empty() {
         return Err(too_late(
@@ -55,14 +143,14 @@ fn check_may_write(open: &Transaction) -> SqlResult<()> {
 }
 
 /// DEFERRABLE is about the first snapshot, so it has to be said before there is one.
-pub(crate) fn set_deferrable(shared: &SessionState, open: &Transaction, on: bool) -> SqlResult<()> {
+fn set_deferrable(shared: &SessionState, open: &Transaction, on: bool) -> SqlResult<()> {
     if !open.savepoints.is_empty() {
         return Err(too_late(
             "SET TRANSACTION [NOT] DEFERRABLE cannot be called within a subtransaction",
         ));
     }
     if open.has_run {
-        return Err(too_late("SET TRANSACTION [NOT] DEFERRABLE must be called before any query"));
+        return Err(too_late(LATE_DEFERRABLE));
     }
 
     shared.modes.lock().is_deferrable = on;
@@ -84,7 +172,7 @@ fn set_isolation(
     }
 
     if open.has_run {
-        return Err(too_late("SET TRANSACTION ISOLATION LEVEL must be called before any query"));
+        return Err(too_late(LATE_ISOLATION));
     }
     if !open.savepoints.is_empty() {
         return Err(too_late(

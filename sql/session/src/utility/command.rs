@@ -12,7 +12,7 @@ use crate::state::past;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::misplaced::read_only;
-use crate::transaction::modes::set_modes;
+use crate::transaction::modes::{NamedMode, set_modes};
 use base::BoxFuture;
 use grammar::{Parsed, Utility};
 use sqlparser::ast::{DiscardObject, LockTableMode, Reset, ResetStatement, Set, Statement};
@@ -120,7 +120,7 @@ impl Command<'_> {
                 Command::Node(Statement::Query(_)) => "SELECT INTO".to_owned(),
                 _ => self.name(),
             };
-            if tx.is_read_only && !self.may_read_only() {
+            if tx.refuses_writes(shared) && !self.may_read_only() {
                 return Err(read_only(&name));
             }
             shared.check_read_at()?;
@@ -217,6 +217,13 @@ impl Command<'_> {
     }
 }
 
+/// A snapshot for the whole transaction needs the catalog of its time.
+fn keep_first_catalog(shared: &SessionState, tx: &mut Transaction) {
+    if tx.isolation != Isolation::ReadCommitted {
+        tx.first_catalog.get_or_insert_with(|| shared.engine.catalog().current());
+    }
+}
+
 /// SET and RESET. Other commands about the session need it whole, and a function has its transaction only.
 fn set_in_function(
     shared: &Arc<SessionState>,
@@ -230,9 +237,7 @@ fn set_in_function(
         // Behind its COMMIT, a procedure may choose the modes of the transaction that follows.
         Statement::Set(Set::SetTransaction { modes, session: false, snapshot: None }) => {
             set_modes(shared, tx, modes)?;
-            if tx.isolation != Isolation::ReadCommitted {
-                tx.first_catalog.get_or_insert_with(|| shared.engine.catalog().current());
-            }
+            keep_first_catalog(shared, tx);
             return Ok(command);
         }
         Statement::Set(Set::SetTransaction { modes, session: true, .. }) => {
@@ -254,6 +259,12 @@ fn set_in_function(
     let Some((name, value, is_local)) = setting_of(statement)? else {
         return Err(SqlError::not_supported(format!("{command} is not supported in functions")));
     };
+    if let Some(mode) = NamedMode::parse(&name, value.as_deref())? {
+        mode.set(shared, tx)?;
+        keep_first_catalog(shared, tx);
+        return Ok(command);
+    }
+
     let catalog = make_view(shared, Some(tx)).catalog;
     set_parameter(shared, &catalog, &name, value.as_deref(), is_local)?;
     Ok(command)

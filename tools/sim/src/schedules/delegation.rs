@@ -102,6 +102,78 @@ pub(super) async fn handler_around_a_session_lock(script: Script) -> Verdict {
     require(found == Ok(vec![vec![1, 1]]), format!("payments and locks: {found:?}"))
 }
 
+/// A delegated entry queues for an account whose holder, at the same gateway, makes its own entry later.
+pub(super) async fn values_ascend_in_lock_order(script: Script) -> Verdict {
+    let (mut waiter, mut holder) = (warm_session(&script, 0).await, script.connect(PROXY).await);
+    let tables = "CREATE SEQUENCE s; CREATE TABLE entry (value int8 PRIMARY KEY)";
+    holder.run(tables).await.expect("tables");
+    holder.run("SET sharddb.delegation = off").await.expect("a setting");
+    let update = "UPDATE wallet SET paid = 1 WHERE id = 1";
+    let [lock, share] =
+        ["UPDATE", "SHARE"].map(|how| format!("SELECT id FROM wallet WHERE id = 1 FOR {how}"));
+
+    for value in ["nextval('s')", "extract(epoch FROM clock_timestamp()) * 1000000"] {
+        let insert = format!("INSERT INTO entry VALUES ({value}) RETURNING value");
+        let whole = format!("{update}; {insert}");
+        for held in [update, lock.as_str(), share.as_str()] {
+            for _ in 0..WARM_UP {
+                waiter.run(&whole).await.expect("an entry");
+            }
+            waiter.take_delegated();
+
+            holder.run(&format!("BEGIN; {held}")).await.expect("a lock");
+            let overtake = async {
+                script.sleep(200).await;
+                holder.rows(&format!("{insert}; COMMIT")).await.expect("an entry")
+            };
+            let (second, first) = join(waiter.rows(&whole), overtake).await;
+            let (second, counts) = (second.expect("an entry"), waiter.take_delegated());
+            require(
+                first < second && counts == [0, 1, 0],
+                format!("{held}, {value}: {first:?}, {second:?}, {counts:?}"),
+            )?;
+        }
+    }
+    Ok(())
+}
+
+/// Neither the session's own last payment nor a commit for another row of the range costs a round trip.
+pub(super) async fn quiet_row_in_a_busy_range(script: Script) -> Verdict {
+    let (mut session, mut other) = (warm_session(&script, 0).await, script.connect(1).await);
+    for id in 1..6 {
+        other
+            .run("SELECT id FROM wallet WHERE id = 2 FOR UPDATE; SELECT pay(3, 0)")
+            .await
+            .expect("a payment");
+        let mut costs = Costs::default();
+        costs.measure(pin!(pay(&mut session, 0, 1, id))).await.expect("a payment");
+        let counts = session.take_delegated();
+        require(counts == [1, 0, 0] && costs.round_trips <= 2, format!("{counts:?}, {costs:?}"))?;
+    }
+    Ok(())
+}
+
+/// It waits for 600 ms in the shadow, and as long at the gateway.
+pub(super) async fn timeout_of_a_declined_statement(script: Script) -> Verdict {
+    let (mut session, mut holder) = (warm_session(&script, 0).await, script.connect(1).await);
+    session
+        .run("SET sharddb.delegation = always; SET statement_timeout = 1000")
+        .await
+        .expect("settings");
+    let call = "SELECT count(pg_sleep(0.6)) FROM (SELECT id FROM wallet WHERE id = 1 FOR UPDATE) w";
+    holder.run("BEGIN; UPDATE wallet SET paid = 0 WHERE id = 1").await.expect("a lock");
+
+    let release = async {
+        script.sleep(600).await;
+        holder.run("ROLLBACK").await.expect("a rollback");
+    };
+    let (first, ()) = join(session.run(call), release).await;
+    let second = session.run(call).await;
+    let has_timed_out =
+        first.as_ref().is_err_and(|error| error.code == types::sqlstate::QUERY_CANCELED);
+    require(has_timed_out && second.is_ok(), format!("{first:?}, {second:?}"))
+}
+
 /// Each tenant has its own leader. In the first runs another argument looks like the tenant.
 pub(super) async fn routes_follow_tenants_and_leaders(script: Script) -> Verdict {
     let (mut session, mut admin) = (script.connect(PROXY).await, script.connect(2).await);

@@ -79,6 +79,9 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         delegation::cut_off_before_the_commit => None,
         delegation::node_that_stops => None,
         delegation::handler_around_a_session_lock => Some(Bug::DeclineIsCaught),
+        delegation::values_ascend_in_lock_order => None,
+        delegation::quiet_row_in_a_busy_range => None,
+        delegation::timeout_of_a_declined_statement => None,
         delegation::routes_follow_tenants_and_leaders => None,
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
     ]

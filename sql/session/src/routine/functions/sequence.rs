@@ -25,6 +25,7 @@ pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datu
         view.need_of(oid, right::USAGE | right::UPDATE)?;
     }
     check_writable(view, &sequence, "nextval")?;
+    view.shared.note_ordered_value()?;
 
     let engine = &view.shared.engine;
     let unused = {
