@@ -4,9 +4,10 @@ use super::{pg_amproc, pg_opclass};
 use crate::cell::{id, int4, letter};
 use crate::own;
 use crate::source::{Items, ScanRequest, source};
-use catalog::{Descriptor, Extension};
+use crate::trigger::triggers;
+use catalog::{Descriptor, Extension, Trigger};
 use rustc_hash::FxHashSet;
-use sql::depend::{Address, EXTENSION, Edge, Graph, Kind, OPERATOR_CLASS};
+use sql::depend::{Address, EXTENSION, Edge, Graph, Kind, OPERATOR_CLASS, TRIGGER};
 use sql::resolve::statement_context::StatementContext;
 use types::Datum;
 
@@ -46,9 +47,45 @@ fn rows(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Row> {
         (Address::new(pg_amproc::CLASS, class.oid), 'i', Address::new(OPERATOR_CLASS, class.oid))
     }));
 
+    out.extend(trigger_copies(view, wanted));
+
     // An object may need another one for several reasons.
     let mut known = FxHashSet::default();
     out.retain(|row| known.insert(*row));
+    out
+}
+
+/// By these rows pg_dump enables or disables a partition's copy of a trigger only after the trigger is made.
+fn trigger_copies(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Row> {
+    let mut oids = wanted.oids("objid").or_else(|| wanted.oids("refobjid"));
+    // The copies of a trigger belong to other tables.
+    let is_trigger = |oid: &u32| match view.catalog.object_with(*oid) {
+        Some(Descriptor::Table(table)) => {
+            table.is_partitioned() && table.triggers.iter().any(|own| own.oid == *oid)
+        }
+        _ => false,
+    };
+    oids.take_if(|oids| oids.iter().any(is_trigger));
+
+    let mut out = Vec::new();
+    for found in triggers(view, oids.as_deref()) {
+        let own = Address::new(TRIGGER, found.trigger.oid);
+        if found.parent != 0 {
+            out.push((own, 'P', Address::new(TRIGGER, found.parent)));
+            out.push((own, 'S', Address::relation(found.table.oid)));
+        }
+
+        // pg_dump skips the copies in between if their state is the trigger's.
+        for (partition, _) in &found.trigger.partition_firings {
+            if view.catalog.table(*partition).is_some() {
+                out.push((
+                    Address::new(TRIGGER, Trigger::copied_oid(own.oid, *partition)),
+                    'P',
+                    own,
+                ));
+            }
+        }
+    }
     out
 }
 
