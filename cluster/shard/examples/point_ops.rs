@@ -73,7 +73,7 @@ impl Lookup for Here {
     fn lookup(&self, _key: Key) -> BoxFuture<'static, KvResult<Route>> {
         no_node()
     }
-    fn refused(&self, _route: &Route, _error: &KvError) {}
+    fn refused(&self, _key: &Key, _error: &KvError) {}
 }
 
 impl Transport for Here {
