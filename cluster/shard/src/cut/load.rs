@@ -12,6 +12,9 @@ use std::collections::BTreeMap;
 const SAMPLES_MIN: usize = 48;
 const SAMPLES_FOR_CROSSING: usize = 192;
 
+/// Times the root of the number of crossing commits. Each adds about 3 to a side, so this is nearly three standard deviations.
+const MARGIN_FACTOR: u32 = 8;
+
 /// So many of the busiest groups propose cuts.
 const GROUPS_MAX: usize = 8;
 
@@ -155,10 +158,14 @@ fn relief(samples: &[Sample], cut: &SpanSet, is_inside_value: bool) -> Option<Co
     } else {
         3 * all.crossing > 2 * all.commits
     };
-    let relieves = |cost: &Cost| {
-        4 * cost.busier_side() + 3 * cost.locks * u32::from(parts_writers) <= 3 * cost.whole
+    let relieves = |cost: &Cost, margin: u32| {
+        4 * (cost.busier_side() + margin) + 3 * cost.locks * u32::from(parts_writers)
+            <= 3 * cost.whole
     };
-    (is_certain && relieves(&all) && relieves(&newer)).then_some(all)
+
+    // A busy range is asked again and again, and one sample with few crossings by chance would divide it for good.
+    let margin = (MARGIN_FACTOR.pow(2) * all.crossing).isqrt();
+    (is_certain && relieves(&all, margin) && relieves(&newer, 0)).then_some(all)
 }
 
 /// The work of one leader, and that of the two after a cut.
@@ -254,6 +261,24 @@ mod tests {
         let with_history = |n| vec![key(3, scattered(n), 0), key(4, n, 0)];
         assert_eq!(cut_for(2, with_history), None, "commits over both halves");
         assert!(cut_for(15, with_history).is_some(), "mostly reads");
+    }
+
+    #[test]
+    fn a_lucky_sample_does_not_part_commits() {
+        // Half of the commits cross the best cut. It saves a fifth beside 3 reads, and two fifths beside 20.
+        let cuts = |reads: usize| {
+            let cuts = (0..200).filter_map(|round: u64| {
+                let random = |n: u32, table: u32| {
+                    let seed = (round << 16) + u64::from(8 * n + table);
+                    let mix = |x: u64| (x ^ (x >> 32)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+                    key(table, (mix(mix(mix(seed))) >> 44) as u32, 0)
+                };
+                cut_for(reads, |n| vec![random(n, 1), random(n, 3)])
+            });
+            cuts.count()
+        };
+        assert_eq!(cuts(3), 0);
+        assert!(cuts(20) > 20);
     }
 
     #[test]

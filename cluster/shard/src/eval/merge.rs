@@ -143,6 +143,9 @@ async fn complete(
     let trigger = Trigger::Merge { merged: merged.clone(), right: right.range, needs: Needs };
     replicate(replica, &view, latch, Plan { intents_added, checks_added, ..Plan::of(trigger) })
         .await?;
+
+    // They show only this range's part of each commit, so a cut would seem to part none.
+    replica.load.clear_samples();
     Ok(merged)
 }
 

@@ -89,9 +89,13 @@ impl Load {
         self.period_start.store(requests, Ordering::Relaxed);
         let count = requests.saturating_sub(std::mem::replace(known, requests));
         if count < REQUESTS_MIN {
-            *self.samples.lock() = VecDeque::new();
+            self.clear_samples();
         }
         count
+    }
+
+    pub(crate) fn clear_samples(&self) {
+        *self.samples.lock() = VecDeque::new();
     }
 
     /// The latest samples, the oldest first.
