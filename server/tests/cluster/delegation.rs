@@ -54,7 +54,7 @@ impl Wire {
 
     /// The answers up to one of a type, or to the end of the stream.
     fn read_until(&mut self, last: u8) -> String {
-        let (mut all, mut head) = (String::new(), [0; 5]);
+        let (mut all, mut notices, mut head) = (String::new(), String::new(), [0; 5]);
         while head[0] != last && self.0.read_exact(&mut head).is_ok() {
             let mut body =
                 vec![0; u32::from_be_bytes([head[1], head[2], head[3], head[4]]) as usize - 4];
@@ -72,9 +72,16 @@ impl Wire {
                     .copied()
                     .collect();
             }
-            all += &format!("{} {}\n", head[0] as char, body.escape_ascii());
+
+            // A slow statement sends its notices ahead of its other answers, and a fast one behind its rows.
+            let message = format!("{} {}\n", head[0] as char, body.escape_ascii());
+            match head[0] {
+                b'N' => notices += &message,
+                b'1' | b'2' | b't' | b'n' | b'T' | b'D' => all += &message,
+                _ => all.extend([std::mem::take(&mut notices), message]),
+            }
         }
-        all
+        all + &notices
     }
 
     fn say(&mut self, line: &str) -> String {
