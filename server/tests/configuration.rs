@@ -126,7 +126,8 @@ fn session_parameters_are_listed() {
         .filter(|path| path.iter().any(|part| part == "guc"))
         .flat_map(|path| literals(&read(path)))
         .filter(|text| text.strip_prefix("sharddb.").is_some_and(|n| !n.is_empty() && is_name(n)));
-    assert_eq!(documented_names("Session parameters"), names.collect());
+    let of_database = literals(&declared("catalog/schema/src", "const LEADER_ZONE: ", ";"));
+    assert_eq!(documented_names("Session parameters"), names.chain(of_database).collect());
 
     let shift = declared("sql/session/src", "const TRANSACTION_BYTES_MAX: usize = 1 << ", ";");
     let bytes = 1_u64 << shift.parse::<u32>().expect("a number");
