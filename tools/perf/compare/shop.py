@@ -90,7 +90,7 @@ class Shop:
             progress("warning: ranges are still moving; measuring anyway")
 
         first.psql("select sharddb.set_setting('placement.mode', 'repair')")
-        leaders = first.psql("select count(*) from sharddb.ranges group by leader order by leader").split()
+        leaders = first.psql("select count(distinct range_id) from sharddb.ranges group by leader order by leader").split()
         progress(f"{counted(len(nodes), 'node')}, ranges per leader: {', '.join(leaders)}")
 
     def run(self, servers: list[Server], script: str, *flags: object) -> list[float]:
