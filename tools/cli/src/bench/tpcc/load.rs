@@ -9,6 +9,7 @@ use tokio_postgres::{Client, Error};
 
 const SCHEMA: &str = include_str!("schema.sql");
 const WAREHOUSE: &str = include_str!("warehouse.sql");
+const FOREIGN_KEYS: &str = include_str!("foreign_keys.sql");
 const TABLES: &str =
     "warehouse, district, customer, history, orders, new_order, order_line, item, stock";
 
@@ -33,6 +34,15 @@ pub(in crate::bench) async fn prepare(client: &Client, scale: Scale) -> Result<(
     }
     if warehouses < scale.warehouses {
         client.batch_execute(&format!("ANALYZE {TABLES}")).await.map_err(failed)?;
+    }
+    add_foreign_keys(client).await.map_err(failed)
+}
+
+/// After the rows, which is quicker, and also serves tables that an older release has made.
+async fn add_foreign_keys(client: &Client) -> Result<(), Error> {
+    let sql = "SELECT FROM pg_constraint WHERE conrelid = 'district'::regclass AND contype = 'f'";
+    if client.query(sql, &[]).await?.is_empty() {
+        client.batch_execute(FOREIGN_KEYS).await?;
     }
     Ok(())
 }
