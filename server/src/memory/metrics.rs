@@ -31,6 +31,8 @@ impl Collector for MemoryMetrics {
         ] {
             put(name, help, &ConstCounter::new(count.load(Relaxed)))?;
         }
-        Ok(())
+
+        let allocations = ConstCounter::new(super::system::allocations());
+        put("memory_allocations", "Blocks that the allocator has given out.", &allocations)
     }
 }

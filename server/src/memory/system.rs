@@ -42,6 +42,18 @@ pub(super) fn usage(purge: Purge) -> Usage {
     Usage { allocated: read(stats::allocated::read()), resident }
 }
 
+/// Allocations since the start, RocksDB's too. A thread's cache reports its share late.
+#[expect(unsafe_code, reason = "the crate has no typed names for the statistics of arenas")]
+pub(super) fn allocations() -> u64 {
+    let _ = epoch::advance();
+
+    // The index 4096 stands for all arenas.
+    let names = [c"stats.arenas.4096.small.nrequests", c"stats.arenas.4096.large.nrequests"];
+    // SAFETY: both are of the type `uint64_t`, and any thread may read them.
+    let read = |name| unsafe { Name::<u64>::from_c_str(name) }.ok()?.read().ok();
+    names.into_iter().filter_map(read).sum()
+}
+
 /// An arena gives all its freed pages back when their time to stay is set to 0.
 #[expect(unsafe_code, reason = "the crate has no typed name for the settings of one arena")]
 fn purge_arena(arena: u32) -> Option<()> {

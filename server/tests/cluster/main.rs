@@ -4,6 +4,7 @@
 
 mod access_paths;
 mod advisory_locks;
+mod allocations;
 mod atomic_commit;
 mod auto_analyze;
 mod background_loops;

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import psycopg
 
-from compare import idle, rolling, scale, speed, tpcc, tpch
+from compare import idle, instructions, rolling, scale, speed, tpcc, tpch
 from compare.launch import Launcher
 from compare.server import BenchmarkError
 from compare.shop import Shop
@@ -55,6 +55,10 @@ def parse_arguments() -> argparse.Namespace:
     command = add("tpch", "the queries of TPC-H on one node, cold and warm")
     command.add_argument("--scale", type=factor, default=0.2, help="scale factor")
 
+    command = add("instructions", "instructions and allocations of prepared statements on one node")
+    command.add_argument("--scripts", nargs="+", default=[], help="names in testdata/statements; all if none")
+    command.add_argument("--top", type=count, default=0, help="also list so many functions and callers of the allocator")
+
     add("idle", "start time, and what an idle node uses", seconds=5)
 
     command = add("rolling", "pgbench's p99 and failures while nodes join and restart", seconds=15)
@@ -88,6 +92,8 @@ def run(args: argparse.Namespace) -> None:
             tpcc.measure(launcher, args.nodes, args.warehouses, args.clients, args.seconds)
         case "tpch":
             tpch.measure(launcher, args.scale)
+        case "instructions":
+            instructions.measure(launcher, args.scripts, args.top)
         case "idle":
             idle.measure(launcher, args.seconds)
         case "rolling":

@@ -60,6 +60,8 @@ class Launcher:
     pg_bin: Path
     parent: Path
     port: int
+    # The command under which nodes run.
+    wrapper: tuple[str, ...] = ()
 
     @contextmanager
     def folder(self) -> Iterator[Path]:
@@ -74,7 +76,7 @@ class Launcher:
 
         port = self.port + 10 * number
         data = folder / f"node-{port}"
-        command = [self.binary, "start", "--data-dir", data, "--advertise-rpc", advertised(number)]
+        command = [*self.wrapper, self.binary, "start", "--data-dir", data, "--advertise-rpc", advertised(number)]
         for offset, kind in enumerate(["sql", "rpc", "http"]):
             command += [f"--{kind}-listen", f"{HOST}:{port + offset}"]
         if founders > 1:
