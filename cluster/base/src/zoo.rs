@@ -20,6 +20,8 @@ pub enum Bug {
     ForgottenMeansAborted,
     /// A commit that has only locked a row leaves no mark.
     NoLockMark,
+    /// The mark of a lock that was lost has the commit timestamp, which may be older than the next lock.
+    OldMarkOfLostLock,
     /// A lease is revoked before its deadline.
     EarlyRevocation,
     /// Locks are given up while a commit of unknown outcome may still arrive.

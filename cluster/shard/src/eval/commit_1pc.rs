@@ -105,7 +105,9 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
                 let checked = request.writes.iter().filter(|write| !write::leaves_version(write));
                 call.replica.sequencer.record(checked.map(|write| &write.key), ts);
 
-                let (plan, begun) = (plan(call, request, ts, &intents, &committed), call.now());
+                let marked = lock_marks::timestamp(call, &request.writes, ts).await?;
+                let (plan, begun) =
+                    (plan(call, request, ts, marked, &intents, &committed), call.now());
                 replicate(&call.replica, &view, latch, plan).await?;
                 call.replica.env.admission.note_commit(&request.writes, begun, call.now());
                 taken.into_iter().for_each(|taken| taken.keep());
@@ -236,14 +238,19 @@ fn plan(
     call: &Call,
     request: &Commit1PcRequest,
     ts: Timestamp,
+    marked: Timestamp,
     intents: &[(Key, Intent)],
     committed: &CommittedIntents,
 ) -> Plan {
     let mut plan = Plan {
         effects: Effects::with_capacity(request.writes.len()),
-        max_ts: ts,
-        // Whoever gets a lock at proposal looks for no intents.
-        replaced: if intents.is_empty() { replaced(call, &request.writes) } else { Vec::new() },
+        max_ts: marked,
+        // Whoever gets a lock at proposal looks for no intents, and takes `max_ts` for the version's.
+        replaced: if intents.is_empty() && marked == ts {
+            replaced(call, &request.writes)
+        } else {
+            Vec::new()
+        },
         unlock: call.txn.map_or(Unlock::Nothing, Unlock::All),
         ..Plan::default()
     };
@@ -255,7 +262,7 @@ fn plan(
     let effects = &mut plan.effects;
     let written = request.writes.iter().filter(|write| write::leaves_version(write));
     written.for_each(|w: &Write| effects.put_version(&w.key, ts, write::value(&w.op), requested));
-    lock_marks::leave(call, effects, &request.writes, ts);
+    lock_marks::leave(call, effects, &request.writes, marked);
     if let Some(receipt) = &request.receipt.0 {
         ticket::commit(&mut plan, receipt, ts);
     }

@@ -64,6 +64,9 @@ fn strength(write: &Write) -> LockStrength {
         (WriteOp::Put(_), _) => LockStrength::NoKeyExclusive,
         (WriteOp::Delete, _) => LockStrength::Exclusive,
         (WriteOp::Check, WriteCondition::Present) => LockStrength::KeyShared,
+        (WriteOp::Check, WriteCondition::Locked { is_shared: false, .. }) => {
+            LockStrength::NoKeyExclusive
+        }
         (WriteOp::Check, _) => LockStrength::Shared,
     }
 }

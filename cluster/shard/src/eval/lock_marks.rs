@@ -28,7 +28,22 @@ pub(super) fn is_mark(anchor: &TxnAnchor) -> bool {
     anchor.txn.coordinator() == NodeId(0)
 }
 
-/// Adds the marks of a commit at `ts` to its command. The caller holds the latches of the keys.
+/// The timestamp for the marks of writes at `ts`, whose latches the caller holds. If a lock was lost, another
+/// transaction may have got it after `ts` was drawn, and the mark has to be younger than that lock too.
+pub(super) async fn timestamp(call: &Call, writes: &[Write], ts: Timestamp) -> KvResult<Timestamp> {
+    let is_lost = |write: &Write| match (&write.op, write.condition, call.txn) {
+        (WriteOp::Check, WriteCondition::Locked { since, .. }, Some(txn)) => {
+            !call.replica.locks().has_held(&write.key, txn, since)
+        }
+        _ => false,
+    };
+    if !writes.iter().any(is_lost) || Bug::OldMarkOfLostLock.is_planted() {
+        return Ok(ts);
+    }
+    call.draw_above(ts).await
+}
+
+/// Adds the marks of a commit to its command, whose `max_ts` must cover their [`timestamp`].
 pub(super) fn leave<'a>(
     call: &Call,
     effects: &mut Effects,

@@ -57,7 +57,9 @@ pub(super) async fn run(call: &Call, request: SpillRequest) -> KvResult<()> {
         if !fresh.writes.is_empty() {
             let is_allowed = request.ts > fresh.floor;
             let ts = if is_allowed { request.ts } else { call.draw_above(fresh.floor).await? };
-            replicate(&call.replica, &view, latch, plan(call, &request, &fresh, ts)).await?;
+            let marked = lock_marks::timestamp(call, writes, ts).await?;
+            replicate(&call.replica, &view, latch, plan(call, &request, &fresh, ts, marked))
+                .await?;
         }
 
         if fresh.is_complete {
@@ -168,7 +170,13 @@ fn is_fresh(
     Ok(write.op != WriteOp::Check)
 }
 
-fn plan(call: &Call, request: &SpillRequest, fresh: &Fresh<'_>, ts: Timestamp) -> Plan {
+fn plan(
+    call: &Call,
+    request: &SpillRequest,
+    fresh: &Fresh<'_>,
+    ts: Timestamp,
+    marked: Timestamp,
+) -> Plan {
     let mut effects = Effects::with_capacity(fresh.writes.len());
     let knows_strengths = call.replica.env.peers.active_version() >= Version::INTEGRITY;
     for &FreshWrite { write, stored, strength, is_upgrade } in &fresh.writes {
@@ -184,7 +192,7 @@ fn plan(call: &Call, request: &SpillRequest, fresh: &Fresh<'_>, ts: Timestamp) -
         effects.put_intent(&write.key, &intent);
     }
 
-    lock_marks::leave(call, &mut effects, fresh.writes.iter().map(|fresh| fresh.write), ts);
+    lock_marks::leave(call, &mut effects, fresh.writes.iter().map(|fresh| fresh.write), marked);
     let intents_added = fresh.writes.iter().filter(|fresh| fresh.stored.is_none()).count();
-    Plan { effects, max_ts: ts, intents_added, ..Plan::default() }
+    Plan { effects, max_ts: marked, intents_added, ..Plan::default() }
 }

@@ -1,9 +1,9 @@
-//! Schedules of row locks that a spill has turned into intents.
+//! Schedules of row locks that a spill has turned into intents, or that were lost.
 
 use super::script::{PROXY, Script, Verdict, get, key, lock, require};
 use crate::trap::{Moment, Step};
 use crate::workload::number;
-use base::api::lock::LockStrength::{KeyShared, NoKeyExclusive};
+use base::api::lock::LockStrength::{KeyShared, NoKeyExclusive, Shared};
 use base::{Key, NodeId};
 use futures::future::{join, try_join_all};
 use txn::Txn;
@@ -56,6 +56,48 @@ pub(super) async fn delete_of_a_spilled_parent(script: Script) -> Verdict {
     let (found, committed) = join(look_for_children, commit).await;
     committed.map_err(|error| format!("the child has failed: {error}"))?;
     require(found == Ok(Some(1)), "DELETE has not waited for the lock of a foreign key")
+}
+
+async fn restart_leader(script: &Script) {
+    script.lead(1, 1).await;
+    script.cluster.crash(NodeId(1));
+    script.cluster.restart(NodeId(1));
+}
+
+/// Row 1 is a mutex. Its holder has drawn a commit timestamp when it loses the lock, which a reader then gets.
+async fn late_commit_of_a_lost_lock(script: &Script, is_lost_again: bool) -> Verdict {
+    script.split(3).await;
+    let mut first = script.writer(0, 1);
+    lock(&mut first, &[1], NoKeyExclusive).await.expect("a lock");
+
+    let trap = script.trap(Step::OnePhase, Moment::Sending);
+    let second = async {
+        let catch = trap.await;
+        restart_leader(script).await;
+        script.write(2, 1).await;
+        let mut second = script.writer(3, 1);
+        lock(&mut second, &[1], Shared).await.expect("a lock");
+        if is_lost_again {
+            restart_leader(script).await;
+            script.write(2, 2).await;
+        }
+
+        drop(catch);
+        script.sleep(1_000).await;
+        second.commit().await
+    };
+
+    let (first, second) = join(first.commit(), second).await;
+    let winners = (first.is_ok(), second.is_ok());
+    require(winners == (is_lost_again, !is_lost_again), format!("{first:?}, then {second:?}"))
+}
+
+pub(super) async fn lost_lock_beside_a_sharer(script: Script) -> Verdict {
+    late_commit_of_a_lost_lock(&script, false).await
+}
+
+pub(super) async fn two_lost_locks(script: Script) -> Verdict {
+    late_commit_of_a_lost_lock(&script, true).await
 }
 
 /// Recovery has to find the child's part in the intent.

@@ -141,6 +141,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         locks::ascending_order_beside_a_spill => Some(Bug::LocksAheadOfIntent),
         locks::ascending_order_across_ranges => None,
         locks::delete_of_a_spilled_parent => Some(Bug::OwnIntentIsAnyLock),
+        locks::lost_lock_beside_a_sharer => None,
+        locks::two_lost_locks => Some(Bug::OldMarkOfLostLock),
         locks::many_share_large_intents => None,
         locks::shared_intent_outlives_leader_and_coordinator => None,
     ]

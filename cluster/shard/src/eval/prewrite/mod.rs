@@ -19,6 +19,7 @@ use crate::conflict::{Conflicts, Purpose};
 use crate::eval::foreign_locks;
 use crate::eval::key_checks::is_key_check;
 use crate::eval::latched::Latched;
+use crate::eval::lock_marks;
 use crate::eval::prewrite::evaluate::{Evaluated, evaluate};
 use crate::eval::prewrite::plan::plan;
 use crate::eval::ticket;
@@ -84,7 +85,8 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
                 assert!(ts > floor, "an intent at {ts} would change what was read at {floor}");
 
                 let (at, begun) = (ts.max(allowed.standing_ts), call.now());
-                let plan = plan(call, &request, *allowed, ts, shares_checks);
+                let marked = lock_marks::timestamp(call, &request.writes, ts).await?;
+                let plan = plan(call, &request, *allowed, ts, marked, shares_checks);
                 replicate(&call.replica, &view, latch, plan).await?;
 
                 // Without a staging record, small writes may be the rest of a load.

@@ -17,12 +17,13 @@ pub(super) fn plan(
     request: &PrewriteRequest,
     allowed: Allowed,
     ts: Timestamp,
+    marked: Timestamp,
     shares_checks: bool,
 ) -> Plan {
     let mut plan = Plan {
         effects: Effects::with_capacity(request.writes.len() + 1),
         // Without rows it may run beside a handover of locks, which a timestamp would void.
-        max_ts: if request.writes.is_empty() { Timestamp::ZERO } else { ts },
+        max_ts: if request.writes.is_empty() { Timestamp::ZERO } else { marked },
         ..Plan::default()
     };
     allowed.committed.replace(call, &mut plan);
@@ -45,7 +46,7 @@ pub(super) fn plan(
 
     // An intent does not tell how its row was locked. If the transaction aborts, a mark fails only those
     // that have lost their lock.
-    lock_marks::leave(call, &mut plan.effects, fresh.map(|(write, _)| write), ts);
+    lock_marks::leave(call, &mut plan.effects, fresh.map(|(write, _)| write), marked);
 
     if let Some(receipt) = &request.receipt.0 {
         ticket::claim(&mut plan, receipt, request.anchor.txn, ts);
