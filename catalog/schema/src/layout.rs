@@ -16,7 +16,7 @@
 
 use crate::buckets::{in_each_bucket, insert_bucket};
 use crate::descriptor::{ColumnId, Index, IndexColumn, Oid, Sequence, Table};
-use crate::search_keys;
+use crate::row_encoder::{RowEncoder, stored_columns};
 use base::codec::{Direction, KeyReader};
 use base::{Key, Span, layout};
 use bytes::Bytes;
@@ -63,44 +63,18 @@ pub struct IndexEntry {
     pub is_unique: bool,
 }
 
-/// The key of a row. `row` holds a datum for each of [`Table::columns`].
+/// [`RowEncoder::row_key`] for a single row.
 pub fn row_key(table: &Table, row: &[Datum]) -> SqlResult<Key> {
-    let mut out = Vec::new();
-    set_row_key(table, row, &mut out)?;
-    Ok(out.into())
+    RowEncoder::default().row_key(table, row)
 }
 
-/// Writes the key of a row into a buffer, whose old contents are lost.
-pub(crate) fn set_row_key(table: &Table, row: &[Datum], out: &mut Vec<u8>) -> SqlResult<()> {
-    out.clear();
-    out.extend(layout::index_prefix(table.storage_id, layout::PRIMARY_INDEX));
-    put_columns(table, &table.key, row, out)?;
-    insert_bucket(table.buckets(layout::PRIMARY_INDEX), out);
-    check_key(out, table.primary_key().map_or(&table.name, |index| &index.name))
-}
-
-/// The value of a row. `row` holds a datum for each of [`Table::columns`]; those of dropped
-/// columns are not stored.
+/// [`RowEncoder::row_value`] for a single row.
 pub fn row_value(table: &Table, row: &[Datum]) -> SqlResult<Bytes> {
-    stamped_row_value(table, row, None)
+    RowEncoder::default().row_value(table, row, None)
 }
 
 /// What an updated row holds behind its columns, so that its `xmin` differs even where its values do not.
 pub const STAMP: ColumnId = 2_000_000;
-
-/// The same with a [`STAMP`].
-pub fn stamped_row_value(table: &Table, row: &[Datum], stamp: Option<&Datum>) -> SqlResult<Bytes> {
-    let columns = table.columns.iter().zip(row).filter(|(column, _)| !column.is_dropped);
-    let columns = columns.map(|(column, datum)| (column.id, datum));
-    let mut value = tuple::encode(columns.chain(stamp.map(|stamp| (STAMP, stamp))));
-    check_value(&value)?;
-
-    // A transaction keeps it until COMMIT, and a long one may have as much room to spare as it has bytes.
-    if value.capacity() - value.len() > 256 {
-        value.shrink_to_fit();
-    }
-    Ok(value.into())
-}
 
 /// True if a row would store the same bytes for two values.
 pub fn is_stored_alike(a: &Datum, b: &Datum) -> bool {
@@ -108,64 +82,24 @@ pub fn is_stored_alike(a: &Datum, b: &Datum) -> bool {
     stored(a) == stored(b)
 }
 
-/// Gives the entries of a row in a secondary index: one, or any number if it is a GIN index. Partial
-/// indexes: ask only for rows that belong to it.
+/// [`RowEncoder::entries`] for a single row.
 pub fn index_entries(
     table: &Table,
     index: &Index,
     row: &[Datum],
-    mut take: impl FnMut(IndexEntry),
+    take: impl FnMut(IndexEntry),
 ) -> SqlResult<()> {
-    // A GIN index on an array column has an entry for each different element.
-    if index.has_search_keys {
-        return search_keys::put(table, index, row, |key| {
-            take(search_keys::entry(Key::copy_from(key)));
-        });
-    }
-    take(index_entry(table, index, row)?);
-    Ok(())
+    RowEncoder::default().entries(table, index, row, take)
 }
 
-/// The one entry of a row in an index that is no GIN index.
+/// [`RowEncoder::entry`] for a single row.
 pub fn index_entry(table: &Table, index: &Index, row: &[Datum]) -> SqlResult<IndexEntry> {
-    let mut out = Vec::new();
-    let is_unique = set_entry_key(table, index, row, &mut out)?;
-    Ok(IndexEntry { key: out.into(), value: entry_value(table, index, row)?, is_unique })
-}
-
-/// Writes the key of an entry into a buffer, whose old contents are lost. Answers
-/// [`IndexEntry::is_unique`].
-pub(crate) fn set_entry_key(
-    table: &Table,
-    index: &Index,
-    row: &[Datum],
-    out: &mut Vec<u8>,
-) -> SqlResult<bool> {
-    out.clear();
-    out.extend(layout::index_prefix(table.storage_id, index.id));
-    put_columns(table, &index.columns, row, out)?;
-    insert_bucket(index.buckets, out);
-
-    // A UNIQUE column may be NULL in many rows, unless NULLS NOT DISTINCT was given.
-    let is_unique = index.is_unique && (index.nulls_not_distinct || !has_null(table, index, row));
-    // Several rows may have the same columns here: the key of the row tells their entries apart.
-    if !is_unique {
-        put_columns(table, &table.key, row, out)?;
-    }
-    check_key(out, &index.name)?;
-    Ok(is_unique)
+    RowEncoder::default().entry(table, index, row)
 }
 
 /// Ids of the columns whose values an entry of the index stores, ascending.
 pub fn entry_columns(table: &Table, index: &Index) -> Vec<ColumnId> {
-    let mut ids: Vec<ColumnId> = index
-        .columns
-        .iter()
-        // The key of a unique entry does not contain the row's key, so the value must have it.
-        .chain(&table.key)
-        .map(|c| c.column)
-        .chain(index.include.iter().copied())
-        .collect();
+    let mut ids: Vec<ColumnId> = stored_columns(table, index).collect();
     ids.sort_unstable();
     ids.dedup();
     ids
@@ -312,15 +246,6 @@ pub(crate) fn put_columns(
     Ok(())
 }
 
-fn entry_value(table: &Table, index: &Index, row: &[Datum]) -> SqlResult<Bytes> {
-    let stored = entry_columns(table, index);
-    let is_stored = |id: &ColumnId| stored.binary_search(id).is_ok();
-    let columns = table.columns.iter().zip(row).filter(|(column, _)| is_stored(&column.id));
-    let value = tuple::encode(columns.map(|(column, datum)| (column.id, datum)));
-    check_value(&value)?;
-    Ok(value.into())
-}
-
 pub(crate) fn check_key(key: &[u8], index: &str) -> SqlResult<()> {
     let (size, most) = (key.len(), layout::KEY_BYTES_MAX);
     if size <= most {
@@ -331,21 +256,6 @@ pub(crate) fn check_key(key: &[u8], index: &str) -> SqlResult<()> {
     // PostgreSQL's hint, without its first sentence, which is about the size of buffer pages.
     let hint = "Consider a function index of an MD5 hash of the value, or use full text indexing.";
     Err(SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message).with_hint(hint))
-}
-
-pub(crate) fn check_value(value: &[u8]) -> SqlResult<()> {
-    let (size, most) = (value.len(), layout::VALUE_BYTES_MAX);
-    if size <= most {
-        return Ok(());
-    }
-    let message = format!("row is too big: size {size}, maximum size {most}");
-    Err(SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message))
-}
-
-fn has_null(table: &Table, index: &Index, row: &[Datum]) -> bool {
-    index.columns.iter().any(|c| {
-        table.position(c.column).and_then(|p| row.get(p)).is_none_or(|d| matches!(d, Datum::Null))
-    })
 }
 
 pub(crate) fn position(table: &Table, id: ColumnId) -> SqlResult<usize> {
@@ -412,8 +322,15 @@ impl RowReader {
 
     /// A datum for each of [`Table::columns`].
     pub fn read(&self, value: &[u8]) -> SqlResult<Vec<Datum>> {
-        let mut row = self.missing.clone();
-        tuple::read_into(value, &self.wanted, &mut row)?;
+        let mut row = Vec::with_capacity(self.missing.len());
+        self.read_into(value, &mut row)?;
         Ok(row)
+    }
+
+    /// The same into the memory of an earlier row.
+    pub fn read_into(&self, value: &[u8], row: &mut Vec<Datum>) -> SqlResult<()> {
+        row.clone_from(&self.missing);
+        tuple::read_into(value, &self.wanted, row)?;
+        Ok(())
     }
 }

@@ -15,7 +15,7 @@ mod membership;
 mod names;
 mod object_columns;
 pub mod record;
-mod row_writer;
+mod row_encoder;
 pub mod search_keys;
 mod snapshot;
 mod spellings;
@@ -46,7 +46,7 @@ pub use fence::{Fence, FenceOwner};
 pub use membership::Through;
 pub use names::{Name, NameKind};
 pub use record::UnknownFields;
-pub use row_writer::RowWriter;
+pub use row_encoder::{RowEncoder, stored_columns};
 pub use snapshot::{
     CatalogSnapshot, INFORMATION_SCHEMA, PG_CATALOG, PG_TOAST, POSTGRES_DATABASE, POSTGRES_ROLE,
     PUBLIC, Relation, SHARDDB,

@@ -5,7 +5,7 @@ use super::messages::{duplicated_key, duplicates_in_index};
 use super::rewrite::CHUNK_BYTES;
 use base::{Key, KvError, layout as keys};
 use catalog::layout::{RowReader, read_key, row_span};
-use catalog::{CatalogError, Index, RowWriter, Table};
+use catalog::{CatalogError, Index, RowEncoder, Table};
 use executor::{ExecError, PartialIndexes};
 use sql::execute::internal;
 use sql::monitor::sessions::LongCommand;
@@ -29,7 +29,7 @@ impl Ddl<'_> {
         };
 
         let mut partial = self.partial_indexes(table)?;
-        let mut writer = RowWriter::new(table);
+        let mut writer = RowEncoder::default();
         let mut load = self.sorted_load();
 
         // The transaction's snapshot may be older than the fence, and rows committed in between
@@ -49,7 +49,7 @@ impl Ddl<'_> {
             for (_, value) in &page.rows {
                 let row = reader.read(value)?;
                 if self.belongs(partial.as_mut(), &index, &row).await? {
-                    writer.entries(&index, &row, |entry| load.put(id, entry))?;
+                    writer.entries(table, &index, &row, |entry| load.put(id, entry))?;
                 }
             }
 

@@ -9,7 +9,7 @@ use super::sorted_load::SortedLoad;
 use base::BoxFuture;
 use base::layout::{PRIMARY_INDEX, index_span};
 use catalog::layout::{IndexEntry, RowReader};
-use catalog::{Index, Oid, RowWriter, Table};
+use catalog::{Index, Oid, RowEncoder, Table};
 use executor::RowExpr;
 use plan::partition::Partitions;
 use sql::common::quote::identifier;
@@ -49,7 +49,7 @@ struct Family {
 struct Target {
     table: Arc<Table>,
     schema: String,
-    writer: RowWriter,
+    writer: RowEncoder,
     settings: Settings,
     /// By position. Generated columns come before the expressions of indexes, which may read them.
     computed: Vec<(usize, RowExpr)>,
@@ -186,7 +186,7 @@ impl Ddl<'_> {
         Ok(Target {
             table: table.clone(),
             schema: self.schema_name(table),
-            writer: RowWriter::new(table),
+            writer: RowEncoder::default(),
             settings: view.cast_settings(),
             computed,
             indexes,
@@ -299,7 +299,8 @@ impl Ddl<'_> {
         }
         check_not_null(&target.schema, table, &row)?;
 
-        let (key, value) = target.writer.row(&row)?;
+        let (key, value) =
+            (target.writer.row_key(table, &row)?, target.writer.row_value(table, &row, None)?);
         load.put(PRIMARY_INDEX, IndexEntry { key, value, is_unique: row_id.is_none() });
         for (index, predicate) in &mut target.indexes {
             let belongs = match predicate {
@@ -308,7 +309,7 @@ impl Ddl<'_> {
             };
             if belongs {
                 let id = index.id;
-                target.writer.entries(index, &row, |entry| load.put(id, entry))?;
+                target.writer.entries(table, index, &row, |entry| load.put(id, entry))?;
             }
         }
         Ok(())

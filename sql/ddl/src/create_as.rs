@@ -5,7 +5,7 @@ use super::table::table_options;
 use super::type_kinds::column_type_for;
 use base::layout::PRIMARY_INDEX;
 use catalog::layout::IndexEntry;
-use catalog::{Column, Descriptor, Index, RowWriter, Table};
+use catalog::{Column, Descriptor, Index, RowEncoder, Table};
 use executor::{RowExpr, TableUse};
 use sql::common::names::fold;
 use sql::execute::internal;
@@ -131,7 +131,7 @@ impl Ddl<'_> {
         let indexes: Vec<Index> = table.secondary_indexes().cloned().collect();
         let mut partial = self.partial_indexes(table)?;
         let mut computed = self.computed_values(table)?;
-        let mut writer = RowWriter::new(table);
+        let mut writer = RowEncoder::default();
         let mut load = Load::new(self.shared, self.fill_mode());
         let mut run = planned.start(Arc::new([]), self.shared.settings())?;
         let published_in = replication::publication::published_in(&self.view().catalog, table);
@@ -155,12 +155,13 @@ impl Ddl<'_> {
                 }
 
                 // The row id is the key, which no other row has.
-                let (key, value) = writer.row(&row)?;
+                let (key, value) =
+                    (writer.row_key(table, &row)?, writer.row_value(table, &row, None)?);
                 self.tx.log_insertion(table.oid, published_in, &value);
                 load.put(PRIMARY_INDEX, IndexEntry { key, value, is_unique: false });
                 for index in &indexes {
                     if self.belongs(partial.as_mut(), index, &row).await? {
-                        writer.entries(index, &row, |entry| load.put(index.id, entry))?;
+                        writer.entries(table, index, &row, |entry| load.put(index.id, entry))?;
                     }
                 }
                 count += 1;

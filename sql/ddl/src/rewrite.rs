@@ -4,7 +4,7 @@ use super::Ddl;
 use base::layout::{PRIMARY_INDEX, table_span};
 use base::{BoxFuture, KvError};
 use catalog::layout::{IndexEntry, RowReader, row_span};
-use catalog::{Index, RowWriter, Table};
+use catalog::{Index, RowEncoder, Table};
 use executor::{ExecError, ExecResult, Kv, RowExpr};
 use std::sync::Arc;
 use txn::TxnScan;
@@ -55,7 +55,7 @@ impl Ddl<'_> {
         let row_id = new.row_id().and_then(|column| new.position(column.id));
         let mut last_row_id = i64::MIN;
 
-        let mut writer = RowWriter::new(&Arc::new(new.clone()));
+        let mut writer = RowEncoder::default();
         let mut load = self.sorted_load();
         let mut next = Some(row_span(old));
 
@@ -72,12 +72,12 @@ impl Ddl<'_> {
 
                 // `TYPE int USING NULL` gives rows that a NOT NULL column must not have.
                 check_not_null(&schema, new, &row)?;
-                let (key, value) = writer.row(&row)?;
+                let (key, value) = (writer.row_key(new, &row)?, writer.row_value(new, &row, None)?);
                 load.put(PRIMARY_INDEX, IndexEntry { key, value, is_unique: row_id.is_none() });
 
                 for index in &indexes {
                     if self.belongs(partial.as_mut(), index, &row).await? {
-                        writer.entries(index, &row, |entry| load.put(index.id, entry))?;
+                        writer.entries(new, index, &row, |entry| load.put(index.id, entry))?;
                     }
                 }
             }

@@ -393,12 +393,12 @@ fn row_value(
     env: &Env<'_>,
 ) -> SqlResult<Bytes> {
     if !row.iter().any(is_large) {
-        return layout::stamped_row_value(table, row, stamp.as_ref());
+        return schema::RowEncoder::default().row_value(table, row, stamp.as_ref());
     }
     let (table, row) = (table.clone(), row.to_vec());
     offload(env.functions, move || {
         let _reserved = types::memory::reserve_output(&row)?;
-        layout::stamped_row_value(&table, &row, stamp.as_ref())
+        schema::RowEncoder::default().row_value(&table, &row, stamp.as_ref())
     })
 }
 

@@ -14,7 +14,7 @@ use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::layout::PRIMARY_INDEX;
 use catalog::layout::IndexEntry;
-use catalog::{Oid, RowWriter, Table};
+use catalog::{Oid, RowEncoder, Table};
 use std::ops::Range;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
@@ -41,7 +41,7 @@ pub(super) struct DirectLoad {
     ids: Range<i64>,
     /// How many were drawn.
     drawn: u64,
-    writer: RowWriter,
+    writer: RowEncoder,
     /// Bytes of rows since the last look at the size of the transaction.
     bytes: usize,
     /// The rows, if they may be written before the commit.
@@ -71,7 +71,7 @@ impl DirectLoad {
             hidden: table.row_id().and_then(|column| table.position(column.id)),
             ids: 0..0,
             drawn: 0,
-            writer: RowWriter::new(table),
+            writer: RowEncoder::default(),
             bytes: 0,
             load: (mode != LoadMode::Inside).then(|| Load::new(shared, mode)),
             // In PostgreSQL no COPY fails for `temp_file_limit`.
@@ -147,7 +147,10 @@ impl DirectLoad {
     }
 
     fn write(&mut self, tx: &mut Transaction) -> SqlResult<()> {
-        let (key, value) = self.writer.row(&self.row)?;
+        let (key, value) = (
+            self.writer.row_key(&self.table, &self.row)?,
+            self.writer.row_value(&self.table, &self.row, None)?,
+        );
         self.bytes += value.len();
         tx.log_insertion(self.table.oid, self.published_in, &value);
 
@@ -167,7 +170,7 @@ impl DirectLoad {
         };
         take(PRIMARY_INDEX, row);
         for index in self.table.secondary_indexes().filter(|index| index.takes_entries()) {
-            self.writer.entries(index, &self.row, |entry| {
+            self.writer.entries(&self.table, index, &self.row, |entry| {
                 // A short text can have many entries in a GIN index, so these count too.
                 self.bytes += entry.key.len() * usize::from(index.has_search_keys);
                 take(index.id, entry);

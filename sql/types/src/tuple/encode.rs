@@ -34,6 +34,11 @@ impl Encoder {
         }
         row
     }
+
+    /// The last row, without a copy.
+    pub fn take(&mut self) -> Vec<u8> {
+        std::mem::take(&mut self.row)
+    }
 }
 
 fn put_shape<'a>(out: &mut Vec<u8>, columns: impl Iterator<Item = (u32, &'a Datum)>) {

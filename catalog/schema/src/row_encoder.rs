@@ -1,0 +1,219 @@
+//! The one encoder of rows and index entries. [`crate::layout`] describes its output.
+
+use crate::buckets::insert_bucket;
+use crate::descriptor::{ColumnId, Index, IndexColumn, Table};
+use crate::layout::{IndexEntry, STAMP, check_key, put_columns, put_key_prefix};
+use crate::search_keys;
+use base::Key;
+use base::layout::{PRIMARY_INDEX, TABLE_DATA, VALUE_BYTES_MAX};
+use bytes::{Bytes, BytesMut};
+use types::{Datum, SqlError, SqlResult, sqlstate, tuple};
+
+const BLOCK_BYTES_MAX: usize = 64 << 10;
+
+/// The size of the blocks of short statements. A single key keeps its whole block alive.
+const KEPT_BYTES: usize = 4 << 10;
+
+/// Encodes rows of any table. A row is a datum for each of [`Table::columns`].
+///
+/// Keys and values are slices of shared blocks. What keeps a few of them for long should copy them.
+#[derive(Default)]
+pub struct RowEncoder {
+    tuples: tuple::Encoder,
+    key: Vec<u8>,
+    /// Positions of the columns of the entry at hand.
+    stored: Vec<usize>,
+    blocks: Blocks,
+}
+
+impl RowEncoder {
+    pub fn row_key(&mut self, table: &Table, row: &[Datum]) -> SqlResult<Key> {
+        self.begin_key(table, PRIMARY_INDEX);
+        put_columns(table, &table.key, row, &mut self.key)?;
+        insert_bucket(table.buckets(PRIMARY_INDEX), &mut self.key);
+        check_key(&self.key, table.primary_key().map_or(&table.name, |index| &index.name))?;
+        Ok(Key(self.blocks.copy(&self.key)))
+    }
+
+    /// Dropped columns are not stored. An updated row has a [`STAMP`].
+    pub fn row_value(
+        &mut self,
+        table: &Table,
+        row: &[Datum],
+        stamp: Option<&Datum>,
+    ) -> SqlResult<Bytes> {
+        let columns = table.columns.iter().zip(row).filter(|(column, _)| !column.is_dropped);
+        let columns = columns.map(|(column, datum)| (column.id, datum));
+        let columns = columns.chain(stamp.map(|stamp| (STAMP, stamp)));
+        encode_value(&mut self.tuples, &mut self.blocks, columns)
+    }
+
+    /// Gives the entries of a row in a secondary index: one, or any number if it is a GIN index. The predicate of a
+    /// partial index is the caller's to check.
+    pub fn entries(
+        &mut self,
+        table: &Table,
+        index: &Index,
+        row: &[Datum],
+        mut take: impl FnMut(IndexEntry),
+    ) -> SqlResult<()> {
+        if index.has_search_keys {
+            return search_keys::put(table, index, row, |key| {
+                take(search_keys::entry(Key(self.blocks.copy(key))));
+            });
+        }
+        take(self.entry(table, index, row)?);
+        Ok(())
+    }
+
+    /// The one entry of a row in an index that is no GIN index.
+    pub fn entry(&mut self, table: &Table, index: &Index, row: &[Datum]) -> SqlResult<IndexEntry> {
+        let (key, is_unique) = self.entry_key(table, index, row)?;
+
+        self.stored.clear();
+        self.stored.extend(stored_columns(table, index).filter_map(|id| table.position(id)));
+        self.stored.sort_unstable();
+        self.stored.dedup();
+        let columns = self.stored.iter().map(|at| (table.columns[*at].id, &row[*at]));
+        let value = encode_value(&mut self.tuples, &mut self.blocks, columns)?;
+        Ok(IndexEntry { key, value, is_unique })
+    }
+
+    /// The key of that entry, and [`IndexEntry::is_unique`].
+    pub fn entry_key(
+        &mut self,
+        table: &Table,
+        index: &Index,
+        row: &[Datum],
+    ) -> SqlResult<(Key, bool)> {
+        self.begin_key(table, index.id);
+        put_columns(table, &index.columns, row, &mut self.key)?;
+        insert_bucket(index.buckets, &mut self.key);
+
+        // A UNIQUE column may be NULL in many rows, unless NULLS NOT DISTINCT was given.
+        let is_unique =
+            index.is_unique && (index.nulls_not_distinct || !has_null(table, index, row));
+        // Several rows may have the same columns here: the key of the row tells their entries apart.
+        if !is_unique {
+            put_columns(table, &table.key, row, &mut self.key)?;
+        }
+        check_key(&self.key, &index.name)?;
+        Ok((Key(self.blocks.copy(&self.key)), is_unique))
+    }
+
+    /// The key at which a unique index, or the primary one, has the row with these values in its `columns`.
+    pub fn lookup_key(
+        &mut self,
+        table: &Table,
+        (index, columns): (u16, &[IndexColumn]),
+        values: &[Datum],
+    ) -> SqlResult<Key> {
+        self.begin_key(table, index);
+        put_key_prefix(table, columns, values, &mut self.key)?;
+        Ok(Key(self.blocks.copy(&self.key)))
+    }
+
+    /// Between two statements: keeps only as much memory as a short one needs.
+    pub fn reset(&mut self) {
+        if self.blocks.size > 2 * KEPT_BYTES {
+            *self = RowEncoder::default();
+            self.blocks.size = KEPT_BYTES;
+        }
+        self.blocks.size = self.blocks.size.min(KEPT_BYTES);
+    }
+
+    fn begin_key(&mut self, table: &Table, index: u16) {
+        self.key.clear();
+        self.key.reserve(32);
+        self.key.push(TABLE_DATA);
+        self.key.extend_from_slice(&table.storage_id.to_be_bytes());
+        self.key.extend_from_slice(&index.to_be_bytes());
+    }
+}
+
+/// The columns that the value of an entry has, some of them twice. The key of a unique entry lacks the row's key.
+pub fn stored_columns(table: &Table, index: &Index) -> impl Iterator<Item = ColumnId> {
+    let keys = index.columns.iter().chain(&table.key);
+    keys.map(|key| key.column).chain(index.include.iter().copied())
+}
+
+fn has_null(table: &Table, index: &Index, row: &[Datum]) -> bool {
+    let mut values = index.columns.iter().map(|key| row.get(table.position(key.column)?));
+    values.any(|value| matches!(value, None | Some(Datum::Null)))
+}
+
+fn encode_value<'a>(
+    tuples: &mut tuple::Encoder,
+    blocks: &mut Blocks,
+    columns: impl Iterator<Item = (ColumnId, &'a Datum)> + Clone,
+) -> SqlResult<Bytes> {
+    let value = tuples.encode(columns);
+    if value.len() <= BLOCK_BYTES_MAX {
+        return Ok(blocks.copy(value));
+    }
+
+    let mut value = tuples.take();
+    if value.len() > VALUE_BYTES_MAX {
+        let size = value.len();
+        let message = format!("row is too big: size {size}, maximum size {VALUE_BYTES_MAX}");
+        return Err(SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message));
+    }
+    value.shrink_to_fit();
+    Ok(value.into())
+}
+
+/// Memory for keys and values. Blocks grow with the output, so a single row wastes none.
+#[derive(Default)]
+struct Blocks {
+    rest: BytesMut,
+    /// That of the next block.
+    size: usize,
+}
+
+impl Blocks {
+    fn copy(&mut self, bytes: &[u8]) -> Bytes {
+        self.size = (self.size + bytes.len()).min(BLOCK_BYTES_MAX);
+        if self.rest.capacity() < bytes.len() {
+            // With each long value the rest of a block would be lost.
+            if bytes.len() > self.size / 4 {
+                return Bytes::copy_from_slice(bytes);
+            }
+            self.rest = BytesMut::with_capacity(self.size);
+        }
+        self.rest.extend_from_slice(bytes);
+        self.rest.split().freeze()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::descriptor::{Column, Header, TableKind};
+    use crate::layout::{RowReader, key_prefixes};
+    use base::codec::Direction;
+    use types::SqlType;
+
+    #[test]
+    fn earlier_rows_survive_later_ones() {
+        let mut table = Table::new(Header::new(1, 2200, "t"), TableKind::Ordinary);
+        table.columns.push(Column::new(1, 1, "a", SqlType::INT4));
+        table.columns.push(Column::new(2, 2, "b", SqlType::TEXT));
+        table.key.push(IndexColumn::new(1, Direction::Asc));
+
+        let (mut encoder, mut encoded) = (RowEncoder::default(), Vec::new());
+        for (number, length) in (0..200).zip([1, 300, 0, 20_000, 7, 80_000].into_iter().cycle()) {
+            let row = [Datum::Int4(number), Datum::Text("x".repeat(length).into())];
+            let key = encoder.row_key(&table, &row).unwrap();
+            encoded.push((key, encoder.row_value(&table, &row, None).unwrap(), row));
+            if number % 50 == 0 {
+                encoder.reset();
+            }
+        }
+
+        let reader = RowReader::new(&table).unwrap();
+        for (key, value, row) in encoded {
+            assert_eq!(key_prefixes(&table, PRIMARY_INDEX, &row[..1]).unwrap(), [key]);
+            assert_eq!(reader.read(&value).unwrap(), row);
+        }
+    }
+}
