@@ -11,6 +11,9 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 /// Most entries of a leaf. An insertion moves at most half of them.
 const LEAF_MAX: usize = 128;
 
+/// The first leaf has room for the locks of a short transaction.
+const FIRST_CAPACITY: usize = 16;
+
 /// The number of a leaf, and that of an entry in it.
 type Place = (usize, usize);
 
@@ -155,7 +158,7 @@ impl<K: Ord, V> FingerMap<K, V> {
     /// Returns where the entry is afterwards.
     fn insert_at(&mut self, (mut leaf, mut at): Place, entry: (K, V)) -> Place {
         if self.leaves.is_empty() {
-            self.leaves.push_back(VecDeque::new());
+            self.leaves.push_back(VecDeque::with_capacity(FIRST_CAPACITY));
         }
 
         // Ascending keys leave full leaves behind.

@@ -119,3 +119,73 @@ impl<'a> StoredRows<'a> {
         (StoredRows { entries: first, ..self }, StoredRows { entries: rest, ..self })
     }
 }
+
+/// Copies of rows, side by side. Its memory serves one read after the other.
+#[derive(Clone, Debug, Default)]
+pub struct RowBuffer {
+    bytes: Vec<u8>,
+    /// See [`StoredRows::new`]; empty without rows.
+    ends: Vec<u32>,
+}
+
+impl RowBuffer {
+    /// Adds a row.
+    pub fn push(&mut self, key: &[u8], value: &[u8]) {
+        if self.ends.is_empty() {
+            self.ends.push(0);
+        }
+        for part in [key, value] {
+            self.bytes.extend_from_slice(part);
+            self.ends.push(u32::try_from(self.bytes.len()).expect("a page is far below 4 GiB"));
+        }
+    }
+
+    /// Removes all rows.
+    pub fn clear(&mut self) {
+        self.bytes.clear();
+        self.ends.clear();
+    }
+
+    /// How many rows.
+    pub fn len(&self) -> usize {
+        self.ends.len() / 2
+    }
+
+    /// No rows at all.
+    pub fn is_empty(&self) -> bool {
+        self.ends.is_empty()
+    }
+
+    /// Bytes of all keys and values.
+    pub fn bytes(&self) -> usize {
+        self.bytes.len()
+    }
+
+    /// All rows.
+    #[inline]
+    pub fn stored(&self) -> StoredRows<'_> {
+        StoredRows::new(
+            &self.bytes,
+            &self.ends,
+            RowEntries::All(0..self.len()),
+            OwnBytes::default(),
+        )
+    }
+
+    /// The key of a row.
+    #[inline]
+    pub fn key(&self, row: usize) -> &[u8] {
+        self.stored().key(row)
+    }
+
+    /// The value of a row.
+    #[inline]
+    pub fn value(&self, row: usize) -> &[u8] {
+        self.stored().value(row)
+    }
+
+    /// Keys and values.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&[u8], &[u8])> + ExactSizeIterator {
+        (0..self.len()).map(|row| (self.key(row), self.value(row)))
+    }
+}

@@ -44,6 +44,7 @@ pub mod end_txn;
 pub mod gc;
 pub mod get;
 pub mod increment;
+pub mod local;
 pub mod lock;
 pub mod prewrite;
 pub mod probe;
