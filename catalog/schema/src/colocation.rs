@@ -61,7 +61,7 @@ fn keys_of(catalog: &CatalogSnapshot, table: &Table) -> TableKeys {
 }
 
 /// `None` for arrays, ranges and the like, whose key forms only their types can read.
-fn leading_column(first: &IndexColumn, ty: SqlType) -> Option<LeadingColumn> {
+pub fn leading_column(first: &IndexColumn, ty: SqlType) -> Option<LeadingColumn> {
     let own = types::base_oid(ty.oid);
     let (family, form) = match own {
         oid::INT2 => (oid::INT8, KeyForm::Int2),

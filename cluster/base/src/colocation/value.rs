@@ -52,7 +52,7 @@ impl LeadingColumn {
     }
 
     /// The bound between the keys below a value and the others, in the index with this prefix.
-    pub(super) fn bound(&self, mut prefix: Vec<u8>, value: &Key) -> Key {
+    pub fn bound(&self, mut prefix: Vec<u8>, value: &Key) -> Key {
         let is_max = *value == Key::max();
         if !is_max {
             let own = self.form.narrow(value);
