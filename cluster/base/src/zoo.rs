@@ -30,6 +30,8 @@ pub enum Bug {
     NoDrain,
     /// A statement reads storage that was abandoned since it was planned.
     StalePlanReads,
+    /// A table counts as settled at a snapshot if it was so before the draw.
+    SettledBeforeDraw,
     /// A snapshot reads storage and indexes that are younger than it.
     YoungStorageRead,
     /// DDL abandons storage in which others hold row locks.

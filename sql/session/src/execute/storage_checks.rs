@@ -24,7 +24,7 @@ pub(super) async fn before_reading(
     let doubtful = doubtful(shared, transaction, planned, snapshot.unwrap_or(Timestamp::MAX));
     match doubtful.is_empty() {
         true => Ok(()),
-        false => check_snapshot(shared, transaction, planned, &doubtful).await,
+        false => check_snapshot(shared, transaction, planned, doubtful).await,
     }
 }
 
@@ -90,7 +90,7 @@ fn check_snapshot<'a>(
     shared: &'a SessionState,
     transaction: &'a mut Transaction,
     planned: &'a CachedPlan,
-    tables: &'a [&'a Arc<Table>],
+    mut tables: Vec<&'a Arc<Table>>,
 ) -> BoxFuture<'a, SqlResult<()>> {
     Box::pin(async move {
         let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
@@ -99,6 +99,11 @@ fn check_snapshot<'a>(
         // An optimistic snapshot would not notice the DDL: abandoned storage gets no newer versions.
         let stays = transaction.txn.snapshot_ts().is_some();
         let at = transaction.txn.snapshot().await.map_err(|error| errors::from_kv(error, known))?;
+
+        // The draw may have taken longer than DDL on the other tables.
+        if !stays && !Bug::SettledBeforeDraw.is_planted() {
+            tables = doubtful(shared, transaction, planned, at);
+        }
         for table in tables {
             if fits(catalog, transaction, table, at).await.map_err(failed)? {
                 continue;

@@ -73,6 +73,23 @@ pub(super) async fn ddl_after_losing_its_fence(script: Script) -> Verdict {
     require(ddl.run("COMMIT").await.is_err(), "a unique index is committed over duplicates")
 }
 
+/// The fence on one table makes the query draw. Meanwhile the other one is rewritten.
+pub(super) async fn rewrite_during_a_draw(script: Script) -> Verdict {
+    let (mut reader, mut writer) = (script.connect(PROXY).await, script.connect(2).await);
+    writer.run("CREATE TABLE a AS SELECT 0 v; CREATE TABLE b AS SELECT 0 v").await.expect("tables");
+    reader.run("SET sharddb.delegation = off").await.expect("a setting");
+    writer.run("BEGIN; LOCK a IN EXCLUSIVE MODE").await.expect("a fence");
+
+    script.cut(PROXY, &[1, 2, 3]);
+    let rewrite = async {
+        let change = "UPDATE a SET v = 1; ALTER TABLE b ALTER v TYPE int USING v + 1; COMMIT";
+        writer.run(change).await.expect("a rewrite");
+        script.cluster.heal();
+    };
+    let (row, ()) = join(reader.row("SELECT a.v, b.v FROM a, b"), rewrite).await;
+    require(row.as_ref().is_ok_and(|row| row == &[1, 1]), format!("the query gives {row:?}"))
+}
+
 /// An idle range has no lease, and the quorum's answer takes longer than the leader waits before it asks again.
 pub(super) async fn read_with_a_distant_quorum(script: Script) -> Verdict {
     script.split(2).await;
