@@ -11,6 +11,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("base", &["primitives"]),
     ("types", &["primitives"]),
     ("wire", &[]),
+    ("spill", &["types", "base"]),
     ("testkit", &[]),
     ("migrate", &[]),
     ("rpc", &["base"]),
@@ -23,16 +24,17 @@ const EDGES: &[(&str, &[&str])] = &[
     ("catalog", &["schema", "txn", "types", "base"]),
     ("jobs", &["catalog", "txn", "types", "base"]),
     ("backup", &["jobs", "catalog", "txn", "types", "base"]),
-    ("replication", &["jobs", "catalog", "txn", "types", "base"]),
+    ("replication", &["spill", "jobs", "catalog", "txn", "types", "base"]),
     ("grammar", &["types"]),
     ("functions", &["grammar", "types"]),
     ("plan", &["functions", "grammar", "schema", "types", "base"]),
     ("binder", &["plan", "functions", "grammar", "schema", "types", "base"]),
     ("planner", &["plan", "functions", "grammar", "schema", "types", "base"]),
-    ("executor", &["plan", "functions", "grammar", "schema", "txn", "types", "base"]),
+    ("executor", &["spill", "plan", "functions", "grammar", "schema", "txn", "types", "base"]),
     (
         "sql",
         &[
+            "spill",
             "plan",
             "binder",
             "planner",
@@ -51,6 +53,7 @@ const EDGES: &[(&str, &[&str])] = &[
     (
         "ddl",
         &[
+            "spill",
             "sql",
             "base",
             "types",

@@ -13,7 +13,7 @@ pub mod slot;
 pub mod stream;
 pub mod subscription;
 
-pub use decoder::{Decoder, DecoderHost, Options, Scratch};
+pub use decoder::{Decoder, DecoderHost, Options};
 
 use base::Timestamp;
 use std::fmt;

@@ -14,8 +14,6 @@ mod route;
 mod sorter;
 mod unique;
 
-pub use sorter::Scratch;
-
 use crate::pgoutput::Message;
 use crate::slot::SlotStatistics;
 use crate::{EPOCH_MICROS, Lsn};
@@ -66,8 +64,8 @@ pub trait DecoderHost: Send {
         row: &'a [Datum],
     ) -> BoxFuture<'a, SqlResult<bool>>;
 
-    /// A file for changes beyond memory.
-    fn scratch(&mut self) -> BoxFuture<'static, SqlResult<Box<dyn Scratch>>>;
+    /// Where changes go that memory does not hold.
+    fn limits(&self) -> spill::ResourceLimits;
 }
 
 /// Decodes the changes of one database.
@@ -162,7 +160,11 @@ impl Decoder {
         if let Some(changes) = feed.next().await? {
             let Output { options, host, statistics, .. } = &mut self.output;
             window.add(changes, options)?;
-            return Ok(window.sorter.spill_if_full(move || host.scratch(), statistics).await?);
+            let limits = host.limits();
+            return Ok(window
+                .sorter
+                .spill_if_full(&**self.client.clock(), limits, statistics)
+                .await?);
         }
 
         let now = self.client.clock().now();
@@ -172,7 +174,7 @@ impl Decoder {
             self.samples = (Some(now), self.client.clock_samples().await?);
         }
         window.feed = None;
-        Ok(window.sorter.finish().await?)
+        Ok(window.sorter.finish(&**self.client.clock()).await?)
     }
 
     async fn send(&mut self) -> JobResult<()> {

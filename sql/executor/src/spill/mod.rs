@@ -13,18 +13,15 @@
 //! operating system.
 
 mod cursor_rows;
-mod memory;
 mod merge;
 mod partitioner;
 mod row_file;
 mod sorter;
-mod space;
 mod store;
 
+pub use ::spill::{MemorySpace, ResourceLimits, TempFile, TempSpace};
 pub use cursor_rows::CursorRows;
-pub use memory::MemorySpace;
 pub(crate) use partitioner::{OverflowRows, Part, Partitioner};
 pub(crate) use row_file::{Block, RowFile};
 pub(crate) use sorter::{Sorter, SorterOutput};
-pub use space::{ResourceLimits, TempFile, TempSpace};
 pub use store::Store;

@@ -1,46 +1,35 @@
 //! Rows in a temporary file, in blocks that are read one by one.
 
-use super::{ResourceLimits, TempFile};
 use crate::pushdown::{decode_batch, encode_batch};
+use ::spill::{BlockFile, Extent, ResourceLimits};
+use bytes::Bytes;
 use functions::{NoEnv, offload};
 use plan::batch::{BATCH_ROWS, Batch};
-use std::sync::Arc;
 use types::SqlResult;
 use types::size_limits::HUGE_BYTES;
 
-/// Bytes that are written at once. Each write is a change of threads.
-const WRITE_BYTES: usize = 256 << 10;
 /// Bytes of a block, about. Readers hold a block of each of many runs.
-const BLOCK_BYTES: usize = 64 << 10;
+pub(super) const BLOCK_BYTES: usize = 64 << 10;
 
 /// A temporary file of rows.
-pub(crate) struct RowFile {
-    limits: ResourceLimits,
-    file: Arc<dyn TempFile>,
-    /// How many bytes the file has.
-    written: u64,
-    /// What comes behind them, not yet written.
-    pending: Vec<u8>,
-}
+pub(crate) struct RowFile(BlockFile);
 
 /// Some rows of a file.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Block {
-    at: u64,
-    len: usize,
+    extent: Extent,
     pub(crate) rows: usize,
 }
 
 impl RowFile {
     /// A new file of the session.
     pub(crate) async fn create(limits: &ResourceLimits) -> SqlResult<RowFile> {
-        let file = limits.space.create().await?;
-        Ok(RowFile { limits: limits.clone(), file, written: 0, pending: Vec::new() })
+        BlockFile::create(limits).await.map(RowFile)
     }
 
     /// Bytes of all rows.
     pub(crate) fn bytes(&self) -> u64 {
-        self.written + self.pending.len() as u64
+        self.0.bytes()
     }
 
     /// How many rows make a good block when so many rows take so many bytes.
@@ -51,35 +40,7 @@ impl RowFile {
 
     /// Appends rows as one block.
     pub(crate) async fn put(&mut self, batch: &Batch) -> SqlResult<Block> {
-        let bytes = encode(batch)?;
-        let block = Block { at: self.bytes(), len: bytes.len(), rows: batch.rows };
-
-        // A large block is written from where it is, so what comes before it goes first.
-        if bytes.len() >= WRITE_BYTES {
-            self.flush().await?;
-        }
-        self.limits.take(bytes.len() as u64)?;
-        match self.pending.is_empty() {
-            true => self.pending = bytes,
-            false => self.pending.extend(bytes),
-        }
-
-        if self.pending.len() >= WRITE_BYTES {
-            self.flush().await?;
-        }
-        Ok(block)
-    }
-
-    /// Writes the pending bytes, if there are any.
-    async fn flush(&mut self) -> SqlResult<()> {
-        if self.pending.is_empty() {
-            return Ok(());
-        }
-        let (pending, at) = (std::mem::take(&mut self.pending), self.written);
-
-        // The bytes count as the file's whether the write succeeds or not: they were taken.
-        self.written += pending.len() as u64;
-        self.file.write(at, pending).await
+        Ok(Block { extent: self.0.append(encode(batch)?).await?, rows: batch.rows })
     }
 
     /// Appends rows in blocks of a good size.
@@ -95,22 +56,19 @@ impl RowFile {
 
     /// The rows of a block.
     pub(crate) async fn get(&self, block: Block) -> SqlResult<Batch> {
-        // The block is still among the bytes that were not written yet.
-        if block.at >= self.written {
-            let from = (block.at - self.written) as usize;
-            return Ok(decode_batch(&self.pending[from..from + block.len])?);
-        }
-        types::memory::need(2 * block.len)?;
-        let bytes = self.file.read(block.at, block.len).await?;
-        if bytes.len() < HUGE_BYTES {
-            return Ok(decode_batch(&bytes)?);
-        }
-        offload(&NoEnv, move || Ok(decode_batch(&bytes)?))
+        decode(self.0.read(block.extent).await?)
     }
 }
 
+pub(super) fn decode(bytes: Bytes) -> SqlResult<Batch> {
+    if bytes.len() < HUGE_BYTES {
+        return Ok(decode_batch(&bytes)?);
+    }
+    offload(&NoEnv, move || Ok(decode_batch(&bytes)?))
+}
+
 /// The bytes of a block. Copying a large value takes long, so another thread does it.
-fn encode(batch: &Batch) -> SqlResult<Vec<u8>> {
+pub(super) fn encode(batch: &Batch) -> SqlResult<Vec<u8>> {
     if !batch.columns.iter().any(|column| column.has_large_value()) {
         return Ok(encode_batch(&batch.columns, batch.rows));
     }
@@ -121,17 +79,12 @@ fn encode(batch: &Batch) -> SqlResult<Vec<u8>> {
     })
 }
 
-impl Drop for RowFile {
-    fn drop(&mut self) {
-        self.limits.give_back(self.bytes());
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use functions::vector::Vector;
     use futures::executor::block_on;
+    use std::sync::Arc;
     use types::{Array, Datum, Interval, Numeric, oid};
 
     /// Random numbers (splitmix64).

@@ -1,9 +1,11 @@
 //! Sorting any number of rows: in memory as long as there is room, else by sorted runs in a file.
 
-use super::merge::{Merge, Runs};
+use super::merge::MergedRows;
+use super::row_file::{RowFile, encode};
 use crate::errors::ExecResult;
 use crate::sort::buffer::{SortBuffer, SortedRows};
 use crate::state::{SortUse, State};
+use ::spill::Runs;
 use plan::batch::{BATCH_ROWS, Batch};
 use plan::physical::SortSlot;
 use types::SqlType;
@@ -29,7 +31,7 @@ pub(crate) enum SorterOutput {
         given: usize,
         bytes: usize,
     },
-    Merged(Box<Merge>),
+    Merged(Box<MergedRows>),
 }
 
 impl Sorter {
@@ -57,11 +59,18 @@ impl Sorter {
     async fn write_run(&mut self, state: &mut State) -> ExecResult<()> {
         let mut runs = match self.runs.take() {
             Some(runs) => runs,
-            None => Runs::create(state).await?,
+            None => Runs::create(state.limits()).await?,
         };
         let bytes = self.kept.memory();
         let sorted = self.kept.take().finish(state.host.functions())?;
-        runs.put(&sorted, bytes, &self.types, state).await?;
+
+        let step = RowFile::block_rows(sorted.len(), bytes);
+        for from in (0..sorted.len()).step_by(step) {
+            let part = sorted.slice(from, sorted.len().min(from + step), &self.types);
+            runs.append(encode(&part)?).await?;
+            state.pause().await?;
+        }
+        runs.end_run();
         self.runs = Some(runs);
         Ok(())
     }
@@ -87,8 +96,8 @@ impl Sorter {
             return Ok(SorterOutput::Held { sorted, given: 0, bytes });
         };
         let wanted = self.wanted.unwrap_or(usize::MAX);
-        let merge = runs.merge(&self.types, &self.keys, wanted, state).await?;
-        state.note_sort(node, SortUse::Merged(merge.bytes()));
+        state.note_sort(node, SortUse::Merged(runs.bytes()));
+        let merge = MergedRows::new(runs, self.types, self.keys, wanted).await?;
         Ok(SorterOutput::Merged(Box::new(merge)))
     }
 }
@@ -113,7 +122,7 @@ impl SorterOutput {
         state: &mut State,
     ) -> ExecResult<Option<Batch>> {
         match self {
-            SorterOutput::Merged(merge) => merge.next(types).await,
+            SorterOutput::Merged(merge) => Ok(merge.next(types).await?),
             SorterOutput::Held { sorted, given, bytes } => {
                 let end = sorted.len().min(*given + BATCH_ROWS);
                 if *given >= end {

@@ -14,9 +14,6 @@ const SORTED_BYTES: usize = 16 << 20;
 /// The least of it for one of many indexes.
 const RUN_BYTES_MIN: usize = 1 << 20;
 
-/// A merge holds a block of each run. Beyond so many, the keys so far are written, and later ones merged into them.
-const RUNS_MAX: usize = 512;
-
 /// Keeps back the keys that do not come in their order.
 #[derive(Default)]
 pub struct Sorters(Vec<(u16, Order)>);
@@ -66,7 +63,7 @@ impl Sorters {
         self.mixed().any(|sorter| sorter.bytes() >= run_bytes)
     }
 
-    /// Moves keys out of memory if they are many. Answers those of an index that have to be written now: at the end all.
+    /// Moves keys out of memory if they are many. At the end it answers them, index by index.
     #[inline(never)]
     pub fn next_due<'a>(
         &'a mut self,
@@ -78,10 +75,10 @@ impl Sorters {
             for (id, order) in &mut self.0 {
                 let Order::Mixed(sorter) = order else { continue };
                 if sorter.bytes() >= run_bytes && !is_end {
-                    sorter.end_run(clock, &shared.limits()).await?;
+                    sorter.sorter.end_run(clock, &shared.limits()).await?;
                 }
 
-                if sorter.runs() >= RUNS_MAX || is_end {
+                if is_end {
                     let merge = std::mem::take(sorter).merge(clock).await?;
                     *order = Order::Ascending(Key::MIN);
                     return Ok(Some((*id, merge)));

@@ -6,9 +6,9 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use base::BoxFuture;
 use catalog::{CatalogSnapshot, Oid, POSTGRES_ROLE, Table};
-use executor::spill::TempFile;
 use executor::{ExecError, RowExpr};
-use replication::{DecoderHost, Scratch};
+use replication::DecoderHost;
+use spill::ResourceLimits;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::sync::Arc;
 use txn::Isolation;
@@ -74,20 +74,11 @@ impl DecoderHost for SessionHost {
         })
     }
 
-    fn scratch(&mut self) -> BoxFuture<'static, SqlResult<Box<dyn Scratch>>> {
-        let created = self.view.shared.engine.temp().create();
-        Box::pin(async move { Ok(Box::new(File(created.await?)) as Box<dyn Scratch>) })
-    }
-}
-
-struct File(Arc<dyn TempFile>);
-
-impl Scratch for File {
-    fn write(&self, at: u64, bytes: Vec<u8>) -> BoxFuture<'static, SqlResult<()>> {
-        self.0.write(at, bytes)
-    }
-
-    fn read(&self, at: u64, len: usize) -> BoxFuture<'static, SqlResult<Vec<u8>>> {
-        self.0.read(at, len)
+    fn limits(&self) -> ResourceLimits {
+        // As in PostgreSQL, `temp_file_limit` does not apply.
+        ResourceLimits {
+            space: self.view.shared.engine.temp().clone(),
+            ..ResourceLimits::default()
+        }
     }
 }

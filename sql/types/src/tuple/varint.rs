@@ -10,12 +10,14 @@ pub(super) fn put_framed(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
 }
 
 /// Length, then the bytes.
+#[inline]
 pub fn put_sized(out: &mut Vec<u8>, bytes: &[u8]) {
     put_varint(out, bytes.len() as u64);
     out.extend_from_slice(bytes);
 }
 
 /// Reads what [`put_sized`] wrote.
+#[inline]
 pub fn take_sized<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], CodecError> {
     let length = take_varint(rest)?;
     take(rest, usize::try_from(length).map_err(|_| CodecError("row: length"))?)
@@ -87,6 +89,7 @@ pub fn unzigzag(value: u64) -> i64 {
     (value >> 1) as i64 ^ -((value & 1) as i64)
 }
 
+#[inline]
 pub(super) fn take<'a>(rest: &mut &'a [u8], length: usize) -> Result<&'a [u8], CodecError> {
     let (head, tail) = rest.split_at_checked(length).ok_or(CodecError("row: it ends early"))?;
     *rest = tail;

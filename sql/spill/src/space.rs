@@ -1,4 +1,4 @@
-//! What the executor needs for temporary files. It opens none itself.
+//! Where temporary files come from, and how much of them a session may use.
 
 use super::MemorySpace;
 use base::BoxFuture;
