@@ -32,6 +32,10 @@ pub trait Transport: Send + Sync {
         node: NodeId,
         request: MetaRequest,
     ) -> BoxFuture<'static, KvResult<MetaResponse>>;
+    /// Draws a timestamp without waiting, if the oracle is in this process and can.
+    fn draw_now(&self) -> Option<crate::Timestamp> {
+        None
+    }
     /// Nodes that may hold meta replicas, best guess first.
     fn meta_nodes(&self) -> Vec<NodeId>;
     /// The highest version whose forms may be sent and stored, as far as this node knows.

@@ -184,6 +184,14 @@ pub enum Bug {
     LocalLocksDropped,
     /// A read lease ends while a commit without key checks is under way.
     UncheckedCommitNotAwaited,
+    /// A follower acknowledges entries before they are synced.
+    AcknowledgedBeforeSync,
+    /// A leader counts its own copy of an entry before it is synced.
+    OwnCopyCountsBeforeSync,
+    /// A sync is taken to cover what was written while it ran.
+    SyncCoversLaterWrites,
+    /// A snapshot is installed over the keys of a replica in another partition.
+    OtherPartitionsIgnored,
 }
 
 #[cfg(feature = "zoo")]

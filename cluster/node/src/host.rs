@@ -81,6 +81,11 @@ pub trait Host: Outbox + Send + Sync + 'static {
         store.answer_now(request)
     }
 
+    /// [`MetaService::try_timestamps`], likewise.
+    fn draw_now(&self, meta: &MetaService) -> Option<base::Timestamp> {
+        meta.try_timestamps(1)
+    }
+
     /// [`MetaService::execute`], likewise.
     fn execute_meta(
         &self,

@@ -93,6 +93,10 @@ impl<H: Host> Transport for NodeTransport<H> {
         }
     }
 
+    fn draw_now(&self) -> Option<base::Timestamp> {
+        self.host.draw_now(self.local.meta.get()?)
+    }
+
     fn meta_nodes(&self) -> Vec<NodeId> {
         self.host.meta_nodes()
     }

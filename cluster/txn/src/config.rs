@@ -28,6 +28,8 @@ pub struct TxnConfig {
     /// Places at which one statement reads the ranges of this node at once, each with a processor of
     /// its own.
     pub own_scans_max: usize,
+    /// Queues in which threads wait for an oracle on another node. Each sends its own requests.
+    pub oracle_queues: usize,
     /// Transaction ids fetched from meta at once.
     pub id_block: u64,
     /// Most bytes of all copies of cached tables.
@@ -47,6 +49,7 @@ impl Default for TxnConfig {
             refresh_attempts: 5,
             parallelism: 16,
             own_scans_max: 1,
+            oracle_queues: 1,
             id_block: 1 << 16,
             table_cache_bytes: 64 << 20,
         }

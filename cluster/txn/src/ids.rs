@@ -6,29 +6,37 @@ use crate::client::TxnEnv;
 use crate::meta_client::{MetaClient, mismatch};
 use base::meta_api::{IdKind, MetaRequest, MetaResponse};
 use base::{BoxFuture, KvError, KvResult, TxnId};
-use parking_lot::Mutex;
-use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 
 /// The ids that this process may still use.
 pub(crate) struct TxnIds {
     meta: Arc<MetaClient>,
     block_size: u64,
-    block: Mutex<Range<u64>>,
+    /// The rest of the block. Both only grow.
+    next: AtomicU64,
+    end: AtomicU64,
     /// Held while a caller fetches the next block, so that only one does.
     refill: futures::lock::Mutex<()>,
 }
 
 impl TxnIds {
     pub(crate) fn new(meta: Arc<MetaClient>, block_size: u64) -> TxnIds {
-        TxnIds { meta, block_size, block: Mutex::new(0..0), refill: Default::default() }
+        TxnIds { meta, block_size, next: 0.into(), end: 0.into(), refill: Default::default() }
+    }
+
+    /// [`TxnIds::next`], unless a block has to be fetched.
+    pub(crate) fn try_next(&self, env: &TxnEnv) -> Option<TxnId> {
+        let advance = |next| (next < self.end.load(SeqCst)).then_some(next + 1);
+        let unique = self.next.fetch_update(SeqCst, SeqCst, advance).ok()?;
+        Some(TxnId::new(env.transport.local_node(), unique))
     }
 
     /// Returns an id that no other transaction has.
     pub(crate) async fn next(&self, env: &TxnEnv) -> KvResult<TxnId> {
         loop {
-            if let Some(unique) = self.block.lock().next() {
-                return Ok(TxnId::new(env.transport.local_node(), unique));
+            if let Some(id) = self.try_next(env) {
+                return Ok(id);
             }
 
             // One caller fetches a block. The others wait for it instead of fetching one each. That time
@@ -41,10 +49,12 @@ impl TxnIds {
             let _refill = refill.ok_or_else(silent)?;
 
             // Another caller may have fetched a block while this one waited.
-            if self.block.lock().is_empty() {
+            if self.next.load(SeqCst) >= self.end.load(SeqCst) {
                 backoff.wait(env, true, &silent()).await?;
                 let first = allocate(&self.meta, backoff, IdKind::Txn, self.block_size).await?;
-                *self.block.lock() = first..first + self.block_size;
+                // In the other order the ids between the blocks would be free for a moment.
+                self.next.store(first, SeqCst);
+                self.end.store(first + self.block_size, SeqCst);
             }
         }
     }

@@ -7,9 +7,11 @@ use crate::sender::{Attempt, SendOptions};
 use base::SpanSet;
 use base::api::RangeOp;
 use base::api::lock::{LockRequest, LockStrength, LockWait};
-use base::{Key, MonoTime, TxnId};
+use base::{Key, MonoTime, Striped, TxnId};
 use parking_lot::Mutex;
+use smallvec::SmallVec;
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -19,26 +21,23 @@ const INTERVAL: Duration = Duration::from_secs(10);
 /// The locks of this process's transactions, by range.
 #[derive(Default)]
 pub(crate) struct Keeper {
-    state: Mutex<State>,
+    txns: Striped<Mutex<BTreeMap<TxnId, Held>>>,
+    has_task: AtomicBool,
 }
 
-#[derive(Default)]
-struct State {
-    txns: BTreeMap<TxnId, Held>,
-    is_running: bool,
-}
+type Ranges = SmallVec<[SpanSet; 2]>;
 
 struct Held {
     since: MonoTime,
     /// The spans of the ranges in which it has taken locks. They may have been split since.
-    spans: Vec<SpanSet>,
+    spans: Ranges,
 }
 
 /// The entry of one transaction. Dropping it ends the heartbeats.
 pub(crate) struct KeptLocks {
     core: Weak<Core>,
     txn: TxnId,
-    spans: Vec<SpanSet>,
+    spans: Ranges,
 }
 
 impl KeptLocks {
@@ -46,8 +45,8 @@ impl KeptLocks {
     /// counts as running.
     pub(crate) fn new(core: &Arc<Core>, txn: TxnId) -> KeptLocks {
         let since = core.env.clock.now();
-        core.keeper.state.lock().txns.insert(txn, Held { since, spans: Vec::new() });
-        KeptLocks { core: Arc::downgrade(core), txn, spans: Vec::new() }
+        core.keeper.stripe(txn).lock().insert(txn, Held { since, spans: Ranges::new() });
+        KeptLocks { core: Arc::downgrade(core), txn, spans: Ranges::new() }
     }
 
     /// Records that the transaction has locked a key of the range with these spans.
@@ -65,41 +64,43 @@ impl KeptLocks {
 impl Drop for KeptLocks {
     fn drop(&mut self) {
         if let Some(core) = self.core.upgrade() {
-            core.keeper.state.lock().txns.remove(&self.txn);
+            core.keeper.stripe(self.txn).lock().remove(&self.txn);
         }
     }
 }
 
 impl Keeper {
+    fn stripe(&self, txn: TxnId) -> &Mutex<BTreeMap<TxnId, Held>> {
+        self.txns.get(txn.0 as usize)
+    }
+
     /// True while the transaction may hold locks, or write.
     pub(crate) fn is_running(&self, txn: TxnId) -> bool {
-        self.state.lock().txns.contains_key(&txn)
+        self.stripe(txn).lock().contains_key(&txn)
     }
 
     /// Adds a range to a transaction's entry, and starts the task if it is not running.
     fn add(&self, core: &Arc<Core>, txn: TxnId, spans: SpanSet) {
-        let since = core.env.clock.now();
-        let must_start = {
-            let mut state = self.state.lock();
-            let fresh = || Held { since, spans: Vec::new() };
-            state.txns.entry(txn).or_insert_with(fresh).spans.push(spans);
-            !std::mem::replace(&mut state.is_running, true)
-        };
-        if must_start {
+        let fresh = || Held { since: core.env.clock.now(), spans: Ranges::new() };
+        self.stripe(txn).lock().entry(txn).or_insert_with(fresh).spans.push(spans);
+        if !self.has_task.load(SeqCst) && !self.has_task.swap(true, SeqCst) {
             core.env.clock.spawn(Box::pin(run(Arc::downgrade(core))));
         }
     }
 
     /// Returns the transactions that have held locks for at least one interval. `None` if no
     /// transaction holds locks: then the task must end.
-    fn due(&self, now: MonoTime) -> Option<Vec<(TxnId, Vec<SpanSet>)>> {
-        let mut state = self.state.lock();
-        state.is_running = !state.txns.is_empty();
-        let is_due = |held: &Held| now.since(held.since) >= INTERVAL;
-        let due = state.txns.iter().filter(|(_, held)| is_due(held));
+    fn due(&self, now: MonoTime) -> Option<Vec<(TxnId, Ranges)>> {
+        // All at once: a transaction that is not seen here finds that the task has ended.
+        let stripes: Vec<_> = self.txns.iter().map(Mutex::lock).collect();
+        if stripes.iter().all(|txns| txns.is_empty()) {
+            self.has_task.store(false, SeqCst);
+            return None;
+        }
 
-        let due = due.map(|(txn, held)| (*txn, held.spans.clone())).collect();
-        state.is_running.then_some(due)
+        let all = stripes.iter().flat_map(|txns| txns.iter());
+        let due = all.filter(|(_, held)| now.since(held.since) >= INTERVAL);
+        Some(due.map(|(txn, held)| (*txn, held.spans.clone())).collect())
     }
 }
 

@@ -11,7 +11,7 @@ use crate::meta_client::mismatch;
 use base::meta_api::{LEASE_DURATION, LeaseEpoch, LeaseGrant, MetaRequest, MetaResponse};
 use base::zoo::Bug;
 use base::{KvError, KvResult, MonoTime, NodeId, Timestamp};
-use parking_lot::Mutex;
+use parking_lot::RwLock;
 use std::time::Duration;
 
 /// Pause between two looks whether the oracle has passed a deadline.
@@ -22,7 +22,7 @@ const DRIFT_MARGIN: Duration = Duration::from_millis(500);
 
 /// What the process knows of its lease.
 #[derive(Default)]
-pub(crate) struct Lease(Mutex<State>);
+pub(crate) struct Lease(RwLock<State>);
 
 #[derive(Default)]
 struct State {
@@ -36,28 +36,28 @@ struct State {
 
 impl Lease {
     pub(crate) fn epoch(&self) -> Option<LeaseEpoch> {
-        self.0.lock().grant.map(|grant| grant.epoch)
+        self.0.read().grant.map(|grant| grant.epoch)
     }
 
     /// True if an epoch has certainly not been revoked by now.
     pub(crate) fn lasts(&self, epoch: LeaseEpoch, now: MonoTime) -> bool {
-        let state = self.0.lock();
+        let state = self.0.read();
         state.grant.is_some_and(|grant| grant.epoch == epoch) && now < state.until
     }
 
     /// True if every draw after the revocation of an epoch lies above this timestamp.
     pub(crate) fn reaches(&self, epoch: LeaseEpoch, ts: Timestamp) -> bool {
-        self.0.lock().grant.is_some_and(|grant| grant.epoch == epoch && ts <= grant.deadline)
+        self.0.read().grant.is_some_and(|grant| grant.epoch == epoch && ts <= grant.deadline)
     }
 
     /// The latest deadline, which tells the oracle's time within a few seconds.
     pub(crate) fn deadline(&self) -> Option<Timestamp> {
-        self.0.lock().grant.map(|grant| grant.deadline)
+        self.0.read().grant.map(|grant| grant.deadline)
     }
 
     /// Records that a commit with this deadline has ended without a known outcome.
     pub(crate) fn note_unsettled(&self, deadline: Timestamp) {
-        let mut state = self.0.lock();
+        let mut state = self.0.write();
         state.unsettled = state.unsettled.max(Some(deadline));
     }
 }
@@ -70,7 +70,7 @@ impl Core {
             return Err(mismatch("the renewal of a lease"));
         };
 
-        let mut state = self.lease.0.lock();
+        let mut state = self.lease.0.write();
         if state.grant.is_none() {
             // Requests of the node's last process may still be on their way.
             state.unsettled = state.unsettled.max(Some(grant.earlier_deadline));
@@ -89,7 +89,7 @@ impl Core {
         epoch: LeaseEpoch,
         needed: Timestamp,
     ) -> KvResult<Timestamp> {
-        let known = self.lease.0.lock().grant;
+        let known = self.lease.0.read().grant;
         let grant = match known.filter(|known| known.deadline >= needed) {
             Some(known) => known,
             // After a pause or an election of meta. The epoch goes on unless another node has ended it.
@@ -125,10 +125,10 @@ impl TxnClient {
     /// draws, if it happens at all. Only then may others have what it has rested on.
     pub async fn settle_commits(&self) -> KvResult<()> {
         let lease = &self.core.lease.0;
-        if lease.lock().grant.is_none() {
+        if lease.read().grant.is_none() {
             self.renew_lease().await?;
         }
-        let unsettled = lease.lock().unsettled;
+        let unsettled = lease.read().unsettled;
         let Some(deadline) = unsettled.filter(|_| !Bug::UnknownOutcomeNotAwaited.is_planted())
         else {
             return Ok(());
@@ -137,7 +137,7 @@ impl TxnClient {
         while self.now().await? <= deadline {
             self.clock().sleep(SETTLE_POLL).await;
         }
-        lease.lock().unsettled.take_if(|latest| *latest == deadline);
+        lease.write().unsettled.take_if(|latest| *latest == deadline);
         Ok(())
     }
 }

@@ -12,6 +12,7 @@
 //! is no separate task. If that caller stops waiting, another one takes over.
 //!
 //! That wait costs up to a round trip, so several requests may be on their way to a distant oracle.
+//! One in this process needs no request.
 //!
 //! While meta does not answer, every caller waits as long as it would alone: its time limit counts
 //! from its own call.
@@ -21,11 +22,12 @@ use crate::client::TxnEnv;
 use crate::costs::{Costs, RoundTrip};
 use crate::meta_client::{MetaClient, mismatch};
 use base::meta_api::{MetaRequest, MetaResponse};
-use base::{KvError, KvResult, MonoTime, Timestamp};
+use base::{KvError, KvResult, MonoTime, Striped, Timestamp};
 use futures::channel::oneshot;
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// One more request may be on its way for each such part of the round trip, up to a limit.
@@ -34,7 +36,10 @@ const REQUESTS_MAX: u32 = 16;
 
 /// The oracle as the transactions of this process see it.
 pub(crate) struct Oracle {
-    shared: Arc<Shared>,
+    queues: Vec<Arc<Shared>>,
+    /// Since the last heartbeat.
+    draws: Striped<AtomicU64>,
+    last_drawn: AtomicU64,
 }
 
 struct Shared {
@@ -45,10 +50,7 @@ struct Shared {
 
 #[derive(Default)]
 struct Queue {
-    /// Since the last heartbeat.
-    draws: u64,
     drivers: u32,
-    last_drawn: Timestamp,
     /// The shortest of the recent round trips.
     round_trip: Duration,
     waiting: VecDeque<Waiter>,
@@ -81,41 +83,76 @@ enum Wakeup {
 
 impl Oracle {
     pub(crate) fn new(env: Arc<TxnEnv>, meta: Arc<MetaClient>) -> Oracle {
-        Oracle { shared: Arc::new(Shared { env, meta, queue: Mutex::default() }) }
+        let queue =
+            |_| Arc::new(Shared { env: env.clone(), meta: meta.clone(), queue: Mutex::default() });
+        let queues = (0..env.config.oracle_queues.max(1)).map(queue).collect();
+        Oracle { queues, draws: Striped::default(), last_drawn: AtomicU64::new(0) }
     }
 
     /// Draws a timestamp greater than all that were used before the call.
     pub(crate) async fn now(&self) -> KvResult<Timestamp> {
-        Costs::note_draw();
-        let since = self.shared.env.clock.now();
-        let Some(wakeup) = self.enqueue(since) else {
-            return Driver::new(&self.shared).draw(since).await;
-        };
-
-        let trip = RoundTrip::begin();
-        match wakeup.await {
-            Ok(Wakeup::Drawn(result)) => {
-                trip.end(self.shared.meta.is_remote());
-                result
-            }
-            Ok(Wakeup::Drive(driver)) => driver.draw(since).await,
-            Err(_) => Err(KvError::Shutdown),
+        if let Some(ts) = self.try_now() {
+            return Ok(ts);
         }
+
+        self.count_draw();
+        let ts = self.queues[base::thread_number() % self.queues.len()].draw().await?;
+        self.last_drawn.fetch_max(ts.0, Ordering::AcqRel);
+        Ok(ts)
+    }
+
+    /// The same if it needs no waiting.
+    pub(crate) fn try_now(&self) -> Option<Timestamp> {
+        let Shared { env, meta, .. } = &*self.queues[0];
+        if meta.is_remote() {
+            return None;
+        }
+
+        let ts = env.transport.draw_now()?;
+        self.count_draw();
+        self.last_drawn.fetch_max(ts.0, Ordering::AcqRel);
+        Some(ts)
+    }
+
+    fn count_draw(&self) {
+        Costs::note_draw();
+        self.draws.local().fetch_add(1, Ordering::Relaxed);
     }
 
     pub(crate) fn last_drawn(&self) -> Timestamp {
-        self.shared.queue.lock().last_drawn
+        Timestamp(self.last_drawn.load(Ordering::Acquire))
     }
 
     /// The number of draws since the last call.
     pub(crate) fn take_draws(&self) -> u64 {
-        std::mem::take(&mut self.shared.queue.lock().draws)
+        self.draws.iter().map(|draws| draws.swap(0, Ordering::Relaxed)).sum()
+    }
+}
+
+impl Shared {
+    #[inline(never)]
+    fn draw(self: &Arc<Self>) -> base::BoxFuture<'_, KvResult<Timestamp>> {
+        Box::pin(async move {
+            let since = self.env.clock.now();
+            let Some(wakeup) = self.enqueue(since) else {
+                return Driver::new(self).draw(since).await;
+            };
+
+            let trip = RoundTrip::begin();
+            match wakeup.await {
+                Ok(Wakeup::Drawn(result)) => {
+                    trip.end(self.meta.is_remote());
+                    result
+                }
+                Ok(Wakeup::Drive(driver)) => driver.draw(since).await,
+                Err(_) => Err(KvError::Shutdown),
+            }
+        })
     }
 
     /// Joins the queue. `None` if there is room for a request: then the caller must send it.
     fn enqueue(&self, since: MonoTime) -> Option<oneshot::Receiver<Wakeup>> {
-        let mut queue = self.shared.queue.lock();
-        queue.draws += 1;
+        let mut queue = self.queue.lock();
         if queue.has_room() {
             queue.drivers += 1;
             return None;
@@ -153,11 +190,7 @@ impl Driver {
         };
 
         let took = self.shared.env.clock.now().since(sent);
-        {
-            let mut queue = self.shared.queue.lock();
-            queue.note_round_trip(took);
-            queue.last_drawn = queue.last_drawn.max(first);
-        }
+        self.shared.queue.lock().note_round_trip(took);
         for (i, waiting) in self.batch.drain(..).enumerate() {
             // Sending fails if the caller has stopped waiting. Its timestamp is lost, which does no
             // harm.

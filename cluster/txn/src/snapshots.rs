@@ -1,7 +1,7 @@
 //! The snapshots that this process still reads. The heartbeats report the oldest one, and garbage
 //! collection keeps what it needs.
 
-use base::Timestamp;
+use base::{Striped, Timestamp};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,26 +9,35 @@ use std::sync::Arc;
 /// All snapshots in use, with the number of their users.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ActiveSnapshots {
-    counts: Arc<Mutex<BTreeMap<Timestamp, usize>>>,
+    stripes: Arc<Striped<Counts>>,
 }
+
+type Counts = Arc<Mutex<BTreeMap<Timestamp, usize>>>;
 
 impl ActiveSnapshots {
     /// Registers a snapshot until the returned value is dropped.
     pub(crate) fn pin(&self, ts: Timestamp) -> PinnedSnapshot {
-        *self.counts.lock().entry(ts).or_default() += 1;
-        PinnedSnapshot { owner: self.clone(), ts }
+        let counts = self.stripes.local().clone();
+        *counts.lock().entry(ts).or_default() += 1;
+        PinnedSnapshot { counts, ts }
     }
 
     /// The oldest snapshot in use; `Timestamp::MAX` if there is none.
     pub(crate) fn oldest(&self) -> Timestamp {
-        self.counts.lock().keys().next().copied().unwrap_or(Timestamp::MAX)
+        // All at once: a snapshot may pass from one user to another.
+        let stripes: Vec<_> = self.stripes.iter().map(|counts| counts.lock()).collect();
+        stripes
+            .iter()
+            .filter_map(|counts| counts.keys().next().copied())
+            .min()
+            .unwrap_or(Timestamp::MAX)
     }
 }
 
 /// A snapshot that is in use. Garbage collection keeps its versions until this is dropped.
 #[derive(Debug)]
 pub struct PinnedSnapshot {
-    owner: ActiveSnapshots,
+    counts: Counts,
     pub(crate) ts: Timestamp,
 }
 
@@ -41,7 +50,7 @@ impl PinnedSnapshot {
 
 impl Drop for PinnedSnapshot {
     fn drop(&mut self) {
-        let mut counts = self.owner.counts.lock();
+        let mut counts = self.counts.lock();
         if let Some(count) = counts.get_mut(&self.ts) {
             *count -= 1;
             if *count == 0 {

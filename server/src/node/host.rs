@@ -140,6 +140,13 @@ impl Host for ProcessHost {
         Some(answer)
     }
 
+    fn draw_now(&self, meta: &MetaService) -> Option<base::Timestamp> {
+        let ts = meta.try_timestamps(1)?;
+        // Measuring it would take as long as the draw.
+        self.metrics.meta("timestamps", Duration::ZERO, true);
+        Some(ts)
+    }
+
     fn execute_meta(
         &self,
         meta: Arc<MetaService>,

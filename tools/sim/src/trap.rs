@@ -154,6 +154,10 @@ impl Traps {
         caught
     }
 
+    pub(crate) fn is_set(&self, step: Step) -> bool {
+        self.0.lock().iter().any(|trap| trap.step == step && !trap.catch.is_canceled())
+    }
+
     /// A request passes. If a trap catches it, it has to wait for the answer.
     pub(crate) fn pass(
         &self,

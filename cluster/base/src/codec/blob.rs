@@ -1,8 +1,11 @@
 //! A byte string that messages can carry.
 
+use super::{CodecError, from_message};
+use bincode::de::read::Reader;
 use bincode::error::{DecodeError as BincodeError, EncodeError};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
+use std::cell::RefCell;
 
 /// A cheaply cloned byte string that `bincode` can carry.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -59,5 +62,28 @@ pub(crate) fn encode_bytes<E: bincode::enc::Encoder>(
 pub(crate) fn decode_bytes<C, D: bincode::de::Decoder<Context = C>>(
     decoder: &mut D,
 ) -> Result<Bytes, BincodeError> {
-    Vec::<u8>::decode(decoder).map(Bytes::from)
+    let len = usize::decode(decoder)?;
+    decoder.claim_bytes_read(len)?;
+    let reader = decoder.reader();
+    let bytes = reader.peek_read(len).ok_or(BincodeError::UnexpectedEnd { additional: len })?;
+
+    let bytes = SOURCE.with_borrow(|source| match source {
+        Some(source) if source.as_ptr_range().contains(&bytes.as_ptr()) => source.slice_ref(bytes),
+        _ => Bytes::copy_from_slice(bytes),
+    });
+    reader.consume(len);
+    Ok(bytes)
+}
+
+thread_local! {
+    /// The message that [`from_shared_message`] is reading.
+    static SOURCE: RefCell<Option<Bytes>> = const { RefCell::new(None) };
+}
+
+/// [`from_message`] without copies: each key and blob keeps all of the message's memory.
+pub fn from_shared_message<T: Decode<()>>(bytes: &Bytes) -> Result<T, CodecError> {
+    let outer = SOURCE.replace(Some(bytes.clone()));
+    let message = from_message(bytes);
+    SOURCE.set(outer);
+    message
 }

@@ -101,6 +101,13 @@ impl Transport for TrappedTransport {
         })
     }
 
+    fn draw_now(&self) -> Option<Timestamp> {
+        if self.network.traps.is_set(Step::Draw) {
+            return None;
+        }
+        self.inner.upgrade()?.draw_now()
+    }
+
     fn meta_nodes(&self) -> Vec<NodeId> {
         self.inner.upgrade().map_or_else(|| vec![self.node], |inner| inner.meta_nodes())
     }
