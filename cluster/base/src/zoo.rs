@@ -164,6 +164,8 @@ pub enum Bug {
     FencedTicketCommits,
     /// A ticket is fenced while the transaction that has claimed it is undecided.
     ClaimedTicketFenced,
+    /// A repeated prewrite does not tell that its STAGING record has a later timestamp.
+    MovedRecordForgotten,
     /// The removal of a committed record leaves no receipt.
     ReceiptLostWithRecord,
     /// An expired ticket counts as unused.

@@ -89,6 +89,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         tickets::commit_after_the_fence => Some(Bug::FencedTicketCommits),
         tickets::coordinator_dies_while_staging => Some(Bug::ClaimedTicketFenced),
         tickets::receipts_outlive_records_and_ranges => Some(Bug::ReceiptLostWithRecord),
+        tickets::answer_of_a_moved_record_is_lost => Some(Bug::MovedRecordForgotten),
         tickets::only_a_held_ticket_lasts => Some(Bug::ExpiredTicketUnused),
         reads::newer_version_in_the_second_range => Some(Bug::NewerVersionPassed),
         reads::parallel_scan_after_a_merge => Some(Bug::PiecesOverlap),

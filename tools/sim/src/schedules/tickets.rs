@@ -1,7 +1,7 @@
 //! Schedules of forwarded commits whose answers are lost (`docs/decisions/0061-tickets-and-receipts.md`). Node 2 is the
 //! gateway, and the proxy commits.
 
-use super::script::{PROXY, Script, Verdict, key, require};
+use super::script::{PROXY, Script, Verdict, get, key, require};
 use crate::trap::{Moment, Step};
 use crate::workload::number;
 use base::api::ticket::{Ticket, TicketOutcome};
@@ -72,6 +72,33 @@ pub(super) async fn coordinator_dies_while_staging(script: Script) -> Verdict {
     require(
         [script.read(2).await, script.read(0).await] == [Some(1), None],
         "rows and tickets differ",
+    )
+}
+
+/// A reader passes the intent, so the record moves above it. Its range has none of the rows.
+pub(super) async fn answer_of_a_moved_record_is_lost(script: Script) -> Verdict {
+    script.split(2).await;
+    script.lead(2, 3).await;
+    script.write(2, 0).await;
+    let (ticket, trap) = (issue(&script, 2).await, script.trap(Step::Staging, Moment::Sending));
+    let reader = async {
+        let request = trap.await;
+        script.sleep(50).await;
+        let mut txn = script.begin(2);
+        let at = txn.snapshot().await.expect("a snapshot");
+        assert_eq!(get(&mut txn, 1).await, Ok(Some(0)));
+
+        script.cluster.network.block(NodeId(3), NodeId(PROXY));
+        drop(request);
+        script.sleep(100).await;
+        script.cluster.crash(NodeId(3));
+        at
+    };
+
+    let (committed, read) = join(writer(&script, &ticket, &[1], 1).commit(), reader).await;
+    require(
+        committed.expect("a commit") > Some(read),
+        "a commit lies below a read that has missed it",
     )
 }
 

@@ -29,7 +29,7 @@ pub(super) enum Evaluated {
 pub(super) struct Allowed {
     /// New intents must lie above this timestamp.
     pub(super) floor: Timestamp,
-    /// The highest timestamp of the transaction's existing intents that stay unchanged.
+    /// The highest timestamp of the transaction's STAGING record and of its intents that stay unchanged.
     pub(super) standing_ts: Timestamp,
     /// For each write: true if its intent exists already.
     pub(super) stands: Vec<bool>,
@@ -183,9 +183,14 @@ fn allow(
     let standing_ts = standing.filter_map(|(intent, _)| Some(intent.as_ref()?.ts)).max();
     let floor = floor(call, request, newest, &stands, record.as_ref()).max(committed.floor());
 
+    // The range of a ticket may have no intent that would show how far an earlier copy has moved the record.
+    let staged_ts = match record.as_ref().map(|record| record.status) {
+        Some(TxnStatus::Staging(ts)) if !Bug::MovedRecordForgotten.is_planted() => Some(ts),
+        _ => None,
+    };
     Allowed {
         floor,
-        standing_ts: standing_ts.unwrap_or_default(),
+        standing_ts: standing_ts.max(staged_ts).unwrap_or_default(),
         stands,
         stored,
         committed,
