@@ -17,6 +17,32 @@ use plan::volatility::sets_state;
 use std::sync::Arc;
 use types::SqlResult;
 
+/// Up to so many rows, a condition is evaluated without a column of its results.
+const FEW_ROWS: usize = 7;
+
+/// Whether an expression has a subquery or a call into the session.
+pub(crate) fn waits(expr: &Expr) -> bool {
+    expr.any(&|e| matches!(e.kind, ExprKind::Awaited { .. }))
+}
+
+/// Moves the rows that satisfy a condition to the front, and counts them. Each conjunct sees what the former ones have left.
+fn retain(condition: &Expr, batch: &Batch, rows: &mut [u32], env: &Env<'_>) -> SqlResult<usize> {
+    if let ExprKind::And(parts) = &condition.kind {
+        return parts
+            .iter()
+            .try_fold(rows.len(), |count, part| retain(part, batch, &mut rows[..count], env));
+    }
+
+    let mut count = 0;
+    for at in 0..rows.len() {
+        if eval_condition(condition, &BatchRow { batch, row: rows[at] as usize }, env)? {
+            rows.swap(count, at);
+            count += 1;
+        }
+    }
+    Ok(count)
+}
+
 /// Whether an expression shares settings with a call beside it: `SELECT log_in(), current_setting('app.user')`.
 fn uses_settings(expr: &Expr) -> bool {
     expr.any(&|part| match &part.kind {
@@ -67,14 +93,35 @@ impl Cx<'_> {
 
     /// Evaluates expressions for every row of a batch.
     pub async fn columns(&mut self, exprs: &[Expr], batch: &Batch) -> ExecResult<Vec<Arc<Vector>>> {
-        let mut columns = Vec::with_capacity(exprs.len());
+        if exprs.iter().any(|expr| self.may_wait(expr)) {
+            return Box::pin(self.awaited_columns(exprs, batch)).await;
+        }
+
+        let mut columns = self.state.pool.list();
+        for expr in exprs {
+            columns.push(if batch.rows == 1 && !matches!(expr.kind, ExprKind::Slot(_)) {
+                let value = eval_row(expr, &BatchRow { batch, row: 0 }, &self.state.env())?;
+                self.state.pool.share(Vector::Const(value, 1))
+            } else {
+                eval_batch(expr, batch, &self.state.env())?
+            });
+        }
+        Ok(columns)
+    }
+
+    async fn awaited_columns(
+        &mut self,
+        exprs: &[Expr],
+        batch: &Batch,
+    ) -> ExecResult<Vec<Arc<Vector>>> {
+        let mut columns = self.state.pool.list();
         let mut by_row = Vec::new();
         let has_calls = exprs.iter().any(|expr| self.depends_on_row(expr));
         for (at, expr) in exprs.iter().enumerate() {
             // A column that waits for something in each row is filled below. Until then it has a
             // placeholder.
             if self.depends_on_row(expr) || has_calls && uses_settings(expr) {
-                by_row.push((at, Vector::for_type(expr.ty.oid, batch.rows)));
+                by_row.push((at, self.state.pool.vector(expr.ty)));
                 columns.push(null_column(0));
             } else {
                 columns.push(self.evaluate(|env| eval_batch(expr, batch, env)).await?);
@@ -92,13 +139,33 @@ impl Cx<'_> {
             }
         }
         for (at, values) in by_row {
-            columns[at] = Arc::new(values);
+            columns[at] = self.state.pool.share(values);
         }
         Ok(columns)
     }
 
     /// The rows of a batch for which a condition is true.
     pub async fn filtered(&mut self, condition: &Expr, batch: Batch) -> ExecResult<Batch> {
+        match self.may_wait(condition) {
+            true => Box::pin(self.awaited_filter(condition, batch)).await,
+            false => self.plain_filter(condition, batch),
+        }
+    }
+
+    /// The same for a condition that waits for nothing.
+    pub(crate) fn plain_filter(&mut self, condition: &Expr, batch: Batch) -> ExecResult<Batch> {
+        if batch.rows <= FEW_ROWS {
+            let mut rows: [u32; FEW_ROWS] = std::array::from_fn(|row| row as u32);
+            let count = retain(condition, &batch, &mut rows[..batch.rows], &self.state.env())?;
+            return Ok(self.state.pool.gather(batch, &rows[..count]));
+        }
+        Ok(match filter_batch(condition, &batch, &self.state.env())? {
+            Some(kept) => batch.gather(&kept),
+            None => batch,
+        })
+    }
+
+    async fn awaited_filter(&mut self, condition: &Expr, batch: Batch) -> ExecResult<Batch> {
         // Calls of a condition happen only for the rows that the conditions before it have left.
         let parts = match &condition.kind {
             ExprKind::And(parts) if self.depends_on_row(condition) => parts.as_slice(),
@@ -133,6 +200,10 @@ impl Cx<'_> {
             }
         }
         Ok(batch)
+    }
+
+    fn may_wait(&self, expr: &Expr) -> bool {
+        !self.state.plan.awaited.is_empty() && waits(expr)
     }
 
     /// True when rows wait for something of their own.

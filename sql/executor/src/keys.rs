@@ -2,11 +2,12 @@
 
 use base::codec::Direction;
 use base::{Key, Span, layout};
+use bytes::{Bytes, BytesMut};
 use plan::eval::values::as_key_value;
 use plan::eval::{Env, Row, eval_row};
 use plan::expr::Expr;
 use plan::partition::Limits;
-use plan::physical::{KeyColumn, KeyRange, KeySpec};
+use plan::physical::{KeyColumn, KeyRange, KeySpec, Scan};
 use schema::buckets::{in_each_bucket, insert_bucket};
 use schema::descriptor::Table;
 use std::cmp::Ordering;
@@ -30,6 +31,158 @@ const MICROS_PER_DAY: i64 = 86_400_000_000;
 
 /// Most keys that lists in conditions may multiply to.
 const KEYS_MAX: usize = 1 << 20;
+
+/// Keys up to a quarter of this size are cut from a common chunk.
+const CHUNK_BYTES: usize = 512;
+
+/// Makes keys without an allocation for each. A chunk serves again once its keys are dropped.
+#[derive(Default)]
+pub(crate) struct KeyBuffer {
+    /// The key that is being made.
+    bytes: Vec<u8>,
+    chunk: BytesMut,
+}
+
+fn cut(chunk: &mut BytesMut, bytes: &[u8]) -> Bytes {
+    if bytes.len() > CHUNK_BYTES / 4 {
+        return Bytes::copy_from_slice(bytes);
+    }
+
+    // It starts again at half its size, so that the keys of one run seldom stand in the way.
+    if !chunk.try_reclaim(CHUNK_BYTES / 2) && chunk.capacity() < bytes.len() {
+        *chunk = BytesMut::with_capacity(CHUNK_BYTES);
+    }
+    chunk.extend_from_slice(bytes);
+    chunk.split().freeze()
+}
+
+/// Appends what [`layout::index_prefix`] gives.
+pub(crate) fn put_index_prefix(table: &Table, index: u16, out: &mut Vec<u8>) {
+    out.push(layout::TABLE_DATA);
+    out.extend_from_slice(&table.storage_id.to_be_bytes());
+    out.extend_from_slice(&index.to_be_bytes());
+}
+
+impl KeyBuffer {
+    pub(crate) fn copy(&mut self, bytes: &[u8]) -> Bytes {
+        cut(&mut self.chunk, bytes)
+    }
+
+    /// The key that `write` appends to an empty buffer.
+    pub(crate) fn build(
+        &mut self,
+        write: impl FnOnce(&mut Vec<u8>) -> SqlResult<()>,
+    ) -> SqlResult<Key> {
+        let key = write(&mut self.bytes).map(|()| self.key());
+        crate::reuse::clear(&mut self.bytes);
+        key
+    }
+
+    /// Adds the keys or the spans of a scan, as [`resolve`] finds them. After an error it has added none.
+    pub(crate) fn resolve<R: Row + ?Sized>(
+        &mut self,
+        scan: &Scan,
+        row: &R,
+        env: &Env<'_>,
+        keys: &mut impl Extend<Key>,
+        spans: &mut impl Extend<Span>,
+    ) -> SqlResult<()> {
+        let (spec, table) = (&scan.keys, &scan.table);
+        let has_one_prefix = spec.union.is_empty()
+            && spec.row.is_none()
+            && spec.equal.iter().all(KeyColumn::has_one_value)
+            && table.scattered_over(scan.index, spec.equal.len()) == 0;
+        if !has_one_prefix {
+            match resolve(spec, table, scan.index, row, env)? {
+                KeySet::Points(found) => keys.extend(found),
+                KeySet::Spans(found) => spans.extend(found),
+            }
+            return Ok(());
+        }
+
+        let result = self.put_prefix(scan, row, env).and_then(|may_match| {
+            match &spec.range {
+                _ if spec.unique => keys.extend(may_match.then(|| self.key())),
+                None => spans.extend(may_match.then(|| Span::new(self.key(), self.key_after()))),
+                Some(range) => {
+                    let bounds = bounds(range, row, env)?.filter(|_| may_match);
+                    let span = bounds.map(|(low, high)| self.span(range, &low, &high));
+                    spans.extend(span.filter(|span| !span.is_empty()));
+                }
+            }
+            Ok(())
+        });
+        crate::reuse::clear(&mut self.bytes);
+        result
+    }
+
+    /// Writes the columns that have one value each. False if no row can have these.
+    fn put_prefix<R: Row + ?Sized>(
+        &mut self,
+        scan: &Scan,
+        row: &R,
+        env: &Env<'_>,
+    ) -> SqlResult<bool> {
+        let mut may_match = true;
+        put_index_prefix(&scan.table, scan.index, &mut self.bytes);
+        for column in &scan.keys.equal {
+            match equal_value(&eval_row(&column.values[0], row, env)?, column) {
+                Some(value) => {
+                    types::key::put(&value, column.ty, column.direction, &mut self.bytes)
+                }
+                None => may_match = false,
+            }
+        }
+        insert_bucket(scan.table.buckets(scan.index), &mut self.bytes);
+        Ok(may_match)
+    }
+
+    fn key(&mut self) -> Key {
+        Key(cut(&mut self.chunk, &self.bytes))
+    }
+
+    /// [`Key::after`] of the bytes so far.
+    fn key_after(&mut self) -> Key {
+        let Some(last) = self.bytes.iter().rposition(|byte| *byte < 0xff) else {
+            return Key::max();
+        };
+        self.bytes[last] += 1;
+        let key = cut(&mut self.chunk, &self.bytes[..=last]);
+        self.bytes[last] -= 1;
+        Key(key)
+    }
+
+    /// The keys that begin with the bytes so far, and whose next column lies between two bounds.
+    fn span(&mut self, range: &KeyRange, low: &Bound<Datum>, high: &Bound<Datum>) -> Span {
+        let is_ascending = range.direction == Direction::Asc;
+        let (first, last) = if is_ascending { (low, high) } else { (high, low) };
+
+        // Further columns may follow in the key, so a bound lies before or behind all keys with its value.
+        let prefix = self.bytes.len();
+        let mut bound = |value: Option<&Datum>, is_behind: bool| {
+            self.bytes.truncate(prefix);
+            if let Some(value) = value {
+                types::key::put(value, range.ty, range.direction, &mut self.bytes);
+            }
+            if is_behind { self.key_after() } else { self.key() }
+        };
+
+        // NULLs are never inside a range; their marker is the bound on the open side.
+        let start = match first {
+            Bound::Included(value) => bound(Some(value), false),
+            Bound::Excluded(value) => bound(Some(value), true),
+            Bound::Unbounded if is_ascending => bound(None, false),
+            Bound::Unbounded => bound(Some(&Datum::Null), true),
+        };
+        let end = match last {
+            Bound::Included(value) => bound(Some(value), true),
+            Bound::Excluded(value) => bound(Some(value), false),
+            Bound::Unbounded if is_ascending => bound(Some(&Datum::Null), false),
+            Bound::Unbounded => bound(None, true),
+        };
+        Span::new(start, end)
+    }
+}
 
 /// Evaluates key conditions for an index of a table. Expressions are over `row` (the
 /// left row of a lookup join) or over nothing.
@@ -80,7 +233,11 @@ pub(crate) fn resolve<R: Row + ?Sized>(
         None => spans.extend(prefixes.into_iter().map(|p| Span::prefix(p.into()))),
         Some(range) => {
             if let Some((low, high)) = bounds(range, row, env)? {
-                spans.extend(prefixes.iter().map(|p| span(p, range, &low, &high)));
+                let mut buffer = KeyBuffer::default();
+                for prefix in prefixes {
+                    buffer.bytes = prefix;
+                    spans.push(buffer.span(range, &low, &high));
+                }
             }
         }
     }
@@ -218,13 +375,18 @@ fn equal_values<R: Row + ?Sized>(
             Datum::Array(array) if column.is_array => {
                 out.extend(array.values.iter().filter_map(|v| as_key_value(v, column.ty)));
             }
-            Datum::Null if column.null_matches => out.push(Datum::Null),
-            // Nothing equals NULL.
-            Datum::Null => {}
-            value => out.extend(as_key_value(&value, column.ty)),
+            value => out.extend(equal_value(&value, column)),
         }
     }
     Ok(out)
+}
+
+/// A value as a key column holds it; `None` if no row can match.
+fn equal_value(value: &Datum, column: &KeyColumn) -> Option<Datum> {
+    match value {
+        Datum::Null if column.null_matches => Some(Datum::Null),
+        value => as_key_value(value, column.ty),
+    }
 }
 
 /// The tightest bounds; `None` when nothing lies between them.
@@ -321,31 +483,6 @@ fn value_of(bound: &Bound<Datum>) -> Option<&Datum> {
         Bound::Included(v) | Bound::Excluded(v) => Some(v),
         Bound::Unbounded => None,
     }
-}
-
-fn span(prefix: &[u8], range: &KeyRange, low: &Bound<Datum>, high: &Bound<Datum>) -> Span {
-    let key = |value: &Datum| Key::from(extended(prefix, value, range.ty, range.direction));
-    // NULLs are never inside a range; their marker is the bound on the open side.
-    let null = || key(&Datum::Null);
-    let (first, last) = match range.direction {
-        Direction::Asc => (low, high),
-        Direction::Desc => (high, low),
-    };
-
-    // Further columns may follow in the key. `after` is behind all keys that begin with this value.
-    let start = match first {
-        Bound::Included(v) => key(v),
-        Bound::Excluded(v) => key(v).after(),
-        Bound::Unbounded if range.direction == Direction::Desc => null().after(),
-        Bound::Unbounded => Key::copy_from(prefix),
-    };
-    let end = match last {
-        Bound::Included(v) => key(v).after(),
-        Bound::Excluded(v) => key(v),
-        Bound::Unbounded if range.direction == Direction::Asc => null(),
-        Bound::Unbounded => Key::copy_from(prefix).after(),
-    };
-    Span::new(start, end)
 }
 
 #[cfg(test)]

@@ -26,8 +26,8 @@ mod keys;
 pub mod kv;
 mod one_time;
 mod op;
-mod point;
 pub mod pushdown;
+mod reuse;
 mod row_expr;
 mod rows;
 mod runtime_filters;
@@ -44,9 +44,9 @@ pub use host::{Acting, Firing, Host, Surroundings, TableUse, TriggerEvent, Wante
 pub use keys::KeySet;
 pub use kv::Kv;
 pub use op::{Operator, ScanDirection, build, key_set};
-pub use point::PointRead;
+pub use reuse::{Frame, FrameFuture};
 pub use row_expr::RowExpr;
-pub use simple::{is_calculated, is_simple, simple_row};
+pub use simple::{is_calculated, is_simple, simple_row, simple_value};
 pub use sort::buffer::SortBuffer;
 pub use state::{Cx, NodeStats, RuleResult, SortUse, State};
 pub use write::{
@@ -57,6 +57,8 @@ pub use write::{
 use plan::Plan;
 use plan::batch::{BATCH_ROWS, Batch};
 use plan::physical::{Awaited, Op, Pace};
+use reuse::idle::{self, Buffers, OperatorTree};
+use std::mem::take;
 use std::sync::Arc;
 use types::{Datum, Settings};
 
@@ -72,6 +74,8 @@ pub struct Context {
 pub struct Execution {
     plan: Arc<Plan>,
     root: Box<dyn Operator>,
+    /// The number of the plan, if its operators are kept for further runs.
+    kept_as: Option<u64>,
     state: State,
     phase: Phase,
     /// Most rows that the reader still wants.
@@ -91,10 +95,22 @@ enum Phase {
 /// Begins a run. Nothing is read or written before the first [`Execution::next_batch`].
 pub fn start(plan: &Arc<Plan>, params: Arc<[Datum]>, context: Context) -> Execution {
     tracing::trace!(target: "statement", "executor::start");
-    let state = State::new(plan, params, context);
-    let root = write::PointWriteOp::of(plan).unwrap_or_else(|| build(&plan.root));
+    let mut state = State::new(plan, params, context);
+    Buffers { pool: state.pool, stored: state.stored } = idle::take_buffers();
+
+    let may_keep =
+        plan.explain.is_none() && !plan.has_large_constant && weight(plan) <= idle::TREE_WEIGHT_MAX;
+    let kept_as = plan.identity.begin_run().filter(|_| may_keep);
+    let root = match kept_as.and_then(|number| idle::take_tree(number, weight(plan))) {
+        Some(tree) => {
+            (state.subplans, state.references) = (tree.subplans, tree.references);
+            tree.root
+        }
+        None => build(&plan.root),
+    };
     Execution {
         root,
+        kept_as,
         plan: plan.clone(),
         state,
         phase: Phase::New,
@@ -104,7 +120,17 @@ pub fn start(plan: &Arc<Plan>, params: Arc<[Datum]>, context: Context) -> Execut
     }
 }
 
+/// Stands for the memory of a plan's operators, and of the decoders of a wide result.
+fn weight(plan: &Plan) -> usize {
+    plan.node_count + plan.output.len() / 16
+}
+
 impl Execution {
+    /// Takes back a batch that its reader is done with.
+    pub fn recycle(&mut self, batch: Batch) {
+        self.state.pool.recycle(batch);
+    }
+
     /// The reader may stop at any row: no effect happens for a row before that is asked for.
     pub fn read_lazily(&mut self) {
         self.state.is_read_lazily = true;
@@ -146,6 +172,7 @@ impl Execution {
         if self.phase == Phase::New && !self.plan.pace.is_empty() && self.plan.root.runs_backward()
         {
             self.root = op::build_scrolling(&self.plan.root);
+            self.kept_as = None;
             self.state.direction = Some(ScanDirection::Forward);
         }
     }
@@ -178,8 +205,8 @@ impl Execution {
         if self.phase == Phase::Done && self.result.is_none() {
             return Ok(None);
         }
-        if let Some(error) = self.state.host.interrupted() {
-            return Err(error.into());
+        if self.phase != Phase::Running || self.state.unchecked_calls == 0 {
+            self.state.pause().await?;
         }
 
         // PREPARE accepts `SELECT 1 / 0`. The statement fails each time it is executed.
@@ -211,7 +238,7 @@ impl Execution {
 
     /// Pulls from the plan itself, also under EXPLAIN ANALYZE.
     pub async fn pull(&mut self, txn: &mut dyn Kv) -> ExecResult<Option<Batch>> {
-        let plan = self.plan.clone();
+        let plan = &*self.plan;
         let mut cx = Cx { txn, state: &mut self.state };
         if self.phase == Phase::New {
             self.phase = Phase::Running;
@@ -226,8 +253,7 @@ impl Execution {
             let next =
                 if self.wanted == 0 { None } else { self.root.next(&plan.root, &mut cx).await? };
             match next {
-                Some(_) if silent => {}
-                Some(batch) if batch.rows == 0 => {}
+                Some(batch) if silent || batch.rows == 0 => cx.state.pool.recycle(batch),
                 Some(batch) => {
                     let batch =
                         if batch.rows > self.wanted { batch.slice(0, self.wanted) } else { batch };
@@ -254,7 +280,7 @@ impl Execution {
         cx.txn.hide_writes(plan.hides_writes);
         while self.root.next(&plan.root, &mut cx).await?.is_some() {}
         self.phase = Phase::Done;
-        Ok(std::mem::take(&mut self.state.references))
+        Ok(take(&mut self.state.references))
     }
 
     /// Runs a query inside of another statement, for its rows.
@@ -282,7 +308,7 @@ impl Execution {
 
     /// The rows of queries that rules have added, taken out.
     pub fn take_rule_results(&mut self) -> Vec<RuleResult> {
-        std::mem::take(&mut self.state.rule_results)
+        take(&mut self.state.rule_results)
     }
 
     /// Rows written, or those of the outermost write.
@@ -314,10 +340,31 @@ impl Execution {
 
 impl Drop for Execution {
     fn drop(&mut self) {
+        let (mut root, state) = (std::mem::replace(&mut self.root, op::ended()), &mut self.state);
+
         // The operators of a cancelled statement may hold millions of values.
-        if self.state.holds_much() {
-            let operators = std::mem::replace(&mut self.root, op::ended());
-            self.state.host.offload_drop(Box::new(operators));
+        if state.holds_much() {
+            return state.host.offload_drop(Box::new(root));
+        }
+
+        // After an error or a cancel they may be anywhere within a step.
+        if self.phase != Phase::Done {
+            return;
+        }
+        idle::keep_buffers(Buffers {
+            pool: take(&mut state.pool),
+            stored: take(&mut state.stored),
+        });
+        if let Some(number) = self.kept_as
+            && root.reset()
+        {
+            state.references.reset();
+            let (subplans, references) = (take(&mut state.subplans), take(&mut state.references));
+            idle::keep_tree(
+                number,
+                weight(&self.plan),
+                OperatorTree { root, subplans, references },
+            );
         }
     }
 }

@@ -4,7 +4,7 @@
 use crate::Context;
 use crate::errors::ExecResult;
 use crate::kv::Kv;
-use crate::point::below_projection;
+use crate::op::below_projection;
 use crate::state::{Cx, State};
 use plan::Plan;
 use plan::eval::eval_row;

@@ -1,11 +1,15 @@
 //! Stored rows: decoding the wanted columns into batches.
 
 use crate::pushdown::Reader;
+use crate::reuse::BatchPool;
+use base::Key;
 use base::codec::CodecError;
 use base::layout::PRIMARY_INDEX;
+use functions::vector::Vector;
+use plan::Batch;
 use plan::expr::Expr;
 use plan::physical::{Scan, ScanColumn};
-use types::{Datum, tuple};
+use types::{Datum, SqlResult, SqlType, tuple};
 
 /// Decodes rows of one table into slots.
 pub(crate) struct RowDecoder {
@@ -41,6 +45,11 @@ impl RowDecoder {
         RowDecoder { wanted, slots: missing.clone(), missing, with_key }
     }
 
+    /// Lets go of the values of the last row.
+    pub(crate) fn clear(&mut self) {
+        self.slots.fill(Datum::Null);
+    }
+
     /// Decodes a row; the slots are valid until the next call.
     pub(crate) fn decode(&mut self, key: &[u8], value: &[u8]) -> Result<&[Datum], CodecError> {
         // A row that is older than a column does not have it and takes its default.
@@ -55,10 +64,42 @@ impl RowDecoder {
     }
 }
 
-/// Reads stored rows into the columns of a scan, with the row's key as one more.
-pub(crate) fn reader(scan: &Scan, with_key: bool) -> Reader {
-    let columns = scan.columns.iter().map(|c| (c.id, c.ty, c.missing.clone())).collect();
-    Reader::new(columns, with_key)
+/// Decodes rows of one table into batches with the slots of a scan.
+pub(crate) struct BatchDecoder {
+    reader: Reader,
+    /// The row's key is one more slot.
+    with_key: bool,
+    /// Empty between calls.
+    columns: Vec<Vector>,
+}
+
+impl BatchDecoder {
+    pub(crate) fn new(scan: &Scan, with_key: bool) -> BatchDecoder {
+        let columns = scan.columns.iter().map(|c| (c.id, c.ty, c.missing.clone())).collect();
+        BatchDecoder { reader: Reader::new(columns, false), with_key, columns: Vec::new() }
+    }
+
+    pub(crate) fn decode<V: AsRef<[u8]>>(
+        &mut self,
+        rows: impl IntoIterator<Item = (Key, V)>,
+        pool: &mut BatchPool,
+    ) -> SqlResult<Batch> {
+        self.columns.clear();
+        self.columns.extend(self.reader.types().iter().map(|ty| pool.vector(*ty)));
+        let (mut keys, mut count) = (self.with_key.then(|| pool.vector(SqlType::BYTEA)), 0);
+        for (key, value) in rows {
+            self.reader.push(&[], value.as_ref(), &mut self.columns)?;
+            if let Some(keys) = &mut keys {
+                keys.push(Datum::Bytea(key.0));
+            }
+            count += 1;
+        }
+
+        self.columns.extend(keys);
+        let mut columns = pool.list();
+        columns.extend(self.columns.drain(..).map(|vector| pool.share(vector)));
+        Ok(Batch::new(columns, count))
+    }
 }
 
 /// Whether the index of a scan has all columns that it reads. The entries of others only lead to the rows.

@@ -37,6 +37,22 @@ pub fn simple_row(
     row(&plan.root, &env)
 }
 
+/// The first value of that row.
+pub fn simple_value(
+    plan: &Plan,
+    params: &[Datum],
+    settings: &Settings,
+    functions: &dyn FunctionEnv,
+) -> SqlResult<Datum> {
+    let env = Env { params, functions, ..Env::bare(settings) };
+    match &plan.root.op {
+        Op::Project { input, exprs } if exprs.len() == 1 => {
+            eval::eval_row(&exprs[0], &row(input, &env)?[..], &env)
+        }
+        _ => Ok(row(&plan.root, &env)?.into_iter().next().unwrap_or(Datum::Null)),
+    }
+}
+
 fn row(node: &PhysicalPlan, env: &Env<'_>) -> SqlResult<Vec<Datum>> {
     let Op::Project { input, exprs } = &node.op else { return Ok(Vec::new()) };
     let below = row(input, env)?;

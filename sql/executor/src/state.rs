@@ -6,13 +6,15 @@ use crate::errors::ExecResult;
 use crate::host::Surroundings;
 use crate::host::TableUse;
 use crate::kv::Kv;
-use crate::op::{BuildSide, PrefetchedRows, ScanDirection};
+use crate::op::{BuildSide, Operator, PrefetchedRows, ScanDirection, build};
+use crate::reuse::BatchPool;
 use crate::runtime_filters::RuntimeFilters;
 use crate::spill::ResourceLimits;
 use crate::write::{InheritedRows, References, Spilling};
+use base::RowBuffer;
 use plan::batch::Batch;
 use plan::eval::{Answers, Env, Largest, SearchedArrays};
-use plan::physical::{Pace, Scan};
+use plan::physical::{Pace, PhysicalPlan, Scan};
 use plan::{OutputColumn, Plan};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
@@ -32,6 +34,14 @@ const LARGE_FROM: usize = 4 << 20;
 
 /// An operator that holds less than the least `work_mem` never asks what the session allows.
 const SMALL_MAX: usize = 64 << 10;
+
+/// A look for a cancel request reads the clock, which costs as much as an operator's step over one row. So the first
+/// steps of a run do without, as long as each has few rows.
+const UNCHECKED_CALLS: u32 = 16;
+const UNCHECKED_ROWS_MAX: u64 = 16;
+
+/// A larger buffer for stored rows is not kept.
+const STORED_BYTES_MAX: usize = 64 << 10;
 
 /// The state of a run.
 pub struct State {
@@ -84,6 +94,15 @@ pub struct State {
     pub(crate) search_round: crate::op::SearchRound,
     /// What was read for subqueries before they run.
     pub(crate) ahead: PrefetchedRows,
+    /// The scan whose one row goes nowhere but into its next version, unless the write confirms it first.
+    pub(crate) blind_scan: Option<usize>,
+    pub(crate) pool: BatchPool,
+    /// For stored rows between their read and their decoding.
+    pub(crate) stored: RowBuffer,
+    /// Idle operators of the parts of the plan that run again and again, by the address of each part.
+    pub(crate) subplans: FxHashMap<usize, Box<dyn Operator>>,
+    /// What is left of [`UNCHECKED_CALLS`].
+    pub(crate) unchecked_calls: u32,
 }
 
 /// The rows of a query that a rule has added to the statement.
@@ -151,6 +170,38 @@ impl State {
             runtime_filters: RuntimeFilters::default(),
             search_round: Default::default(),
             ahead: PrefetchedRows::default(),
+            blind_scan: None,
+            pool: BatchPool::default(),
+            stored: RowBuffer::default(),
+            subplans: FxHashMap::default(),
+            unchecked_calls: if analyze { 0 } else { UNCHECKED_CALLS },
+        }
+    }
+
+    /// Operators for one run of a part of the plan.
+    pub(crate) fn start_subplan(&mut self, node: &PhysicalPlan) -> Box<dyn Operator> {
+        self.subplans.remove(&std::ptr::from_ref(node).addr()).unwrap_or_else(|| build(node))
+    }
+
+    /// Keeps them for its next run, if they have not failed.
+    pub(crate) fn end_subplan(&mut self, node: &PhysicalPlan, mut operator: Box<dyn Operator>) {
+        if operator.reset() {
+            self.subplans.insert(std::ptr::from_ref(node).addr(), operator);
+        }
+    }
+
+    /// The stored rows are decoded.
+    pub(crate) fn clear_stored(&mut self) {
+        match self.stored.bytes() > STORED_BYTES_MAX {
+            true => self.stored = RowBuffer::default(),
+            false => self.stored.clear(),
+        }
+    }
+
+    /// A step has read or given so many rows.
+    pub(crate) fn note_step(&mut self, rows: u64) {
+        if rows > UNCHECKED_ROWS_MAX {
+            self.unchecked_calls = 0;
         }
     }
 
@@ -285,6 +336,7 @@ impl State {
 
     /// Counts rows that shards looked at.
     pub(crate) fn count_read(&mut self, node: usize, scan: &Scan, rows: u64) {
+        self.note_step(rows);
         self.host.count(TableUse::Read { scan, scans: 0, rows });
         if let Some(stats) = self.stats_of(node) {
             stats.rows_read += rows;

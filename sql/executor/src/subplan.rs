@@ -1,7 +1,7 @@
 //! Running the subqueries of expressions, and the calls into the session.
 
 use crate::errors::ExecResult;
-use crate::op::{build, call_host};
+use crate::op::call_host;
 use crate::state::Cx;
 use plan::batch::{Batch, row_count};
 use plan::eval::values::flat_array;
@@ -32,11 +32,13 @@ impl Cx<'_> {
             SubPlanKind::Scalar => {
                 // A second row is an error, so there is no need to read further.
                 let rows = self.subquery_rows(sub, 2).await?;
-                match row_count(&rows) {
-                    0 => Ok(Datum::Null),
-                    1 => Ok(rows[0].get(0, 0)),
-                    _ => Err(too_many_rows().into()),
-                }
+                let value = match row_count(&rows) {
+                    0 => Datum::Null,
+                    1 => rows[0].get(0, 0),
+                    _ => return Err(too_many_rows().into()),
+                };
+                rows.into_iter().for_each(|batch| self.state.pool.recycle(batch));
+                Ok(value)
             }
             SubPlanKind::Exists => Ok(Datum::Bool(!self.subquery_rows(sub, 1).await?.is_empty())),
             SubPlanKind::Array(element) => self.subquery_array(sub, *element).await,
@@ -73,7 +75,7 @@ impl Cx<'_> {
     /// given back.
     async fn subquery_rows(&mut self, sub: &SubPlan, enough: usize) -> ExecResult<Vec<Batch>> {
         let mark = self.state.memory_mark();
-        let mut operator = build(&sub.node);
+        let mut operator = self.state.start_subplan(&sub.node);
         let mut rows = Vec::new();
         let mut count = 0;
 
@@ -87,6 +89,7 @@ impl Cx<'_> {
             }
         }
 
+        self.state.end_subplan(&sub.node, operator);
         self.state.memory_reset(mark);
         Ok(rows)
     }
@@ -142,7 +145,7 @@ impl Cx<'_> {
         any: bool,
         question: &Question,
     ) -> ExecResult<(bool, bool)> {
-        let (mark, mut operator) = (self.state.memory_mark(), build(&sub.node));
+        let (mark, mut operator) = (self.state.memory_mark(), self.state.start_subplan(&sub.node));
         let (mut is_decided, mut has_null, mut both) = (false, false, question.args.clone());
         while !is_decided && let Some(batch) = operator.next(&sub.node, self).await? {
             for row in 0..batch.rows {
@@ -158,6 +161,7 @@ impl Cx<'_> {
             }
         }
 
+        self.state.end_subplan(&sub.node, operator);
         self.state.memory_reset(mark);
         Ok((is_decided, has_null))
     }

@@ -6,23 +6,52 @@ use crate::errors::ExecResult;
 use crate::one_time::Rest;
 use crate::state::Cx;
 use plan::batch::{BATCH_ROWS, Batch, BatchBuilder};
-use plan::eval::eval_scalars;
+use plan::eval::{Env, eval_scalar, eval_scalars};
 use plan::physical::{Op, PhysicalPlan};
 use std::slice::from_ref;
+use types::{Datum, SqlResult};
+
+/// No rows, and no memory.
+pub(super) struct EndedOp;
+
+impl Step for EndedOp {
+    async fn step(&mut self, _: &PhysicalPlan, _: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        Ok(None)
+    }
+}
 
 /// One row, no row, or VALUES.
 #[derive(Default)]
 pub(super) struct ValuesOp {
     /// Rows given so far.
     given: usize,
+    row: Vec<Datum>,
 }
 
 impl Step for ValuesOp {
+    fn reset(&mut self) -> bool {
+        self.given = 0;
+        crate::reuse::clear(&mut self.row);
+        true
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let batch = match &node.op {
             // SELECT without FROM has one row.
             Op::Unit if self.given == 0 => Batch::unit(),
             Op::Unit | Op::Empty => return Ok(None),
+            Op::Values { rows } if self.given >= rows.len() => return Ok(None),
+            Op::Values { rows } if rows.len() == 1 => {
+                let fill = |env: &Env<'_>| -> SqlResult<()> {
+                    self.row.clear();
+                    for expr in &rows[0] {
+                        self.row.push(eval_scalar(expr, env)?);
+                    }
+                    Ok(())
+                };
+                cx.evaluate(fill).await?;
+                cx.state.pool.of_row(&node.types, self.row.drain(..))
+            }
             Op::Values { rows } => {
                 let mut builder = BatchBuilder::new(&node.types);
 
@@ -53,6 +82,11 @@ pub(super) struct FilterOp {
 }
 
 impl Step for FilterOp {
+    fn reset(&mut self) -> bool {
+        self.rest = None;
+        self.input.reset()
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Filter { input, predicate } = &node.op else { return mismatch() };
 
@@ -71,6 +105,7 @@ impl Step for FilterOp {
             if batch.rows > 0 {
                 return Ok(Some(batch));
             }
+            cx.state.pool.recycle(batch);
         }
         Ok(None)
     }
@@ -82,12 +117,18 @@ pub(super) struct ProjectOp {
 }
 
 impl Step for ProjectOp {
+    fn reset(&mut self) -> bool {
+        self.input.reset()
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Project { input, exprs } = &node.op else { return mismatch() };
         let Some(batch) = self.input.next(node, input, exprs, cx).await? else { return Ok(None) };
         let columns = cx.columns(exprs, &batch).await?;
         self.input.adapt(cx.state);
-        Ok(Some(Batch::new(columns, batch.rows)))
+        let out = Batch::new(columns, batch.rows);
+        cx.state.pool.recycle(batch);
+        Ok(Some(out))
     }
 }
 
@@ -98,6 +139,11 @@ pub(super) struct AppendOp {
 }
 
 impl Step for AppendOp {
+    fn reset(&mut self) -> bool {
+        self.at = 0;
+        self.inputs.iter_mut().all(|input| input.reset())
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Append { inputs, .. } = &node.op else { return mismatch() };
         while let (Some(operator), Some(input)) =

@@ -29,6 +29,11 @@ impl DistinctOp {
 }
 
 impl Step for DistinctOp {
+    fn reset(&mut self) -> bool {
+        (self.once, self.last, self.is_at_end) = (DistinctRows::default(), None, false);
+        self.input.reset()
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Distinct { input, on, is_grouped } = &node.op else { return mismatch() };
         let compared = self

@@ -66,6 +66,11 @@ impl LimitOp {
 }
 
 impl Step for LimitOp {
+    fn reset(&mut self) -> bool {
+        (self.bounds, self.last) = (None, None);
+        self.input.reset()
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Limit { input, bounds: exprs, ties } = &node.op else { return mismatch() };
         if self.bounds.is_none() {
@@ -109,7 +114,11 @@ impl Step for LimitOp {
             }
 
             if count > 0 {
-                return Ok(Some(batch.slice(skip, count)));
+                return Ok(Some(if count == batch.rows {
+                    batch
+                } else {
+                    batch.slice(skip, count)
+                }));
             }
         }
     }

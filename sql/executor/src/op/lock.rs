@@ -33,6 +33,11 @@ impl LockOp {
 }
 
 impl Step for LockOp {
+    fn reset(&mut self) -> bool {
+        (self.pending, self.left) = (None, None);
+        self.input.reset()
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Lock { input, targets, emit, recheck, limit } = &node.op else { return mismatch() };
 
@@ -54,7 +59,7 @@ impl Step for LockOp {
 
             let (batch, mut locked) = lock_batch(batch, targets, cx).await?;
             let kept = if !locked.iter().flat_map(LockedRows::values).any(|row| row.is_changed) {
-                batch.project(emit)
+                cx.state.pool.project(batch, emit)
             } else if let Some(recheck) = recheck {
                 Box::pin(follow(&mut locked, targets, recheck, cx)).await?;
                 Box::pin(recheck_batch(&batch, &locked, node, cx)).await?

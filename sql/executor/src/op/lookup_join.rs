@@ -5,21 +5,21 @@ use super::scan::{RowKeys, needs_key};
 use super::{Operator, Step, mismatch};
 use crate::errors::ExecResult;
 use crate::host::TableUse;
-use crate::keys::{KeySet, disjoint, resolve};
-use crate::kv::present;
-use crate::rows::{filters, has_all_columns, reader};
+use crate::keys::{KeyBuffer, KeySet, disjoint};
+use crate::reuse::{BatchPool, clear};
+use crate::rows::{BatchDecoder, filters, has_all_columns};
 use crate::state::Cx;
 use base::{Key, Span};
 use bytes::Bytes;
-use functions::vector::{Typed, Vector};
+use functions::vector::Vector;
 use plan::batch::{BATCH_ROWS, Batch};
 use plan::eval::{BatchRow, Env, filter_batch};
 use plan::expr::Expr;
 use plan::logical::JoinKind;
 use plan::physical::{LookupJoin, Op, PhysicalPlan, Scan};
+use std::mem::take;
 use std::ops::Range;
-use std::sync::Arc;
-use types::SqlResult;
+use types::{Datum, SqlResult, SqlType};
 
 /// Pairs of rows over which a condition is evaluated at once.
 const PAIRS_AT_ONCE: usize = 8 << 10;
@@ -30,6 +30,10 @@ const PAIRS_MAX: usize = 64 << 10;
 /// Left rows with which a join by bounds finds out how many partners they have.
 const FIRST_ROWS: usize = 16;
 
+/// Up to so many spans on this node are read one by one, if none has more than so many rows.
+const LOCAL_SPANS_MAX: usize = 4;
+const LOCAL_ROWS_MAX: u64 = 64;
+
 /// A running lookup join.
 pub(super) struct LookupOp {
     left: Box<dyn Operator>,
@@ -37,17 +41,38 @@ pub(super) struct LookupOp {
     rest: Option<Batch>,
     /// How many are joined at once. Rows with many partners go in small portions.
     rows_max: usize,
+    first_rows_max: usize,
+    decoder: BatchDecoder,
+    lookup: Lookup,
+    /// For each left row, where its keys and spans end in the lookup.
+    ends: Vec<(usize, usize)>,
+    pairs: Pairs,
 }
 
 impl LookupOp {
     pub(super) fn new(plan: &LookupJoin, left: Box<dyn Operator>) -> LookupOp {
         let keys = &plan.right.keys;
         let rows_max = if keys.equal.is_empty() && !keys.unique { FIRST_ROWS } else { BATCH_ROWS };
-        LookupOp { left, rest: None, rows_max }
+        LookupOp {
+            left,
+            rest: None,
+            rows_max,
+            first_rows_max: rows_max,
+            decoder: BatchDecoder::new(&plan.right, needs_key(&plan.right)),
+            lookup: Lookup::default(),
+            ends: Vec::new(),
+            pairs: Pairs::default(),
+        }
     }
 }
 
 impl Step for LookupOp {
+    fn reset(&mut self) -> bool {
+        // Each step leaves the buffers empty.
+        (self.rest, self.rows_max) = (None, self.first_rows_max);
+        self.left.reset()
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::LookupJoin(plan) = &node.op else { return mismatch() };
         loop {
@@ -64,52 +89,101 @@ impl Step for LookupOp {
                 batch = batch.slice(0, self.rows_max);
             }
 
-            let (out, pairs) = join_batch(plan, &batch, cx).await?;
+            let rows = batch.rows;
+            let (out, pairs) = self.join_batch(plan, batch, cx).await?;
             self.rows_max =
-                (batch.rows * PAIRS_MAX / pairs.max(1)).clamp(1, self.rows_max * 4).min(BATCH_ROWS);
+                (rows * PAIRS_MAX / pairs.max(1)).clamp(1, self.rows_max * 4).min(BATCH_ROWS);
             if out.rows > 0 {
                 return Ok(Some(out));
             }
+            cx.state.pool.recycle(out);
             cx.state.pause().await?;
         }
     }
 }
 
-/// The joined rows, and how many pairs the keys have made.
-async fn join_batch(
-    plan: &LookupJoin,
-    left: &Batch,
-    cx: &mut Cx<'_>,
-) -> ExecResult<(Batch, usize)> {
-    // The keys of every left row.
-    let scan = &plan.right;
-    let mut sets = Vec::with_capacity(left.rows);
-    for row in 0..left.rows {
-        let here = BatchRow { batch: left, row };
-        let keys = |env: &Env<'_>| resolve(&scan.keys, &scan.table, scan.index, &here, env);
-        sets.push(cx.evaluate(keys).await?);
+impl LookupOp {
+    /// The joined rows, and how many pairs the keys have made.
+    async fn join_batch(
+        &mut self,
+        plan: &LookupJoin,
+        left: Batch,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<(Batch, usize)> {
+        let (scan, Lookup { buffer, keys, spans, .. }) = (&plan.right, &mut self.lookup);
+        for row in 0..left.rows {
+            let here = BatchRow { batch: &left, row };
+            cx.evaluate(|env| buffer.resolve(scan, &here, env, keys, spans)).await?;
+            self.ends.push((keys.len(), spans.len()));
+        }
+
+        // All keys of the batch are fetched together, which saves requests.
+        self.lookup.fetch(scan, cx).await?;
+        let read = self.lookup.rows.len() as u64;
+        let right = self.right_rows(scan, cx).await?;
+        cx.state.note_step(read);
+        cx.state.host.count(TableUse::Read { scan, scans: left.rows as u64, rows: read });
+        if let Some(stats) = cx.state.stats_of(plan.right_id) {
+            stats.loops += 1;
+            stats.rows += right.rows as u64;
+            stats.rows_read += read;
+        }
+
+        self.find_pairs(&cx.state.env())?;
+        let count = self.pairs.left.len();
+        if let Some(condition) = &plan.residual {
+            self.pairs =
+                matching(condition, &left, &right, take(&mut self.pairs), &cx.state.env())?;
+        }
+        let out = output(plan.kind, left, right, &mut self.pairs, &mut cx.state.pool);
+
+        self.lookup.clear();
+        clear(&mut self.ends);
+        clear(&mut self.pairs.left);
+        clear(&mut self.pairs.right);
+        Ok((out, count))
     }
 
-    // All keys of the batch are fetched together, which saves requests.
-    let found = LookupRows::read(scan, &sets, cx).await?;
-    cx.state.host.count(TableUse::Read { scan, scans: left.rows as u64, rows: found.read as u64 });
-    if let Some(stats) = cx.state.stats_of(plan.right_id) {
-        stats.loops += 1;
-        stats.rows += found.rows.rows as u64;
-        stats.rows_read += found.read as u64;
+    /// The fetched rows that pass the scan's conditions, as it emits them. The lookup forgets the others.
+    async fn right_rows(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<Batch> {
+        let stored =
+            self.lookup.rows.iter_mut().map(|row| (take(&mut row.key), take(&mut row.value)));
+        let mut rows = self.decoder.decode(stored, &mut cx.state.pool)?;
+        if filters(scan).next().is_some() {
+            // One more column numbers the rows, so that those that pass are known.
+            let mut numbers = cx.state.pool.vector(SqlType::INT4);
+            (0..rows.rows as i32).for_each(|row| numbers.push(Datum::Int4(row)));
+            rows.columns.push(cx.state.pool.share(numbers));
+            for filter in filters(scan) {
+                rows = cx.filtered(filter, rows).await?;
+            }
+
+            let Some(Vector::Int4(numbers)) = rows.columns.last().map(|last| &**last) else {
+                return mismatch();
+            };
+            for (to, from) in numbers.values.iter().enumerate() {
+                self.lookup.rows.swap(to, *from as usize);
+            }
+            self.lookup.rows.truncate(rows.rows);
+        }
+        Ok(cx.state.pool.project(rows, &scan.emit))
     }
 
-    let env = cx.state.env();
-    let mut pairs = Pairs::default();
-    for (row, set) in sets.iter().enumerate() {
-        env.go_on(row)?;
-        found.rows_of(set, |right| pairs.push(row as u32, right));
+    fn find_pairs(&mut self, env: &Env<'_>) -> SqlResult<()> {
+        let (lookup, mut from) = (&self.lookup, (0, 0));
+        for (row, to) in self.ends.iter().enumerate() {
+            env.go_on(row)?;
+            let mut add = |right| self.pairs.push(row as u32, right);
+            for key in &lookup.keys[from.0..to.0] {
+                lookup.rows_from(key, |place| place == key).for_each(&mut add);
+            }
+            for span in &lookup.spans[from.1..to.1] {
+                lookup.rows_from(&span.start, |place| *place < span.end).for_each(&mut add);
+            }
+            from = *to;
+        }
+        Ok(())
     }
-    let count = pairs.left.len();
-    if let Some(condition) = &plan.residual {
-        pairs = matching(condition, left, &found.rows, pairs, &env)?;
-    }
-    Ok((output(plan.kind, left, &found.rows, pairs), count))
 }
 
 /// The pairs that satisfy a condition over the columns of both.
@@ -141,40 +215,36 @@ fn matching(
 }
 
 /// What comes out, given the rows that belong together in the order of the left ones.
-fn output(kind: JoinKind, left: &Batch, right: &Batch, mut pairs: Pairs) -> Batch {
+fn output(
+    kind: JoinKind,
+    left: Batch,
+    right: Batch,
+    pairs: &mut Pairs,
+    pool: &mut BatchPool,
+) -> Batch {
     if returns_left(kind) {
-        return left.gather(&chosen(kind, left.rows, pairs));
+        pool.recycle(right);
+
+        // A left row with several partners comes out once.
+        pairs.left.dedup();
+        let mut with_partner = pairs.left.iter().copied().peekable();
+        let is_wanted =
+            |row: &u32| with_partner.next_if_eq(row).is_some() == (kind == JoinKind::Semi);
+        pairs.right.clear();
+        pairs.right.extend((0..left.rows as u32).filter(is_wanted));
+        return pool.gather(left, &pairs.right);
     }
 
-    if kind == JoinKind::Left {
-        pairs = pairs.padded(0..left.rows as u32, |_| true);
+    if kind == JoinKind::Left && pairs.left.chunk_by(u32::eq).count() < left.rows {
+        *pairs = take(pairs).padded(0..left.rows as u32, |_| true);
     }
-    let mut out = left.gather(&pairs.left);
-    let padded = right.columns.iter().map(|column| Arc::new(column.gather_padded(&pairs.right)));
-    out.columns.extend(padded);
+    let (mut out, mut right) = (pool.gather(left, &pairs.left), pool.gather(right, &pairs.right));
+    out.columns.append(&mut right.columns);
+    pool.recycle(right);
     out
 }
 
-/// Of a semi-join the left rows that have a partner, of an anti-join the others.
-fn chosen(kind: JoinKind, left_rows: usize, mut pairs: Pairs) -> Vec<u32> {
-    // A left row with several partners comes out once.
-    pairs.left.dedup();
-    let mut with_partner = pairs.left.into_iter().peekable();
-    let is_wanted = |row: &u32| with_partner.next_if_eq(row).is_some() == (kind == JoinKind::Semi);
-    (0..left_rows as u32).filter(is_wanted).collect()
-}
-
 // The right rows of a lookup join: fetched for many keys and spans at once, and found again for each.
-
-/// Rows under some keys.
-pub(super) struct LookupRows {
-    /// The rows that pass the scan's conditions, as it emits them.
-    pub(super) rows: Batch,
-    /// Where each was found: its own key, or that of its index entry. Ascending.
-    places: Vec<Key>,
-    /// How many were read, passing or not.
-    read: usize,
-}
 
 /// A stored row, where it was found, and its key.
 pub(super) struct StoredRow {
@@ -183,115 +253,122 @@ pub(super) struct StoredRow {
     pub(super) value: Bytes,
 }
 
-impl LookupRows {
-    /// Fetches the rows of all key sets.
-    pub(super) async fn read(
-        scan: &Scan,
-        sets: &[KeySet],
-        cx: &mut Cx<'_>,
-    ) -> ExecResult<LookupRows> {
-        let mut stored = fetch(sets, cx).await?;
+/// Keys or spans of one index, and the rows that they lead to.
+#[derive(Default)]
+struct Lookup {
+    /// What is wanted, in any order. Only one of the two has any.
+    keys: Vec<Key>,
+    spans: Vec<Span>,
+    /// Each once, ascending by place: its own key, or that of its index entry.
+    rows: Vec<StoredRow>,
+    buffer: KeyBuffer,
+    row_keys: Option<RowKeys>,
+    /// Room for the keys of one request, and for its answer.
+    asked: Vec<Key>,
+    values: Vec<Option<Bytes>>,
+}
 
-        // The entries of an index that lacks columns only lead to the rows.
-        if !has_all_columns(scan) {
-            stored = behind_entries(scan, stored, cx).await?;
-        }
-
-        let mut reader = reader(scan, needs_key(scan));
-        let mut columns = reader.fresh(stored.len());
-        for row in &stored {
-            reader.push(&row.key, &row.value, &mut columns)?;
-        }
-
-        // One more column numbers the rows, so that those that pass are known.
-        let number = columns.len();
-        columns.push(Vector::Int4(Typed::dense((0..stored.len() as i32).collect())));
-        let mut rows = Batch::of_vectors(columns, stored.len());
-
-        // These conditions are about the right row alone, so they come before the join.
-        for filter in filters(scan) {
-            rows = cx.filtered(filter, rows).await?;
-        }
-        let places = match &*rows.columns[number] {
-            Vector::Int4(numbers) => {
-                numbers.values.iter().map(|at| stored[*at as usize].place.clone()).collect()
-            }
-            _ => Vec::new(),
-        };
-        Ok(LookupRows { rows: rows.project(&scan.emit), places, read: stored.len() })
+impl Lookup {
+    fn clear(&mut self) {
+        clear(&mut self.keys);
+        clear(&mut self.spans);
+        clear(&mut self.rows);
+        clear(&mut self.asked);
+        clear(&mut self.values);
     }
 
-    /// Calls `f` with the numbers of the rows that belong to a key set.
-    fn rows_of(&self, set: &KeySet, mut f: impl FnMut(u32)) {
-        match set {
-            KeySet::Points(keys) => {
-                for key in keys {
-                    self.rows_from(key, |place| place == key).for_each(&mut f);
-                }
-            }
-            KeySet::Spans(spans) => {
-                for span in spans {
-                    self.rows_from(&span.start, |place| *place < span.end).for_each(&mut f);
-                }
-            }
+    fn add(rows: &mut Vec<StoredRow>, found: impl IntoIterator<Item = (Key, Bytes)>) {
+        rows.extend(found.into_iter().map(|(key, value)| StoredRow {
+            place: key.clone(),
+            key,
+            value,
+        }));
+    }
+
+    async fn fetch(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
+        if self.spans.is_empty() {
+            // Several left rows may look for the same key.
+            self.asked.extend_from_slice(&self.keys);
+            self.asked.sort_unstable();
+            self.asked.dedup();
+            cx.txn.get_into(&self.asked, &mut self.values).await?;
+            let found = self.asked.drain(..).zip(self.values.drain(..));
+            Lookup::add(&mut self.rows, found.filter_map(|(key, value)| Some((key, value?))));
+        } else if !self.read_local_spans(cx).await? {
+            self.rows.clear();
+            let found = cx.txn.probe(disjoint(self.spans.clone())).await?;
+            Lookup::add(&mut self.rows, found);
         }
+
+        match has_all_columns(scan) || self.rows.is_empty() {
+            true => Ok(()),
+            false => self.follow_entries(scan, cx).await,
+        }
+    }
+
+    /// False unless the spans are few, short and on this node.
+    async fn read_local_spans(&mut self, cx: &mut Cx<'_>) -> ExecResult<bool> {
+        if self.spans.len() > LOCAL_SPANS_MAX
+            || !self.spans.iter().all(|span| cx.txn.is_local(span, false))
+        {
+            return Ok(false);
+        }
+        for span in &self.spans {
+            let rest = cx.txn.scan_rows(span, false, LOCAL_ROWS_MAX, &mut cx.state.stored).await?;
+            if rest.is_some() {
+                cx.state.clear_stored();
+                return Ok(false);
+            }
+
+            let (stored, buffer) = (&cx.state.stored, &mut self.buffer);
+            let row = |at| (Key(buffer.copy(stored.key(at))), buffer.copy(stored.value(at)));
+            Lookup::add(&mut self.rows, (0..stored.len()).map(row));
+            cx.state.clear_stored();
+        }
+
+        self.rows.sort_unstable_by(|a, b| a.place.cmp(&b.place));
+        self.rows.dedup_by(|a, b| a.place == b.place);
+        Ok(true)
+    }
+
+    /// Replaces index entries by the rows they belong to.
+    async fn follow_entries(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let finder = self.row_keys.get_or_insert_with(|| RowKeys::new(&scan.table));
+        for entry in &self.rows {
+            self.asked.push(finder.row_key(&scan.table, &entry.value)?);
+        }
+
+        cx.txn.get_into(&self.asked, &mut self.values).await?;
+        let mut found = self.asked.drain(..).zip(self.values.drain(..));
+        self.rows.retain_mut(|row| {
+            let Some((key, Some(value))) = found.next() else { return false };
+            (row.key, row.value) = (key, value);
+            true
+        });
+        Ok(())
     }
 
     /// The numbers of the rows from a key on, as long as their places belong to what is wanted.
     fn rows_from(&self, start: &Key, is_inside: impl Fn(&Key) -> bool) -> Range<u32> {
-        // The places ascend, so the rows of a key stand together.
-        let from = self.places.partition_point(|place| place < start);
-        let inside = self.places[from..].iter().take_while(|place| is_inside(place));
+        let from = self.rows.partition_point(|row| row.place < *start);
+        let inside = self.rows[from..].iter().take_while(|row| is_inside(&row.place));
         from as u32..(from + inside.count()) as u32
     }
 }
 
-/// What is stored under the keys of all sets, each key once and in order.
-pub(super) async fn fetch(sets: &[KeySet], cx: &mut Cx<'_>) -> ExecResult<Vec<StoredRow>> {
-    let mut keys: Vec<Key> = Vec::new();
-    let mut spans: Vec<Span> = Vec::new();
-    for set in sets {
-        match set {
-            KeySet::Points(points) => keys.extend(points.iter().cloned()),
-            KeySet::Spans(more) => spans.extend(more.iter().cloned()),
-        }
-    }
-
-    // All sets of a join are of one kind.
-    let rows = if spans.is_empty() {
-        // Several left rows may look for the same key.
-        keys.sort_unstable();
-        keys.dedup();
-        let values = cx.txn.get(&keys).await?;
-        present(keys, values).collect()
-    } else {
-        cx.txn.probe(disjoint(spans)).await?
-    };
-    let stored = |(key, value): (Key, Bytes)| StoredRow { place: key.clone(), key, value };
-    Ok(rows.into_iter().map(stored).collect())
-}
-
-/// Replaces index entries by the rows they belong to.
-pub(super) async fn behind_entries(
+/// The rows that a scan finds for all these sets, in the order of their places.
+pub(super) async fn fetch(
     scan: &Scan,
-    entries: Vec<StoredRow>,
+    sets: &[KeySet],
     cx: &mut Cx<'_>,
 ) -> ExecResult<Vec<StoredRow>> {
-    if entries.is_empty() {
-        return Ok(entries);
+    let mut lookup = Lookup::default();
+    for set in sets {
+        match set {
+            KeySet::Points(keys) => lookup.keys.extend_from_slice(keys),
+            KeySet::Spans(spans) => lookup.spans.extend_from_slice(spans),
+        }
     }
-
-    // An entry repeats the columns of its row's key.
-    let mut finder = RowKeys::new(&scan.table);
-    let mut keys = Vec::with_capacity(entries.len());
-    for entry in &entries {
-        keys.push(finder.row_key(&scan.table, &entry.value)?);
-    }
-
-    let values = cx.txn.get(&keys).await?;
-    let rows = entries.into_iter().zip(keys).zip(values);
-    let found = rows.filter_map(|((entry, key), value)| {
-        Some(StoredRow { place: entry.place, key, value: value? })
-    });
-    Ok(found.collect())
+    lookup.fetch(scan, cx).await?;
+    Ok(lookup.rows)
 }

@@ -32,7 +32,6 @@ mod with;
 pub(crate) use function::call_host;
 pub(crate) use hash_join::build::BuildSide;
 pub(crate) use hash_join::join_batch;
-pub(crate) use limit::bounds;
 pub(crate) use nearest::SearchRound;
 pub(crate) use prefetch::{PrefetchedRows, Prefetcher};
 pub use scan::key_set;
@@ -41,22 +40,35 @@ pub(crate) use scroll::build_scrolling;
 
 use crate::deep::Deep;
 use crate::errors::{ExecResult, wrong_node};
+use crate::reuse::{Frame, FrameFuture};
 use crate::spill::Store;
 use crate::state::Cx;
 use crate::write::{DeleteOp, InheritedWriteOp, InsertOp, MergeOp, UpdateOp};
-use base::BoxFuture;
 use plan::batch::Batch;
+use plan::expr::Expr;
 use plan::physical::{Op, PhysicalPlan};
 use plan::walk::{deep, is_deep};
+
+/// The next rows of an operator.
+type NextRows<'a> = FrameFuture<'a, ExecResult<Option<Batch>>>;
 
 /// A running operator.
 pub trait Operator: Send {
     /// The next rows; `None` at the end, and then no more calls.
-    fn next<'a>(
+    fn next<'a>(&'a mut self, node: &'a PhysicalPlan, cx: &'a mut Cx<'_>) -> NextRows<'a>;
+
+    /// The same with room for the future.
+    fn next_in<'a>(
         &'a mut self,
+        _frame: &'a mut Frame,
         node: &'a PhysicalPlan,
         cx: &'a mut Cx<'_>,
-    ) -> BoxFuture<'a, ExecResult<Option<Batch>>>;
+    ) -> NextRows<'a> {
+        self.next(node, cx)
+    }
+
+    /// Makes it as it was before its first step; false if it has to be built again. What [`build`] returns never has to.
+    fn reset(&mut self) -> bool;
 }
 
 /// What an operator does for its next rows. This is how operators are written: it makes them an
@@ -68,27 +80,60 @@ pub(crate) trait Step: Send {
         node: &PhysicalPlan,
         cx: &mut Cx<'_>,
     ) -> impl Future<Output = ExecResult<Option<Batch>>> + Send;
+
+    /// As [`Operator::reset`], after any step that has not failed. It resets its inputs too, and keeps only what follows
+    /// from the plan, and small empty buffers.
+    fn reset(&mut self) -> bool {
+        false
+    }
+}
+
+async fn counted_step(
+    operator: &mut impl Step,
+    node: &PhysicalPlan,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Option<Batch>> {
+    let batch = operator.step(node, cx).await?;
+    cx.state.note_step(batch.as_ref().map_or(0, |batch| batch.rows as u64));
+    Ok(batch)
 }
 
 impl<T: Step> Operator for T {
-    fn next<'a>(
+    fn next<'a>(&'a mut self, node: &'a PhysicalPlan, cx: &'a mut Cx<'_>) -> NextRows<'a> {
+        FrameFuture::boxed(counted_step(self, node, cx))
+    }
+
+    fn next_in<'a>(
         &'a mut self,
+        frame: &'a mut Frame,
         node: &'a PhysicalPlan,
         cx: &'a mut Cx<'_>,
-    ) -> BoxFuture<'a, ExecResult<Option<Batch>>> {
-        Box::pin(self.step(node, cx))
+    ) -> NextRows<'a> {
+        frame.hold(counted_step(self, node, cx))
+    }
+
+    fn reset(&mut self) -> bool {
+        Step::reset(self)
     }
 }
 
 /// Starts an operator.
 pub fn build(node: &PhysicalPlan) -> Box<dyn Operator> {
-    let inner = deep(|| build_inner(node));
-    Box::new(CountingOp { inner, started: false, rest: None })
+    let inner = Some(deep(|| build_inner(node)));
+    Box::new(CountingOp { inner, frame: Frame::default(), started: false, rest: None })
 }
 
 /// Takes the place of operators that are not called any more.
 pub(crate) fn ended() -> Box<dyn Operator> {
-    Box::new(basic::ValuesOp::default())
+    Box::new(basic::EndedOp)
+}
+
+/// The input and the expressions of a projection. Any other node stands for itself.
+pub(crate) fn below_projection(node: &PhysicalPlan) -> (&PhysicalPlan, Option<&[Expr]>) {
+    match &node.op {
+        Op::Project { input, exprs } => (input, Some(exprs)),
+        _ => (node, None),
+    }
 }
 
 fn build_inner(node: &PhysicalPlan) -> Box<dyn Operator> {
@@ -165,13 +210,20 @@ fn build_inner(node: &PhysicalPlan) -> Box<dyn Operator> {
 
 /// Where a statement pauses or ends, between two batches of any operator. Counts for EXPLAIN ANALYZE.
 struct CountingOp {
-    inner: Box<dyn Operator>,
+    /// `None` after a run of one that cannot be reset.
+    inner: Option<Box<dyn Operator>>,
+    frame: Frame,
     started: bool,
     /// A batch that is given row by row, and its next row.
     rest: Option<(Batch, usize)>,
 }
 
 impl CountingOp {
+    fn next_batch<'a>(&'a mut self, node: &'a PhysicalPlan, cx: &'a mut Cx<'_>) -> NextRows<'a> {
+        let inner = self.inner.get_or_insert_with(|| deep(|| build_inner(node)));
+        inner.next_in(&mut self.frame, node, cx)
+    }
+
     async fn next_row(
         &mut self,
         node: &PhysicalPlan,
@@ -185,7 +237,7 @@ impl CountingOp {
                 *at += rows;
                 return Ok(Some(batch.slice(*at - rows, rows)));
             }
-            match self.inner.next(node, cx).await? {
+            match self.next_batch(node, cx).await? {
                 Some(batch) if batch.rows > 1 => self.rest = Some((batch, 0)),
                 other => return Ok(other),
             }
@@ -193,37 +245,40 @@ impl CountingOp {
     }
 
     /// The next rows of the operator itself. It polls those below it, so a deep plan may need more stack than there is.
-    fn pull<'a>(
-        &'a mut self,
-        node: &'a PhysicalPlan,
-        cx: &'a mut Cx<'_>,
-    ) -> BoxFuture<'a, ExecResult<Option<Batch>>> {
-        let next: BoxFuture<'a, _> = match cx.state.is_paced(node.id) {
-            true => Box::pin(self.next_row(node, cx)),
-            false => self.inner.next(node, cx),
+    fn pull<'a>(&'a mut self, node: &'a PhysicalPlan, cx: &'a mut Cx<'_>) -> NextRows<'a> {
+        let next = match cx.state.is_paced(node.id) && !node.is_single_row() {
+            true => FrameFuture::boxed(self.next_row(node, cx)),
+            false => self.next_batch(node, cx),
         };
-        if is_deep() { Box::pin(Deep::new(next)) } else { next }
+        if is_deep() { FrameFuture::boxed(Deep::new(Box::pin(next))) } else { next }
     }
 }
 
 impl Operator for CountingOp {
-    fn next<'a>(
-        &'a mut self,
-        node: &'a PhysicalPlan,
-        cx: &'a mut Cx<'_>,
-    ) -> BoxFuture<'a, ExecResult<Option<Batch>>> {
-        // The client has cancelled the statement, for example, or its time is over.
-        if let Some(error) = cx.state.host.interrupted() {
-            return Box::pin(std::future::ready(Err(error.into())));
+    fn reset(&mut self) -> bool {
+        (self.started, self.rest) = (false, None);
+        deep(|| drop(self.inner.take_if(|inner| !inner.reset())));
+        true
+    }
+
+    fn next<'a>(&'a mut self, node: &'a PhysicalPlan, cx: &'a mut Cx<'_>) -> NextRows<'a> {
+        if cx.state.unchecked_calls > 0 {
+            cx.state.unchecked_calls -= 1;
+            return self.pull(node, cx);
         }
 
-        // Most calls need neither a pause nor statistics, and should not cost a further allocation.
+        // The client has cancelled the statement, for example, or its time is over.
+        if let Some(error) = cx.state.host.interrupted() {
+            return FrameFuture::boxed(std::future::ready(Err(error.into())));
+        }
+
+        // Most calls need neither a pause nor statistics, and should not cost an allocation.
         let is_time_slice_over = cx.state.host.is_time_slice_over();
         if cx.state.stats.is_none() && !is_time_slice_over {
             return self.pull(node, cx);
         }
 
-        Box::pin(async move {
+        FrameFuture::boxed(async move {
             cx.state.yield_if_due().await;
             if cx.state.stats.is_none() {
                 return self.pull(node, cx).await;
@@ -233,7 +288,7 @@ impl Operator for CountingOp {
             let batch = self.pull(node, cx).await?;
             let after = cx.state.host.functions().clock_timestamp();
 
-            // A lateral side is built anew for each left row, and each of these runs is a loop.
+            // A lateral side starts again for each left row, and each of these runs is a loop.
             let first = !std::mem::replace(&mut self.started, true);
             if let Some(stats) = cx.state.stats_of(node.id) {
                 stats.loops += u64::from(first);

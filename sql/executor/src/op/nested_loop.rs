@@ -50,6 +50,11 @@ impl NestedOp {
 }
 
 impl Step for NestedOp {
+    fn reset(&mut self) -> bool {
+        *self = NestedOp::new(std::mem::replace(&mut self.left, super::ended()), self.right.take());
+        self.left.reset() && self.right.as_mut().is_none_or(|right| right.reset())
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::NestedLoop(plan) = &node.op else { return mismatch() };
 
@@ -280,8 +285,10 @@ async fn run_lateral(
     for (outer, slot) in &plan.params {
         cx.state.outer[*outer] = left.get(*slot, row);
     }
-    let mut operator = build(&plan.right);
-    keep(&mut operator, &plan.right, cx).await
+    let mut operator = cx.state.start_subplan(&plan.right);
+    let rows = keep(&mut operator, &plan.right, cx).await?;
+    cx.state.end_subplan(&plan.right, operator);
+    Ok(rows)
 }
 
 // Which pairs of a nested loop satisfy its condition: many pairs at once, unless each of them may wait for

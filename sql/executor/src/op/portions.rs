@@ -36,6 +36,11 @@ impl Portions {
         Portions { input, rest: None, rows_max: usize::MAX, is_tried: false }
     }
 
+    pub(super) fn reset(&mut self) -> bool {
+        (self.rest, self.rows_max, self.is_tried) = (None, usize::MAX, false);
+        self.input.reset()
+    }
+
     /// The next rows of `input` for the operator `owner`. They come one by one if `exprs` call
     /// functions that see what was done to the rows before.
     pub(super) async fn next(

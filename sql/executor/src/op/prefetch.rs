@@ -7,11 +7,10 @@
 //!
 //! It does not hold for statements that write or call into the session: their reads may change from row to row.
 
-use super::lookup_join::{behind_entries, fetch};
+use super::lookup_join::fetch;
 use super::scan::key_set;
 use crate::errors::ExecResult;
 use crate::keys::KeySet;
-use crate::rows::has_all_columns;
 use crate::state::Cx;
 use base::{Key, Span};
 use bytes::Bytes;
@@ -148,10 +147,7 @@ fn key_sets(
 
 /// Reads the rows of all key sets for a scan. Answers their bytes.
 async fn read(id: usize, scan: &Scan, sets: &[KeySet], cx: &mut Cx<'_>) -> ExecResult<usize> {
-    let mut stored = fetch(sets, cx).await?;
-    if !has_all_columns(scan) {
-        stored = behind_entries(scan, stored, cx).await?;
-    }
+    let stored = fetch(scan, sets, cx).await?;
     cx.state.count_read(id, scan, stored.len() as u64);
 
     let mut found = FxHashMap::default();

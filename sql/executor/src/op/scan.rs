@@ -3,21 +3,25 @@
 //! Three ways to rows: keys that are known one by one, or found by a search, are fetched (or locked)
 //! directly; spans of the primary key or of a covering index run a fragment on the shards; a
 //! secondary index that does not cover the columns gives row keys, and the rows are fetched by them.
+//! A short span on this node needs no fragment ([`local`]).
 
 mod buckets;
+mod local;
 mod locking;
 mod optimistic;
+mod point;
 
 use super::fragment::fragment;
 use super::limit::bounds;
 use super::{Operator, Step, mismatch, search};
+use crate::awaited::waits;
 use crate::errors::{ExecError, ExecResult};
 use crate::host::TableUse;
-use crate::keys::{KeySet, may_hold, resolve};
-use crate::kv::present;
+use crate::keys::{KeyBuffer, KeySet, may_hold, put_index_prefix, resolve};
 use crate::one_time::Rest;
-use crate::pushdown::{KeyFilter, LocalFragment, Output, Reader, decode_batch};
-use crate::rows::{RowDecoder, has_all_columns, reader};
+use crate::pushdown::{KeyFilter, LocalFragment, Output, decode_batch};
+use crate::reuse::{clear, clear_queue};
+use crate::rows::{BatchDecoder, RowDecoder, has_all_columns};
 use crate::state::Cx;
 use base::layout::PRIMARY_INDEX;
 use base::{Key, Span};
@@ -30,8 +34,9 @@ use plan::expr::{Expr, ExprKind};
 use plan::physical::{Awaited, Op, PhysicalPlan, Scan};
 use schema::descriptor::Table;
 use std::collections::VecDeque;
+use std::mem::take;
 use std::sync::Arc;
-use txn::TxnScan;
+use txn::{TxnLocked, TxnScan};
 use types::{Datum, SqlResult};
 
 /// Stretches that are read at once where the order of rows does not matter.
@@ -56,7 +61,15 @@ const FILTERED_ROWS_MIN: u64 = 16;
 pub(super) struct ScanOp {
     /// Its number in the plan.
     id: usize,
-    reader: Reader,
+    decoder: BatchDecoder,
+    /// For an index whose entries only lead to the rows.
+    row_keys: Option<RowKeys>,
+    key_buffer: KeyBuffer,
+    /// What [`local::is_eligible`] and [`point::is_eligible`] say of the plan, once it was asked.
+    is_local_first: Option<bool>,
+    is_point_write: Option<bool>,
+    /// The empty queues of the last run's work.
+    spare: (VecDeque<Key>, VecDeque<Span>),
     plan: Option<Work>,
     /// Rows still wanted; `None` is all.
     left: Option<u64>,
@@ -77,6 +90,10 @@ pub(super) struct ScanOp {
     waiting: Vec<(Key, Bytes)>,
     /// What the shards make of the rows, if the plan does not say it.
     output: Option<Output>,
+    /// Room for the keys of one request, and for its answer.
+    keys: Vec<Key>,
+    values: Vec<Option<Bytes>>,
+    locked: Vec<TxnLocked>,
 }
 
 /// What is left to do.
@@ -87,6 +104,10 @@ struct Work {
     fragment: Option<Bytes>,
     /// In place of `fragment`, if that is too large to be sent with each page.
     local: Option<Box<LocalFragment>>,
+    /// The fragment is made only if [`ScanOp::local_page`] leaves it something to do.
+    defers_fragment: bool,
+    /// It has.
+    is_fragment_due: bool,
     /// A probe has found too many rows.
     has_long_spans: bool,
     /// Reads the spans, if they lie in several hash buckets and are merged.
@@ -94,13 +115,6 @@ struct Work {
 }
 
 impl Work {
-    fn new(wanted: KeySet) -> Work {
-        match wanted {
-            KeySet::Points(keys) => Work { keys: keys.into(), ..Work::default() },
-            KeySet::Spans(spans) => Work { spans: spans.into(), ..Work::default() },
-        }
-    }
-
     /// Puts keys and spans, which are in their stored order, into that of the scan.
     fn arrange(&mut self, scan: &Scan) {
         if scan.table.buckets(scan.index) > 0 {
@@ -126,7 +140,12 @@ impl ScanOp {
     pub(super) fn new(id: usize, scan: &Scan) -> ScanOp {
         ScanOp {
             id,
-            reader: reader(scan, needs_key(scan)),
+            decoder: BatchDecoder::new(scan, needs_key(scan)),
+            row_keys: None,
+            key_buffer: KeyBuffer::default(),
+            is_local_first: None,
+            is_point_write: None,
+            spare: Default::default(),
             plan: None,
             left: None,
             page_rows: None,
@@ -138,6 +157,9 @@ impl ScanOp {
             moved: Vec::new(),
             waiting: Vec::new(),
             output: None,
+            keys: Vec::new(),
+            values: Vec::new(),
+            locked: Vec::new(),
         }
     }
 
@@ -148,6 +170,7 @@ impl ScanOp {
 
     fn start(
         &mut self,
+        node: &PhysicalPlan,
         scan: &Scan,
         runtime_filters: &[(usize, Arc<KeyFilter>)],
         env: &Env<'_>,
@@ -169,26 +192,48 @@ impl ScanOp {
         self.page_rows =
             scan.first_rows.filter(|_| scan.partial.is_none() && scan.top.is_none()).max(early);
 
-        let mut work = Work::new(key_set(scan, env)?);
+        let (keys, spans) = &mut self.spare;
+        self.key_buffer.resolve::<[Datum]>(scan, &[], env, keys, spans)?;
+        let mut work = Work { keys: take(keys), spans: take(spans), ..Work::default() };
         work.arrange(scan);
 
         // The entries of an index that lacks columns are only the way to the rows, so shards cannot
         // filter them.
         if has_all_columns(scan) && !work.spans.is_empty() {
-            let mut fragment = fragment(scan, env, self.left)?;
-            fragment.runtime_filters = runtime_filters.to_vec();
-            if let Some(output) = &self.output {
-                fragment.output = output.clone();
-            }
-            match fragment.has_huge_value() {
-                true => work.local = Some(Box::new(LocalFragment::new(fragment))),
-                false if work.merge.is_some() => {
-                    work.fragment = Some(buckets::with_keys(fragment)?.encode().into())
-                }
-                false => work.fragment = Some(fragment.encode().into()),
+            work.defers_fragment = work.spans.len() == 1
+                && work.merge.is_none()
+                && runtime_filters.is_empty()
+                && self.output.is_none()
+                && *self.is_local_first.get_or_insert_with(|| local::is_eligible(node, scan));
+            match work.defers_fragment {
+                true => local::check_values(scan, env)?,
+                false => self.add_fragment(&mut work, scan, runtime_filters, env)?,
             }
         }
         self.plan = Some(work);
+        Ok(())
+    }
+
+    fn add_fragment(
+        &self,
+        work: &mut Work,
+        scan: &Scan,
+        runtime_filters: &[(usize, Arc<KeyFilter>)],
+        env: &Env<'_>,
+    ) -> SqlResult<()> {
+        let mut fragment = fragment(scan, env, self.left)?;
+        fragment.runtime_filters = runtime_filters.to_vec();
+        if let Some(output) = &self.output {
+            fragment.output = output.clone();
+        }
+
+        match fragment.has_huge_value() {
+            true => work.local = Some(Box::new(LocalFragment::new(fragment))),
+            false if work.merge.is_some() => {
+                work.fragment = Some(buckets::with_keys(fragment)?.encode().into())
+            }
+            false => work.fragment = Some(fragment.encode().into()),
+        }
         Ok(())
     }
 
@@ -199,7 +244,8 @@ impl ScanOp {
         };
         let (keys, spans) = (work.keys.make_contiguous(), work.spans.make_contiguous());
         let Some(rows) = cx.state.ahead.rows(self.id, keys, spans) else { return Ok(()) };
-        *work = Work::default();
+        work.keys.clear();
+        work.spans.clear();
         self.gather(scan, rows, false, cx).await
     }
 
@@ -217,6 +263,48 @@ impl ScanOp {
 }
 
 impl Step for ScanOp {
+    fn reset(&mut self) -> bool {
+        let ScanOp {
+            id: _,
+            decoder: _,
+            row_keys: _,
+            key_buffer: _,
+            is_local_first: _,
+            is_point_write: _,
+            spare,
+            plan,
+            left,
+            page_rows,
+            ready,
+            unfiltered,
+            unlocked,
+            tested,
+            is_searching,
+            moved,
+            waiting,
+            output,
+            keys,
+            values,
+            locked,
+        } = self;
+        if let Some(work) = plan.take() {
+            *spare = (work.keys, work.spans);
+        }
+        (*left, *page_rows, *tested, *is_searching, unfiltered.1) = (None, None, None, false, 0);
+
+        clear_queue(&mut spare.0);
+        clear_queue(&mut spare.1);
+        clear_queue(ready);
+        clear_queue(&mut unfiltered.0);
+        clear_queue(unlocked);
+        clear(moved);
+        clear(waiting);
+        clear(keys);
+        clear(values);
+        clear(locked);
+        output.is_none()
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Scan(scan) = &node.op else { return mismatch() };
         if self.plan.is_none() {
@@ -230,14 +318,23 @@ impl Step for ScanOp {
                 return Ok(None);
             }
             let runtime_filters = cx.state.runtime_filters.of_scan(node.id);
-            let started = cx.evaluate(|env| self.start(scan, &runtime_filters, env)).await;
+            let started = cx.evaluate(|env| self.start(node, scan, &runtime_filters, env)).await;
             if let Err(error) = started {
-                check(error, node, scan, cx).await?;
+                Box::pin(check(error, node, scan, cx)).await?;
                 self.plan = Some(Work::default());
                 return Ok(None);
             }
             cx.state.host.count(TableUse::Read { scan, scans: 1, rows: 0 });
-            self.search(scan, cx).await?;
+            if let Some(lock) = scan.lock
+                && *self
+                    .is_point_write
+                    .get_or_insert_with(|| point::is_eligible(node, scan, &cx.state.plan))
+            {
+                return self.lock_point(scan, lock, cx).await;
+            }
+            if scan.search.is_some() {
+                Box::pin(self.search(scan, cx)).await?;
+            }
             self.take_ahead(scan, cx).await?;
             if let Some(lock) = scan.lock.filter(|_| optimistic::is_eligible(node, scan, cx)) {
                 Box::pin(self.lock_optimistically(scan, lock, cx)).await?;
@@ -264,13 +361,13 @@ impl Step for ScanOp {
                 Box::pin(self.filter_next(scan, cx)).await?;
             } else if !work.keys.is_empty() {
                 let chunk = work.keys.len().min(BATCH_ROWS);
-                let keys: Vec<Key> = work.keys.drain(..chunk).collect();
-                self.points(scan, keys, cx).await?;
+                self.keys.extend(work.keys.drain(..chunk));
+                self.points(scan, cx).await?;
             } else if work.merge.is_some() {
                 Box::pin(self.merged_page(scan, cx)).await?;
             } else if self.page_rows.is_none() && is_worth_probing(scan, work.spans.len()) {
                 let spans = work.spans.drain(..work.spans.len().min(PROBED_SPANS)).collect();
-                self.probe(scan, spans, cx).await?;
+                Box::pin(self.probe(scan, spans, cx)).await?;
             } else if self.page_rows.is_none()
                 && work.spans.len() > 1
                 && !work.has_long_spans
@@ -278,13 +375,19 @@ impl Step for ScanOp {
             {
                 Box::pin(self.probe_to_lock(scan, cx)).await?;
             } else if let Some(span) = work.spans.pop_front() {
+                if self.local_page(scan, &span, cx).await? {
+                    continue;
+                }
+                let Some(work) = &mut self.plan else { return mismatch() };
+
                 // Several spans are read at once if the order of the rows does not matter and no
                 // LIMIT ends the scan early.
                 let may_end_early = self.left.is_some() || self.page_rows.is_some();
                 let scatter = work.fragment.is_some() && !may_end_early && may_scatter(scan);
                 let more = if scatter { work.spans.len().min(SCATTER_SPANS - 1) } else { 0 };
                 let also = work.spans.drain(..more).collect();
-                self.page(scan, TxnScan { span, scatter, also, ..TxnScan::default() }, cx).await?;
+                let place = TxnScan { span, scatter, also, ..TxnScan::default() };
+                Box::pin(self.page(scan, place, cx)).await?;
             } else if !self.moved.is_empty() {
                 Box::pin(self.take_moved(scan, cx)).await?;
             } else {
@@ -475,72 +578,83 @@ impl ScanOp {
 // Rows whose keys are known, and those that index entries lead to.
 
 impl ScanOp {
-    async fn get(
-        &mut self,
-        scan: &Scan,
-        keys: &[Key],
-        cx: &mut Cx<'_>,
-    ) -> ExecResult<Vec<Option<Bytes>>> {
+    /// The rows under some keys, with all slots.
+    async fn get(&mut self, scan: &Scan, keys: &[Key], cx: &mut Cx<'_>) -> ExecResult<Batch> {
         cx.state.count_read(self.id, scan, keys.len() as u64);
-        Ok(cx.txn.get(keys).await?)
+        cx.txn.get_into(keys, &mut self.values).await?;
+        let key = |key: &Key| if needs_key(scan) { key.clone() } else { Key::MIN };
+        let rows = keys
+            .iter()
+            .zip(self.values.drain(..))
+            .filter_map(|(at, value)| Some((key(at), value?)));
+        Ok(self.decoder.decode(rows, &mut cx.state.pool)?)
     }
 
-    /// Rows under known keys.
-    async fn points(&mut self, scan: &Scan, keys: Vec<Key>, cx: &mut Cx<'_>) -> ExecResult<()> {
+    /// Takes the rows under `self.keys`, which are those of the scan's index.
+    async fn points(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
         // Keys of another index have entries, which lead to the rows.
-        if scan.index != PRIMARY_INDEX {
-            let values = self.get(scan, &keys, cx).await?;
-            let entries: Vec<Bytes> = values.into_iter().flatten().collect();
-            return self.through_entries(scan, entries, cx).await;
+        if !has_all_columns(scan) {
+            cx.state.count_read(self.id, scan, self.keys.len() as u64);
+            cx.txn.get_into(&self.keys, &mut self.values).await?;
+            let mut entries = take(&mut self.values);
+            self.find_row_keys(scan, entries.drain(..).flatten())?;
+            self.values = entries;
         }
-
-        match scan.lock {
-            None => {
-                let values = self.get(scan, &keys, cx).await?;
-                self.gather(scan, present(keys, values).collect(), false, cx).await
-            }
-            Some(_) => self.queue_keys(scan, &keys, cx).await,
-        }
+        self.fetch(scan, cx).await
     }
 
-    /// Rows behind index entries.
+    /// Rows behind the entries of an index that lacks columns.
     async fn through_entries(
         &mut self,
         scan: &Scan,
         entries: Vec<Bytes>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        // Its entries have all columns that the scan reads.
-        if scan.covering {
-            let rows = entries.into_iter().map(|value| (Key::MIN, value)).collect();
-            return self.gather(scan, rows, false, cx).await;
-        }
-        let mut keys = Vec::with_capacity(entries.len());
-        let mut finder = RowKeys::new(&scan.table);
-        for entry in &entries {
-            keys.push(finder.row_key(&scan.table, entry)?);
-        }
-        // Neighbours are read together, unless the plan relies on the order of the index.
-        if !scan.ordered {
-            keys.sort();
+        self.find_row_keys(scan, entries)?;
+        self.fetch(scan, cx).await
+    }
+
+    /// Sets `self.keys` to the keys of the rows that index entries belong to.
+    fn find_row_keys(
+        &mut self,
+        scan: &Scan,
+        entries: impl IntoIterator<Item: AsRef<[u8]>>,
+    ) -> ExecResult<()> {
+        let finder = self.row_keys.get_or_insert_with(|| RowKeys::new(&scan.table));
+        self.keys.clear();
+        for entry in entries {
+            self.keys.push(finder.row_key(&scan.table, entry.as_ref())?);
         }
 
+        // Neighbours are read together, unless the plan relies on the order of the index.
+        if !scan.ordered {
+            self.keys.sort();
+        }
+        Ok(())
+    }
+
+    /// Reads the rows under `self.keys`, or queues them for their locks.
+    async fn fetch(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let mut keys = take(&mut self.keys);
         for chunk in keys.chunks(BATCH_ROWS) {
-            match scan.lock {
-                None => {
-                    let values = self.get(scan, chunk, cx).await?;
-                    let rows = present(chunk.iter().cloned(), values).collect();
-                    self.gather(scan, rows, false, cx).await?;
-                }
-                Some(_) => self.queue_keys(scan, chunk, cx).await?,
+            if scan.lock.is_some() {
+                self.queue_keys(scan, chunk, cx).await?;
+            } else {
+                let batch = self.get(scan, chunk, cx).await?;
+                self.keep_matching(scan, batch, false, cx).await?;
             }
             if self.still_wanted() == Some(0) {
                 break;
             }
 
             // A range on this node answers without any wait, and a page may hold very many entries.
-            cx.state.pause().await?;
+            if cx.state.unchecked_calls == 0 || scan.lock.is_none() && self.ready.is_empty() {
+                cx.state.pause().await?;
+            }
         }
+
+        keys.clear();
+        self.keys = keys;
         Ok(())
     }
 
@@ -553,19 +667,23 @@ impl ScanOp {
 /// Finds the rows that index entries belong to: entries repeat the columns of the row's key.
 pub(super) struct RowKeys {
     decoder: RowDecoder,
+    buffer: KeyBuffer,
 }
 
 impl RowKeys {
     pub(super) fn new(table: &Table) -> RowKeys {
         let ids = table.key.iter().map(|k| (k.column, Datum::Null));
-        RowKeys { decoder: RowDecoder::for_ids(ids, false) }
+        RowKeys { decoder: RowDecoder::for_ids(ids, false), buffer: KeyBuffer::default() }
     }
 
     pub(super) fn row_key(&mut self, table: &Table, entry: &[u8]) -> ExecResult<Key> {
         let values = self.decoder.decode(&[], entry)?;
-        let mut out = base::layout::index_prefix(table.storage_id, PRIMARY_INDEX);
-        schema::layout::put_key_prefix(table, &table.key, values, &mut out)?;
-        Ok(out.into())
+        let key = self.buffer.build(|out| {
+            put_index_prefix(table, PRIMARY_INDEX, out);
+            schema::layout::put_key_prefix(table, &table.key, values, out)
+        });
+        self.decoder.clear();
+        Ok(key?)
     }
 }
 
@@ -587,19 +705,6 @@ impl ScanOp {
             None => self.finish(scan, batch, scan.local_filter.is_some(), cx).await,
             Some(_) => self.queue_rows(scan, batch, cx).await,
         }
-    }
-
-    fn decoded(
-        &mut self,
-        rows: impl IntoIterator<Item = (Key, Bytes)>,
-    ) -> ExecResult<Option<Batch>> {
-        let mut columns = self.reader.fresh(0);
-        let mut count = 0;
-        for (key, value) in rows {
-            self.reader.push(&key, &value, &mut columns)?;
-            count += 1;
-        }
-        Ok((count > 0).then(|| Batch::of_vectors(columns, count)))
     }
 
     /// Shows one more row to the local filter.
@@ -628,7 +733,18 @@ impl ScanOp {
         recheck: bool,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        let Some(mut batch) = self.decoded(rows)? else { return Ok(()) };
+        let batch = self.decoder.decode(rows, &mut cx.state.pool)?;
+        self.keep_matching(scan, batch, recheck, cx).await
+    }
+
+    /// The same for decoded rows.
+    async fn keep_matching(
+        &mut self,
+        scan: &Scan,
+        mut batch: Batch,
+        recheck: bool,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
         if recheck && scan.index != PRIMARY_INDEX {
             for condition in &scan.condition {
                 batch = cx.filtered(condition, batch).await?;
@@ -655,9 +771,11 @@ impl ScanOp {
             }
             batch = cx.filtered(filter, batch).await?;
         }
-        if batch.rows > 0 {
+        if batch.rows == 0 {
+            cx.state.pool.recycle(batch);
+        } else {
             // Fragments have left out the other slots already.
-            let batch = if all_slots { batch.project(&scan.emit) } else { batch };
+            let batch = if all_slots { cx.state.pool.project(batch, &scan.emit) } else { batch };
             match batch.rows {
                 ..=BATCH_ROWS => self.ready.push_back(batch),
                 _ => self.ready.extend(batch.parts()),
@@ -743,8 +861,4 @@ fn is_of_value(error: &ExecError) -> bool {
         ExecError::Sql(sql) => OF_VALUES.iter().any(|class| sql.code.0.starts_with(class)),
         _ => false,
     }
-}
-
-fn waits(expr: &Expr) -> bool {
-    expr.any(&|e| matches!(e.kind, ExprKind::Awaited { .. }))
 }

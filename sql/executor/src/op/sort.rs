@@ -23,6 +23,11 @@ impl SortOp {
 }
 
 impl Step for SortOp {
+    fn reset(&mut self) -> bool {
+        (self.sorted, self.skip) = (None, 0);
+        self.input.reset()
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         if self.sorted.is_none() {
             self.sorted = Some(self.sort(node, cx).await?);
@@ -33,7 +38,7 @@ impl Step for SortOp {
             let skipped = self.skip.min(batch.rows);
             self.skip -= skipped;
             if skipped < batch.rows {
-                return Ok(Some(batch.slice_from(skipped)));
+                return Ok(Some(if skipped == 0 { batch } else { batch.slice_from(skipped) }));
             }
             cx.state.pause().await?;
         }

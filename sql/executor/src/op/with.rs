@@ -17,6 +17,11 @@ pub(super) struct WithOp {
 }
 
 impl Step for WithOp {
+    fn reset(&mut self) -> bool {
+        self.started = false;
+        self.body.reset()
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::With { ctes, body } = &node.op else { return mismatch() };
         if !std::mem::replace(&mut self.started, true) {

@@ -19,7 +19,7 @@ use types::{Datum, Drafts, Oid, SqlType};
 const VERSION: u8 = 2;
 
 /// Operators that take no row long.
-const CHEAP: [&str; 11] = ["=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%"];
+pub(super) const CHEAP: [&str; 11] = ["=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%"];
 
 /// Operators and functions whose time is in proportion to the bytes of their first argument, given a short constant as
 /// the second.

@@ -1,15 +1,20 @@
-//! Fragments that stay at the coordinator, because they hold a huge value.
+//! The work of fragments at the coordinator: for few rows that are at hand, or because they hold a huge value.
 //!
 //! A fragment travels with the request for each page, and a shard decodes it each time. For
 //! `id = ANY ($1)` with a million elements that takes far longer than reading the page. So the rows
 //! come to the fragment, and its arrays are hashed once.
 
-use super::fragment::Fragment;
+use super::fragment::{CHEAP, Fragment, PartialCall};
+use super::partial::PartialState;
 use super::run::{Run, sql};
 use base::{FragmentRun, Key, KvResult, RowFlow};
 use bytes::Bytes;
-use plan::eval::SearchedArrays;
+use plan::Batch;
+use plan::eval::{Env, SearchedArrays};
+use plan::expr::{Callee, Expr, ExprKind};
+use plan::physical::{AggregateSlot, PartialAggregate};
 use std::sync::Arc;
+use types::SqlResult;
 
 /// A fragment that runs over pages of plain rows.
 pub(crate) struct LocalFragment {
@@ -39,4 +44,35 @@ impl LocalFragment {
         }
         Box::new(run).finish()
     }
+}
+
+/// True if an expression waits for nothing and takes little time for each row.
+pub(crate) fn is_cheap(expr: &Expr) -> bool {
+    !expr.any(&|part| match &part.kind {
+        ExprKind::Call(Callee::Operator(op), _) | ExprKind::AnyAll { op, .. } => {
+            !CHEAP.contains(&op.symbol)
+        }
+        ExprKind::Call(..) => part.any(&|arg| matches!(arg.kind, ExprKind::Slot(_))),
+        ExprKind::Awaited { .. } => true,
+        _ => false,
+    })
+}
+
+/// The groups and states that a shard would have sent for these rows.
+pub(crate) fn aggregate_rows(
+    partial: &PartialAggregate,
+    rows: &Batch,
+    env: &Env<'_>,
+) -> SqlResult<Batch> {
+    let call = |call: &AggregateSlot| PartialCall {
+        function: call.function,
+        args: call.args.clone(),
+        filter: call.filter.clone(),
+        ty: call.ty,
+    };
+    let mut state =
+        PartialState::new(partial.groups.clone(), partial.calls.iter().map(call).collect());
+    state.push(rows, env)?;
+    let (columns, count) = state.into_columns();
+    Ok(Batch::of_vectors(columns, count))
 }

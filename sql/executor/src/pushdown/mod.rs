@@ -30,7 +30,7 @@ mod wire;
 pub(crate) use broadcast::Stage;
 pub use fragment::{Fragment, Output, PartialCall};
 pub use key_filter::KeyFilter;
-pub(crate) use local::LocalFragment;
+pub(crate) use local::{LocalFragment, aggregate_rows, is_cheap};
 pub use run::FragmentHost;
 pub use sample::Sample;
 pub(crate) use stored::Reader;

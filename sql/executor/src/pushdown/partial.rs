@@ -169,7 +169,13 @@ impl PartialState {
     }
 
     /// The groups and encoded states.
-    pub(super) fn finish(mut self) -> Vec<u8> {
+    pub(super) fn finish(self) -> Vec<u8> {
+        let (columns, count) = self.into_columns();
+        encode_batch(&columns, count)
+    }
+
+    /// The same as columns, and their length.
+    pub(super) fn into_columns(mut self) -> (Vec<Vector>, usize) {
         let mut columns = self.values;
         for states in &mut self.states {
             let mut column = Vec::with_capacity(self.count);
@@ -185,7 +191,7 @@ impl PartialState {
             }
             columns.push(Vector::Any(column));
         }
-        encode_batch(&columns, self.count)
+        (columns, self.count)
     }
 
     /// Bytes held, roughly.

@@ -38,7 +38,7 @@ impl Reader {
     }
 
     /// The types of all slots.
-    pub(super) fn types(&self) -> &[SqlType] {
+    pub(crate) fn types(&self) -> &[SqlType] {
         &self.types
     }
 

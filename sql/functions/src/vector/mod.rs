@@ -84,6 +84,30 @@ impl Vector {
         self.len() == 0
     }
 
+    /// Removes all values and keeps their memory. Returns its bytes.
+    pub fn clear(&mut self) -> usize {
+        match self {
+            Vector::Bool(v) => v.clear(),
+            Vector::Int4(v) | Vector::Date(v) => v.clear(),
+            Vector::Int8(v) | Vector::Timestamp(v) | Vector::Timestamptz(v) => v.clear(),
+            Vector::Float8(v) => v.clear(),
+            Vector::Decimal(v) => {
+                v.scale = 0;
+                v.values.clear()
+            }
+
+            Vector::Text(v) => v.clear(),
+            Vector::Any(v) => {
+                v.clear();
+                v.capacity() * size_of::<Datum>()
+            }
+            Vector::Const(value, len) => {
+                (*value, *len) = (Datum::Null, 0);
+                0
+            }
+        }
+    }
+
     /// The value at a place.
     #[inline]
     pub fn get(&self, at: usize) -> Datum {

@@ -108,6 +108,13 @@ impl Strings {
         self.ends.extend(other.ends.iter().map(|end| before + end));
     }
 
+    pub(super) fn clear(&mut self) -> usize {
+        self.text.clear();
+        self.ends.clear();
+        self.nulls = None;
+        self.text.capacity() + self.ends.capacity() * size_of::<usize>()
+    }
+
     pub(super) fn memory(&self) -> usize {
         self.text.len() + self.ends.len() * size_of::<usize>()
     }

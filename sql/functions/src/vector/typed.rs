@@ -63,6 +63,12 @@ impl<T: Copy + Default> Typed<T> {
         }
     }
 
+    pub(super) fn clear(&mut self) -> usize {
+        self.values.clear();
+        self.nulls = None;
+        self.values.capacity() * size_of::<T>()
+    }
+
     /// Makes a value NULL.
     pub(super) fn set_null(&mut self, at: usize) {
         self.nulls.get_or_insert_with(|| vec![false; self.values.len()])[at] = true;

@@ -6,6 +6,7 @@ use super::{Env, Row};
 use crate::expr::case_operand::{BIND, OPERAND};
 use crate::expr::{Callee, Expr, ExprKind};
 use functions::{Operator, cast_value};
+use smallvec::SmallVec;
 use std::cmp::Ordering;
 use std::sync::Arc;
 use types::{
@@ -137,12 +138,25 @@ fn call<R: Row + ?Sized>(
             let values = [eval_row(a, row, env)?, eval_row(b, row, env)?];
             invoke(callee, &values, &[a.ty, b.ty], ty, env)
         }
-        _ => {
-            let values = values(args, row, env)?;
-            let types: Vec<SqlType> = args.iter().map(|a| a.ty).collect();
-            invoke(callee, &values, &types, ty, env)
-        }
+        _ => call_with_list(callee, args, ty, row, env),
     }
+}
+
+/// Apart, so that its lists take no stack in the recursion over operators.
+#[inline(never)]
+fn call_with_list<R: Row + ?Sized>(
+    callee: &Callee,
+    args: &[Expr],
+    ty: SqlType,
+    row: &R,
+    env: &Env<'_>,
+) -> Result<Datum> {
+    let mut values = SmallVec::<[Datum; 4]>::with_capacity(args.len());
+    for arg in args {
+        values.push(eval_row(arg, row, env)?);
+    }
+    let types: SmallVec<[SqlType; 4]> = args.iter().map(|arg| arg.ty).collect();
+    invoke(callee, &values, &types, ty, env)
 }
 
 #[inline]
@@ -463,7 +477,7 @@ fn element<R: Row + ?Sized>(
     env: &Env<'_>,
 ) -> Result<Datum> {
     let array = eval_row(array, row, env)?;
-    let mut at = Vec::with_capacity(indexes.len());
+    let mut at = SmallVec::<[i32; 4]>::new();
     for index in indexes {
         match eval_row(index, row, env)? {
             Datum::Int4(i) => at.push(i),

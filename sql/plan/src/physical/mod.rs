@@ -21,11 +21,13 @@ use crate::logical::{Frame, FunctionSource, JoinKind, SetOpKind, WindowFunction}
 use crate::statement::{Command, ExplainOptions, OutputColumn};
 use functions::{Aggregate, Volatility};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use types::{SqlError, SqlType};
 
 /// A plan with all that belongs to it.
 #[derive(Debug)]
 pub struct Plan {
+    pub identity: PlanIdentity,
     /// Columns of the result; empty for a write without RETURNING.
     pub output: Vec<OutputColumn>,
     /// Types of the parameters.
@@ -64,6 +66,31 @@ pub struct Plan {
     pub explain: Option<ExplainOptions>,
     /// Names of columns by [`ColId`]; kept for EXPLAIN only.
     pub names: Vec<String>,
+}
+
+/// What the executor finds the idle operators of a plan by.
+#[derive(Debug)]
+pub struct PlanIdentity {
+    number: u64,
+    has_run: AtomicBool,
+}
+
+impl PlanIdentity {
+    /// One that no other plan of the process has had.
+    pub fn unique() -> PlanIdentity {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        PlanIdentity {
+            number: NEXT.fetch_add(1, Ordering::Relaxed),
+            has_run: AtomicBool::new(false),
+        }
+    }
+
+    /// Notes a run. Returns the plan's number from the second one on: many plans run only once.
+    pub fn begin_run(&self) -> Option<u64> {
+        let has_run =
+            self.has_run.load(Ordering::Relaxed) || self.has_run.swap(true, Ordering::Relaxed);
+        has_run.then_some(self.number)
+    }
 }
 
 /// How many rows an operator gives at a time, so that no effect happens for a row that is never asked for.

@@ -99,6 +99,7 @@ pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan>
     let may_restart = !lower.is_read_only && row_lock::may_restart(&root, &lower.awaited);
     let hides_writes = row_by_row || lower.reads_while_it_writes();
     Ok(Plan {
+        identity: plan::physical::PlanIdentity::unique(),
         output: bound.output.into_iter().map(|(_, column)| column).collect(),
         params: bound.params,
         command: bound.command,

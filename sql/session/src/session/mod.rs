@@ -80,7 +80,6 @@ mod open;
 mod parameters;
 mod parse;
 mod pipeline;
-mod point;
 mod portals;
 mod prepare;
 mod read_at;

@@ -43,11 +43,6 @@ impl Session {
         let job = match statement.class {
             Class::Plan => {
                 let planned = statement.plan(&self.view(), &self.settings())?;
-
-                // A single row by its key needs no plan in operation, and often no transaction either.
-                if self.read_point(&planned, params, output, alone, sink)? {
-                    return Ok(());
-                }
                 Job::Plan { statement, planned: Some(planned), params, output }
             }
             _ => Job::Command { statement },

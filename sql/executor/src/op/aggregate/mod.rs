@@ -56,6 +56,13 @@ impl AggregateOp {
 }
 
 impl Step for AggregateOp {
+    fn reset(&mut self) -> bool {
+        (self.filling, self.groups, self.waiting) = (None, None, Vec::new());
+
+        // An input that runs on the shards was made for the values of this run.
+        self.merging.is_none() && self.input.reset()
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Aggregate(plan) = &node.op else { return mismatch() };
 
@@ -74,6 +81,7 @@ impl Step for AggregateOp {
             while let Some(batch) = self.input.next(node, &plan.input, &[], cx).await? {
                 filling.push(plan, &batch, cx).await?;
                 self.input.adapt(cx.state);
+                cx.state.pool.recycle(batch);
             }
             self.keep(plan, cx).await?;
         }

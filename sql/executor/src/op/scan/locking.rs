@@ -4,7 +4,6 @@
 use super::{ScanOp, key_set};
 use crate::errors::{ExecError, ExecResult};
 use crate::keys::KeySet;
-use crate::kv::present;
 use crate::rows::filters;
 use crate::state::Cx;
 use base::Key;
@@ -45,10 +44,7 @@ impl ScanOp {
             return Box::pin(self.queue_point(scan, key, lock, cx)).await;
         }
 
-        let values = self.get(scan, keys, cx).await?;
-        let Some(mut batch) = self.decoded(present(keys.iter().cloned(), values))? else {
-            return Ok(());
-        };
+        let mut batch = self.get(scan, keys, cx).await?;
         if let Some(filter) = &scan.filter {
             batch = cx.filtered(filter, batch).await?;
         }
@@ -92,6 +88,7 @@ impl ScanOp {
         }
         let last = batch.columns.len().saturating_sub(1);
         self.unlocked.extend((0..batch.rows).filter_map(|row| batch.key_at(last, row)));
+        cx.state.pool.recycle(batch);
         Ok(())
     }
 
@@ -104,17 +101,36 @@ impl ScanOp {
     ) -> ExecResult<()> {
         let most = if cx.state.is_paced(self.id) { cx.state.stride(self.id) } else { BATCH_ROWS };
         let count = self.left.map_or(most, |left| most.min(left as usize)).min(self.unlocked.len());
-        let keys: Vec<Key> = self.unlocked.drain(..count).collect();
+        self.keys.extend(self.unlocked.drain(..count));
         cx.state.count_read(self.id, scan, count as u64);
+        cx.txn.lock_rows_into(&self.keys, lock.strength, lock.wait, &mut self.locked).await?;
 
-        let locked = cx.txn.lock(keys.clone(), lock.strength, lock.wait).await?;
+        // Mostly there is nothing to check again. The lock of a unique key may be the first read of its statement.
+        let is_certain =
+            !scan.keys.is_point() || scan.index == PRIMARY_INDEX && filters(scan).next().is_none();
+        if !is_certain || self.locked.iter().any(crate::kv::is_changed) {
+            return Box::pin(self.recheck(scan, lock, cx)).await;
+        }
+        let rows =
+            self.keys.drain(..).zip(self.locked.drain(..)).filter_map(|(key, found)| match found {
+                TxnLocked::Held { value, .. } if !cx.txn.is_hidden(&key) => Some((key, value?)),
+                _ => None,
+            });
+        let batch = self.decoder.decode(rows, &mut cx.state.pool)?;
+        self.ready.extend((batch.rows > 0).then(|| cx.state.pool.project(batch, &scan.emit)));
+        Ok(())
+    }
+
+    /// Takes locked rows that may differ from those that have satisfied the conditions.
+    async fn recheck(&mut self, scan: &Scan, lock: RowLock, cx: &mut Cx<'_>) -> ExecResult<()> {
         let held = |(key, found)| match found {
             TxnLocked::Held { value, changed } => {
                 Some(LockedRow { key, value, is_changed: changed })
             }
             TxnLocked::Skipped | TxnLocked::Younger => None,
         };
-        let mut rows: Vec<LockedRow> = keys.into_iter().zip(locked).filter_map(held).collect();
+        let mut rows: Vec<LockedRow> =
+            self.keys.drain(..).zip(self.locked.drain(..)).filter_map(held).collect();
 
         if rows.iter().any(|row| row.is_changed) && follows_rows(scan, lock) {
             // While a row has the unique key, no other one can. So a hot row costs no further request.
@@ -199,8 +215,9 @@ impl ScanOp {
                 || run.first().map(|(_, value)| value) == self.tested.as_ref();
             if is_changed || !is_tested {
                 self.gather(scan, run, true, cx).await?;
-            } else if let Some(batch) = self.decoded(run)? {
-                self.ready.push_back(batch.project(&scan.emit));
+            } else {
+                let batch = self.decoder.decode(run, &mut cx.state.pool)?;
+                self.ready.push_back(cx.state.pool.project(batch, &scan.emit));
             }
         }
         Ok(())

@@ -71,6 +71,7 @@ impl ScanOp {
             Ok(false) | Err(ExecError::Kv(KvError::WriteConflict { .. })) => {
                 self.unlocked.clear();
                 self.ready.clear();
+                self.keys.clear();
                 if let Some(work) = &mut self.plan {
                     (work.keys, work.spans) = (keys, spans);
                 }
@@ -91,8 +92,15 @@ impl ScanOp {
         cx: &mut Cx<'_>,
     ) -> ExecResult<bool> {
         match span {
-            Some(span) => self.page(scan, TxnScan::forward(span), cx).await?,
-            None => self.points(scan, keys, cx).await?,
+            Some(span) => {
+                if !self.local_page(scan, &span, cx).await? {
+                    self.page(scan, TxnScan::forward(span), cx).await?;
+                }
+            }
+            None => {
+                self.keys = keys;
+                self.points(scan, cx).await?;
+            }
         }
         let Some(work) = &self.plan else { return mismatch() };
         let most = if cx.state.is_paced(self.id) { 1 } else { BATCH_ROWS };

@@ -1,0 +1,87 @@
+//! The row of an UPDATE or DELETE by primary key. Such a statement reads nothing else, so it needs no snapshot: the lock
+//! reads the newest version.
+
+use super::ScanOp;
+use crate::errors::ExecResult;
+use crate::op::below_projection;
+use crate::rows::filters;
+use crate::state::Cx;
+use base::Key;
+use base::api::lock::LockWait;
+use base::layout::PRIMARY_INDEX;
+use plan::logical::RowLock;
+use plan::physical::{Op, PhysicalPlan, Scan};
+use plan::{Batch, Plan};
+
+/// True for the scan of such a statement.
+pub(super) fn is_eligible(node: &PhysicalPlan, scan: &Scan, plan: &Plan) -> bool {
+    let (target, input) = match &below_projection(&plan.root).0.op {
+        Op::Update(update) if update.moves.is_none() => (&update.target, update.input.id),
+        Op::Delete(delete) => (&delete.target, delete.input.id),
+        _ => return false,
+    };
+
+    let runs_code = target.triggers.is_some()
+        || target.seen_by.is_some()
+        || plan.row_by_row
+        || !plan.awaited.is_empty();
+    let is_point = scan.index == PRIMARY_INDEX && scan.keys.is_point() && scan.search.is_none();
+    let is_whole = scan.limit.is_none() && scan.partition.is_empty();
+    let blocks = scan.lock.is_some_and(|lock| lock.wait == LockWait::Block);
+    input == node.id && is_point && is_whole && blocks && !runs_code && plan.explain.is_none()
+}
+
+impl ScanOp {
+    /// Locks the row, and gives it if it satisfies the conditions.
+    pub(super) async fn lock_point(
+        &mut self,
+        scan: &Scan,
+        lock: RowLock,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Batch>> {
+        let Some(key) = self.plan.as_mut().and_then(|work| work.keys.pop_front()) else {
+            return Ok(None);
+        };
+        cx.state.count_read(self.id, scan, 1);
+
+        // Only a row that satisfies the conditions is waited for.
+        let mut tested = None;
+        if filters(scan).next().is_some() {
+            let candidate = cx.txn.read_candidate(key.clone(), lock.strength).await?;
+            match (
+                self.matching(scan, key.clone(), candidate.value.as_deref(), cx)?,
+                candidate.mark,
+            ) {
+                (Some(row), _) if candidate.is_locked => return Ok(Some(row)),
+                (Some(row), _) => tested = Some((candidate.value, row)),
+                (None, Some(mark)) => {
+                    return Ok(cx.txn.reject_candidate(mark).await.map(|()| None)?);
+                }
+                (None, None) => return Ok(None),
+            }
+        }
+
+        let is_blind = cx.state.blind_scan == Some(self.id) && tested.is_none();
+        let value = cx.txn.lock_point(key.clone(), lock.strength, is_blind).await?;
+        match tested {
+            Some((seen, row)) if seen == value => Ok(Some(row)),
+            _ => self.matching(scan, key, value.as_deref(), cx),
+        }
+    }
+
+    /// What the scan emits of a row that satisfies its conditions.
+    fn matching(
+        &mut self,
+        scan: &Scan,
+        key: Key,
+        value: Option<&[u8]>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Batch>> {
+        let Some(value) = value.filter(|_| !cx.txn.is_hidden(&key)) else { return Ok(None) };
+        let mut row = self.decoder.decode([(key, value)], &mut cx.state.pool)?;
+        for filter in filters(scan) {
+            row = cx.plain_filter(filter, row)?;
+        }
+        Ok((row.rows > 0).then(|| cx.state.pool.project(row, &scan.emit)))
+    }
+}
