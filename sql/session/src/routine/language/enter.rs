@@ -5,6 +5,7 @@ use crate::state::guc::GucMark;
 use crate::state::identity::set_parameter;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
+use crate::transaction::modes::NamedMode;
 use catalog::{CatalogSnapshot, Oid};
 use executor::{ExecError, Kv};
 use std::sync::Arc;
@@ -32,6 +33,8 @@ pub(super) struct CallerState {
     caller: txn::Caller,
     /// Parameters as they were, and the names of those that the function has for itself.
     settings: Option<(GucMark, Vec<String>)>,
+    /// The mode of the transaction, if the function has its own.
+    was_read_only: Option<bool>,
     could_end: bool,
     was_stable: bool,
     functions_running: u32,
@@ -76,9 +79,12 @@ impl Entry<'_> {
         // What the function sets for itself ends with it.
         let changes_settings = !self.settings.is_empty() || self.owner.is_some();
         let settings = changes_settings.then(|| shared.guc.lock().mark());
+        let has_mode = self.settings.iter().any(|(name, _)| name == "transaction_read_only");
+        let was_read_only = has_mode.then(|| shared.modes.lock().is_read_only);
         if let Err(error) = self.apply_settings(shared) {
             // The session must not go on as the owner.
             settings.iter().for_each(|before| shared.guc.lock().rollback_to(before));
+            restore_mode(shared, was_read_only);
             return Err(error.into());
         }
 
@@ -96,6 +102,7 @@ impl Entry<'_> {
         let around = CallerState {
             caller,
             settings,
+            was_read_only,
             could_end,
             was_stable: std::mem::replace(&mut transaction.is_in_stable_function, !self.is_fresh),
             functions_running,
@@ -110,8 +117,9 @@ impl Entry<'_> {
         if let Some(owner) = self.owner {
             shared.guc.lock().act_for(owner);
         }
-        let set = |(name, value): &(String, String)| {
-            set_parameter(shared, self.catalog, name, Some(value), true)
+        let set = |(name, value): &(String, String)| match NamedMode::parse(name, Some(value))? {
+            Some(mode) => mode.set_in_query(shared).map(drop),
+            None => set_parameter(shared, self.catalog, name, Some(value), true),
         };
         self.settings.iter().try_for_each(set)
     }
@@ -129,6 +137,13 @@ impl CallerState {
         if let Some((before, own)) = self.settings {
             shared.guc.lock().leave_function(&before, &own);
         }
+        restore_mode(shared, self.was_read_only);
+    }
+}
+
+fn restore_mode(shared: &SessionState, was_read_only: Option<bool>) {
+    if let Some(before) = was_read_only {
+        shared.modes.lock().is_read_only = before;
     }
 }
 
