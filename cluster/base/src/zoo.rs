@@ -82,6 +82,18 @@ pub enum Bug {
     PreparedReadsIgnored,
     /// A late copy of a spill replaces a later intent of its transaction.
     LateSpillReplaces,
+    /// A spill that arrives after its rollback is written.
+    SpillAfterRollback,
+    /// A new leader takes spills that were sent before its term.
+    NewLeaderForgetsRollbacks,
+    /// A late copy of a rollback also undoes later writes.
+    LateRollbackUndoes,
+    /// A rollback drops an unanswered spill whole, with its writes from before the savepoint.
+    RollbackDropsBatch,
+    /// A statement reads the intents that it has written itself.
+    OwnLaterIntentsRead,
+    /// A transaction is aborted for its silence although its coordinator says that it runs.
+    RunningTxnExpires,
     /// A write leaves the dead span in which it lies as it is.
     DeadSpanNotCut,
     /// A scan jumps over rows that were deleted after its snapshot.

@@ -174,12 +174,13 @@ impl Txn {
         }
 
         let txn = self.ensure_id().await?;
+        self.begin_spilling(&chunk_key(self.log.database, txn, self.log.chunks + 1)).await?;
         let condition = WriteCondition::NotNewerThan(Timestamp::MAX);
         let write = |(key, chunk)| Write { key, op: WriteOp::Put(Blob(chunk)), condition };
         while !self.log.entries.is_empty() {
             let encoded = self.log.encode(PORTION_BYTES);
             let chunks = self.log.cut(txn, encoded.into());
-            self.send_spill(chunks.into_iter().map(write).collect()).await?;
+            self.spill_for_good(chunks.into_iter().map(write).collect()).await?;
         }
         Ok(())
     }

@@ -129,7 +129,7 @@ impl Txn {
     /// The next inserted keys to lock. One that was found empty under an exclusive lock needs no other.
     pub(crate) fn unchecked_inserts(&mut self) -> Vec<Key> {
         loop {
-            let mut keys = self.buffer.unchecked();
+            let mut keys = self.buffer.unchecked().into_vec();
             if keys.is_empty() || self.has_spilled() {
                 return keys;
             }
@@ -365,6 +365,7 @@ impl Txn {
             if let Some(watch) = &self.watch {
                 watch.order.lock().note_locks(&part, strength, &response);
             }
+            self.note_stamps(&part, &response.stamps.0);
             for (key, value) in part.into_iter().zip(response.values) {
                 self.note_lock(&key, &value, strength, response.since);
                 if response.is_proposed.0 {

@@ -1,9 +1,9 @@
 //! Queries that pause while their transaction goes on, and that lock rows or call functions when they resume.
 //!
-//! **Such a query sees nothing that was committed or written since it began.** It keeps its snapshot, the buffer notes
-//! for it what each write replaces, and nothing is spilled meanwhile. Its locks tell which rows have changed.
+//! **Such a query sees nothing that was committed or written since it began.** It keeps its snapshot, and buffer and
+//! intents keep for it what later writes replace. Its locks tell which rows have changed.
 
-use crate::buffer::PausedHidden;
+use crate::buffer::Visibility;
 use crate::nested::Caller;
 use crate::snapshots::PinnedSnapshot;
 use crate::txn::Txn;
@@ -14,8 +14,8 @@ use std::sync::Arc;
 /// What a paused query sees. Unlike a [`Txn::reader`] it copies nothing, and ends with its transaction.
 pub struct CursorView {
     snapshot: PinnedSnapshot,
-    hidden: Arc<PausedHidden>,
-    /// Keeps the transaction from spilling.
+    horizon: Arc<u64>,
+    /// Keeps the transaction from spills that keep no history.
     _reader: Option<Arc<()>>,
 }
 
@@ -31,7 +31,7 @@ impl Txn {
         let ts = self.snapshot().await?;
         Ok(CursorView {
             snapshot: self.core.snapshots.pin(ts),
-            hidden: self.buffer.pause(),
+            horizon: self.buffer.pause(Visibility::Statement),
             _reader: reads_tables.then(|| self.readers.get_or_insert_default().clone()),
         })
     }
@@ -46,7 +46,7 @@ impl Txn {
     /// The query resumes. To a statement around it, it is like a function that may write.
     pub fn look_back(&mut self, cursor: &CursorView) -> SavedView {
         let caller = self.enter_function(false);
-        self.buffer.replace_hidden(cursor.hidden.lock().take());
+        self.buffer.resume(*cursor.horizon);
         self.keeps_hidden = true;
 
         let earlier = View::Drawn(self.core.snapshots.pin(cursor.snapshot.ts));
@@ -54,8 +54,7 @@ impl Txn {
     }
 
     /// The query pauses, and statements see again what they saw before.
-    pub fn look_ahead(&mut self, cursor: &CursorView, present: SavedView) {
-        *cursor.hidden.lock() = self.buffer.replace_hidden(None);
+    pub fn look_ahead(&mut self, present: SavedView) {
         self.leave_function(present.caller);
         self.view = present.view;
     }

@@ -127,7 +127,8 @@ impl Txn {
         {
             return Ok(ReadPlan { at });
         }
-        Ok(ReadPlan { at: ReadAt::Snapshot(self.snapshot().await?) })
+        let ts = self.snapshot().await?;
+        Ok(ReadPlan { at: self.read_at(ts) })
     }
 
     /// Records that a span was read, for the check of SERIALIZABLE at COMMIT.

@@ -30,8 +30,15 @@ impl<T: Send + 'static> Spawned<T> {
     }
 
     /// Waits for the answer.
-    pub async fn answer(self) -> KvResult<T> {
-        self.0.await.unwrap_or_else(|_| Err(KvError::Unavailable("the process is ending".into())))
+    pub async fn answer(mut self) -> KvResult<T> {
+        self.wait().await
+    }
+
+    /// The same, but the work goes on if the caller stops waiting.
+    pub(crate) async fn wait(&mut self) -> KvResult<T> {
+        (&mut self.0)
+            .await
+            .unwrap_or_else(|_| Err(KvError::Unavailable("the process is ending".into())))
     }
 }
 

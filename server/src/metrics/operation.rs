@@ -35,6 +35,7 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::Clear(_) => "clear",
         RangeOp::Merge(_) => "merge",
         RangeOp::Changes(_) => "changes",
+        RangeOp::Rollback(_) => "rollback",
         RangeOp::Spill(_) => "spill",
         RangeOp::ResolvePage(_) => "resolve_page",
         RangeOp::Outcome(..) => "outcome",

@@ -25,6 +25,8 @@ pub struct RawIntent<'a> {
     lock: &'a [u8],
     /// Other transactions have parts in it.
     pub is_shared: bool,
+    /// The sequence number of its write.
+    pub sequence: u64,
     /// What it will become.
     pub op: RawOp<'a>,
 }
@@ -54,7 +56,8 @@ impl<'a> RawIntent<'a> {
             WriteOp::Delete => RawOp::Delete,
             WriteOp::Check => RawOp::Check,
         };
-        RawIntent { txn: *txn, anchor, ts: intent.ts, lock: &[], is_shared: false, op }
+        let sequence = intent.stamp().sequence;
+        RawIntent { txn: *txn, anchor, ts: intent.ts, lock: &[], is_shared: false, sequence, op }
     }
 
     /// Copies it without its value: it looks like a check. For callers that need the transaction only.
@@ -100,6 +103,7 @@ pub(super) struct Head {
     /// Where the lock begins.
     lock: usize,
     is_shared: bool,
+    sequence: u64,
 }
 
 impl Head {
@@ -126,7 +130,8 @@ impl Head {
         let op = operation(&stored[self.bytes.len()..])?;
         let anchor = &stored[self.anchor.clone()];
         let lock = &stored[self.lock..self.bytes.len()];
-        Ok(RawIntent { txn: self.txn, anchor, ts: self.ts, lock, is_shared: self.is_shared, op })
+        let Head { txn, ts, is_shared, sequence, .. } = *self;
+        Ok(RawIntent { txn, anchor, ts, lock, is_shared, sequence, op })
     }
 
     fn read(&mut self, stored: &[u8]) -> StorageResult<()> {
@@ -145,8 +150,11 @@ impl Head {
             true => read_lock(&stored[lock..]).ok_or_else(malformed)?,
             false => (None, 0),
         };
+        let sequence = found.as_ref().map_or(0, IntentLock::sequence);
         let is_shared = found.is_some_and(|found| found.is_shared());
-        *self = Head { bytes: stored[..lock + length].to_vec(), txn, anchor, ts, lock, is_shared };
+        let mut bytes = std::mem::take(&mut self.bytes);
+        stored[..lock + length].clone_into(&mut bytes);
+        *self = Head { bytes, txn, anchor, ts, lock, is_shared, sequence };
         Ok(())
     }
 }

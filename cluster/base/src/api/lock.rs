@@ -69,6 +69,8 @@ pub struct LockResponse {
     pub since: Timestamp,
     /// The value is not committed yet, and may never be.
     pub is_proposed: Since<{ Version::SPILL.0 }, bool>,
+    /// The keys that the transaction has written and spilled.
+    pub stamps: Since<{ Version::INTEGRITY.0 }, Vec<(Key, spill::WriteStamp)>>,
 }
 
 /// The value under a requested key.

@@ -122,6 +122,7 @@ pub enum RangeOp {
     Committed(Timestamp, Needs<{ Version::INTEGRITY.0 }>),
     /// For the node, which passes each part on to its range.
     Batch(Vec<batch::BatchPart>, Needs<{ Version::INTEGRITY.0 }>),
+    Rollback(spill::RollbackRequest),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -173,6 +174,8 @@ pub enum ReadAt {
     /// The latest committed state of the keys: at `ts` if that shows it, and else higher. With `is_free`, no other
     /// read depends on `ts`, so the leader may also go lower (`docs/decisions/0055-optimistic-snapshots.md`).
     Latest { ts: Timestamp, is_free: bool, needs: Needs<{ Version::INTEGRITY.0 }> },
+    /// Like `Snapshot`, but without what the transaction itself has written from this sequence number on.
+    Before { ts: Timestamp, sequence: u64, needs: Needs<{ Version::INTEGRITY.0 }> },
 }
 
 /// Identifies a transaction and the place of its record.

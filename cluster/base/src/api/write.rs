@@ -27,6 +27,13 @@ pub enum WriteOp {
     Check,
 }
 
+impl WriteOp {
+    /// Bytes of the value.
+    pub fn value_len(&self) -> usize {
+        if let WriteOp::Put(value) = self { value.len() } else { 0 }
+    }
+}
+
 /// The condition under which a write is allowed. Always checked on the newest committed version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum WriteCondition {

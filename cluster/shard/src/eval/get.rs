@@ -26,7 +26,7 @@ pub(super) async fn run(call: &Call, request: GetRequest) -> KvResult<GetRespons
 /// means that the request must be evaluated by [`run`].
 pub(crate) fn try_now(call: &Call, request: &GetRequest) -> Option<KvResult<GetResponse>> {
     // A read on a follower has to ask the leader first.
-    if matches!(request.at, ReadAt::Follower(_)) {
+    if matches!(request.at, ReadAt::Follower(_) | ReadAt::Before { .. }) {
         return None;
     }
 

@@ -100,7 +100,12 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
                 let stored =
                     locked::found(keys, &values).filter(|(key, _)| found.newest(key).is_none());
                 call.replica.locks().note_rows(stored, since);
-                return Ok(LockResponse { values, since: held_since, is_proposed: Since(false) });
+                return Ok(LockResponse {
+                    values,
+                    since: held_since,
+                    is_proposed: Since(false),
+                    stamps: Since(found.stamps()),
+                });
             }
         }
 
@@ -194,6 +199,7 @@ fn proposed(call: &Call, taken: &mut Taken, key: &Key) -> Option<LockResponse> {
         values,
         since,
         is_proposed: Since(true),
+        stamps: Since::default(),
     })
 }
 

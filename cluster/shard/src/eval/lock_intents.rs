@@ -10,6 +10,7 @@ use crate::conflict::{Conflicts, IntentVisibility, Purpose};
 use crate::locks::wait::Taken;
 use base::api::WriteOp;
 use base::api::lock::{LockRequest, LockStrength, LockWait};
+use base::api::spill::WriteStamp;
 use base::{Key, KvError, KvResult, Timestamp, TxnId};
 use storage::mvcc::{self, Intent};
 
@@ -33,6 +34,13 @@ impl FoundIntents {
         }
         let at = self.committed.binary_search_by(|(known, ..)| known.cmp(key)).ok()?;
         Some((&self.committed[at].1, self.committed[at].2))
+    }
+
+    /// When the own writes were made. Those of older cluster versions do not say.
+    pub(super) fn stamps(&self) -> Vec<(Key, WriteStamp)> {
+        let written =
+            self.own.iter().filter(|(_, own)| own.op != WriteOp::Check && own.stamp().sequence > 0);
+        written.map(|(key, own)| (key.clone(), own.stamp())).collect()
     }
 
     pub(super) fn is_clear(&self) -> bool {

@@ -46,6 +46,7 @@ mod read;
 mod recover;
 mod refresh;
 mod resolve;
+mod rollback;
 mod scan;
 mod scan_blocks;
 mod scan_page;
@@ -81,6 +82,7 @@ pub(crate) fn run(call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<Answ
         RangeOp::Blockers(request) => boxed!(blockers(request) => Answer::Blockers),
         RangeOp::Commit1Pc(request) => boxed!(commit_1pc(request) => Answer::Commit1Pc),
         RangeOp::Prewrite(request) => boxed!(prewrite(request) => Answer::Prewrite),
+        RangeOp::Rollback(request) => boxed!(rollback(request) => Answer::Gc),
         RangeOp::Spill(request) => boxed!(spill(request) => done),
         RangeOp::ResolvePage(request) => {
             Box::pin(async move { resolve::page(&call, request).await.map(Answer::Gc) })

@@ -4,6 +4,7 @@
 use super::intent_rows::IntentRows;
 use super::read::ReadView;
 use crate::conflict::IntentVisibility;
+use base::api::WriteOp;
 use base::{Key, KvResult, Span};
 use std::ops::ControlFlow;
 use storage::mvcc::{self, Intent, IntentRun, IntentSink, RawIntent, RawOp, ScanMode};
@@ -53,9 +54,22 @@ impl Overlay {
         if !read_view.view.is_free_of_intents
             && let Some(intent) = mvcc::intent(&read_view.view.snapshot, key)?
         {
-            overlay.add(read_view, key, RawIntent::of(&intent));
+            match RawIntent::of(&intent) {
+                raw if is_too_new(read_view, raw) => overlay.add_earlier(read_view, key, &intent),
+                raw => overlay.add(read_view, key, raw),
+            }
         }
         Ok(overlay)
+    }
+
+    /// Adds what an own intent held when the statement began.
+    fn add_earlier(&mut self, read_view: &ReadView<'_>, key: &[u8], intent: &Intent) {
+        self.has_uncommitted = true;
+        match intent.op_before(read_view.horizon) {
+            WriteOp::Put(value) => self.written.push(key, Some(&value[..])),
+            WriteOp::Delete => self.written.push(key, None),
+            WriteOp::Check => {}
+        }
     }
 
     /// Adds the effect of one intent.
@@ -73,6 +87,11 @@ impl Overlay {
             },
         }
     }
+}
+
+/// True if the reader's transaction has written it since the statement began.
+fn is_too_new(read_view: &ReadView<'_>, intent: RawIntent<'_>) -> bool {
+    intent.sequence >= read_view.horizon && read_view.own == Some(intent.txn)
 }
 
 fn is_committed(
@@ -113,13 +132,22 @@ impl IntentSink for Gather<'_> {
         }
         self.count += 1;
         self.bytes += key.len() + intent.value_len();
-        self.overlay.add(self.read_view, key, intent);
+        if is_too_new(self.read_view, intent) {
+            let intent = intent.to_intent();
+            self.bytes += intent.op_before(self.read_view.horizon).value_len();
+            self.overlay.add_earlier(self.read_view, key, &intent);
+        } else {
+            self.overlay.add(self.read_view, key, intent);
+        }
         ControlFlow::Continue(())
     }
 
     fn run(&mut self, mut run: IntentRun) -> usize {
         // What is unreadable is reported when its turn comes.
         let Ok(first) = run.first() else { return 0 };
+        if is_too_new(self.read_view, first) {
+            return 0;
+        }
         let meaning = self.read_view.meaning(first);
         self.overlay.has_uncommitted |= !is_committed(self.read_view, first, meaning);
 

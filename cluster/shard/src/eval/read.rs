@@ -22,6 +22,8 @@ pub(super) struct ReadView<'a> {
     pub(super) at: Timestamp,
     /// The reading transaction. Its own intents are visible.
     pub(super) own: Option<TxnId>,
+    /// But not its writes from this sequence number on.
+    pub(super) horizon: u64,
     /// The states of other transactions that were learned so far.
     pub(super) conflicts: &'a Conflicts,
     /// The read must show the latest state, and `at` may be too low for that.
@@ -37,7 +39,15 @@ impl<'a> ReadView<'a> {
         at: Timestamp,
         conflicts: &'a Conflicts,
     ) -> Self {
-        ReadView { view, at, own: call.txn, conflicts, is_optimistic: false, passed: Cell::new(at) }
+        ReadView {
+            view,
+            at,
+            own: call.txn,
+            horizon: u64::MAX,
+            conflicts,
+            is_optimistic: false,
+            passed: Cell::new(at),
+        }
     }
 
     /// What an intent means for the read.
@@ -91,6 +101,10 @@ pub(super) async fn read<T>(
     }
 
     let mut conflicts = Conflicts::of_read(call);
+    let horizon = match at {
+        ReadAt::Before { sequence, .. } if !Bug::OwnLaterIntentsRead.is_planted() => sequence,
+        _ => u64::MAX,
+    };
     let is_latest = matches!(at, ReadAt::Latest { .. });
     let may_rise = is_latest || at == ReadAt::Leader;
     let (mut kept, mut is_optimistic, mut raises) = (None, is_latest, 0);
@@ -122,7 +136,7 @@ pub(super) async fn read<T>(
 
         let evaluated = {
             let read_view =
-                ReadView { is_optimistic, ..ReadView::new(call, &view, ts, &conflicts) };
+                ReadView { is_optimistic, horizon, ..ReadView::new(call, &view, ts, &conflicts) };
             (evaluate(&read_view)?, read_view.newer())
         };
         drop(view);
@@ -159,7 +173,7 @@ fn covers_range(call: &Call, term: u64, ts: Timestamp) -> bool {
 /// The timestamp at which a read starts; `None` if it has to be drawn.
 pub(super) fn timestamp(call: &Call, at: ReadAt, term: u64) -> Option<Timestamp> {
     match at {
-        ReadAt::Snapshot(ts) | ReadAt::Follower(ts) => Some(ts),
+        ReadAt::Snapshot(ts) | ReadAt::Follower(ts) | ReadAt::Before { ts, .. } => Some(ts),
         ReadAt::Latest { ts, is_free, .. } => {
             let ts = ts.max(call.replica.safe_point());
             Some(if is_free { ts.max(call.replica.seen()) } else { ts })

@@ -12,7 +12,7 @@ use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
 use crate::conflict::{Conflicts, Purpose};
 use base::api::lock::LockStrength;
-use base::api::spill::SpillRequest;
+use base::api::spill::{Boundaries, KeyHistory, LockHistory, SpillRequest};
 use base::api::{Write, WriteCondition, WriteOp};
 use base::zoo::Bug;
 use base::{KvError, KvResult, Timestamp, Version};
@@ -34,6 +34,10 @@ pub(super) async fn run(call: &Call, request: SpillRequest) -> KvResult<()> {
             return Err(KvError::TxnAborted { txn });
         }
 
+        if let Some(sequencing) = &request.sequencing.0 {
+            call.replica.rollbacks.check(txn, sequencing.sent)?;
+        }
+
         let locked = foreign_locks::find_unless_own(call, &view.snapshot, writes);
         if !locked.is_empty() {
             drop((latch, view));
@@ -42,8 +46,10 @@ pub(super) async fn run(call: &Call, request: SpillRequest) -> KvResult<()> {
         }
 
         let intents = write::intents(&view, writes)?;
-        let strengths = strengths(call, &request);
-        let locks = writes.iter().map(|write| &write.key).zip(strengths.iter().copied());
+        let wanted = wanted_locks(call, &request);
+        let strengths =
+            wanted.iter().map(|locks| locks.strength().unwrap_or(LockStrength::Exclusive));
+        let locks = writes.iter().map(|write| &write.key).zip(strengths);
         let foreign = write::conflicting(call, &view, locks, &intents)?;
         if !foreign.is_empty() {
             drop((latch, view));
@@ -53,7 +59,7 @@ pub(super) async fn run(call: &Call, request: SpillRequest) -> KvResult<()> {
             continue;
         }
 
-        let fresh = evaluate(call, &view, &request, &intents, &strengths)?;
+        let fresh = evaluate(call, &view, &request, &intents, &wanted)?;
         if !fresh.writes.is_empty() {
             let is_allowed = request.ts > fresh.floor;
             let ts = if is_allowed { request.ts } else { call.draw_above(fresh.floor).await? };
@@ -70,13 +76,25 @@ pub(super) async fn run(call: &Call, request: SpillRequest) -> KvResult<()> {
 }
 
 /// For each write, the lock that its intent has to stand for.
-fn strengths(call: &Call, request: &SpillRequest) -> Vec<LockStrength> {
-    let locks = call.replica.locks();
-    let strength = |write: &Write| {
-        let held = locks.strength_of(&write.key, request.anchor.txn);
-        write::strength(write).max(held.unwrap_or(LockStrength::KeyShared))
+fn wanted_locks(call: &Call, request: &SpillRequest) -> Vec<LockHistory> {
+    let (table, sequencing) = (call.replica.locks(), request.sequencing.0.as_ref());
+    let wanted = |(at, write): (usize, &Write)| {
+        let Some(history) = sequencing.and_then(|sequencing| sequencing.histories.get(at)) else {
+            let held = table.strength_of(&write.key, request.anchor.txn);
+            let strength = write::strength(write).max(held.unwrap_or(LockStrength::KeyShared));
+            return LockHistory::of(strength, sequencing.map_or(0, |own| own.stamp.sequence));
+        };
+
+        let earlier = history.earlier.iter().map(|(stamp, op)| {
+            let is_update = *op != WriteOp::Delete && write.condition != WriteCondition::Absent;
+            let strength =
+                if is_update { LockStrength::NoKeyExclusive } else { LockStrength::Exclusive };
+            LockHistory::of(strength, stamp.sequence)
+        });
+        let newest = LockHistory::of(write::strength(write), history.stamp.sequence);
+        earlier.fold(history.locks.union(newest), LockHistory::union)
     };
-    request.writes.iter().map(strength).collect()
+    request.writes.iter().enumerate().map(wanted).collect()
 }
 
 /// The writes of one command.
@@ -92,7 +110,9 @@ struct Fresh<'a> {
 struct FreshWrite<'a> {
     write: &'a Write,
     stored: Option<&'a Intent>,
-    strength: LockStrength,
+    /// Its place in the request.
+    at: usize,
+    locks: LockHistory,
     /// The transaction's part stays, and only its lock gets stronger.
     is_upgrade: bool,
 }
@@ -103,7 +123,7 @@ fn evaluate<'a>(
     view: &View,
     request: &'a SpillRequest,
     intents: &'a [Option<Intent>],
-    strengths: &[LockStrength],
+    wanted: &[LockHistory],
 ) -> KvResult<Fresh<'a>> {
     let own = write::own(request.anchor.txn, intents);
     let weaker_than = |strength| {
@@ -123,19 +143,21 @@ fn evaluate<'a>(
     let newest = write::newest(call, view, &request.writes, Timestamp::MAX)?;
     for (at, (write, newest)) in request.writes.iter().zip(newest).enumerate() {
         let (stored, own) = (intents[at].as_ref(), own[at].as_ref());
-        let held = own.map_or(LockStrength::KeyShared, Intent::strength);
+        let held = own.map(Intent::locks).unwrap_or_default();
         let is_upgrade = !is_fresh(call, write, own, newest.as_ref(), request.ts)?;
-        if is_upgrade && held >= strengths[at] {
+        if is_upgrade && held.union(wanted[at]) == held {
             continue;
         }
-        if copied >= call.config().command_bytes_max {
+
+        // The command may carry the stored values again.
+        copied += stored.map_or(0, Intent::value_bytes);
+        if copied > call.config().command_bytes_max && !writes.is_empty() {
             is_complete = false;
             break;
         }
 
-        copied += write::copied_bytes(write, stored);
         floor = floor.max(newest.map(|newest| newest.ts).unwrap_or_default());
-        writes.push(FreshWrite { write, stored, strength: held.max(strengths[at]), is_upgrade });
+        writes.push(FreshWrite { write, stored, at, locks: wanted[at], is_upgrade });
     }
 
     let written =
@@ -179,14 +201,27 @@ fn plan(
 ) -> Plan {
     let mut effects = Effects::with_capacity(fresh.writes.len());
     let knows_strengths = call.replica.env.peers.active_version() >= Version::INTEGRITY;
-    for &FreshWrite { write, stored, strength, is_upgrade } in &fresh.writes {
-        let kept =
-            stored.filter(|_| is_upgrade).and_then(|stored| stored.part_of(request.anchor.txn));
-        let part =
-            kept.unwrap_or_else(|| Intent::new(request.anchor.clone(), ts, write.op.clone()));
+    let (sequencing, none) = (request.sequencing.0.as_ref(), Boundaries::default());
+    let boundaries = sequencing.map_or(&none, |own| &own.boundaries);
+    let common = KeyHistory {
+        stamp: sequencing.map(|own| own.stamp).unwrap_or_default(),
+        ..KeyHistory::default()
+    };
+
+    for &FreshWrite { write, stored, at, locks, is_upgrade } in &fresh.writes {
+        let op = if is_upgrade { WriteOp::Check } else { write.op.clone() };
+        let part = Intent::new(request.anchor.clone(), ts, op);
+        let history = sequencing.and_then(|own| own.histories.get(at)).unwrap_or(&common);
+        let history = KeyHistory { locks, ..history.clone() };
+
+        // This node may not know yet of the version that the sender knows.
         let intent = match stored {
-            Some(stored) if stored.has_strength() => stored.with(part.with_strength(strength)),
-            None if knows_strengths => part.with_strength(strength),
+            Some(stored) if stored.has_strength() => {
+                stored.with(part.on_top_of(stored.part_of(request.anchor.txn), history, boundaries))
+            }
+            None if knows_strengths || sequencing.is_some() => {
+                part.on_top_of(None, history, boundaries)
+            }
             _ => part,
         };
         effects.put_intent(&write.key, &intent);

@@ -161,12 +161,6 @@ pub(super) fn strength(write: &Write) -> LockStrength {
     }
 }
 
-/// The bytes that a write copies into its command: a check leaves the value of the key's intent in place.
-pub(super) fn copied_bytes(write: &Write, intent: Option<&Intent>) -> usize {
-    let kept = intent.filter(|_| !leaves_version(write));
-    kept.and_then(|intent| value(&intent.op)).map_or(0, <[u8]>::len)
-}
-
 /// Checks the condition of a write against the newest committed version.
 pub(super) fn check(call: &Call, write: &Write, newest: Option<&Newest>) -> KvResult<()> {
     let newest_ts = newest.map(|newest| newest.ts).unwrap_or_default();

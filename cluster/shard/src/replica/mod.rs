@@ -13,6 +13,7 @@ pub(crate) mod observer;
 mod prepare;
 pub(crate) mod recent;
 mod recount;
+pub(crate) mod rollbacks;
 mod row_locks;
 pub(crate) mod waits;
 
@@ -81,6 +82,7 @@ pub(crate) struct Replica {
     pub(crate) heartbeats: Heartbeats,
     /// When they have asked that readers wait for their commits.
     pub(crate) reservations: Heartbeats,
+    pub(crate) rollbacks: rollbacks::Rollbacks,
     /// Where garbage collection goes on to look for abandoned intents.
     pub(crate) intent_cursor: Mutex<base::Key>,
     locks: Mutex<LockTable>,
@@ -133,6 +135,7 @@ impl Replica {
             finished: RecentTxns::default(),
             heartbeats: Heartbeats::default(),
             reservations: Heartbeats::default(),
+            rollbacks: rollbacks::Rollbacks::default(),
             intent_cursor: Mutex::default(),
             member_changes: Arc::default(),
             locks: Mutex::default(),

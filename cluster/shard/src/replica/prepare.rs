@@ -52,6 +52,9 @@ impl Replica {
             if !Bug::NewLeaderForgetsReads.is_planted() {
                 self.sequencer.reset(low_water);
             }
+            if !Bug::NewLeaderForgetsRollbacks.is_planted() {
+                self.rollbacks.raise_floor(low_water);
+            }
             self.note_lock_mark(low_water);
             self.saw(low_water);
             self.intents.set(term, intents);

@@ -2,25 +2,10 @@
 
 use super::WriteBuffer;
 use super::slot::{Change, Slot};
+use base::api::spill::WriteStamp;
 use base::{Key, Span};
-use parking_lot::Mutex;
-use std::collections::BTreeMap;
 use std::ops::Bound;
-use std::sync::{Arc, Weak};
-
-/// What the buffer held under the keys that have changed since a statement began.
-pub(crate) type Hidden = Arc<BTreeMap<Key, PriorChange>>;
-
-/// The same for a query that can pause; `None` while it runs.
-pub(crate) type PausedHidden = Mutex<Option<Hidden>>;
-
-/// What the buffer held under a key.
-#[derive(Clone, Debug)]
-pub(crate) struct PriorChange {
-    change: Option<Change>,
-    /// A function that the statement called has changed it, too.
-    by_function: bool,
-}
+use std::sync::Arc;
 
 /// Which of the buffered changes a reader sees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,135 +16,108 @@ pub(crate) enum Visibility {
     Statement,
 }
 
-/// Keeps for the running statements what was under a key before they have changed it.
-pub(super) fn remember(
-    hidden: &mut Option<Hidden>,
-    around: &mut [Hidden],
-    paused: &[Weak<PausedHidden>],
-    key: &Key,
-    before: Option<&Change>,
-) {
-    let note = |hidden: &mut Hidden, by_function: bool| {
-        // The state before the first change counts.
-        let prior = Arc::make_mut(hidden).entry(key.clone());
-        prior
-            .or_insert_with(|| PriorChange { change: before.cloned(), by_function })
-            .by_function |= by_function;
-    };
-
-    hidden.iter_mut().for_each(|hidden| note(hidden, false));
-    around.iter_mut().for_each(|hidden| note(hidden, true));
-    for_each_paused(paused, |hidden| note(hidden, false));
-}
-
-fn for_each_paused(paused: &[Weak<PausedHidden>], change: impl Fn(&mut Hidden)) {
-    for query in paused.iter().filter_map(Weak::upgrade) {
-        query.lock().iter_mut().for_each(&change);
-    }
-}
-
 impl WriteBuffer {
     /// Hides changes made from now on from readers with [`Visibility::Statement`], or shows all again.
     pub(crate) fn hide(&mut self, on: bool) {
-        self.hidden = on.then(Hidden::default);
+        self.timeline.horizon = on.then(|| self.timeline.advance());
     }
 
-    /// Hides from a query what is hidden now, and all later changes.
-    pub(crate) fn pause(&mut self) -> Arc<PausedHidden> {
-        let hidden = Arc::new(Mutex::new(Some(self.hidden.clone().unwrap_or_default())));
-        self.paused.retain(|query| query.strong_count() > 0);
-        self.paused.push(Arc::downgrade(&hidden));
-        hidden
+    /// The sequence number from which on changes are hidden.
+    pub(crate) fn horizon(&self) -> Option<u64> {
+        self.timeline.horizon
     }
 
-    /// Hides other changes; answers what was hidden until now.
-    pub(crate) fn replace_hidden(&mut self, hidden: Option<Hidden>) -> Option<Hidden> {
-        std::mem::replace(&mut self.hidden, hidden)
+    /// Keeps what a reader sees now, until the answer is dropped.
+    pub(crate) fn pause(&mut self, visibility: Visibility) -> Arc<u64> {
+        let horizon = self.horizon().filter(|_| visibility == Visibility::Statement);
+        let horizon = Arc::new(horizon.unwrap_or_else(|| self.timeline.advance()));
+        self.timeline.cursors.retain(|cursor| cursor.strong_count() > 0);
+        self.timeline.cursors.push(Arc::downgrade(&horizon));
+        horizon
+    }
+
+    /// Shows again what [`WriteBuffer::pause`] has kept.
+    pub(crate) fn resume(&mut self, horizon: u64) {
+        self.timeline.horizon = Some(horizon);
     }
 
     /// A function begins to run statements of its own: they see all changes, and what they change is
     /// hidden from the calling statement. Answers whether changes were hidden from that one before.
     pub(crate) fn enter(&mut self) -> bool {
-        // A statement may call a function for each of many rows, so nothing is copied here.
-        let hidden = self.hidden.take();
-        let is_hiding = hidden.is_some();
-        self.around.push(hidden.unwrap_or_default());
-        is_hiding
+        let horizon = self.timeline.horizon.take();
+        let boundary = horizon.unwrap_or_else(|| self.timeline.advance());
+        self.timeline.callers.push(boundary);
+        horizon.is_some()
     }
 
     /// The function that has begun sees no more than the calling statement, from which changes are hidden.
     pub(crate) fn see_as_caller(&mut self) {
-        self.hidden = self.around.last().cloned();
+        self.timeline.horizon = self.timeline.callers.last().copied();
     }
 
     /// How many statements are waiting for functions that they have called.
     pub(crate) fn callers(&self) -> usize {
-        self.around.len()
+        self.timeline.callers.len()
     }
 
     /// No function is running: a new statement begins.
     pub(crate) fn forget_callers(&mut self) {
-        self.around.clear();
+        self.timeline.callers.clear();
+        self.forget_stamps();
     }
 
     /// The function has returned to the calling statement. `was_hiding`: what [`WriteBuffer::enter`] has answered.
     pub(crate) fn leave(&mut self, was_hiding: bool) {
-        self.hidden = self.around.pop().filter(|now| was_hiding || !now.is_empty());
-    }
-
-    /// A change of the key was undone. To statements that had found the key as it is again, no function has
-    /// changed it.
-    pub(super) fn forget_undone(&mut self, key: &Key) {
-        if self.around.is_empty() && self.paused.is_empty() {
-            return;
-        }
-        let now = self.slots.get(key).map(|slot| &slot.change);
-        let forget = |hidden: &mut Hidden| {
-            let is_as_found = hidden.get(key).is_some_and(|before| match (&before.change, now) {
-                (Some(before), Some(now)) => before.is_same(now),
-                (before, now) => before.is_none() && now.is_none(),
-            });
-            if is_as_found {
-                Arc::make_mut(hidden).remove(key);
-            }
-        };
-
-        self.around.iter_mut().for_each(forget);
-        for_each_paused(&self.paused, forget);
-    }
-
-    /// The changes from a key on leave the buffer. The statement still has to know which rows its functions have changed.
-    pub(super) fn forget_hidden(&mut self, from: &Key) {
-        self.hidden.iter_mut().for_each(|hidden| {
-            Arc::make_mut(hidden).retain(|key, before| key < from || before.by_function)
-        });
-        let forget = |hidden: &mut Hidden| drop(Arc::make_mut(hidden).split_off(from));
-        self.around.iter_mut().for_each(forget);
-        for_each_paused(&self.paused, forget);
+        let horizon = self.timeline.callers.pop();
+        self.timeline.horizon =
+            horizon.filter(|horizon| was_hiding || self.timeline.written >= *horizon);
     }
 
     /// True when readers with [`Visibility::Statement`] do not see all changes.
     pub(crate) fn hides_some(&self) -> bool {
-        self.hidden.as_ref().is_some_and(|hidden| !hidden.is_empty())
+        self.horizon().is_some_and(|horizon| self.timeline.written >= horizon)
     }
 
     /// True when the key has changed since changes are hidden.
     pub(crate) fn is_hidden(&self, key: &Key) -> bool {
-        self.hidden.as_ref().is_some_and(|hidden| hidden.contains_key(key))
+        self.hidden_stamp(key).is_some()
     }
 
-    /// True when a function that the statement has called has changed the key.
+    /// True when a function that the statement has called has changed the key last.
     pub(crate) fn is_changed_by_function(&self, key: &Key) -> bool {
-        let before = self.hidden.as_ref().and_then(|hidden| hidden.get(key));
-        before.is_some_and(|before| before.by_function)
+        self.hidden_stamp(key).is_some_and(|stamp| stamp.depth as usize > self.callers())
+    }
+
+    fn hidden_stamp(&self, key: &Key) -> Option<WriteStamp> {
+        let horizon = self.horizon().filter(|horizon| self.timeline.written >= *horizon)?;
+        let stamp =
+            self.slots.get(key).map(|slot| &slot.stamp).or_else(|| self.spilled_stamps.get(key));
+        stamp.copied().filter(|stamp| stamp.sequence >= horizon)
+    }
+
+    /// Notes when a key's intent was written.
+    pub(crate) fn note_stamp(&mut self, key: Key, stamp: WriteStamp) {
+        self.spilled_stamps.insert(key, stamp);
+    }
+
+    pub(crate) fn knows_stamp(&self, key: &Key) -> bool {
+        self.spilled_stamps.contains_key(key) || self.slots.contains_key(key)
+    }
+
+    pub(crate) fn noted_stamps(&self) -> usize {
+        self.spilled_stamps.len()
+    }
+
+    /// Intents are about to change.
+    pub(crate) fn forget_stamps(&mut self) {
+        if !self.spilled_stamps.is_empty() {
+            self.spilled_stamps = Default::default();
+        }
     }
 
     /// The change under a key that a reader sees; `None` when the store has to be asked.
     pub(crate) fn seen(&self, key: &Key, visibility: Visibility) -> Option<&Change> {
-        match self.hidden.as_ref().and_then(|hidden| hidden.get(key)) {
-            Some(before) if visibility == Visibility::Statement => before.change.as_ref(),
-            _ => self.slots.get(key).map(|slot| &slot.change),
-        }
+        self.slots.get(key)?.before(self.horizon_of(visibility))
     }
 
     /// Changes in a span that a reader sees, in key order.
@@ -170,10 +128,12 @@ impl WriteBuffer {
     ) -> impl DoubleEndedIterator<Item = (&'a Key, &'a Change)> {
         let bounds = (Bound::Included(&span.start), Bound::Excluded(&span.end));
         let range = (!span.is_empty()).then(|| self.slots.range::<Key, _>(bounds));
-        let seen = move |(key, slot): (&'a Key, &'a Slot)| match &self.hidden {
-            None => Some((key, &slot.change)),
-            Some(_) => self.seen(key, visibility).map(|change| (key, change)),
-        };
+        let horizon = self.horizon_of(visibility);
+        let seen = move |(key, slot): (&'a Key, &'a Slot)| Some((key, slot.before(horizon)?));
         range.into_iter().flatten().filter_map(seen)
+    }
+
+    fn horizon_of(&self, visibility: Visibility) -> u64 {
+        self.horizon().filter(|_| visibility == Visibility::Statement).unwrap_or(u64::MAX)
     }
 }

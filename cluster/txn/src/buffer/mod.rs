@@ -1,23 +1,25 @@
 //! The write buffer: what a transaction will write, by key, and how to take it back.
 //!
-//! Each key holds its latest change. While savepoints exist, a change first notes what it replaces
-//! in an undo log; rolling back pops the log down to the savepoint's mark.
+//! Each key holds its latest change, and the earlier ones that a savepoint, a statement or a cursor still needs. Sequence
+//! numbers tell them apart, here as in the intents that they may become.
 
 mod commit_size;
 mod hidden;
 mod slot;
+mod timeline;
 
-pub(crate) use hidden::{Hidden, PausedHidden, Visibility};
-pub(crate) use slot::{Change, Guard};
+pub(crate) use hidden::Visibility;
+pub(crate) use slot::{Change, Guard, Slot};
 
 use base::api::Write;
-use base::{Key, Span};
+use base::api::spill::{Boundaries, WriteStamp};
+use base::{FingerMap, Key, Span};
 use bytes::Bytes;
-use hidden::remember;
-use slot::Slot;
+use slot::EarlierChange;
+use smallvec::SmallVec;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Weak;
+use timeline::Timeline;
 
 /// Bytes that an entry costs besides key and value.
 const ENTRY_OVERHEAD: usize = 64;
@@ -25,11 +27,23 @@ const ENTRY_OVERHEAD: usize = 64;
 /// Most keys that [`WriteBuffer::unchecked`] finds and sorts at a time: some milliseconds of work.
 const UNCHECKED_MAX: usize = 16_384;
 
-/// What an undo restores.
+/// The undo log of most transactions never has to grow.
+const UNDO_CAPACITY: usize = 32;
+
+/// The first change of a key since a savepoint.
 #[derive(Debug)]
-enum Undo {
-    Slot { key: Key, before: Option<Slot> },
-    Duplicate,
+struct Undo {
+    key: Key,
+    sequence: u64,
+    /// The sequence number of the change before it, or zero.
+    replaced: u64,
+}
+
+/// The place of a savepoint.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct BufferMark {
+    pub(crate) sequence: u64,
+    written: u64,
 }
 
 /// All changes of a transaction.
@@ -37,27 +51,31 @@ enum Undo {
 pub(crate) struct WriteBuffer {
     slots: BTreeMap<Key, Slot>,
     bytes: usize,
+    /// The size of the replaced changes that slots keep.
+    earlier_bytes: usize,
+    timeline: Timeline,
     undo: Vec<Undo>,
-    keeps_undo: bool,
     /// Keys of inserts that were not checked when they were noted here, some of them repeatedly.
     /// Without this list each check would search all changes.
     unchecked: VecDeque<Key>,
-    /// Keys inserted although the transaction itself had put a row there.
-    duplicates: Vec<Key>,
+    /// Keys inserted although the transaction itself had put a row there, by sequence number.
+    duplicates: Vec<(u64, Key)>,
     /// Where only this transaction writes, and nothing is committed.
     empty: Vec<Span>,
-    /// While the statement's own changes are hidden from its reads.
-    hidden: Option<Hidden>,
-    /// The same of the statements around it, while functions that they call run others.
-    around: Vec<Hidden>,
-    /// The same of queries that have paused.
-    paused: Vec<Weak<PausedHidden>>,
+    /// What locks have shown of own intents since the last spill.
+    spilled_stamps: FingerMap<Key, WriteStamp>,
 }
 
 impl WriteBuffer {
     /// The changes as they are now, for a caller that only reads.
     pub(crate) fn to_read(&self) -> WriteBuffer {
-        WriteBuffer { slots: self.slots.clone(), bytes: self.bytes, ..WriteBuffer::default() }
+        let timeline = Timeline { sequence: self.timeline.sequence, ..Timeline::default() };
+        WriteBuffer {
+            slots: self.slots.clone(),
+            bytes: self.bytes,
+            timeline,
+            ..WriteBuffer::default()
+        }
     }
 
     /// True when nothing would be written or checked.
@@ -68,6 +86,11 @@ impl WriteBuffer {
     /// Rough size in memory.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
+    }
+
+    /// The same with the changes that were replaced.
+    pub(crate) fn bytes_with_history(&self) -> usize {
+        self.bytes + self.earlier_bytes
     }
 
     /// The latest change under a key.
@@ -87,34 +110,54 @@ impl WriteBuffer {
 
     /// Changes a key; a guard from an earlier change of the key stays.
     pub(crate) fn change(&mut self, key: Key, change: Change, guard: Guard) {
-        let Some((key, change)) = self.add(key, change, guard) else { return };
+        let stamp = self.timeline.stamp();
+        let savepoint = self.timeline.savepoints.last().copied().unwrap_or(0);
+        let mut note = |key: &Key, replaced: u64| {
+            if replaced < savepoint {
+                self.undo.reserve(UNDO_CAPACITY.saturating_sub(self.undo.len()));
+                self.undo.push(Undo { key: key.clone(), sequence: stamp.sequence, replaced });
+            }
+        };
 
-        // The first guard counts: it tells what was there before.
-        let guard = self.slots.get(&key).map_or(guard, |slot| slot.guard);
-        self.set(key, Slot { change, guard });
-    }
-
-    /// Adds the change of a new key; gives both back if it is not new. Loading many rows is mostly
-    /// this: one search.
-    fn add(&mut self, key: Key, change: Change, guard: Guard) -> Option<(Key, Change)> {
-        match self.slots.entry(key) {
+        let slot = match self.slots.entry(key) {
             Entry::Vacant(place) => {
-                let slot = Slot { change, guard };
-                remember(&mut self.hidden, &mut self.around, &self.paused, place.key(), None);
-                if self.keeps_undo {
-                    self.undo.push(Undo::Slot { key: place.key().clone(), before: None });
-                }
+                note(place.key(), 0);
+                self.bytes += place.key().len() + change.size();
+                let slot = Slot { change, guard, stamp, earlier: Vec::new() };
 
                 // `check_inserts` locks these keys at the end of the statement.
                 if slot.is_unchecked() {
                     self.unchecked.push_back(place.key().clone());
                 }
-                self.bytes += place.key().len() + slot.size();
                 place.insert(slot);
-                None
+                return;
             }
-            Entry::Occupied(place) => Some((place.key().clone(), change)),
+            // The statement reports this duplicate at its end.
+            Entry::Occupied(place)
+                if matches!(guard, Guard::Absent { .. })
+                    && place.get().change != Change::Delete =>
+            {
+                return self.duplicates.push((stamp.sequence, place.key().clone()));
+            }
+            Entry::Occupied(place) => {
+                note(place.key(), place.get().stamp.sequence);
+                place.into_mut()
+            }
+        };
+
+        let is_unused =
+            |earlier: &mut EarlierChange| !self.timeline.separates(earlier.stamp, slot.stamp);
+        while let Some(unused) = slot.earlier.pop_if(is_unused) {
+            self.earlier_bytes -= unused.change.size();
         }
+        self.bytes = self.bytes + change.size() - slot.change.size();
+        let change = std::mem::replace(&mut slot.change, change);
+        if self.timeline.separates(slot.stamp, stamp) {
+            self.earlier_bytes += change.size();
+            slot.earlier.reserve_exact(usize::from(slot.earlier.is_empty()));
+            slot.earlier.push(EarlierChange { change, guard: slot.guard, stamp: slot.stamp });
+        }
+        slot.stamp = stamp;
     }
 
     /// Only this transaction writes in the span, and nothing is there: inserts need not be checked before
@@ -132,23 +175,12 @@ impl WriteBuffer {
 
     /// Inserts. `is_checked`: the key is known to be absent, so only COMMIT checks it.
     pub(crate) fn insert_as(&mut self, key: Key, value: Bytes, is_checked: bool) {
-        let guard = Guard::Absent { is_checked };
-        let Some((key, change)) = self.add(key, Change::Put(value), guard) else { return };
-
-        // The statement reports this duplicate at its end.
-        if self.slots.get(&key).is_some_and(|slot| slot.change.value().is_some()) {
-            self.duplicates.push(key);
-            if self.keeps_undo {
-                self.undo.push(Undo::Duplicate);
-            }
-            return;
-        }
-        self.change(key, change, guard);
+        self.change(key, Change::Put(value), Guard::Absent { is_checked });
     }
 
     /// The keys of the oldest inserts that were not checked yet, in order. Empty if all are checked.
-    pub(crate) fn unchecked(&mut self) -> Vec<Key> {
-        let mut keys = Vec::new();
+    pub(crate) fn unchecked(&mut self) -> SmallVec<[Key; 4]> {
+        let mut keys: SmallVec<[Key; 4]> = SmallVec::new();
         while keys.len() < UNCHECKED_MAX
             && let Some(key) = self.unchecked.pop_front()
         {
@@ -182,37 +214,73 @@ impl WriteBuffer {
 
     /// A key that was inserted twice by the transaction itself.
     pub(crate) fn duplicate(&self) -> Option<&Key> {
-        self.duplicates.first()
+        self.duplicates.first().map(|(_, key)| key)
     }
 
     /// From now on changes can be undone down to the answer.
-    pub(crate) fn mark(&mut self) -> usize {
-        self.keeps_undo = true;
-        self.undo.len()
+    pub(crate) fn mark(&mut self) -> BufferMark {
+        let sequence = self.timeline.advance();
+        self.timeline.savepoints.push(sequence);
+        BufferMark { sequence, written: self.timeline.written }
     }
 
-    /// No savepoint is left.
-    pub(crate) fn forget_undo(&mut self) {
-        self.keeps_undo = false;
-        self.undo.clear();
+    /// The sequence numbers of the savepoints, ascending.
+    pub(crate) fn savepoints(&self) -> &[u64] {
+        &self.timeline.savepoints
+    }
+
+    /// Only so many savepoints are left.
+    pub(crate) fn keep_savepoints(&mut self, count: usize) {
+        let Some(&released) = self.savepoints().get(count) else { return };
+        self.timeline.savepoints.truncate(count);
+
+        // A row that many statements change needs one entry only.
+        let last = self.savepoints().last().copied().unwrap_or(0);
+        let from = self.undo.partition_point(|undo| undo.sequence < released);
+        self.undo.extract_if(from.., |undo| undo.replaced >= last).for_each(drop);
     }
 
     /// Undoes everything since the mark.
-    pub(crate) fn undo_to(&mut self, mark: usize) {
-        while self.undo.len() > mark {
-            match self.undo.pop() {
-                Some(Undo::Slot { key, before }) => {
-                    // `set` would note this step in the undo log again.
-                    match before {
-                        Some(slot) => self.replace(key.clone(), slot),
-                        None => self.remove(&key),
-                    }
-                    self.forget_undone(&key);
-                }
-                Some(Undo::Duplicate) => drop(self.duplicates.pop()),
-                None => return,
-            }
+    pub(crate) fn undo_to(&mut self, mark: BufferMark) {
+        self.timeline.written = mark.written;
+        self.duplicates.retain(|(sequence, _)| *sequence < mark.sequence);
+        while let Some(undo) = self.undo.pop_if(|undo| undo.sequence >= mark.sequence) {
+            self.undo_key(undo.key, mark.sequence);
         }
+    }
+
+    fn undo_key(&mut self, key: Key, from: u64) {
+        let Some(slot) = self.slots.get_mut(&key) else { return };
+        while slot.stamp.sequence >= from {
+            self.bytes -= slot.change.size();
+            let Some(EarlierChange { change, guard, stamp }) = slot.earlier.pop() else {
+                self.bytes -= key.len();
+                self.slots.remove(&key);
+                return;
+            };
+            self.bytes += change.size();
+            self.earlier_bytes -= change.size();
+            (slot.change, slot.guard, slot.stamp) = (change, guard, stamp);
+        }
+
+        if slot.is_unchecked() {
+            self.unchecked.push_back(key);
+        }
+    }
+
+    /// A sequence number above those of all writes so far.
+    pub(crate) fn advance(&mut self) -> u64 {
+        self.timeline.advance()
+    }
+
+    /// The stamp for writes that do not pass the buffer.
+    pub(crate) fn stamp(&mut self) -> WriteStamp {
+        self.empty.clear();
+        self.timeline.stamp()
+    }
+
+    pub(crate) fn boundaries(&self) -> Boundaries {
+        self.timeline.boundaries()
     }
 
     /// True when COMMIT will write something, and not only check.
@@ -230,47 +298,31 @@ impl WriteBuffer {
         self.slots.iter().map(|(key, slot)| slot.to_write(key)).collect()
     }
 
-    /// Takes out the writes from a key on, in key order. Nothing can be undone afterwards, unless there were none.
-    pub(crate) fn take_from(&mut self, from: &Key) -> Vec<Write> {
-        let taken = self.slots.split_off(from);
-        if taken.is_empty() {
-            return Vec::new();
+    /// The first key from this one on.
+    pub(crate) fn first_from(&self, from: &Key) -> Option<&Key> {
+        self.slots.range::<Key, _>(from..).next().map(|(key, _)| key)
+    }
+
+    /// Offers the changes from a key on, in key order. Those that `take` gives back stay.
+    pub(crate) fn take_from(
+        &mut self,
+        from: &Key,
+        mut take: impl FnMut(Key, Slot) -> Option<(Key, Slot)>,
+    ) {
+        for (key, slot) in self.slots.split_off(from) {
+            self.bytes -= key.len() + slot.change.size();
+            self.earlier_bytes -= slot.earlier_bytes();
+            if let Some((key, slot)) = take(key, slot) {
+                self.bytes += key.len() + slot.change.size();
+                self.earlier_bytes += slot.earlier_bytes();
+                self.slots.insert(key, slot);
+            }
         }
-        self.forget_undo();
-        self.forget_hidden(from);
-        self.unchecked.retain(|key| key < from);
+        self.undo.retain(|undo| undo.key < *from || self.slots.contains_key(&undo.key));
+        self.unchecked.retain(|key| self.slots.contains_key(key));
 
         // Inserts may meet the intents there.
         self.empty.clear();
-        self.bytes -= taken.iter().map(|(key, slot)| key.len() + slot.size()).sum::<usize>();
-        taken.into_iter().map(|(key, slot)| slot.to_write(&key)).collect()
-    }
-
-    fn set(&mut self, key: Key, slot: Slot) {
-        let before = self.slots.get(&key).map(|slot| &slot.change);
-        remember(&mut self.hidden, &mut self.around, &self.paused, &key, before);
-        if self.keeps_undo {
-            let before = self.slots.get(&key).cloned();
-            self.undo.push(Undo::Slot { key: key.clone(), before });
-        }
-        self.replace(key, slot);
-    }
-
-    fn replace(&mut self, key: Key, slot: Slot) {
-        self.bytes += key.len() + slot.size();
-        let key_bytes = key.len();
-        if slot.is_unchecked() {
-            self.unchecked.push_back(key.clone());
-        }
-        if let Some(before) = self.slots.insert(key, slot) {
-            self.bytes -= key_bytes + before.size();
-        }
-    }
-
-    fn remove(&mut self, key: &Key) {
-        if let Some(before) = self.slots.remove(key) {
-            self.bytes -= key.len() + before.size();
-        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! What the buffer holds for a key.
 
 use super::ENTRY_OVERHEAD;
+use base::api::spill::WriteStamp;
 use base::api::{Write, WriteCondition, WriteOp};
 use base::{Key, Timestamp};
 use bytes::Bytes;
@@ -21,14 +22,14 @@ impl Change {
         }
     }
 
-    /// True for a copy of this change. A later one may have the same value, and is another.
-    pub(super) fn is_same(&self, other: &Change) -> bool {
-        match (self, other) {
-            (Change::Put(value), Change::Put(other)) => {
-                value.as_ptr() == other.as_ptr() && value.len() == other.len()
-            }
-            (Change::Delete, Change::Delete) => true,
-            _ => false,
+    pub(crate) fn size(&self) -> usize {
+        ENTRY_OVERHEAD + self.value().map_or(0, Bytes::len)
+    }
+
+    pub(crate) fn into_op(self) -> WriteOp {
+        match self {
+            Change::Put(value) => WriteOp::Put(value.into()),
+            Change::Delete => WriteOp::Delete,
         }
     }
 }
@@ -49,11 +50,30 @@ pub(crate) enum Guard {
 pub(crate) struct Slot {
     pub(crate) change: Change,
     pub(crate) guard: Guard,
+    pub(crate) stamp: WriteStamp,
+    /// Replaced changes that a savepoint or a reader may need, the oldest first.
+    pub(crate) earlier: Vec<EarlierChange>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct EarlierChange {
+    pub(crate) change: Change,
+    pub(super) guard: Guard,
+    pub(crate) stamp: WriteStamp,
 }
 
 impl Slot {
-    pub(super) fn size(&self) -> usize {
-        ENTRY_OVERHEAD + self.change.value().map_or(0, Bytes::len)
+    /// The last change below a sequence number.
+    pub(super) fn before(&self, sequence: u64) -> Option<&Change> {
+        if self.stamp.sequence < sequence {
+            return Some(&self.change);
+        }
+        let count = self.earlier.partition_point(|earlier| earlier.stamp.sequence < sequence);
+        self.earlier[..count].last().map(|earlier| &earlier.change)
+    }
+
+    pub(super) fn earlier_bytes(&self) -> usize {
+        self.earlier.iter().map(|earlier| earlier.change.size()).sum()
     }
 
     /// True for an insert whose key was not found absent yet.
@@ -61,7 +81,7 @@ impl Slot {
         self.guard == Guard::Absent { is_checked: false }
     }
 
-    pub(super) fn to_write(&self, key: &Key) -> Write {
+    pub(crate) fn to_write(&self, key: &Key) -> Write {
         let condition = match self.guard {
             Guard::Seen(condition) => condition,
             Guard::Absent { .. } => WriteCondition::Absent,

@@ -195,3 +195,19 @@ fn many_inserts_are_checked_in_portions_and_none_is_left_out() {
     }
     assert_eq!(sizes, [UNCHECKED_MAX, UNCHECKED_MAX, 1]);
 }
+
+#[test]
+fn a_row_that_many_statements_change_under_a_savepoint_does_not_grow() {
+    let mut buffer = WriteBuffer::default();
+    put(&mut buffer, "a", "1");
+    let (before, mark) = (buffer.writes(), buffer.mark());
+    for _ in 0..1_000 {
+        buffer.mark();
+        put(&mut buffer, "a", "2");
+        buffer.keep_savepoints(1);
+    }
+    assert_eq!((buffer.undo.len(), buffer.slots[&key("a")].earlier.len()), (1, 2));
+
+    buffer.undo_to(mark);
+    assert_eq!((buffer.writes(), buffer.earlier_bytes), (before, 0));
+}

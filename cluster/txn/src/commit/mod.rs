@@ -40,6 +40,7 @@ use futures::future::{Either, join, select};
 use job::{CommitJob, Done, Next};
 pub use prepared::PreparedTxn;
 pub(crate) use samples::CommitSamples;
+pub use spill::DirectWrites;
 pub(crate) use spill::Spilled;
 use stage::{OpenOutcome, Stage};
 use std::future::pending;

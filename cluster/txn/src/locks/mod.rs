@@ -46,6 +46,8 @@ impl HeldLock {
 /// A lock that was taken, or made stronger.
 #[derive(Debug)]
 struct Taken {
+    /// Its place among all that the transaction has ever taken. So marks outlast spills.
+    place: usize,
     key: Key,
     /// The weaker lock that the transaction had before.
     before: Option<HeldLock>,
@@ -66,6 +68,7 @@ pub(crate) struct LockSet {
     held: FingerMap<Key, HeldLock>,
     /// The locks in the order in which they were taken, so that a savepoint can undo the later ones.
     order: Vec<Taken>,
+    next_place: usize,
     /// Keys that a failed request may have locked.
     stray: FingerMap<Key, ()>,
 }
@@ -88,11 +91,14 @@ impl LockSet {
 
     /// Records a granted lock.
     pub(crate) fn grant(&mut self, key: Key, lock: HeldLock) {
+        let place = self.next_place;
+        self.next_place += 1;
+
         match self.held.get_mut(&key) {
             Some(held) => {
                 // A savepoint may have to restore the weaker lock.
                 if lock.strength > held.strength {
-                    self.order.push(Taken { key, before: Some(*held) });
+                    self.order.push(Taken { place, key, before: Some(*held) });
                 }
                 // What others have changed while only the key was locked does not count, unless the row is gone:
                 // then the lock was lost, and a reference may rest on it.
@@ -110,7 +116,7 @@ impl LockSet {
                 held.strength = held.strength.max(lock.strength);
             }
             None => {
-                self.order.push(Taken { key: key.clone(), before: None });
+                self.order.push(Taken { place, key: key.clone(), before: None });
                 self.held.insert(key, lock);
             }
         }
@@ -143,7 +149,17 @@ impl LockSet {
 
     /// The present position, for a savepoint.
     pub(crate) fn mark(&self) -> usize {
-        self.order.len()
+        self.next_place
+    }
+
+    /// How many locks are held.
+    pub(crate) fn len(&self) -> usize {
+        self.held.len()
+    }
+
+    /// Where the locks since a mark begin in `order`.
+    fn since(&self, mark: usize) -> usize {
+        self.order.partition_point(|taken| taken.place < mark)
     }
 
     /// Undoes what was locked since the mark, and forgets all suspected keys. The caller must tell the
@@ -154,7 +170,7 @@ impl LockSet {
         let mut weakened = BTreeMap::new();
 
         // Undo the latest lock first, so that the oldest state of each key stays.
-        for Taken { key, before } in self.order.drain(mark..).rev() {
+        for Taken { key, before, .. } in self.order.drain(self.since(mark)..).rev() {
             match before {
                 Some(before) => {
                     weakened.insert(key.clone(), before.strength);
@@ -180,7 +196,7 @@ impl LockSet {
     /// The same, but the locks on these sorted keys stay.
     pub(crate) fn undo_besides(&mut self, mark: usize, keys: &[Key]) -> Undone {
         let stays = |taken: &mut Taken| keys.binary_search(&taken.key).is_ok();
-        let kept: Vec<Taken> = self.order.extract_if(mark.., stays).collect();
+        let kept: Vec<Taken> = self.order.extract_if(self.since(mark).., stays).collect();
         let undone = self.undo_to(mark);
         self.order.extend(kept);
         undone
@@ -191,34 +207,46 @@ impl LockSet {
     pub(crate) fn give_up(&mut self, keys: &BTreeSet<Key>, mark: usize) -> Vec<Key> {
         let is_given_up = |taken: &mut Taken| taken.before.is_none() && keys.contains(&taken.key);
         let given_up: Vec<Key> =
-            self.order.extract_if(mark.., is_given_up).map(|taken| taken.key).collect();
+            self.order.extract_if(self.since(mark).., is_given_up).map(|taken| taken.key).collect();
         for key in &given_up {
             self.held.remove(key);
         }
         given_up
     }
 
-    /// Forgets the locks on keys whose writes become intents. No savepoint may be left.
-    pub(crate) fn hand_over(&mut self, writes: &mut [Write]) {
-        self.order.clear();
-        for write in writes {
-            self.stray.remove(&write.key);
-            if let Some(held) = self.held.remove(&write.key).filter(|held| held.is_needed) {
-                write.condition = held.condition();
-            }
-        }
+    /// Takes out the locks since a mark that become intents. Answers each state that they have had with its place, sorted.
+    pub(crate) fn hand_over(
+        &mut self,
+        mark: usize,
+        is_meant: impl Fn(&Key) -> bool,
+    ) -> Vec<(Key, usize, HeldLock)> {
+        let meant: Vec<Taken> =
+            self.order.extract_if(self.since(mark).., |taken| is_meant(&taken.key)).collect();
+        let state = |Taken { place, key, before }| {
+            let lock = match before {
+                Some(before) => self.held.insert(Key::clone(&key), before),
+                None => self.held.remove(&key),
+            };
+            Some((key, place, lock?))
+        };
+        let mut states: Vec<_> = meant.into_iter().rev().filter_map(state).collect();
+        states.sort_by(|a, b| (&a.0, a.1).cmp(&(&b.0, b.1)));
+        states
     }
 
-    /// Takes out those of the locks on these keys that were taken since the mark, as writes that check their rows. Such
-    /// a check leaves no mark for a lock: the row is going to get a version.
-    pub(crate) fn take_as_checks(&mut self, keys: &BTreeSet<Key>, mark: usize) -> Vec<Write> {
-        let is_meant = |taken: &mut Taken| taken.before.is_none() && keys.contains(&taken.key);
-        let check = |Taken { key, .. }: Taken| {
-            let condition = WriteCondition::NotNewerThan(self.held.remove(&key)?.observed);
-            Some(Write { key, op: WriteOp::Check, condition })
-        };
-        let mark = mark.min(self.order.len());
-        self.order.extract_if(mark.., is_meant).filter_map(check).collect()
+    /// The keys that were first locked since a mark.
+    pub(crate) fn new_since(&self, mark: usize) -> impl Iterator<Item = &Key> {
+        let new = self.order[self.since(mark)..].iter().filter(|taken| taken.before.is_none());
+        new.map(|taken| &taken.key)
+    }
+
+    /// The rows that locks since the mark have found in own intents may be gone.
+    pub(crate) fn forget_own_rows(&mut self, mark: usize) {
+        for taken in &self.order[self.since(mark)..] {
+            if let Some(held) = self.held.get_mut(&taken.key) {
+                held.is_live &= held.observed > Timestamp::ZERO;
+            }
+        }
     }
 
     /// Every key that may be locked, sorted.

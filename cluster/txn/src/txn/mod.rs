@@ -25,6 +25,7 @@ use base::meta_api::LeaseEpoch;
 use base::{Key, KvResult, NodeId, RangeId, Span, Timestamp, TxnId};
 use bytes::Bytes;
 use savepoint::Savepoint;
+use smallvec::SmallVec;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -96,18 +97,20 @@ pub struct Txn {
     pub(crate) log: ChangeLog,
     /// Writes that have left the buffer already.
     pub(crate) spilled: Option<Box<Spilled>>,
-    /// Writes have left the buffer and are not on their way yet, or never will be.
-    pub(crate) is_losing_writes: bool,
     /// From so many bytes on a spill is due.
     pub(crate) spill_bytes: usize,
     /// What the last spill has left in the buffer.
     pub(crate) unspillable_bytes: usize,
+    /// How many locks the last spill of locks has left.
+    pub(crate) unspillable_locks: usize,
     /// See [`Txn::exempt`].
     pub(crate) exempt_bytes: usize,
     /// Shared with its readers, so it tells whether there are any.
     pub(crate) readers: Option<Arc<()>>,
     /// For a reader: the transaction whose intents it sees.
     pub(crate) reads_for: Option<TxnId>,
+    /// It sees what they held before this sequence number.
+    pub(crate) reads_before: Option<Arc<u64>>,
     pub(crate) locks: LockSet,
     /// Locked rows whose versions were only proposed when they were read ([`crate::lock_point`]).
     pub(crate) unconfirmed: Vec<(Key, Timestamp)>,
@@ -125,7 +128,7 @@ pub struct Txn {
     pub(crate) used: UsedRanges,
     /// Shows others what it waits for.
     pub(crate) watch: Option<Arc<TxnWatch>>,
-    savepoints: Vec<Savepoint>,
+    savepoints: SmallVec<[Savepoint; 2]>,
     next_savepoint: u64,
 }
 
@@ -150,12 +153,13 @@ impl Txn {
             buffer: WriteBuffer::default(),
             log: ChangeLog::default(),
             spilled: None,
-            is_losing_writes: false,
             spill_bytes: usize::MAX,
             unspillable_bytes: 0,
+            unspillable_locks: 0,
             exempt_bytes: 0,
             readers: None,
             reads_for: None,
+            reads_before: None,
             locks: LockSet::default(),
             unconfirmed: Vec::new(),
             is_doomed: false,
@@ -169,7 +173,7 @@ impl Txn {
             used: UsedRanges::begin(),
             watch: None,
 
-            savepoints: Vec::new(),
+            savepoints: SmallVec::new(),
             next_savepoint: 1,
         }
     }
@@ -222,6 +226,10 @@ impl Txn {
         reader.buffer = self.buffer.to_read();
         reader.readers = Some(self.readers.get_or_insert_default().clone());
         reader.reads_for = self.reads_for.or(self.id.filter(|_| self.spilled.is_some()));
+        reader.reads_before = match self.spilled.is_some() && self.can_undo_spills() {
+            true => Some(self.buffer.pause(Visibility::Newest)),
+            false => self.reads_before.clone(),
+        };
         Ok(reader)
     }
 
@@ -244,7 +252,7 @@ impl Txn {
 
     /// True when intents hold some of what its reads have to see.
     pub fn has_spilled(&self) -> bool {
-        self.spilled.is_some() || self.reads_for.is_some() || self.is_losing_writes
+        self.spilled.is_some() || self.reads_for.is_some()
     }
 
     /// Rough size of the write buffer in memory.

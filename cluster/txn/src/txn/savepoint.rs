@@ -1,6 +1,7 @@
 //! Savepoints, and the way back to them.
 
 use super::Txn;
+use crate::buffer::BufferMark;
 use crate::locks::Undone;
 use crate::release;
 use base::zoo::Bug;
@@ -19,8 +20,10 @@ pub struct SavepointId(u64);
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Savepoint {
     pub(super) id: SavepointId,
-    pub(super) buffer: usize,
+    pub(super) buffer: BufferMark,
     pub(super) locks: usize,
+    /// The sequence number for the locks behind it: one that no rollback has named.
+    pub(super) lock_sequence: u64,
     pub(super) log: u64,
 }
 
@@ -29,9 +32,11 @@ impl Txn {
     pub fn savepoint(&mut self) -> SavepointId {
         let id = SavepointId(self.next_savepoint);
         self.next_savepoint += 1;
+        let buffer = self.buffer.mark();
         let savepoint = Savepoint {
             id,
-            buffer: self.buffer.mark(),
+            buffer,
+            lock_sequence: buffer.sequence,
             locks: self.locks.mark(),
             log: self.log.mark(),
         };
@@ -42,24 +47,27 @@ impl Txn {
     /// Undoes everything since the savepoint, which stays; releases locks taken since. What they
     /// showed has been read all the same.
     pub async fn rollback_to(&mut self, savepoint: SavepointId) -> KvResult<()> {
-        let marks = self.return_to(savepoint)?;
+        let marks = self.return_to(savepoint, false)?;
         let undone = self.locks.undo_to(marks.locks);
 
         // What the released locks have shown still counts as read.
         self.note_observed(&undone.released).await?;
         self.give_back(undone).await;
+        if let Some(spilled) = &mut self.spilled {
+            spilled.await_short_rollbacks().await;
+        }
         Ok(())
     }
 
     /// Undoes what was written since the savepoint, which stays, but keeps the locks: a statement that
     /// runs again finds the rows that it has locked unchanged.
     pub fn undo_writes(&mut self, savepoint: SavepointId) -> KvResult<()> {
-        self.return_to(savepoint).map(drop)
+        self.return_to(savepoint, true).map(drop)
     }
 
     /// Undoes what was written since the savepoint; its marks.
-    fn return_to(&mut self, savepoint: SavepointId) -> KvResult<Savepoint> {
-        let Some(at) = self.savepoints.iter().position(|other| other.id == savepoint) else {
+    fn return_to(&mut self, savepoint: SavepointId, keeps_locks: bool) -> KvResult<Savepoint> {
+        let Ok(at) = self.savepoints.binary_search_by_key(&savepoint, |other| other.id) else {
             return Err(KvError::Fatal("the savepoint is not one of this transaction".into()));
         };
         self.read_snapshot();
@@ -69,8 +77,25 @@ impl Txn {
         if !Bug::SavepointKeepsWrites.is_planted() {
             self.buffer.undo_to(marks.buffer);
         }
+        self.buffer.keep_savepoints(at + 1);
         self.log.undo_to(marks.log);
+
+        let undone = marks.buffer.sequence..self.buffer.advance();
+        self.savepoints[at].lock_sequence = undone.end;
+        if let Some(spilled) = &mut self.spilled
+            && let Some(locked) = spilled.roll_back(undone, keeps_locks)
+        {
+            self.buffer.forget_stamps();
+            self.locks.forget_own_rows(marks.locks);
+            self.locks.suspect(locked);
+        }
         Ok(marks)
+    }
+
+    /// The sequence number at which a lock counts as taken, given its place among the locks.
+    pub(crate) fn lock_sequence(&self, place: usize) -> u64 {
+        let before = self.savepoints.partition_point(|savepoint| savepoint.locks <= place);
+        self.savepoints[..before].last().map_or(0, |savepoint| savepoint.lock_sequence)
     }
 
     /// Tells the ranges which locks the transaction does not hold any more.
@@ -91,20 +116,18 @@ impl Txn {
 
     /// Forgets a savepoint and all later ones, keeping what was done.
     pub fn release(&mut self, savepoint: SavepointId) {
-        self.savepoints.retain(|other| other.id < savepoint);
-        if self.savepoints.is_empty() {
-            self.buffer.forget_undo();
-        }
+        let kept = self.savepoints.partition_point(|other| other.id < savepoint);
+        self.savepoints.truncate(kept);
+        self.buffer.keep_savepoints(kept);
     }
 
-    /// False once the transaction has spilled what it wrote since then.
+    /// False after a spill that cannot be undone ([`Txn::can_undo_spills`]).
     pub fn has_savepoint(&self, savepoint: SavepointId) -> bool {
-        self.savepoints.iter().any(|other| other.id == savepoint)
+        self.savepoints.binary_search_by_key(&savepoint, |other| other.id).is_ok()
     }
 
     pub(crate) fn forget_savepoints(&mut self) {
-        self.savepoints.clear();
-        self.buffer.forget_undo();
+        self.release(SavepointId(0));
     }
 
     /// Undoes everything and releases all locks.
@@ -112,7 +135,7 @@ impl Txn {
         self.abandon_spilled();
 
         // The client should not wait while millions of rows are freed. The drop releases the locks too.
-        if self.buffer.bytes() > LARGE_BYTES || self.locks.mark() > LARGE_LOCKS {
+        if self.buffer.bytes() > LARGE_BYTES || self.locks.len() > LARGE_LOCKS {
             // From now on this node answers that the transaction has ended.
             self.kept = None;
             let clock = self.core.env.clock.clone();

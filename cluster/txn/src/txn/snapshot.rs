@@ -31,12 +31,20 @@ impl Txn {
         }
     }
 
+    /// Begins to hide writes in the midst of a statement, unless they are hidden already.
+    pub fn hide_later_writes(&mut self) {
+        if self.buffer.horizon().is_none() {
+            self.buffer.hide(true);
+        }
+    }
+
     /// True when reads do not see all that was written. A reader ([`Txn::reader`]) would.
     pub fn hides_some(&self) -> bool {
         self.buffer.hides_some()
     }
 
-    /// True when a key was written since writes are hidden.
+    /// True when a key was written since writes are hidden. It must have been locked since the last spill, or else
+    /// see [`Txn::recall`].
     pub fn is_hidden(&self, key: &Key) -> bool {
         self.buffer.is_hidden(key)
     }

@@ -336,7 +336,7 @@ impl State {
 
     fn read_ts(&self, at: ReadAt, is_read: impl Fn(&Key) -> bool) -> Timestamp {
         match at {
-            ReadAt::Snapshot(ts) | ReadAt::Follower(ts) => ts,
+            ReadAt::Snapshot(ts) | ReadAt::Follower(ts) | ReadAt::Before { ts, .. } => ts,
             ReadAt::Leader | ReadAt::Latest { is_free: true, .. } => Timestamp(self.next_ts - 1),
             ReadAt::Latest { ts, .. } => self
                 .versions
@@ -449,6 +449,7 @@ impl State {
             values,
             since: Timestamp(self.next_ts - 1),
             is_proposed: Default::default(),
+            stamps: Default::default(),
         }))
     }
 

@@ -111,6 +111,7 @@ fn at(at: ReadAt) -> String {
         ReadAt::Snapshot(ts) => format!(" @{}", ts.0),
         ReadAt::Latest { is_free: true, .. } => " @latest".into(),
         ReadAt::Latest { ts, .. } => format!(" @{} or later", ts.0),
+        ReadAt::Before { ts, sequence, .. } => format!(" @{} before {sequence}", ts.0),
         ReadAt::Leader => " @leader".into(),
         ReadAt::Follower(ts) => format!(" @{} follower", ts.0),
     }

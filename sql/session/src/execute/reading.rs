@@ -110,7 +110,7 @@ async fn resume(
     run.execution.ask_for(wanted);
     let present = transaction.txn.look_back(view);
     let batch = run.execution.next_batch(transaction).await;
-    transaction.txn.look_ahead(view, present);
+    transaction.txn.look_ahead(present);
     batch.map_err(|error| exec_error(error, &run.planned))
 }
 

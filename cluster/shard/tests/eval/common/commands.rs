@@ -334,6 +334,7 @@ fn prewrite(args: &mut Words<'_>) -> (Key, RangeOp) {
 
 fn spill(args: &mut Words<'_>) -> (Key, RangeOp) {
     let request = SpillRequest {
+        sequencing: Default::default(),
         anchor: anchor(args),
         writes: args.writes(),
         ts: args.ts("ts"),

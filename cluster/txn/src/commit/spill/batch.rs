@@ -1,15 +1,16 @@
 //! The writes of one spill on their way to their ranges.
 
+use super::entry::Entry;
 use crate::client::Core;
 use crate::meta_client::mismatch;
 use crate::sender::SendOptions;
 use base::api::prewrite::{PrewriteRequest, PrewriteResponse};
-use base::api::spill::SpillRequest;
-use base::api::{RangeOp, RangeResponse, TxnAnchor, Write};
-use base::codec::Needs;
+use base::api::spill::{Boundaries, Sequencing, SpillRequest};
+use base::api::{RangeOp, RangeResponse, TxnAnchor};
+use base::codec::{Needs, Since};
 use base::{KvError, KvResult, Timestamp};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// Most batches of a transaction that are under way at the same time.
@@ -26,7 +27,13 @@ pub(super) struct Batch {
     pub(super) anchor: TxnAnchor,
     pub(super) begun: Timestamp,
     /// Sorted by key.
-    pub(super) writes: Vec<Write>,
+    pub(super) entries: Vec<Entry>,
+    /// `None` if the intents keep no history.
+    pub(super) boundaries: Option<Boundaries>,
+    /// Drawn by the first attempt. What a rollback leaves of the batch has the same one, since it may be written already.
+    pub(super) ts: Arc<OnceLock<Timestamp>>,
+    /// A rollback has replaced it.
+    pub(super) is_abandoned: AtomicBool,
     /// How long it waits for locks of other transactions.
     pub(super) limit: Duration,
     /// It goes as a prewrite: see [`super::listed`].
@@ -34,8 +41,22 @@ pub(super) struct Batch {
 }
 
 impl Batch {
+    /// Gives it up for another one with these entries.
+    pub(super) fn replace(&self, entries: Vec<Entry>) -> Batch {
+        self.is_abandoned.store(true, Ordering::SeqCst);
+        Batch {
+            core: self.core.clone(),
+            anchor: self.anchor.clone(),
+            entries,
+            boundaries: self.boundaries.clone(),
+            ts: self.ts.clone(),
+            is_abandoned: AtomicBool::new(false),
+            ..*self
+        }
+    }
+
     /// Writes the intents. Then allows one batch fewer at a time if that has taken long, or one more if it was quick.
-    pub(super) async fn write(self, at_once: Arc<AtomicUsize>) -> KvResult<()> {
+    pub(super) async fn write(self: Arc<Self>, at_once: Arc<AtomicUsize>) -> KvResult<()> {
         let clock = &self.core.env.clock;
         let begun = clock.now();
         let result = self.send().await;
@@ -51,13 +72,20 @@ impl Batch {
 
     async fn send(&self) -> KvResult<()> {
         let (core, txn) = (&self.core, self.anchor.txn);
-        let (begun, ts) = (core.env.clock.now(), core.oracle.now().await?);
+        let (begun, mut sent) = (core.env.clock.now(), core.oracle.now().await?);
+        let ts = *self.ts.get_or_init(|| sent);
         let sending = SendOptions::new(Some(txn), self.limit.min(LOCK_WAIT));
-        let make = |writes: &[&Write], _| self.request(writes, ts);
 
         // What was written in the meantime stays as it is when it is sent again.
         let parts = loop {
-            match core.scatter(self.writes.iter().collect(), sending, make).await.complete() {
+            let make = move |entries: &[&Entry], _| self.request(entries, ts, sent);
+            match core.scatter(self.entries.iter().collect(), sending, make).await.complete() {
+                // The leader is new, or a rollback has passed.
+                Err(KvError::SnapshotTooOld { read_ts, .. })
+                    if read_ts == sent && self.boundaries.is_some() =>
+                {
+                    sent = core.oracle.now().await?;
+                }
                 Err(KvError::LockNotAvailable { key })
                     if core.env.clock.now().since(begun) >= self.limit =>
                 {
@@ -82,12 +110,20 @@ impl Batch {
         }
     }
 
-    fn request(&self, writes: &[&Write], ts: Timestamp) -> RangeOp {
+    fn request(&self, entries: &[&Entry], ts: Timestamp, sent: Timestamp) -> RangeOp {
         let (anchor, writes) =
-            (self.anchor.clone(), writes.iter().map(|write| (*write).clone()).collect());
+            (self.anchor.clone(), entries.iter().map(|entry| entry.to_write()).collect());
         if !self.is_listed {
-            return RangeOp::Spill(SpillRequest { anchor, writes, ts, needs: Needs });
+            // This task may outlive the beginning of the rollback, and must not pass its fence with a later draw.
+            let sent =
+                if self.is_abandoned.load(Ordering::SeqCst) { Timestamp::ZERO } else { sent };
+            let sequencing = Since(self.boundaries.clone().map(|boundaries| {
+                let histories = entries.iter().map(|entry| entry.to_history()).collect();
+                Sequencing { sent, stamp: Default::default(), boundaries, histories }
+            }));
+            return RangeOp::Spill(SpillRequest { anchor, writes, ts, needs: Needs, sequencing });
         }
+
         let (begun, deadline) = (self.begun, Timestamp::MAX);
         RangeOp::Prewrite(PrewriteRequest {
             receipt: Default::default(),

@@ -1,12 +1,11 @@
 //! Where keys lie, in memory that does not grow with their number: one span for each index.
 
-use base::api::Write;
 use base::layout::INDEX_PREFIX_LEN;
 use base::{Key, Span};
 use std::collections::BTreeMap;
 
 /// The spans by the prefixes of their indexes.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Cover(BTreeMap<Key, Span>);
 
 fn prefix(key: &Key) -> &[u8] {
@@ -14,22 +13,30 @@ fn prefix(key: &Key) -> &[u8] {
 }
 
 impl Cover {
-    /// Of sorted writes. The keys are copied: they may share memory with their values.
-    pub(super) fn of(writes: &[Write]) -> Cover {
-        let indexes = writes.chunk_by(|a, b| prefix(&a.key) == prefix(&b.key));
-        let entry = |writes: &[Write]| {
-            let (first, last) = (&writes.first()?.key, &writes.last()?.key);
+    /// Of sorted keys. They are copied: they may share memory with their values.
+    pub(super) fn of(keys: &[&Key]) -> Cover {
+        let indexes = keys.chunk_by(|a, b| prefix(a) == prefix(b));
+        let entry = |keys: &[&Key]| {
+            let (first, last) = (keys.first()?, keys.last()?);
             Some((Key::copy_from(prefix(first)), Span::new(Key::copy_from(first), last.after())))
         };
         Cover(indexes.filter_map(entry).collect())
     }
 
     pub(super) fn add(&mut self, other: &Cover) {
-        for (prefix, span) in &other.0 {
-            let known = self.0.entry(prefix.clone()).or_insert_with(|| span.clone());
-            known.start = known.start.clone().min(span.start.clone());
-            known.end = known.end.clone().max(span.end.clone());
-        }
+        other.0.values().for_each(|span| self.add_span(span));
+    }
+
+    /// Adds a span within one index.
+    pub(super) fn add_span(&mut self, span: &Span) {
+        let known =
+            self.0.entry(Key::copy_from(prefix(&span.start))).or_insert_with(|| span.clone());
+        known.start = known.start.clone().min(span.start.clone());
+        known.end = known.end.clone().max(span.end.clone());
+    }
+
+    pub(super) fn contains(&self, key: &Key) -> bool {
+        self.0.range::<Key, _>(..=key).next_back().is_some_and(|(_, own)| own.contains(key))
     }
 
     pub(super) fn overlaps(&self, span: &Span) -> bool {
@@ -51,7 +58,6 @@ impl Cover {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use base::api::{WriteCondition, WriteOp};
     use base::layout::index_prefix;
 
     fn key(index: u16, row: u8) -> Key {
@@ -59,10 +65,8 @@ mod tests {
     }
 
     fn cover(keys: &[(u16, u8)]) -> Cover {
-        let (op, condition) = (WriteOp::Delete, WriteCondition::Absent);
-        let write =
-            |&(index, row): &(u16, u8)| Write { key: key(index, row), op: op.clone(), condition };
-        Cover::of(&keys.iter().map(write).collect::<Vec<_>>())
+        let keys: Vec<Key> = keys.iter().map(|&(index, row)| key(index, row)).collect();
+        Cover::of(&keys.iter().collect::<Vec<_>>())
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The keys of a load in a cluster below [`base::Version::SPILL`]. Its ranges take a key that comes again for a
 //! repeated request, and resolve no span page by page.
 
-use base::api::Write;
+use super::entry::Entry;
 use base::{Key, KvError, KvResult};
 use bytes::BytesMut;
 
@@ -16,7 +16,7 @@ pub(super) struct ListedKeys {
 
 impl ListedKeys {
     /// Keeps the keys alone: they may share memory with their values.
-    pub(super) fn note(&mut self, writes: &[Write]) {
+    pub(super) fn note(&mut self, writes: &[Entry]) {
         for write in writes {
             if self.block.capacity() < write.key.len() {
                 self.block = BytesMut::with_capacity(BLOCK_BYTES.max(write.key.len()));

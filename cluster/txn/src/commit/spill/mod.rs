@@ -2,39 +2,54 @@
 //! they need no memory until the end, and neither do their locks (`docs/decisions/0038-transactions-spill.md`).
 //!
 //! **A request waits for the spills under way whose keys it may touch.** So the transaction reads and locks what it has
-//! written last, and ranges get the writes of a key in their order. **What has left is never taken back**: only the
-//! whole transaction is.
+//! written last, and ranges get the writes of a key in their order. **A write is in the buffer, in a pending batch or
+//! in an intent** wherever a caller may stop waiting, so a return to a savepoint loses none
+//! (`docs/decisions/0068-intents-have-a-history.md`).
 
 mod batch;
 mod cover;
+mod entry;
+mod large;
 mod listed;
+mod own_reads;
+mod rollback;
 
 use super::cleanup::{Record, Verdict, finish_later};
 use super::heartbeats::{HeartbeatFailure, spawn_heartbeats};
 use super::load::in_order;
 use crate::client::Core;
+use crate::locks::HeldLock;
 use crate::meta_client::mismatch;
 use crate::sender::SendOptions;
 use crate::snapshots::PinnedSnapshot;
 use crate::spawned::Spawned;
-use crate::txn::Txn;
+use crate::txn::{Isolation, Txn};
 use crate::watch::TxnWatch;
 use base::api::push::{PushRequest, PushResponse};
-use base::api::{RangeOp, RangeResponse, TxnAnchor, Write};
+use base::api::spill::{Boundaries, Sequencing, WriteStamp};
+use base::api::{RangeOp, RangeResponse, ReadAt, TxnAnchor, Write};
+use base::codec::Needs;
 use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp, Version};
 use batch::{AT_ONCE_MAX, Batch};
 use cover::Cover;
+use entry::Entry;
+use large::LargeIntents;
 use listed::ListedKeys;
-use std::collections::VecDeque;
+use rollback::Rollback;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// Once a transaction has spilled, it does so again at this size at the latest.
 const PORTION_BYTES: usize = 4 << 20;
 
+/// What a lock counts towards a spill. It takes more memory, but as an intent it has to pass the log.
+const LOCK_BYTES: usize = 96;
+
 /// What has left a transaction.
 pub(crate) struct Spilled {
+    core: Arc<Core>,
     anchor: TxnAnchor,
     /// No intent is older. Garbage collection must not pass it.
     begun: PinnedSnapshot,
@@ -42,7 +57,15 @@ pub(crate) struct Spilled {
     cover: Cover,
     /// The keys themselves, if the cluster's version had no [`RangeOp::Spill`] when this began.
     listed: Option<ListedKeys>,
-    under_way: VecDeque<(Cover, Spawned<()>)>,
+    /// Its intents keep earlier values. That too depends on the version when this began.
+    has_history: bool,
+    /// No spilled write has a higher sequence number.
+    newest: u64,
+    /// By the sequence number of a savepoint: what was written or locked between it and the next one.
+    undoable: BTreeMap<u64, Cover>,
+    large: LargeIntents,
+    pending: VecDeque<Pending>,
+    rollbacks: Vec<Rollback>,
     /// How many batches may be under way.
     at_once: Arc<AtomicUsize>,
     /// A batch has failed, or nobody waits for it any more.
@@ -50,6 +73,25 @@ pub(crate) struct Spilled {
     watch: Option<Arc<TxnWatch>>,
     /// The heartbeats end when this is dropped.
     _heartbeats: HeartbeatFailure,
+}
+
+/// A batch that its ranges have not answered.
+struct Pending {
+    cover: Cover,
+    batch: Arc<Batch>,
+    /// `None` while it is not under way.
+    task: Option<Spawned<()>>,
+}
+
+/// What ranges need to write intents of a transaction by themselves.
+#[derive(Clone, Debug)]
+pub struct DirectWrites {
+    pub anchor: TxnAnchor,
+    /// Above all its intents so far.
+    pub ts: Timestamp,
+    pub sequencing: Sequencing,
+    /// What the statement sees, which is none of these writes.
+    pub read_at: ReadAt,
 }
 
 impl Txn {
@@ -66,7 +108,23 @@ impl Txn {
 
     /// What the buffer has gained since the last spill.
     pub fn unspilled_bytes(&self) -> usize {
-        self.buffer.bytes().saturating_sub(self.unspillable_bytes)
+        self.buffer.bytes_with_history().saturating_sub(self.unspillable_bytes)
+    }
+
+    /// True if its row locks are worth a spill.
+    pub fn has_many_locks(&self) -> bool {
+        let locks = self.locks.len().saturating_sub(self.unspillable_locks);
+        let bytes = locks.max(self.buffer.noted_stamps()) * LOCK_BYTES;
+        bytes >= self.spill_bytes.max(1) && self.can_undo_spills()
+    }
+
+    /// True if a spill changes nothing for savepoints, statements and cursors. Otherwise it ends all savepoints, and
+    /// reads see what it has written.
+    pub fn can_undo_spills(&self) -> bool {
+        match &self.spilled {
+            Some(spilled) => spilled.has_history,
+            None => self.core.env.transport.active_version() >= Version::INTEGRITY,
+        }
     }
 
     /// So many bytes of the buffer do not count against the transaction's limit, until the next spill.
@@ -79,33 +137,111 @@ impl Txn {
         self.buffer.bytes().saturating_sub(self.exempt_bytes)
     }
 
-    /// Readers would see the writes, or miss them.
     fn can_spill(&self) -> bool {
         let is_known = match &self.spilled {
             Some(spilled) => spilled.listed.is_none(),
             None => self.core.env.transport.active_version() >= Version::SPILL,
         };
         let has_readers = self.readers.as_ref().is_some_and(|own| Arc::strong_count(own) > 1);
-        is_known && !has_readers && !self.is_read_only
+        is_known && (!has_readers || self.can_undo_spills()) && !self.is_read_only
     }
 
-    /// Begins to spill what is buffered from a key on, if the transaction can. Reads of the statement see these writes
-    /// from now on, even hidden ones, and all savepoints are gone. An error may come from earlier writes.
-    pub async fn spill_buffer(&mut self, from: &Key) -> KvResult<()> {
-        if let Some(key) = self.buffer.duplicate() {
-            return Err(KvError::KeyExists { key: key.clone() });
-        }
-        if !self.can_spill() {
-            return Ok(());
+    /// Begins to spill what is buffered from a key on, if the transaction can, and the locks there if they are many. An
+    /// error may come from earlier writes.
+    #[inline(never)]
+    pub fn spill_buffer<'a>(&'a mut self, from: &'a Key) -> BoxFuture<'a, KvResult<()>> {
+        Box::pin(async move {
+            self.check_duplicates()?;
+            if !self.can_spill() {
+                return Ok(());
+            }
+            self.spill_from(from, self.has_many_locks()).await?;
+            self.spill_log().await
+        })
+    }
+
+    fn check_duplicates(&self) -> KvResult<()> {
+        self.buffer.duplicate().map_or(Ok(()), |key| Err(KvError::KeyExists { key: key.clone() }))
+    }
+
+    /// `with_locks`: also those of keys that are not written.
+    async fn spill_from(&mut self, from: &Key, with_locks: bool) -> KvResult<()> {
+        let mut locked = if with_locks { self.locks.keys() } else { Vec::new() };
+        locked.retain(|key| {
+            key >= from && self.locks.get(key).is_some() && !self.is_locked_in_copy(key)
+        });
+        if let Some(first) = self.buffer.first_from(from).or(locked.first()).cloned() {
+            let leased = self.enter_buffered_tables();
+            self.revoke_leases(leased).await?;
+            self.begin_spilling(&first).await?;
+
+            let boundaries = self.boundaries_of_spill();
+            self.take_buffer(from, &locked, boundaries).await?;
+        } else if self.can_undo_spills() {
+            self.buffer.forget_stamps();
         }
 
-        let mut writes = self.buffer.take_from(from);
-        (self.unspillable_bytes, self.exempt_bytes) = (self.buffer.bytes(), 0);
-        if !writes.is_empty() {
-            self.locks.hand_over(&mut writes);
+        (self.unspillable_bytes, self.exempt_bytes) = (self.buffer.bytes_with_history(), 0);
+        if with_locks {
+            self.unspillable_locks = self.locks.len();
         }
-        self.spill(writes).await?;
-        self.spill_log().await
+        self.send_pending().await
+    }
+
+    /// What the next spill has to preserve. If it can preserve nothing, all savepoints end here.
+    fn boundaries_of_spill(&mut self) -> Boundaries {
+        if self.can_undo_spills() {
+            self.buffer.forget_stamps();
+            return self.buffer.boundaries();
+        }
+        self.forget_savepoints();
+        Boundaries::default()
+    }
+
+    /// Makes a batch of the writes from a key on, of their locks, and of those on the sorted keys `locked`.
+    async fn take_buffer(
+        &mut self,
+        from: &Key,
+        locked: &[Key],
+        boundaries: Boundaries,
+    ) -> KvResult<()> {
+        // SERIALIZABLE counts a lock as a read once it is given back, and a rollback does not list those of intents.
+        if self.isolation == Isolation::Serializable && !self.buffer.savepoints().is_empty() {
+            let mut keys = self.locks.keys();
+            keys.retain(|key| key >= from);
+            self.note_spilled_locks(&keys).await?;
+        }
+
+        let Some(spilled) = &mut self.spilled else { return Ok(()) };
+        let (mut entries, mut by_functions, depth) =
+            (Vec::new(), Vec::new(), self.buffer.callers());
+        self.buffer.take_from(from, |key, mut slot| {
+            boundaries.prune(&mut slot.earlier, slot.stamp.sequence, |own| own.stamp.sequence);
+            if !spilled.large.admit(&key, &slot, &boundaries) {
+                return Some((key, slot));
+            }
+            if !spilled.has_history && slot.stamp.depth as usize > depth {
+                by_functions.push((key.clone(), slot.stamp));
+            }
+            entries.push(Entry::of_slot(&key, slot));
+            None
+        });
+        by_functions.into_iter().for_each(|(key, stamp)| self.buffer.note_stamp(key, stamp));
+
+        let locks = self.locks.hand_over(0, |key| {
+            entries.binary_search_by(|entry| entry.key.cmp(key)).is_ok()
+                || locked.binary_search(key).is_ok()
+        });
+        self.enqueue(entries, locks, boundaries);
+        Ok(())
+    }
+
+    async fn note_spilled_locks(&mut self, keys: &[Key]) -> KvResult<()> {
+        if self.isolation == Isolation::Serializable && !keys.is_empty() {
+            self.snapshot().await?;
+            keys.iter().for_each(|key| self.reads.add(&Span::point(Key::copy_from(key))));
+        }
+        Ok(())
     }
 
     /// The place among the transaction's locks, for [`Txn::spill_locks`].
@@ -114,49 +250,151 @@ impl Txn {
     }
 
     /// Begins to turn the locks on these keys into intents, as far as they were taken since the mark. They must be for
-    /// rows that the statement goes on to write. They last to the end of the transaction.
+    /// rows that the statement goes on to write.
     pub async fn spill_locks(&mut self, keys: Vec<Key>, mark: usize) -> KvResult<()> {
         if !self.can_spill() {
             return Ok(());
         }
-        let unwritten = keys.into_iter().filter(|key| !self.buffer.contains(key)).collect();
-        let checks = self.locks.take_as_checks(&unwritten, mark);
-        self.send_spill(checks).await
+        let keys: BTreeSet<Key> =
+            keys.into_iter().filter(|key| !self.buffer.contains(key)).collect();
+        let mut keys: Vec<Key> =
+            self.locks.new_since(mark).filter(|key| keys.contains(*key)).cloned().collect();
+        keys.sort();
+        let Some(first) = keys.first() else { return Ok(()) };
+        self.begin_spilling(first).await?;
+        self.note_spilled_locks(&keys).await?;
+
+        // Such a check leaves no lock mark: the row is going to get a version.
+        let mut locks = self.locks.hand_over(mark, |key| keys.binary_search(key).is_ok());
+        locks.iter_mut().for_each(|(.., lock)| lock.is_live = false);
+        self.enqueue(Vec::new(), locks, Boundaries::default());
+        self.send_pending().await
     }
 
-    /// Begins to write these, under keys that the buffer does not have. All savepoints are gone then. An error may come
-    /// from earlier writes.
-    pub async fn spill(&mut self, writes: Vec<Write>) -> KvResult<()> {
-        if !writes.is_empty() {
-            self.forget_savepoints();
-        }
-        self.send_spill(writes).await
-    }
-
+    /// Begins to write these, under keys that the buffer does not have. An error may come from earlier writes, and the
+    /// caller has to roll back after it.
     #[inline(never)]
-    pub(crate) fn send_spill(&mut self, writes: Vec<Write>) -> BoxFuture<'_, KvResult<()>> {
+    pub fn spill(&mut self, writes: Vec<Write>) -> BoxFuture<'_, KvResult<()>> {
         Box::pin(async move {
-            // The writes are nowhere else any more. If the caller stops waiting, the transaction must not commit.
-            let was_losing = std::mem::replace(&mut self.is_losing_writes, true);
             let writes = in_order(writes)?;
+            let Some(first) = writes.first() else { return Ok(()) };
             let leased = self.enter_written_tables(&writes);
             self.revoke_leases(leased).await?;
 
-            if let Some(first) = writes.first() {
-                if self.spilled.is_none() {
-                    self.spilled = Some(self.begin_spilling(&first.key).await?);
-                }
-                let (core, limit) = (self.core.clone(), self.lock_wait());
-                if let Some(spilled) = &mut self.spilled {
-                    spilled.send(core, writes, limit).await?;
-                }
-            }
-            self.is_losing_writes = was_losing;
-            Ok(())
+            let stamp = self.buffer.stamp();
+            let large = &mut self.begin_spilling(&first.key).await?.large;
+            writes
+                .iter()
+                .for_each(|write| large.note(&write.key, stamp.sequence, write.op.value_len()));
+
+            let boundaries = self.boundaries_of_spill();
+            let locks = self
+                .locks
+                .hand_over(0, |key| writes.binary_search_by(|write| write.key.cmp(key)).is_ok());
+            let entries = writes.into_iter().map(|write| Entry::of_write(write, stamp)).collect();
+            self.enqueue(entries, locks, boundaries);
+            self.send_pending().await
         })
     }
 
-    async fn begin_spilling(&mut self, first: &Key) -> KvResult<Box<Spilled>> {
+    /// The same for sorted writes that no savepoint takes back, after [`Txn::begin_spilling`].
+    pub(crate) async fn spill_for_good(&mut self, writes: Vec<Write>) -> KvResult<()> {
+        let entries = writes.into_iter().map(|write| Entry::of_write(write, WriteStamp::default()));
+        self.enqueue(entries.collect(), Vec::new(), Boundaries::default());
+        self.send_pending().await
+    }
+
+    /// Lets ranges write intents in these spans, each of which lies in one index. All writes and locks from the key `from`
+    /// on become intents first. `None` if that is not possible.
+    pub async fn begin_direct_writes(
+        &mut self,
+        from: &Key,
+        spans: &[Span],
+    ) -> KvResult<Option<DirectWrites>> {
+        let Some(first) = spans.first().filter(|_| self.can_undo_spills() && self.can_spill())
+        else {
+            return Ok(None);
+        };
+        self.check_duplicates()?;
+        let leased = self.enter_tables(spans.iter().map(|span| &span.start));
+        self.revoke_leases(leased).await?;
+        self.spill_from(from, true).await?;
+        self.settle_spilled().await?;
+        if self.buffer.first_from(from).is_some()
+            || !self.begin_spilling(&first.start).await?.large.is_empty()
+        {
+            return Ok(None);
+        }
+
+        let (snapshot, ts) = (self.snapshot().await?, self.core.oracle.now().await?);
+        let (sequence, stamp) = (self.buffer.advance(), self.buffer.stamp());
+        let mut boundaries = self.boundaries_of_spill();
+        boundaries.0.push(sequence);
+        let horizon = self.buffer.horizon().filter(|_| !self.reads_newest()).unwrap_or(sequence);
+
+        let Some(spilled) = &mut self.spilled else { return Ok(None) };
+        let mut cover = Cover::default();
+        spans.iter().for_each(|span| cover.add_span(span));
+        spilled.cover.add(&cover);
+        spilled.newest = sequence;
+        spilled.merge_released(self.buffer.savepoints());
+        self.buffer
+            .savepoints()
+            .last()
+            .into_iter()
+            .for_each(|last| spilled.note_undoable(*last, &cover));
+        Ok(Some(DirectWrites {
+            anchor: spilled.anchor.clone(),
+            ts,
+            sequencing: Sequencing { sent: ts, stamp, boundaries, histories: Vec::new() },
+            read_at: ReadAt::Before { ts: snapshot, sequence: horizon, needs: Needs },
+        }))
+    }
+
+    /// Adds a pending batch of sorted writes and sorted locks.
+    fn enqueue(
+        &mut self,
+        written: Vec<Entry>,
+        locks: Vec<(Key, usize, HeldLock)>,
+        boundaries: Boundaries,
+    ) {
+        let mut entries = Vec::with_capacity(written.len().max(locks.len()));
+        let mut written = written.into_iter().peekable();
+        for (key, place, lock) in locks {
+            entries.extend(std::iter::from_fn(|| written.next_if(|entry| entry.key <= key)));
+            let sequence = self.lock_sequence(place);
+            match entries.last_mut().filter(|last| last.key == key) {
+                Some(last) => last.locks.push((sequence, lock)),
+                None => entries.push(Entry::of_lock(key, sequence, lock)),
+            }
+        }
+        entries.extend(written);
+
+        let limit = self.lock_wait();
+        let spilled = self.spilled.as_mut().expect("spilling has begun");
+        if !entries.is_empty() {
+            spilled.note_sequences(&entries, self.buffer.savepoints());
+            spilled.enqueue(entries, boundaries, limit);
+        }
+    }
+
+    async fn send_pending(&mut self) -> KvResult<()> {
+        match &mut self.spilled {
+            Some(spilled) => spilled.send().await,
+            None => Ok(()),
+        }
+    }
+
+    /// Prepares the first spill. The record will lie at the key `first`.
+    pub(crate) async fn begin_spilling(&mut self, first: &Key) -> KvResult<&mut Spilled> {
+        let spilled = match self.spilled.take() {
+            Some(spilled) => spilled,
+            None => Box::pin(self.first_spill(first)).await?,
+        };
+        Ok(&mut **self.spilled.insert(spilled))
+    }
+
+    async fn first_spill(&mut self, first: &Key) -> KvResult<Box<Spilled>> {
         let txn = self.ensure_id().await?;
         self.count_as_running(txn);
 
@@ -166,12 +404,19 @@ impl Txn {
         let anchor = TxnAnchor { txn, anchor: Key::copy_from(first) };
         let record = Record { anchor: anchor.clone(), begun: begun.ts, spans: Vec::new() };
         let is_old = core.env.transport.active_version() < Version::SPILL;
+
         Ok(Box::new(Spilled {
+            core: core.clone(),
             anchor,
             begun,
             cover: Cover::default(),
             listed: is_old.then(ListedKeys::default),
-            under_way: VecDeque::new(),
+            has_history: !is_old && self.can_undo_spills(),
+            newest: 0,
+            undoable: BTreeMap::new(),
+            large: LargeIntents::default(),
+            pending: VecDeque::new(),
+            rollbacks: Vec::new(),
             at_once: Arc::new(AtomicUsize::new(AT_ONCE_MAX)),
             is_broken: false,
             watch: self.watch.clone(),
@@ -188,9 +433,6 @@ impl Txn {
 
     /// Waits until what was spilled in a span is written.
     pub(crate) async fn settle_within(&mut self, span: &Span) -> KvResult<()> {
-        if self.is_losing_writes {
-            return Err(KvError::TxnAborted { txn: self.ensure_id().await? });
-        }
         match &mut self.spilled {
             Some(spilled) => spilled.settle(|cover| cover.overlaps(span)).await,
             None => Ok(()),
@@ -199,7 +441,14 @@ impl Txn {
 
     /// Fails if others have aborted the transaction: its reads may have missed its own writes then.
     pub async fn confirm_spilled(&mut self) -> KvResult<()> {
-        self.settle_spilled().await?;
+        // A rollback alone may go on beside the next statements.
+        if self
+            .spilled
+            .as_ref()
+            .is_some_and(|own| !own.pending.is_empty() || own.rollbacks.is_empty())
+        {
+            self.settle_spilled().await?;
+        }
         let Some(spilled) = &self.spilled else { return Ok(()) };
 
         // Without a time, this push finds nobody silent and only asks.
@@ -222,10 +471,11 @@ impl Txn {
     pub(super) fn spill_rest(&mut self) -> BoxFuture<'_, KvResult<()>> {
         Box::pin(async move {
             if self.spilled.as_ref().is_some_and(|spilled| spilled.listed.is_none()) {
-                let writes = self.buffer.take_from(&Key::MIN);
-                let mut writes = self.locks.add_checks(writes);
-                self.locks.hand_over(&mut writes);
-                self.spill(writes).await?;
+                let leased = self.enter_buffered_tables();
+                self.revoke_leases(leased).await?;
+                self.forget_savepoints();
+                self.take_buffer(&Key::MIN, &self.locks.keys(), Boundaries::default()).await?;
+                self.send_pending().await?;
             }
 
             // Intents have to be there before the record says that they count.
@@ -238,12 +488,8 @@ impl Txn {
 
     /// Turns all writes and locks into intents. `anchor`: where the record lies if there are none.
     pub(super) async fn spill_all(&mut self, anchor: &Key) -> KvResult<Record> {
-        if let Some(key) = self.buffer.duplicate() {
-            return Err(KvError::KeyExists { key: key.clone() });
-        }
-        if self.spilled.is_none() {
-            self.spilled = Some(self.begin_spilling(anchor).await?);
-        }
+        self.check_duplicates()?;
+        self.begin_spilling(anchor).await?;
         self.spill_rest().await?;
         match self.spilled.as_ref().filter(|spilled| spilled.listed.is_none()) {
             Some(spilled) => Ok(spilled.record()),
@@ -282,51 +528,91 @@ impl Spilled {
         self.cover.overlaps(span)
     }
 
-    /// Begins to write sorted writes. `limit`: how long they wait for locks.
-    async fn send(
-        &mut self,
-        core: Arc<Core>,
-        writes: Vec<Write>,
-        limit: std::time::Duration,
-    ) -> KvResult<()> {
+    /// Notes for each savepoint which of these keys a return to it concerns.
+    fn note_sequences(&mut self, entries: &[Entry], savepoints: &[u64]) {
+        if !self.has_history {
+            return;
+        }
+        self.merge_released(savepoints);
+
+        let mut keys: BTreeMap<u64, Vec<&Key>> = BTreeMap::new();
+        for entry in entries {
+            for sequence in entry.sequences() {
+                self.newest = self.newest.max(sequence);
+                if let Some(last) =
+                    savepoints[..savepoints.partition_point(|own| *own <= sequence)].last()
+                {
+                    keys.entry(*last).or_default().push(&entry.key);
+                }
+            }
+        }
+        keys.into_iter()
+            .for_each(|(savepoint, keys)| self.note_undoable(savepoint, &Cover::of(&keys)));
+    }
+
+    /// `limit`: how long the entries wait for locks.
+    fn enqueue(&mut self, entries: Vec<Entry>, boundaries: Boundaries, limit: std::time::Duration) {
         // Before any wait: the cleanup releases the locks in the cover.
-        let cover = Cover::of(&writes);
+        let cover = Cover::of(&entries.iter().map(|entry| &entry.key).collect::<Vec<_>>());
         self.cover.add(&cover);
-        self.settle(|earlier| earlier.meets(&cover)).await?;
+        self.listed.iter_mut().for_each(|listed| listed.note(&entries));
 
-        // The caller must not get far ahead.
-        while self.under_way.len() >= self.at_once.load(Ordering::Relaxed) {
-            self.settle_oldest().await?;
-        }
-
-        self.listed.iter_mut().for_each(|listed| listed.note(&writes));
-        let clock = core.env.clock.clone();
-        let (anchor, begun, is_listed) =
-            (self.anchor.clone(), self.begun.ts, self.listed.is_some());
-        let batch = Batch { core, anchor, begun, writes, limit, is_listed };
-        let written = Box::pin(batch.write(self.at_once.clone()));
-        self.under_way.push_back((cover, Spawned::begin(&*clock, written)));
-        Ok(())
+        let batch = Arc::new(Batch {
+            core: self.core.clone(),
+            anchor: self.anchor.clone(),
+            begun: self.begun.ts,
+            entries,
+            boundaries: self.has_history.then_some(boundaries),
+            ts: Arc::default(),
+            is_abandoned: false.into(),
+            limit,
+            is_listed: self.listed.is_some(),
+        });
+        self.pending.push_back(Pending { cover, batch, task: None });
     }
 
-    /// Waits until none of these batches is under way.
+    /// Returns when all pending batches are under way. So the caller does not get far ahead.
+    #[inline(never)]
+    fn send(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(async move {
+            if self.is_broken {
+                return Err(KvError::TxnAborted { txn: self.anchor.txn });
+            }
+            while let Some(at) = self.pending.iter().position(|pending| pending.task.is_none()) {
+                self.await_rollbacks(|_| true).await?;
+
+                let next = &self.pending[at];
+                if at >= self.at_once.load(Ordering::Relaxed)
+                    || self.pending.range(..at).any(|earlier| earlier.cover.meets(&next.cover))
+                {
+                    self.settle_oldest().await?;
+                } else {
+                    let written = Box::pin(next.batch.clone().write(self.at_once.clone()));
+                    self.pending[at].task = Some(Spawned::begin(&*self.core.env.clock, written));
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Waits until none of these batches and rollbacks is under way.
     async fn settle(&mut self, is_meant: impl Fn(&Cover) -> bool) -> KvResult<()> {
-        if self.is_broken {
-            return Err(KvError::TxnAborted { txn: self.anchor.txn });
-        }
-        while self.under_way.iter().any(|(cover, _)| is_meant(cover)) {
+        self.send().await?;
+        while self.pending.iter().any(|pending| is_meant(&pending.cover)) {
             self.settle_oldest().await?;
         }
-        Ok(())
+        self.await_rollbacks(is_meant).await
     }
 
+    /// The oldest batch must be under way. It stays pending unless it succeeds.
     async fn settle_oldest(&mut self) -> KvResult<()> {
-        if let Some((cover, oldest)) = self.under_way.pop_front() {
-            let _waiting = self.watch.as_ref().map(|watch| watch.await_spill(cover.spans()));
-            self.is_broken = true;
-            oldest.answer().await?;
-            self.is_broken = false;
-        }
+        let oldest = &mut self.pending[0];
+        let task = oldest.task.take().expect("the batch is under way");
+        let _waiting = self.watch.as_ref().map(|watch| watch.await_spill(oldest.cover.spans()));
+        self.is_broken = true;
+        task.answer().await?;
+        self.is_broken = false;
+        self.pending.pop_front();
         Ok(())
     }
 }

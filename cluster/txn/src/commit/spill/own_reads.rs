@@ -1,0 +1,60 @@
+//! A statement does not see its own writes after they have spilled either, and still knows which rows it has written.
+
+use crate::txn::Txn;
+use base::api::ReadAt;
+use base::api::lock::{LockRequest, LockStrength, LockWait};
+use base::api::spill::WriteStamp;
+use base::codec::{Needs, Since};
+use base::{BoxFuture, Key, KvResult, Timestamp};
+
+impl Txn {
+    /// What a request has to say so that it reads a snapshot as the statement sees it.
+    pub fn read_at(&self, ts: Timestamp) -> ReadAt {
+        let own = self.spilled_horizon().filter(|_| !self.reads_newest());
+        match own.or(self.reads_before.as_deref().copied()) {
+            Some(sequence) => ReadAt::Before { ts, sequence, needs: Needs },
+            None => ReadAt::Snapshot(ts),
+        }
+    }
+
+    /// The statement's horizon, if writes beyond it have spilled.
+    fn spilled_horizon(&self) -> Option<u64> {
+        let spilled = self.spilled.as_ref().filter(|spilled| spilled.has_history)?;
+        self.buffer.horizon().filter(|horizon| spilled.newest >= *horizon)
+    }
+
+    /// Notes what a range has told of own intents when it locked these keys.
+    pub(crate) fn note_stamps(&mut self, keys: &[Key], stamps: &[(Key, WriteStamp)]) {
+        if self.spilled_horizon().is_some() {
+            let unwritten = keys.iter().map(|key| (key.clone(), WriteStamp::default()));
+            for (key, stamp) in unwritten.chain(stamps.iter().cloned()) {
+                self.buffer.note_stamp(key, stamp);
+            }
+        }
+    }
+
+    /// Makes [`Txn::is_hidden`] right for rows that the statement has locked to write them, if there was a spill since.
+    /// `None` if it is right already.
+    pub fn recall(
+        &mut self,
+        keys: &mut dyn Iterator<Item = Key>,
+    ) -> Option<BoxFuture<'_, KvResult<()>>> {
+        self.spilled_horizon()?;
+        let cover = &self.spilled.as_ref()?.cover;
+
+        // A spill takes the locks of its keys with it. So a lock that has found no own intent still proves that there is none.
+        let is_unwritten =
+            |key: &Key| self.locks.get(key).is_some_and(|held| held.observed > Timestamp::ZERO);
+        let is_unknown =
+            |key: &Key| cover.contains(key) && !self.buffer.knows_stamp(key) && !is_unwritten(key);
+        let keys: Vec<Key> = keys.filter(is_unknown).collect();
+        if keys.is_empty() {
+            return None;
+        }
+
+        let (strength, wait) = (LockStrength::NoKeyExclusive, LockWait::Block);
+        let request =
+            LockRequest { keys, strength, wait, rows_only: true, accepts_proposed: Since(false) };
+        Some(Box::pin(async move { self.send_lock(request).await.map(drop) }))
+    }
+}
