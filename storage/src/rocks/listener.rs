@@ -16,6 +16,9 @@ use std::sync::Arc;
 /// `BackgroundErrorReason::kCompaction`.
 const REASON_COMPACTION: u32 = 1;
 
+/// Beside busy threads, a compaction gets a third of the time that each of them gets.
+const COMPACTION_NICENESS: i32 = 5;
+
 /// Receives the events of RocksDB's background threads.
 #[derive(Default)]
 pub(super) struct Listener {
@@ -40,7 +43,7 @@ impl Listener {
                 Some(release),
                 Some(ignore_of_db),
                 Some(ignore_of_db),
-                Some(ignore_of_db),
+                Some(on_compaction_begin),
                 Some(on_compaction_completed),
                 Some(ignore),
                 Some(ignore),
@@ -63,6 +66,21 @@ impl Listener {
         {
             tracing::error!("keyspace {column_name} is damaged and is compacted no more");
         }
+    }
+}
+
+/// Lets compactions yield to statements. Only Linux has a priority for each thread.
+extern "C" fn on_compaction_begin(
+    _state: *mut c_void,
+    _db: *mut ffi::rocksdb_t,
+    _info: *const ffi::rocksdb_compactionjobinfo_t,
+) {
+    use rustix::process::{getpid, getpriority_process, setpriority_process};
+    if cfg!(target_os = "linux")
+        && let Ok(usual) = getpriority_process(Some(getpid()))
+    {
+        // Where that is forbidden, compactions keep their share.
+        let _ = setpriority_process(None, usual + COMPACTION_NICENESS);
     }
 }
 

@@ -174,8 +174,9 @@ fn tune(keyspace: Keyspace, column: &mut Options, table: &mut BlockBasedOptions)
             3
         }
         Keyspace::Locks => {
-            // A load leaves an intent for each row, which is deleted some seconds later.
-            column.set_compression_type(DBCompressionType::None);
+            // A load leaves an intent for each row, which is deleted some seconds later. Uncompressed, they would
+            // take several times the space of their versions, and their range would split too early.
+            column.set_compression_type(DBCompressionType::Lz4);
             column.set_level_zero_file_num_compaction_trigger(SHORT_LIVED_FILES);
             column.set_memtable_prefix_bloom_ratio(0.1);
             column.set_memtable_whole_key_filtering(true);

@@ -2,9 +2,10 @@
 
 use super::rows::{TOLERANCE, bytes_in, first_row, median};
 use super::{around, from_key};
+use crate::eval::stats::size_by;
 use base::colocation::{AffinitySet, CutRequest, Group, system_span, with_gaps};
 use base::{Key, Span, SpanSet};
-use storage::{Engine, mvcc};
+use storage::Engine;
 
 /// Unrelated data below this share of the limit is not worth a split.
 const NEGLIGIBLE: u64 = 64;
@@ -83,9 +84,10 @@ pub(crate) fn key_by_size(engine: &Engine, owned: &SpanSet) -> Option<Key> {
 /// A split does not rest on the guess for the write buffers, which can be several times too high. Where they count,
 /// they are flushed for the next attempt.
 pub(crate) fn bytes_for_split(engine: &Engine, owned: &SpanSet) -> u64 {
-    let parts = owned.iter().flat_map(mvcc::range_parts);
-    let filed: u64 =
-        parts.map(|(keyspace, lower, upper)| engine.bytes_in_files(keyspace, &lower, &upper)).sum();
+    let in_files = |span| {
+        size_by(span, |keyspace, lower, upper| engine.bytes_in_files(keyspace, lower, upper))
+    };
+    let filed: u64 = owned.iter().map(in_files).sum();
     if bytes_in(engine, owned) > filed + filed / TOLERANCE {
         engine.start_flush();
     }

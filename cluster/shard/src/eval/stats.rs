@@ -9,7 +9,7 @@ use base::api::stats::{StatsRequest, StatsResponse};
 use base::colocation::CutRequest;
 use base::{KvResult, Span, SpanSet};
 use std::sync::atomic::Ordering;
-use storage::{Engine, mvcc};
+use storage::{Engine, Keyspace, mvcc};
 
 /// How much of the state is collected.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -104,8 +104,18 @@ pub(crate) fn stats(replica: &Replica, detail: Detail) -> StatsResponse {
     }
 }
 
-/// Estimates the size of everything that is stored for a span.
+/// Estimates the size of what is stored for a span.
 pub(crate) fn bytes_of(engine: &Engine, span: &Span) -> u64 {
-    let parts = mvcc::range_parts(span);
-    parts.iter().map(|(ks, lower, upper)| engine.approximate_bytes(*ks, lower, upper)).sum()
+    size_by(span, |keyspace, lower, upper| engine.approximate_bytes(keyspace, lower, upper))
+}
+
+/// The same by some measure. Resolved intents stay in the files beside their versions until a compaction, and the store
+/// cannot tell them from others. So only the larger of the two counts.
+pub(crate) fn size_by(span: &Span, measure: impl Fn(Keyspace, &[u8], &[u8]) -> u64) -> u64 {
+    let (mut versions, mut locks) = (0, 0);
+    for (keyspace, lower, upper) in mvcc::range_parts(span) {
+        let sum = if keyspace == Keyspace::Data { &mut versions } else { &mut locks };
+        *sum += measure(keyspace, &lower, &upper);
+    }
+    u64::max(versions, locks)
 }
