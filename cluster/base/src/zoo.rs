@@ -206,6 +206,12 @@ pub enum Bug {
     SyncCoversLaterWrites,
     /// A snapshot is installed over the keys of a replica in another partition.
     OtherPartitionsIgnored,
+    /// A replica resolves intents before it has written the earlier entries of its batch.
+    ResolutionMissesBatch,
+    /// A writing fragment writes a row that has changed since its snapshot.
+    FragmentOverwritesChange,
+    /// A repeated request of a writing fragment does not report the rows that its first copy has written.
+    RepeatedFragmentSkipsRows,
 }
 
 #[cfg(feature = "zoo")]

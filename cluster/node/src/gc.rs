@@ -51,7 +51,8 @@ pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
         let (safe_point, mut outcome) = (node.watermark.safe_point(), Ok(()));
         let mut due = Due { node: &node, collections: node.store.take_garbage(safe_point) };
         while let Some(Collection { range, spans }) = due.collections.last() {
-            if let Err(error) = node.client.collect_spans(*range, spans, safe_point).await {
+            let pause = |begun| node.store.pause_cleanup(begun);
+            if let Err(error) = node.client.collect_spans(*range, spans, safe_point, pause).await {
                 node.store.return_garbage(*range);
                 outcome = Err(format!("{range}: {error}"));
             }

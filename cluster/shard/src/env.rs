@@ -105,6 +105,10 @@ pub struct StoreConfig {
     pub page_bytes_max: usize,
     /// Bytes of keys and values after which a command takes in no more intents that it resolves.
     pub command_bytes_max: usize,
+    /// A resolution logs values up to this length again, which spares the replicas a read.
+    pub relogged_bytes_max: usize,
+    /// So many neighbouring intents of a transaction are resolved as a span.
+    pub resolved_span_min: usize,
     /// Versions that one garbage collection command removes.
     pub gc_versions_max: usize,
 }
@@ -127,6 +131,8 @@ impl Default for StoreConfig {
             fragment_time_max: Duration::from_millis(10),
             page_bytes_max: 8 << 20,
             command_bytes_max: 1 << 20,
+            relogged_bytes_max: 64,
+            resolved_span_min: 512,
             gc_versions_max: 4_096,
         }
     }

@@ -14,6 +14,7 @@
 
 mod admission;
 mod call;
+mod cleanup_pace;
 pub mod command;
 mod conflict;
 mod cut;

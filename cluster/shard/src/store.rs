@@ -85,6 +85,7 @@ impl Store {
             commits: Commits::default(),
             announced: Default::default(),
             admission: Admission::default(),
+            cleanup_pace: Default::default(),
             is_stopping: Default::default(),
             journal_bytes: Arc::default(),
         });
@@ -176,6 +177,11 @@ impl Store {
             is_due.then_some(Collection { range: replica.range, spans })
         };
         self.ranges.all().into_iter().filter_map(of).collect()
+    }
+
+    /// Pauses after a page of garbage collection that has begun at this time, while statements need the node.
+    pub async fn pause_cleanup(&self, begun: base::MonoTime) {
+        self.ranges.pause_cleanup(begun).await;
     }
 
     /// A collection has failed: a later round repeats it.
@@ -282,6 +288,11 @@ impl ReplicaSet {
 
     pub(crate) fn replica(&self, range: RangeId) -> Option<Arc<Replica>> {
         self.replicas.read().get(&range).map(Arc::clone)
+    }
+
+    /// Changes with each request of a statement.
+    pub(crate) fn requests(&self) -> u64 {
+        self.replicas.read().values().map(|replica| replica.load.requests()).sum()
     }
 
     /// All replicas, by id.

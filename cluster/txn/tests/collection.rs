@@ -97,8 +97,9 @@ fn a_long_round_ends_only_at_an_error() {
     let spans = [Span::new(Key::copy_from(&[5]), Key::max())];
 
     let begun = runner.clock.now();
-    let round =
-        runner.start(async move { client.collect_spans(RangeId(1), &spans, Timestamp(9)).await });
+    let round = runner.start(async move {
+        client.collect_spans(RangeId(1), &spans, Timestamp(9), |_| async {}).await
+    });
     assert_eq!(runner.finish(&round), Some(Err(KvError::DiskFull)));
     assert!(runner.clock.now().since(begun) > 2 * TxnConfig::default().outage);
 

@@ -67,6 +67,12 @@ use crate::Keyspace;
 use crate::WriteBatch;
 use base::Span;
 
+/// Removes the intents of a span. Readers pass them in one step, but each such removal costs all of them a little.
+pub fn remove_intents(batch: &mut WriteBatch, span: &Span) {
+    let (lower, upper) = layout::lock_bounds(layout::INTENT, span);
+    batch.delete_range(Keyspace::Locks, &lower, &upper);
+}
+
 /// Removes the intents and records of a span.
 pub fn clear_locks(batch: &mut WriteBatch, span: &Span) {
     let parts = range_parts(span).into_iter().filter(|(keyspace, ..)| *keyspace == Keyspace::Locks);

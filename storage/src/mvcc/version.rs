@@ -54,7 +54,7 @@ impl Entry {
     /// Becomes a version in [`Keyspace::Data`]. Without a value it is a tombstone.
     pub fn set_version(
         &mut self,
-        key: &Key,
+        key: &[u8],
         ts: Timestamp,
         value: Option<&[u8]>,
         requested_ts: Option<Timestamp>,

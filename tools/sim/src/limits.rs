@@ -66,6 +66,8 @@ impl Limits {
             lock_expiry: self.lock_expiry,
             page_bytes_max: usual.page_bytes_max / self.shrink,
             block_rows: 3,
+            relogged_bytes_max: 4,
+            resolved_span_min: 3,
             block_bytes: usual.block_bytes / self.shrink,
             command_bytes_max: usual.command_bytes_max / self.shrink,
             ..usual

@@ -1,10 +1,10 @@
 //! Collects the writes of a command.
 
-use crate::command::Effect;
+use crate::command::{ApplyReads, Effect, Resolution, Trigger};
 use crate::locks::table::WrittenRow;
 use base::api::TxnAnchor;
-use base::codec::Blob;
-use base::{Key, Timestamp, TxnId};
+use base::codec::{Blob, Needs};
+use base::{Key, Span, Timestamp, TxnId};
 use bytes::BytesMut;
 use storage::mvcc::{Entry, Intent, TxnRecord};
 use storage::{BatchOp, Keyspace, WriteBatch};
@@ -13,6 +13,8 @@ use storage::{BatchOp, Keyspace, WriteBatch};
 const BLOCK_BYTES: usize = 64 << 10;
 /// Commands with fewer writes take as much memory as they need.
 const MANY_WRITES: usize = 64;
+/// A resolution that reads more is long work for the applier.
+const SHORT_READ_BYTES: usize = 4 << 10;
 
 /// The writes of a command that is being built.
 #[derive(Default)]
@@ -22,6 +24,10 @@ pub(crate) struct Effects {
     /// cost more than the rest.
     block: BytesMut,
     entry: Entry,
+    /// The versions that replicas make of their intents: key, timestamp and size.
+    resolved: Vec<(Key, Timestamp, usize)>,
+    /// Names those intents in place of their keys.
+    span: Option<Resolution>,
 }
 
 impl Effects {
@@ -36,7 +42,8 @@ impl Effects {
     /// The keys of the rows that get a version or lose one.
     pub(crate) fn rows(&self) -> impl Iterator<Item = Key> {
         let versions = self.list.iter().filter(|effect| effect.keyspace == Keyspace::Data as u8);
-        versions.map(|effect| storage::mvcc::row_of(&effect.key.0))
+        let resolved = self.resolved.iter().map(|(key, ..)| key.clone());
+        versions.map(|effect| storage::mvcc::row_of(&effect.key.0)).chain(resolved)
     }
 
     /// The versions that are written.
@@ -52,7 +59,8 @@ impl Effects {
     pub(crate) fn version_sizes(&self) -> impl Iterator<Item = (&[u8], usize)> {
         let versions = self.list.iter().filter(|effect| effect.keyspace == Keyspace::Data as u8);
         let written = versions.filter(|effect| effect.value.is_some());
-        written.map(|effect| (storage::mvcc::row_in(&effect.key.0), effect.bytes()))
+        let resolved = self.resolved.iter().map(|(key, _, bytes)| (&key[..], *bytes));
+        written.map(|effect| (storage::mvcc::row_in(&effect.key.0), effect.bytes())).chain(resolved)
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -61,7 +69,36 @@ impl Effects {
 
     /// The size of the keys and values.
     pub(crate) fn bytes(&self) -> usize {
-        self.list.iter().map(Effect::bytes).sum()
+        self.list.iter().map(Effect::bytes).sum::<usize>() + self.resolved_bytes()
+    }
+
+    fn resolved_bytes(&self) -> usize {
+        self.resolved.iter().map(|(.., bytes)| bytes).sum()
+    }
+
+    /// Writes the version of an intent whose value has this length, without logging the value.
+    pub(crate) fn commit_intent(&mut self, key: Key, ts: Timestamp, len: usize) {
+        let bytes = key.len() + len;
+        self.resolved.push((key, ts, bytes));
+    }
+
+    /// Resolves all intents of a span. Those that leave versions are passed to [`Effects::commit_intent`] too.
+    pub(crate) fn resolve_span(&mut self, span: Span, commit: Option<Timestamp>) {
+        self.span = Some(Resolution::Span { span, commit });
+    }
+
+    /// Takes out what the replicas have to read.
+    pub(super) fn take_resolution(&mut self) -> Option<Trigger> {
+        let is_short = self.span.is_none() && self.resolved_bytes() <= SHORT_READ_BYTES;
+        let intents = match self.span.take() {
+            Some(span) => span,
+            None if self.resolved.is_empty() => return None,
+            None => {
+                Resolution::Keys(self.resolved.drain(..).map(|(key, ts, _)| (key, ts)).collect())
+            }
+        };
+        let reads = if is_short { ApplyReads::Little } else { ApplyReads::Much };
+        Some(Trigger::Resolve { intents, needs: Needs, reads })
     }
 
     /// Writes a version. Without a value it is a tombstone. `requested_ts` is the timestamp that

@@ -7,10 +7,13 @@
 
 pub(crate) mod effects;
 pub(crate) mod proposal;
+mod resolution;
+
+pub use resolution::{ApplyReads, Resolution};
 
 use base::api::lock::GrantedLock;
 use base::codec::Needs;
-use base::codec::{Blob, from_message, put_message};
+use base::codec::{Blob, from_message, put_message_at};
 use base::{Key, RangeDescriptor, Timestamp};
 use base::{RangeId, Version};
 use bincode::{Decode, Encode};
@@ -73,6 +76,8 @@ pub enum Trigger {
     MergePhase { descriptor: RangeDescriptor, needs: Needs<{ Version::REPAIR.0 }> },
     /// The range becomes `merged`, and the frozen replica of `right` on each of its nodes ends.
     Merge { merged: RangeDescriptor, right: RangeId, needs: Needs<{ Version::REPAIR.0 }> },
+    /// Intents become versions, ahead of the effects. `reads` has to stay the last byte of the command.
+    Resolve { intents: Resolution, needs: Needs<{ Version::INTEGRITY.0 }>, reads: ApplyReads },
 }
 
 impl Command {
@@ -81,7 +86,9 @@ impl Command {
         // A buffer that grows would copy a large command twice.
         let bytes: usize = self.effects.iter().map(|effect| effect.bytes() + EFFECT_OVERHEAD).sum();
         let mut out = Vec::with_capacity(bytes + COMMAND_OVERHEAD);
-        put_message(self, &mut out);
+        let is_resolution = matches!(self.trigger, Some(Trigger::Resolve { .. }));
+        let needed = if is_resolution { Version::INTEGRITY } else { Version::FIRST };
+        put_message_at(needed, self, &mut out);
         out
     }
 

@@ -95,7 +95,7 @@ pub(crate) async fn replicate<L: Send + 'static>(
     replica: &Arc<Replica>,
     view: &View,
     latches: L,
-    plan: Plan,
+    mut plan: Plan,
 ) -> KvResult<()> {
     tracing::trace!(target: "statement", "proposal::replicate");
     // The table of locks knows the newest versions of some rows. It must forget them before these become visible.
@@ -103,6 +103,11 @@ pub(crate) async fn replicate<L: Send + 'static>(
 
     replica.garbage.note(&plan.effects, plan.max_ts);
     replica.journal.note(&plan.effects, plan.max_ts, || replica.env.clock.now());
+
+    if let Some(resolution) = plan.effects.take_resolution() {
+        assert!(plan.trigger.is_none(), "a command has one trigger");
+        plan.trigger = Some(resolution);
+    }
 
     let (term, added) = (view.term, plan.intents_added);
     let command = Command {

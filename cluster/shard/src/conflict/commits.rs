@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use storage::mvcc::Intent;
 
 /// After this time a request asks again. It then has the intents resolved that it meets: the coordinator, which
 /// should do that, may have died.
@@ -30,17 +31,39 @@ struct Commit {
     txn: TxnId,
     ts: Timestamp,
     learned: MonoTime,
+    /// Its record says so, and not only its coordinator.
+    is_recorded: bool,
 }
 
 impl Commits {
-    /// Remembers that the transaction is committed at this timestamp.
+    /// Remembers that the transaction's record has a commit at this timestamp.
     pub(crate) fn learn(&self, txn: TxnId, ts: Timestamp, now: MonoTime) {
-        let mut latest = self.latest.lock();
+        self.insert(Commit { txn, ts, learned: now, is_recorded: true });
+    }
+
+    /// Remembers an announced commit, for reads.
+    pub(crate) fn learn_announced(&self, txn: TxnId, ts: Timestamp, now: MonoTime) {
+        self.insert(Commit { txn, ts, learned: now, is_recorded: false });
+    }
+
+    /// The timestamp at which a writer may take a spilled intent for committed, and resolve it in its own command.
+    pub(crate) fn commit_of(&self, intent: &Intent) -> Option<Timestamp> {
+        if !intent.has_strength() || !self.is_used.load(Ordering::Acquire) {
+            return None;
+        }
+        let known = *self.latest.lock().iter().find(|known| known.txn == intent.anchor.txn)?;
+        (known.is_recorded && intent.ts <= known.ts && intent.parts().count() == 1)
+            .then_some(known.ts)
+    }
+
+    fn insert(&self, mut commit: Commit) {
+        let (mut latest, txn) = (self.latest.lock(), commit.txn);
+        commit.is_recorded |= latest.iter().any(|known| known.txn == txn && known.is_recorded);
         latest.retain(|known| known.txn != txn);
         if latest.len() == CAPACITY {
             latest.pop_front();
         }
-        latest.push_back(Commit { txn, ts, learned: now });
+        latest.push_back(commit);
         self.is_used.store(true, Ordering::Release);
     }
 

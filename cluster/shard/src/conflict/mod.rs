@@ -116,9 +116,7 @@ impl Conflicts {
         let mut unknown = Vec::new();
         for group in by_txn(blocked) {
             match (call.replica.env.announced.get(group.anchor.txn), purpose) {
-                (Some(ts), Purpose::Read(_)) => {
-                    self.learn(group.anchor.txn, Verdict::Committed(ts))
-                }
+                (Some(ts), Purpose::Read(_)) => self.learn_announced(call, group.anchor.txn, ts),
                 (announced, _) => unknown.push((group, announced)),
             }
         }
@@ -238,15 +236,15 @@ impl Conflicts {
             other => return Err(KvError::Fatal(format!("{txn} is finished as {other:?}"))),
         };
         self.learn(txn, verdict);
+        if let TxnStatus::Committed(ts) = status {
+            dispatch.remember(txn, ts);
+        }
 
         match purpose {
             Purpose::Write => dispatch.resolve(txn, status, group.keys).await,
             // The read can go on at once. Resolving in the background saves other requests from
             // asking.
             Purpose::Read(_) => {
-                if let TxnStatus::Committed(ts) = status {
-                    dispatch.remember(txn, ts);
-                }
                 dispatch.resolve_later(txn, status, group.keys);
                 Ok(())
             }

@@ -64,7 +64,7 @@ impl Conflicts {
         let commits = join_all(asked).await;
         for (txn, commit) in txns.into_iter().zip(commits) {
             if let Some(ts) = commit {
-                self.learn(txn, Verdict::Committed(ts));
+                self.learn_announced(call, txn, ts);
             }
         }
         intents.retain(|(_, intent)| self.commit_of(intent.anchor.txn).is_none());
@@ -81,6 +81,15 @@ impl Conflicts {
     /// The known state of a transaction.
     fn verdict(&self, txn: TxnId) -> Option<Verdict> {
         self.verdicts.iter().find(|(known, _)| *known == txn).map(|(_, verdict)| *verdict)
+    }
+
+    /// Records an announced commit. Among many intents, each further read would be evaluated twice to learn of it.
+    pub(super) fn learn_announced(&mut self, call: &Call, txn: TxnId, ts: Timestamp) {
+        self.learn(txn, Verdict::Committed(ts));
+        let replica = &call.replica;
+        if replica.leadership.serving().is_some_and(|term| replica.intents.is_large(term)) {
+            replica.env.commits.learn_announced(txn, ts, call.now());
+        }
     }
 
     /// Records the state of a transaction.

@@ -5,9 +5,14 @@ use super::gc::raise_safe_point;
 use crate::call::{Call, near_part};
 use crate::command::Trigger;
 use crate::command::proposal::{Plan, replicate};
+use crate::conflict::{Conflicts, Purpose};
 use crate::sequencer::latches::LatchSpans;
 use base::api::gc::{ClearRequest, GcResponse};
 use base::{KvResult, Span, Timestamp};
+use storage::mvcc;
+
+/// Intents that one request resolves.
+const INTENTS_MAX: usize = 1_024;
 
 pub(super) async fn run(call: &Call, request: ClearRequest) -> KvResult<GcResponse> {
     // An older snapshot is refused instead of finding the table empty.
@@ -15,6 +20,16 @@ pub(super) async fn run(call: &Call, request: ClearRequest) -> KvResult<GcRespon
 
     let part = [near_part(&*call.descriptor()?, &request.span, false)?];
     let term = call.leading().await?;
+
+    // An intent that is resolved afterwards would leave its version for ever.
+    let begun = call.now();
+    let intents = mvcc::bare_intents(&call.pin(term).await?.snapshot, &part[0], INTENTS_MAX)?;
+    let has_more = intents.len() == INTENTS_MAX;
+    if Conflicts::default().ask(call, intents, Purpose::Write).await?.is_empty() && has_more {
+        crate::cleanup_pace::pause(call, begun).await;
+        return Ok(GcResponse { next: Some(request.span.start) });
+    }
+
     let latch = call.replica.sequencer.write(LatchSpans::spans(&part), Timestamp::MAX).await;
     let view = call.pin(term).await?;
     call.replica.locks().forget_rows(&part[0]);

@@ -3,6 +3,7 @@
 //!
 //! **A replaced intent leaves a check intent of its transaction, by the same command.** Recovery counts it, and like any
 //! intent it is resolved only after the record has the decision. Unlike that of a foreign key check, it has no strength.
+//! A spilled intent needs none, since it is replaced only after that.
 
 use super::write::{self, Newest};
 use super::{key_checks, resolve};
@@ -53,7 +54,9 @@ impl CommittedIntents {
         for (place, (write, slot)) in writes.iter().zip(stored).enumerate() {
             let foreign = slot.as_ref().filter(|intent| call.txn != Some(intent.anchor.txn));
             let Some(intent) = foreign else { continue };
-            let Some(ts) = call.replica.env.announced.commit_of(intent) else { continue };
+            let env = &call.replica.env;
+            let commit = env.commits.commit_of(intent).or_else(|| env.announced.commit_of(intent));
+            let Some(ts) = commit else { continue };
 
             // Under a shared latch the intent has to stay.
             let value = write::value(&intent.op);
@@ -89,7 +92,7 @@ impl CommittedIntents {
             plan.effects.remove_intent(key);
             plan.intents_removed += 1;
 
-            if !Bug::ReplacedIntentLeavesNoEvidence.is_planted() {
+            if !intent.has_strength() && !Bug::ReplacedIntentLeavesNoEvidence.is_planted() {
                 plan.add_check(key, &Intent::new(intent.anchor.clone(), intent.ts, WriteOp::Check));
             }
             call.replica.env.announced.replaced.fetch_add(1, Ordering::Relaxed);

@@ -86,7 +86,7 @@ async fn settle_abandoned(call: &Call, safe_point: Timestamp) -> KvResult<()> {
 async fn settle_intents(call: &Call) -> KvResult<()> {
     let begun = call.now();
     loop {
-        let term = call.leading().await?;
+        let (term, page_begun) = (call.leading().await?, call.now());
         let view = call.pin(term).await?;
         let from = std::mem::take(&mut *call.replica.intent_cursor.lock());
         if view.is_free_of_intents {
@@ -104,6 +104,7 @@ async fn settle_intents(call: &Call) -> KvResult<()> {
         if next.is_none() || call.now().since(begun) >= ABANDONED_TIME_MAX {
             return Ok(());
         }
+        crate::cleanup_pace::pause(call, page_begun).await;
         base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
     }
 }

@@ -82,10 +82,12 @@ impl<'a> IntentCheck<'a> {
         sorted.dedup();
 
         for (intent, key) in mvcc::intents_of(&view.snapshot, &sorted)?.into_iter().zip(sorted) {
+            let env = &self.call.replica.env;
+            let recorded = intent.as_ref().and_then(|intent| env.commits.commit_of(intent));
             for part in intent.iter().flat_map(Intent::parts) {
                 if self.call.txn == Some(part.anchor.txn) {
                     found.own.push((key.clone(), part));
-                } else if let Some(ts) = self.call.replica.env.announced.commit_of(&part) {
+                } else if let Some(ts) = recorded.or_else(|| env.announced.commit_of(&part)) {
                     found.committed.push((key.clone(), part, ts));
                 } else if self.is_blocking(view, key, &part)? {
                     found.blocking.push((key.clone(), part));

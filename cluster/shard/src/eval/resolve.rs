@@ -6,11 +6,14 @@ use crate::admission::admit;
 use crate::call::{Call, View, near_part, own_parts};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, Unlock, replicate};
+use crate::sequencer::latches::LatchSpans;
 use base::api::TxnStatus;
 use base::api::gc::GcResponse;
 use base::api::resolve::{ResolvePageRequest, ResolveRequest};
-use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
+use base::{Key, KvError, KvResult, Span, Timestamp, TxnId, Version};
 use std::ops::ControlFlow;
+use std::slice::from_ref;
+use std::sync::atomic::Ordering;
 use storage::mvcc::{self, RawIntent, RawOp, ScanMode};
 
 /// Most intents of a span that are read at once.
@@ -58,36 +61,130 @@ async fn first_inside(
     status: TxnStatus,
     span: &Span,
 ) -> KvResult<Option<Key>> {
-    let term = call.leading().await?;
+    let (term, begun) = (call.leading().await?, call.now());
     let checks = call.replica.checks.within(span).into_iter();
     let checked = checks.filter_map(|(key, checker)| (checker == txn).then_some(key)).collect();
     under(call, txn, status, checked).await?;
 
-    let view = call.pin(term).await?;
-    if view.is_free_of_intents {
-        return Ok(None);
+    let commands = Some(call.replica.writes.load(Ordering::SeqCst))
+        .filter(|_| !call.replica.sequencer.is_being_written(LatchSpans::spans(from_ref(span))));
+    let mut page = IntentPage::read(call, &call.pin(term).await?, txn, span)?;
+    let next = page.next.take();
+    if let Some(page) = as_span(call, term, (txn, status), page, commands).await? {
+        under(call, txn, status, page.own.into_iter().map(|intent| intent.key).collect()).await?;
     }
 
-    let (mut seen, mut keys) = (0, Vec::new());
-    let next = mvcc::visit_intents(&view.snapshot, span, ScanMode::Forward, &mut |key, intent| {
-        if seen == SPAN_BATCH {
-            return ControlFlow::Break(());
+    // More are left, so statements will meet them.
+    if next.is_some() {
+        if let TxnStatus::Committed(ts) = status {
+            call.replica.env.commits.learn(txn, ts, call.now());
         }
-        seen += 1;
-        keys.extend(intent.has_part_of(txn).then(|| Key::copy_from(key)));
-        ControlFlow::Continue(())
-    })?;
-
-    // This only tells where to look. `under` takes latches and reads the intents again.
-    drop(view);
-    if !keys.is_empty() {
-        under(call, txn, status, keys).await?;
+        crate::cleanup_pace::pause(call, begun).await;
     }
     Ok(next)
 }
 
-/// Resolves the intents under these keys. It may take several commands, because each of them
-/// contains the values of its rows.
+/// The first intents of a span.
+#[derive(Default)]
+struct IntentPage {
+    /// Those in which the transaction has a part.
+    own: Vec<OwnIntent>,
+    /// Other transactions have intents between these, or parts in them.
+    is_mixed: bool,
+    bytes: usize,
+    /// The first one that was not read.
+    next: Option<Key>,
+}
+
+struct OwnIntent {
+    key: Key,
+    ts: Timestamp,
+    /// The length of its value; `None` if it only checks.
+    len: Option<usize>,
+}
+
+impl IntentPage {
+    fn read(call: &Call, view: &View, txn: TxnId, span: &Span) -> KvResult<IntentPage> {
+        let (mut page, mut seen, config) = (IntentPage::default(), 0, call.config());
+        if view.is_free_of_intents {
+            return Ok(page);
+        }
+
+        let next =
+            mvcc::visit_intents(&view.snapshot, span, ScanMode::Forward, &mut |key, intent| {
+                let is_alone = intent.txn == txn && !intent.is_shared;
+                let ends_run = !is_alone && page.is_span(call);
+                if seen == SPAN_BATCH || page.bytes >= config.command_bytes_max || ends_run {
+                    return ControlFlow::Break(());
+                }
+
+                seen += 1;
+                if intent.has_part_of(txn) {
+                    let len = (intent.op != RawOp::Check).then_some(intent.value_len());
+                    page.bytes += key.len() + intent.value_len();
+                    page.own.push(OwnIntent { key: Key::copy_from(key), ts: intent.ts, len });
+                }
+                page.is_mixed |= !is_alone && !page.own.is_empty();
+                ControlFlow::Continue(())
+            })?;
+        Ok(IntentPage { next, ..page })
+    }
+
+    fn is_span(&self, call: &Call) -> bool {
+        !self.is_mixed && self.own.len() >= call.config().resolved_span_min
+    }
+}
+
+/// Resolves a page by a command that names only its span, or gives it back. `commands`: how many the range had
+/// proposed before the page was read, if none was under way there.
+async fn as_span(
+    call: &Call,
+    term: u64,
+    (txn, status): (TxnId, TxnStatus),
+    mut page: IntentPage,
+    commands: Option<u64>,
+) -> KvResult<Option<IntentPage>> {
+    let span = match &page.own[..] {
+        [first, .., last] if page.is_span(call) && replicas_read(call) => {
+            Span::new(first.key.clone(), last.key.after())
+        }
+        _ => return Ok(Some(page)),
+    };
+
+    admit(call, page.bytes).await;
+    let sequencer = &call.replica.sequencer;
+    let latch = sequencer.write(LatchSpans::spans(from_ref(&span)), Timestamp::MAX).await;
+    let view = call.pin(term).await?;
+    if commands != Some(call.replica.writes.load(Ordering::SeqCst)) {
+        let now = IntentPage::read(call, &view, txn, &span)?;
+        if !now.is_span(call) || now.next.is_some() || now.own[0].key != span.start {
+            return Ok(Some(page));
+        }
+        page = now;
+    }
+
+    let (commit, mut plan) = (commit_ts(status)?, Plan::default());
+    for intent in &page.own {
+        match (commit.filter(|ts| intent.ts <= *ts), intent.len) {
+            (Some(ts), Some(len)) => plan.effects.commit_intent(intent.key.clone(), ts, len),
+            (Some(ts), None) => sequencer.record([&intent.key], ts),
+            (None, _) => {}
+        }
+    }
+
+    plan.effects.resolve_span(span, commit);
+    (plan.max_ts, plan.intents_removed) = (commit.unwrap_or_default(), page.own.len());
+    plan.unlock = Unlock::Keys(vec![(txn, page.own.into_iter().map(|own| own.key).collect())]);
+    replicate(&call.replica, &view, latch, plan).await?;
+    Ok(None)
+}
+
+/// True if all replicas can take values from their own intents.
+fn replicas_read(call: &Call) -> bool {
+    call.replica.env.peers.active_version() >= Version::INTEGRITY
+}
+
+/// Resolves the intents under these keys. Large rows take several commands.
 async fn under(call: &Call, txn: TxnId, status: TxnStatus, mut keys: Vec<Key>) -> KvResult<()> {
     keys.sort_unstable();
     keys.dedup();
@@ -226,6 +323,11 @@ pub(super) fn commit(
     // a prewrite has written it.
     let Some(ts) = commit_ts.filter(|ts| intent.ts <= *ts) else { return };
     match intent.op {
+        RawOp::Put(value)
+            if value.len() > call.config().relogged_bytes_max && replicas_read(call) =>
+        {
+            effects.commit_intent(key.clone(), ts, value.len())
+        }
         RawOp::Put(value) => effects.put_version(key, ts, Some(value), None),
         RawOp::Delete => effects.put_version(key, ts, None, None),
         // The checked condition must stay true at the commit timestamp, so no later write may go

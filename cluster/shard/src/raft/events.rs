@@ -115,9 +115,9 @@ impl ApplyTask {
             | ApplyTask::Pin { .. }
             | ApplyTask::Install(_)
             | ApplyTask::Create { .. } => true,
+            ApplyTask::Entries { entries, .. } => entries.first().is_some_and(Committed::follows_writes),
             ApplyTask::Machine(_)
             | ApplyTask::Open(_)
-            | ApplyTask::Entries { .. }
             | ApplyTask::Read { .. }
             // These only add to the batch, or are answered after it is written.
             | ApplyTask::Destroy { .. } => false,

@@ -119,8 +119,14 @@ impl RaftLoop {
             let waiter = slot.proposals.take(&entry, || shared.not_leader());
             Committed { entry, waiter }
         };
-        let entries = entries.into_iter().map(&mut with_waiter).collect();
-        self.tasks.push(ApplyTask::Entries { range, entries });
+        let mut run = Vec::with_capacity(entries.len());
+        for committed in entries.into_iter().map(&mut with_waiter) {
+            if committed.follows_writes() && !run.is_empty() {
+                self.tasks.push(ApplyTask::Entries { range, entries: std::mem::take(&mut run) });
+            }
+            run.push(committed);
+        }
+        self.tasks.push(ApplyTask::Entries { range, entries: run });
 
         // With the first entry of its term a leader has passed on all entries of earlier terms as
         // well.

@@ -83,6 +83,10 @@ impl Load {
         });
     }
 
+    pub(crate) fn requests(&self) -> u64 {
+        self.requests.load(Ordering::Relaxed)
+    }
+
     /// The number of requests since the last call.
     pub(crate) fn take_count(&self, known: &mut u64) -> u64 {
         let requests = self.requests.load(Ordering::Relaxed);

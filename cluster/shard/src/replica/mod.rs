@@ -51,6 +51,7 @@ pub(crate) struct Env {
     pub(crate) commits: Commits,
     pub(crate) announced: Announced,
     pub(crate) admission: Admission,
+    pub(crate) cleanup_pace: crate::cleanup_pace::CleanupPace,
     /// The node is handing its ranges over, and takes none back.
     pub(crate) is_stopping: AtomicBool,
     /// The memory of all journals.

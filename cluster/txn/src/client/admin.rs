@@ -53,6 +53,18 @@ impl TxnClient {
     /// Removes the versions of a table that are below the safe point. It leaves other tables alone,
     /// which may lie in the same ranges and be much larger.
     pub async fn collect_garbage_of(&self, span: &Span, safe_point: Timestamp) -> KvResult<()> {
+        // A statement waits for it, so it gets half of the range's time.
+        let clock = &self.core.env.clock;
+        let pause = |begun| clock.sleep(clock.now().since(begun).max(GC_PAUSE_MIN));
+        self.collect_pages(span, safe_point, &pause).await
+    }
+
+    async fn collect_pages<F: Future<Output = ()>>(
+        &self,
+        span: &Span,
+        safe_point: Timestamp,
+        pause: &impl Fn(base::MonoTime) -> F,
+    ) -> KvResult<()> {
         let (clock, mut next) = (&self.core.env.clock, span.start.clone());
         while next < span.end {
             // By key: the range may be merged away meanwhile.
@@ -64,27 +76,28 @@ impl TxnClient {
             let end = route.descriptor.spans.span_of(&next).map_or(&span.end, |own| &own.end);
             next = resume.filter(|resume| resume < end).unwrap_or_else(|| end.clone());
 
-            // Pause for as long as the page took: collection gets at most half of the range's time.
             if next < *end && next < span.end {
-                clock.sleep(clock.now().since(begun).max(GC_PAUSE_MIN)).await;
+                pause(begun).await;
             }
         }
         Ok(())
     }
 
     /// Looks after the abandoned transactions of a range, and removes the old versions in some of its spans.
-    pub async fn collect_spans(
+    /// `pause` comes between pages, and gets the time at which the last one began.
+    pub async fn collect_spans<F: Future<Output = ()>>(
         &self,
         range: RangeId,
         spans: &[Span],
         safe_point: Timestamp,
+        pause: impl Fn(base::MonoTime) -> F,
     ) -> KvResult<()> {
         let first = RangeOp::Gc(GcRequest { safe_point, resume: None });
         let next = next_page(self.admin(range, first).await?)?;
         // That page may have been the whole range.
         let Some(next) = next else { return Ok(()) };
         for span in spans.iter().filter(|span| span.end > next) {
-            self.collect_garbage_of(span, safe_point).await?;
+            self.collect_pages(span, safe_point, &pause).await?;
         }
         Ok(())
     }

@@ -29,6 +29,7 @@ use base::codec::Needs;
 use base::zoo::Bug;
 use base::{Key, KvResult, Span, Timestamp, TxnId};
 use futures::future::{join, join_all};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -232,20 +233,37 @@ async fn resolve(core: &Arc<Core>, txn: TxnId, keys: &[Key], status: TxnStatus) 
     Ok(())
 }
 
-/// Resolves the intents in the record's spans, page by page and with the same pauses.
+/// Resolves the intents in the record's spans, on all nodes at once.
 pub(super) async fn resolve_spans(
     core: &Arc<Core>,
     record: &Record,
     status: TxnStatus,
     pause: Duration,
 ) -> KvResult<()> {
-    let (clock, txn) = (&core.env.clock, record.anchor.txn);
-    let sending = SendOptions::new(Some(txn), core.env.config.outage);
     if !record.spans.is_empty() {
-        clock.sleep(pause).await;
+        core.env.clock.sleep(pause).await;
     }
 
+    let mut by_leader: BTreeMap<_, Vec<Span>> = BTreeMap::new();
     for span in &record.spans {
+        for (piece, route) in core.router.pieces(span).await? {
+            by_leader.entry(route.leader).or_default().push(piece);
+        }
+    }
+    let resolve = |spans| resolve_pages(core, record.anchor.txn, status, spans);
+    let nodes: Vec<_> = by_leader.into_values().map(resolve).collect();
+    join_all(nodes).await.into_iter().collect()
+}
+
+/// Resolves some spans page by page. Their leaders set the pace.
+async fn resolve_pages(
+    core: &Core,
+    txn: TxnId,
+    status: TxnStatus,
+    spans: Vec<Span>,
+) -> KvResult<()> {
+    let (clock, sending) = (&core.env.clock, SendOptions::new(Some(txn), core.env.config.outage));
+    for span in spans {
         let mut next = Some(span.start.clone());
         while let Some(start) = next {
             let (begun, rest) = (clock.now(), Span::new(start.clone(), span.end.clone()));
@@ -261,7 +279,11 @@ pub(super) async fn resolve_spans(
                 Some((_, Sent { response: RangeResponse::Gc(page), .. })) => page.next,
                 _ => return Err(mismatch("a page of intents")),
             };
-            clock.sleep(clock.now().since(begun)).await;
+
+            // Older leaders make no pauses.
+            if core.env.transport.active_version() < Version::INTEGRITY {
+                clock.sleep(clock.now().since(begun)).await;
+            }
         }
     }
     Ok(())

@@ -102,6 +102,9 @@ impl Applier {
         }
 
         state.applied.max_ts = state.applied.max_ts.max(command.max_ts);
+        if let Some(Trigger::Resolve { intents, .. }) = &command.trigger {
+            intents.apply(&self.engine.snapshot(), &mut self.batch)?;
+        }
         if !self.ingest(&command.effects, entry.data.len()) {
             if entry.data.len() >= REFERRED_BYTES_MIN {
                 storage::raft_log::note_applied(&mut self.batch, range, entry.index);
@@ -109,8 +112,10 @@ impl Applier {
             put_effects(&mut self.batch, range, &command.effects)?;
         }
 
-        if let Some(trigger) = command.trigger.clone() {
-            self.run_trigger(range, trigger, entry.term)?;
+        if let Some(trigger) = &command.trigger
+            && !matches!(trigger, Trigger::Resolve { .. })
+        {
+            self.run_trigger(range, trigger.clone(), entry.term)?;
         }
 
         self.notifications.push(Notification::Command { range, command });
@@ -162,6 +167,8 @@ impl Applier {
             }
             // The observer keeps them.
             Trigger::Locks { .. } => {}
+            // It has come before the effects.
+            Trigger::Resolve { .. } => {}
             Trigger::MergePhase { descriptor, .. } => {
                 // The merge rests on every replica having this phase, also after a crash.
                 self.must_sync = true;

@@ -6,6 +6,7 @@
 //! **The loop's thread never does long work of the applier.** Heartbeats and leases of all ranges
 //! would wait for it. Only small commands and confirmed reads are short; every other task is not.
 
+use crate::command::ApplyReads;
 use crate::raft::apply::Applier;
 use crate::raft::apply::state::Service;
 use crate::raft::events::ApplyTask;
@@ -54,6 +55,9 @@ impl Applier {
 
 fn left_after_entry(left: usize, committed: &Committed) -> Option<usize> {
     match committed.entry.kind {
+        EntryKind::Normal if ApplyReads::of_entry(&committed.entry.data) == ApplyReads::Much => {
+            None
+        }
         EntryKind::Normal => left.checked_sub(committed.entry.data.len().max(TASK_BYTES_MIN)),
         EntryKind::Change(_) => None,
     }

@@ -1,7 +1,9 @@
 //! Committed entries on their way to the applier, and the content of entries that change members.
 
+use crate::command::ApplyReads;
 use crate::raft::group::waiter::ProposalWaiter;
 use base::RangeDescriptor;
+use base::zoo::Bug;
 use bincode::{Decode, Encode};
 use consensus::{Change, Entry};
 
@@ -17,4 +19,12 @@ pub(crate) struct MembershipCommand {
     pub(crate) change: Change,
     /// The new descriptor. Its epoch is one higher than before.
     pub(crate) descriptor: RangeDescriptor,
+}
+
+impl Committed {
+    /// True if it may read what earlier entries have written. It has to be the first of its task then.
+    pub(crate) fn follows_writes(&self) -> bool {
+        ApplyReads::of_entry(&self.entry.data) != ApplyReads::Nothing
+            && !Bug::ResolutionMissesBatch.is_planted()
+    }
 }

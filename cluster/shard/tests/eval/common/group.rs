@@ -232,6 +232,9 @@ impl Group {
 impl Member {
     fn write(&mut self, command: &Command) {
         let mut batch = WriteBatch::new();
+        if let Some(Trigger::Resolve { intents, .. }) = &command.trigger {
+            intents.apply(&self.engine.snapshot(), &mut batch).expect("the intents");
+        }
         for effect in &command.effects {
             let keyspace = Keyspace::try_from(effect.keyspace).expect("keyspace");
             match &effect.value {
