@@ -131,6 +131,7 @@ impl Running {
             storage_bytes: usage.used_bytes,
             storage_free_bytes: usage.free_bytes,
             storage_column_block_bytes: self.node.disk.column_blocks().1 as u64,
+            storage_ingested_keys: self.node.store.ingested_keys(),
             locks_held: locks_held as u64,
             lock_waiting: lock_waiting as u64,
             lock_waits: self.node.store.lock_waits(),

@@ -19,6 +19,14 @@ pub(crate) enum Entries {
 }
 
 impl SortedFiles {
+    /// Completes and syncs the last file, which the ingestion would do otherwise.
+    pub fn close(&mut self) -> StorageResult<()> {
+        match &mut self.entries {
+            Entries::Rocks(files) => files.close(),
+            Entries::Memory(_) => Ok(()),
+        }
+    }
+
     /// Adds an entry of the spans, behind all earlier ones.
     pub fn put(&mut self, key: &[u8], value: &[u8]) -> StorageResult<()> {
         match &mut self.entries {

@@ -116,6 +116,14 @@ pub enum Bug {
     FrozenRangeServes,
     /// A new leader takes over row locks although there were commits since they were handed on.
     StaleLocksInherited,
+    /// A load is accepted although its span has versions.
+    LoadIgnoresVersions,
+    /// A leader's journal claims to be complete after a load.
+    JournalMissesLoad,
+    /// An index build takes the failure of another node for the end of its entries.
+    LostPartEnds,
+    /// A concurrent index build that is taken over does not wait for older writers again.
+    ResumedBuildSkipsDrain,
     /// A feed passes committed intents that are not resolved yet.
     FeedSkipsIntents,
     /// A new leader takes its empty journal for the changes of earlier terms.

@@ -59,6 +59,12 @@ pub trait ReplicaObserver: Send + Sync {
     fn on_follow(&self, leader: Option<ReplicaDescriptor>);
     /// A command has been applied (on leaders and followers).
     fn on_apply(&self, command: &Command);
+    /// The files of the load at this timestamp, if this replica has written them before it proposed it.
+    fn take_files(&self, _ts: Timestamp) -> Option<storage::SortedFiles> {
+        None
+    }
+    /// So many keys have entered the store as files.
+    fn on_ingest(&self, _keys: u64) {}
     /// The descriptor has changed (split, merge, membership), or has come with a snapshot.
     fn on_descriptor(&self, descriptor: &Arc<RangeDescriptor>);
     /// The replica is being destroyed.

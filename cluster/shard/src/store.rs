@@ -74,6 +74,11 @@ pub(crate) struct ReplicaSet {
 }
 
 impl Store {
+    /// The keys that loads have written as files, past the write buffers.
+    pub fn ingested_keys(&self) -> u64 {
+        self.ranges.env.ingested_keys.load(std::sync::atomic::Ordering::Relaxed)
+    }
+
     /// A store without ranges.
     pub fn new(env: StoreEnv) -> Arc<Store> {
         let waits = Arc::new(MetaWaits::new(Arc::clone(&env.peers)));
@@ -87,6 +92,7 @@ impl Store {
             admission: Admission::default(),
             cleanup_pace: Default::default(),
             is_stopping: Default::default(),
+            ingested_keys: Default::default(),
             journal_bytes: Arc::default(),
         });
         let ranges = ReplicaSet { env, replicas: RwLock::default(), by_start: RwLock::default() };

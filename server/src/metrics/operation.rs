@@ -26,6 +26,7 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::TransferLeader(_) => "transfer_leader",
         RangeOp::Snapshot(_) => "snapshot",
         RangeOp::Ingest(_) => "ingest",
+        RangeOp::Load(_) => "load",
         RangeOp::Stats(_) => "stats",
         RangeOp::Blockers(_) => "blockers",
         RangeOp::Running(_) => "running",

@@ -61,6 +61,7 @@ pub(crate) struct ShardSample {
     /// Free bytes on that disk.
     pub(crate) storage_free_bytes: u64,
     pub(crate) storage_column_block_bytes: u64,
+    pub(crate) storage_ingested_keys: u64,
     /// Keys that are locked now.
     pub(crate) locks_held: u64,
     /// Requests that wait for a lock now.
@@ -189,6 +190,7 @@ struct ShardMetrics {
     storage_free_bytes: Gauge,
     storage_column_block_bytes: Gauge,
     storage_damage_errors: Counter,
+    storage_ingested_keys: Counter,
     locks_held: Gauge,
     lock_waiting: Gauge,
     lock_waits: Counter,
@@ -216,6 +218,11 @@ impl ShardMetrics {
                 "Memory of column blocks",
             ),
             storage_damage_errors: counter(to, "storage_damage_errors", "Reads of damaged data"),
+            storage_ingested_keys: counter(
+                to,
+                "storage_ingested_keys",
+                "Keys that loads wrote as files",
+            ),
             locks_held: gauge(to, "locks_held", "Keys that are locked now"),
             lock_waiting: gauge(to, "lock_waiting", "Requests that wait for a lock now"),
             lock_waits: counter(to, "lock_waits", "Requests that had to wait for a lock"),
@@ -233,6 +240,7 @@ impl ShardMetrics {
         set(&self.storage_bytes, sample.storage_bytes);
         set(&self.storage_free_bytes, sample.storage_free_bytes);
         set(&self.storage_column_block_bytes, sample.storage_column_block_bytes);
+        count(&self.storage_ingested_keys, sample.storage_ingested_keys);
         set(&self.locks_held, sample.locks_held);
         set(&self.lock_waiting, sample.lock_waiting);
         count(&self.lock_waits, sample.lock_waits.begun);

@@ -84,7 +84,6 @@ impl Limits {
             snapshot_chunk_bytes: 8 << 10,
             install_batch_bytes: usual.install_batch_bytes / self.shrink as u64,
             install_pace: usual.install_pace / self.shrink as u32,
-            ingested_bytes_min: usual.ingested_bytes_min / self.shrink,
             message_bytes_max: usual.message_bytes_max / self.shrink as u64,
             command_bytes_max: usual.command_bytes_max / self.shrink,
             ..usual

@@ -64,7 +64,7 @@ impl Step {
             RangeOp::Get(_) | RangeOp::Scan(_) | RangeOp::Probe(_) => Step::Read,
             RangeOp::Lock(_) => Step::Lock,
             RangeOp::Refresh(_) => Step::Refresh,
-            RangeOp::Commit1Pc(_) => Step::OnePhase,
+            RangeOp::Commit1Pc(_) | RangeOp::Load(_) => Step::OnePhase,
             RangeOp::Prewrite(prewrite) if prewrite.staging.is_some() => Step::Staging,
             RangeOp::Prewrite(_) | RangeOp::Spill(_) => Step::Prewrite,
 

@@ -44,6 +44,7 @@ pub mod end_txn;
 pub mod gc;
 pub mod get;
 pub mod increment;
+pub mod load;
 pub mod local;
 pub mod lock;
 pub mod prewrite;
@@ -123,6 +124,7 @@ pub enum RangeOp {
     /// For the node, which passes each part on to its range.
     Batch(Vec<batch::BatchPart>, Needs<{ Version::INTEGRITY.0 }>),
     Rollback(spill::RollbackRequest),
+    Load(Box<load::LoadRequest>),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.

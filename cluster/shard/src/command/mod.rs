@@ -6,6 +6,7 @@
 //! keyspace.
 
 pub(crate) mod effects;
+pub mod load;
 pub(crate) mod proposal;
 mod resolution;
 
@@ -76,6 +77,8 @@ pub enum Trigger {
     MergePhase { descriptor: RangeDescriptor, needs: Needs<{ Version::REPAIR.0 }> },
     /// The range becomes `merged`, and the frozen replica of `right` on each of its nodes ends.
     Merge { merged: RangeDescriptor, right: RangeId, needs: Needs<{ Version::REPAIR.0 }> },
+    /// Fills an empty span.
+    Load(Box<load::LoadedVersions>, Needs<{ Version::INTEGRITY.0 }>),
     /// Intents become versions, ahead of the effects. `reads` has to stay the last byte of the command.
     Resolve { intents: Resolution, needs: Needs<{ Version::INTEGRITY.0 }>, reads: ApplyReads },
 }

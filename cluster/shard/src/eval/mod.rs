@@ -30,6 +30,7 @@ mod ingest;
 mod intent_rows;
 mod key_checks;
 mod latched;
+mod load;
 mod lock;
 mod lock_intents;
 mod lock_marks;
@@ -100,6 +101,11 @@ pub(crate) fn run(call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<Answ
         RangeOp::TransferLeader(request) => boxed!(transfer_leader(request) => done),
         RangeOp::Snapshot(request) => boxed!(snapshot(request) => Answer::Snapshot),
         RangeOp::Ingest(request) => boxed!(ingest(request) => done),
+        RangeOp::Load(request) => {
+            Box::pin(
+                async move { Ok(Answer::QueryCommit(load::run(&call, *request).await?, Needs)) },
+            )
+        }
         RangeOp::Cleanup(request) => boxed!(cleanup(request) => Answer::Cleanup),
         RangeOp::QueryCommit(request) => {
             boxed!(query_commit(request) => |ts| Answer::QueryCommit(ts, Needs))

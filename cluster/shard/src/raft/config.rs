@@ -47,8 +47,6 @@ pub struct RaftStoreConfig {
     /// Time between two of these batches. The store writes each byte several times, so at full speed
     /// it would leave no time of the disk to commits.
     pub install_pace: Duration,
-    /// From so many bytes on, the rows of a command enter the store as a file where they can.
-    pub ingested_bytes_min: usize,
     /// Most bytes of entries in one message, unless a single entry has more.
     pub message_bytes_max: u64,
     /// Longest command in bytes. An entry must fit into one message, and heartbeats must not wait
@@ -85,7 +83,6 @@ impl RaftStoreConfig {
             install_batch_bytes: 1 << 20,
             install_pace: Duration::from_millis(32),
             // A file costs three syncs. Index builds with files of 0.9 MB took half as long again as with batches.
-            ingested_bytes_min: 1_536 << 10,
             message_bytes_max: 1 << 20,
             command_bytes_max: COMMAND_BYTES_MAX,
 

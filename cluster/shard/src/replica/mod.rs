@@ -11,6 +11,7 @@ pub(crate) mod leadership;
 pub(crate) mod load;
 pub(crate) mod observer;
 mod prepare;
+mod prepared_files;
 pub(crate) mod recent;
 mod recount;
 pub(crate) mod rollbacks;
@@ -56,6 +57,7 @@ pub(crate) struct Env {
     pub(crate) is_stopping: AtomicBool,
     /// The memory of all journals.
     pub(crate) journal_bytes: Arc<AtomicUsize>,
+    pub(crate) ingested_keys: AtomicU64,
 }
 
 impl Deref for Env {
@@ -90,6 +92,7 @@ pub(crate) struct Replica {
     inheritance: Mutex<Option<handover::Inheritance>>,
     pub(crate) garbage: garbage::Garbage,
     pub(crate) journal: journal::Journal,
+    prepared_files: prepared_files::PreparedFiles,
     pub(crate) load: load::Load,
     /// Requests that wait until a transaction's intents are resolved here.
     resolved: Mutex<BTreeMap<TxnId, Vec<oneshot::Sender<()>>>>,
@@ -130,6 +133,7 @@ impl Replica {
             store,
             sequencer,
             leadership: Leadership::default(),
+            prepared_files: Mutex::default(),
             checks: check_index::CheckIndex::default(),
             intents: IntentCount::default(),
             next_recount: Mutex::new(base::MonoTime(0)),

@@ -40,6 +40,15 @@ impl ReplicaObserver for Observer {
         wake(waiters);
     }
 
+    fn take_files(&self, ts: base::Timestamp) -> Option<storage::SortedFiles> {
+        self.0.upgrade()?.take_files(ts)
+    }
+
+    fn on_ingest(&self, keys: u64) {
+        let Some(replica) = self.0.upgrade() else { return };
+        replica.env.ingested_keys.fetch_add(keys, std::sync::atomic::Ordering::Relaxed);
+    }
+
     fn on_descriptor(&self, descriptor: &Arc<RangeDescriptor>) {
         let Some(replica) = self.0.upgrade() else { return };
         replica.check_inheritance(descriptor);

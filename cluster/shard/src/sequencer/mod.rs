@@ -155,6 +155,12 @@ impl Sequencer {
         if latest < wanted { latest } else { self.floor(keys, txn) }
     }
 
+    /// The same for all keys of a span.
+    pub(crate) fn span_floor(&self, wanted: Timestamp, span: &base::Span) -> Timestamp {
+        let cache = &self.state.lock().ts_cache;
+        if cache.latest() < wanted { cache.latest() } else { cache.span_floor(span) }
+    }
+
     /// Records reads without waiting. The caller holds the latches on the keys.
     pub(crate) fn record<'a>(&self, keys: impl IntoIterator<Item = &'a Key>, at: Timestamp) {
         let mut state = self.state.lock();

@@ -101,6 +101,18 @@ impl TsCache {
         if is_own { entry.ts.prev() } else { entry.ts }
     }
 
+    /// The latest read of any key in a span. It looks at all single keys.
+    pub(super) fn span_floor(&self, span: &Span) -> Timestamp {
+        let latest = |own: &Generation| {
+            let keys = own.keys.iter().filter(|(key, _)| span.contains(key));
+            let spans = own.bounds.range::<Key, _>(&span.start..&span.end);
+            keys.chain(spans)
+                .map(|(_, entry)| entry.ts)
+                .fold(own.covering(&span.start).ts, Timestamp::max)
+        };
+        self.low_water.max(latest(&self.young)).max(latest(&self.old))
+    }
+
     /// The latest read of all.
     pub fn latest(&self) -> Timestamp {
         self.low_water.max(self.young.max).max(self.old.max)

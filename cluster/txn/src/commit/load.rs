@@ -7,6 +7,7 @@
 //! out what has happened. A load keeps asking for longer than a statement would: all of its work is at stake.
 
 use super::job::{CommitJob, Step};
+use super::packed::{PackedOutcome, pack};
 use super::stage::Stage;
 use crate::client::TxnClient;
 use crate::locks::LockSet;
@@ -27,7 +28,7 @@ const CHUNK_BYTES: usize = 2 << 20;
 const COMMITS_AT_ONCE: usize = 3;
 
 /// A chunk is tried for so many times the usual limit of an outage.
-const OUTAGES_MAX: u32 = 6;
+pub(super) const OUTAGES_MAX: u32 = 6;
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 impl TxnClient {
@@ -50,7 +51,7 @@ impl TxnClient {
     }
 
     /// Commits sorted writes, range by range.
-    async fn commit(&self, mut writes: Vec<Write>) -> KvResult<()> {
+    pub(super) async fn commit(&self, mut writes: Vec<Write>) -> KvResult<()> {
         let env = &self.core.env;
         let end = env.clock.now() + env.config.outage * OUTAGES_MAX;
         loop {
@@ -90,10 +91,29 @@ impl TxnClient {
             Err(error) => return self.back_off(error, end).await.map(|()| writes),
         };
 
-        let (mut job, mut is_retry) = (self.job(txn, writes), false);
+        let attempt = (txn, pinned.ts());
+        let Some((rows, empty_since)) = pack(&writes, self.active_version()) else {
+            return self.commit_as(attempt, writes, false, end).await;
+        };
+        match self.send_packed(attempt, rows, empty_since).await? {
+            PackedOutcome::Written => Ok(Vec::new()),
+            PackedOutcome::NotSent => Ok(writes),
+            PackedOutcome::Unsettled => self.commit_as(attempt, writes, true, end).await,
+        }
+    }
+
+    /// The same as a one-phase commit at a pinned timestamp.
+    pub(super) async fn commit_as(
+        &self,
+        (txn, ts): (TxnId, Timestamp),
+        writes: Vec<Write>,
+        mut is_retry: bool,
+        end: MonoTime,
+    ) -> KvResult<Vec<Write>> {
+        let mut job = self.job(txn, writes);
         loop {
             let step = match self.core.router.lookup(&job.writes[0].key).await {
-                Ok(route) => job.one_phase(route, pinned.ts(), is_retry).await,
+                Ok(route) => job.one_phase(route, ts, is_retry).await,
                 Err(error) => Err(error),
             };
             match step {
@@ -108,7 +128,7 @@ impl TxnClient {
     }
 
     /// Pauses after an error that may pass. In the end the load has failed, whatever became of its last commit.
-    async fn back_off(&self, error: KvError, end: MonoTime) -> KvResult<()> {
+    pub(super) async fn back_off(&self, error: KvError, end: MonoTime) -> KvResult<()> {
         let (KvError::Unavailable(why) | KvError::Ambiguous(why)) = error else {
             return Err(error);
         };

@@ -21,6 +21,7 @@ mod heartbeats;
 mod job;
 mod load;
 mod one_phase;
+mod packed;
 mod prepared;
 mod samples;
 mod spill;

@@ -105,7 +105,7 @@ impl Applier {
         if let Some(Trigger::Resolve { intents, .. }) = &command.trigger {
             intents.apply(&self.engine.snapshot(), &mut self.batch)?;
         }
-        if !self.ingest(&command.effects, entry.data.len()) {
+        if !command.effects.is_empty() {
             if entry.data.len() >= REFERRED_BYTES_MIN {
                 storage::raft_log::note_applied(&mut self.batch, range, entry.index);
             }
@@ -165,6 +165,7 @@ impl Applier {
                     self.batch.delete_range(Keyspace::Data, &span.start, &span.end);
                 }
             }
+            Trigger::Load(versions, _) => self.apply_load(range, &versions)?,
             // The observer keeps them.
             Trigger::Locks { .. } => {}
             // It has come before the effects.

@@ -1,4 +1,4 @@
-//! Applies the large commands of loads and restores as sorted files. Their rows then pass neither the write
+//! Applies loads as sorted files. Their rows then pass neither the write
 //! buffers nor the upper levels of the store.
 //!
 //! The file is visible, and durable, before the applied index says so. **That shows nothing early**: the entry is
@@ -6,42 +6,37 @@
 //! a crash the entry is applied again, finds its span taken, and writes the same versions as a batch.
 
 use super::Applier;
-use crate::command::Effect;
+use super::state::Service;
+use crate::command::load::LoadedVersions;
 use base::layout::INDEX_PREFIX_LEN;
-use base::{Key, Span};
+use base::{Key, RangeId, Span};
 use std::collections::BTreeMap;
-use storage::{Engine, Keyspace, StorageResult};
+use storage::{Keyspace, StorageResult};
 
-/// The files of one index are merged when they have so many times the least size. Nothing else would merge them in
-/// the last level.
-const MERGED_FILES: usize = 64;
+/// So many files of one index are merged. Nothing else would merge them in the last level.
+const MERGED_FILES: usize = 128;
 
 /// Indexes whose files are counted.
 const INDEXES_MAX: usize = 256;
 
 /// What was ingested of late.
+#[derive(Default)]
 pub(super) struct Ingestion {
-    bytes_min: usize,
-    /// By index: where its files lie that were not merged, and their bytes.
+    /// By index: where its files lie that were not merged, and their number.
     unmerged: BTreeMap<Vec<u8>, (Span, usize)>,
 }
 
 impl Ingestion {
-    pub(super) fn new(bytes_min: usize) -> Ingestion {
-        Ingestion { bytes_min, unmerged: BTreeMap::new() }
-    }
-
     /// Counts a file. Answers a span whose files should be merged now.
-    fn note(&mut self, span: Span, bytes: usize) -> Option<Span> {
+    fn note(&mut self, span: Span) -> Option<Span> {
         if self.unmerged.len() >= INDEXES_MAX {
             self.unmerged.clear();
         }
         let index: Vec<u8> = span.start.iter().take(INDEX_PREFIX_LEN).copied().collect();
         let (all, total) = self.unmerged.remove(&index).unwrap_or((span.clone(), 0));
-        let (all, total) =
-            (Span::new(all.start.min(span.start), all.end.max(span.end)), total + bytes);
+        let (all, total) = (Span::new(all.start.min(span.start), all.end.max(span.end)), total + 1);
 
-        if total >= MERGED_FILES * self.bytes_min {
+        if total >= MERGED_FILES {
             return Some(all);
         }
         self.unmerged.insert(index, (all, total));
@@ -50,44 +45,40 @@ impl Ingestion {
 }
 
 impl Applier {
-    /// Writes the effects of a command of so many bytes as a file. False, and nothing done, unless they are many
-    /// versions in a row where the store has nothing.
-    pub(super) fn ingest(&mut self, effects: &[Effect], bytes: usize) -> bool {
-        let (Some(first), Some(last)) = (effects.first(), effects.last()) else { return false };
-        let is_version =
-            |effect: &Effect| effect.keyspace == Keyspace::Data as u8 && effect.value.is_some();
-        if bytes < self.ingestion.bytes_min
-            || self.stalled.is_some()
-            || !effects.iter().all(is_version)
-            || !effects.is_sorted_by(|a, b| a.key[..] < b.key[..])
+    pub(super) fn apply_load(
+        &mut self,
+        range: RangeId,
+        versions: &LoadedVersions,
+    ) -> StorageResult<()> {
+        // What waits in a batch is older, and would be written after the file.
+        let Span { start, end } = &versions.rows.span;
+        let is_in_order = self.stalled.is_none() && !self.batch.touches(Keyspace::Data, start, end);
+        if versions.is_file && is_in_order && self.ingest(range, versions).is_some() {
+            return Ok(());
+        }
+
+        versions.each(|entry| {
+            self.batch.put(Keyspace::Data, &entry.key, &entry.value);
+            Ok(())
+        })
+    }
+
+    /// `None` if nothing was done. The store refuses files over deleted entries.
+    fn ingest(&mut self, range: RangeId, versions: &LoadedVersions) -> Option<()> {
+        let Service::Range(observer) = &self.states.get(&range)?.service else { return None };
+        let files =
+            observer.take_files(versions.ts).or_else(|| versions.write_files(&self.engine))?;
+        self.engine.ingest(files).ok()?;
+        observer.on_ingest(versions.rows.count);
+
+        // The bounds may share the memory of the whole entry.
+        let Span { start, end } = &versions.rows.span;
+        if let Some(span) =
+            self.ingestion.note(Span::new(Key::copy_from(start), Key::copy_from(end)))
         {
-            return false;
-        }
-
-        // The batch is older, and would be written after the file.
-        let span = Span::new(
-            storage::mvcc::row_of(&first.key.0),
-            storage::mvcc::row_of(&last.key.0).after(),
-        );
-        if self.batch.touches(Keyspace::Data, &span.start, &span.end) {
-            return false;
-        }
-
-        // The store refuses files over deleted entries. Any other cause stops the batch, too.
-        let is_ingested = write(&self.engine, &span, effects).unwrap_or(false);
-        let copy = Span::new(Key::copy_from(&span.start), span.end);
-        if is_ingested && let Some(span) = self.ingestion.note(copy, bytes) {
             let engine = self.engine.clone();
             (self.background)(Box::new(move || engine.merge_files(&span)));
         }
-        is_ingested
+        Some(())
     }
-}
-
-fn write(engine: &Engine, span: &Span, effects: &[Effect]) -> StorageResult<bool> {
-    let Some(mut files) = engine.sorted_files(&span.clone().into())? else { return Ok(false) };
-    for effect in effects {
-        files.put(&effect.key, effect.value.as_deref().unwrap_or_default())?;
-    }
-    engine.ingest(files).map(|()| true)
 }

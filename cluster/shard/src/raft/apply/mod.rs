@@ -86,7 +86,7 @@ impl Applier {
             install_batch_bytes: config.install_batch_bytes,
             exchanges: BTreeMap::new(),
             pace: InstallPace::new(config.install_pace),
-            ingestion: Ingestion::new(config.ingested_bytes_min),
+            ingestion: Ingestion::default(),
 
             states: BTreeMap::new(),
             idle_machine: None,
