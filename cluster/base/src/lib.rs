@@ -42,7 +42,7 @@ pub use ids::{ClusterId, NodeId, RangeId, ReplicaId, TxnId};
 pub use key::Key;
 pub use primitives::memory;
 pub use pushdown::{BlockBuilder, ColumnBlock, FragmentRun, Pushdown, RowFlow};
-pub use rows::{OwnBytes, RowEntries, StoredRows};
+pub use rows::{OwnBytes, RowBuffer, RowEntries, StoredRows};
 pub use span::Span;
 pub use span_set::SpanSet;
 pub use striped::{Striped, thread_number};

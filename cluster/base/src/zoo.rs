@@ -132,6 +132,18 @@ pub enum Bug {
     JobEpochIgnored,
     /// The safe point passes protected timestamps.
     ProtectionIgnored,
+    /// A write leaves the cached version of its row as it is.
+    RowOutlivesWrite,
+    /// The removal or ingestion of a span leaves its cached rows as they are.
+    RowOutlivesClear,
+    /// A key that gets an intent stays cached as one that has none.
+    AbsenceOutlivesIntent,
+    /// A write leaves the page in which it lies as it is.
+    PageOutlivesWrite,
+    /// A reader caches what was overwritten since its snapshot.
+    StaleEntryCached,
+    /// A snapshot reads what was cached after a later write.
+    YoungEntryRead,
     /// A write leaves the column block in which it lies as it is.
     BlockOutlivesWrite,
     /// A column block is read at a timestamp below its newest version.
