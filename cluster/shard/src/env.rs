@@ -82,6 +82,8 @@ pub struct StoreConfig {
     /// A wait that goes on is reported again after this long, and the nodes of the holders are
     /// asked whether those still run.
     pub report_wait_again: Duration,
+    /// How long the node of a silent transaction has to say that it still runs. `None`: it is not asked.
+    pub expiry_grace: Option<Duration>,
     /// A transaction that this range has not heard of for this long loses its locks to those who
     /// wait for them; one whose node does not answer loses them at once.
     pub lock_expiry: Duration,
@@ -119,6 +121,7 @@ impl Default for StoreConfig {
             ts_cache_bytes: 2 << 20,
             ts_caches_bytes: 64 << 20,
             report_wait_after: Duration::from_millis(100),
+            expiry_grace: Some(Duration::from_millis(500)),
             report_wait_again: Duration::from_secs(1),
             lock_expiry: Duration::from_secs(60),
             ask_again_min: Duration::from_millis(2),

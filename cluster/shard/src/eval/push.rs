@@ -8,10 +8,14 @@
 //! If such a transaction has been silent for too long, an ABORTED record is written, which a late
 //! prewrite will find. Below the safe point that is not necessary, because no new records are
 //! created there.
+//!
+//! Silence is measured by the oracle. Its time leaps with each new leader of meta, and nobody can send a heartbeat without
+//! one. So the coordinator is asked before its transaction is aborted.
 
 use crate::call::Call;
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
+use crate::locks::probe;
 use crate::replica::record_slot;
 use crate::sequencer::latches::LatchSpans;
 use base::api::TxnStatus;
@@ -25,6 +29,24 @@ use storage::mvcc::{self, TxnRecord};
 const RESERVATION_MS: u64 = 3_000;
 
 pub(super) async fn run(call: &Call, request: PushRequest) -> KvResult<PushResponse> {
+    let (txn, mut is_asked) = (request.anchor.txn, Bug::RunningTxnExpires.is_planted());
+    loop {
+        if let Some(answer) = attempt(call, &request, is_asked).await? {
+            return Ok(answer);
+        }
+        if probe::is_running(call, txn).await {
+            call.replica.heartbeats.insert(txn, request.now);
+        }
+        is_asked = true;
+    }
+}
+
+/// `None` if the coordinator has to be asked first, which needs no latch.
+async fn attempt(
+    call: &Call,
+    request: &PushRequest,
+    is_asked: bool,
+) -> KvResult<Option<PushResponse>> {
     let slot = [record_slot(&request.anchor)];
     let term = call.leading().await?;
     let latch = call.replica.sequencer.write(LatchSpans::keys(&slot), Timestamp::MAX).await;
@@ -35,26 +57,27 @@ pub(super) async fn run(call: &Call, request: PushRequest) -> KvResult<PushRespo
 
     // Below the safe point no new record is created, so this transaction cannot commit any more.
     if known.is_none() && request.intent_ts < call.replica.safe_point() {
-        return Ok(PushResponse::Finished(TxnStatus::Aborted));
+        return Ok(Some(PushResponse::Finished(TxnStatus::Aborted)));
     }
 
     let heard = call.replica.heartbeats.last(request.anchor.txn);
-    match decide(known, &request, heard) {
-        Decision::Answer(answer) => Ok(answer),
-        Decision::Pass if is_reserved(call, &request) => Ok(PushResponse::Alive),
+    match decide(known, request, heard) {
+        Decision::Answer(answer) => Ok(Some(answer)),
+        Decision::Pass if is_reserved(call, request) => Ok(Some(PushResponse::Alive)),
         Decision::Pass => {
             // A later STAGING record must lie above this timestamp: the prewrite looks for it
             // under the same key.
             if !Bug::PushNotRecorded.is_planted() {
                 call.replica.sequencer.record(&slot, request.push_above);
             }
-            Ok(PushResponse::Pushed)
+            Ok(Some(PushResponse::Pushed))
         }
+        Decision::Abort(_) if !is_asked => Ok(None),
         Decision::Abort(record) => {
             let mut effects = Effects::default();
             effects.put_record(&request.anchor, &record);
             replicate(&call.replica, &view, latch, Plan { effects, ..Plan::default() }).await?;
-            Ok(PushResponse::Finished(TxnStatus::Aborted))
+            Ok(Some(PushResponse::Finished(TxnStatus::Aborted)))
         }
     }
 }

@@ -85,6 +85,17 @@ pub(crate) async fn has_ended(call: &Call, txn: TxnId) -> bool {
     matches!(call.within(patience, answer).await, Some(Ok(RangeResponse::Running(false))))
 }
 
+/// True if the node of a silent transaction says in time that it runs.
+pub(crate) async fn is_running(call: &Call, txn: TxnId) -> bool {
+    let env = &call.replica.env;
+    let Some(patience) = env.config.expiry_grace else { return false };
+    if txn.coordinator() == env.node {
+        return env.coordinator.is_running(txn);
+    }
+    let answer = env.peers.send_range(txn.coordinator(), question(txn, patience));
+    matches!(call.within(patience, answer).await, Some(Ok(RangeResponse::Running(true))))
+}
+
 /// The timestamp of a transaction's commit, if it was announced, or its node knows it and answers soon.
 pub(crate) async fn commit_of(call: &Call, txn: TxnId) -> Option<Timestamp> {
     let announced = &call.replica.env.announced;

@@ -195,7 +195,8 @@ impl World {
                 router: Arc::new(Router(groups.clone())),
                 coordinator: Arc::new(Running(ended.clone())),
                 pushdown: Arc::new(Words),
-                config: config.clone(),
+                // A script abandons a transaction by leaving it silent.
+                config: StoreConfig { expiry_grace: None, ..config.clone() },
             });
             stores.lock().insert(*node, store);
         }
