@@ -190,8 +190,10 @@ async fn ambush(cluster: &Cluster, aim: Option<Aim>) {
 async fn delay_writes(cluster: &Cluster) {
     let world = &cluster.executor;
     for _ in 0..30 {
-        let trap = cluster.network.traps.set(Step::Prewrite, Moment::UnderWay);
-        let Some(Ok(catch)) = within(world, TRAP_TIME, trap).await else { return };
+        let traps = [Step::Prewrite, Step::Rollback]
+            .map(|step| cluster.network.traps.set(step, Moment::UnderWay));
+        let first = within(world, TRAP_TIME, futures::future::select_all(traps)).await;
+        let Some(Ok(catch)) = first.map(|(catch, ..)| catch) else { return };
         world.after(world.between(Duration::ZERO, Duration::from_millis(400)), move || drop(catch));
         world.sleep(world.between(Duration::ZERO, Duration::from_millis(100))).await;
     }

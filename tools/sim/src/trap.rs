@@ -24,6 +24,8 @@ pub(crate) enum Step {
     MovedStaging,
     /// Any other prewrite.
     Prewrite,
+    /// Intents are taken back to a savepoint.
+    Rollback,
     /// A range is told of the commit, in memory.
     Committed,
     /// The record is told of the commit.
@@ -63,6 +65,7 @@ impl Step {
         Some(match op {
             RangeOp::Get(_) | RangeOp::Scan(_) | RangeOp::Probe(_) => Step::Read,
             RangeOp::Lock(_) => Step::Lock,
+            RangeOp::Rollback(_) => Step::Rollback,
             RangeOp::Refresh(_) => Step::Refresh,
             RangeOp::Commit1Pc(_) | RangeOp::Load(_) => Step::OnePhase,
             RangeOp::Prewrite(prewrite) if prewrite.staging.is_some() => Step::Staging,

@@ -222,11 +222,16 @@ fn leaders_spread_and_follow_their_callers() {
     }
 }
 
-fn run_theme(theme: Theme) {
+/// Answers how often each kind of operation has succeeded.
+fn run_theme(theme: Theme) -> BTreeMap<&'static str, u64> {
+    let done = Mutex::new(BTreeMap::new());
     let seeds = testkit::seeds(1..THEME_SEEDS + 1);
     let (failed, idle, count) = (Mutex::new(Vec::new()), Mutex::new(0), seeds.end - seeds.start);
     on_all_cores(seeds, |seed| {
         let outcome = run_with(seed, theme, None);
+        for ((what, _), count) in outcome.tally.iter().filter(|((_, how), _)| *how == "done") {
+            *done.lock().expect("no worker panics").entry(*what).or_insert(0) += *count;
+        }
         if !outcome.tally.keys().any(|(what, how)| *how == "done" && *what != "regrouping") {
             *idle.lock().expect("no worker panics") += 1;
         }
@@ -239,6 +244,7 @@ fn run_theme(theme: Theme) {
     assert_eq!(failed.into_inner().expect("done"), [0_u64; 0], "to be replayed with SEED");
     // The faults of a seed may leave no time for work, but a cluster that never works breaks no promise.
     assert!(idle.into_inner().expect("done") <= count.div_ceil(5));
+    done.into_inner().expect("done")
 }
 
 #[test]
@@ -258,7 +264,9 @@ fn seeds_with_jobs() {
 
 #[test]
 fn seeds_with_spills() {
-    run_theme(Theme::Spills);
+    let done = run_theme(Theme::Spills);
+    eprintln!("{done:?}");
+    assert!(testkit::seeds(1..THEME_SEEDS).count() < 10 || done.contains_key("rollback of spills"));
 }
 
 #[test]

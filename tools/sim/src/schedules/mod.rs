@@ -12,6 +12,7 @@ mod leases;
 mod locks;
 mod nodes;
 mod reads;
+mod savepoints;
 mod script;
 mod short_writes;
 mod span_sets;
@@ -140,6 +141,13 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         key_checks::delete_after_a_merge => Some(Bug::MergeForgetsChecks),
         key_checks::delete_beside_a_running_check => Some(Bug::RunningCheckIgnored),
         key_checks::checks_outlive_their_coordinator => Some(Bug::RecoveryMissesChecks),
+        savepoints::spill_after_its_rollback => Some(Bug::SpillAfterRollback),
+        savepoints::spill_after_a_rollback_at_another_leader => Some(Bug::NewLeaderForgetsRollbacks),
+        savepoints::rollback_after_later_writes => Some(Bug::LateRollbackUndoes),
+        savepoints::failed_spill => Some(Bug::RollbackDropsBatch),
+        savepoints::readers_keep_their_view => Some(Bug::OwnLaterIntentsRead),
+        savepoints::locks_go_back_after_a_split_and_a_crash => None,
+        savepoints::two_new_leaders_of_meta => Some(Bug::RunningTxnExpires),
         locks::ascending_order_beside_a_spill => Some(Bug::LocksAheadOfIntent),
         locks::ascending_order_across_ranges => None,
         locks::delete_of_a_spilled_parent => Some(Bug::OwnIntentIsAnyLock),

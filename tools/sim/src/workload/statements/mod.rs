@@ -10,6 +10,7 @@
 //! * `prices`: a cached table; no stale read and no orphan.
 //! * `payments`: delegated transactions; each takes effect once, and its client gets its own answer.
 //! * `tenants`: accounts and their entries, which placement regroups; with the outbox of `slots`.
+//! * `savepoints`: spilled writes that are rolled back, beside another workload.
 //! * `templates`: copies of a database beside the sweeper.
 //! * `slots`: an outbox whose replication slot has each commit once, in order.
 //! * `backups`: copies of the database, by backup and restore.
@@ -23,6 +24,7 @@ mod orders;
 pub(crate) mod payments;
 mod prices;
 mod references;
+mod savepoints;
 mod schema;
 mod slots;
 mod snapshots;
@@ -130,8 +132,14 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
             slots::TABLES
         }
     };
-    let made =
-        connected(clients, move |connection| Box::pin(async move { connection.run(text).await }));
+    let made = connected(clients, move |connection| {
+        Box::pin(async move {
+            if connection.theme() == Theme::Spills {
+                connection.run(savepoints::TABLES).await?;
+            }
+            connection.run(text).await
+        })
+    });
     made.await.is_some()
 }
 
@@ -143,6 +151,9 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
             for id in (0..TRANSACTIONS_MAX).map(|number| id * TRANSACTIONS_MAX + number) {
                 connection.begin_operation().await;
                 let (what, result) = match workload {
+                    _ if connection.theme() == Theme::Spills && connection.world().chance(0.4) => {
+                        ("savepoints", savepoints::one(connection, id).await)
+                    }
                     Workload::Templates if templates::is_due(connection) => {
                         ("copy", templates::copy(connection, id).await)
                     }
@@ -178,6 +189,9 @@ pub(crate) async fn check_at_end(clients: &Clients, limit: Duration) {
         let checked = connected(clients, move |connection| {
             Box::pin(async move {
                 connection.run("SET statement_timeout = '15s'").await?;
+                if connection.theme() == Theme::Spills {
+                    savepoints::audit(connection).await?;
+                }
                 match workload {
                     Workload::Bids | Workload::Templates => two_phase::outbid(connection).await,
                     Workload::HotRows => hot_rows::sum(connection).await.map(drop),
