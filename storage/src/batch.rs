@@ -20,6 +20,7 @@ const TAG_DELETE_RANGE: u8 = 0x30;
 const TAG_MASK: u8 = 0xf0;
 /// Bytes of the tag and the two lengths before each write.
 const HEADER_LEN: usize = 9;
+const KEPT_BYTES_MAX: usize = 256 << 10;
 
 /// Writes in order. If two writes have the same key, the later one counts.
 ///
@@ -48,7 +49,12 @@ impl WriteBatch {
 
     /// Sets a key.
     pub fn put(&mut self, keyspace: Keyspace, key: &[u8], value: &[u8]) {
-        self.push(TAG_PUT, keyspace, key, value);
+        self.push(TAG_PUT, keyspace, key, &[value]);
+    }
+
+    /// Sets a key to the concatenation of some parts.
+    pub(crate) fn put_parts(&mut self, keyspace: Keyspace, key: &[u8], parts: &[&[u8]]) {
+        self.push(TAG_PUT, keyspace, key, parts);
     }
 
     /// Removes a key.
@@ -59,7 +65,7 @@ impl WriteBatch {
     /// Removes every key in `[lower, upper)`. Reads near such a deletion are slow until it is
     /// compacted. So use it only to destroy large parts, and never for a statement.
     pub fn delete_range(&mut self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) {
-        self.push(TAG_DELETE_RANGE, keyspace, lower, upper);
+        self.push(TAG_DELETE_RANGE, keyspace, lower, &[upper]);
     }
 
     /// Says that the keys and values of the next writes lie, in this order, in an entry of [`Keyspace::Raft`]. The log
@@ -88,9 +94,10 @@ impl WriteBatch {
         self.keyspaces |= other.keyspaces;
     }
 
-    /// Empties the batch and keeps its memory.
+    /// Empties the batch and keeps its memory, unless that is much.
     pub fn clear(&mut self) {
         self.buffer.clear();
+        self.buffer.shrink_to(KEPT_BYTES_MAX);
         self.sources.clear();
         self.count = 0;
         self.keyspaces = 0;
@@ -121,13 +128,14 @@ impl WriteBatch {
         BatchIter { rest: &self.buffer }
     }
 
-    fn push(&mut self, tag: u8, keyspace: Keyspace, first: &[u8], second: &[u8]) {
-        self.buffer.reserve(HEADER_LEN + first.len() + second.len());
+    fn push(&mut self, tag: u8, keyspace: Keyspace, first: &[u8], second: &[&[u8]]) {
+        let len: usize = second.iter().map(|part| part.len()).sum();
+        self.buffer.reserve(HEADER_LEN + first.len() + len);
         self.buffer.push(tag | keyspace as u8);
         self.buffer.extend_from_slice(&(first.len() as u32).to_le_bytes());
-        self.buffer.extend_from_slice(&(second.len() as u32).to_le_bytes());
+        self.buffer.extend_from_slice(&(len as u32).to_le_bytes());
         self.buffer.extend_from_slice(first);
-        self.buffer.extend_from_slice(second);
+        second.iter().for_each(|part| self.buffer.extend_from_slice(part));
         self.count += 1;
         self.keyspaces |= 1 << keyspace as u8;
     }

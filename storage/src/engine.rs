@@ -57,6 +57,14 @@ impl Engine {
         }
     }
 
+    /// Lets the batches of several threads enter the store side by side, once it has its own log. Unless one of them
+    /// deletes a span, they must not share a key. Programs before format 7 cannot recover such a store.
+    pub fn allow_concurrent_writes(&self) {
+        if let Inner::Rocks(engine) = &self.inner {
+            engine.allow_concurrent_writes();
+        }
+    }
+
     /// Pins the present state.
     pub fn snapshot(&self) -> Snapshot {
         Snapshot::new(&self.dead_spans, &self.blocks, || match &self.inner {

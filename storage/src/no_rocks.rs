@@ -50,6 +50,7 @@ uninhabited!(RocksEngine {
     fn bytes_in_files(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
     fn stored_bytes(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
     fn begin_own_log(self: &Self) -> StorageResult<()>;
+    fn allow_concurrent_writes(self: &Self) -> ();
     fn start_flush(self: &Self) -> ();
     fn merge_files(self: &Self, &[u8], &[u8]) -> ();
     fn compact(self: &Self, Keyspace, &[u8], &[u8]) -> ();

@@ -60,24 +60,26 @@ pub fn append(
     let is_gapless = entries.windows(2).all(|pair| pair[1].index == pair[0].index + 1);
     assert!(is_gapless, "{range}: new log entries with a gap");
 
-    // The old end of the log may be longer than the new one: overwriting alone would leave wrong entries.
     if let Some(from) = truncate_from {
-        batch.delete_range(Keyspace::Raft, &entry_key(range, from), &group_key(range, END));
+        remove_from(batch, range, from);
     }
+    entries.iter().for_each(|entry| put(batch, range, entry.index, entry.term, [&[], &entry.data]));
+}
 
-    let mut value = Vec::new();
-    for entry in entries {
-        value.clear();
-        value.push(LAYOUT);
-        value.extend_from_slice(&entry.term.to_le_bytes());
-        value.extend_from_slice(&entry.data);
-        batch.put(Keyspace::Raft, &entry_key(range, entry.index), &value);
-    }
+/// Removes the end of a log. It may be longer than the new one: overwriting alone would leave wrong entries.
+pub fn remove_from(batch: &mut WriteBatch, range: RangeId, index: u64) {
+    batch.delete_range(Keyspace::Raft, &entry_key(range, index), &group_key(range, END));
+}
+
+/// Adds the next entry, whose data comes in two parts.
+pub fn put(batch: &mut WriteBatch, range: RangeId, index: u64, term: u64, data: [&[u8]; 2]) {
+    let value: [&[u8]; 4] = [&[LAYOUT], &term.to_le_bytes(), data[0], data[1]];
+    batch.put_parts(Keyspace::Raft, &entry_key(range, index), &value);
 }
 
 /// Says that the next writes of a batch apply this entry, so that their bytes need not be logged again.
 pub fn note_applied(batch: &mut WriteBatch, range: RangeId, index: u64) {
-    batch.note_source(entry_key(range, index));
+    batch.note_source(entry_key(range, index).to_vec());
 }
 
 /// Stores the hard state.
@@ -230,17 +232,17 @@ fn split_value(value: &[u8]) -> StorageResult<(u64, &[u8])> {
     Ok((u64::from_le_bytes(*term), data))
 }
 
-fn group_key(range: RangeId, part: u8) -> Vec<u8> {
-    let mut key = Vec::with_capacity(17);
-    key.extend_from_slice(&range.0.to_be_bytes());
-    key.push(part);
+fn group_key(range: RangeId, part: u8) -> [u8; 9] {
+    let mut key = [part; 9];
+    key[..8].copy_from_slice(&range.0.to_be_bytes());
     key
 }
 
-fn entry_key(range: RangeId, index: u64) -> Vec<u8> {
-    let mut key = group_key(range, ENTRY);
+fn entry_key(range: RangeId, index: u64) -> [u8; 17] {
+    let mut key = [0; 17];
+    key[..9].copy_from_slice(&group_key(range, ENTRY));
 
     // Big-endian numbers sort like the indexes.
-    key.extend_from_slice(&index.to_be_bytes());
+    key[9..].copy_from_slice(&index.to_be_bytes());
     key
 }

@@ -34,7 +34,11 @@ impl LocalState {
         if format < base::Version::SPILL {
             return Ok(());
         }
-        self.engine.begin_own_log().map_err(failure)
+        self.engine.begin_own_log().map_err(failure)?;
+        if format >= base::Version::INTEGRITY {
+            self.engine.allow_concurrent_writes();
+        }
+        Ok(())
     }
 
     /// The identity of this process; `None` before it has joined a cluster.

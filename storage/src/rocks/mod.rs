@@ -35,6 +35,7 @@ use rocksdb::{BottommostLevelCompaction, CompactOptions, ReadTier};
 use rocksdb::{ColumnFamily, DB};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use sync_mark::{SyncMark, Synced};
 pub(crate) use table_files::TableFiles;
@@ -51,8 +52,10 @@ pub(crate) struct RocksEngine {
     pages: AllPages,
     path: PathBuf,
     sync_mark: SyncMark,
-    /// `None` while RocksDB's log is used. The lock keeps the log in the order of the store.
-    log: Mutex<Option<Log>>,
+    /// Empty while RocksDB's log is used.
+    log: OnceLock<Log>,
+    /// Held by writers to RocksDB's log, and while the own one begins.
+    wal: Mutex<()>,
     /// `None` if the store was not opened for a log of its own.
     segment_bytes: Option<u64>,
     reserve_bytes: u64,
@@ -89,7 +92,8 @@ impl RocksEngine {
                 options.scan_page_bytes,
             ),
             sync_mark,
-            log: Mutex::new(log),
+            log: log.map(OnceLock::from).unwrap_or_default(),
+            wal: Mutex::default(),
             segment_bytes: options.may_begin_own_log.then_some(options.log_segment_bytes),
             path: path.to_path_buf(),
             reserve_bytes: options.reserve_bytes,
@@ -99,17 +103,22 @@ impl RocksEngine {
     }
 
     pub(crate) fn begin_own_log(&self) -> StorageResult<()> {
-        let mut log = self.log.lock();
-        if log.is_none() {
+        let _wal = self.wal.lock();
+        if self.log.get().is_none() {
             let unprepared =
                 || StorageError::Io("the store was not opened for a log of its own".into());
             let segment_bytes = self.segment_bytes.ok_or_else(unprepared)?;
 
             // No batch of the new log may outlive one of the old.
             self.db.flush_wal(true).map_err(sync_error)?;
-            *log = Some(Log::open(&self.path, &self.db, 0, segment_bytes)?);
+            let log = Log::open(&self.path, &self.db, 0, segment_bytes)?;
+            self.log.get_or_init(|| log);
         }
         Ok(())
+    }
+
+    pub(crate) fn allow_concurrent_writes(&self) {
+        self.log.get().into_iter().for_each(Log::allow_concurrent_writes);
     }
 
     pub(crate) fn snapshot(&self) -> Arc<RocksSnapshot> {
@@ -133,9 +142,10 @@ impl RocksEngine {
             writing.look(|keyspace, first, last| self.is_free(keyspace, first, last));
         }
 
-        let (mut appended, mut in_wal) = (None, None);
-        match (&mut *self.log.lock(), durability) {
-            (Some(log), _) => appended = Some(log.write(&self.db, batch)?),
+        let wal = self.log.get().is_none().then(|| self.wal.lock());
+        let mut in_wal = None;
+        match (self.log.get(), durability) {
+            (Some(log), _) => log.write(&self.db, batch)?,
             (None, Durability::Buffered) => {
                 self.db.write(native(&self.db, batch)).map_err(write_error)?
             }
@@ -147,18 +157,17 @@ impl RocksEngine {
         }
         writing.into_iter().flatten().for_each(Writing::keep);
 
+        drop(wal);
         let bytes = batch.bytes() as u64;
         // Wrong by a concurrent writer's bytes at worst; the next check makes up for it.
         let left = self.unchecked_bytes.load(Ordering::Relaxed);
         self.unchecked_bytes.store(left.saturating_sub(bytes), Ordering::Relaxed);
 
-        if let (Some(appended), Durability::Synced) = (appended, durability) {
-            appended.sync()?;
-            self.sync_mark.advance_logged(appended.number);
-        }
         if let Some(synced) = in_wal {
             self.db.flush_wal(true).map_err(sync_error)?;
             self.sync_mark.advance(synced);
+        } else if durability == Durability::Synced {
+            self.sync()?;
         }
         Ok(())
     }
@@ -177,7 +186,10 @@ impl RocksEngine {
     }
 
     pub(crate) fn sync(&self) -> StorageResult<()> {
-        self.write(&WriteBatch::new(), Durability::Synced)
+        match self.log.get() {
+            Some(log) => log.sync().map(|number| self.sync_mark.advance_logged(number)),
+            None => self.write(&WriteBatch::new(), Durability::Synced),
+        }
     }
 
     pub(crate) fn damage_log(&self) -> &DamageLog {
@@ -288,9 +300,12 @@ impl RocksEngine {
 }
 
 fn native(db: &DB, batch: &WriteBatch) -> rocksdb::WriteBatch {
-    let mut native = rocksdb::WriteBatch::with_capacity_bytes(batch.bytes() + 16);
+    let mut native = rocksdb::WriteBatch::with_capacity_bytes(batch.bytes() + 48);
+    let mut last: Option<(Keyspace, &ColumnFamily)> = None;
     for (keyspace, op) in batch.iter() {
-        let column = column(db, keyspace);
+        // A handle is found by its name.
+        last.take_if(|(known, _)| *known != keyspace);
+        let column = last.get_or_insert_with(|| (keyspace, column(db, keyspace))).1;
         match op {
             BatchOp::Put(key, value) => native.put_cf(column, key, value),
             BatchOp::Delete(key) => native.delete_cf(column, key),

@@ -1,4 +1,4 @@
-//! How RocksDB is set up: for a small process on few cores, point reads first.
+//! How RocksDB is set up: point reads first.
 
 use super::listener::Listener;
 use crate::{EngineOptions, Keyspace};
@@ -87,6 +87,9 @@ fn process_options(options: &EngineOptions, bad_record: BadRecord) -> Options {
     db.create_missing_column_families(true);
 
     db.set_max_background_jobs(options.background_jobs as i32);
+    db.set_max_subcompactions((options.background_jobs / 4).max(1));
+    // On a small machine a writer that spins takes the core from the one that it waits for.
+    db.set_enable_write_thread_adaptive_yield(options.background_jobs > 2);
     db.set_max_open_files(options.open_files_max);
     if (0..FEW_OPEN_FILES).contains(&options.open_files_max) {
         db.set_table_cache_num_shard_bits(2);
@@ -139,6 +142,8 @@ fn keyspace_options(keyspace: Keyspace, options: &EngineOptions, cache: &Cache) 
     let share = tune(keyspace, &mut column, &mut table);
     column.set_write_buffer_size((options.write_buffer_bytes / share).max(1 << 20));
 
+    // The next level holds what a few flushes bring, or each of them would rewrite it.
+    column.set_max_bytes_for_level_base((options.write_buffer_bytes as u64).max(256 << 20));
     column.set_max_write_buffer_number(BUFFERS_MAX);
     column.set_level_zero_slowdown_writes_trigger(FIRST_LEVEL_FILES.0);
     column.set_level_zero_stop_writes_trigger(FIRST_LEVEL_FILES.1);

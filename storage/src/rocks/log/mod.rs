@@ -1,31 +1,37 @@
 //! The store's own log, in place of RocksDB's (`docs/decisions/0039-a-log-of-our-own.md`).
 //!
 //! Every batch gets the next number, goes into the log, and then into RocksDB together with that number. All column
-//! families are flushed at once, so the table files hold exactly the batches up to the number that they have.
+//! families are flushed at once, so the table files hold exactly the batches whose [`numbers`] they have.
 //!
-//! **The invariant: the log has every batch behind that number, up to the last synced one at least.** A segment is
-//! synced before the next one begins, and deleted only when all its batches are in table files.
+//! **The invariant: the log has every batch behind their gapless prefix, up to the last synced one at least.** A segment
+//! is synced before the next one begins, and deleted only when all its batches are in that prefix.
 
+mod numbers;
 mod record;
 mod replay;
 mod segment;
+#[cfg(test)]
+mod tests;
 
 use super::errors::write_error;
 use super::{column, flush_all, native};
-use crate::{Keyspace, StorageError, StorageResult, WriteBatch};
-use rocksdb::{DB, ReadOptions, ReadTier};
+use crate::{BatchOp, Keyspace, StorageError, StorageResult, WriteBatch};
+use numbers::StoredNumbers;
+use parking_lot::{Condvar, Mutex, MutexGuard};
+use rocksdb::{DB, ReadTier};
 use segment::Segment;
 use std::collections::VecDeque;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 /// Its folder in the data directory. A store that has one uses it.
 pub(super) const FOLDER: &str = "log";
 
-/// The key of the last batch's number, in RocksDB's default column family.
-const NUMBER_KEY: &[u8] = b"logged batches";
+/// Pause before RocksDB is offered a batch again that the log cannot take back.
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// With more segments than this the store is flushed. That bounds the time of a start after a kill.
 const SEGMENTS_MAX: usize = 8;
@@ -35,6 +41,26 @@ const KEPT_BUFFER_BYTES: usize = 8 << 20;
 
 /// The log of an open store.
 pub(super) struct Log {
+    tail: Mutex<Tail>,
+    /// Locked after `tail`.
+    insertions: Mutex<Insertions>,
+    insertion_ended: Condvar,
+    is_concurrent: AtomicBool,
+    /// Held during a sync. The system tells only one caller of a failure, so that is kept.
+    sync_failure: Mutex<Option<String>>,
+}
+
+/// The batches that are on their way into RocksDB.
+#[derive(Default)]
+struct Insertions {
+    /// Ascending.
+    numbers: Vec<u64>,
+    /// How many of them have found the disk full.
+    refused: usize,
+}
+
+/// Where records are appended.
+struct Tail {
     folder: PathBuf,
     segment_bytes: u64,
     /// The first numbers of all segments, ascending.
@@ -46,16 +72,12 @@ pub(super) struct Log {
 }
 
 /// A batch in the log.
-pub(super) struct Appended {
-    pub(super) number: u64,
-    file: Arc<File>,
-}
-
-impl Appended {
-    /// Makes it durable, and all before it.
-    pub(super) fn sync(&self) -> StorageResult<()> {
-        self.file.sync_data().map_err(|error| StorageError::SyncFailed(error.to_string()))
-    }
+struct Appended {
+    number: u64,
+    /// Where its record begins.
+    start: u64,
+    /// An earlier batch was still on its way into RocksDB.
+    overlaps: bool,
 }
 
 impl Log {
@@ -69,8 +91,8 @@ impl Log {
     ) -> StorageResult<Log> {
         let folder = directory.join(FOLDER);
         let mut firsts = segment::list(&folder).map_err(failure)?;
-        let flushed = stored_number(db, ReadTier::All)?;
-        let last = replay::run(&folder, &firsts, db, flushed)?;
+        let flushed = StoredNumbers::read(db, ReadTier::All)?;
+        let last = replay::run(&folder, &firsts, db, &flushed)?;
         super::sync_mark::check(directory, "batch", last, synced)?;
 
         // What a process has left behind may still be in the system's cache only.
@@ -80,52 +102,183 @@ impl Log {
         }
 
         // The next start need not replay the same.
-        if last > flushed {
+        let (logged, last) = (last, last.max(flushed.later.last().copied().unwrap_or(0)));
+        if last > flushed.prefix {
+            insert(db, &WriteBatch::new(), last, false)?;
             flush_all(db, true);
+        }
+
+        // Batches that neither the log nor the files have were never synced. No later start may look for them.
+        if last > logged && StoredNumbers::read(db, ReadTier::Persisted)?.prefix < last {
+            return Err(StorageError::Io("cannot flush the recovered store".into()));
         }
 
         // A torn end is never written to again.
         firsts.retain(|first| *first <= last);
         firsts.push_back(last + 1);
         let newest = Segment::create(&folder, last + 1).map_err(failure)?;
-        let mut log = Log { folder, segment_bytes, firsts, newest, last, buffer: Vec::new() };
-        log.retire(db)?;
-        Ok(log)
+        let mut tail = Tail { folder, segment_bytes, firsts, newest, last, buffer: Vec::new() };
+        tail.retire(db)?;
+        Ok(Log {
+            tail: Mutex::new(tail),
+            insertions: Mutex::default(),
+            insertion_ended: Condvar::new(),
+            is_concurrent: AtomicBool::new(false),
+            sync_failure: Mutex::default(),
+        })
+    }
+
+    /// See [`crate::Engine::allow_concurrent_writes`].
+    pub(super) fn allow_concurrent_writes(&self) {
+        self.is_concurrent.store(true, Ordering::Relaxed);
     }
 
     /// Writes a batch to the log and to RocksDB, or to neither.
-    pub(super) fn write(&mut self, db: &DB, batch: &WriteBatch) -> StorageResult<Appended> {
-        let written = self.append(db, batch);
-        if self.buffer.capacity() > KEPT_BUFFER_BYTES {
-            self.buffer = Vec::new();
+    pub(super) fn write(&self, db: &DB, batch: &WriteBatch) -> StorageResult<()> {
+        // A span may hold the keys of other writers, and the entries that their records refer to.
+        let is_alone = !self.is_concurrent.load(Ordering::Relaxed)
+            || batch.iter().any(|(_, op)| matches!(op, BatchOp::DeleteRange(..)));
+
+        let mut tail = self.tail.lock();
+        let appended = self.append(&mut tail, db, batch, is_alone)?;
+        let tail = is_alone.then_some(tail);
+
+        let inserted = insert(db, batch, appended.number, appended.overlaps);
+        match inserted {
+            Ok(()) => {
+                self.end_insertion(appended.number, false);
+                Ok(())
+            }
+            Err(error) => self.take_back(tail, db, batch, &appended, error),
         }
-        if matches!(written, Err(StorageError::DiskFull)) {
-            self.retire(db)?;
-        }
-        written
     }
 
-    fn append(&mut self, db: &DB, batch: &WriteBatch) -> StorageResult<Appended> {
-        if self.newest.len() >= self.segment_bytes {
-            self.rotate(db)?;
-        }
+    /// All that writers do one after the other. `make serial` looks for this name.
+    #[inline(never)]
+    fn append(
+        &self,
+        tail: &mut Tail,
+        db: &DB,
+        batch: &WriteBatch,
+        is_alone: bool,
+    ) -> StorageResult<Appended> {
+        let (number, is_full) = (tail.last + 1, tail.newest.len() >= tail.segment_bytes);
+        let overlaps =
+            self.begin_insertion(number, if is_alone || is_full { 1 } else { numbers::WINDOW })?;
 
+        let rotated = match is_full {
+            true => self.sync_file(&tail.newest.file()).and_then(|()| tail.rotate(db)),
+            false => Ok(()),
+        };
+        match rotated.and_then(|()| tail.append(db, batch)) {
+            Ok(start) => Ok(Appended { number, start, overlaps }),
+            Err(error) => {
+                self.end_insertion(number, false);
+                tail.retire(db).and(Err(error))
+            }
+        }
+    }
+
+    /// Waits for the batches that are at least `window` older. True if younger ones are still running.
+    fn begin_insertion(&self, number: u64, window: u64) -> StorageResult<bool> {
+        let mut insertions = self.insertions.lock();
+        while insertions.refused == 0 {
+            if insertions.numbers.first().is_none_or(|oldest| oldest + window > number) {
+                insertions.numbers.push(number);
+                return Ok(insertions.numbers.len() > 1);
+            }
+            self.insertion_ended.wait(&mut insertions);
+        }
+        Err(StorageError::DiskFull)
+    }
+
+    fn end_insertion(&self, number: u64, was_refused: bool) {
+        let mut insertions = self.insertions.lock();
+        insertions.numbers.retain(|other| *other != number);
+        insertions.refused -= usize::from(was_refused);
+        self.insertion_ended.notify_all();
+    }
+
+    /// Cuts off the record of a batch that RocksDB has refused. While another one follows it, the batch is offered again.
+    fn take_back<'a>(
+        &'a self,
+        mut held: Option<MutexGuard<'a, Tail>>,
+        db: &DB,
+        batch: &WriteBatch,
+        appended: &Appended,
+        mut error: StorageError,
+    ) -> StorageResult<()> {
+        self.insertions.lock().refused += 1;
+        self.insertion_ended.notify_all();
+
+        loop {
+            let mut tail = held.take().unwrap_or_else(|| self.tail.lock());
+            if tail.last == appended.number {
+                tail.cut(appended.start)?;
+                tail.last -= 1;
+                self.end_insertion(appended.number, true);
+                return tail.retire(db).and(Err(error));
+            }
+            drop(tail);
+
+            // It stays among the refused, so nothing more is written.
+            if !matches!(error, StorageError::DiskFull) {
+                *self.sync_failure.lock() = Some(error.to_string());
+                return Err(StorageError::SyncFailed(error.to_string()));
+            }
+            self.insertion_ended.wait_for(&mut self.insertions.lock(), RETRY_PAUSE);
+            let Err(again) = insert(db, batch, appended.number, appended.overlaps) else {
+                self.end_insertion(appended.number, true);
+                return Ok(());
+            };
+            error = again;
+        }
+    }
+
+    /// Makes all batches durable. Returns a number up to which none can be taken back.
+    pub(super) fn sync(&self) -> StorageResult<u64> {
+        let (file, number) = {
+            let tail = self.tail.lock();
+            let running = self.insertions.lock().numbers.first().copied();
+            (tail.newest.file(), running.map_or(tail.last, |oldest| oldest - 1))
+        };
+        self.sync_file(&file).map(|()| number)
+    }
+
+    fn sync_file(&self, file: &File) -> StorageResult<()> {
+        let mut failure = self.sync_failure.lock();
+        if failure.is_none() {
+            *failure = file.sync_data().err().map(|error| error.to_string());
+        }
+        failure.clone().map_or(Ok(()), |why| Err(StorageError::SyncFailed(why)))
+    }
+}
+
+impl Tail {
+    /// Appends the next record, and returns where it begins.
+    fn append(&mut self, db: &DB, batch: &WriteBatch) -> StorageResult<u64> {
         let (number, start) = (self.last + 1, self.newest.len());
         // If an entry cannot be read, its bytes are logged once more.
         let entry = |key: &[u8]| db.get_pinned_cf(column(db, Keyspace::Raft), key).ok().flatten();
         base::memory::uncharged(|| record::encode(number, batch, entry, &mut self.buffer));
 
-        let written = self.newest.append(&self.buffer).map_err(failure);
-        if let Err(error) = written.and_then(|()| store(db, batch, number)) {
-            self.newest.cut(start).map_err(|error| StorageError::SyncFailed(error.to_string()))?;
-            return Err(error);
+        let written = self.newest.append(&self.buffer);
+        if self.buffer.capacity() > KEPT_BUFFER_BYTES {
+            self.buffer = Vec::new();
+        }
+        if let Err(error) = written {
+            return self.cut(start).and(Err(failure(error)));
         }
         self.last = number;
-        Ok(Appended { number, file: self.newest.file() })
+        Ok(start)
     }
 
+    fn cut(&mut self, start: u64) -> StorageResult<()> {
+        self.newest.cut(start).map_err(|error| StorageError::SyncFailed(error.to_string()))
+    }
+
+    /// Goes on in a new segment. The old one is synced.
     fn rotate(&mut self, db: &DB) -> StorageResult<()> {
-        Appended { number: self.last, file: self.newest.file() }.sync()?;
         self.newest = Segment::create(&self.folder, self.last + 1).map_err(failure)?;
         self.firsts.push_back(self.last + 1);
         self.retire(db)
@@ -133,7 +286,7 @@ impl Log {
 
     /// Deletes the segments whose batches are in table files.
     fn retire(&mut self, db: &DB) -> StorageResult<()> {
-        let flushed = stored_number(db, ReadTier::Persisted)?;
+        let flushed = StoredNumbers::read(db, ReadTier::Persisted)?.prefix;
         let count = self.firsts.iter().skip(1).take_while(|next| **next <= flushed + 1).count();
         let retired = self.firsts.drain(..count).map(|first| segment::path(&self.folder, first));
         let paths: Vec<PathBuf> = retired.collect();
@@ -151,18 +304,10 @@ impl Log {
 }
 
 /// Gives RocksDB a batch with its number.
-fn store(db: &DB, batch: &WriteBatch, number: u64) -> StorageResult<()> {
+fn insert(db: &DB, batch: &WriteBatch, number: u64, overlaps: bool) -> StorageResult<()> {
     let mut native = native(db, batch);
-    native.put(NUMBER_KEY, number.to_le_bytes());
+    numbers::put(&mut native, number, overlaps);
     db.write_without_wal(native).map_err(write_error)
-}
-
-/// The number of the last batch that RocksDB has, or has in table files.
-fn stored_number(db: &DB, tier: ReadTier) -> StorageResult<u64> {
-    let mut options = ReadOptions::default();
-    options.set_read_tier(tier);
-    let value = db.get_pinned_opt(NUMBER_KEY, &options)?;
-    Ok(value.and_then(|value| value.first_chunk().copied()).map_or(0, u64::from_le_bytes))
 }
 
 fn failure(error: io::Error) -> StorageError {

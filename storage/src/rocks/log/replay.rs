@@ -1,20 +1,22 @@
 //! Gives RocksDB the batches that it had not flushed when the store ended.
 
-use super::{failure, record, segment, store};
+use super::numbers::StoredNumbers;
+use super::{failure, insert, record, segment};
 use crate::rocks::column;
 use crate::{Keyspace, StorageError, StorageResult};
 use rocksdb::DB;
 use std::collections::VecDeque;
 use std::path::Path;
 
-/// Writes the batches behind the number `last`, and answers the number of the last one. Only the newest segment
+/// Writes the batches that are not among the `flushed`, and answers the number of the last one. Only the newest segment
 /// may end with a torn record.
 pub(super) fn run(
     folder: &Path,
     firsts: &VecDeque<u64>,
     db: &DB,
-    mut last: u64,
+    flushed: &StoredNumbers,
 ) -> StorageResult<u64> {
+    let mut last = flushed.prefix;
     let entry = |key: &[u8]| db.get_pinned_cf(column(db, Keyspace::Raft), key).ok().flatten();
     for (place, first) in firsts.iter().copied().enumerate() {
         let (path, end) = (segment::path(folder, first), firsts.get(place + 1).copied());
@@ -33,12 +35,12 @@ pub(super) fn run(
         let mut rest = &bytes[..];
         for number in first..end.unwrap_or(u64::MAX) {
             let Some(items) = record::take(&mut rest, number) else { break };
-            if number > last {
+            if number > last && !flushed.later.contains(&number) {
                 let unreadable =
                     || StorageError::Corrupt(format!("batch {number} of the log cannot be read"));
-                store(db, &record::decode(items, entry).ok_or_else(unreadable)?, number)?;
-                last = number;
+                insert(db, &record::decode(items, entry).ok_or_else(unreadable)?, number, false)?;
             }
+            last = last.max(number);
         }
     }
     Ok(last)
