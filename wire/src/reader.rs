@@ -63,15 +63,19 @@ impl<'a> BodyReader<'a> {
         std::str::from_utf8(bytes).map_err(|error| invalid_utf8(bytes, error))
     }
 
+    /// The same without a copy, for a text that does not outlive its message.
+    pub(crate) fn shared_text(&mut self) -> Result<ByteString, WireError> {
+        let bytes = self.until_nul()?;
+        ByteString::try_from(self.body.slice_ref(bytes)).map_err(|error| invalid_utf8(bytes, error))
+    }
+
     /// The same for the text of a statement, which the session keeps.
     pub(crate) fn statement(&mut self) -> Result<ByteString, WireError> {
         // A short message lies in the connection's buffer, and would keep all of that.
         if self.body.len() <= KEPT_BUFFER_BYTES_MAX {
             return self.text().map(ByteString::from);
         }
-
-        let bytes = self.until_nul()?;
-        ByteString::try_from(self.body.slice_ref(bytes)).map_err(|error| invalid_utf8(bytes, error))
+        self.shared_text()
     }
 
     /// Ends reading: an error unless the whole body was read.

@@ -63,7 +63,7 @@ proptest! {
         let message = extendedquery::Bind::new(
             Some(portal.clone()), Some(statement.clone()), formats.clone(), bytes, vec![1]);
         let FrontendEvent::Bind(bind) = event_of(message, piece) else { panic!() };
-        prop_assert_eq!((bind.portal, bind.statement), (portal, statement));
+        prop_assert_eq!((bind.portal, bind.statement.to_string()), (portal, statement));
         prop_assert_eq!(bind.params.len(), values.len());
         prop_assert_eq!(bind.result_formats.of(5), Format::Binary);
         for (index, (format, value)) in bind.params.iter().enumerate() {

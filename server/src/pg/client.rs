@@ -61,6 +61,8 @@ pub(super) struct Client {
     /// The mark behind the last CommandComplete.
     pub(super) completed: usize,
     pub(super) shape: Option<Shape>,
+    /// Room for what a Bind message says.
+    pub(super) bind: sql::BindParams,
     /// The client's character set, if it is not UTF-8.
     pub(super) charset: Option<Charset>,
     pub(super) text: String,
@@ -90,6 +92,7 @@ impl Client {
             ahead: Default::default(),
             completed: 0,
             shape: None,
+            bind: Default::default(),
             charset: None,
             text: String::new(),
             binary: Vec::new(),

@@ -7,6 +7,9 @@ use types::{SqlError, SqlResult};
 use wire::frontend::{Bind, Params};
 use wire::{FrontendEvent, Target, TransactionStatus};
 
+/// Room for more parameters is not kept between messages.
+const KEPT_PARAMS_MAX: usize = 256;
+
 /// The next step of the connection after a message.
 pub(super) enum Next {
     /// Handle the next message. The output can wait.
@@ -56,7 +59,8 @@ pub(super) async fn dispatch(
         }
         FrontendEvent::FunctionCall(call) => {
             let format = format(call.result_format);
-            let arguments = values(&call.arguments);
+            let mut arguments = BindParams::default();
+            set_values(&call.arguments, &mut arguments);
             let called = Box::pin(session.call_function(call.function, arguments, client)).await;
             let outcome = called.and_then(|returned| client.function_result(&returned, format));
             settle(outcome, client);
@@ -92,11 +96,11 @@ fn message(event: FrontendEvent) -> Option<Message> {
         FrontendEvent::Parse(parse) => {
             Message::Parse { name: parse.name, sql: parse.sql, types: parse.param_types }
         }
-        FrontendEvent::Bind(bind) => Message::Bind {
-            params: bind_params(&bind),
-            portal: bind.portal,
-            statement: bind.statement,
-        },
+        FrontendEvent::Bind(bind) => {
+            let mut params = BindParams::default();
+            set_params(&bind, &mut params);
+            Message::Bind { params, portal: bind.portal, statement: bind.statement.to_string() }
+        }
         FrontendEvent::Execute(execute) => Message::Execute {
             portal: execute.portal,
             max_rows: execute.max_rows.map_or(0, u64::from),
@@ -128,8 +132,13 @@ async fn step(event: FrontendEvent, session: &mut Session, client: &mut Client) 
             client.out.parse_complete();
         }
         FrontendEvent::Bind(bind) => {
-            let params = bind_params(&bind);
-            session.bind(&bind.portal, &bind.statement, params).await?;
+            set_params(&bind, &mut client.bind);
+            let bound = session.bind(&bind.portal, &bind.statement, &client.bind).await;
+
+            // The values would keep the input buffer from serving again.
+            client.bind.params.clear();
+            client.bind.params.shrink_to(KEPT_PARAMS_MAX);
+            bound?;
             client.out.bind_complete();
         }
         FrontendEvent::Describe(target) => describe(target, session, client).await?,
@@ -188,22 +197,21 @@ pub(super) fn settle(outcome: SqlResult<()>, client: &mut Client) {
 }
 
 /// Converts the parameters of a Bind message for the session.
-fn bind_params(bind: &Bind) -> BindParams {
+fn set_params(bind: &Bind, out: &mut BindParams) {
+    set_values(&bind.params, out);
+
     // Convert the codes as given: the session checks their number against the columns.
-    let formats = |given: &wire::Formats, count: usize| -> Vec<Format> {
-        (0..given.given().min(count.max(1))).map(|i| format(given.of(i))).collect()
-    };
-    let result_formats = formats(&bind.result_formats, usize::MAX);
-    BindParams { result_formats, ..values(&bind.params) }
+    let given = &bind.result_formats;
+    out.result_formats.clear();
+    out.result_formats.extend((0..given.given()).map(|i| format(given.of(i))));
 }
 
 /// Parameters of a statement, or arguments of a function.
-fn values(params: &Params) -> BindParams {
-    BindParams {
-        param_formats: (0..params.len()).map(|i| format(params.format(i))).collect(),
-        params: (0..params.len()).map(|i| params.bytes(i)).collect(),
-        result_formats: Vec::new(),
-    }
+fn set_values(params: &Params, out: &mut BindParams) {
+    out.param_formats.clear();
+    out.param_formats.extend((0..params.len()).map(|i| format(params.format(i))));
+    out.params.clear();
+    out.params.extend((0..params.len()).map(|i| params.bytes(i)));
 }
 
 fn format(format: wire::Format) -> Format {

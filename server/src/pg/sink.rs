@@ -25,11 +25,10 @@ impl RowSink for Client {
             self.row_description(fields, formats);
         }
 
-        self.shape = Some(Shape {
-            fields: fields.clone(),
-            formats: formats.to_vec(),
-            settings: settings.clone(),
-        });
+        let mut own = self.shape.take().map(|shape| shape.formats).unwrap_or_default();
+        formats.clone_into(&mut own);
+        self.shape =
+            Some(Shape { fields: fields.clone(), formats: own, settings: settings.clone() });
     }
 
     fn row(&mut self, row: &[Datum]) -> SqlResult<()> {

@@ -309,7 +309,7 @@ impl Stream<'_, '_> {
         }
 
         let mut client = OwnClient::default();
-        session.bind("", &self.statements[&key], values).await?;
+        session.bind("", &self.statements[&key], &values).await?;
         session.execute("", 0, false, &mut client).await?;
         session.sync(&mut client).await?;
         Ok(!client.tag.ends_with(" 0"))

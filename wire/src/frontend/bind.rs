@@ -4,6 +4,7 @@ use super::{Format, Formats};
 use crate::error::{PROTOCOL_VIOLATION, WireError};
 use crate::reader::BodyReader;
 use bytes::{Bytes, BytesMut};
+use bytestring::ByteString;
 use smallvec::SmallVec;
 
 /// Length on the wire that means NULL.
@@ -15,7 +16,7 @@ pub struct Bind {
     /// Empty for the unnamed portal.
     pub portal: String,
     /// Empty for the unnamed statement.
-    pub statement: String,
+    pub statement: ByteString,
     pub params: Params,
     /// Formats of the result's columns. The session checks their number, as only it knows the
     /// columns.
@@ -27,7 +28,7 @@ pub struct Bind {
 pub struct Params {
     body: Bytes,
     /// Start and length of each value; `None` is NULL.
-    values: SmallVec<[Option<(u32, u32)>; 8]>,
+    values: SmallVec<[Option<(u32, u32)>; 12]>,
     formats: Formats,
 }
 
@@ -124,7 +125,7 @@ impl Bind {
     pub(crate) fn decode(body: &Bytes) -> Result<Bind, WireError> {
         let mut reader = BodyReader::new(body);
         let portal = reader.text()?.to_owned();
-        let statement = reader.text()?.to_owned();
+        let statement = reader.shared_text()?;
         let params = Params::decode(&mut reader, body)?;
         let result_formats = Formats::decode(&mut reader)?;
         reader.end()?;

@@ -91,7 +91,7 @@ impl Stub {
                 self.statements.insert(parse.name, parse.sql.to_string());
                 self.writer.parse_complete();
             }
-            FrontendEvent::Bind(bind) => match self.statements.get(&bind.statement) {
+            FrontendEvent::Bind(bind) => match self.statements.get(&*bind.statement) {
                 Some(sql) => {
                     self.portals.insert(bind.portal, sql.clone());
                     self.writer.bind_complete();

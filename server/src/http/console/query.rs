@@ -215,7 +215,7 @@ async fn execute(session: &mut Session, request: Request, answer: &mut Answer) -
     })?;
 
     session
-        .bind("", "", BindParams { params, param_formats: Vec::new(), result_formats: Vec::new() })
+        .bind("", "", &BindParams { params, param_formats: Vec::new(), result_formats: Vec::new() })
         .await?;
     session.execute("", 0, true, answer).await?;
     session.sync(answer).await

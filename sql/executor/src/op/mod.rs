@@ -109,7 +109,7 @@ impl<T: Step> Operator for T {
         node: &'a PhysicalPlan,
         cx: &'a mut Cx<'_>,
     ) -> NextRows<'a> {
-        frame.hold(counted_step(self, node, cx))
+        frame.hold_with(|| counted_step(self, node, cx))
     }
 
     fn reset(&mut self) -> bool {

@@ -35,15 +35,30 @@ impl<F: Future + Unpin> Occupant<F::Output> for Option<F> {
 }
 
 impl Frame {
+    /// Makes a future in place. One that is passed by value is copied whole, and may have many kilobytes.
+    ///
     /// The result must be dropped, not leaked, before the frame is used again.
     #[inline(always)]
-    pub fn hold<'a, F: Future + Send + 'a>(&'a mut self, future: F) -> FrameFuture<'a, F::Output> {
+    pub fn hold_with<'a, F: Future + Send + 'a>(
+        &'a mut self,
+        make: impl FnOnce() -> F,
+    ) -> FrameFuture<'a, F::Output> {
         let memory = self.0.get_mut();
         memory.reset();
         let memory: &'a Bump = memory;
-        let occupant: &'a mut Option<_> =
-            memory.alloc(Some(bumpalo::boxed::Box::pin_in(future, memory)));
+
+        // SAFETY: this is what `Box::new_in` does. The value is valid for 'a, and nothing else refers to it.
+        #[expect(unsafe_code, reason = "bumpalo's box has no constructor that works in place")]
+        let future = unsafe { bumpalo::boxed::Box::<'a, F>::from_raw(memory.alloc_with(make)) };
+        let future: Pin<bumpalo::boxed::Box<'a, F>> = future.into();
+        let occupant: &'a mut Option<_> = memory.alloc(Some(future));
         FrameFuture(Place::Frame(occupant))
+    }
+
+    /// The same for a small future.
+    #[inline(always)]
+    pub fn hold<'a, F: Future + Send + 'a>(&'a mut self, future: F) -> FrameFuture<'a, F::Output> {
+        self.hold_with(|| future)
     }
 }
 

@@ -8,5 +8,6 @@ pub mod names;
 pub mod place;
 pub mod quote;
 pub(crate) mod sink;
+pub(crate) mod tag;
 pub(crate) mod tokens;
 pub mod values;

@@ -46,7 +46,7 @@ async fn complete(
     let is_long = !old.deferred.is_empty() || old.txn.commit_bytes() >= types::memory::SMALL_BYTES;
     let ending = Box::pin(async move {
         let result = match commits {
-            true => commit_within_budget(&own, old).await,
+            true => commit_within_budget(&mut executor::Frame::default(), &own, old).await,
             false => {
                 ending::roll_back(&own, old).await;
                 Ok(())

@@ -19,6 +19,7 @@ use crate::transaction::referential::{self, ConstraintModes};
 use crate::transaction::{Transaction, begin, prepared, prepared_reads};
 use base::{BoxFuture, KvError, Timestamp};
 use catalog::{CatalogChanges, CatalogSnapshot, changes};
+use executor::{Frame, FrameFuture};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use txn::Isolation;
@@ -139,11 +140,12 @@ pub(super) async fn run_deferred(
 
 /// Commits, then does what DDL has left to be done.
 #[inline(never)]
-pub(crate) fn commit(
-    shared: &Arc<SessionState>,
+pub(crate) fn commit<'a>(
+    frame: &'a mut Frame,
+    shared: &'a Arc<SessionState>,
     mut transaction: Box<Transaction>,
-) -> BoxFuture<'_, SqlResult<()>> {
-    Box::pin(async move {
+) -> FrameFuture<'a, SqlResult<()>> {
+    frame.hold_with(move || async move {
         let (has_ddl, draw) = match finish(shared, &mut transaction).await {
             Ok(finished) => finished,
             Err(error) => {
@@ -372,6 +374,7 @@ pub(super) async fn release_fences(mut fences: Fences) {
 
 /// Commits if there is memory for it. A commit that has begun cannot be told to stop.
 pub(crate) async fn commit_within_budget(
+    frame: &mut Frame,
     shared: &Arc<SessionState>,
     transaction: Box<Transaction>,
 ) -> SqlResult<()> {
@@ -382,5 +385,5 @@ pub(crate) async fn commit_within_budget(
             return Err(refusal.into());
         }
     };
-    commit(shared, transaction).await
+    commit(frame, shared, transaction).await
 }

@@ -4,6 +4,7 @@ use super::notices::sending_notices;
 use super::query;
 use super::reading::Reading;
 use crate::common::sink::{Format, RowSink};
+use crate::common::tag::CommandTag;
 use crate::copy;
 use crate::prepare::classify::Class;
 use crate::prepare::planning::CachedPlan;
@@ -64,7 +65,7 @@ pub(crate) enum Job<'a> {
 /// What a job came to.
 pub(crate) enum JobResult {
     /// It is complete; the tag.
-    Tag(String),
+    Tag(CommandTag),
     /// A batch of a plan that is read piece by piece, and the plan.
     Batch { reading: Box<Reading>, rows: VecDeque<Vec<Datum>> },
 }
@@ -99,14 +100,15 @@ pub(crate) async fn work(
     match job {
         Job::Plan { statement, planned, params, output } => {
             let planned = plan_of(shared, transaction, statement, planned.take())?;
-            let run = planned.start((*params).clone(), shared.settings())?;
-            query::run_plan(shared, transaction, run, *output, is_alone, sink)
+            let mut run = planned.start((*params).clone(), shared.settings())?;
+            query::run_plan(shared, transaction, &mut run, *output, is_alone, sink)
                 .await
                 .map(JobResult::Tag)
         }
         Job::Open { statement, planned, params, wanted } => {
             let planned = plan_of(shared, transaction, statement, planned.take())?;
-            let mut reading = Reading::open(shared, transaction, &planned, params).await?;
+            let mut reading =
+                Box::pin(Reading::open(shared, transaction, &planned, params)).await?;
             let rows = if *wanted > 0 {
                 reading.next(transaction, *wanted).await?
             } else {
@@ -123,7 +125,8 @@ pub(crate) async fn work(
             Ok(JobResult::Batch { reading, rows })
         }
         Job::Command { statement } => {
-            command(shared, transaction, statement, sink).await.map(JobResult::Tag)
+            let tag = Box::pin(command(shared, transaction, statement, sink)).await?;
+            Ok(JobResult::Tag(CommandTag::Text(tag)))
         }
     }
 }

@@ -171,7 +171,7 @@ pub async fn pin_table(
     let wanted = Fence { owner: shared.fence_owner(), lock };
     let held = transaction.locks_on(table);
     if snapshot.in_the_way_of(table, wanted, &held).is_some() {
-        fence_wait::wait(shared, transaction, table, lock).await?;
+        Box::pin(fence_wait::wait(shared, transaction, table, lock)).await?;
         return Err(catalog_changed());
     }
 
@@ -217,7 +217,7 @@ pub async fn pin_to_read(
         }
         // The table may be another one by then.
         Err(_) => {
-            fence_wait::wait(shared, transaction, table, lock).await?;
+            Box::pin(fence_wait::wait(shared, transaction, table, lock)).await?;
             Err(catalog_changed())
         }
     }

@@ -6,6 +6,7 @@ use super::pins::{check_size, prepare_write};
 use super::read_ahead::read_ahead;
 use super::storage_checks::after_first_read;
 use crate::common::sink::RowSink;
+use crate::common::tag::CommandTag;
 use crate::prepare::planning::{CachedPlan, Run, field_of};
 use crate::state::errors;
 use crate::state::session_state::SessionState;
@@ -22,11 +23,11 @@ use types::{Datum, SqlError, SqlResult, sqlstate};
 pub(crate) async fn run_plan(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
-    mut run: Run,
+    run: &mut Run,
     output: Output<'_>,
     is_alone: bool,
     sink: &mut dyn RowSink,
-) -> SqlResult<String> {
+) -> SqlResult<CommandTag> {
     prepare_write(shared, transaction, &run.planned).await?;
     run.may_read_ahead = true;
     let has_rows = run.planned.fields.is_some();
@@ -36,7 +37,7 @@ pub(crate) async fn run_plan(
     }
     loop {
         let batch =
-            sending_notices(shared, sink, pin!(next_batch(shared, transaction, &mut run))).await?;
+            sending_notices(shared, sink, pin!(next_batch(shared, transaction, run))).await?;
         let Some(batch) = batch else { break };
         if has_rows {
             for i in 0..batch.rows {
@@ -46,6 +47,7 @@ pub(crate) async fn run_plan(
             }
             run.rows_sent += batch.rows as u64;
         }
+        run.execution.recycle(batch);
     }
 
     // Deferred constraints are checked at the end of the transaction.
@@ -53,7 +55,7 @@ pub(crate) async fn run_plan(
 
     // As in PostgreSQL only the simple protocol has a place for the rows of rules.
     if output.announce && !has_rows {
-        tell(&mut run, sink).await?;
+        tell(run, sink).await?;
     }
 
     // A COMMIT that follows at once checks the keys itself.
@@ -166,7 +168,11 @@ pub(crate) async fn next_rows_unchecked(
     let batch = next_batch(shared, transaction, run).await?;
 
     match batch {
-        Some(batch) => Ok(Some(run.hand_out(&batch))),
+        Some(batch) => {
+            let rows = run.hand_out(&batch);
+            run.execution.recycle(batch);
+            Ok(Some(rows))
+        }
         None if run.planned.is_write() => {
             // COMMIT, or SET CONSTRAINTS, looks at the deferred checks of the rows.
             put_off(shared, transaction, run.execution.take_deferred())?;

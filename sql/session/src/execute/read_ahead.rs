@@ -37,13 +37,16 @@ pub(super) async fn read_ahead(
     // An error comes behind the rows before it.
     let error = fill(transaction, run).await.err().map(|error| exec_error(error, &run.planned));
     let has_conflict = error.as_ref().is_some_and(errors::is_retryable);
-    run.ahead.extend(error.map(Err));
+    if let Some(error) = error {
+        run.ahead.push_back(Err(error));
+    }
     if Bug::OptimisticRowsStreamed.is_planted() || !transaction.txn.end_optimistic() {
         return after_first_read(shared, transaction, &run.planned).await;
     }
 
     if has_conflict || !is_settled(shared, transaction, &run.planned) {
-        let taken = run.ahead.drain(..).flatten().map(|batch| batch.rows).sum();
+        let taken =
+            std::iter::from_fn(|| run.ahead.pop_front()).flatten().map(|batch| batch.rows).sum();
         run.execution.restart(taken);
         Box::pin(prepare_write(shared, transaction, &run.planned)).await?;
     }

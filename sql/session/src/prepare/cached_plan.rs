@@ -4,6 +4,7 @@ use super::foreign_key_tables;
 use super::planning::state_of;
 use crate::access::RequiredPrivileges;
 use crate::common::sink::Field;
+use crate::common::tag::CommandTag;
 use crate::resolve::plan_dependencies::PlanDependencies;
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::large_objects;
@@ -32,7 +33,7 @@ pub struct PlannedStatement {
     /// Result columns; `None` for writes without RETURNING.
     pub fields: Option<Arc<[Field]>>,
     pub params: Arc<[Oid]>,
-    pub param_types: Vec<SqlType>,
+    pub param_types: Arc<[SqlType]>,
     pub command: Command,
     /// What EXPLAIN ANALYZE runs; `command` for other statements.
     pub runs: Command,
@@ -83,12 +84,37 @@ pub struct Run {
     /// It has not begun, and no other statement will use its snapshot.
     pub(crate) may_read_ahead: bool,
     /// What the execution has given already.
-    pub(crate) ahead: VecDeque<SqlResult<Batch>>,
+    pub(crate) ahead: HeldBatches,
+}
+
+/// A queue that needs no memory of its own for one batch.
+#[derive(Default)]
+pub(crate) struct HeldBatches {
+    first: Option<SqlResult<Batch>>,
+    rest: VecDeque<SqlResult<Batch>>,
+}
+
+impl HeldBatches {
+    pub(crate) fn push_back(&mut self, batch: SqlResult<Batch>) {
+        match self.first {
+            None => self.first = Some(batch),
+            Some(_) => self.rest.push_back(batch),
+        }
+    }
+
+    pub(crate) fn pop_front(&mut self) -> Option<SqlResult<Batch>> {
+        std::mem::replace(&mut self.first, self.rest.pop_front())
+    }
 }
 
 impl PlannedStatement {
     /// The plan for a session that sees this catalog, if it may use it.
     pub(crate) fn for_view(self: &Arc<Self>, view: &Arc<StatementContext>) -> Option<CachedPlan> {
+        self.fits(view).then(|| CachedPlan { statement: self.clone(), view: view.clone() })
+    }
+
+    /// Whether a session that sees this catalog may use it.
+    pub(crate) fn fits(&self, view: &StatementContext) -> bool {
         let is_for = |(role, row_security): (Oid, bool)| {
             role == view.role && row_security == view.row_security
         };
@@ -98,7 +124,7 @@ impl PlannedStatement {
             || !self.uses.seen_by.is_none_or(is_for)
             || !self.uses.is_replica.is_none_or(chose_rules)
         {
-            return None;
+            return false;
         }
         let now = state_of(view);
         let is_checked = |(known, now): (&AtomicU64, &u64)| known.load(Ordering::Acquire) == *now;
@@ -107,16 +133,16 @@ impl PlannedStatement {
             // The catalog has changed since then, but perhaps nothing that the plan uses.
             let mark = |table| view.statistics_mark(table);
             if self.is_private || !self.uses.hold(&view.catalog, &mark) {
-                return None;
+                return false;
             }
             for (known, now) in self.checked.iter().zip(now) {
                 known.store(now, Ordering::Release);
             }
         }
-        Some(CachedPlan { statement: self.clone(), view: view.clone() })
+        true
     }
 
-    /// The same for the next attempt of a running statement, for which newer statistics are no reason to fail.
+    /// The plan for the next attempt of a running statement, for which newer statistics are no reason to fail.
     pub(crate) fn for_retry(self: &Arc<Self>, view: &Arc<StatementContext>) -> Option<CachedPlan> {
         self.for_view(view).or_else(|| {
             let holds = !self.is_private
@@ -211,7 +237,7 @@ impl CachedPlan {
             settings,
             rows_sent: 0,
             may_read_ahead: false,
-            ahead: VecDeque::new(),
+            ahead: HeldBatches::default(),
         }
     }
 
@@ -239,16 +265,16 @@ impl Run {
     }
 
     /// The command tag, once the run has ended.
-    pub(crate) fn tag(&self) -> String {
+    pub(crate) fn tag(&self) -> CommandTag {
         let affected = self.execution.rows_affected();
         match self.planned.command {
-            Command::Select => format!("SELECT {}", self.rows_sent),
-            Command::Insert => format!("INSERT 0 {affected}"),
-            Command::Update => format!("UPDATE {affected}"),
-            Command::Delete => format!("DELETE {affected}"),
-            Command::Merge => format!("MERGE {affected}"),
-            Command::Call => "CALL".to_owned(),
-            Command::Explain => "EXPLAIN".to_owned(),
+            Command::Select => CommandTag::Counted("SELECT", self.rows_sent),
+            Command::Insert => CommandTag::Counted("INSERT 0", affected),
+            Command::Update => CommandTag::Counted("UPDATE", affected),
+            Command::Delete => CommandTag::Counted("DELETE", affected),
+            Command::Merge => CommandTag::Counted("MERGE", affected),
+            Command::Call => CommandTag::Text("CALL".to_owned()),
+            Command::Explain => CommandTag::Text("EXPLAIN".to_owned()),
         }
     }
 }

@@ -34,7 +34,7 @@ fn with_arguments(
     };
 
     // The types come from the plan: PREPARE need not name them.
-    let types = prepared.plan(view, &view.shared.settings())?.param_types.clone();
+    let types = prepared.plan(view, &view.shared.settings())?.param_types.to_vec();
     if types.len() != arguments.len() {
         return Err(errors::wrong_parameter_count(&name, types.len(), arguments.len()));
     }

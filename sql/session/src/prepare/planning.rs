@@ -73,7 +73,8 @@ pub(super) fn plan_statement(
     if let Some(arguments) = explained.and_then(|explained| explained.arguments)
         && let Some(own) = Arc::get_mut(&mut planned.statement)
     {
-        (own.arguments, own.params, own.param_types) = (Some(arguments), Arc::new([]), Vec::new());
+        (own.arguments, own.params, own.param_types) =
+            (Some(arguments), Arc::new([]), Arc::new([]));
     }
     Ok(planned)
 }
@@ -186,7 +187,7 @@ fn plan_bound(
         arguments: None,
         fields,
         params: param_types.iter().map(|ty| ty.oid).collect(),
-        param_types,
+        param_types: param_types.into(),
         command,
         runs,
         temporary: temporary_spans(view, read.iter().map(|(table, _)| table).chain(&written)),

@@ -12,7 +12,7 @@ use crate::utility::Command;
 use binder::TextIndex;
 use bytestring::ByteString;
 use grammar::{Parsed, ParsedStatement, Utility};
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use sqlparser::ast;
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
@@ -37,7 +37,7 @@ pub struct SharedStatement {
     is_cursor: bool,
     fingerprint: OnceLock<Fingerprint>,
     /// The newest plan.
-    planned: Mutex<Option<Arc<PlannedStatement>>>,
+    planned: RwLock<Option<Arc<PlannedStatement>>>,
 }
 
 impl SharedStatement {
@@ -62,7 +62,7 @@ impl SharedStatement {
             params,
             is_cursor: false,
             fingerprint: OnceLock::new(),
-            planned: Mutex::new(None),
+            planned: RwLock::new(None),
         }
     }
 
@@ -87,7 +87,7 @@ impl SharedStatement {
         view: &Arc<StatementContext>,
         settings: &Settings,
     ) -> SqlResult<Arc<CachedPlan>> {
-        let known = self.planned.lock().clone();
+        let known = self.planned.read().clone();
         if let Some(planned) = known.and_then(|known| known.for_view(view)) {
             return Ok(Arc::new(planned));
         }
@@ -99,7 +99,7 @@ impl SharedStatement {
 
         // Other sessions have other statements under the same name.
         if !self.ast.as_ref().is_some_and(explains_execute) {
-            *self.planned.lock() = Some(fresh.statement().clone());
+            *self.planned.write() = Some(fresh.statement().clone());
         }
         Ok(Arc::new(fresh))
     }
@@ -107,7 +107,7 @@ impl SharedStatement {
     /// False if its plan holds a large value. The process keeps a thousand statements for as long as
     /// it runs, so those must be small.
     pub(crate) fn is_small(&self) -> bool {
-        self.planned.lock().as_ref().is_none_or(|planned| !planned.plan.has_large_constant)
+        self.planned.read().as_ref().is_none_or(|planned| !planned.plan.has_large_constant)
     }
 
     fn plan_anew(
@@ -149,6 +149,8 @@ pub struct Statement {
     pub(crate) parsed_under: Option<u64>,
     /// The columns that the client was told of first.
     pub(crate) fields: OnceLock<Option<Arc<[Field]>>>,
+    /// The plan of its last use, which has those columns. No other session wants this lock.
+    last_plan: Mutex<Option<Arc<PlannedStatement>>>,
 }
 
 impl Deref for Statement {
@@ -191,6 +193,7 @@ impl Statement {
             prepared: 0,
             parsed_under: None,
             fields: OnceLock::new(),
+            last_plan: Mutex::new(None),
         }
     }
 
@@ -222,13 +225,13 @@ impl Statement {
             params: Vec::new(),
             is_cursor: false,
             fingerprint: OnceLock::new(),
-            planned: Mutex::new(None),
+            planned: RwLock::new(None),
         }))
     }
 
     /// Types of its parameters, as far as they are known.
     pub fn param_types(&self) -> Vec<Oid> {
-        let planned = self.shared.planned.lock();
+        let planned = self.shared.planned.read();
         planned.as_ref().map_or_else(|| self.declared.clone(), |planned| planned.params.to_vec())
     }
 
@@ -237,18 +240,30 @@ impl Statement {
         self.ast.is_none() && self.utility.is_none()
     }
 
+    /// The plan of its last use, if that fits this view of the catalog.
+    pub(crate) fn known_plan(&self, view: &StatementContext) -> Option<Arc<PlannedStatement>> {
+        self.last_plan.lock().clone().filter(|known| known.fits(view))
+    }
+
     /// The plan for this view of the catalog. Its columns are always the same.
     pub(crate) fn plan(
         &self,
         view: &Arc<StatementContext>,
         settings: &Settings,
     ) -> SqlResult<Arc<CachedPlan>> {
+        if let Some(statement) = self.known_plan(view) {
+            return Ok(Arc::new(CachedPlan { statement, view: view.clone() }));
+        }
+
         let planned = self.shared.plan(view, settings)?;
         let first = self.fields.get_or_init(|| planned.fields.clone());
         let is_same = *first == planned.fields
             || are_same_columns(first.as_deref(), planned.fields.as_deref());
         if !is_same {
             return Err(result_type_changed());
+        }
+        if !self.ast.as_ref().is_some_and(explains_execute) {
+            *self.last_plan.lock() = Some(planned.statement().clone());
         }
         Ok(planned)
     }

@@ -8,7 +8,7 @@ use super::normalize::Literal;
 use super::prepared::SharedStatement;
 use bytestring::ByteString;
 use catalog::Oid;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use std::hash::BuildHasher;
 use std::sync::Arc;
@@ -36,7 +36,9 @@ pub(crate) type CacheEntry = Option<Arc<SharedStatement>>;
 /// One per process.
 #[derive(Default)]
 pub(crate) struct StatementCache {
-    kept: Mutex<Generations>,
+    kept: RwLock<Generations>,
+    /// Hashes of keys, each at the place that it names.
+    seen: Mutex<Vec<u64>>,
 }
 
 /// The statements used last are young. When there are too many, those that are not young any more go.
@@ -44,19 +46,17 @@ pub(crate) struct StatementCache {
 struct Generations {
     young: FxHashMap<StatementKey, CacheEntry>,
     old: FxHashMap<StatementKey, CacheEntry>,
-    /// Hashes of keys, each at the place that it names.
-    seen: Vec<u64>,
 }
 
 impl StatementCache {
     /// The statement of a key; `None` when it is not known.
     pub(crate) fn find(&self, key: &StatementKey) -> Option<CacheEntry> {
-        let mut kept = self.kept.lock();
-        if let Some(found) = kept.young.get(key) {
+        if let Some(found) = self.kept.read().young.get(key) {
             return Some(found.clone());
         }
 
         // A statement that is used again counts as young again.
+        let mut kept = self.kept.write();
         let found = kept.old.remove(key)?;
         kept.add(key.clone(), found.clone());
         Some(found)
@@ -64,15 +64,15 @@ impl StatementCache {
 
     /// Keeps a statement.
     pub(crate) fn keep(&self, key: StatementKey, statement: CacheEntry) {
-        self.kept.lock().add(key, statement);
+        self.kept.write().add(key, statement);
     }
 
     /// True when the key was asked about before: what comes only once is not worth keeping.
     pub(crate) fn comes_again(&self, key: &StatementKey) -> bool {
         let hash = FxBuildHasher.hash_one(key);
-        let mut kept = self.kept.lock();
-        kept.seen.resize(SEEN, 0);
-        std::mem::replace(&mut kept.seen[hash as usize % SEEN], hash) == hash
+        let mut seen = self.seen.lock();
+        seen.resize(SEEN, 0);
+        std::mem::replace(&mut seen[hash as usize % SEEN], hash) == hash
     }
 }
 

@@ -85,3 +85,11 @@ pub(crate) fn missing_parameter(
         None => error,
     })
 }
+
+/// True if a text may have constants that mean the time at which it is planned.
+pub(crate) fn names_a_time(sql: &str) -> bool {
+    let text = sql.to_ascii_lowercase();
+    ["'now", "'today", "'tomorrow", "'yesterday", "timetz", "with time zone"]
+        .iter()
+        .any(|word| text.contains(word))
+}

@@ -6,12 +6,19 @@ use crate::common::sink::{Field, Format};
 use crate::portal::suspended::Progress;
 use crate::portal::{Portal, invalid_utf8};
 use crate::prepare::classify::Class;
+use crate::prepare::planning::PlannedStatement;
 use crate::prepare::prepared::Statement;
 use crate::state::{errors, offload};
 use bytes::Bytes;
 use std::sync::Arc;
 use types::size_limits::LARGE_BYTES;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
+
+/// The types of a statement's parameters, and the fields of its rows.
+type Shape = (Arc<[SqlType]>, Option<Arc<[Field]>>);
+
+/// Room for more parameters is not kept between messages.
+const KEPT_PARAMS_MAX: usize = 256;
 
 fn check_count(given: usize, wanted: usize, statement: &str) -> SqlResult<()> {
     if given == wanted {
@@ -32,7 +39,7 @@ impl Session {
         &mut self,
         portal: &str,
         statement: &str,
-        params: BindParams,
+        params: &BindParams,
     ) -> SqlResult<()> {
         if self.gateway.replay.is_some() {
             return Ok(());
@@ -46,7 +53,7 @@ impl Session {
         result
     }
 
-    fn make_portal(&mut self, name: &str, statement: &str, bind: BindParams) -> SqlResult<()> {
+    fn make_portal(&mut self, name: &str, statement: &str, bind: &BindParams) -> SqlResult<()> {
         let statement_name = statement;
         let statement = self.statement(statement_name)?;
 
@@ -68,18 +75,21 @@ impl Session {
         &mut self,
         (name, statement_name): (&str, &str),
         statement: Arc<Statement>,
-        (types, fields): (Vec<SqlType>, Option<Arc<[Field]>>),
-        bind: BindParams,
+        (types, fields): Shape,
+        bind: &BindParams,
     ) -> SqlResult<Portal> {
         check_count(bind.params.len(), types.len(), statement_name)?;
-        let params = self.decode_params(name, &types, &bind)?;
+        let params = self.decode_params(name, &types, bind)?;
         check_result_formats(&bind.result_formats, fields.as_deref())?;
+        if self.kept.formats[..] != bind.result_formats[..] {
+            self.kept.formats = bind.result_formats[..].into();
+        }
 
         // Nothing runs before Execute.
         Ok(Portal {
             statement,
             params,
-            formats: bind.result_formats.into(),
+            formats: self.kept.formats.clone(),
             fields,
             progress: Progress::Fresh,
             number: self.shared.portals.next(),
@@ -95,15 +105,15 @@ impl Session {
         })
     }
 
-    /// The types of a statement's parameters, and the fields of its rows.
-    pub(super) fn shape_of(
-        &mut self,
-        statement: &Arc<Statement>,
-    ) -> SqlResult<(Vec<SqlType>, Option<Arc<[Field]>>)> {
+    pub(super) fn shape_of(&mut self, statement: &Arc<Statement>) -> SqlResult<Shape> {
         // Clients need not declare the types of parameters: the plan tells them.
         if statement.class == Class::Plan {
-            let planned = self.current_plan(statement)?;
-            return Ok((planned.param_types.clone(), planned.fields.clone()));
+            let shape =
+                |planned: &PlannedStatement| (planned.param_types.clone(), planned.fields.clone());
+            return match statement.known_plan(&self.view()) {
+                Some(known) => Ok(shape(&known)),
+                None => Ok(shape(self.current_plan(statement)?.statement())),
+            };
         }
 
         // Commands without a plan have the parameters that the client has declared.
@@ -124,7 +134,7 @@ impl Session {
         };
         let settings =
             if types.iter().any(may_name) { self.output_settings() } else { self.settings() };
-        let mut out = Vec::with_capacity(types.len());
+        let mut out = std::mem::take(&mut self.kept.params);
         for (i, (ty, value)) in types.iter().zip(&bind.params).enumerate() {
             let format = bind.param_format(i);
 
@@ -145,7 +155,11 @@ impl Session {
                 }
             });
         }
-        Ok(out.into())
+
+        let params = out.drain(..).collect();
+        out.shrink_to(KEPT_PARAMS_MAX);
+        self.kept.params = out;
+        Ok(params)
     }
 
     /// Reads one value: on another thread if that takes long, so that a cancel request is heard.

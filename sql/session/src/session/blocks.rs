@@ -25,23 +25,27 @@ use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// A transaction under the session's defaults.
-    pub(super) fn new_transaction(&self) -> Transaction {
+    pub(super) fn new_transaction(&mut self) -> Transaction {
         // It begins with its first statement, whose constants, such as `'now'::timestamp`, are known by now.
         let started = self.shared.guc.lock().derived().types.statement_timestamp;
-        ending::begin_transaction(&self.shared, started)
+        let mut transaction = ending::begin_transaction(&self.shared, started);
+        std::mem::swap(&mut transaction.functions, &mut self.kept.functions);
+        transaction
     }
 
     /// Commits, then does what DDL has left to be done.
     pub(super) async fn commit_transaction(
         &mut self,
-        transaction: Box<Transaction>,
+        mut transaction: Box<Transaction>,
     ) -> SqlResult<()> {
         tracing::trace!(target: "statement", "Session::commit_transaction");
-        commit_within_budget(&self.shared, transaction).await
+        self.kept.functions = transaction.functions.take_lasting();
+        commit_within_budget(&mut self.kept.commit, &self.shared, transaction).await
     }
 
     /// Rolls a transaction back and gives up what it holds.
-    pub(super) async fn roll_back(&mut self, transaction: Box<Transaction>) {
+    pub(super) async fn roll_back(&mut self, mut transaction: Box<Transaction>) {
+        self.kept.functions = transaction.functions.take_lasting();
         ending::roll_back(&self.shared, transaction).await;
     }
 

@@ -93,7 +93,7 @@ impl Session {
         let parameters: Vec<String> = (1..=wanted).map(parameter).collect();
         let text = format!("SELECT {}({})", callee.call, parameters.join(", "));
         self.parse(NAME, &text.into(), &callee.arguments).await?;
-        self.bind(NAME, NAME, arguments).await?;
+        self.bind(NAME, NAME, &arguments).await?;
 
         let returned = self.describe_portal(NAME)?.fields;
         let ty = returned.and_then(|fields| Some(fields.first()?.ty)).unwrap_or(SqlType::TEXT);

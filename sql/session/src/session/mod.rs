@@ -31,7 +31,7 @@
 //! impl Session {
 //!     pub async fn simple_query(&mut self, sql: &str, sink: &mut dyn RowSink) -> SqlResult<()>;
 //!     pub async fn parse(&mut self, name: &str, sql: &str, params: &[Oid]) -> SqlResult<()>;
-//!     pub async fn bind(&mut self, portal: &str, statement: &str, params: BindParams)
+//!     pub async fn bind(&mut self, portal: &str, statement: &str, params: &BindParams)
 //!         -> SqlResult<()>;
 //!     pub async fn describe_statement(&mut self, name: &str) -> SqlResult<StatementDescription>;
 //!     pub fn describe_portal(&mut self, name: &str) -> SqlResult<PortalDescription>;
@@ -90,10 +90,11 @@ pub(crate) mod shadow;
 mod simple;
 
 use crate::common::api::TxnStatus;
-use crate::common::sink::RowSink;
+use crate::common::sink::{Format, RowSink};
 use crate::locks::advisory;
 use crate::logical;
 use crate::resolve::statement_context::{StatementContext, statement_view};
+use crate::routine::language::Cache;
 use crate::state::cancel::CancelToken;
 use crate::state::engine::Engine;
 use crate::state::listed_session::SessionInfo;
@@ -102,11 +103,12 @@ use crate::state::session_state::SessionState;
 use crate::transaction::State;
 use base::{BoxFuture, Clock};
 use catalog::notifications::Notification;
+use executor::Frame;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use types::{Drafts, Settings, SqlError, SqlResult};
+use types::{Datum, Drafts, Settings, SqlError, SqlResult};
 
 /// One client's session.
 pub struct Session {
@@ -122,6 +124,20 @@ pub struct Session {
     gateway: gateway::Gateway,
     /// While it runs a transaction for another node.
     shadowing: Option<shadow::Shadowing>,
+    kept: Kept,
+}
+
+/// What a statement leaves for the next one.
+#[derive(Default)]
+struct Kept {
+    job: Frame,
+    commit: Frame,
+    /// Room for parameters while they are decoded.
+    params: Vec<Datum>,
+    /// Those of the last Bind message.
+    formats: Arc<[Format]>,
+    /// Between two transactions.
+    functions: Cache,
 }
 
 /// What a view was made from: a new one is needed when it differs.

@@ -127,6 +127,7 @@ impl Session {
             unreachable_past: None,
             gateway: Default::default(),
             shadowing: None,
+            kept: Default::default(),
         }
     }
 }

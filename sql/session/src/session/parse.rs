@@ -5,7 +5,7 @@ use crate::prepare::classify::Class;
 use crate::prepare::normalize::{self, Literal};
 use crate::prepare::prepared::{SharedStatement, Statement};
 use crate::prepare::statement_cache::{CacheEntry, StatementKey};
-use crate::prepare::text::{parse_long, reported};
+use crate::prepare::text::{names_a_time, parse_long, reported};
 use crate::state::offload::LONG_TEXT_BYTES;
 use bytestring::ByteString;
 use catalog::Oid;
@@ -72,7 +72,7 @@ impl Session {
         // What goes wrong here goes wrong again on the long way, with the client's own text.
         let settings = self.settings();
         let planned = statement.plan(&self.view(), &settings).ok()?;
-        let values = shape.literals.into_iter().zip(&planned.param_types);
+        let values = shape.literals.into_iter().zip(planned.param_types.iter());
         let values = values.map(|(literal, ty)| literal.value(*ty, &settings));
         let values: Arc<[Datum]> = values.collect::<Option<Vec<Datum>>>()?.into();
         Some((Statement::of(statement), values))
@@ -119,12 +119,4 @@ impl Session {
         let surroundings = hasher.finish();
         (!view.catalog.is_private()).then_some(StatementKey { text, params, surroundings })
     }
-}
-
-/// Constants that mean the time at which a statement is planned: each session plans them anew.
-fn names_a_time(sql: &str) -> bool {
-    let text = sql.to_ascii_lowercase();
-    ["'now", "'today", "'tomorrow", "'yesterday", "timetz", "with time zone"]
-        .iter()
-        .any(|word| text.contains(word))
 }

@@ -218,9 +218,8 @@ impl Session {
         });
 
         if !self.is_idle() {
-            let mut kept = self
-                .new_portal((portal, ""), statement.clone(), (types, fields), bind.clone())
-                .ok()?;
+            let mut kept =
+                self.new_portal((portal, ""), statement.clone(), (types, fields), bind).ok()?;
             kept.progress = Progress::Done;
             replay.kept = Some((portal.to_owned(), kept));
         }

@@ -58,7 +58,7 @@ impl Session {
 
         // Only statements with a plan have parameters.
         let types = match statement.class {
-            Class::Plan => self.current_plan(&statement)?.param_types.clone(),
+            Class::Plan => self.current_plan(&statement)?.param_types.to_vec(),
             _ => Vec::new(),
         };
 

@@ -61,7 +61,7 @@ async fn commit(engine: Arc<Engine>, restore: PendingRestore) -> JobResult<()> {
     // All nodes have to hear of the objects, even if this future is dropped.
     let (sender, outcome) = oneshot::channel();
     engine.clock().spawn(Box::pin(async move {
-        let committed = ending::commit(&shared, tx).await;
+        let committed = ending::commit(&mut executor::Frame::default(), &shared, tx).await;
         drop(session);
         drop(sender.send(committed));
     }));

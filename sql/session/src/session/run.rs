@@ -13,7 +13,7 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::State;
 use crate::transaction::misplaced::failed_block;
-use base::BoxFuture;
+use executor::{Frame, FrameFuture};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -49,22 +49,35 @@ impl Session {
         };
 
         if let JobResult::Tag(tag) = self.run_job(job, alone, sink).await? {
-            self.rows = tag.rsplit(' ').next().and_then(|count| count.parse().ok()).unwrap_or(0);
+            self.rows = tag.rows();
             self.send_reports(sink);
-            sink.complete(&tag);
+            tag.with_text(|tag| sink.complete(tag));
         }
         Ok(())
     }
 
     /// Runs a job. `alone`: in a transaction of its own that is committed before this returns.
+    pub(super) async fn run_job(
+        &mut self,
+        job: Job<'_>,
+        alone: bool,
+        sink: &mut dyn RowSink,
+    ) -> SqlResult<JobResult> {
+        let mut frame = std::mem::take(&mut self.kept.job);
+        let result = self.run_job_in(&mut frame, job, alone, sink).await;
+        self.kept.job = frame;
+        result
+    }
+
     #[inline(never)]
-    pub(super) fn run_job<'a>(
+    fn run_job_in<'a>(
         &'a mut self,
+        frame: &'a mut Frame,
         mut job: Job<'a>,
         alone: bool,
         sink: &'a mut dyn RowSink,
-    ) -> BoxFuture<'a, SqlResult<JobResult>> {
-        Box::pin(async move {
+    ) -> FrameFuture<'a, SqlResult<JobResult>> {
+        frame.hold_with(move || async move {
             if !self.has_lease() {
                 wait_for_lease(self.shared.clone()).await?;
                 // The catalog may have changed meanwhile.
@@ -110,8 +123,10 @@ impl Session {
                 let work = pin!(work(&self.shared, &mut transaction, &mut job, true, sink));
                 run_statement(&self.shared, work).await
             };
-            if let Ok(JobResult::Tag(tag)) = &result {
-                self.shared.note_last_tag(tag);
+            if let Ok(JobResult::Tag(tag)) = &result
+                && self.shared.shadow.is_some()
+            {
+                tag.with_text(|tag| self.shared.note_last_tag(tag));
             }
             let is_continued = transaction.endings > 0;
 

@@ -317,7 +317,7 @@ impl ShadowSession {
 
         let (types, fields) = self.session.shape_of(&statement)?;
         let signature = signature(&types, fields.as_deref());
-        let portal = self.session.new_portal(("", ""), statement, (types, fields), bind)?;
+        let portal = self.session.new_portal(("", ""), statement, (types, fields), &bind)?;
         self.session.shared.portals.put("", portal);
         Ok(signature)
     }

@@ -38,6 +38,11 @@ use uncommitted_types::UncommittedTypes;
 
 static NEXT_CHANGES: AtomicU64 = AtomicU64::new(1);
 
+thread_local! {
+    /// A copy needs no memory of its own.
+    static NO_CHANGES: CatalogChanges = CatalogChanges::default();
+}
+
 /// A transaction with what SQL keeps beside it.
 pub struct Transaction {
     pub txn: Txn,
@@ -158,7 +163,7 @@ impl Transaction {
             isolation,
             is_read_only,
             is_read_only_for_past: false,
-            changes: CatalogChanges::default(),
+            changes: NO_CHANGES.with(CatalogChanges::clone),
             changes_version: 0,
             changed_apart: BTreeSet::new(),
             uncommitted_types: UncommittedTypes::new(shared.clone()),

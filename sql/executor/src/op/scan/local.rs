@@ -62,6 +62,7 @@ impl ScanOp {
             return self.add_deferred_fragment(scan, cx).await.map(|()| false);
         }
 
+        tracing::trace!(target: "statement", "ScanOp::local_page");
         let limit = self.local_rows(scan);
         let rest = cx.txn.scan_rows(span, scan.reverse, limit, &mut cx.state.stored).await?;
         let count = cx.state.stored.len();

@@ -2,14 +2,27 @@
 
 use crate::common::sink::Field;
 use std::ops::{Deref, DerefMut};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use types::{Oid, RowType, SqlType};
 
-/// Names and types.
+/// Names and types. Copies are cheap.
 #[derive(Clone, Default)]
 pub(super) struct Columns {
-    list: Vec<(String, SqlType)>,
+    list: Arc<List>,
     pub collations: Collations,
+}
+
+#[derive(Clone, Default)]
+struct List {
+    columns: Vec<(String, SqlType)>,
+    row_type: OnceLock<Arc<RowType>>,
+}
+
+impl Columns {
+    /// [`row_type`] of these, made once for all rows of a query.
+    pub(super) fn row_type(&self) -> Arc<RowType> {
+        self.list.row_type.get_or_init(|| Arc::new(row_type(self))).clone()
+    }
 }
 
 /// Those of some columns. Mostly none has one.
@@ -27,19 +40,23 @@ impl Deref for Columns {
     type Target = Vec<(String, SqlType)>;
 
     fn deref(&self) -> &Self::Target {
-        &self.list
+        &self.list.columns
     }
 }
 
 impl DerefMut for Columns {
     fn deref_mut(&mut self) -> &mut Self::Target {
-        &mut self.list
+        let list = Arc::make_mut(&mut self.list);
+        list.row_type.take();
+        &mut list.columns
     }
 }
 
 impl FromIterator<(String, SqlType)> for Columns {
     fn from_iter<I: IntoIterator<Item = (String, SqlType)>>(columns: I) -> Columns {
-        Columns { list: columns.into_iter().collect(), collations: Collations::default() }
+        let list =
+            Arc::new(List { columns: columns.into_iter().collect(), row_type: OnceLock::new() });
+        Columns { list, collations: Collations::default() }
     }
 }
 
@@ -47,7 +64,7 @@ impl FromIterator<(String, SqlType)> for Columns {
 pub(super) fn of_fields(fields: &[Field]) -> Columns {
     let collations = fields.iter().map(|field| field.collation);
     Columns {
-        list: fields.iter().map(|field| (field.name.clone(), field.ty)).collect(),
+        list: Columns::from_iter(fields.iter().map(|field| (field.name.clone(), field.ty))).list,
         collations: Collations(
             collations.clone().any(|own| own != 0).then(|| collations.collect()),
         ),

@@ -1,6 +1,6 @@
 //! DECLARE, FETCH, MOVE and CLOSE as statements of functions. The cursors are those of the session.
 
-use super::statement::current_view;
+use super::cache::current_view;
 use crate::common::names;
 use crate::execute::query;
 use crate::execute::reading::Reading;

@@ -5,6 +5,7 @@
 //! the caller sees afterwards, settings and the depth of calls are the same for all.
 
 mod aggregate;
+mod cache;
 mod columns;
 mod connect_by;
 mod cursors;
@@ -17,13 +18,13 @@ mod tablefunc;
 mod trigger;
 
 use base::BoxFuture;
+pub(crate) use cache::Cache;
 pub(crate) use cursors::NestedReader;
 use enter::Entry;
 pub use plpgsql::built_in::trigger as built_in_trigger;
 pub use plpgsql::type_of_column;
 pub(crate) use plpgsql::{CodeStack, Programs, finish_loop_queries, run_block};
 pub use sql::{needs_of_body, read_body, uses_of_body};
-pub(crate) use statement::Cache;
 pub use trigger::{SUPPRESS_REDUNDANT_UPDATES, fire};
 pub(crate) use trigger::{Transition, fire_event};
 

@@ -1,7 +1,7 @@
 //! Runs a plan inside a function. Under READ COMMITTED it runs again after a conflict, as a client's statement does: each
 //! statement of a volatile function has a snapshot of its own, and what the function has done before is not repeated.
 
-use super::statement::current_view;
+use super::cache::current_view;
 use crate::execute::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN};
 use crate::execute::paused::SizeRetry;
 use crate::execute::query::next_rows;
@@ -10,6 +10,7 @@ use crate::prepare::planning::CachedPlan;
 use crate::state::errors::is_catalog_changed;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
+use executor::{Frame, FrameFuture};
 use plan::Command;
 use std::sync::Arc;
 use txn::Isolation;
@@ -62,8 +63,17 @@ pub(super) struct NestedRun<'a> {
     pub limit: usize,
 }
 
-impl NestedRun<'_> {
-    pub(super) async fn run(mut self, planned: &Arc<CachedPlan>) -> SqlResult<CountedRows> {
+impl<'a> NestedRun<'a> {
+    #[inline(never)]
+    pub(super) fn run(
+        self,
+        frame: &'a mut Frame,
+        planned: &'a Arc<CachedPlan>,
+    ) -> FrameFuture<'a, SqlResult<CountedRows>> {
+        frame.hold_with(|| self.run_to_end(planned))
+    }
+
+    async fn run_to_end(mut self, planned: &Arc<CachedPlan>) -> SqlResult<CountedRows> {
         let may_write = planned.is_write() || planned.runs_code;
         let mut retry =
             if may_write { SizeRetry::begin(self.shared, self.transaction) } else { None };
@@ -141,7 +151,11 @@ impl NestedRun<'_> {
 
         let mut rows = Vec::new();
         while let Some(more) = next_rows(self.shared, self.transaction, &mut run).await? {
-            rows.extend(more);
+            if rows.is_empty() {
+                rows = Vec::from(more);
+            } else {
+                rows.extend(more);
+            }
         }
         let count = match planned.command {
             Command::Select => Some(run.rows_sent),

@@ -29,7 +29,7 @@ use types::{Datum, Record, RowType, Settings, SqlError, SqlResult, SqlType, oid,
 
 /// Runs a function's statements.
 pub(super) async fn run(mut call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
-    // Further calls in this transaction find the statements with their plans.
+    // Further calls find the statements with their plans.
     let statements = Cached::of(&mut call).await?;
     let mut rows = Vec::new();
     let mut types: Vec<SqlType> = Vec::new();

@@ -1,43 +1,39 @@
 //! Statements that functions run, in the transaction of the statement that calls them.
 
 use super::Call;
+use super::cache::current_view;
 use super::cursors::{NestedReader, is_about_cursor};
 use super::retry::{NestedRun, with_current_plan};
 use crate::execute::reading::Reading;
 use crate::prepare::classify::{Class, classify};
-use crate::prepare::planning::{CachedPlan, Text, plan_in_function};
-use crate::prepare::text::parse_body;
-use crate::resolve::statement_context::{StatementContext, statement_view};
-use crate::state::session_state::SessionState;
-use crate::transaction::Transaction;
+use crate::prepare::planning::{CachedPlan, PlannedStatement, Text, plan_in_function};
+use crate::prepare::text::{names_a_time, parse_body};
 use crate::utility::{Code, Command, Language};
-use base::Timestamp;
 use binder::{Parameters, TextIndex};
 use grammar::{Parsed, function_body};
 use parking_lot::Mutex;
 use plan::HostFunction;
 use plan::expr::{Expr, ExprKind};
-use rustc_hash::FxHashMap;
+use rustc_hash::FxBuildHasher;
 use sqlparser::ast::Statement;
+use std::hash::BuildHasher;
 use std::sync::Arc;
 use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
 
-/// What a transaction keeps of the functions that it has called.
-#[derive(Default)]
-pub struct Cache {
-    /// Bodies and plans by function, types of the arguments, and their collation.
-    known: FxHashMap<(Oid, Vec<Oid>, Oid), Arc<Cached>>,
-    view: Option<(ViewKey, Arc<StatementContext>)>,
-}
-
-/// Catalog, own changes of it, search path, tables of a trigger, old snapshot.
-type ViewKey = (u64, u64, u64, usize, Option<Timestamp>);
+/// A longer body is parsed again in each transaction.
+const LASTING_BYTES_MAX: usize = 8 << 10;
 
 /// The statements of a function with their plans.
 pub(super) struct Cached {
     text: String,
     index: TextIndex,
-    statements: Vec<(Parsed, Mutex<Option<Arc<CachedPlan>>>)>,
+    statements: Vec<(Parsed, Mutex<Option<Arc<PlannedStatement>>>)>,
+    /// The committed catalog and the definition that it was read for, and the types of the arguments.
+    catalog: u64,
+    function: Option<Arc<catalog::Function>>,
+    args: Vec<Oid>,
+    /// It may mean the same in the next transaction.
+    is_lasting: bool,
 }
 
 /// Types of the columns, and rows.
@@ -47,17 +43,43 @@ impl Cached {
     /// The body of the function that is called.
     pub(super) async fn of(call: &mut Call<'_>) -> SqlResult<Arc<Cached>> {
         // A polymorphic function has other plans for other types of arguments.
-        let key = (call.function.oid, call.function.args.clone(), call.function.collation);
-        let text = call.body();
-        let known = &mut call.transaction.functions.known;
+        let (view, called, text) =
+            (current_view(call.shared, call.transaction), call.function, call.body());
+        let (types_key, has_tables) =
+            (call.shared.guc.lock().derived().types_key, view.transition.is_some());
+        let surroundings = FxBuildHasher.hash_one((&called.args, types_key, view.role, has_tables));
+        let (key, function) =
+            ((called.oid, called.collation, surroundings), view.catalog.function(called.oid));
 
         // The function may have been replaced since the last call.
-        if let Some(cached) = known.get(&key).filter(|cached| cached.text == text) {
+        let is_same = |known: &&Arc<Cached>| {
+            known.catalog == view.catalog.base_id()
+                && known.function.as_ref().map(Arc::as_ptr) == function.map(Arc::as_ptr)
+                && known.args == called.args
+                && known.text == text
+        };
+        if let Some(cached) = call.transaction.functions.bodies.get(&key).filter(is_same) {
             return Ok(cached.clone());
         }
-        let cached = Arc::new(Cached::new(text, parse_body(call.shared, text).await?));
-        known.insert(key, cached.clone());
+
+        let statements = Box::pin(parse_body(call.shared, text)).await?;
+        let cached = Arc::new(Cached {
+            catalog: view.catalog.base_id(),
+            function: function.cloned(),
+            args: called.args.clone(),
+            is_lasting: !has_tables && text.len() <= LASTING_BYTES_MAX && !names_a_time(text),
+            ..Cached::new(text, statements)
+        });
+        call.transaction.functions.bodies.insert(key, cached.clone());
+        call.transaction.functions.has_new_bodies = true;
         Ok(cached)
+    }
+
+    /// True if it may be kept for the next transaction.
+    pub(super) fn may_last(&self) -> bool {
+        let is_small = |planned: &Arc<PlannedStatement>| !planned.plan.has_large_constant;
+        self.is_lasting
+            && self.statements.iter().all(|(_, known)| known.lock().as_ref().is_none_or(is_small))
     }
 
     /// A text that is no function's body.
@@ -76,6 +98,10 @@ impl Cached {
             text: text.to_owned(),
             index: TextIndex::new(text),
             statements: statements.collect(),
+            catalog: 0,
+            function: None,
+            args: Vec::new(),
+            is_lasting: false,
         }
     }
 
@@ -113,7 +139,7 @@ pub(super) async fn run_statement(
     if is_about_cursor(parsed) {
         Command::from(parsed).check_allowed(code)?;
         let mut cursors = NestedReader { shared, transaction };
-        cursors.run(parsed, &cached.text, &call.function.args, &call.args).await?;
+        Box::pin(cursors.run(parsed, &cached.text, &call.function.args, &call.args)).await?;
         return Ok(Rows::default());
     }
     Command::from(parsed).run_in_function(shared, transaction, &cached.text, code).await?;
@@ -151,11 +177,11 @@ fn plan(
     call: &mut Call<'_>,
     statement: &Statement,
     text: Text<'_>,
-    known: &Mutex<Option<Arc<CachedPlan>>>,
+    known: &Mutex<Option<Arc<PlannedStatement>>>,
 ) -> SqlResult<Arc<CachedPlan>> {
     let view = current_view(call.shared, call.transaction);
     let mut known = known.lock();
-    if let Some(planned) = known.as_ref().and_then(|known| known.statement().for_view(&view)) {
+    if let Some(planned) = known.as_ref().and_then(|known| known.for_view(&view)) {
         return Ok(Arc::new(planned));
     }
 
@@ -169,7 +195,8 @@ fn plan(
     let text = (text, function.sources());
     let fresh = plan_in_function(&view, statement, text, &function.args, parameters, &settings)?;
     let fresh = Arc::new(fresh);
-    *known = Some(fresh.clone());
+    *known = Some(fresh.statement().clone());
+    call.transaction.functions.has_new_bodies = true;
     Ok(fresh)
 }
 
@@ -184,34 +211,8 @@ pub(super) fn parameters(function: &HostFunction, args: &[Oid]) -> Parameters {
     }
 }
 
-/// The catalog as the next statement of a function sees it.
-pub(super) fn current_view(
-    shared: &Arc<SessionState>,
-    transaction: &mut Transaction,
-) -> Arc<StatementContext> {
-    // Each run of a trigger has its own tables under the same names, so they are a part of the key.
-    let key = (
-        shared.engine.catalog().current_id(),
-        transaction.changes_version,
-        shared.guc.lock().path_version(),
-        transaction.transition.as_ref().map_or(0, |tables| Arc::as_ptr(tables) as usize),
-        transaction.old_snapshot(shared),
-    );
-
-    // Most statements see the same catalog as the one before.
-    if let Some((known, view)) = &transaction.functions.view
-        && *known == key
-    {
-        return view.clone();
-    }
-    let mut view = statement_view(shared, Some(transaction));
-    view.transition.clone_from(&transaction.transition);
-    let view = Arc::new(view);
-    transaction.functions.view = Some((key, view.clone()));
-    view
-}
-
 async fn run_plan(call: &mut Call<'_>, planned: &Arc<CachedPlan>, limit: usize) -> SqlResult<Rows> {
+    let mut frame = call.transaction.functions.take_frame();
     let (settings, params, is_volatile) =
         (&call.shared.settings(), call.args.clone(), call.is_volatile());
     let run = NestedRun {
@@ -222,7 +223,8 @@ async fn run_plan(call: &mut Call<'_>, planned: &Arc<CachedPlan>, limit: usize) 
         is_volatile,
         limit,
     };
-    let (rows, _) = run.run(planned).await?;
+    let (rows, _) = run.run(&mut frame, planned).await?;
+    call.transaction.functions.keep_frame(frame);
 
     let types = planned.fields.iter().flat_map(|fields| fields.iter()).map(|field| field.ty);
     Ok((types.collect(), rows))

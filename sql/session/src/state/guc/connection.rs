@@ -30,6 +30,10 @@ impl TcpSettings {
 
 impl Guc {
     pub(crate) fn tcp_settings(&self) -> TcpSettings {
+        self.derived().tcp
+    }
+
+    pub(super) fn parse_tcp_settings(&self) -> TcpSettings {
         let number = |name| self.written(name).and_then(|text| text.parse().ok()).unwrap_or(0);
         TcpSettings {
             idle_s: number("tcp_keepalives_idle"),

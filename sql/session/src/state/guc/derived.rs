@@ -58,6 +58,7 @@ pub struct Derived {
     /// Lowest severity of notices that are sent: position in PostgreSQL's order of levels.
     pub(crate) min_messages: usize,
     pub(crate) logging: Logging,
+    pub(super) tcp: super::TcpSettings,
     /// What PL/pgSQL looks for besides errors.
     pub(crate) extra_checks: ExtraChecks,
     /// `standard_conforming_strings` is off: `'…'` has escapes like `E'…'`.
@@ -92,6 +93,7 @@ impl Default for Derived {
             work_mem: None,
             temp_file_limit: None,
             logging: Logging::default(),
+            tcp: Default::default(),
             min_messages: 0,
             extra_checks: ExtraChecks::default(),
             strings_have_escapes: false,
@@ -148,6 +150,7 @@ impl Derived {
             work_mem: guc.written("work_mem").and_then(|text| text.parse().ok()).map(kilobytes),
             temp_file_limit: text("temp_file_limit").parse().ok(),
             logging: Logging::of(guc),
+            tcp: guc.parse_tcp_settings(),
             min_messages: least_level(text("client_min_messages")),
             extra_checks: ExtraChecks::of(
                 text("plpgsql.extra_errors"),

@@ -158,7 +158,7 @@ impl Connection {
         let result: SqlResult<()> = async {
             for (at, text) in texts.iter().enumerate() {
                 session.parse("", &(*text).into(), &types).await?;
-                session.bind("", "", params.clone()).await?;
+                session.bind("", "", &params).await?;
                 session.execute("", 0, at + 1 == texts.len(), &mut sink).await?;
             }
             Ok(())

@@ -33,7 +33,7 @@ impl Interpreter<'_> {
 
     /// Whether a value was calculated while it was planned.
     fn is_constant(&self, value: &Sql) -> bool {
-        let prepared = self.program.plans[value.number].lock().clone();
+        let prepared = self.program.plans[value.number].read().clone();
         prepared.is_some_and(|prepared| prepared.context.is_some())
     }
 }

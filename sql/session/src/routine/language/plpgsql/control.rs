@@ -4,7 +4,7 @@ use super::Interpreter;
 use super::returns::Returned;
 use super::statement_name::name_of;
 use crate::routine::language::retry::with_current_plan;
-use base::BoxFuture;
+use executor::{Frame, FrameFuture};
 use grammar::plpgsql::{Action, Block, Place, Sql, Step};
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -75,8 +75,22 @@ impl Interpreter<'_> {
         Ok(())
     }
 
-    pub(super) fn steps<'s>(&'s mut self, steps: &'s [Step]) -> BoxFuture<'s, SqlResult<Flow>> {
-        Box::pin(async move {
+    pub(super) async fn steps(&mut self, steps: &[Step]) -> SqlResult<Flow> {
+        if steps.is_empty() {
+            return Ok(Flow::Next);
+        }
+        let mut frame = self.transaction.functions.take_frame();
+        let flow = self.steps_in(&mut frame, steps).await;
+        self.transaction.functions.keep_frame(frame);
+        flow
+    }
+
+    fn steps_in<'s>(
+        &'s mut self,
+        frame: &'s mut Frame,
+        steps: &'s [Step],
+    ) -> FrameFuture<'s, SqlResult<Flow>> {
+        frame.hold_with(move || async move {
             for step in steps {
                 // The context of errors tells where the code is.
                 self.line = step.line;
@@ -93,6 +107,12 @@ impl Interpreter<'_> {
     async fn step(&mut self, action: &Action) -> SqlResult<Flow> {
         match action {
             Action::Assign { place, steps, value } => {
+                if let Some((new, from)) = self.calculate(value).transpose()? {
+                    self.assign(place, new, from)
+                        .map_err(|error| self.in_assignment(error, value))?;
+                    return Ok(Flow::Next);
+                }
+
                 let (prepared, (new, from)) = with_current_plan!(self, {
                     let (prepared, params, planned) = match steps.as_slice() {
                         [] => self.prepared_for(value, Some(place))?,
@@ -131,6 +151,13 @@ impl Interpreter<'_> {
                 });
             }
             Action::Return(value) => return self.returned(value.as_ref()).await.map(Flow::Return),
+            Action::ReturnNext(value) => self.next_row(value.as_ref()).await?,
+            Action::Run { sql, into } => self.statement(sql, into.as_ref()).await?,
+            Action::Perform(sql) => {
+                // The rows themselves are not needed, but FOUND tells whether there were any.
+                let answer = self.run_sql(sql, usize::MAX).await?;
+                self.note_count(answer.rows.len() as u64);
+            }
             // The rest is rarer, and its futures are large.
             other => return Box::pin(self.further(other)).await,
         }
@@ -143,20 +170,13 @@ impl Interpreter<'_> {
             Action::Case { operand, arms, otherwise } => {
                 return self.case(operand.as_ref(), arms, otherwise.as_deref()).await;
             }
-            Action::ReturnNext(value) => self.next_row(value.as_ref()).await?,
             Action::ReturnQuery(query) => self.returned_rows(query).await?,
             Action::Raise(raise) => self.raise(raise).await?,
             Action::Assert { condition, message } => {
                 self.assert(condition, message.as_ref()).await?;
             }
-            Action::Perform(sql) => {
-                // The rows themselves are not needed, but FOUND tells whether there were any.
-                let answer = self.run_sql(sql, usize::MAX).await?;
-                self.note_count(answer.rows.len() as u64);
-            }
             Action::Call(sql) => self.call(sql).await?,
             Action::Diagnostics { is_stacked, items } => self.diagnostics(*is_stacked, items)?,
-            Action::Run { sql, into } => self.statement(sql, into.as_ref()).await?,
             Action::Execute { text, into, using } => {
                 self.execute(text, into.as_ref(), using).await?;
             }

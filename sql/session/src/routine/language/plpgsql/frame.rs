@@ -94,6 +94,16 @@ impl Frame {
         })
     }
 
+    /// Puts the values for all these uses into an empty list. False, with the list empty, if one has another type now.
+    pub(super) fn parameters(&self, uses: &[VariableUse], out: &mut Vec<Datum>) -> bool {
+        out.extend(uses.iter().map_while(|used| self.parameter(used)));
+        let are_all = out.len() == uses.len();
+        if !are_all {
+            out.clear();
+        }
+        are_all
+    }
+
     /// The array of a variable or field, to be changed; `None` if anything else holds it too.
     pub(super) fn unshared_array(&mut self, used: &VariableUse) -> Option<&mut Array> {
         let slot = &mut self.slots[used.variable];

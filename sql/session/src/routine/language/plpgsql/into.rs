@@ -184,7 +184,7 @@ impl Interpreter<'_> {
 
     /// The variables that a statement has used, as the detail of an error.
     fn parameters_of(&self, sql: &Sql) -> Option<String> {
-        let prepared = self.program.plans[sql.number].lock().clone()?;
+        let prepared = &self.own.plans[sql.number].as_ref()?.0;
         let parameters = prepared.variables.iter().filter_map(|used| {
             Some((self.name_of(used).to_owned(), self.frame.parameter(used)?, used.ty))
         });

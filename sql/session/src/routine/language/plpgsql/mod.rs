@@ -29,6 +29,7 @@ mod returns;
 mod row_value;
 mod rows;
 mod run;
+mod session_program;
 mod statement_name;
 mod trigger;
 mod value;
@@ -39,10 +40,11 @@ pub(crate) use context::CodeStack;
 pub(super) use context::{added, place_in};
 pub(crate) use loop_query::finish_loop_queries;
 pub(crate) use program::Programs;
+pub(super) use session_program::SessionProgram;
 pub(crate) use trigger::{run_event, run_trigger};
 
 use super::Call;
-use super::statement::current_view;
+use super::cache::current_view;
 use crate::access::built_in as privileges;
 use crate::state::offload::Trees;
 use crate::state::session_state::SessionState;
@@ -60,6 +62,7 @@ pub(super) struct Interpreter<'a> {
     shared: &'a Arc<SessionState>,
     transaction: &'a mut Transaction,
     program: Arc<Program>,
+    own: &'a mut SessionProgram,
     frame: Frame,
     /// What the function returns.
     wanted: ResultType,
@@ -98,25 +101,24 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
         let error = SqlError::not_supported(message);
         return Err(context::near_line(error, &function.name, 1));
     }
-    let programs = call.shared.engine.programs();
-    let program = programs
-        .of(&view, call.function, &function, 0)
-        .map_err(|error| context::compiling(error, &function.body, &function.name))?;
+    let mut own =
+        SessionProgram::take(&mut call.transaction.functions, &view, call.function, &function, 0)?;
 
     // Calls share the program, and each has variables of its own.
-    let mut interpreter = Interpreter::new(call.shared, call.transaction, program);
+    let mut interpreter = Interpreter::new(call.shared, call.transaction, &mut own);
 
     // Only a volatile function sees what other transactions commit while it runs.
     interpreter.is_fresh = call.function.volatility == Volatility::Volatile;
     interpreter.wanted =
         ResultType { ty: call.function.returns, columns: call.function.columns.clone() };
 
-    let arguments = interpreter.program.inputs.clone();
-    for (variable, value) in arguments.into_iter().zip(call.args.iter()) {
+    for (&variable, value) in interpreter.program.inputs.iter().zip(call.args.iter()) {
         interpreter.frame.slots[variable].value = value.clone();
     }
     let returned = interpreter.body().await?;
-    interpreter.result(returned, call.function)
+    let rows = interpreter.result(returned, call.function);
+    own.give_back(&mut call.transaction.functions);
+    rows
 }
 
 /// Runs the code of DO.
@@ -138,7 +140,8 @@ pub(crate) async fn run_block(
     let program = compile::block(&view, code)
         .map_err(|error| context::transposed(error, code, sql, "inline_code_block"))?;
     let program = Trees::new(shared, code.len(), Arc::new(program));
-    let mut interpreter = Interpreter::new(shared, transaction, Arc::clone(&program));
+    let mut own = SessionProgram::new(Arc::clone(&program));
+    let mut interpreter = Interpreter::new(shared, transaction, &mut own);
     interpreter.body().await.map(|_| ())
 }
 
@@ -156,8 +159,9 @@ impl<'a> Interpreter<'a> {
     pub(super) fn new(
         shared: &'a Arc<SessionState>,
         transaction: &'a mut Transaction,
-        program: Arc<Program>,
+        own: &'a mut SessionProgram,
     ) -> Interpreter<'a> {
+        let program = own.program.clone();
         let mut frame = Frame::new(&program.code);
 
         // FOUND is the first variable of every function.
@@ -171,6 +175,7 @@ impl<'a> Interpreter<'a> {
             shared,
             transaction,
             program,
+            own,
             frame,
             wanted,
             rows: Vec::new(),

@@ -5,9 +5,10 @@ use super::compile;
 use crate::prepare::planning::PlannedStatement;
 use crate::resolve::plan_dependencies::PlanDependencies;
 use crate::resolve::statement_context::StatementContext;
+use crate::routine::language::columns::Columns;
 use catalog::{Function, Oid};
 use grammar::plpgsql::{Code, Cursor, Misread};
-use parking_lot::Mutex;
+use parking_lot::RwLock;
 use plan::HostFunction;
 use rustc_hash::FxHashMap;
 use std::hash::{Hash, Hasher};
@@ -28,7 +29,9 @@ pub(crate) struct Program {
     /// The variables that hold the result, of functions with parameters that they write to.
     pub outputs: Vec<usize>,
     /// Plans by the numbers of the pieces of SQL.
-    pub plans: Vec<Mutex<Option<Arc<Prepared>>>>,
+    pub plans: Vec<RwLock<Option<Arc<Prepared>>>>,
+    /// False if it is certain that the code names none of `TG_OP` and its kin.
+    pub may_name_trigger: bool,
     /// What it was made from.
     function: Option<Arc<Function>>,
     uses: PlanDependencies,
@@ -39,6 +42,8 @@ pub(crate) struct Program {
 /// A planned piece of SQL.
 pub(crate) struct Prepared {
     pub planned: Arc<PlannedStatement>,
+    /// `None` for a write without RETURNING.
+    pub(super) columns: Option<Columns>,
     /// What its parameters are.
     pub variables: Vec<VariableUse>,
     /// The line of CONTEXT that names it. Expressions that read no table are told by their statement
@@ -75,7 +80,7 @@ struct ProgramKey {
 /// The programs of the process. Those used last are young; when there are too many, the others go.
 #[derive(Default)]
 pub(crate) struct Programs {
-    kept: Mutex<[FxHashMap<ProgramKey, Arc<Program>>; 2]>,
+    kept: RwLock<[FxHashMap<ProgramKey, Arc<Program>>; 2]>,
 }
 
 impl Program {
@@ -85,8 +90,11 @@ impl Program {
         function: Option<Arc<Function>>,
         view: &StatementContext,
     ) -> Program {
+        let body = function.as_ref().map(|function| function.body.to_ascii_lowercase());
+
         Program {
-            plans: (0..code.sql_count).map(|_| Mutex::new(None)).collect(),
+            may_name_trigger: body.is_some_and(|body| body.contains("tg_") || body.contains("u&")),
+            plans: (0..code.sql_count).map(|_| RwLock::new(None)).collect(),
             code,
             name,
             inputs: Vec::new(),
@@ -158,7 +166,7 @@ impl Programs {
 
         // When the young programs are too many, the old ones go, and the young ones take their
         // place.
-        let [young, old] = &mut *self.kept.lock();
+        let [young, old] = &mut *self.kept.write();
         if young.len() >= KEPT {
             *old = std::mem::take(young);
         }
@@ -167,10 +175,10 @@ impl Programs {
     }
 
     fn find(&self, key: &ProgramKey) -> Option<Arc<Program>> {
-        let [young, old] = &mut *self.kept.lock();
-        if let Some(known) = young.get(key) {
+        if let Some(known) = self.kept.read()[0].get(key) {
             return Some(known.clone());
         }
+        let [young, old] = &mut *self.kept.write();
         let known = old.remove(key)?;
         young.insert(key.clone(), known.clone());
         Some(known)

@@ -1,14 +1,14 @@
 //! Values for variables that hold rows.
 
 use super::frame::converted;
-use crate::routine::language::columns;
+use crate::routine::language::columns::{self, Columns};
 use std::sync::Arc;
 use types::{Datum, Record, RowType, Settings, SqlError, SqlResult, SqlType, cast, oid};
 
 /// The columns of a query as a value for a variable that holds rows.
 pub(super) fn whole_row(
     ty: SqlType,
-    columns: &[(String, SqlType)],
+    columns: &Columns,
     row: Option<Vec<Datum>>,
     settings: &Settings,
 ) -> SqlResult<(Datum, SqlType)> {
@@ -36,8 +36,8 @@ pub(super) fn whole_row(
 }
 
 /// A record with the columns as its fields.
-fn record_of(columns: &[(String, SqlType)], row: Option<Vec<Datum>>) -> Record {
-    let row_type = Arc::new(columns::row_type(columns));
+fn record_of(columns: &Columns, row: Option<Vec<Datum>>) -> Record {
+    let row_type = columns.row_type();
     match row {
         Some(values) => Record { row_type, values },
         None => nulls(row_type),

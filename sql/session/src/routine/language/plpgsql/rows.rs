@@ -79,7 +79,7 @@ impl Interpreter<'_> {
                 return Err(not_a_query(sql));
             }
             self.note_place(prepared.context.clone());
-            let rows = Box::pin(self.start(&planned, params, consumer)).await;
+            let rows = Box::pin(self.start(&planned, params.to_vec(), consumer)).await;
             (planned, rows.map_err(|error| in_prepared(error, &prepared)))
         })
     }
@@ -247,13 +247,14 @@ impl Interpreter<'_> {
 
         let prepared = Prepared {
             planned: planned.statement().clone(),
+            columns: columns_of(&planned),
             variables: in_sight.used(),
             context: Some(kind_of(sql).into()),
             is_simple: false,
             array_change: None,
         };
 
-        let params = self.parameters(&prepared)?;
+        let params = self.parameters(&prepared)?.to_vec();
         Some((prepared, Arc::new(planned), params, current))
     }
 }

@@ -61,14 +61,14 @@ impl Interpreter<'_> {
         &mut self,
         prepared: &Prepared,
         planned: &Arc<CachedPlan>,
-        params: Vec<Datum>,
+        params: Arc<[Datum]>,
         limit: usize,
     ) -> SqlResult<StatementResult> {
         // `SELECT a + 1` has a value without a run of its plan.
         if prepared.is_simple {
             let row = simple_row(&planned.plan, &params, &self.settings, &*planned.view);
             let row = row.map_err(|error| in_prepared(error, prepared))?;
-            return Ok(StatementResult::of_query(columns_of(planned), vec![row]));
+            return Ok(StatementResult::of_query(prepared.columns.clone(), vec![row]));
         }
         self.run_planned(prepared, planned, params, limit).await
     }
@@ -78,11 +78,11 @@ impl Interpreter<'_> {
         &mut self,
         prepared: &Prepared,
         planned: &Arc<CachedPlan>,
-        params: Vec<Datum>,
+        params: Arc<[Datum]>,
         limit: usize,
     ) -> SqlResult<StatementResult> {
         self.note_place(prepared.context.clone());
-        let mut answer = Box::pin(self.run_plan(planned, params.into(), limit)).await;
+        let mut answer = self.run_nested(planned, prepared.columns.clone(), params, limit).await;
         if answer.is_ok() && planned.is_write() && needs_spill(self.shared, self.transaction) {
             answer = Box::pin(finish_spills(self.shared, self.transaction)).await.and(answer);
         }
@@ -96,6 +96,17 @@ impl Interpreter<'_> {
         params: Arc<[Datum]>,
         limit: usize,
     ) -> SqlResult<StatementResult> {
+        self.run_nested(planned, columns_of(planned), params, limit).await
+    }
+
+    async fn run_nested(
+        &mut self,
+        planned: &Arc<CachedPlan>,
+        columns: Option<Columns>,
+        params: Arc<[Datum]>,
+        limit: usize,
+    ) -> SqlResult<StatementResult> {
+        let mut frame = self.transaction.functions.take_frame();
         let run = NestedRun {
             shared: self.shared,
             transaction: &mut *self.transaction,
@@ -104,11 +115,12 @@ impl Interpreter<'_> {
             is_volatile: self.is_fresh,
             limit,
         };
-        let result = run.run(planned).await;
+        let result = run.run(&mut frame, planned).await;
+        self.transaction.functions.keep_frame(frame);
 
         // The statement may have changed the settings.
         self.settings = settings_of(self.shared, self.transaction);
-        let ((rows, count), columns) = (result?, columns_of(planned));
+        let (rows, count) = result?;
         Ok(StatementResult {
             columns,
             rows,

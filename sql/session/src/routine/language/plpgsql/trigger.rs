@@ -2,7 +2,7 @@
 
 use super::frame::Frame;
 use super::returns::{other_type, other_width};
-use super::{Interpreter, context, current_view};
+use super::{Interpreter, SessionProgram, current_view};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
@@ -25,15 +25,32 @@ pub(crate) async fn run_trigger(
 ) -> SqlResult<Option<Arc<Record>>> {
     let view = current_view(shared, transaction);
     let called = HostFunction::new("", &function.name, &[], SqlType::new(oid::TRIGGER));
-    let program = shared.engine.programs().of(&view, &called, function, firing.relation);
-    let program =
-        program.map_err(|error| context::compiling(error, &function.body, &function.name))?;
+    let mut own = SessionProgram::take(
+        &mut transaction.functions,
+        &view,
+        &called,
+        function,
+        firing.relation,
+    )?;
+    let row =
+        returned_row(&mut Interpreter::new(shared, transaction, &mut own), firing, &view).await;
+    own.give_back(&mut transaction.functions);
+    row
+}
 
-    let mut interpreter = Interpreter::new(shared, transaction, program);
-
+async fn returned_row(
+    interpreter: &mut Interpreter<'_>,
+    firing: &Firing<'_>,
+    view: &StatementContext,
+) -> SqlResult<Option<Arc<Record>>> {
     // The code returns a row of the table, or NULL.
     interpreter.wanted.ty = SqlType::RECORD;
-    set_variables(&mut interpreter.frame, firing, &view);
+    set_rows(&mut interpreter.frame, firing, view);
+    if interpreter.program.may_name_trigger {
+        // Behind OLD stand TG_NAME and the others.
+        let told = interpreter.frame.slots[OLD + 1..].iter_mut().zip(variables(firing));
+        told.for_each(|(slot, value)| slot.value = value);
+    }
 
     let Some((value, _)) = interpreter.body().await? else {
         return Err(interpreter.no_return("trigger procedure"));
@@ -80,8 +97,8 @@ fn new_row(firing: &Firing<'_>, view: &StatementContext) -> Option<Arc<Record>> 
     Some(new)
 }
 
-/// Gives NEW, OLD, TG_NAME and the others their values.
-fn set_variables(frame: &mut Frame, firing: &Firing<'_>, view: &StatementContext) {
+/// Gives NEW and OLD their values.
+fn set_rows(frame: &mut Frame, firing: &Firing<'_>, view: &StatementContext) {
     let row = |row: Option<Arc<Record>>| row.map_or(Datum::Null, Datum::Record);
     frame.slots[NEW].value = row(new_row(firing, view));
     frame.slots[OLD].value = row(firing.old.clone());
@@ -92,10 +109,6 @@ fn set_variables(frame: &mut Frame, firing: &Firing<'_>, view: &StatementContext
         slot.row_type.clone_from(&firing.row_type);
         slot.held = ty;
     }
-
-    // Behind OLD stand TG_NAME and the others.
-    let told = frame.slots[OLD + 1..].iter_mut().zip(variables(firing));
-    told.for_each(|(slot, value)| slot.value = value);
 }
 
 /// Runs the function of an event trigger.
@@ -108,11 +121,8 @@ pub(crate) async fn run_event(
 ) -> SqlResult<()> {
     let view = current_view(shared, transaction);
     let called = HostFunction::new("", &function.name, &[], SqlType::new(oid::EVENT_TRIGGER));
-    let program = shared.engine.programs().of(&view, &called, function, 0);
-    let program =
-        program.map_err(|error| context::compiling(error, &function.body, &function.name))?;
-
-    let mut interpreter = Interpreter::new(shared, transaction, program);
+    let mut own = SessionProgram::take(&mut transaction.functions, &view, &called, function, 0)?;
+    let mut interpreter = Interpreter::new(shared, transaction, &mut own);
 
     // Behind FOUND stand TG_EVENT and TG_TAG.
     for (slot, value) in interpreter.frame.slots[1..].iter_mut().zip([event, tag]) {

@@ -5,24 +5,28 @@ use super::context::{in_prepared, in_sql};
 use super::frame::converted;
 use super::in_sight::VariableScope;
 use super::program::{Prepared, VariableUse};
-use super::run::kind_of;
+use super::run::{columns_of, kind_of};
 use super::{Interpreter, current_view};
 use crate::common::values::first_value;
 use crate::prepare::planning::{CachedPlan, plan_in_code};
 use crate::resolve::statement_context::StatementContext;
+use crate::routine::language::cache::borrow_view;
 use crate::routine::language::retry::with_current_plan;
-use executor::{is_calculated, is_simple, simple_row};
+use executor::{is_calculated, is_simple, simple_value};
 use grammar::Parsed;
 use grammar::plpgsql::{Conflict, Place, Sql, SqlKind};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, cast, sqlstate};
 
 /// A planned piece of SQL, the values of its parameters, and its plan for this session.
-pub(super) type Runnable = (Arc<Prepared>, Vec<Datum>, Arc<CachedPlan>);
+pub(super) type Runnable = (Arc<Prepared>, Arc<[Datum]>, Arc<CachedPlan>);
 
 impl Interpreter<'_> {
     /// The value of an expression, and its type.
     pub(super) async fn value(&mut self, sql: &Sql) -> SqlResult<(Datum, SqlType)> {
+        if let Some(value) = self.calculate(sql) {
+            return value;
+        }
         with_current_plan!(self, {
             let (prepared, params, planned) = self.prepared(sql)?;
             let value = self.value_of(&prepared, params, &planned, &sql.text).await;
@@ -30,11 +34,28 @@ impl Interpreter<'_> {
         })
     }
 
+    /// The value of an expression that has a valid plan and needs no run, as most in a loop do.
+    pub(super) fn calculate(&mut self, sql: &Sql) -> Option<SqlResult<(Datum, SqlType)>> {
+        let (prepared, planned) = self.own.plans[sql.number].as_ref()?;
+        let Some([field]) = planned.fields.as_deref() else { return None };
+        let is_ready = prepared.is_simple
+            && prepared.array_change.is_none()
+            && is_valid(planned, borrow_view(self.shared, self.transaction))
+            && self.frame.parameters(&prepared.variables, &mut self.own.params);
+        if !is_ready {
+            return None;
+        }
+
+        let value = simple_value(&planned.plan, &self.own.params, &self.settings, &*planned.view);
+        self.own.params.clear();
+        Some(value.map(|value| (value, field.ty)).map_err(|error| in_prepared(error, prepared)))
+    }
+
     /// The only value of a planned query.
     pub(super) async fn value_of(
         &mut self,
         prepared: &Prepared,
-        params: Vec<Datum>,
+        params: Arc<[Datum]>,
         planned: &Arc<CachedPlan>,
         text: &str,
     ) -> SqlResult<(Datum, SqlType)> {
@@ -50,9 +71,8 @@ impl Interpreter<'_> {
 
         // Such an expression needs no run of a plan.
         if prepared.is_simple {
-            let row = simple_row(&planned.plan, &params, &self.settings, &*planned.view);
-            let row = row.map_err(|error| in_prepared(error, prepared))?;
-            return Ok((row.into_iter().next().unwrap_or(Datum::Null), ty));
+            let value = simple_value(&planned.plan, &params, &self.settings, &*planned.view);
+            return Ok((value.map_err(|error| in_prepared(error, prepared))?, ty));
         }
 
         // A second row is enough to see that there are too many.
@@ -121,9 +141,28 @@ impl Interpreter<'_> {
         place: Option<&Place>,
         plan: impl FnOnce(&Self, &Arc<StatementContext>) -> SqlResult<(CachedPlan, Vec<VariableUse>)>,
     ) -> SqlResult<Runnable> {
+        if let Some((prepared, planned)) = self.own.plans[sql.number].clone()
+            && is_valid(&planned, borrow_view(self.shared, self.transaction))
+            && let Some(params) = self.parameters(&prepared)
+        {
+            return Ok((prepared, params, planned));
+        }
+
+        let (prepared, params, planned) = self.shared_plan(sql, place, plan)?;
+        self.own.plans[sql.number] = Some((prepared.clone(), planned.clone()));
+        Ok((prepared, params, planned))
+    }
+
+    /// The plan that all sessions know, made now if it does not fit.
+    fn shared_plan(
+        &mut self,
+        sql: &Sql,
+        place: Option<&Place>,
+        plan: impl FnOnce(&Self, &Arc<StatementContext>) -> SqlResult<(CachedPlan, Vec<VariableUse>)>,
+    ) -> SqlResult<Runnable> {
         let program = self.program.clone();
         let view = current_view(self.shared, self.transaction);
-        let known = program.plans[sql.number].lock().clone();
+        let known = program.plans[sql.number].read().clone();
 
         // A plan from before serves as long as the catalog and the types of the variables are the
         // same.
@@ -145,6 +184,7 @@ impl Interpreter<'_> {
 
         let fresh = Prepared {
             planned: planned.statement().clone(),
+            columns: columns_of(&planned),
             variables,
             context: is_told.then(|| kind_of(sql).into()),
             is_simple,
@@ -157,17 +197,13 @@ impl Interpreter<'_> {
 
         // Other sessions that run this code find the plan, too.
         let fresh = Arc::new(fresh);
-        *program.plans[sql.number].lock() = Some(fresh.clone());
+        *program.plans[sql.number].write() = Some(fresh.clone());
         Ok((fresh, params, Arc::new(planned)))
     }
 
-    pub(super) fn parameters(&self, prepared: &Prepared) -> Option<Vec<Datum>> {
-        // Each expression in each round of a loop comes here, and `collect` into an `Option` is slower.
-        let mut values = Vec::with_capacity(prepared.variables.len());
-        for used in &prepared.variables {
-            values.push(self.frame.parameter(used)?);
-        }
-        Some(values)
+    pub(super) fn parameters(&mut self, prepared: &Prepared) -> Option<Arc<[Datum]>> {
+        let params = &mut self.own.params;
+        self.frame.parameters(&prepared.variables, params).then(|| params.drain(..).collect())
     }
 
     /// The variables that a piece of SQL sees.
@@ -184,6 +220,10 @@ impl Interpreter<'_> {
             _ => Conflict::Error,
         })
     }
+}
+
+fn is_valid(planned: &CachedPlan, view: &Arc<StatementContext>) -> bool {
+    Arc::ptr_eq(&planned.view, view) && planned.fits(view)
 }
 
 /// `query: x`, behind an error about its result.

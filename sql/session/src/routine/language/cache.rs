@@ -1,0 +1,108 @@
+//! What a session keeps of the functions that it has called. Its open transaction holds it.
+//!
+//! **Programs are kept for one view of the catalog**, which also stands for a role and a search path.
+
+use super::plpgsql::SessionProgram;
+use super::statement::Cached;
+use crate::resolve::statement_context::{StatementContext, statement_view};
+use crate::state::session_state::SessionState;
+use crate::transaction::Transaction;
+use base::Timestamp;
+use executor::Frame;
+use rustc_hash::FxHashMap;
+use std::sync::Arc;
+use types::Oid;
+
+/// With more functions of a language, none of them outlives the transaction.
+const FUNCTIONS_MAX: usize = 128;
+
+const FRAMES_MAX: usize = 8;
+
+#[derive(Default)]
+pub struct Cache {
+    /// Of functions in SQL, by OID, collation, and a hash of whatever else their meaning depends on.
+    pub(super) bodies: FxHashMap<(Oid, Oid, u64), Arc<Cached>>,
+    /// By function, and the table of a trigger. A call takes its program out, so each has its own.
+    pub(super) programs: FxHashMap<(Oid, Oid), Box<SessionProgram>>,
+    view: Option<(ViewKey, Arc<StatementContext>)>,
+    /// The view has nothing that belongs to one transaction.
+    is_view_plain: bool,
+    /// It is from an earlier transaction, and this one has not asked for it yet.
+    is_view_inherited: bool,
+    /// There are bodies that [`Cache::take_lasting`] has not looked at.
+    pub(super) has_new_bodies: bool,
+    frames: Vec<Frame>,
+}
+
+/// Catalog, own changes of it, search path, tables of a trigger, old snapshot.
+type ViewKey = (u64, u64, u64, usize, Option<Timestamp>);
+
+impl Cache {
+    /// The transaction ends. Returns what may serve the next one.
+    pub(crate) fn take_lasting(&mut self) -> Cache {
+        if !self.is_view_plain || self.programs.len() > FUNCTIONS_MAX {
+            self.view = None;
+            self.programs.clear();
+        }
+        if std::mem::take(&mut self.has_new_bodies) {
+            let has_room = self.bodies.len() <= FUNCTIONS_MAX;
+            self.bodies.retain(|_, body| has_room && body.may_last());
+        }
+        self.is_view_inherited = true;
+        std::mem::take(self)
+    }
+
+    pub(super) fn has_view(&self, view: &Arc<StatementContext>) -> bool {
+        self.view.as_ref().is_some_and(|(_, own)| Arc::ptr_eq(own, view))
+    }
+
+    pub(super) fn take_frame(&mut self) -> Frame {
+        self.frames.pop().unwrap_or_default()
+    }
+
+    pub(super) fn keep_frame(&mut self, frame: Frame) {
+        if self.frames.len() < FRAMES_MAX {
+            self.frames.push(frame);
+        }
+    }
+}
+
+/// The catalog as the next statement of a function sees it.
+pub(super) fn current_view(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+) -> Arc<StatementContext> {
+    borrow_view(shared, transaction).clone()
+}
+
+pub(super) fn borrow_view<'t>(
+    shared: &Arc<SessionState>,
+    transaction: &'t mut Transaction,
+) -> &'t Arc<StatementContext> {
+    // Each run of a trigger has its own tables under the same names, so they are a part of the key.
+    let key = (
+        shared.engine.catalog().current_id(),
+        transaction.changes_version,
+        shared.guc.lock().path_version(),
+        transaction.transition.as_ref().map_or(0, |tables| Arc::as_ptr(tables) as usize),
+        transaction.old_snapshot(shared),
+    );
+    let is_inherited = std::mem::take(&mut transaction.functions.is_view_inherited);
+    let is_plain = |transaction: &Transaction| {
+        matches!(key, (_, 0, _, 0, None))
+            && transaction.first_catalog.as_ref().is_none_or(|first| first.id() == key.0)
+            && !shared.is_in_past()
+    };
+
+    // Most statements see the same catalog as the one before.
+    let known = transaction.functions.view.take();
+    let known = known.filter(|(own, _)| *own == key && (!is_inherited || is_plain(transaction)));
+    let entry = known.unwrap_or_else(|| {
+        let mut view = statement_view(shared, Some(&*transaction));
+        view.transition.clone_from(&transaction.transition);
+        transaction.functions.is_view_plain = is_plain(transaction);
+        transaction.functions.programs.clear();
+        (key, Arc::new(view))
+    });
+    &transaction.functions.view.insert(entry).1
+}
