@@ -25,6 +25,8 @@ pub struct GroupConfig {
     pub messages_in_flight_max: usize,
     /// Entries above this many bytes are read back from the log instead of memory.
     pub cache_bytes_max: usize,
+    /// Followers hear of a commit with the next entries, the next heartbeat or [`crate::Group::announce_commit`].
+    pub delays_commit_notices: bool,
 }
 
 impl GroupConfig {
@@ -39,6 +41,7 @@ impl GroupConfig {
             message_bytes_max: 1 << 20,
             messages_in_flight_max: 8,
             cache_bytes_max: 4 << 20,
+            delays_commit_notices: false,
         }
     }
 
@@ -60,6 +63,7 @@ impl GroupConfig {
             // a good leader.
             pre_vote: true,
             batch_append: true,
+            skip_bcast_commit: self.delays_commit_notices,
             ..raft::Config::default()
         };
 

@@ -31,8 +31,8 @@ pub struct Group {
     membership: Membership,
     /// The log entry that `membership` reflects.
     membership_index: u64,
-    /// The work that `ready` has returned, until `persisted` confirms it.
-    pending: Option<raft::Ready>,
+    /// The commit index at the last [`Group::announce_commit`].
+    announced_commit: u64,
     is_hibernating: bool,
     /// Term and role at the last call of `observe`.
     seen: (u64, StateRole),
@@ -85,7 +85,7 @@ impl Group {
             lease,
             membership,
             membership_index: applied,
-            pending: None,
+            announced_commit: 0,
             is_hibernating: false,
             seen,
             handed_over: None,
@@ -98,7 +98,7 @@ impl Group {
     /// Advances the time by one tick: may start an election or send heartbeats.
     pub fn tick(&mut self, now: MonoTime) {
         // Idle groups must cost nothing, and a lone leader has no follower that waits for heartbeats.
-        if self.is_hibernating || self.is_settled_alone() {
+        if self.is_hibernating || self.is_settled_alone() || self.would_lead_unsynced() {
             return;
         }
 
@@ -132,9 +132,20 @@ impl Group {
             && self.membership.learners.is_empty()
     }
 
+    /// The only voter wins an election at once, and the library panics if its log is not on disk then.
+    fn would_lead_unsynced(&self) -> bool {
+        let log = &self.node.raft.raft_log;
+        self.membership.is_lone(self.config.replica)
+            && log.persisted < log.last_index()
+            && (!self.is_leader() || self.handed_over.is_some())
+    }
+
     /// Starts an election now.
     pub fn campaign(&mut self, now: MonoTime) {
         self.wake(now);
+        if self.would_lead_unsynced() {
+            return;
+        }
         // The library refuses only if this replica leads already or may not vote.
         let _ = self.node.campaign();
         self.observe(now);

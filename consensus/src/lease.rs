@@ -160,11 +160,10 @@ impl Lease {
     /// both sets of voters need a quorum, so the older of the two times counts.
     fn quorum_stamp(&self, own: u64, members: &Membership) -> u64 {
         let of = |voters: &BTreeSet<u64>| {
-            let mut stamps: Vec<u64> =
-                voters.iter().map(|&voter| self.stamp_of(voter, own)).collect();
-            stamps.sort_unstable_by(|a, b| b.cmp(a));
-            // Newest first: the middle one was reached by more than half of the voters.
-            stamps.get(voters.len() / 2).copied().unwrap_or(u64::MAX)
+            let stamps = || voters.iter().map(|&voter| self.stamp_of(voter, own));
+            let has_quorum =
+                |stamp: &u64| stamps().filter(|other| other >= stamp).count() > voters.len() / 2;
+            stamps().filter(has_quorum).max().unwrap_or(u64::MAX)
         };
 
         of(&members.voters).min(of(&members.outgoing))

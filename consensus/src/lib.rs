@@ -16,8 +16,8 @@
 //!   group.step(from, envelope, now)              a message has arrived
 //!   group.propose(commands, now)                 a client wants to write
 //!
-//!   ready = group.ready(now)                     send ready.messages, write ready.entries, sync
-//!   more  = group.persisted(now)                 send ready.messages_after, apply the committed entries
+//!   ready = group.ready(now)                     send ready.messages, write ready.entries, apply ready.committed
+//!   group.persisted(ready.number)                after the sync; send ready.messages_after
 //!   group.applied(index)
 //! ```
 //!

@@ -2,8 +2,9 @@
 //! starts.
 
 use crate::{ConsensusError, Membership};
-use bytes::{BufMut, Bytes};
+use bytes::Bytes;
 use raft::eraftpb;
+use std::borrow::Cow;
 
 /// One log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,23 +33,15 @@ const BODY_NORMAL: u8 = 0;
 const BODY_CHANGE: u8 = 1;
 
 impl Entry {
-    /// Encodes everything but index and term: version, kind, for a membership change its length and
-    /// bytes, and the command.
-    pub fn encode_body(&self) -> Bytes {
-        let mut out = Vec::with_capacity(self.data.len() + 16);
-        out.push(BODY_VERSION);
+    /// What precedes `data` in the stored body: version, kind, and for a membership change its length and bytes.
+    pub fn body_header(&self) -> Cow<'static, [u8]> {
         match &self.kind {
-            EntryKind::Normal => out.push(BODY_NORMAL),
+            EntryKind::Normal => Cow::Borrowed(&[BODY_VERSION, BODY_NORMAL]),
             EntryKind::Change(change) => {
-                out.push(BODY_CHANGE);
-
-                // The length tells where the change ends and the command begins.
-                out.put_u32_le(change.len() as u32);
-                out.extend_from_slice(change);
+                let len = (change.len() as u32).to_le_bytes();
+                Cow::Owned([&[BODY_VERSION, BODY_CHANGE][..], &len[..], &change[..]].concat())
             }
         }
-        out.extend_from_slice(&self.data);
-        out.into()
     }
 
     /// Decodes an entry that was stored under this index and term.
@@ -211,7 +204,7 @@ mod tests {
     fn entries_survive_the_disk() {
         for kind in [EntryKind::Normal, EntryKind::Change(Bytes::from_static(b"change"))] {
             let entry = Entry { index: 3, term: 2, kind, data: Bytes::from_static(b"data") };
-            let body = entry.encode_body();
+            let body = Bytes::from([&entry.body_header()[..], &entry.data[..]].concat());
             assert_eq!(Entry::decode_body(3, 2, &body), Ok(entry));
         }
         for body in [&b""[..], b"\x01", b"\x02\x00", b"\x01\x01\xff\xff\xff\xffx"] {

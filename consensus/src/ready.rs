@@ -3,21 +3,22 @@
 //! 1. send `messages`;
 //! 2. write `entries` (replacing everything from the first one's index on) and `hard_state`, in one
 //!    batch, synced if `must_sync`;
-//! 3. send `messages_after`; call [`crate::Group::persisted`];
-//! 4. hand `committed` of both to the state machine, in order.
+//! 3. once that and all earlier writes are synced, send `messages_after` and call [`crate::Group::persisted`].
 //!
 //! The order matters. `messages` may leave before the write, because they promise nothing.
 //! `messages_after` say "I hold these entries" or "you have my vote": they must never leave before
 //! that is true on disk.
 //!
-//! The owner must not call other functions of the group between [`crate::Group::ready`] and
-//! [`crate::Group::persisted`].
+//! `committed` may go to the state machine at once. The group may be used while a sync runs, except that a leader applies
+//! no change of members: the library panics if a removed leader confirms entries.
 
 use crate::log::{Entry, HardState};
 
 /// The work of one round; see the module for the order.
 #[derive(Clone, Debug, Default)]
 pub struct Ready {
+    /// Counts the readies of a group.
+    pub number: u64,
     /// Messages to send at once.
     pub messages: Vec<Message>,
     /// Entries to write to the log.

@@ -15,7 +15,7 @@ use executor::pushdown::FragmentHost;
 use executor::spill::TempSpace;
 use meta::{MetaConfig, MetaMachine, MetaService};
 use parking_lot::Mutex;
-use shard::raft::{Applier, RaftError, RaftHandle, RaftLoop, RaftNotify};
+use shard::raft::{RaftError, RaftHandle, RaftNotify, RaftWorkers};
 use shard::{Store, StoreEnv};
 use std::sync::Arc;
 use txn::{TxnClient, TxnEnv};
@@ -27,8 +27,8 @@ pub struct NodeEnv {
     pub disk: storage::Engine,
     /// Where statements spill; `None` for a node that serves no SQL.
     pub temp: Option<Arc<dyn TempSpace>>,
-    /// Wakes whatever polls the Raft loop and the applier.
-    pub notify: RaftNotify,
+    /// Wakes whatever polls the workers of replication; one for each partition.
+    pub notify: Vec<RaftNotify>,
     pub supervisor: Arc<Supervisor>,
 }
 
@@ -64,12 +64,12 @@ pub struct Node {
 }
 
 impl Node {
-    /// Opens the node's replicas and creates its services. The host has to poll the Raft loop and the applier, and to pass
+    /// Opens the node's replicas and creates its services. The host has to poll the workers, and to pass
     /// requests in, before it calls [`Node::register`]: meta may need this very node for its majority.
     pub fn assemble<H: Host>(
         host: Arc<H>,
         env: NodeEnv,
-    ) -> Result<(Arc<Node>, RaftLoop, Applier), RaftError> {
+    ) -> Result<(Arc<Node>, RaftWorkers), RaftError> {
         let (node, local) = (env.config.descriptor.node, Arc::new(Local::new()));
         let transport = Arc::new(NodeTransport {
             node,
@@ -86,7 +86,7 @@ fn connect(
     transport: Arc<dyn Transport>,
     local: Arc<Local>,
     env: NodeEnv,
-) -> Result<(Arc<Node>, RaftLoop, Applier), RaftError> {
+) -> Result<(Arc<Node>, RaftWorkers), RaftError> {
     let NodeEnv { config, clock, disk, temp, notify, supervisor } = env;
     let (id, cluster) = (config.descriptor.node, config.meta.cluster_if_new);
 
@@ -116,7 +116,7 @@ fn connect(
     });
     local.store.get_or_init(|| store.clone());
 
-    let (raft, raft_loop, applier) = shard::raft::open(
+    let (raft, workers) = shard::raft::open(
         disk.clone(),
         store.clone(),
         clock.now(),
@@ -162,7 +162,7 @@ fn connect(
         engine.delegation.set_delegates(Arc::new(OtherNodes(node.host.clone())));
         engine.set_nodes(Arc::new(AllNodes(Arc::downgrade(&node))));
     }
-    Ok((node, raft_loop, applier))
+    Ok((node, workers))
 }
 
 fn meta_service(

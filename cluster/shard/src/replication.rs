@@ -19,6 +19,8 @@ pub trait Replication: Send + Sync {
     fn lead(&self, now: MonoTime) -> KvResult<u64>;
     /// A statement uses the range, so its leader keeps the lease for a while. Cheap.
     fn note_use(&self) {}
+    /// Someone waits for a follower's progress: for a while this replica passes on and applies commits without delay.
+    fn expedite(&self) {}
     /// The replica believed to lead.
     fn leader(&self) -> Option<ReplicaDescriptor>;
     /// Confirms leadership with a quorum, and waits until everything that was committed before the

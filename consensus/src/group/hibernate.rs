@@ -20,7 +20,6 @@ impl Group {
         let raft = &self.node.raft;
         let last = raft.raft_log.last_index();
         self.is_leader()
-            && self.pending.is_none()
             && raft.raft_log.committed == last
             && raft.raft_log.applied() == last
             && raft.lead_transferee.is_none()

@@ -8,21 +8,21 @@ use base::MonoTime;
 impl Group {
     /// True when [`Group::ready`] has work to return.
     pub fn has_ready(&self) -> bool {
-        self.pending.is_none() && self.node.has_ready()
+        self.node.has_ready()
     }
 
     /// Returns the work that is due; see [`Ready`] for its order.
     pub fn ready(&mut self, now: MonoTime) -> Ready {
-        assert!(self.pending.is_none(), "the last ready was not persisted");
         let mut ready = self.node.ready();
         assert!(ready.snapshot().is_empty(), "snapshots are installed before raft hears of them");
 
-        // After `persisted` the library reads these entries from the cache, and must not need the
+        // From now on the library reads these entries from the cache, and must not need the
         // disk for them.
         self.node.mut_store().append(ready.entries());
         let reads = ready.take_read_states().into_iter();
 
         let out = Ready {
+            number: ready.number(),
             messages: self.outgoing(ready.take_messages(), now),
             // A crash must not undo what these messages promise, for example a vote.
             messages_after: self.outgoing(ready.take_persisted_messages(), now),
@@ -36,7 +36,7 @@ impl Group {
         if let Some(state) = &out.hard_state {
             self.check_promise(state);
         }
-        self.pending = Some(ready);
+        self.node.advance_append_async(ready);
         out
     }
 
@@ -51,20 +51,19 @@ impl Group {
         self.promised = *next;
     }
 
-    /// Confirms that the work of the last `ready` is on disk. Returns further messages to send and
-    /// entries to apply.
-    pub fn persisted(&mut self, now: MonoTime) -> Ready {
-        let Some(ready) = self.pending.take() else { return Ready::default() };
-        let mut light = self.node.advance_append(ready);
+    /// Confirms that the work of all readies up to this [`Ready::number`] is on disk. That may commit entries.
+    pub fn persisted(&mut self, number: u64) {
+        self.node.on_persist_ready(number);
+    }
 
-        let out = Ready {
-            messages: self.outgoing(light.take_messages(), now),
-            committed: light.take_committed_entries().into_iter().map(Entry::from_raft).collect(),
-            ..Ready::default()
-        };
-
-        self.observe(now);
-        out
+    /// Tells the followers now what is committed, if that would otherwise wait.
+    pub fn announce_commit(&mut self) {
+        let commit = self.node.raft.raft_log.committed;
+        let is_delayed =
+            self.is_leader() && self.config.delays_commit_notices && !self.is_hibernating;
+        if is_delayed && std::mem::replace(&mut self.announced_commit, commit) < commit {
+            self.node.raft.bcast_append();
+        }
     }
 
     /// Changes how many bytes of applied entries stay in memory.

@@ -73,7 +73,7 @@ impl World {
     pub(crate) fn settle(&mut self, out: &mut String) {
         let now = self.now;
         for id in self.replicas.keys().copied().collect::<Vec<_>>() {
-            while self.replicas[&id].has_ready() {
+            while !self.unsynced.contains_key(&id) && self.replicas[&id].has_ready() {
                 let ready = self.group(id).ready(now);
                 self.write(id, &ready, out);
                 self.post(id, ready.messages.clone());
@@ -118,10 +118,8 @@ impl World {
             self.disks[&id].sync();
         }
         self.post(id, ready.messages_after);
-        let now = self.now;
-        let more = self.group(id).persisted(now);
-        self.post(id, more.messages);
-        for entry in ready.committed.into_iter().chain(more.committed) {
+        self.group(id).persisted(ready.number);
+        for entry in ready.committed {
             self.apply(id, &entry, out);
         }
         for (context, index) in ready.reads {

@@ -51,8 +51,13 @@ pub(crate) struct Caches {
 }
 
 impl Caches {
+    /// The budget of the whole process.
+    pub(crate) fn budget(settings: &Settings) -> usize {
+        Limits::new(settings.memory_bytes, system::memory_limit()).budget
+    }
+
     pub(crate) fn of(settings: &Settings) -> Caches {
-        let budget = Limits::new(settings.memory_bytes, system::memory_limit()).budget;
+        let budget = Caches::budget(settings);
         Caches {
             block_bytes: settings.cache_bytes.or(budget / BLOCK_SHARE),
             scan_bytes: settings.scan_cache_bytes.or(budget / SCAN_SHARE),

@@ -1,10 +1,9 @@
 //! Gives the node its settings, connections and threads, and starts it.
 
-use super::applier::{ApplySignals, SharedApplier};
 use super::failpoint::Failpoint;
 use super::host::ProcessHost;
 use super::peers::Peers;
-use super::threads::Notify;
+use super::sizing::Sizing;
 use super::{Foundation, Process, replication, statistics};
 use crate::cli::Role;
 use crate::exit::Failure;
@@ -78,25 +77,25 @@ impl Foundation {
             failpoint: Failpoint::named(&self.settings.failpoint),
         });
 
-        let (raft_notify, apply_signals) =
-            (Arc::new(Notify::default()), Arc::new(ApplySignals::default()));
+        let sizing = Sizing::of(&self.settings);
+        let signals = replication::Signals::new(sizing.partitions, sizing.has_sync_thread());
         let env = NodeEnv {
             config: self.config(identity)?,
             clock: self.clock.clone(),
             disk: self.disk.clone(),
             temp: self.settings.has(Role::Proxy).then(|| self.temp.clone() as Arc<dyn TempSpace>),
-            notify: replication::callbacks(&raft_notify, &apply_signals, self.clock.clone()),
+            notify: signals.callbacks(&self.clock),
             supervisor: self.supervisor.clone(),
         };
-        let (node, raft_loop, applier) =
-            Node::assemble(host, env).map_err(|e| Failure::new(e.to_string()))?;
+        let (node, workers) = Node::assemble(host, env).map_err(|e| Failure::new(e.to_string()))?;
 
         // A refused connection shows that a node's process has exited: its groups elect new leaders at once.
         let raft = node.raft.clone();
         peers.on_refused(Arc::new(move |node| raft.node_exited(node)));
 
-        let applier = SharedApplier::new(applier, apply_signals, self.clock.clone());
-        let threads = replication::start_threads(raft_loop, applier, raft_notify, &self.clock)?;
+        let threads = signals
+            .start_threads(workers, &self.clock)
+            .map_err(|e| Failure::new(format!("cannot start threads: {e}")))?;
         Ok(Process { node, access: self.access.clone(), threads })
     }
 
@@ -115,6 +114,7 @@ impl Foundation {
             },
             txn: TxnConfig {
                 own_scans_max: processors(),
+                oracle_queues: Sizing::of(settings).partitions,
                 table_cache_bytes: Caches::of(settings).table_bytes,
                 ..TxnConfig::default()
             },
@@ -125,7 +125,7 @@ impl Foundation {
                 fragment_rows_max: settings.scan_page_bytes.div_ceil(8) as u64,
                 ..Default::default()
             },
-            raft: RaftStoreConfig::new(identity.node, rand::random()),
+            raft: Sizing::of(settings).raft(RaftStoreConfig::new(identity.node, rand::random())),
             meta: MetaConfig::new(identity.cluster),
         })
     }

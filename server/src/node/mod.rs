@@ -8,7 +8,6 @@
 
 mod access;
 mod admit;
-mod applier;
 mod assemble;
 mod clock;
 mod discovery;
@@ -22,6 +21,7 @@ pub(crate) mod own_session;
 mod peers;
 pub(crate) mod recover;
 mod replication;
+mod sizing;
 mod statistics;
 mod temp;
 mod threads;
@@ -40,6 +40,7 @@ use handler::NodeHandler;
 use local_state::{LocalState, failure};
 use node::{Node, Supervisor};
 use rpc::{Credentials, LocalIdentity, RpcConfig};
+use sizing::Sizing;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -131,13 +132,13 @@ impl Foundation {
         // A wrong setting leaves the directory untouched.
         Access::version_max(&settings)?;
 
-        let (defaults, caches) = (EngineOptions::default(), Caches::of(&settings));
+        let (defaults, caches) =
+            (Sizing::of(&settings).engine(files.tables), Caches::of(&settings));
         let options = EngineOptions {
             cache_bytes: caches.block_bytes,
             scan_cache_bytes: caches.scan_bytes,
             reserve_bytes: settings.reserve_bytes,
             may_begin_own_log: true,
-            open_files_max: files.tables.min(defaults.open_files_max as usize) as i32,
             ..defaults
         };
         let disk = Engine::open(&settings.data_dir, &options).map_err(failure)?;

@@ -1,11 +1,12 @@
-//! The two replication threads: one runs the Raft loop, the other applies committed entries.
+//! The replication threads.
 //!
-//! Both sleep until they are notified or their next timer is due. If either fails, the state on
+//! They sleep until they are notified or their next timer is due. If one fails, the state on
 //! disk is unknown. Then the process ends at once: nothing is acknowledged any more, and
 //! acknowledged data is safe on a majority.
 
-use base::{Clock, MonoTime};
+use base::Clock;
 use parking_lot::{Condvar, Mutex};
+use shard::raft::{Poll, RaftError};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
@@ -25,9 +26,8 @@ pub(crate) struct Notify {
 impl Notify {
     /// Wakes the thread.
     pub(crate) fn notify(&self) {
-        let mut is_notified = self.is_notified.lock();
-        if !*is_notified {
-            *is_notified = true;
+        // The lock is free by then, or the thread would wake only to wait for it.
+        if !std::mem::replace(&mut *self.is_notified.lock(), true) {
             self.condition.notify_one();
         }
     }
@@ -40,12 +40,6 @@ impl Notify {
         }
         *is_notified = false;
     }
-}
-
-/// The result of one round.
-pub(crate) struct Round {
-    pub(crate) did_work: bool,
-    pub(crate) next_wake: Option<MonoTime>,
 }
 
 /// A thread that repeats rounds of work until it is stopped.
@@ -61,7 +55,7 @@ impl Poller {
         name: &str,
         notify: Arc<Notify>,
         clock: Arc<dyn Clock>,
-        mut poll: impl FnMut() -> Result<Round, String> + Send + 'static,
+        mut poll: impl FnMut(&dyn Clock) -> Result<Poll, RaftError> + Send + 'static,
     ) -> std::io::Result<Poller> {
         let stop = Arc::new(AtomicBool::new(false));
         let (stopped, own_notify) = (stop.clone(), notify.clone());
@@ -74,13 +68,13 @@ impl Poller {
             let _runtime = runtime.enter();
 
             while !stopped.load(Ordering::Acquire) {
-                match poll() {
+                match poll(&*clock) {
                     Ok(round) if round.did_work => {}
                     Ok(round) => {
                         let nap = round.next_wake.map_or(NAP_MAX, |at| at.since(clock.now()));
                         own_notify.wait(nap.min(NAP_MAX));
                     }
-                    Err(error) => die(&error),
+                    Err(error) => die(&error.to_string()),
                 }
             }
         })?;

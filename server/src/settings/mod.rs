@@ -69,6 +69,8 @@ pub(crate) struct Settings {
     pub scan_cache_bytes: CacheSize,
     /// Most bytes of the copies of tables that rarely change; 0: none.
     pub table_cache_bytes: CacheSize,
+    /// The number of Raft loops and of appliers; 0: by the cores.
+    pub raft_partitions: usize,
     /// Most rows of a column block.
     pub column_block_rows: usize,
     /// A page of a scan ends with the row that brings it to so many bytes.
@@ -212,6 +214,9 @@ impl Settings {
             return Err(SettingsError("zone must be one word of at most 63 bytes".into()));
         }
 
+        if self.raft_partitions > 64 {
+            return Err(SettingsError("raft_partitions must be from 0 to 64".into()));
+        }
         if !(1..=16_384).contains(&self.column_block_rows) {
             return Err(SettingsError("column_block_rows must be from 1 to 16384".into()));
         }
@@ -313,6 +318,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("cache_bytes", "auto"),
     ("scan_cache_bytes", "auto"),
     ("table_cache_bytes", "auto"),
+    ("raft_partitions", "0"),
     ("column_block_rows", "4096"),
     ("scan_page_bytes", "8388608"),
     ("reserve_bytes", "67108864"),

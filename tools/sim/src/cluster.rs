@@ -119,6 +119,20 @@ impl Cluster {
         }
     }
 
+    /// Kills a node, whose disk keeps only what was synced.
+    pub(crate) fn lose_power(&self, id: NodeId) {
+        if let Some(node) = self.nodes.lock().get_mut(&id) {
+            node.lose_power(&self.site);
+        }
+    }
+
+    /// Adds what has happened to the nodes to a run's tally.
+    pub(crate) fn add_to(&self, tally: &mut BTreeMap<(&'static str, &'static str), u64>) {
+        for (what, count) in self.nodes.lock().values().flat_map(Node::tally) {
+            *tally.entry(what).or_default() += count;
+        }
+    }
+
     /// Kills a node for good.
     pub(crate) fn lose(&self, id: NodeId) {
         self.crash(id);

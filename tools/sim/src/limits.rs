@@ -22,6 +22,10 @@ pub struct Limits {
     pub lock_expiry: Duration,
     /// How long the applier usually takes for a round, at most.
     pub apply_time: Duration,
+    /// How long a sync takes, at most.
+    pub sync_time: Duration,
+    /// The numbers of Raft partitions with which a node may start.
+    pub partitions: std::ops::RangeInclusive<usize>,
 }
 
 impl Limits {
@@ -34,6 +38,8 @@ impl Limits {
             gc_retention: Duration::from_millis(retentions[rng.random_range(0..retentions.len())]),
             shrink: shrinks[rng.random_range(0..shrinks.len())],
             lock_expiry: Duration::from_secs([12, 60][rng.random_range(0..2)]),
+            sync_time: Duration::from_micros([400, 2_000, 10_000][rng.random_range(0..3)]),
+            partitions: 1..=3,
             apply_time: Duration::from_micros([400, 400, 8_000][rng.random_range(0..3)]),
         }
     }

@@ -153,6 +153,7 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
     let lives = cluster.ids().into_iter().filter_map(|id| cluster.life(id));
     tally
         .insert(("intent", "replaced"), lives.map(|life| life.node.store.replaced_intents()).sum());
+    cluster.add_to(&mut tally);
     let trace_hash = executor.trace_hash();
     cluster.end();
     Outcome { trace_hash, violations, tally }

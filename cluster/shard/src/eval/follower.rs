@@ -102,6 +102,7 @@ async fn catch_up(call: &Call, index: u64) -> KvResult<()> {
         if call.replica.replication.progress().1 >= index || Bug::FollowerReadsEarly.is_planted() {
             return Ok(());
         }
+        call.replica.replication.expedite();
         call.check_deadline()?;
         // The event may come just before the counter is updated, so look again after a short time
         // in any case.

@@ -28,6 +28,10 @@ pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse>
         return Err(base::KvError::Shutdown);
     }
 
+    if call.epoch != 0 {
+        call.replica.replication.expedite();
+    }
+
     let detail = match request.hint.0 {
         Some(SplitBy::Load | SplitBy::Groups(_)) => Detail::Size,
         None if !request.count => Detail::Progress,

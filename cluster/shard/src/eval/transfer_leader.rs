@@ -58,6 +58,7 @@ pub(crate) async fn hand_over(call: &Call, target: Option<NodeId>) -> KvResult<(
 /// Waits until the replica on a node has applied all that this one has applied by now.
 fn caught_up(call: &Call, node: NodeId, delay: Duration) -> BoxFuture<'_, KvResult<NodeId>> {
     let (env, range) = (&call.replica.env, call.replica.range);
+    call.replica.replication.expedite();
     let (applied, end) = (call.replica.replication.progress().1, call.now() + CATCH_UP_WAIT);
     Box::pin(async move {
         if !delay.is_zero() {

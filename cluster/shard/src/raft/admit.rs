@@ -81,6 +81,7 @@ impl RaftLoop {
         if is_new && !self.groups.contains(range) {
             let slot = self.empty_slot(range, replica, now)?;
             self.groups.insert(range, slot);
+            self.list_replica(range);
         }
         Ok(())
     }
@@ -97,6 +98,7 @@ impl RaftLoop {
             // From now on it accepts only the message that it was removed. No other message may
             // create a new replica in its place.
             self.absent.damaged.insert(range, slot.shared.replica);
+            self.list_replica(range);
             self.views.is_stale = true;
             self.tasks.push(ApplyTask::Follow { range, leader: None });
         }

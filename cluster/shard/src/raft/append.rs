@@ -22,8 +22,7 @@ impl RaftLoop {
         let mut waiters = Vec::with_capacity(slot.inbound.len());
         let count = slot.quota.map_or(slot.inbound.len(), |quota| quota.min(slot.inbound.len()));
         slot.quota = slot.quota.map(|quota| quota - count);
-        let later = slot.inbound.split_off(count);
-        for (expected, command, waiter) in std::mem::replace(&mut slot.inbound, later) {
+        for (expected, command, waiter) in slot.inbound.drain(..count) {
             // A command from an earlier term was evaluated on a state that may be outdated.
             if is_leader && expected == term {
                 commands.push(command);

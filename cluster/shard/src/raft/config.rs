@@ -7,8 +7,8 @@ use std::time::Duration;
 /// The longest command: the largest allowed row, and space for the rest of the command.
 const COMMAND_BYTES_MAX: usize = layout::VALUE_BYTES_MAX + (1 << 20);
 
-/// The settings of replication. They must be equal on all nodes of a cluster, except `node` and
-/// `seed`.
+/// The settings of replication. They must be equal on all nodes of a cluster, except `node`, `seed`
+/// and those that follow the size of the machine.
 #[derive(Clone, Debug)]
 pub struct RaftStoreConfig {
     /// This node.
@@ -47,6 +47,10 @@ pub struct RaftStoreConfig {
     /// Time between two of these batches. The store writes each byte several times, so at full speed
     /// it would leave no time of the disk to commits.
     pub install_pace: Duration,
+    /// The thread of a Raft loop applies commands of so many bytes together itself.
+    pub short_apply_bytes: usize,
+    /// Followers gather small commands up to so many bytes before they apply them.
+    pub deferred_bytes_max: usize,
     /// Most bytes of entries in one message, unless a single entry has more.
     pub message_bytes_max: u64,
     /// Longest command in bytes. An entry must fit into one message, and heartbeats must not wait
@@ -83,6 +87,8 @@ impl RaftStoreConfig {
             install_batch_bytes: 1 << 20,
             install_pace: Duration::from_millis(32),
             // A file costs three syncs. Index builds with files of 0.9 MB took half as long again as with batches.
+            short_apply_bytes: 4 << 10,
+            deferred_bytes_max: 16 << 10,
             message_bytes_max: 1 << 20,
             command_bytes_max: COMMAND_BYTES_MAX,
 

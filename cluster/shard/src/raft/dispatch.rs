@@ -2,7 +2,7 @@
 //! applier.
 
 use crate::raft::error::RaftError;
-use crate::raft::events::{ApplyEvent, LoopInput};
+use crate::raft::events::{ApplyEvent, ApplyTask, LoopInput};
 use crate::raft::raft_loop::RaftLoop;
 use base::{KvError, MonoTime};
 
@@ -23,7 +23,11 @@ impl RaftLoop {
             }
             LoopInput::Peer { from, messages } => self.on_peer(from, messages, now)?,
             LoopInput::NodeExited(node) => self.on_node_exited(node, now),
-            LoopInput::Bootstrap(descriptor) => self.bootstrap(descriptor, now)?,
+            LoopInput::Bootstrap(descriptor) => {
+                let done = ApplyTask::Bootstrapped(descriptor.range);
+                self.bootstrap(descriptor, now)?;
+                self.tasks.push(done);
+            }
             LoopInput::AddMachine { descriptor, machine, slot } => {
                 self.add_machine(descriptor, machine, slot, now)?
             }
@@ -35,6 +39,12 @@ impl RaftLoop {
                 self.start_transfer(range, target, reply, now)
             }
             LoopInput::Drain { reply } => self.start_drain(reply, now),
+            LoopInput::Wake(range) => {
+                self.groups.get_mut(range).into_iter().for_each(|slot| slot.group.wake(now));
+                self.groups.touch(range);
+            }
+            LoopInput::Expedite(range) => self.expedite(range),
+            LoopInput::PeersChanged => self.peers.is_stale = true,
             LoopInput::Done(event) => self.on_applied(event, now)?,
         }
 
@@ -47,9 +57,7 @@ impl RaftLoop {
             ApplyEvent::Changed { range, index, change } => {
                 self.on_changed(range, index, change, now)?
             }
-            ApplyEvent::Split { left, right, campaign } => {
-                self.on_split(left, right, campaign, now)?
-            }
+            ApplyEvent::Split { right, campaign } => self.on_split(right, campaign, now)?,
             ApplyEvent::Absorbed { range } => self.on_absorbed(range),
             ApplyEvent::Truncate { range, index } => self.cut_log_to(range, index)?,
             ApplyEvent::Pinned { range, to, state } => self.on_pinned(range, to, *state),
@@ -62,7 +70,10 @@ impl RaftLoop {
                 self.on_created(range, replica, is_new, now)?
             }
             // From now on a message of the leader may create a new replica.
-            ApplyEvent::Destroyed { range } => drop(self.absent.destroying.remove(&range)),
+            ApplyEvent::Destroyed { range } => {
+                self.absent.destroying.remove(&range);
+                self.list_replica(range);
+            }
         }
 
         Ok(())

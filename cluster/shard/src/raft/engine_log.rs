@@ -37,11 +37,11 @@ fn failure(error: StorageError) -> ConsensusError {
 pub(crate) fn append(batch: &mut WriteBatch, range: RangeId, entries: &[Entry], old_last: u64) {
     let Some(first) = entries.first() else { return };
 
-    let entries: Vec<raft_log::LogEntry> = entries
-        .iter()
-        .map(|e| raft_log::LogEntry { index: e.index, term: e.term, data: e.encode_body() })
-        .collect();
-
-    let replaced = (first.index <= old_last).then_some(first.index);
-    raft_log::append(batch, range, &entries, replaced);
+    if first.index <= old_last {
+        raft_log::remove_from(batch, range, first.index);
+    }
+    for (entry, index) in entries.iter().zip(first.index..) {
+        assert_eq!(entry.index, index, "{range}: new log entries with a gap");
+        raft_log::put(batch, range, index, entry.term, [&entry.body_header(), &entry.data]);
+    }
 }

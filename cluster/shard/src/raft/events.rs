@@ -58,6 +58,12 @@ pub(crate) enum LoopInput {
     Drain {
         reply: Reply<()>,
     },
+    /// End the hibernation of a group.
+    Wake(RangeId),
+    /// See [`crate::replication::Replication::expedite`].
+    Expedite(RangeId),
+    /// Another partition shares its groups with other nodes than before.
+    PeersChanged,
     /// An event of the applier.
     Done(ApplyEvent),
 }
@@ -71,6 +77,8 @@ pub(crate) enum ApplyTask {
     Machine(Machine),
     /// Start a replica.
     Open(OpenReplica),
+    /// The loop has handled a [`LoopInput::Bootstrap`].
+    Bootstrapped(RangeId),
     /// Apply committed entries, in log order.
     Entries { range: RangeId, entries: Vec<Committed> },
     /// The replica leads. All entries of earlier terms were passed to the applier before this task.
@@ -96,7 +104,8 @@ impl ApplyTask {
             ApplyTask::Machine(_) => RangeId::META,
             ApplyTask::Open(open) => open.shared.range,
             ApplyTask::Install(install) => install.range,
-            ApplyTask::Entries { range, .. }
+            ApplyTask::Bootstrapped(range)
+            | ApplyTask::Entries { range, .. }
             | ApplyTask::Lead { range, .. }
             | ApplyTask::Follow { range, .. }
             | ApplyTask::Read { range, .. }
@@ -118,6 +127,7 @@ impl ApplyTask {
             ApplyTask::Entries { entries, .. } => entries.first().is_some_and(Committed::follows_writes),
             ApplyTask::Machine(_)
             | ApplyTask::Open(_)
+            | ApplyTask::Bootstrapped(_)
             | ApplyTask::Read { .. }
             // These only add to the batch, or are answered after it is written.
             | ApplyTask::Destroy { .. } => false,
@@ -154,9 +164,8 @@ pub(crate) struct InstallSnapshot {
 pub(crate) enum ApplyEvent {
     /// A change of members was applied. `change` is `None` if it was refused.
     Changed { range: RangeId, index: u64, change: Option<Change> },
-    /// The range was split. With `campaign` this node should also lead the new range. `right` is
-    /// `None` if this node has no replica of the new range any more.
-    Split { left: RangeId, right: Option<Arc<ReplicaShared>>, campaign: bool },
+    /// A split has made this replica. With `campaign` it should lead.
+    Split { right: Arc<ReplicaShared>, campaign: bool },
     /// The replica has become a part of its left neighbour.
     Absorbed { range: RangeId },
     /// The log may be shortened up to this entry.
@@ -175,4 +184,21 @@ pub(crate) enum ApplyEvent {
     Created { range: RangeId, replica: ReplicaId, is_new: bool },
     /// The replica is removed.
     Destroyed { range: RangeId },
+}
+
+impl ApplyEvent {
+    /// The range whose loop handles it.
+    pub(crate) fn range(&self) -> RangeId {
+        match self {
+            ApplyEvent::Split { right, .. } => right.range,
+            ApplyEvent::Installed { install, .. } => install.range,
+            ApplyEvent::Changed { range, .. }
+            | ApplyEvent::Absorbed { range }
+            | ApplyEvent::Truncate { range, .. }
+            | ApplyEvent::Pinned { range, .. }
+            | ApplyEvent::Installing { range }
+            | ApplyEvent::Created { range, .. }
+            | ApplyEvent::Destroyed { range } => *range,
+        }
+    }
 }

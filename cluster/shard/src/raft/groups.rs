@@ -83,14 +83,14 @@ impl Groups {
         &self.awake
     }
 
-    /// Takes the groups that the next round must look at.
-    pub(crate) fn take_dirty(&mut self) -> BTreeSet<RangeId> {
-        std::mem::take(&mut self.dirty)
+    /// Takes a group that the next round must look at.
+    pub(crate) fn pop_dirty(&mut self) -> Option<RangeId> {
+        self.dirty.pop_first()
     }
 
-    /// Takes the groups with new proposals or reads.
-    pub(crate) fn take_asked(&mut self) -> BTreeSet<RangeId> {
-        std::mem::take(&mut self.asked)
+    /// Takes a group with new proposals or reads.
+    pub(crate) fn pop_asked(&mut self) -> Option<RangeId> {
+        self.asked.pop_first()
     }
 }
 

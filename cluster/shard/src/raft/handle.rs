@@ -1,6 +1,8 @@
 //! The interface of the Raft loop for other threads.
 
+use crate::raft::RaftNotify;
 use crate::raft::config::RaftStoreConfig;
+use crate::raft::directory::Directory;
 use crate::raft::events::LoopInput;
 use crate::raft::group::replica::MachineReplica;
 use crate::raft::group::waiter::reply;
@@ -10,41 +12,78 @@ use base::peer_api::PeerMessage;
 use base::{BoxFuture, KvResult, NodeId, RangeDescriptor, RangeId};
 use consensus::{MetaGroup, StateMachine};
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use storage::Engine;
 
 /// The state that all handles share.
 pub(crate) struct HandleCore {
     pub(crate) engine: Engine,
-    pub(crate) inbox: Inbox<LoopInput>,
+    pub(crate) partitions: Vec<Partition>,
+    pub(crate) directory: Directory,
+    /// First replicas that no applier knows yet. Meanwhile no snapshot may take their keys.
+    pub(crate) bootstraps: AtomicUsize,
     pub(crate) stats: Arc<StatsBoard>,
     pub(crate) command_bytes_max: usize,
     pub(crate) proposals_max: usize,
     pub(crate) proposal_bytes_max: usize,
+}
+
+/// What other threads see of one partition.
+#[repr(align(128))]
+pub(crate) struct Partition {
+    pub(crate) inbox: Inbox<LoopInput>,
+    /// The number of its last write that needs a sync, and of the last one that has had it.
+    pub(crate) written: AtomicU64,
+    pub(crate) synced: AtomicU64,
+    /// True while the loop waits for the disk.
+    pub(crate) loop_stalled: AtomicBool,
     /// True while the applier waits because the disk is full.
     pub(crate) applier_stalled: AtomicBool,
 }
 
 impl HandleCore {
-    /// `notify` is called when there is new input for the Raft loop.
     pub(crate) fn new(
         engine: Engine,
         config: &RaftStoreConfig,
-        notify: Arc<dyn Fn() + Send + Sync>,
+        notify: &[RaftNotify],
     ) -> HandleCore {
+        let partition = |notify: &RaftNotify| Partition {
+            inbox: Inbox::new(notify.raft.clone()),
+            written: AtomicU64::new(0),
+            synced: AtomicU64::new(0),
+            loop_stalled: AtomicBool::new(false),
+            applier_stalled: AtomicBool::new(false),
+        };
+
         HandleCore {
             engine,
-            inbox: Inbox::new(notify),
+            partitions: notify.iter().map(partition).collect(),
+            directory: Directory::default(),
+            bootstraps: AtomicUsize::new(0),
             stats: Arc::default(),
             command_bytes_max: config.command_bytes_max,
             proposals_max: config.proposals_max,
             proposal_bytes_max: config.proposal_bytes_max,
-            applier_stalled: AtomicBool::new(false),
         }
+    }
+
+    pub(crate) fn partition_of(&self, range: RangeId) -> usize {
+        (range.0 % self.partitions.len() as u64) as usize
+    }
+
+    pub(crate) fn is_syncing(&self) -> bool {
+        self.partitions
+            .iter()
+            .any(|own| own.synced.load(Ordering::Acquire) < own.written.load(Ordering::Acquire))
+    }
+
+    /// That of the range's loop.
+    pub(crate) fn inbox(&self, range: RangeId) -> &Inbox<LoopInput> {
+        &self.partitions[self.partition_of(range)].inbox
     }
 }
 
-/// Sends inputs to the [`crate::raft::RaftLoop`] of this node. Cheap to clone.
+/// Sends inputs to the [`crate::raft::RaftLoop`]s of this node. Cheap to clone.
 #[derive(Clone)]
 pub struct RaftHandle {
     pub(crate) core: Arc<HandleCore>,
@@ -54,18 +93,41 @@ impl RaftHandle {
     /// Creates this node's replica of a range at the first start of a cluster. Does nothing if the
     /// node has or had a replica of it. All nodes of the descriptor must get the same one.
     pub fn bootstrap(&self, descriptor: RangeDescriptor) {
-        self.core.inbox.push(LoopInput::Bootstrap(descriptor));
+        self.core.bootstraps.fetch_add(1, Ordering::SeqCst);
+        self.core.inbox(descriptor.range).push(LoopInput::Bootstrap(descriptor));
     }
 
     /// Passes on messages of another node.
     pub fn receive(&self, from: NodeId, messages: Vec<PeerMessage>) {
-        self.core.inbox.push(LoopInput::Peer { from, messages });
+        let core = &self.core;
+        StatsBoard::add(&core.stats.messages_received, messages.len() as u64);
+        let partition_of = |message: &PeerMessage| match message {
+            PeerMessage::Raft(envelope) => Some(core.partition_of(envelope.range)),
+            PeerMessage::SnapshotChunk(chunk) => Some(core.partition_of(chunk.range)),
+            PeerMessage::Alive(_) => None,
+        };
+
+        // Nodes mostly have equally many partitions.
+        if let Some(first) = messages.first().and_then(partition_of)
+            && messages.iter().all(|message| partition_of(message) == Some(first))
+        {
+            return core.partitions[first].inbox.push(LoopInput::Peer { from, messages });
+        }
+        for (number, partition) in core.partitions.iter().enumerate() {
+            let own = messages
+                .iter()
+                .filter(|message| partition_of(message).is_none_or(|own| own == number));
+            let messages: Vec<PeerMessage> = own.cloned().collect();
+            if !messages.is_empty() {
+                partition.inbox.push(LoopInput::Peer { from, messages });
+            }
+        }
     }
 
     /// Reports that the process of another node has exited: its address refuses connections. Its
     /// groups then elect new leaders at once, without waiting for its silence.
     pub fn node_exited(&self, node: NodeId) {
-        self.core.inbox.push(LoopInput::NodeExited(node));
+        self.core.partitions.iter().for_each(|own| own.inbox.push(LoopInput::NodeExited(node)));
     }
 
     /// Starts a group that replicates a state machine. At the first start it has the given members;
@@ -80,16 +142,24 @@ impl RaftHandle {
 
         let slot = Arc::default();
         let replica = MachineReplica { core: self.core.clone(), slot: Arc::clone(&slot) };
-        self.core.inbox.push(LoopInput::AddMachine { descriptor, machine, slot });
+        self.core.inbox(range).push(LoopInput::AddMachine { descriptor, machine, slot });
         Arc::new(replica)
     }
 
     /// Transfers the leadership of all groups, and of groups that this node wins later. Completes
     /// when no other node could take more, or when none accepts.
     pub fn drain(&self) -> BoxFuture<'static, KvResult<()>> {
-        let (reply, future) = reply();
-        self.core.inbox.push(LoopInput::Drain { reply });
-        future
+        let drains = futures::future::join_all(self.core.partitions.iter().map(|partition| {
+            let (reply, future) = reply();
+            partition.inbox.push(LoopInput::Drain { reply });
+            future
+        }));
+        Box::pin(async move { drains.await.into_iter().collect() })
+    }
+
+    /// True while a Raft loop waits for a sync.
+    pub fn is_syncing(&self) -> bool {
+        self.core.is_syncing()
     }
 
     /// Counters since the start, for metrics.
@@ -99,7 +169,7 @@ impl RaftHandle {
 
     /// How many elections this node has won. Unlike the above, it costs nothing.
     pub fn elections_won(&self) -> u64 {
-        self.core.stats.elections_won.load(std::sync::atomic::Ordering::Relaxed)
+        self.core.stats.elections_won.load(Ordering::Relaxed)
     }
 
     /// The state of all groups of this node, at most a second old.

@@ -92,8 +92,6 @@ impl RaftLoop {
     /// True if the rows of a replica may still be needed for a merge.
     pub(crate) fn awaits_merge(&self, own: &RangeDescriptor) -> bool {
         let MergePhase::Frozen { left } = own.merge_phase() else { return false };
-        let phase = self.groups.get(left).map(|slot| slot.shared.descriptor().merge_phase());
-        self.absent.is_deaf(left)
-            || matches!(phase, Some(MergePhase::Absorbing { right, .. }) if right == own.range)
+        self.core.directory.may_absorb(left, own.range)
     }
 }

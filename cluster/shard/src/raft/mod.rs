@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  callers ──propose──►┌────────┐   entries of all ready groups   ┌────────┐
-//!  peers ──messages───►│  Raft  │──► one synced write ──► disk    │        │
+//!  peers ──messages───►│  Raft  │──► one write ──► Syncer ──► disk│        │
 //!  Applier ──events───►│  Loop  │──► messages (Outbox)            │ engine │
 //!                      └───┬────┘                                 │        │
 //!                          │ committed entries, in log order      │        │
@@ -11,10 +11,10 @@
 //!                      └────────┘                                 └────────┘
 //! ```
 //!
-//! [`RaftLoop`] and [`Applier`] do nothing by themselves: their owner calls `poll`. In the server
-//! each has its own thread, and the loop's thread also polls the applier for short work
-//! ([`Applier::has_only_short_work`]). In the simulator one thread owns both. Neither reads a clock,
-//! draws a random number, or waits for anything but the disk.
+//! Each partition of the ranges has a [`RaftLoop`] and a [`SharedApplier`], and all share the [`Syncer`]
+//! (`docs/decisions/0072-replication-on-all-cores.md`). They do nothing by themselves: the server polls them from
+//! threads, the simulator from tasks. None reads a clock, draws a random number, or waits for anything but the disk and
+//! other appliers.
 //!
 //! * Only the loop uses the Raft groups and their logs. Only the applier changes the data. They
 //!   communicate through two queues.
@@ -22,7 +22,7 @@
 //!   one batch with the applied index. Then the loop creates the group again from the data on disk
 //!   ([`start`]). A restart does exactly the same.
 //! * **Apply is deterministic**: no clock, no randomness, no order of a hash map.
-//! * A sync that fails ends the process: both `poll`s return an error and must not be called again.
+//! * A sync that fails ends the process: after an error nothing may be polled again.
 
 mod admit;
 mod append;
@@ -30,6 +30,8 @@ mod apply;
 mod bootstrap;
 mod config;
 mod damage;
+mod deferral;
+mod directory;
 mod dispatch;
 mod engine_log;
 mod error;
@@ -52,16 +54,19 @@ mod split;
 mod start;
 mod stats;
 mod stored;
+mod sync;
 mod ticks;
 
-pub use apply::Applier;
+use apply::Applier;
+pub use apply::shared::SharedApplier;
 pub use config::RaftStoreConfig;
 pub use error::RaftError;
 pub use handle::RaftHandle;
 pub use outbox::{Job, Outbox, RaftNotify};
 pub use raft_loop::{Poll, RaftLoop};
-pub use start::open;
+pub use start::{RaftWorkers, open};
 pub use stats::{GroupView, RaftStats};
+pub use sync::Syncer;
 
 #[cfg(test)]
 mod tests {

@@ -14,14 +14,16 @@ pub trait Outbox: Send + Sync {
 /// Work that may wait for the disk.
 pub type Job = Box<dyn FnOnce() + Send>;
 
-/// Functions that are called when the Raft loop or the applier has new input. They are called often
+/// Functions that are called when a partition has new work. They are called often
 /// and from any thread. So they must be cheap, and must not call back.
 #[derive(Clone)]
 pub struct RaftNotify {
     /// [`crate::raft::RaftLoop`] has input.
     pub raft: Arc<dyn Fn() + Send + Sync>,
-    /// [`crate::raft::Applier`] has input.
+    /// [`crate::raft::SharedApplier`] has input.
     pub apply: Arc<dyn Fn() + Send + Sync>,
+    /// [`crate::raft::Syncer`] has a write of the loop to sync.
+    pub sync: Arc<dyn Fn() + Send + Sync>,
     /// Runs a job on a thread where it delays neither of them. A simulation may run it at once.
     pub background: Arc<dyn Fn(Job) + Send + Sync>,
 }

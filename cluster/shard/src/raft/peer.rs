@@ -3,7 +3,6 @@
 use crate::raft::error::RaftError;
 use crate::raft::local;
 use crate::raft::raft_loop::RaftLoop;
-use crate::raft::stats::StatsBoard;
 use base::peer_api::{PeerMessage, RaftEnvelope};
 use base::{MonoTime, NodeId, RangeId, ReplicaId};
 use consensus::{ConsensusError, Envelope, Payload};
@@ -21,7 +20,6 @@ impl RaftLoop {
     ) -> Result<(), RaftError> {
         // Any message shows that the node is alive.
         self.heard(from, now);
-        StatsBoard::add(&self.core.stats.messages_received, messages.len() as u64);
         for message in messages {
             match message {
                 PeerMessage::Raft(envelope) => self.on_raft(envelope, now)?,

@@ -1,30 +1,35 @@
-//! The Raft loop: the owner of all Raft groups of a node.
+//! The Raft loop: the owner of all Raft groups of a partition.
 //!
 //! Each call of [`RaftLoop::poll`] does this:
 //!
 //! ```text
-//!   inputs ─► groups ─► collect_round ─► one write, one sync for all groups ─► complete_round
-//!   ticks  ─┘             │ messages that need no sync                           │ answers, committed entries
+//!   syncs  ─┐ answers
+//!   inputs ─┼► groups ─► collect_round ─► one write for all groups ─► complete_round
+//!   ticks  ─┘              │ messages that need no sync                 │ committed entries
 //! ```
 
 use crate::raft::config::RaftStoreConfig;
+use crate::raft::deferral::Deferred;
 use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyTask, LoopInput};
 use crate::raft::group::hibernate::Peers;
 use crate::raft::groups::{Absent, Groups};
-use crate::raft::handle::HandleCore;
+use crate::raft::handle::{HandleCore, Partition};
 use crate::raft::inbox::Inbox;
 use crate::raft::mail::Mail;
 use crate::raft::members::transfer::Drain;
 use crate::raft::outbox::{Outbox, RaftNotify};
 use crate::raft::ready::Round;
 use crate::raft::snapshot::incoming::IncomingSnapshots;
+use crate::raft::snapshot::places::TakenPlaces;
 use crate::raft::snapshot::send::OutgoingSnapshots;
 use crate::raft::stats::GroupViews;
+use crate::raft::sync::SyncWait;
 use base::peer_api::PeerMessage;
 use base::{MonoTime, RangeId};
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use storage::{Durability, Engine, WriteBatch};
 
 /// The result of a poll.
@@ -36,11 +41,12 @@ pub struct Poll {
     pub next_wake: Option<MonoTime>,
 }
 
-/// All Raft groups of one node. One thread owns it.
+/// All Raft groups of one partition. One thread owns it.
 pub struct RaftLoop {
     pub(crate) engine: Engine,
     pub(crate) config: RaftStoreConfig,
     pub(crate) core: Arc<HandleCore>,
+    pub(crate) partition: usize,
     pub(crate) groups: Groups,
     pub(crate) absent: Absent,
     /// Groups that this node leads and that still wait for an older lease to end.
@@ -63,8 +69,12 @@ pub struct RaftLoop {
     pub(crate) last_context: u64,
     pub(crate) views: GroupViews,
     scratch: Vec<LoopInput>,
-    /// A round that could not be written because the disk is full. It is tried again.
-    stalled: Option<(WriteBatch, Round)>,
+    pub(crate) round: Round,
+    /// The round could not be written because the disk is full. It is tried again.
+    is_disk_full: bool,
+    pub(crate) sync_waits: VecDeque<SyncWait>,
+    pub(crate) deferred: Deferred,
+    pub(crate) taken_places: TakenPlaces,
 }
 
 /// Most rounds of writing in one poll. Then new input is read.
@@ -75,7 +85,7 @@ const INPUTS_MAX: usize = 4096;
 
 impl RaftLoop {
     pub(crate) fn new(
-        engine: Engine,
+        partition: usize,
         config: RaftStoreConfig,
         core: Arc<HandleCore>,
         outbox: Arc<dyn Outbox>,
@@ -83,7 +93,8 @@ impl RaftLoop {
         notify: RaftNotify,
     ) -> RaftLoop {
         RaftLoop {
-            engine,
+            engine: core.engine.clone(),
+            partition,
             config,
             core,
 
@@ -96,7 +107,11 @@ impl RaftLoop {
             drain: None,
 
             batch: WriteBatch::new(),
-            stalled: None,
+            round: Round::default(),
+            is_disk_full: false,
+            sync_waits: VecDeque::new(),
+            deferred: Deferred::default(),
+            taken_places: TakenPlaces::default(),
             tasks: Vec::new(),
             applier,
             mail: Mail::new(outbox),
@@ -110,35 +125,45 @@ impl RaftLoop {
         }
     }
 
+    pub(crate) fn shared(&self) -> &Partition {
+        &self.core.partitions[self.partition]
+    }
+
     /// Handles all input and writes one or more rounds. After an error the process must end.
     pub fn poll(&mut self, clock: impl Fn() -> MonoTime) -> Result<Poll, RaftError> {
         let now = clock();
-        if !self.retry_stalled(now)? {
-            // Other nodes go on sending while the disk is full. Raft repeats what is lost.
-            self.core.inbox.shed(INPUTS_MAX, |input| matches!(input, LoopInput::Peer { .. }));
+        let is_stalled = !self.retry_stalled(now)? || self.is_sync_overdue(now);
+        self.shared().loop_stalled.store(is_stalled, Ordering::Relaxed);
+        if is_stalled {
+            // The sync may have found the disk full, too.
+            (self.notify.sync)();
+            // Other nodes go on sending meanwhile. Raft repeats what is lost.
+            self.shared().inbox.shed(INPUTS_MAX, |input| matches!(input, LoopInput::Peer { .. }));
             return Ok(Poll { did_work: false, next_wake: Some(now + self.config.tick) });
         }
 
         let mut inputs = std::mem::take(&mut self.scratch);
-        self.core.inbox.drain_into(&mut inputs);
+        self.shared().inbox.drain_into(&mut inputs);
 
         // Read the clock after taking the messages. With an older time a leader's message would
         // count as older than it is, and this node could vote, and serve, too early.
         let now = clock();
         self.announce_leads(now);
+        self.take_synced();
 
         let mut did_work = self.take_inputs(inputs, now)?;
         did_work |= self.tick_if_due(now)?;
         did_work |= self.pump_snapshots(now)?;
 
         for _ in 0..ROUNDS_MAX {
-            if self.stalled.is_some() || !self.run_round(now)? {
+            if self.is_disk_full || !self.run_round(now)? {
                 break;
             }
             did_work = true;
         }
 
-        self.views.publish(&self.groups, &self.core.stats, now);
+        self.release_places();
+        self.views.publish(self.partition, &self.groups, &self.core.stats, now);
         Ok(Poll { did_work, next_wake: self.next_wake() })
     }
 
@@ -155,61 +180,57 @@ impl RaftLoop {
         self.scratch = inputs;
 
         // Append the proposals of each group together, so that they share one write.
-        for range in self.groups.take_asked() {
+        while let Some(range) = self.groups.pop_asked() {
             self.append_proposals(range, now);
             self.start_reads(range, now);
         }
         Ok(did_work)
     }
 
-    /// Writes the entries of all ready groups with one sync. Returns false if there was nothing to
+    /// Writes the entries of all ready groups together. Returns false if there was nothing to
     /// write.
     fn run_round(&mut self, now: MonoTime) -> Result<bool, RaftError> {
-        let round = self.collect_round(now);
-        let batch = std::mem::take(&mut self.batch);
-        if round.is_empty() && batch.is_empty() {
+        self.collect_round(now);
+        if self.round.is_empty() && self.batch.is_empty() {
             self.hand_over();
             return Ok(false);
         }
 
         // Send the entries before writing them here, so that followers write at the same time.
         self.flush_mail();
-        self.finish_round(batch, round, now)?;
-        if self.stalled.is_some() {
+        self.finish_round(now)?;
+        if self.is_disk_full {
             tracing::error!("disk full: replication waits for space");
         }
         Ok(true)
     }
 
     /// Writes one round, and then carries out everything that depends on it.
-    fn finish_round(
-        &mut self,
-        batch: WriteBatch,
-        round: Round,
-        now: MonoTime,
-    ) -> Result<(), RaftError> {
-        // Entries and votes must be on disk before any answer. A commit index alone may get lost.
-        let durability = if round.must_sync() { Durability::Synced } else { Durability::Buffered };
-
-        if !batch.is_empty() {
+    fn finish_round(&mut self, now: MonoTime) -> Result<(), RaftError> {
+        if !self.batch.is_empty() {
             tracing::trace!(target: "statement", "RaftLoop::finish_round");
-            if !self.engine.write_if_room(&batch, durability)? {
-                self.stalled = Some((batch, round));
+            self.is_disk_full = !self.engine.write_if_room(&self.batch, Durability::Buffered)?;
+            if self.is_disk_full {
                 return Ok(());
             }
-            self.count_write(durability, &round);
+            self.batch.clear();
         }
 
-        self.complete_round(round, now)?;
+        if self.round.must_sync() {
+            self.request_sync();
+        }
+        self.complete_round(now);
         self.hand_over();
         Ok(())
     }
 
     /// Tries again to write a round that has found the disk full. Returns true if none is left.
     fn retry_stalled(&mut self, now: MonoTime) -> Result<bool, RaftError> {
-        let Some((batch, round)) = self.stalled.take() else { return Ok(true) };
-        self.finish_round(batch, round, now)?;
-        let goes_on = self.stalled.is_none();
+        if !self.is_disk_full {
+            return Ok(true);
+        }
+        self.finish_round(now)?;
+        let goes_on = !self.is_disk_full;
         if goes_on {
             tracing::info!("there is space again: replication goes on");
         }
@@ -231,6 +252,6 @@ impl RaftLoop {
     /// Sends all queued messages, and passes the queued tasks to the applier.
     fn hand_over(&mut self) {
         self.flush_mail();
-        self.applier.append(&mut self.tasks);
+        self.pass_tasks();
     }
 }

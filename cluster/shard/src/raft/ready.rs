@@ -11,7 +11,7 @@ use crate::raft::raft_loop::RaftLoop;
 use crate::raft::stats::StatsBoard;
 use base::{MonoTime, RangeId, ReplicaId};
 use consensus::{Entry, EntryKind, Message, Ready};
-use storage::{Durability, raft_log};
+use storage::raft_log;
 
 /// The groups that take part in a write.
 #[derive(Default)]
@@ -32,9 +32,8 @@ impl Round {
 impl RaftLoop {
     /// Collects the entries of all ready groups in the batch, and sends the messages that need no
     /// write.
-    pub(crate) fn collect_round(&mut self, now: MonoTime) -> Round {
-        let mut round = Round::default();
-        for range in self.groups.take_dirty() {
+    pub(crate) fn collect_round(&mut self, now: MonoTime) {
+        while let Some(range) = self.groups.pop_dirty() {
             let Some(slot) = self.groups.get_mut(range) else { continue };
             slot.sync_applied();
             // Publish role and lease before any message leaves on which another replica may act.
@@ -44,7 +43,7 @@ impl RaftLoop {
                 let mut ready = slot.group.ready(now);
                 self.write_ready(range, &ready);
                 self.send_all(range, std::mem::take(&mut ready.messages));
-                round.ready.push((range, ready));
+                self.round.ready.push((range, ready));
             }
 
             self.observe_role(range);
@@ -52,7 +51,6 @@ impl RaftLoop {
             self.watch_transfer(range);
             self.request_snapshots(range);
         }
-        round
     }
 
     /// Adds the entries and the hard state of a group to the batch.
@@ -70,33 +68,30 @@ impl RaftLoop {
             slot.log_bytes += ready.entries.iter().map(|e| e.data.len() as u64).sum::<u64>();
         }
 
-        if let Some(hard_state) = &ready.hard_state {
-            raft_log::set_hard_state(&mut self.batch, range, &hard_state.encode());
+        // A commit index is worth no write of its own, and a start derives it from the applied index.
+        slot.hard_state = ready.hard_state.unwrap_or(slot.hard_state);
+        let (new, old) = (slot.hard_state, slot.written_hard_state);
+        if (new.term, new.vote) != (old.term, old.vote)
+            || (ready.must_sync && new.commit > old.commit.max(slot.shared.applied()))
+        {
+            raft_log::set_hard_state(&mut self.batch, range, &new.encode());
+            slot.written_hard_state = new;
         }
     }
 
-    /// Continues after the round is written: sends answers and passes committed entries to the
-    /// applier.
-    pub(crate) fn complete_round(&mut self, round: Round, now: MonoTime) -> Result<(), RaftError> {
-        for (range, ready) in round.ready {
-            // These messages promise what is on disk only now: entries and votes.
-            self.send_all(range, ready.messages_after);
-            let Some(slot) = self.groups.get_mut(range) else { continue };
-
-            // Now this node's own copy counts for the majority, which may commit further entries.
-            let more = slot.group.persisted(now);
-            slot.publish();
-            self.send_all(range, more.messages);
-
-            self.hand_to_applier(range, ready.committed, now);
-            self.hand_to_applier(range, more.committed, now);
-            self.on_reads(range, ready.reads);
+    /// Continues after the round is written: passes committed entries to the applier, and lets answers wait for the sync.
+    pub(crate) fn complete_round(&mut self, now: MonoTime) {
+        let mut round = std::mem::take(&mut self.round);
+        for (range, mut ready) in round.ready.drain(..) {
+            self.hand_to_applier(range, std::mem::take(&mut ready.committed), now);
+            self.on_reads(range, std::mem::take(&mut ready.reads));
+            self.await_sync(range, ready, now);
 
             if self.groups.get(range).is_some_and(|slot| slot.group.has_ready()) {
                 self.groups.look_at(range);
             }
         }
-        Ok(())
+        self.round = round;
     }
 
     /// Passes committed entries to the applier, together with the requests that wait for them.
@@ -116,31 +111,26 @@ impl RaftLoop {
 
         let shared = slot.shared.clone();
         let mut with_waiter = |entry: Entry| {
-            let waiter = slot.proposals.take(&entry, || shared.not_leader());
-            Committed { entry, waiter }
+            let mut waiter = slot.proposals.take(&entry, || shared.not_leader());
+            let command = waiter.as_mut().and_then(|waiter| waiter.take_command());
+            Committed { entry, waiter, command }
         };
-        let mut run = Vec::with_capacity(entries.len());
-        for committed in entries.into_iter().map(&mut with_waiter) {
-            if committed.follows_writes() && !run.is_empty() {
-                self.tasks.push(ApplyTask::Entries { range, entries: std::mem::take(&mut run) });
-            }
-            run.push(committed);
+        let mut entries: Vec<Committed> = entries.into_iter().map(&mut with_waiter).collect();
+        let mut later = Vec::new();
+        while let Some(at) = entries[1..].iter().rposition(Committed::follows_writes) {
+            later.push(entries.split_off(at + 1));
         }
-        self.tasks.push(ApplyTask::Entries { range, entries: run });
+        for mut entries in std::iter::once(entries).chain(later.into_iter().rev()) {
+            self.defer_if_plain(range, &mut entries);
+            self.tasks.push(ApplyTask::Entries { range, entries });
+        }
 
         // With the first entry of its term a leader has passed on all entries of earlier terms as
         // well.
-        if begins {
+        if begins && let Some(slot) = self.groups.get_mut(range) {
             slot.begun = term;
             self.settling.insert(range);
             self.announce_lead(range, now);
-        }
-    }
-
-    pub(crate) fn count_write(&self, durability: Durability, round: &Round) {
-        if durability == Durability::Synced {
-            StatsBoard::add(&self.core.stats.syncs, 1);
-            StatsBoard::add(&self.core.stats.groups_synced, round.ready.len() as u64);
         }
     }
 

@@ -52,19 +52,22 @@ pub fn apply_logs(
 
     // Time stands still, so nothing happens but the work that the logs bring.
     let (now, config) = (MonoTime::default(), RaftStoreConfig::new(node, 0));
+    let config = RaftStoreConfig { deferred_bytes_max: 0, ..config };
     let notify = RaftNotify {
         raft: Arc::new(|| {}),
         apply: Arc::new(|| {}),
+        sync: Arc::new(|| {}),
         background: Arc::new(|job| job()),
     };
-    let (handle, mut raft_loop, mut applier) =
-        super::open(engine.clone(), Arc::new(Nobody), now, config, Arc::new(Nobody), notify)?;
+    let (handle, mut workers) =
+        super::open(engine.clone(), Arc::new(Nobody), now, config, Arc::new(Nobody), vec![notify])?;
     handle.add_state_machine(
         RangeId::META,
         RangeDescriptor::bootstrap(RangeId::META, &[]),
         machine,
     );
-    while raft_loop.poll(|| now)?.did_work | applier.poll(now)? {}
+    let (raft_loop, applier) = &mut workers.partitions[0];
+    while raft_loop.poll(|| now)?.did_work | workers.syncer.poll()? | applier.poll(now)?.did_work {}
     Ok(())
 }
 

@@ -54,7 +54,6 @@ impl Applier {
     /// Adds the new range to the batch. The caller changes the descriptor of the old one.
     pub(crate) fn split_right(
         &mut self,
-        left: RangeId,
         right: RangeDescriptor,
         floor: AppliedState,
         campaign: bool,
@@ -67,8 +66,6 @@ impl Applier {
             // This node's replica of the new range was removed before it was created here: the
             // other nodes were faster. So its data is not needed.
             clear_spans(&mut self.batch, &right.spans);
-            let event = ApplyEvent::Split { left, right: None, campaign: false };
-            self.after_write.push(AfterWrite::Tell(event));
             return Ok(());
         }
 
@@ -80,7 +77,7 @@ impl Applier {
         let open = OpenReplica { shared: shared.clone(), known, applied };
         self.after_write.push(AfterWrite::Open(Box::new(open)));
 
-        let event = ApplyEvent::Split { left, right: Some(shared), campaign };
+        let event = ApplyEvent::Split { right: shared, campaign };
         self.after_write.push(AfterWrite::Tell(event));
         Ok(())
     }
@@ -90,13 +87,10 @@ impl RaftLoop {
     /// Starts the group of the new range.
     pub(crate) fn on_split(
         &mut self,
-        left: RangeId,
-        right: Option<Arc<ReplicaShared>>,
+        shared: Arc<ReplicaShared>,
         campaign: bool,
         now: MonoTime,
     ) -> Result<(), RaftError> {
-        self.groups.touch(left);
-        let Some(shared) = right else { return Ok(()) };
         let range = shared.range;
 
         // The split has brought the data, so a snapshot for the new range is not needed.

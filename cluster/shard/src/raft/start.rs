@@ -15,26 +15,37 @@ use crate::raft::outbox::{Outbox, RaftNotify};
 use crate::raft::raft_loop::RaftLoop;
 use crate::raft::snapshot::exchange::finish_exchanges;
 use crate::raft::stored::{Stored, load};
+use crate::raft::{SharedApplier, Syncer};
 use crate::replication::ReplicaHost;
 use base::{MonoTime, RangeDescriptor, RangeId, ReplicaId, SpanSet};
 use consensus::{Group, GroupState};
 use std::sync::Arc;
 use storage::{Durability, Engine, WriteBatch};
 
-/// Starts replication on a node, with all replicas that its engine holds. The first poll of the
-/// [`Applier`] adds them to the host.
+/// What the owner of a node has to poll.
+pub struct RaftWorkers {
+    pub partitions: Vec<(RaftLoop, SharedApplier)>,
+    pub syncer: Syncer,
+}
+
+/// Starts replication on a node, and adds all replicas that its engine holds to the host. There is one partition for
+/// each of `notify`.
 pub fn open(
     engine: Engine,
     host: Arc<dyn ReplicaHost>,
     now: MonoTime,
     config: RaftStoreConfig,
     outbox: Arc<dyn Outbox>,
-    notify: RaftNotify,
-) -> Result<(RaftHandle, RaftLoop, Applier), RaftError> {
+    notify: Vec<RaftNotify>,
+) -> Result<(RaftHandle, RaftWorkers), RaftError> {
     config.validate()?;
-
-    let core = Arc::new(HandleCore::new(engine.clone(), &config, notify.raft.clone()));
-    let tasks = Inbox::new(notify.apply.clone());
+    assert!(!notify.is_empty(), "a node has at least one partition");
+    let core = Arc::new(HandleCore::new(engine.clone(), &config, &notify));
+    let config = RaftStoreConfig {
+        logs_bytes_max: config.logs_bytes_max / notify.len() as u64,
+        log_caches_bytes: config.log_caches_bytes / notify.len(),
+        ..config
+    };
 
     // First repeat interrupted replacements of data. Then remove the parts of incomplete snapshots.
     finish_exchanges(&engine, config.install_batch_bytes)?;
@@ -42,19 +53,47 @@ pub fn open(
     local::clear_all_staged(&mut batch);
     engine.write(batch, Durability::Buffered)?;
 
-    let applier = Applier::new(engine.clone(), host, core.clone(), tasks.clone(), &config, &notify);
-    let mut raft_loop = RaftLoop::new(engine.clone(), config, core.clone(), outbox, tasks, notify);
+    let (mut loops, mut appliers) = (Vec::new(), Vec::new());
+    for (partition, notify) in notify.into_iter().enumerate() {
+        let tasks = Inbox::new(notify.apply.clone());
+        appliers.push(Applier::new(
+            partition,
+            host.clone(),
+            core.clone(),
+            tasks.clone(),
+            &config,
+            &notify,
+        ));
+        loops.push(RaftLoop::new(
+            partition,
+            config.clone(),
+            core.clone(),
+            outbox.clone(),
+            tasks,
+            notify,
+        ));
+    }
 
     for range in local::ranges(&engine)? {
         // A group with a state machine starts once it is given one.
         if range != RangeId::META {
-            raft_loop.start_from_disk(range, now)?;
+            loops[core.partition_of(range)].start_from_disk(range, now)?;
         }
     }
 
-    // The replicas were just started, so the list of other nodes follows from them.
-    raft_loop.peers.is_stale = true;
-    Ok((RaftHandle { core }, raft_loop, applier))
+    for (raft_loop, applier) in loops.iter_mut().zip(&mut appliers) {
+        raft_loop.peers.is_stale = true;
+        // The first merge or snapshot of any partition has to find all replicas.
+        for task in std::mem::take(&mut raft_loop.tasks) {
+            match task {
+                ApplyTask::Open(open) => applier.open(open)?,
+                other => raft_loop.tasks.push(other),
+            }
+        }
+    }
+
+    let partitions = loops.into_iter().zip(SharedApplier::share(appliers)).collect();
+    Ok((RaftHandle { core: core.clone() }, RaftWorkers { partitions, syncer: Syncer::new(core) }))
 }
 
 impl RaftLoop {
@@ -99,6 +138,8 @@ impl RaftLoop {
             self.engine.write(batch, Durability::Buffered)?;
         }
 
+        // The new group takes all that it reads for durable.
+        self.sync_now(range)?;
         let Some(stored) = load(&self.engine, range)? else { return Ok(()) };
         let old = self.groups.remove(range);
         let Some(shared) = shared.or_else(|| old.as_ref().map(|slot| slot.shared.clone())) else {
@@ -132,6 +173,7 @@ impl RaftLoop {
         slot.publish();
 
         self.groups.insert(range, slot);
+        self.list_replica(range);
         self.peers.is_stale = true;
         self.views.is_stale = true;
         Ok(())

@@ -3,6 +3,7 @@
 use crate::raft::groups::Groups;
 use base::{MonoTime, RangeId, ReplicaId};
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -33,6 +34,8 @@ pub struct RaftStats {
     pub snapshots_installed: u64,
     /// Elections won.
     pub elections_won: u64,
+    /// Splits and merges whose ranges lay in two partitions.
+    pub cross_partition_tasks: u64,
     /// Groups on this node.
     pub groups: u64,
     /// Groups that this node leads.
@@ -78,13 +81,19 @@ impl Default for GroupViews {
 }
 
 impl GroupViews {
-    pub(crate) fn publish(&mut self, groups: &Groups, board: &StatsBoard, now: MonoTime) {
+    pub(crate) fn publish(
+        &mut self,
+        partition: usize,
+        groups: &Groups,
+        board: &StatsBoard,
+        now: MonoTime,
+    ) {
         if (self.is_stale && now >= self.rests_until) || now >= self.due {
             // When thousands of groups elect leaders, a list for each would take all the time.
             self.rests_until = now + Duration::from_millis(groups.len() as u64 / GROUPS_PER_MILLI);
             self.is_stale = false;
             self.due = now + VIEWS_AGE_MAX;
-            board.set_groups(groups.iter().map(|(_, slot)| slot.view()).collect());
+            board.set_groups(partition, groups.iter().map(|(_, slot)| slot.view()).collect());
         }
     }
 }
@@ -101,7 +110,9 @@ pub(crate) struct StatsBoard {
     pub(crate) snapshots_sent: AtomicU64,
     pub(crate) snapshots_installed: AtomicU64,
     pub(crate) elections_won: AtomicU64,
-    groups: Mutex<Vec<GroupView>>,
+    pub(crate) cross_partition_tasks: AtomicU64,
+    /// By partition.
+    groups: Mutex<BTreeMap<usize, Vec<GroupView>>>,
 }
 
 impl StatsBoard {
@@ -111,17 +122,19 @@ impl StatsBoard {
     }
 
     /// Publishes the list of groups.
-    pub(crate) fn set_groups(&self, groups: Vec<GroupView>) {
-        *self.groups.lock() = groups;
+    pub(crate) fn set_groups(&self, partition: usize, groups: Vec<GroupView>) {
+        self.groups.lock().insert(partition, groups);
     }
 
     pub(crate) fn groups(&self) -> Vec<GroupView> {
-        self.groups.lock().clone()
+        let mut groups: Vec<GroupView> = self.groups.lock().values().flatten().copied().collect();
+        groups.sort_by_key(|group| group.range);
+        groups
     }
 
     pub(crate) fn counters(&self) -> RaftStats {
         let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
-        let groups = self.groups.lock();
+        let groups = self.groups();
         RaftStats {
             proposals: load(&self.proposals),
             applied: load(&self.applied),
@@ -132,6 +145,7 @@ impl StatsBoard {
             snapshots_sent: load(&self.snapshots_sent),
             snapshots_installed: load(&self.snapshots_installed),
             elections_won: load(&self.elections_won),
+            cross_partition_tasks: load(&self.cross_partition_tasks),
             groups: groups.len() as u64,
             leaders: groups.iter().filter(|g| g.is_leader).count() as u64,
             hibernating: groups.iter().filter(|g| g.is_hibernating).count() as u64,

@@ -28,6 +28,7 @@ impl RaftLoop {
 
         self.next_tick = Some(now + self.config.tick);
         self.ticks += 1;
+        self.deferred.is_due = true;
 
         self.tick_peers(now);
         self.tick_damage(now);
@@ -45,12 +46,13 @@ impl RaftLoop {
         !self.groups.awake().is_empty()
             || self.peers.is_any()
             || self.drain.is_some()
-            || self.core.applier_stalled.load(Ordering::Relaxed)
+            || !self.tasks.is_empty()
+            || self.shared().applier_stalled.load(Ordering::Relaxed)
     }
 
     /// Wakes an applier that waits because the disk is full, so that it tries again.
     fn nudge_applier(&self) {
-        if self.core.applier_stalled.load(Ordering::Relaxed) {
+        if self.shared().applier_stalled.load(Ordering::Relaxed) {
             self.applier.notify();
         }
     }
@@ -65,6 +67,7 @@ impl RaftLoop {
         // Before an election the group must know which changes of members are applied.
         slot.sync_applied();
         slot.group.tick(now);
+        slot.shared.tick_expedited();
         slot.watch_succession();
         if slot.eager_ticks > 0 {
             slot.eager_ticks -= 1;

@@ -11,7 +11,8 @@ use futures::task::noop_waker;
 use parking_lot::Mutex;
 use shard::command::{Command, Effect, Trigger};
 use shard::raft::{
-    Applier, Job, Outbox, RaftError, RaftHandle, RaftLoop, RaftNotify, RaftStoreConfig, open,
+    Job, Outbox, RaftError, RaftHandle, RaftLoop, RaftNotify, RaftStoreConfig, SharedApplier,
+    Syncer, open,
 };
 use shard::replication::Replication;
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,11 +39,33 @@ pub(crate) struct Node {
     pub(crate) engine: Engine,
     pub(crate) handle: RaftHandle,
     pub(crate) host: Arc<Host>,
-    raft: RaftLoop,
-    pub(crate) applier: Applier,
+    loops: Vec<RaftLoop>,
+    pub(crate) appliers: Vec<SharedApplier>,
+    syncer: Syncer,
     queue: Arc<Queue>,
     /// Work for other threads: reads of snapshot parts.
     pub(crate) jobs: Arc<Mutex<Vec<Job>>>,
+}
+
+impl Node {
+    /// Polls all loops, with the syncs that they ask for.
+    fn replicate(&mut self, now: MonoTime) -> Result<bool, RaftError> {
+        let mut did_work = false;
+        loop {
+            for raft_loop in &mut self.loops {
+                did_work |= raft_loop.poll(|| now)?.did_work;
+            }
+            if !self.syncer.poll()? {
+                return Ok(did_work);
+            }
+        }
+    }
+
+    fn apply(&self, now: MonoTime) -> bool {
+        let polls =
+            self.appliers.iter().map(|applier| applier.poll(now).expect("the applier goes on"));
+        polls.filter(|poll| poll.did_work).count() > 0
+    }
 }
 
 /// A write whose outcome is awaited.
@@ -154,10 +177,16 @@ impl Cluster {
         let jobs: Arc<Mutex<Vec<Job>>> = Arc::default();
         let waiting = jobs.clone();
         let background = Arc::new(move |job| waiting.lock().push(job));
-        let notify = RaftNotify { raft: idle.clone(), apply: idle, background };
-        let (handle, raft, applier) =
+        let notify = RaftNotify { raft: idle.clone(), apply: idle.clone(), sync: idle, background };
+        // Nodes 1, 2 and 3 have as many partitions.
+        let notify = vec![notify; (id.0 as usize + 2) % 3 + 1];
+        let (handle, workers) =
             open(engine.clone(), host.clone(), self.now, config, queue.clone(), notify).unwrap();
-        self.nodes.insert(id, Node { engine, handle, host, raft, applier, queue, jobs });
+        let (loops, appliers) = workers.partitions.into_iter().unzip();
+        self.nodes.insert(
+            id,
+            Node { engine, handle, host, loops, appliers, syncer: workers.syncer, queue, jobs },
+        );
     }
 
     /// The machine stops; of what was not synced a random part is lost.
@@ -233,7 +262,7 @@ impl Cluster {
     /// One poll of a node's applier.
     pub(crate) fn apply_once(&mut self, id: NodeId) {
         let node = self.nodes.get_mut(&id).expect("the node is up");
-        node.applier.poll(self.now).expect("the applier goes on");
+        node.apply(self.now);
     }
 
     /// True when some message of a range is on its way for which `what` holds.
@@ -252,7 +281,7 @@ impl Cluster {
     /// One poll of a node's loop, which may fail.
     pub(crate) fn poll_once(&mut self, id: NodeId) -> Result<(), RaftError> {
         let node = self.nodes.get_mut(&id).expect("the node is up");
-        node.raft.poll(|| self.now).map(drop)
+        node.replicate(self.now).map(drop)
     }
 
     fn poll_node(&mut self, id: NodeId) {
@@ -260,9 +289,9 @@ impl Cluster {
             let Some(node) = self.nodes.get_mut(&id) else { return };
             let is_paused = self.paused.contains(&id);
             let now = self.now;
-            let polled = !is_paused && node.raft.poll(|| now).expect("the loop goes on").did_work;
+            let polled = !is_paused && node.replicate(now).expect("the loop goes on");
             let is_frozen = self.frozen.contains(&id);
-            let applied = !is_frozen && node.applier.poll(now).expect("the applier goes on");
+            let applied = !is_frozen && node.apply(now);
             let sent = std::mem::take(&mut *node.queue.0.lock());
             let jobs = match self.slow_disks.contains(&id) {
                 true => Vec::new(),

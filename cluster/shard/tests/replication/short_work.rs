@@ -16,7 +16,7 @@ fn are_short(sizes: &[usize]) -> bool {
         assert!(cluster.write(key(1, n), &vec![7; *size]));
     }
     cluster.run(Duration::from_millis(50));
-    let are_short = cluster.nodes[&NODE].applier.has_only_short_work();
+    let are_short = cluster.nodes[&NODE].appliers[0].has_only_short_work();
 
     // The question leaves the tasks in their queue.
     assert_eq!(cluster.waiting(), sizes.len());
@@ -42,5 +42,5 @@ fn the_start_of_a_replica_is_not_short() {
     let mut cluster = Cluster::start(1, &[1], 1, 72);
     cluster.frozen.insert(NODE);
     cluster.run(Duration::from_millis(50));
-    assert!(!cluster.nodes[&NODE].applier.has_only_short_work());
+    assert!(!cluster.nodes[&NODE].appliers[0].has_only_short_work());
 }

@@ -22,6 +22,7 @@ pub struct Life {
     /// What the server runs too.
     pub node: Arc<node::Node>,
     pub(super) is_ready: Arc<AtomicBool>,
+    pub(crate) brakes: Arc<super::workers::Brakes>,
 }
 
 impl Life {

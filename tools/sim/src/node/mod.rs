@@ -3,10 +3,10 @@
 mod host;
 mod life;
 mod transport;
+mod workers;
 
 pub use life::Life;
 
-use crate::bell::Bell;
 use crate::clock::SimClock;
 use crate::colocation;
 use crate::executor::{Executor, Owner};
@@ -20,18 +20,14 @@ use base::zoo::Bug;
 use base::{Clock, ClusterId, NodeDescriptor, NodeId};
 use executor::spill::TempSpace;
 use host::{NoTempSpace, SimHost};
-use life::drive;
 use meta::MetaConfig;
 use node::{Intervals, NodeConfig, NodeEnv, PanicPolicy, Supervisor};
 use rand::Rng;
-use shard::raft::{Applier, RaftLoop, RaftNotify};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 use storage::{Engine, MemDisk};
-
-/// How long a round of the Raft loop usually takes, at most.
-const RAFT_TIME: Duration = Duration::from_micros(400);
+use workers::Bells;
 
 /// A node, alive or not.
 pub struct Node {
@@ -41,6 +37,10 @@ pub struct Node {
     life: Option<Life>,
     /// Those of its earlier lives: see [`txn::TxnClient::contradicted_commits`].
     contradicted_commits: u64,
+    /// Those of its earlier lives too: see [`shard::raft::RaftStats::cross_partition_tasks`].
+    cross_partition_tasks: u64,
+    /// How often it has crashed while a Raft loop was waiting for a sync.
+    crashes_in_syncs: u64,
 }
 
 /// What all nodes of a world share.
@@ -65,7 +65,15 @@ impl Node {
         if Bug::LogNotSynced.is_planted() {
             disk.ignore_syncs();
         }
-        Node { id, disk, wall_offset_millis: Arc::default(), life: None, contradicted_commits: 0 }
+        Node {
+            id,
+            disk,
+            wall_offset_millis: Arc::default(),
+            life: None,
+            contradicted_commits: 0,
+            cross_partition_tasks: 0,
+            crashes_in_syncs: 0,
+        }
     }
 
     /// The present life.
@@ -83,6 +91,8 @@ impl Node {
     pub(crate) fn crash(&mut self, site: &Site) {
         let Some(life) = self.life.take() else { return };
         self.contradicted_commits += life.node.client.contradicted_commits();
+        self.cross_partition_tasks += life.node.raft.stats().cross_partition_tasks;
+        self.crashes_in_syncs += u64::from(life.node.raft.is_syncing());
         site.network.unplug(self.id);
         site.executor.kill(life.owner);
         let unsynced = self.disk.unsynced();
@@ -91,6 +101,21 @@ impl Node {
         let survivors = site.executor.random(|rng| rng.random_range(0..=unsynced));
         self.disk.crash(survivors);
         site.executor.note(|| format!("{} crashes, keeps {survivors} of {unsynced}", self.id));
+    }
+
+    /// Ends the life, and loses all unsynced writes.
+    pub(crate) fn lose_power(&mut self, site: &Site) {
+        self.disk.crash(0);
+        self.crash(site);
+    }
+
+    /// Its part of a run's tally.
+    pub(crate) fn tally(&self) -> [((&'static str, &'static str), u64); 2] {
+        let tasks = self.life().map_or(0, |life| life.node.raft.stats().cross_partition_tasks);
+        [
+            (("split or merge", "across partitions"), self.cross_partition_tasks + tasks),
+            (("crash", "during a sync"), self.crashes_in_syncs),
+        ]
     }
 
     /// Frees what the node has in memory. The world ends too.
@@ -117,19 +142,21 @@ impl Node {
         let owner = site.executor.new_owner();
 
         let clock = self.new_clock(site, owner);
-        let (raft_bell, apply_bell) = (Bell::default(), Bell::default());
+        let bells = Bells::new(
+            site.executor.random(|rng| rng.random_range(site.limits.partitions.clone())),
+        );
         let env = NodeEnv {
             config: self.config(site),
             clock: clock.clone(),
             // The disk outlives the process, and the engine finds what earlier lives have synced.
             disk: Engine::in_memory(self.disk.clone()),
             temp: site.scenario.has_sql().then(|| Arc::new(NoTempSpace) as Arc<dyn TempSpace>),
-            notify: notify(&raft_bell, &apply_bell),
+            notify: bells.callbacks(),
             supervisor: Supervisor::new(clock.clone(), PanicPolicy::Propagate),
         };
 
         let host = Arc::new(SimHost { id: self.id, site: site.clone() });
-        let (node, raft_loop, applier) =
+        let (node, workers) =
             node::Node::assemble(host, env).expect("the node starts from what it has written");
         if let Some(engine) = &node.engine {
             engine.set_stores(site.backups.clone());
@@ -137,8 +164,9 @@ impl Node {
 
         // From here on other nodes reach it.
         site.network.plug(self.id, Endpoint { owner, node: node.clone() });
-        let life = Life { owner, node, is_ready: Arc::default() };
-        self.spawn_loops(site, &life, raft_loop, applier, (raft_bell, apply_bell), clock);
+        let life = Life { owner, node, is_ready: Arc::default(), brakes: Arc::default() };
+        bells.spawn(site, &life, workers);
+        site.executor.spawn(owner, Box::pin(life.clone().start(site.theme)));
         self.life = Some(life);
     }
 
@@ -190,50 +218,6 @@ impl Node {
             self.wall_offset_millis.clone(),
         ))
     }
-
-    fn spawn_loops(
-        &self,
-        site: &Site,
-        life: &Life,
-        mut raft_loop: RaftLoop,
-        mut applier: Applier,
-        bells: (Bell, Bell),
-        clock: Arc<dyn Clock>,
-    ) {
-        let spawn = |task: base::BoxFuture<'static, ()>| site.executor.spawn(life.owner, task);
-
-        // As in the server, Raft goes on while commands are applied.
-        let poll = move |now| {
-            let poll = raft_loop.poll(|| now).map_err(|error| error.to_string())?;
-            Ok((poll.did_work, poll.next_wake))
-        };
-        spawn(Box::pin(drive(
-            self.id,
-            life.owner,
-            site.clone(),
-            clock.clone(),
-            bells.0,
-            RAFT_TIME,
-            poll,
-        )));
-
-        applier.delay_notifications();
-        let poll = move |now| {
-            let did_work = applier.poll(now).map_err(|error| error.to_string())?;
-            Ok((did_work, applier.next_wake()))
-        };
-        spawn(Box::pin(drive(
-            self.id,
-            life.owner,
-            site.clone(),
-            clock,
-            bells.1,
-            site.limits.apply_time,
-            poll,
-        )));
-
-        spawn(Box::pin(life.clone().start(site.theme)));
-    }
 }
 
 /// Loops that a theme is not about run seldom, which keeps seeds cheap.
@@ -247,14 +231,5 @@ fn intervals(theme: Theme) -> Intervals {
         placement: theme.places().then_some(placement::ROUND),
         colocation: usual.colocation.filter(|_| theme.places()),
         upgrade_delay: None,
-    }
-}
-
-fn notify(raft: &Bell, apply: &Bell) -> RaftNotify {
-    let (raft, apply) = (raft.clone(), apply.clone());
-    RaftNotify {
-        raft: Arc::new(move || raft.ring()),
-        apply: Arc::new(move || apply.ring()),
-        background: Arc::new(|job| job()),
     }
 }

@@ -26,6 +26,8 @@ pub fn place_leaders(seed: u64) -> Result<(), String> {
         gc_retention: Duration::from_secs(300),
         lock_expiry: Duration::from_secs(300),
         apply_time: Duration::from_micros(400),
+        sync_time: Duration::from_micros(400),
+        partitions: 2..=2,
     };
     let cluster = Cluster::start(
         &Executor::new(seed),

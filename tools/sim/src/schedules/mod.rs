@@ -17,6 +17,7 @@ mod script;
 mod short_writes;
 mod span_sets;
 mod stalls;
+mod syncs;
 mod tickets;
 
 pub use costs::CostScript;
@@ -125,6 +126,12 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         announcements::feed_of_replaced_intents => Some(Bug::ReplacedIntentLeavesNoVersion),
         announcements::late_prewrite_after_a_replacement => Some(Bug::LatePrewriteIgnoresEvidence),
         announcements::nobody_waits_for_the_cleanup => None,
+        syncs::follower_loses_power => Some(Bug::AcknowledgedBeforeSync),
+        syncs::follower_loses_power => Some(Bug::SyncCoversLaterWrites),
+        syncs::leader_loses_power => Some(Bug::OwnCopyCountsBeforeSync),
+        syncs::leader_with_a_hanging_disk => None,
+        syncs::snapshot_before_the_split_of_another_partition => Some(Bug::OtherPartitionsIgnored),
+        syncs::messages_of_a_commit => None,
         stalls::transfers => None,
         stalls::splits => None,
         stalls::rolling_restart => None,

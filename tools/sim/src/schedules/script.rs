@@ -78,6 +78,8 @@ impl Script {
             gc_retention: TIME_MAX,
             lock_expiry: TIME_MAX,
             apply_time: Duration::from_micros(400),
+            sync_time: Duration::from_micros(400),
+            partitions: 2..=2,
         };
         let cluster = Cluster::start(&executor, (PROXY, 3), limits, (scenario, theme));
 

@@ -8,7 +8,6 @@ use crate::raft::apply::state::{ApplyState, Service};
 use crate::raft::error::RaftError;
 use crate::raft::events::ApplyEvent;
 use crate::raft::group::committed::Committed;
-use crate::raft::group::waiter::ProposalWaiter;
 use crate::raft::local::{self, ReplicaState};
 use base::{KvError, KvResult, RangeDescriptor, RangeId, Span};
 use bytes::Bytes;
@@ -17,7 +16,7 @@ use std::sync::Arc;
 use storage::{Keyspace, WriteBatch};
 
 /// To find a smaller entry in the store costs more than to log its bytes again.
-const REFERRED_BYTES_MIN: usize = 4 << 10;
+const REFERRED_BYTES_MIN: usize = 16 << 10;
 
 impl Applier {
     /// Adds the effects of one entry to the batch. Skips entries that the state already contains
@@ -27,7 +26,7 @@ impl Applier {
         range: RangeId,
         committed: Committed,
     ) -> Result<(), RaftError> {
-        let Committed { entry, mut waiter } = committed;
+        let Committed { entry, waiter, command } = committed;
         let state = self.states.get_mut(&range);
         let Some(state) = state.filter(|state| entry.index > state.applied.index) else {
             if let Some(waiter) = waiter {
@@ -48,7 +47,7 @@ impl Applier {
         state.applied.index = entry.index;
         state.applied.term = entry.term;
 
-        let result = self.effects_of(range, &entry, &mut waiter)?;
+        let result = self.effects_of(range, &entry, command)?;
         if let Some(waiter) = waiter {
             self.notifications.push(Notification::Answer { waiter, result });
         }
@@ -60,7 +59,7 @@ impl Applier {
         &mut self,
         range: RangeId,
         entry: &Entry,
-        waiter: &mut Option<ProposalWaiter>,
+        decoded: Option<Box<Command>>,
     ) -> Result<KvResult<Bytes>, RaftError> {
         Ok(match &entry.kind {
             EntryKind::Change(_) => {
@@ -69,10 +68,7 @@ impl Applier {
             }
             // The empty entry with which a leader begins its term.
             EntryKind::Normal if entry.data.is_empty() => Ok(Bytes::new()),
-            EntryKind::Normal => {
-                let decoded = waiter.as_mut().and_then(|waiter| waiter.take_command());
-                self.apply_normal(range, entry, decoded)?
-            }
+            EntryKind::Normal => self.apply_normal(range, entry, decoded)?,
         })
     }
 
@@ -90,7 +86,7 @@ impl Applier {
         }
 
         tracing::trace!(target: "statement", "Applier::apply_normal");
-        // The node that has proposed the command still has it in decoded form.
+        // Mostly it is decoded already.
         let command = match decoded {
             Some(command) => command,
             None => Box::new(decode(range, entry)?),
@@ -136,7 +132,7 @@ impl Applier {
                 let campaign = state.shared.lead_term() == term;
                 let floor = state.applied;
                 self.set_descriptor(range, left);
-                self.split_right(range, right, floor, campaign)?;
+                self.split_right(right, floor, campaign)?;
             }
             Trigger::SafePoint(ts) => {
                 state.applied.safe_point = state.applied.safe_point.max(ts);

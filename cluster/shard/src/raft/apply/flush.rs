@@ -7,7 +7,7 @@ use crate::command::Command;
 use crate::raft::apply::Applier;
 use crate::raft::apply::state::{ApplyState, Service};
 use crate::raft::error::RaftError;
-use crate::raft::events::{ApplyEvent, LoopInput, OpenReplica};
+use crate::raft::events::{ApplyEvent, OpenReplica};
 use crate::raft::group::waiter::ProposalWaiter;
 use crate::raft::local::{self, AppliedState};
 use base::Span;
@@ -56,7 +56,7 @@ impl Applier {
 
         // The applied index is in the same batch as the effects: after a crash no entry is applied
         // twice and none is left out.
-        for range in std::mem::take(&mut self.dirty) {
+        while let Some(range) = self.dirty.pop_first() {
             if let Some(state) = self.states.get(&range) {
                 local::put_applied(&mut self.batch, range, &state.applied);
             }
@@ -67,7 +67,7 @@ impl Applier {
     }
 
     /// Writes a batch. If the disk is full, keeps it for later.
-    pub(super) fn write(&mut self, batch: WriteBatch) -> Result<(), RaftError> {
+    pub(super) fn write(&mut self, mut batch: WriteBatch) -> Result<(), RaftError> {
         let durability = if self.must_sync { Durability::Synced } else { Durability::Buffered };
         if (self.must_sync || !batch.is_empty())
             && !self.engine.write_if_room(&batch, durability)?
@@ -79,12 +79,19 @@ impl Applier {
         }
 
         self.must_sync = false;
-        for after in std::mem::take(&mut self.after_write) {
-            self.follow_up(after)?;
+        if self.batch.is_empty() {
+            batch.clear();
+            self.batch = batch;
         }
-        for notification in std::mem::take(&mut self.notifications) {
-            self.tell(notification);
-        }
+
+        // The lists keep their memory.
+        let mut actions = std::mem::take(&mut self.after_write);
+        actions.drain(..).try_for_each(|after| self.follow_up(after))?;
+        actions.append(&mut self.after_write);
+        self.after_write = actions;
+        let mut notifications = std::mem::take(&mut self.notifications);
+        notifications.drain(..).for_each(|notification| self.tell(notification));
+        self.notifications = notifications;
         Ok(())
     }
 
@@ -112,7 +119,7 @@ impl Applier {
                     }
                 }));
             }
-            AfterWrite::Tell(event) => self.events.push(LoopInput::Done(event)),
+            AfterWrite::Tell(event) => self.events.push(event),
             AfterWrite::Destroyed { state } => {
                 if let Some(state) = state {
                     state.retire();
@@ -176,13 +183,14 @@ impl Applier {
     /// Records whether the disk is full. While it is, the Raft loop wakes the applier with every
     /// tick.
     pub(crate) fn set_out_of_space(&self, is_stalled: bool) {
-        if self.core.applier_stalled.swap(is_stalled, Ordering::Relaxed) == is_stalled {
+        let partition = &self.core.partitions[self.partition];
+        if partition.applier_stalled.swap(is_stalled, Ordering::Relaxed) == is_stalled {
             return;
         }
         match is_stalled {
             true => tracing::error!("disk full: apply waits for space"),
             false => tracing::info!("there is space again: apply goes on"),
         }
-        self.core.inbox.notify();
+        partition.inbox.notify();
     }
 }

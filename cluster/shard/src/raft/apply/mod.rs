@@ -1,4 +1,4 @@
-//! The applier: the owner of all state machines of a node. It applies committed entries.
+//! The applier: the owner of all state machines of a partition. It applies committed entries.
 //!
 //! Entries of all groups that have arrived are collected in one batch, together with the applied
 //! state of each group. Callers and observers are notified of a change after the batch is written,
@@ -9,16 +9,18 @@ pub(crate) mod command;
 pub(crate) mod flush;
 mod ingest;
 pub(crate) mod machine;
+pub(crate) mod shared;
 mod short;
 pub(crate) mod state;
 
 use crate::raft::apply::flush::{AfterWrite, Notification};
 use crate::raft::apply::ingest::Ingestion;
 use crate::raft::apply::machine::Machine;
+use crate::raft::apply::shared::Exclusion;
 use crate::raft::apply::state::{ApplyState, Service};
 use crate::raft::config::RaftStoreConfig;
 use crate::raft::error::RaftError;
-use crate::raft::events::{ApplyTask, LoopInput, OpenReplica};
+use crate::raft::events::{ApplyEvent, ApplyTask, LoopInput, OpenReplica};
 use crate::raft::group::committed::Committed;
 use crate::raft::group::replica::RangeReplica;
 use crate::raft::handle::HandleCore;
@@ -31,10 +33,16 @@ use crate::replication::ReplicaHost;
 use base::{MonoTime, NodeId, RangeId, ReplicaDescriptor};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use storage::{Engine, WriteBatch};
 
 /// Applies committed entries. One thread at a time polls it.
-pub struct Applier {
+pub(crate) struct Applier {
+    partition: usize,
+    exclusion: Exclusion,
+    /// Another partition holds keys of the snapshot in the present exclusive task.
+    pub(crate) are_keys_elsewhere: bool,
+    short_bytes: usize,
     pub(crate) engine: Engine,
     pub(crate) node: NodeId,
     pub(crate) states: BTreeMap<RangeId, ApplyState>,
@@ -61,10 +69,10 @@ pub struct Applier {
     core: Arc<HandleCore>,
     pub(crate) tasks: Inbox<ApplyTask>,
     scratch: Vec<ApplyTask>,
-    pub(crate) events: Vec<LoopInput>,
+    pub(crate) events: Vec<ApplyEvent>,
     /// A batch that could not be written because the disk is full. It is tried again.
     stalled: Option<WriteBatch>,
-    /// See [`Applier::delay_notifications`]: those of the last poll.
+    /// See [`shared::SharedApplier::delay_notifications`]: those of the last poll.
     delayed: Option<Vec<Notification>>,
 }
 
@@ -73,7 +81,7 @@ const BATCH_BYTES_MAX: usize = 4 << 20;
 
 impl Applier {
     pub(crate) fn new(
-        engine: Engine,
+        partition: usize,
         host: Arc<dyn ReplicaHost>,
         core: Arc<HandleCore>,
         tasks: Inbox<ApplyTask>,
@@ -81,7 +89,11 @@ impl Applier {
         notify: &RaftNotify,
     ) -> Applier {
         Applier {
-            engine,
+            partition,
+            exclusion: Exclusion::default(),
+            are_keys_elsewhere: false,
+            short_bytes: config.short_apply_bytes,
+            engine: core.engine.clone(),
             node: config.node,
             install_batch_bytes: config.install_batch_bytes,
             exchanges: BTreeMap::new(),
@@ -107,46 +119,57 @@ impl Applier {
         }
     }
 
-    /// From now on each poll leaves the notifications about its last batch to the next one. On real
-    /// threads requests run between the write and the notifications; a simulation has one thread, and
-    /// needs this for the same.
-    pub fn delay_notifications(&mut self) {
-        self.delayed = Some(Vec::new());
-    }
-
-    /// Carries out all waiting tasks. Returns true if there were any. After an error the process
-    /// must end.
-    pub fn poll(&mut self, now: MonoTime) -> Result<bool, RaftError> {
-        // First the batch that has found the disk full.
-        if let Some(batch) = self.stalled.take() {
-            self.write(batch)?;
-            if self.stalled.is_some() {
-                return Ok(false);
-            }
-            self.set_out_of_space(false);
+    /// Carries out the waiting tasks, up to the first exclusive one. Returns true if there were any.
+    fn poll(&mut self, now: MonoTime) -> Result<bool, RaftError> {
+        if !self.retry_stalled()? {
+            return Ok(false);
         }
-
-        if let Some(delayed) = &mut self.delayed {
-            self.notifications.append(delayed);
-            self.flush()?;
-        }
+        self.tell_delayed()?;
 
         let mut tasks = std::mem::take(&mut self.scratch);
-        self.tasks.drain_into(&mut tasks);
+        if self.exclusion.task.is_none() {
+            self.tasks.drain_into(&mut tasks);
+        }
         let mut did_work = !tasks.is_empty();
 
         self.carry_out_all(&mut tasks)?;
         self.scratch = tasks;
-        if let Some(delayed) = &mut self.delayed {
-            delayed.append(&mut self.notifications);
-        }
-        self.flush()?;
+        self.flush_last()?;
 
         if self.stalled.is_none() {
             did_work |= self.go_on_exchanging(now)?;
         }
-        self.core.inbox.append(&mut self.events);
+        self.send_events();
         Ok(did_work)
+    }
+
+    /// Writes the batch that has found the disk full. True if none is left.
+    fn retry_stalled(&mut self) -> Result<bool, RaftError> {
+        if let Some(batch) = self.stalled.take() {
+            self.write(batch)?;
+            self.set_out_of_space(self.stalled.is_some());
+        }
+        Ok(self.stalled.is_none())
+    }
+
+    fn tell_delayed(&mut self) -> Result<(), RaftError> {
+        let Some(delayed) = &mut self.delayed else { return Ok(()) };
+        self.notifications.append(delayed);
+        self.flush()
+    }
+
+    /// Writes the last batch of a poll.
+    fn flush_last(&mut self) -> Result<(), RaftError> {
+        if let Some(delayed) = &mut self.delayed {
+            delayed.append(&mut self.notifications);
+        }
+        self.flush()
+    }
+
+    fn send_events(&mut self) {
+        for event in self.events.drain(..) {
+            self.core.inbox(event.range()).push(LoopInput::Done(event));
+        }
     }
 
     /// Carries out tasks in order, until one has to wait for space on the disk.
@@ -167,13 +190,19 @@ impl Applier {
                 self.tasks.put_back(std::iter::once(task).chain(rest.by_ref()).collect());
                 break;
             }
-            self.carry_out(task)?;
+
+            let [before, behind] = self.set_exclusive_aside(task);
+            before.map_or(Ok(()), |task| self.carry_out(task))?;
+            if self.exclusion.task.is_some() {
+                self.tasks.put_back(behind.into_iter().chain(rest.by_ref()).collect());
+                break;
+            }
         }
         Ok(())
     }
 
     /// The time at which the caller should poll again, even without a new task.
-    pub fn next_wake(&self) -> Option<MonoTime> {
+    fn next_wake(&self) -> Option<MonoTime> {
         // Without space on the disk, the ticks of the Raft loop wake the applier.
         (!self.exchanges.is_empty() && self.stalled.is_none()).then(|| self.pace.due())
     }
@@ -183,6 +212,9 @@ impl Applier {
         match task {
             ApplyTask::Machine(machine) => self.idle_machine = Some(machine),
             ApplyTask::Open(open) => self.open(open)?,
+            ApplyTask::Bootstrapped(_) => {
+                self.core.bootstraps.fetch_sub(1, Ordering::SeqCst);
+            }
             ApplyTask::Entries { range, entries } => self.apply_entries(range, entries)?,
             ApplyTask::Lead { range, term } => self.on_lead(range, term),
             ApplyTask::Follow { range, leader } => self.on_follow(range, leader),

@@ -13,22 +13,19 @@ use crate::raft::events::ApplyTask;
 use crate::raft::group::committed::Committed;
 use consensus::EntryKind;
 
-/// Commands of so many bytes are applied within some tenths of a millisecond.
-const SHORT_BYTES: usize = 4 << 10;
-
 /// An entry or a read counts as at least so many bytes, so that their number is limited too.
 const TASK_BYTES_MIN: usize = 128;
 
 impl Applier {
     /// True if the next poll is short, and leaves no work for a later one. The answer holds until the
     /// Raft loop is polled again, because only the loop adds tasks.
-    pub fn has_only_short_work(&self) -> bool {
+    pub(super) fn has_only_short_work(&self) -> bool {
         if self.stalled.is_some() || !self.exchanges.is_empty() {
             return false;
         }
 
         self.tasks.look(|tasks| {
-            let mut left = Some(SHORT_BYTES);
+            let mut left = Some(self.short_bytes);
             tasks.iter().all(|task| {
                 left = left.and_then(|left| self.left_after(task, left));
                 left.is_some()

@@ -4,10 +4,12 @@
 //! This node sends heartbeats to every node with which it shares a group. If a node falls silent,
 //! or restarts and has lost its memory, the groups that it led wake up and elect a new leader.
 
+use crate::raft::events::LoopInput;
 use crate::raft::raft_loop::RaftLoop;
 use base::peer_api::{NodeAlive, PeerMessage};
 use base::{MonoTime, NodeId, RangeDescriptor, RangeId, ReplicaKind};
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 
 /// The nodes with which this one shares groups.
 #[derive(Default)]
@@ -63,7 +65,11 @@ impl RaftLoop {
             self.relist_peers(now);
         }
 
-        if self.ticks.is_multiple_of(self.config.heartbeat_ticks as u64) {
+        // One partition speaks for the node, and only while all of them work.
+        if self.partition == 0
+            && self.ticks.is_multiple_of(self.config.heartbeat_ticks as u64)
+            && !self.core.partitions.iter().any(|own| own.loop_stalled.load(Ordering::Relaxed))
+        {
             // The receiver notices a restart of this node by a lower number.
             self.peers.sequence += 1;
             let (node, sequence) = (self.config.node, self.peers.sequence);
@@ -90,8 +96,8 @@ impl RaftLoop {
     fn relist_peers(&mut self, now: MonoTime) {
         self.peers.is_stale = false;
         let mut nodes = BTreeMap::new();
-        for (_, slot) in self.groups.iter() {
-            for replica in &slot.shared.descriptor().replicas {
+        for descriptor in self.core.directory.descriptors() {
+            for replica in &descriptor.replicas {
                 if replica.node != self.config.node && !nodes.contains_key(&replica.node) {
                     // A known node keeps the time of its last message. Otherwise a dead one would
                     // seem to be alive.
@@ -102,6 +108,10 @@ impl RaftLoop {
             }
         }
         self.peers.nodes = nodes;
+
+        if self.partition != 0 {
+            self.core.partitions[0].inbox.push(LoopInput::PeersChanged);
+        }
     }
 
     /// Records that a node is alive. Any message shows it.
@@ -134,7 +144,9 @@ impl RaftLoop {
     /// Starts elections in the groups that the lost node has led. All their replicas notice the
     /// loss at about the same time. So they take turns: otherwise each would vote for itself.
     fn lose_node(&mut self, node: NodeId, now: MonoTime) {
-        tracing::info!(%node, "node has exited, is silent, or has restarted");
+        if self.partition == 0 {
+            tracing::info!(%node, "node has exited, is silent, or has restarted");
+        }
         for range in self.groups.ranges() {
             let Some(slot) = self.groups.get_mut(range) else { continue };
             if slot.shared.leader().is_none_or(|leader| leader.node != node) {

@@ -23,10 +23,11 @@ use crate::raft::members::removal_notices::RemovalNotices;
 use crate::raft::members::transfer::TransferJob;
 use crate::raft::snapshot::send::SnapshotSend;
 use crate::raft::stats::GroupView;
+use crate::raft::sync::Unsynced;
 use base::{KvError, NodeId, ReplicaId};
 use bytes::Bytes;
-use consensus::{Group, GroupConfig};
-use std::collections::{BTreeMap, BTreeSet};
+use consensus::{Group, GroupConfig, HardState};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 /// The state of one replica in the Raft loop.
@@ -63,6 +64,11 @@ pub(crate) struct Slot {
     pub(crate) announced: u64,
     /// Last entry on disk.
     pub(crate) last_written: u64,
+    /// The newest hard state of this run, and the last one that was written.
+    pub(crate) hard_state: HardState,
+    pub(crate) written_hard_state: HardState,
+    /// What waits for syncs, oldest first.
+    pub(crate) unsynced: VecDeque<Unsynced>,
     /// About how many bytes the log has got in this run, and still holds.
     pub(crate) log_bytes: u64,
     /// Number of idle ticks.
@@ -105,6 +111,9 @@ impl Slot {
             begun: 0,
             announced: 0,
             last_written,
+            hard_state: HardState::default(),
+            written_hard_state: HardState::default(),
+            unsynced: VecDeque::new(),
             log_bytes: 0,
             idle_ticks: 0,
             used_at: None,
@@ -168,6 +177,7 @@ impl Slot {
     pub(crate) fn is_calm(&self) -> bool {
         self.proposals.is_empty()
             && self.inbound.is_empty()
+            && self.unsynced.is_empty()
             && self.reads.is_empty()
             && self.change.is_none()
             && self.removal_notices.is_empty()
@@ -213,6 +223,7 @@ pub(crate) fn group_config(
         heartbeat_ticks: config.heartbeat_ticks,
         lease: config.lease,
         message_bytes_max: config.message_bytes_max,
+        delays_commit_notices: range != base::RangeId::META,
         ..GroupConfig::new(replica.0, seed)
     }
 }

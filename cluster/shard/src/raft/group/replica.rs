@@ -33,6 +33,10 @@ impl Replication for RangeReplica {
         self.shared.note_use();
     }
 
+    fn expedite(&self) {
+        self.core.expedite(&self.shared);
+    }
+
     fn leader(&self) -> Option<ReplicaDescriptor> {
         self.shared.leader()
     }
@@ -59,7 +63,11 @@ impl Replication for RangeReplica {
 
     fn transfer_leader(&self, target: Option<NodeId>) -> BoxFuture<'static, KvResult<()>> {
         let (reply, future) = reply();
-        self.core.inbox.push(LoopInput::Transfer { range: self.shared.range, target, reply });
+        self.core.inbox(self.shared.range).push(LoopInput::Transfer {
+            range: self.shared.range,
+            target,
+            reply,
+        });
         future
     }
 
@@ -94,7 +102,7 @@ impl HandleCore {
                     waiter.keep(decoded);
                 }
                 let range = shared.range;
-                self.inbox.push(LoopInput::Propose { range, term, command, waiter });
+                self.inbox(range).push(LoopInput::Propose { range, term, command, waiter });
                 Box::pin(async move {
                     // The waiter was dropped without an answer: the process is ending, and the
                     // entry may still be committed.
@@ -131,7 +139,7 @@ impl HandleCore {
         remove: Vec<NodeId>,
     ) -> BoxFuture<'static, KvResult<RangeDescriptor>> {
         let (reply, future) = reply();
-        self.inbox.push(LoopInput::ChangeReplicas { range, add, remove, reply });
+        self.inbox(range).push(LoopInput::ChangeReplicas { range, add, remove, reply });
         future
     }
 
@@ -140,7 +148,7 @@ impl HandleCore {
             return failed(shared.not_leader());
         }
         let (reply, future) = reply();
-        self.inbox.push(LoopInput::ReadIndex { range: shared.range, reply });
+        self.inbox(shared.range).push(LoopInput::ReadIndex { range: shared.range, reply });
         future
     }
 }

@@ -34,6 +34,8 @@ pub(crate) struct ReplicaShared {
     pub(crate) waiting_bytes: AtomicUsize,
     /// A statement has used it since the Raft loop last looked.
     is_used: AtomicBool,
+    /// For so many ticks no commit is deferred.
+    pub(crate) expedited_ticks: AtomicU64,
     destroyed: AtomicBool,
 }
 
@@ -64,6 +66,7 @@ impl ReplicaShared {
             waiting: AtomicUsize::new(0),
             waiting_bytes: AtomicUsize::new(0),
             is_used: AtomicBool::new(false),
+            expedited_ticks: AtomicU64::new(0),
             destroyed: AtomicBool::new(false),
         })
     }

@@ -68,7 +68,9 @@ pub(crate) fn put_applied(batch: &mut WriteBatch, range: RangeId, state: &Applie
         slot.copy_from_slice(&number.to_le_bytes());
     }
 
-    batch.put(Keyspace::Local, &key(REPLICA, range, &[APPLIED]), &value);
+    let mut key = [REPLICA, 0, 0, 0, 0, 0, 0, 0, 0, APPLIED];
+    key[1..9].copy_from_slice(&range.0.to_be_bytes());
+    batch.put(Keyspace::Local, &key, &value);
 }
 
 pub(crate) fn applied(view: &Snapshot, range: RangeId) -> StorageResult<Option<AppliedState>> {

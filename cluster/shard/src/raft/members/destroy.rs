@@ -60,7 +60,7 @@ impl RaftLoop {
         // A range that absorbs it may need its rows. It is not known here whether it is frozen.
         let absorbs =
             |phase| matches!(phase, MergePhase::Absorbing { right, .. } if right == range);
-        if self.groups.iter().any(|(_, slot)| absorbs(slot.shared.descriptor().merge_phase())) {
+        if self.core.directory.descriptors().iter().any(|other| absorbs(other.merge_phase())) {
             return;
         }
         if let Some(replica) = self.absent.damaged.remove(&range) {
@@ -71,6 +71,7 @@ impl RaftLoop {
     /// Lets the applier remove the data. Until then messages for the range are ignored.
     pub(crate) fn begin_destroy(&mut self, range: RangeId, tombstone: Tombstone) {
         self.absent.destroying.insert(range, tombstone.replica);
+        self.list_replica(range);
         self.tasks.push(ApplyTask::Destroy { range, tombstone });
     }
 }

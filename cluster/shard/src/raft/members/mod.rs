@@ -121,6 +121,11 @@ impl RaftLoop {
         change: Option<Change>,
         now: MonoTime,
     ) -> Result<(), RaftError> {
+        // The change may remove the leader, which could then confirm none of its entries.
+        if self.groups.get(range).is_some_and(|slot| slot.group.is_leader()) {
+            self.sync_now(range)?;
+        }
+
         let Some(slot) = self.groups.get_mut(range) else { return Ok(()) };
         let before = slot.group.membership().clone();
         if let Some(change) = &change {

@@ -10,7 +10,7 @@
 
 use crate::raft::apply::Applier;
 use crate::raft::error::RaftError;
-use crate::raft::events::{ApplyEvent, ApplyTask, InstallSnapshot, LoopInput};
+use crate::raft::events::{ApplyEvent, ApplyTask, InstallSnapshot};
 use crate::raft::local::{self, ReplicaState};
 use crate::raft::snapshot::install::read_part;
 use base::zoo::Bug;
@@ -176,7 +176,7 @@ impl Applier {
 
         // The senders would take a long silence for a failure.
         let ranges = self.exchanges.keys();
-        self.events.extend(ranges.map(|&range| LoopInput::Done(ApplyEvent::Installing { range })));
+        self.events.extend(ranges.map(|&range| ApplyEvent::Installing { range }));
 
         // A store that falls behind with its flushes slows down the writes of all ranges.
         if self.engine.is_behind() {

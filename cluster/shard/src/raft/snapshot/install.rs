@@ -111,16 +111,7 @@ impl Applier {
     /// given it up, if it does not name this replica, or if another replica on this node still
     /// holds some of its keys.
     fn may_install(&self, install: &InstallSnapshot) -> Result<bool, RaftError> {
-        let (descriptor, absorbed) = (&install.known.descriptor, self.absorbed_by(install));
-        let overlaps = |(id, other): (&RangeId, &crate::raft::apply::state::ApplyState)| {
-            *id != install.range
-                && Some(*id) != absorbed
-                && matches!(other.service, Service::Range(_))
-                && !other.known.descriptor.spans.is_disjoint(&descriptor.spans)
-        };
-        let mut exchanged = self.exchanges.values().map(|exchange| &exchange.spans);
-        let is_range = install.range != RangeId::META;
-
+        let descriptor = &install.known.descriptor;
         let is_there = local::staged(&self.engine, install.range, (install.stage, 0))?.is_some();
         // Check the space before: the replica could serve no requests while a replacement waits for
         // it.
@@ -131,8 +122,20 @@ impl Applier {
             && descriptor.range == install.range
             && descriptor.replica_on(self.node).is_some_and(|r| r.replica == install.replica)
             && install.known.membership.contains(install.replica.0)
-            && !(is_range && self.states.iter().any(overlaps))
-            && exchanged.all(|spans| spans.is_disjoint(&descriptor.spans)))
+            && !self.are_keys_elsewhere
+            && !self.holds_keys_of(install))
+    }
+
+    /// True if a replica of this partition is in the way of a snapshot.
+    pub(crate) fn holds_keys_of(&self, install: &InstallSnapshot) -> bool {
+        let replaced = [Some(install.range), self.absorbed_by(install)];
+        let others = self.states.iter().filter(|(range, state)| {
+            !replaced.contains(&Some(**range)) && matches!(state.service, Service::Range(_))
+        });
+        let exchanged = self.exchanges.values().map(|exchange| &exchange.spans);
+        let mut held = others.map(|(_, state)| &state.known.descriptor.spans).chain(exchanged);
+        install.range != RangeId::META
+            && held.any(|spans| !spans.is_disjoint(&install.known.descriptor.spans))
     }
 
     /// Ends the replica that the snapshot's range has absorbed, if there is one. Its rows go too: the range may have

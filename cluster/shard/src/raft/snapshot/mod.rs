@@ -11,7 +11,7 @@ pub(crate) mod incoming;
 pub(crate) mod install;
 pub(crate) mod pace;
 pub(crate) mod pinned;
-mod places;
+pub(crate) mod places;
 mod pump;
 mod reader;
 pub(crate) mod receive;

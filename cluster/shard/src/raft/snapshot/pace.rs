@@ -3,7 +3,7 @@
 use base::MonoTime;
 use std::time::Duration;
 
-/// Spreads the batches of all snapshots of a node over time.
+/// Spreads the batches of all snapshots of a partition over time.
 pub(crate) struct InstallPace {
     between_batches: Duration,
     due: MonoTime,

@@ -21,6 +21,17 @@ const SILENCE_MAX: u64 = 3;
 /// A range with more spans counts as large: the Raft loop has no time to measure it.
 const MEASURED_SPANS_MAX: usize = 64;
 
+/// The places that the snapshots of one partition take.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct TakenPlaces([usize; 3]);
+
+#[derive(Clone, Copy)]
+enum Place {
+    SmallSend,
+    LargeSend,
+    LargeReceipt,
+}
+
 impl RaftLoop {
     /// True if the range's snapshot has more than a few parts.
     pub(super) fn is_large(&self, descriptor: &RangeDescriptor) -> bool {
@@ -33,8 +44,8 @@ impl RaftLoop {
                 || sizes.sum::<u64>() > 2 * self.config.snapshot_chunk_bytes as u64)
     }
 
-    /// The number of large or of small snapshots that are on their way from this node.
-    pub(super) fn sending(&self, is_large: bool) -> usize {
+    /// The number of large or of small snapshots that are on their way from this partition.
+    fn sending(&self, is_large: bool) -> usize {
         let sends = self
             .outgoing
             .ranges
@@ -46,29 +57,74 @@ impl RaftLoop {
         running.filter(|send| send.is_large == is_large).count()
     }
 
+    /// The number of large ones on their way from this node.
+    pub(super) fn large_sends(&self) -> usize {
+        self.core
+            .directory
+            .places
+            .lock()
+            .values()
+            .map(|taken| taken.0[Place::LargeSend as usize])
+            .sum()
+    }
+
+    /// Takes a place for an outgoing snapshot, if there is one.
     pub(super) fn may_send(
-        &self,
+        &mut self,
         descriptor: &RangeDescriptor,
         to: ReplicaId,
         is_large: bool,
     ) -> bool {
-        self.sending(is_large) < if is_large { self.places(descriptor, to) } else { SMALL_MAX }
+        match is_large {
+            true => {
+                self.take_place(Place::LargeSend, self.sending(true), self.places(descriptor, to))
+            }
+            false => self.take_place(Place::SmallSend, self.sending(false), SMALL_MAX),
+        }
     }
 
-    /// True if a large snapshot may begin to arrive.
-    pub(super) fn may_receive(&self, descriptor: &RangeDescriptor, to: ReplicaId) -> bool {
+    /// The same for a large snapshot that begins to arrive.
+    pub(super) fn may_receive(&mut self, descriptor: &RangeDescriptor, to: ReplicaId) -> bool {
+        self.take_place(
+            Place::LargeReceipt,
+            self.receiving(Some(descriptor.range)),
+            self.places(descriptor, to),
+        )
+    }
+
+    fn take_place(&mut self, place: Place, own: usize, limit: usize) -> bool {
+        let mut all = self.core.directory.places.lock();
+        all.remove(&self.partition);
+        let is_free =
+            own + all.values().map(|taken| taken.0[place as usize]).sum::<usize>() < limit;
+        self.taken_places.0[place as usize] = own + usize::from(is_free);
+        all.insert(self.partition, self.taken_places);
+        is_free
+    }
+
+    /// Gives back the places of snapshots that have ended.
+    pub(crate) fn release_places(&mut self) {
+        if self.taken_places != TakenPlaces::default() {
+            self.taken_places =
+                TakenPlaces([self.sending(false), self.sending(true), self.receiving(None)]);
+            self.core.directory.places.lock().insert(self.partition, self.taken_places);
+        }
+    }
+
+    /// The number of large snapshots that this partition receives.
+    fn receiving(&self, except: Option<RangeId>) -> usize {
         let patience = SILENCE_MAX * self.config.election_ticks as u64;
         let others = self
             .incoming
             .by_range
             .iter()
-            .filter(|(range, other)| **range != descriptor.range && other.is_large);
+            .filter(|(range, other)| Some(**range) != except && other.is_large);
         let running = others.filter(|(_, other)| match other.phase {
             Receipt::Receiving => self.ticks < other.heard_at + patience,
             Receipt::Installing => true,
             Receipt::Over => false,
         });
-        running.count() < self.places(descriptor, to)
+        running.count()
     }
 
     /// True if the disk has room for further parts.

@@ -52,7 +52,7 @@ impl RaftLoop {
     /// Sends the next part.
     fn send_part(&mut self, range: RangeId, to: ReplicaId, now: MonoTime) -> Result<(), RaftError> {
         // The large snapshots of a node share its pace.
-        let pace = self.config.snapshot_pace * self.sending(true).max(1) as u32;
+        let pace = self.config.snapshot_pace * self.large_sends().max(1) as u32;
         let Some(slot) = self.groups.get_mut(range) else { return Ok(()) };
         let (from, node) = (slot.shared.replica, slot.node_of(to.0));
         let Some(send) = slot.sends.get_mut(&to) else { return Ok(()) };

@@ -6,7 +6,7 @@
 //! group process the message that announces the snapshot.
 
 use crate::raft::error::RaftError;
-use crate::raft::events::{ApplyTask, InstallSnapshot};
+use crate::raft::events::{ApplyTask, InstallSnapshot, LoopInput};
 use crate::raft::group::Slot;
 use crate::raft::group::shared::ReplicaShared;
 use crate::raft::local;
@@ -19,6 +19,7 @@ use crate::raft::stats::StatsBoard;
 use base::RangeDescriptor;
 use base::codec::from_message;
 use base::peer_api::SnapshotChunk;
+use base::zoo::Bug;
 use base::{MonoTime, NodeId, RangeId, ReplicaId};
 use consensus::{Envelope, Payload};
 use std::sync::Arc;
@@ -137,27 +138,24 @@ impl RaftLoop {
     }
 
     /// True if another replica on this node holds some of these keys.
-    fn is_occupied(&mut self, descriptor: &RangeDescriptor) -> bool {
+    fn is_occupied(&self, descriptor: &RangeDescriptor) -> bool {
         let range = descriptor.range;
         let absorbed = self
             .groups
             .get(range)
             .and_then(|own| absorbed_in(&own.shared.descriptor(), descriptor));
-        let overlaps = |(id, slot): &(RangeId, &Slot)| {
-            ![Some(range), Some(RangeId::META), absorbed].contains(&Some(*id))
-                && slot.is_known
-                && !slot.shared.descriptor().spans.is_disjoint(&descriptor.spans)
+        let overlaps = |other: &Arc<RangeDescriptor>| {
+            ![Some(range), Some(RangeId::META), absorbed].contains(&Some(other.range))
+                && !other.spans.is_disjoint(&descriptor.spans)
+                && (!Bug::OtherPartitionsIgnored.is_planted() || self.groups.contains(other.range))
         };
-        let Some((other, _)) = self.groups.iter().find(overlaps).filter(|_| range != RangeId::META)
-        else {
+        let mut others = self.core.directory.descriptors().into_iter();
+        let Some(other) = others.find(overlaps).filter(|_| range != RangeId::META) else {
             return false;
         };
 
         // It may have slept through its removal, and asks about that only while it is awake.
-        if let Some(slot) = self.groups.get_mut(other) {
-            slot.group.wake(MonoTime::default());
-            self.groups.touch(other);
-        }
+        self.core.inbox(other.range).push(LoopInput::Wake(other.range));
         true
     }
 

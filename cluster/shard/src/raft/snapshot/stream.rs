@@ -148,7 +148,7 @@ mod tests {
 
         let idle = Arc::new(|| {});
         let background = Arc::new(|job: Job| job());
-        let notify = RaftNotify { raft: idle.clone(), apply: idle, background };
+        let notify = RaftNotify { raft: idle.clone(), apply: idle.clone(), sync: idle, background };
         Stream::new(Reader::begin(Box::new((0..parts).map(|n| Ok(vec![n]))), &notify), tail)
     }
 
