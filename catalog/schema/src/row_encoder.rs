@@ -101,16 +101,18 @@ impl RowEncoder {
         Ok((Key(self.blocks.copy(&self.key)), is_unique))
     }
 
-    /// The key at which a unique index, or the primary one, has the row with these values in its `columns`.
+    /// The key at which a unique index, or the primary one, has the row with these values in its `columns`; `None`
+    /// unless it is wanted.
     pub fn lookup_key(
         &mut self,
         table: &Table,
         (index, columns): (u16, &[IndexColumn]),
         values: &[Datum],
-    ) -> SqlResult<Key> {
+        is_wanted: impl FnOnce(&[u8]) -> bool,
+    ) -> SqlResult<Option<Key>> {
         self.begin_key(table, index);
         put_key_prefix(table, columns, values, &mut self.key)?;
-        Ok(Key(self.blocks.copy(&self.key)))
+        Ok(is_wanted(&self.key).then(|| Key(self.blocks.copy(&self.key))))
     }
 
     /// Between two statements: keeps only as much memory as a short one needs.

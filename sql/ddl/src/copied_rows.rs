@@ -4,15 +4,16 @@
 //! key, and a restore that is interrupted can do it again.
 
 use super::Ddl;
+use super::load::fill_writer;
 use super::rewrite::{CHUNK_BYTES, check_not_null};
-use super::sorted_load::SortedLoad;
 use base::BoxFuture;
 use base::layout::{PRIMARY_INDEX, index_span};
-use catalog::layout::{IndexEntry, RowReader};
-use catalog::{Index, Oid, RowEncoder, Table};
-use executor::RowExpr;
+use catalog::layout::RowReader;
+use catalog::{Index, Oid, Table};
+use executor::{FillWriter, RowExpr, RowOrigin};
 use plan::partition::Partitions;
 use sql::common::quote::identifier;
+use sql::load::Sink;
 use sql::resolve::statement_context::{StatementContext, make_view};
 use sql::resolve::stored::expression_text;
 use sql::state::errors::{catalog_changed, is_retryable};
@@ -42,20 +43,17 @@ struct Family {
     /// By partitioned table.
     bounds: BTreeMap<Oid, Partitions>,
     /// One for all, so that memory does not grow with the number of partitions.
-    load: SortedLoad,
+    load: Sink,
 }
 
 /// A table that is being filled.
 struct Target {
     table: Arc<Table>,
     schema: String,
-    writer: RowEncoder,
+    writer: FillWriter,
     settings: Settings,
     /// By position. Generated columns come before the expressions of indexes, which may read them.
     computed: Vec<(usize, RowExpr)>,
-    /// Each with its predicate.
-    indexes: Vec<(Index, Option<RowExpr>)>,
-    last_row_id: i64,
 }
 
 /// Moves tables that a restore has loaded and this transaction has created to new storage.
@@ -169,7 +167,7 @@ impl Ddl<'_> {
     }
 
     fn copy_target(&mut self, table: &Arc<Table>) -> SqlResult<Target> {
-        let (view, mut computed, mut indexes) = (self.owner_view(table)?, Vec::new(), Vec::new());
+        let (view, mut computed) = (self.owner_view(table)?, Vec::new());
         let generated = table.visible_columns().filter(|column| {
             column.generated.as_ref().is_some_and(|text| view.catalog.reads_oids(table, text))
         });
@@ -178,20 +176,12 @@ impl Ddl<'_> {
             computed.push((position, view.computed_expression(table, column)?));
         }
 
-        for index in table.secondary_indexes().filter(|index| index.is_valid()) {
-            let predicate =
-                index.predicate.as_ref().map(|text| view.stored_expression(table, text));
-            indexes.push((index.clone(), predicate.transpose()?));
-        }
         Ok(Target {
             table: table.clone(),
             schema: self.schema_name(table),
-            writer: RowEncoder::default(),
+            writer: fill_writer(&view, table, RowOrigin::Stored, Index::is_valid)?,
             settings: view.cast_settings(),
             computed,
-            indexes,
-            // As in a rewrite: below all that the counter of the storage gives.
-            last_row_id: i64::MIN,
         })
     }
 
@@ -285,34 +275,15 @@ impl Ddl<'_> {
         &mut self,
         target: &mut Target,
         mut row: Vec<Datum>,
-        load: &mut SortedLoad,
+        load: &mut Sink,
     ) -> SqlResult<()> {
         let table = &target.table;
         for (at, expr) in &mut target.computed {
             let (value, ty) = (self.copied_value(expr, &row).await?, table.columns[*at].ty);
             row[*at] = types::cast::cast(value, expr.ty(), ty, false, &target.settings)?;
         }
-        let row_id = table.row_id().and_then(|column| table.position(column.id));
-        if let Some(at) = row_id {
-            target.last_row_id += 1;
-            row[at] = Datum::Int8(target.last_row_id);
-        }
         check_not_null(&target.schema, table, &row)?;
-
-        let (key, value) =
-            (target.writer.row_key(table, &row)?, target.writer.row_value(table, &row, None)?);
-        load.put(PRIMARY_INDEX, IndexEntry { key, value, is_unique: row_id.is_none() });
-        for (index, predicate) in &mut target.indexes {
-            let belongs = match predicate {
-                Some(expr) => matches!(self.copied_value(expr, &row).await?, Datum::Bool(true)),
-                None => true,
-            };
-            if belongs {
-                let id = index.id;
-                target.writer.entries(table, index, &row, |entry| load.put(id, entry))?;
-            }
-        }
-        Ok(())
+        self.put_row(&mut target.writer, row, load).await
     }
 
     async fn copied_value(&mut self, expr: &mut RowExpr, row: &[Datum]) -> SqlResult<Datum> {

@@ -1,25 +1,19 @@
 //! CREATE TABLE AS and SELECT INTO.
 
 use super::Ddl;
+use super::load::fill_writer;
 use super::table::table_options;
 use super::type_kinds::column_type_for;
-use base::layout::PRIMARY_INDEX;
-use catalog::layout::IndexEntry;
-use catalog::{Column, Descriptor, Index, RowEncoder, Table};
-use executor::{RowExpr, TableUse};
+use catalog::{Column, Descriptor, Table};
+use executor::{RowExpr, RowOrigin};
 use sql::common::names::fold;
 use sql::execute::internal;
-use sql::load::Load;
 use sql::prepare::executed::executed;
 use sql::prepare::planning::{CachedPlan, plan_single};
 use sql::resolve::statement_context::statement_view;
 use sqlparser::ast::{CreateTable, Expr, Ident, ObjectName, Query, SelectInto, SetExpr, Statement};
-use std::ops::Range;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
-
-/// Most row ids that are reserved beyond the rows at hand.
-const IDS_MAX: u64 = 100_000;
 
 impl Ddl<'_> {
     pub(super) async fn create_table_as(&mut self, create: &CreateTable) -> SqlResult<String> {
@@ -128,65 +122,34 @@ impl Ddl<'_> {
         planned: Arc<CachedPlan>,
     ) -> SqlResult<u64> {
         // REFRESH fills the indexes of a materialized view together with its rows.
-        let indexes: Vec<Index> = table.secondary_indexes().cloned().collect();
-        let mut partial = self.partial_indexes(table)?;
+        let view = self.view();
+        let origin = RowOrigin::New(replication::publication::published_in(&view.catalog, table));
+        let mut writer = fill_writer(&view, table, origin, |_| true)?;
         let mut computed = self.computed_values(table)?;
-        let mut writer = RowEncoder::default();
-        let mut load = Load::new(self.shared, self.fill_mode());
+        let mut load = self.sorted_load();
         let mut run = planned.start(Arc::new([]), self.shared.settings())?;
-        let published_in = replication::publication::published_in(&self.view().catalog, table);
 
         let mut count = 0;
-        let mut ids = 0..0;
         while let Some(rows) = internal::next_rows(self.shared, self.tx, &mut run).await? {
-            // Each request costs a write, so it reserves row ids for as many further rows as there were.
-            let wanted = rows.len() as u64;
-            if ids.end - ids.start < wanted as i64 {
-                ids = self.reserve_ids(table, wanted + u64::min(count, IDS_MAX)).await?;
-            }
-            for (mut row, id) in rows.into_iter().zip(ids.by_ref()) {
+            for mut row in rows {
                 // Behind the columns of the query come the row id and the values of indexed
                 // expressions.
-                row.push(Datum::Int8(id));
                 row.resize(table.columns.len(), Datum::Null);
                 for (position, value) in &mut computed {
                     let value = value.value(&row, &mut *self.tx).await;
                     row[*position] = value.map_err(|error| self.failed(error))?;
                 }
-
-                // The row id is the key, which no other row has.
-                let (key, value) =
-                    (writer.row_key(table, &row)?, writer.row_value(table, &row, None)?);
-                self.tx.log_insertion(table.oid, published_in, &value);
-                load.put(PRIMARY_INDEX, IndexEntry { key, value, is_unique: false });
-                for index in &indexes {
-                    if self.belongs(partial.as_mut(), index, &row).await? {
-                        writer.entries(table, index, &row, |entry| load.put(index.id, entry))?;
-                    }
-                }
+                self.put_row(&mut writer, row, &mut load).await?;
                 count += 1;
             }
-            self.send(&mut load, table, None).await?;
+            writer.log(&mut *self.tx).map_err(|error| self.failed(error))?;
+            self.send_sorted(&mut load, table, None).await?;
             self.tx.txn.spill_log().await.map_err(|error| self.kv(error))?;
         }
 
         // The store says only now whether a unique key was there already.
-        self.finish(load, table, None).await?;
-        self.shared.count_use(TableUse::Written {
-            table: table.oid,
-            inserted: count,
-            updated: 0,
-            deleted: 0,
-        });
+        self.finish_sorted(load, table, None).await?;
         Ok(count)
-    }
-
-    /// Row ids that no other row of the table gets.
-    async fn reserve_ids(&self, table: &Table, count: u64) -> SqlResult<Range<i64>> {
-        let engine = &self.shared.engine;
-        let first = engine.counters().row_ids(engine.client(), table.storage_id, count).await;
-        let first = first.map_err(|e| self.kv(e))?;
-        Ok(first..first + count as i64)
     }
 
     /// The expressions with an index, by the positions of their columns.

@@ -62,7 +62,6 @@ mod schema;
 mod schema_for;
 mod select_rule;
 mod sequence;
-mod sorted_load;
 mod statement;
 mod statistics;
 mod storage_options;

@@ -1,11 +1,34 @@
-//! Fills storage that the statement has made, by a [`Load`].
+//! Fills storage that the statement has made: through the writer of INSERT into a [`Sink`].
 
 use super::Ddl;
-use catalog::Table;
+use catalog::{Index, Table};
+use executor::{ExecError, FillWriter, RowOrigin};
 use sql::execute::pins::check_size;
-use sql::load::{Load, LoadMode};
+use sql::load::{LoadMode, Sink, Sorting};
+use sql::prepare::planning::plan_single;
+use sql::resolve::statement_context::StatementContext;
+use std::sync::Arc;
 use txn::Isolation;
-use types::SqlResult;
+use types::{Datum, Settings, SqlError, SqlResult};
+
+/// The writer for a table and those of its indexes that `is_filled` chooses. If one is partial, the catalog must show the
+/// table as it is given.
+pub(super) fn fill_writer(
+    view: &StatementContext,
+    table: &Table,
+    origin: RowOrigin,
+    is_filled: impl Fn(&Index) -> bool,
+) -> SqlResult<FillWriter> {
+    // The plan of a write has the predicates of the indexes. DELETE needs no values for it.
+    let sql = match table.secondary_indexes().any(|own| own.predicate.is_some() && is_filled(own)) {
+        true => format!("DELETE FROM ONLY {}", view.display_name(table.oid)),
+        false => "SELECT".to_owned(),
+    };
+    let view = Arc::new(view.without_rules());
+    let settings = Settings { reads_former_labels: true, ..view.shared.settings() };
+    let planned = plan_single(&view, &grammar::parse_statement(&sql)?, &sql, &[], &settings)?;
+    FillWriter::new((table, &is_filled), origin, &planned.plan, view.execution_context(settings))
+}
 
 impl Ddl<'_> {
     /// How a table or an index is filled that the statement has made. Later statements of the transaction
@@ -20,45 +43,64 @@ impl Ddl<'_> {
         }
     }
 
-    /// Sends keys of a new table, or of a new index, on their way if they are many.
-    pub(super) async fn send(
+    /// For keys that come in any order.
+    pub(super) fn sorted_load(&self) -> Sink {
+        Sink::new(self.shared, self.fill_mode(), Sorting::All)
+    }
+
+    /// Writes a row and its entries.
+    pub(super) async fn put_row(
         &mut self,
-        load: &mut Load,
+        writer: &mut FillWriter,
+        row: Vec<Datum>,
+        sink: &mut Sink,
+    ) -> SqlResult<()> {
+        writer.write(row, &mut *self.tx).await.map_err(|error| self.failed(error))?;
+        sink.put_all(writer.take_entries(), &mut self.tx.txn);
+        Ok(())
+    }
+
+    /// Moves keys out of memory if they are many. `index`: the one that is new, unless the whole storage is.
+    pub(super) async fn send_sorted(
+        &mut self,
+        sink: &mut Sink,
         table: &Table,
         index: Option<u16>,
     ) -> SqlResult<()> {
-        if !load.is_full() {
-            return Ok(());
+        if sink.take_announcement() {
+            self.answer_for(table, index).await?;
         }
-        self.announce(load, table, index).await?;
-        let sent = load.send(&mut self.tx.txn).await;
-        sent.map_err(|error| self.duplicate(table, error))?;
+        let sent = sink.send(self.shared, &mut self.tx.txn).await;
+        sent.map_err(|error| self.load_error(table, error))?;
 
-        // What cannot be written apart stays in memory.
+        // Older ranges would show spilled writes to a query of the statement.
+        let version = self.shared.engine.client().active_version();
+        if self.fill_mode() == LoadMode::Inside && version >= base::Version::INTEGRITY {
+            sql::load::spill_if_full(self.tx)
+                .await
+                .map_err(|error| self.duplicate(table, error))?;
+        }
         check_size(self.shared, self.tx)
     }
 
     /// Writes the rest, and waits until all keys are written.
-    pub(super) async fn finish(
+    pub(super) async fn finish_sorted(
         &mut self,
-        mut load: Load,
+        mut sink: Sink,
         table: &Table,
         index: Option<u16>,
     ) -> SqlResult<()> {
-        self.announce(&mut load, table, index).await?;
-        let finished = load.finish(&mut self.tx.txn).await;
-        finished.map_err(|error| self.duplicate(table, error))
-    }
-
-    async fn announce(
-        &mut self,
-        load: &mut Load,
-        table: &Table,
-        index: Option<u16>,
-    ) -> SqlResult<()> {
-        if load.must_announce() {
+        if sink.take_announcement() {
             self.answer_for(table, index).await?;
         }
-        Ok(())
+        let finished = sink.finish(self.shared, &mut self.tx.txn).await;
+        finished.map_err(|error| self.load_error(table, error))
+    }
+
+    fn load_error(&self, table: &Table, error: ExecError) -> SqlError {
+        match error {
+            ExecError::Kv(error) => self.duplicate(table, error),
+            other => self.failed(other),
+        }
     }
 }

@@ -1,11 +1,12 @@
 //! Moving a table's rows to new storage: a new primary key, a changed column type.
 
 use super::Ddl;
+use super::load::fill_writer;
 use base::layout::{PRIMARY_INDEX, table_span};
 use base::{BoxFuture, KvError};
-use catalog::layout::{IndexEntry, RowReader, row_span};
-use catalog::{Index, RowEncoder, Table};
-use executor::{ExecError, ExecResult, Kv, RowExpr};
+use catalog::Table;
+use catalog::layout::{RowReader, row_span};
+use executor::{ExecError, ExecResult, Kv, RowExpr, RowOrigin};
 use std::sync::Arc;
 use txn::TxnScan;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType};
@@ -48,14 +49,7 @@ impl Ddl<'_> {
         let reader = RowReader::new(old)?;
         let schema = self.schema_name(new);
         let mut fresh = self.fresh_reader(old);
-        let mut partial = self.partial_indexes(new)?;
-        let indexes: Vec<Index> = new.secondary_indexes().cloned().collect();
-        // Each storage numbers rows without a primary key from 1 on; those that it gets here have to
-        // keep out of the way of later ones.
-        let row_id = new.row_id().and_then(|column| new.position(column.id));
-        let mut last_row_id = i64::MIN;
-
-        let mut writer = RowEncoder::default();
+        let mut writer = fill_writer(&self.view(), new, RowOrigin::Stored, |_| true)?;
         let mut load = self.sorted_load();
         let mut next = Some(row_span(old));
 
@@ -64,22 +58,11 @@ impl Ddl<'_> {
             let page = self.read_page(&mut fresh, request).await?;
             for (_, value) in &page.rows {
                 let row = change.change(reader.read(value)?, &mut *self.tx).await;
-                let mut row = row.map_err(|error| self.failed(error))?;
-                if let Some(position) = row_id {
-                    last_row_id += 1;
-                    row[position] = Datum::Int8(last_row_id);
-                }
+                let row = row.map_err(|error| self.failed(error))?;
 
                 // `TYPE int USING NULL` gives rows that a NOT NULL column must not have.
                 check_not_null(&schema, new, &row)?;
-                let (key, value) = (writer.row_key(new, &row)?, writer.row_value(new, &row, None)?);
-                load.put(PRIMARY_INDEX, IndexEntry { key, value, is_unique: row_id.is_none() });
-
-                for index in &indexes {
-                    if self.belongs(partial.as_mut(), index, &row).await? {
-                        writer.entries(new, index, &row, |entry| load.put(index.id, entry))?;
-                    }
-                }
+                self.put_row(&mut writer, row, &mut load).await?;
             }
 
             // The store may say only later that two rows have the same key.
@@ -117,7 +100,7 @@ impl Ddl<'_> {
 
 pub(super) fn check_not_null(schema: &str, table: &Table, row: &[Datum]) -> SqlResult<()> {
     for (column, value) in table.columns.iter().zip(row) {
-        if column.is_not_null && !column.is_dropped && matches!(value, Datum::Null) {
+        if column.is_not_null && column.is_visible() && matches!(value, Datum::Null) {
             return Err(contains_nulls(schema, table, &column.name));
         }
     }

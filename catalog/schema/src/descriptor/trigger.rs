@@ -103,6 +103,16 @@ pub enum TriggerFiring {
 wire_enum!(TriggerFiring { Origin = 1, Disabled = 2, Replica = 3, Always = 4 });
 
 impl TriggerFiring {
+    /// Whether a trigger or rule runs. `is_replica`: `session_replication_role` is `replica`.
+    pub fn fires(self, is_replica: bool) -> bool {
+        match self {
+            TriggerFiring::Origin => !is_replica,
+            TriggerFiring::Replica => is_replica,
+            TriggerFiring::Always => true,
+            TriggerFiring::Disabled => false,
+        }
+    }
+
     /// As `tgenabled` has it.
     pub fn letter(self) -> char {
         match self {

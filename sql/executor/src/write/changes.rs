@@ -8,6 +8,7 @@ use super::triggers::{TriggerOp, check_untouched};
 use super::{ENTRY_BYTES, check_size, lock_all, spilling};
 use crate::errors::ExecResult;
 use crate::host::TableUse;
+use crate::reuse;
 use crate::state::Cx;
 use base::Key;
 use base::api::lock::LockStrength;
@@ -17,9 +18,9 @@ use functions::{is_large, offload};
 use plan::batch::BATCH_ROWS;
 use plan::eval::Env;
 use plan::physical::WriteTarget;
-use schema::Table;
-use schema::descriptor::{Index, IndexColumn};
+use schema::descriptor::{ColumnId, Index};
 use schema::layout::{self, IndexEntry};
+use schema::{RowEncoder, Table, stored_columns};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use txn::RowMove;
@@ -33,6 +34,7 @@ const FREED_MAX: usize = 8 * BATCH_ROWS;
 /// Changes to be made, in two steps: what goes, then what comes.
 #[derive(Default)]
 pub(super) struct Changes {
+    encoder: RowEncoder,
     gone: Vec<RemovedEntry>,
     new: Vec<NewEntry>,
     moves: Vec<RowMove>,
@@ -40,8 +42,8 @@ pub(super) struct Changes {
     freed: Vec<Key>,
     /// What the rows among them will take in the write buffer.
     bytes: usize,
-    /// Rows inserted, updated and deleted, by table.
-    counts: Vec<(Oid, [u64; 3])>,
+    /// Rows inserted, updated and deleted, in the order of the tables, each with whether it is published.
+    counts: Vec<(Oid, bool, [u64; 3])>,
     /// Some row has a new unique key, which another one may still have.
     has_new_keys: bool,
     /// The database and the changed rows, if the table is published.
@@ -64,6 +66,15 @@ enum NewEntry {
     Entry(Key, Bytes),
 }
 
+impl NewEntry {
+    fn of(entry: IndexEntry) -> NewEntry {
+        match entry.is_unique {
+            true => NewEntry::Insert(entry.key, entry.value),
+            false => NewEntry::Entry(entry.key, entry.value),
+        }
+    }
+}
+
 impl Changes {
     /// A new row.
     pub(super) fn insert(
@@ -71,21 +82,90 @@ impl Changes {
         target: &WriteTarget,
         row: &[Datum],
         env: &Env<'_>,
-    ) -> SqlResult<Key> {
+    ) -> SqlResult<()> {
         self.counts_of(target)[0] += 1;
         let before = self.lengths();
-        let key = layout::row_key(&target.table, row)?;
-        let value = row_value(&target.table, row, None, env)?;
+        let key = self.encoder.row_key(&target.table, row)?;
+        let value = self.row_value(&target.table, row, None, env)?;
         self.bytes += ENTRY_BYTES + key.len() + value.len();
         self.new.push(match target.table.row_id() {
-            Some(_) => NewEntry::Numbered(key.clone(), value),
-            None => NewEntry::Insert(key.clone(), value),
+            Some(_) => NewEntry::Numbered(key, value),
+            None => NewEntry::Insert(key, value),
         });
 
-        let indexes = target.table.secondary_indexes().filter(|index| index.takes_entries());
-        each_entry(target, indexes, row, env, |entry| self.add_entry(entry))?;
-        self.log(target, (None, Some(row)), before, env)?;
-        Ok(key)
+        self.insert_entries(target, row, env)?;
+        self.log(target, (None, Some(row)), before, env)
+    }
+
+    /// The index entries of a row that has none yet.
+    pub(super) fn insert_entries(
+        &mut self,
+        target: &WriteTarget,
+        row: &[Datum],
+        env: &Env<'_>,
+    ) -> SqlResult<()> {
+        for index in target.table.secondary_indexes().filter(|index| index.takes_entries()) {
+            if belongs(target, index, row, env)? {
+                self.encoder.entries(&target.table, index, row, |entry| {
+                    self.has_new_keys |= entry.is_unique;
+                    self.new.push(NewEntry::of(entry));
+                })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A row as it is stored. Copying a large value takes long, so another thread does it.
+    fn row_value(
+        &mut self,
+        table: &Arc<Table>,
+        row: &[Datum],
+        stamp: Option<Datum>,
+        env: &Env<'_>,
+    ) -> SqlResult<Bytes> {
+        if !row.iter().any(is_large) {
+            return self.encoder.row_value(table, row, stamp.as_ref());
+        }
+        let (table, row) = (table.clone(), row.to_vec());
+        offload(env.functions, move || {
+            let _reserved = types::memory::reserve_output(&row)?;
+            RowEncoder::default().row_value(&table, &row, stamp.as_ref())
+        })
+    }
+
+    /// Takes out inserted rows and their entries, for a load. Their counts and log stay for [`Changes::apply`].
+    pub(super) fn take_inserted(&mut self) -> impl Iterator<Item = IndexEntry> {
+        self.bytes = 0;
+        self.new.drain(..).map(|new| match new {
+            NewEntry::Insert(key, value) => IndexEntry { key, value, is_unique: true },
+            NewEntry::Put(key, value)
+            | NewEntry::Numbered(key, value)
+            | NewEntry::Entry(key, value) => IndexEntry { key, value, is_unique: false },
+        })
+    }
+
+    /// Takes out all writes, for a shard that makes them itself: deletions first, without a value.
+    pub(super) fn drain(&mut self, mut take: impl FnMut(Key, Option<Bytes>)) {
+        for RemovedEntry::Row(key) | RemovedEntry::Entry(key) in self.gone.drain(..) {
+            take(key, None);
+        }
+        self.take_inserted().for_each(|entry| take(entry.key, Some(entry.value)));
+        self.freed.clear();
+        self.counts.clear();
+    }
+
+    /// Bytes held, roughly.
+    pub(super) fn memory(&self) -> usize {
+        self.bytes + (self.gone.len() + self.new.len()) * ENTRY_BYTES
+    }
+
+    /// Between two runs.
+    pub(super) fn reset(&mut self) {
+        debug_assert!(self.new.is_empty() && self.counts.is_empty(), "all changes are applied");
+        self.encoder.reset();
+        reuse::clear(&mut self.gone);
+        reuse::clear(&mut self.new);
+        reuse::clear(&mut self.freed);
     }
 
     fn lengths(&self) -> (usize, usize) {
@@ -132,10 +212,12 @@ impl Changes {
     }
 
     fn counts_of(&mut self, target: &WriteTarget) -> &mut [u64; 3] {
-        if self.counts.last().is_none_or(|(table, _)| *table != target.table.oid) {
-            self.counts.push((target.table.oid, [0; 3]));
-        }
-        &mut self.counts.last_mut().expect("added above").1
+        let table = target.table.oid;
+        let at = self.counts.binary_search_by_key(&table, |(own, ..)| *own).unwrap_or_else(|at| {
+            self.counts.insert(at, (table, target.published_in.is_some(), [0; 3]));
+            at
+        });
+        &mut self.counts[at].2
     }
 
     /// A row that goes.
@@ -150,8 +232,11 @@ impl Changes {
         let before = self.lengths();
         self.bytes += ENTRY_BYTES + key.len();
         self.gone.push(RemovedEntry::Row(key));
-        let indexes = target.table.secondary_indexes();
-        each_entry(target, indexes, row, env, |entry| self.remove_entry(entry))?;
+        for index in target.table.secondary_indexes() {
+            if belongs(target, index, row, env)? {
+                self.remove_entries(&target.table, index, row)?;
+            }
+        }
         self.log(target, (Some(row), None), before, env)
     }
 
@@ -180,10 +265,10 @@ impl Changes {
         let before = self.lengths();
         let new_key = match keeps_key(&target.table, old, new) {
             true => key.clone(),
-            false => layout::row_key(&target.table, new)?,
+            false => self.encoder.row_key(&target.table, new)?,
         };
-        let value =
-            row_value(&target.table, new, Some(functions::update_stamp(env.settings)), env)?;
+        let stamp = functions::update_stamp(env.settings);
+        let value = self.row_value(&target.table, new, Some(stamp), env)?;
         self.bytes += ENTRY_BYTES + new_key.len() + value.len();
         if new_key == key {
             self.new.push(NewEntry::Put(key, value));
@@ -213,12 +298,16 @@ impl Changes {
         // A change may bring the row into a partial index, or take it out.
         let was_there = belongs(target, index, old, env)?;
         let is_there = index.takes_entries() && belongs(target, index, new, env)?;
+        let table = &target.table;
+        if was_there == is_there && keeps_columns(table, stored_columns(table, index), old, new) {
+            return Ok(());
+        }
         if index.has_search_keys {
             let (old, new) = (was_there.then_some(old), is_there.then_some(new));
             return self.update_search_keys(target, index, old, new);
         }
 
-        let entry = |row: &[Datum]| layout::index_entry(&target.table, index, row);
+        let mut entry = |row: &[Datum]| self.encoder.entry(table, index, row);
         let before = was_there.then(|| entry(old)).transpose()?;
         let after = is_there.then(|| entry(new)).transpose()?;
         match (before, after) {
@@ -229,8 +318,11 @@ impl Changes {
                 }
             }
             (before, after) => {
-                before.into_iter().for_each(|entry| self.remove_entry(entry));
-                after.into_iter().for_each(|entry| self.add_entry(entry));
+                if let Some(entry) = before {
+                    self.remove_entry(entry.key, entry.is_unique);
+                }
+                self.has_new_keys |= after.as_ref().is_some_and(|entry| entry.is_unique);
+                self.new.extend(after.map(NewEntry::of));
             }
         }
         Ok(())
@@ -245,14 +337,6 @@ impl Changes {
         new: Option<&[Datum]>,
     ) -> SqlResult<()> {
         let table = &target.table;
-        // Search keys may be many and costly to find, and most updates leave the columns alone.
-        if let (Some(old), Some(new)) = (old, new)
-            && keeps_columns(table, &index.columns, old, new)
-            && keeps_key(table, old, new)
-        {
-            return Ok(());
-        }
-
         let keys = |row: Option<&[Datum]>| -> SqlResult<BTreeSet<Key>> {
             let mut out = BTreeSet::new();
             if let Some(row) = row {
@@ -271,17 +355,19 @@ impl Changes {
         Ok(())
     }
 
-    fn remove_entry(&mut self, entry: IndexEntry) {
-        self.freed.extend(entry.is_unique.then(|| entry.key.clone()));
-        self.gone.push(RemovedEntry::Entry(entry.key));
+    fn remove_entries(&mut self, table: &Table, index: &Index, row: &[Datum]) -> SqlResult<()> {
+        if index.has_search_keys {
+            let remove = |entry: IndexEntry| self.gone.push(RemovedEntry::Entry(entry.key));
+            return self.encoder.entries(table, index, row, remove);
+        }
+        let (key, is_unique) = self.encoder.entry_key(table, index, row)?;
+        self.remove_entry(key, is_unique);
+        Ok(())
     }
 
-    fn add_entry(&mut self, entry: IndexEntry) {
-        self.has_new_keys |= entry.is_unique;
-        self.new.push(match entry.is_unique {
-            true => NewEntry::Insert(entry.key, entry.value),
-            false => NewEntry::Entry(entry.key, entry.value),
-        });
+    fn remove_entry(&mut self, key: Key, is_unique: bool) {
+        self.freed.extend(is_unique.then(|| key.clone()));
+        self.gone.push(RemovedEntry::Entry(key));
     }
 
     /// True if one row is replaced, and nothing else.
@@ -297,10 +383,10 @@ impl Changes {
     /// Locks the unique entries that go, once their rows are locked. Another transaction that wants to put a row
     /// there waits until it is certain whether they are gone. Until then they are there, so none can have put one.
     pub(super) async fn lock_freed(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
-        let freed = std::mem::take(&mut self.freed);
-        if freed.len() <= FREED_MAX {
-            lock_all(&freed, LockStrength::Exclusive, cx).await?;
+        if (1..=FREED_MAX).contains(&self.freed.len()) {
+            lock_all(&self.freed, LockStrength::Exclusive, cx).await?;
         }
+        self.freed.clear();
         Ok(())
     }
 
@@ -323,7 +409,7 @@ impl Changes {
         let is_kept =
             |new: &NewEntry| !matches!(new, NewEntry::Insert(..) | NewEntry::Numbered(..));
         match !self.is_held && self.new.iter().all(is_kept) {
-            true => std::mem::take(self).apply(cx),
+            true => self.apply(cx),
             false => Ok(()),
         }
     }
@@ -335,30 +421,32 @@ impl Changes {
 
     /// Hands them to the transaction, which spills. Their intents keep others from the unique entries that go.
     pub(super) async fn spill(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
-        std::mem::take(self).apply(cx)?;
+        self.apply(cx)?;
         spilling::spill(cx).await
     }
 
     /// Hands everything to the transaction.
-    pub(super) fn apply(self, cx: &mut Cx<'_>) -> ExecResult<()> {
-        for (table, [inserted, updated, deleted]) in self.counts {
+    pub(super) fn apply(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        (self.bytes, self.has_new_keys, self.is_held) = (0, false, false);
+        self.freed.clear();
+        for (table, is_published, [inserted, updated, deleted]) in self.counts.drain(..) {
             cx.state.host.count(TableUse::Written { table, inserted, updated, deleted });
-            if self.logged.is_none() {
+            if !is_published {
                 cx.txn.note_unlogged(table, inserted + updated + deleted);
             }
         }
-        if let Some((database, rows)) = self.logged {
-            in_applicable_order(rows, self.exclusions.dependencies(), |row| {
+        if let Some((database, rows)) = self.logged.take() {
+            in_applicable_order(rows, std::mem::take(&mut self.exclusions).dependencies(), |row| {
                 cx.txn.log_change(database, LogEntry::Row(row))
             });
         }
 
         if !self.moves.is_empty() {
-            cx.txn.forward_rows(self.moves);
+            cx.txn.forward_rows(std::mem::take(&mut self.moves));
         }
 
         // Old keys go first, so that rows can take the keys that others have left.
-        for (at, gone) in self.gone.into_iter().enumerate() {
+        for (at, gone) in self.gone.drain(..).enumerate() {
             cx.state.env().go_on(at)?;
             match gone {
                 RemovedEntry::Row(key) => {
@@ -369,7 +457,7 @@ impl Changes {
             }
         }
 
-        for (at, new) in self.new.into_iter().enumerate() {
+        for (at, new) in self.new.drain(..).enumerate() {
             cx.state.env().go_on(at)?;
             match new {
                 NewEntry::Put(key, value) => {
@@ -385,61 +473,38 @@ impl Changes {
     }
 }
 
-/// A row as it is stored. Copying a large value takes long, so another thread does it.
-fn row_value(
-    table: &Arc<Table>,
-    row: &[Datum],
-    stamp: Option<Datum>,
-    env: &Env<'_>,
-) -> SqlResult<Bytes> {
-    if !row.iter().any(is_large) {
-        return schema::RowEncoder::default().row_value(table, row, stamp.as_ref());
-    }
-    let (table, row) = (table.clone(), row.to_vec());
-    offload(env.functions, move || {
-        let _reserved = types::memory::reserve_output(&row)?;
-        schema::RowEncoder::default().row_value(&table, &row, stamp.as_ref())
-    })
-}
-
 /// True if the update has left the columns of the primary key alone, as far as that is seen at once.
-fn keeps_key(table: &Table, old: &[Datum], new: &[Datum]) -> bool {
-    keeps_columns(table, &table.key, old, new)
+pub(super) fn keeps_key(table: &Table, old: &[Datum], new: &[Datum]) -> bool {
+    keeps_columns(table, table.key.iter().map(|key| key.column), old, new)
 }
 
-/// The same for the columns of any index.
-fn keeps_columns(table: &Table, columns: &[IndexColumn], old: &[Datum], new: &[Datum]) -> bool {
-    let mut places = columns.iter().map(|column| table.position(column.column));
-    places.all(|at| at.is_some_and(|at| is_untouched(&old[at], &new[at])))
-}
-
-/// Gives the entries of a row in some secondary indexes.
-fn each_entry<'a>(
-    target: &WriteTarget,
-    indexes: impl Iterator<Item = &'a Index>,
-    row: &[Datum],
-    env: &Env<'_>,
-    mut take: impl FnMut(IndexEntry),
-) -> SqlResult<()> {
-    for index in indexes {
-        if belongs(target, index, row, env)? {
-            layout::index_entries(&target.table, index, row, &mut take)?;
-        }
-    }
-    Ok(())
+/// The same for any columns.
+pub(super) fn keeps_columns(
+    table: &Table,
+    mut columns: impl Iterator<Item = ColumnId>,
+    old: &[Datum],
+    new: &[Datum],
+) -> bool {
+    columns.all(|id| table.position(id).is_some_and(|at| is_untouched(&old[at], &new[at])))
 }
 
 /// True for a value that was not assigned to, as far as that is seen at once.
 fn is_untouched(old: &Datum, new: &Datum) -> bool {
     match (old, new) {
         (Datum::Null, Datum::Null) => true,
-        (Datum::Int4(a), Datum::Int4(b)) => a == b,
-        (Datum::Int8(a), Datum::Int8(b)) => a == b,
+        (Datum::Bool(a), Datum::Bool(b)) => a == b,
+        (Datum::Int2(a), Datum::Int2(b)) => a == b,
+        (Datum::Int4(a), Datum::Int4(b)) | (Datum::Date(a), Datum::Date(b)) => a == b,
+        (Datum::Int8(a), Datum::Int8(b))
+        | (Datum::Timestamp(a), Datum::Timestamp(b))
+        | (Datum::Timestamptz(a), Datum::Timestamptz(b)) => a == b,
+        (Datum::Float8(a), Datum::Float8(b)) => a.to_bits() == b.to_bits(),
         (Datum::Uuid(a), Datum::Uuid(b)) => a == b,
         (Datum::Text(a), Datum::Text(b)) => a == b,
         (Datum::Bytea(a), Datum::Bytea(b)) => a == b,
         // Comparing contents takes long. A value without an assignment is still the same one in memory.
         (Datum::Jsonb(a), Datum::Jsonb(b)) => Arc::ptr_eq(a, b),
+        (Datum::Numeric(a), Datum::Numeric(b)) => Arc::ptr_eq(a, b),
         (Datum::Array(a), Datum::Array(b)) => Arc::ptr_eq(a, b),
         _ => false,
     }

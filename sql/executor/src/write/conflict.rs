@@ -17,23 +17,32 @@ use plan::batch::BATCH_ROWS;
 use plan::eval::{Env, eval_condition, eval_row};
 use plan::expr::Expr;
 use plan::lock_strength::update_strength;
-use plan::physical::ConflictNode;
+use plan::physical::{ConflictNode, WriteTarget};
 use schema::layout::{self, RowReader};
 use std::collections::{BTreeMap, BTreeSet};
 use txn::TxnLocked;
 use types::{Datum, SqlError, SqlResult};
 
 /// Decides for each row between insert, update and nothing.
-pub(super) struct Arbiter<'a> {
-    plan: &'a Inserter<'a>,
-    conflict: &'a ConflictNode,
+pub(super) struct Arbiter {
     reader: RowReader,
     held: BTreeMap<Key, Held>,
+    changes: Changes,
     /// Rows that were updated, before and after, if anything later asks for them.
     changed: Vec<(Vec<Datum>, Vec<Datum>)>,
-    keeps_changed: bool,
     /// Rows that were inserted, if triggers want to know.
     inserted: Vec<TriggerRow>,
+}
+
+/// An [`Arbiter`] at work on one portion of rows.
+struct Arbitration<'a> {
+    plan: &'a Inserter<'a>,
+    conflict: &'a ConflictNode,
+    reader: &'a RowReader,
+    held: &'a mut BTreeMap<Key, Held>,
+    changed: &'a mut Vec<(Vec<Datum>, Vec<Datum>)>,
+    keeps_changed: bool,
+    inserted: &'a mut Vec<TriggerRow>,
 }
 
 #[derive(Clone)]
@@ -45,19 +54,13 @@ enum Held {
     Own,
 }
 
-impl<'a> Arbiter<'a> {
-    pub(super) fn new(
-        plan: &'a Inserter<'a>,
-        conflict: &'a ConflictNode,
-    ) -> SqlResult<Arbiter<'a>> {
-        let reader = RowReader::new(&plan.target.table)?;
+impl Arbiter {
+    pub(super) fn new(target: &WriteTarget) -> SqlResult<Arbiter> {
         Ok(Arbiter {
-            plan,
-            conflict,
-            reader,
+            reader: RowReader::new(&target.table)?,
             held: BTreeMap::new(),
+            changes: Changes::default(),
             changed: Vec::new(),
-            keeps_changed: plan.target.is_watched() || plan.target.compares_rows(),
             inserted: Vec::new(),
         })
     }
@@ -66,7 +69,35 @@ impl<'a> Arbiter<'a> {
     /// rows with several calls.
     pub(super) async fn run(
         &mut self,
+        plan: &Inserter<'_>,
         rows: Vec<(usize, Vec<Datum>)>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
+        let Some(conflict) = plan.conflict else { return mismatch() };
+        let keeps_changed = plan.target.is_watched() || plan.target.compares_rows();
+        let Arbiter { reader, held, changes, changed, inserted } = self;
+        let mut work =
+            Arbitration { plan, conflict, reader, held, changed, keeps_changed, inserted };
+        work.run(rows, changes, cx).await
+    }
+
+    /// What was inserted, and what was updated, since the last time.
+    pub(super) fn take_written(&mut self) -> (Vec<TriggerRow>, Vec<TriggerRow>) {
+        (std::mem::take(&mut self.inserted), written(std::mem::take(&mut self.changed)))
+    }
+
+    /// Between two runs.
+    pub(super) fn reset(&mut self) {
+        self.held.clear();
+        self.changes.reset();
+    }
+}
+
+impl Arbitration<'_> {
+    async fn run(
+        &mut self,
+        rows: Vec<(usize, Vec<Datum>)>,
+        changes: &mut Changes,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
         let mut keys = Vec::with_capacity(rows.len());
@@ -83,7 +114,7 @@ impl<'a> Arbiter<'a> {
         // `replaced` has for each written row the place of its change among `self.changed`.
         let mut out = Vec::with_capacity(rows.len());
         let mut replaced = Vec::with_capacity(rows.len());
-        let (mut changes, first_change) = (Changes::default(), self.changed.len());
+        let first_change = self.changed.len();
         for ((place, row), keys) in rows.into_iter().zip(keys) {
             let decision = self.decide(&keys, cx).await?;
             match decision {
@@ -91,13 +122,13 @@ impl<'a> Arbiter<'a> {
                 Decision::Insert if self.is_refused(&apart, &row, cx).await? => {}
                 Decision::Insert => {
                     check_shown(self.plan.target, &row, cx).await?;
-                    let written = self.insert(keys, row, &apart, &mut changes, cx)?;
+                    let written = self.insert(keys, row, &apart, changes, cx)?;
                     out.push((place, self.told(written, false)));
                     replaced.push(None);
                 }
                 Decision::Update(key, old) => {
                     let at = self.changed.len();
-                    let written = self.update((key, old), row, &mut changes, cx).await?;
+                    let written = self.update((key, old), row, changes, cx).await?;
                     if let Some(written) = written {
                         out.push((place, self.told(written, true)));
                         replaced.push(Some(at));
@@ -140,7 +171,7 @@ impl<'a> Arbiter<'a> {
 
         // EXCLUDE constraints look for rows that are written, also by this statement.
         if !apart.is_empty() {
-            std::mem::take(changes).apply(cx)?;
+            changes.apply(cx)?;
         }
         // A later row with the same key conflicts with this one.
         self.mark(keys, Held::Own);
@@ -172,11 +203,6 @@ impl<'a> Arbiter<'a> {
         Ok(false)
     }
 
-    /// What was inserted, and what was updated.
-    pub(super) fn written(self) -> (Vec<TriggerRow>, Vec<TriggerRow>) {
-        (self.inserted, written(self.changed))
-    }
-
     /// The row with its `xmax` behind it, if that is wanted: 0 unless the row was there before.
     fn told(&self, mut row: Vec<Datum>, was_there: bool) -> Vec<Datum> {
         if self.plan.tells_replaced {
@@ -201,7 +227,7 @@ enum Decision {
     Update(Key, Vec<Datum>),
 }
 
-impl Arbiter<'_> {
+impl Arbitration<'_> {
     /// Decides about a new row by its keys.
     async fn decide(&mut self, keys: &[(u16, Key)], cx: &mut Cx<'_>) -> ExecResult<Decision> {
         let mut seen = None;
@@ -363,7 +389,7 @@ fn twice() -> SqlError {
 
 // DO UPDATE of the row that is in the way.
 
-impl Arbiter<'_> {
+impl Arbitration<'_> {
     /// DO UPDATE of the row in the way, given by its key and its columns; `None` if it stays as it is.
     async fn update(
         &mut self,

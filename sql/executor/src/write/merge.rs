@@ -502,12 +502,12 @@ impl Work {
         if let Some(routes) = &spread.routes {
             let seen = std::mem::take(&mut cx.state.seen);
             let (old, new): (Vec<_>, Vec<_>) = moving.into_iter().unzip();
-            let moved = routed::insert(routes, new, (false, false), cx).await?;
+            let moved = routed::insert(routes, new, false, cx).await?;
             cx.state.seen = seen;
             let pairs = moved.into_iter().map(|(at, new)| (Some(old[at].clone()), Some(new)));
             cx.state.seen.updated.extend(pairs);
 
-            let added = routed::insert(routes, inserted, (false, false), cx).await?;
+            let added = routed::insert(routes, inserted, false, cx).await?;
             cx.state.affected += added.len() as u64;
             return Ok(());
         }

@@ -4,11 +4,15 @@
 //! calls functions of users that may read the table, it goes row by row (`Plan::row_by_row`). A large one may go
 //! in portions ([`spilling`]).
 //! Deletes of keys and entries come before inserts, so that rows may swap their unique values.
+//! New rows pass [`row_writer`], whether they come from INSERT, COPY or DDL.
 
 mod changes;
 mod conflict;
+mod copy;
+mod defaults;
 mod delete;
 mod exclusion_order;
+mod fill;
 mod foreign;
 mod inherited_write;
 mod insert;
@@ -16,22 +20,24 @@ mod inserter;
 mod logged;
 mod merge;
 mod partial;
-mod point;
+mod returning;
 mod routed;
 mod row;
+mod row_writer;
 mod spilling;
 mod target_rows;
 mod triggers;
 mod update;
 
+pub use copy::CopyWriter;
 pub(crate) use delete::DeleteOp;
+pub use fill::{FillWriter, RowOrigin};
 pub(crate) use foreign::check_references;
-pub use foreign::{Action, Change, Deferred, References, WantedParents};
+pub use foreign::{Action, Change, Deferred, References};
 pub(crate) use inherited_write::{InheritedRows, InheritedWriteOp};
 pub(crate) use insert::InsertOp;
 pub(crate) use merge::MergeOp;
 pub use partial::PartialIndexes;
-pub(crate) use point::PointWriteOp;
 pub(crate) use spilling::Spilling;
 pub use triggers::TransitionTables;
 pub(crate) use update::UpdateOp;
@@ -41,11 +47,11 @@ use crate::kv::{is_changed, lock_order};
 use crate::state::Cx;
 use base::Key;
 use base::api::lock::{LockStrength, LockWait};
-use plan::batch::{BATCH_ROWS, Batch, BatchBuilder};
+use plan::batch::{BATCH_ROWS, Batch};
 use plan::physical::{TargetTriggers, WriteTarget};
 use schema::descriptor::TriggerTiming;
 use triggers::TriggerRow;
-use types::{Datum, SqlError, SqlState, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlState, sqlstate};
 
 /// Locks rows that were found without locking. If one has changed since the statement's snapshot, the
 /// statement goes back to its start.
@@ -106,28 +112,6 @@ fn keys_in(batches: &[Batch], column: usize) -> Vec<Key> {
 /// The stored row that a row of the input has found, by position. Columns without a slot are NULL.
 fn old_row(slots: &[Option<usize>], batch: &Batch, row: usize) -> Vec<Datum> {
     slots.iter().map(|slot| slot.map_or(Datum::Null, |slot| batch.get(slot, row))).collect()
-}
-
-/// Rows that a write gives back, batch by batch.
-struct ReturningRows {
-    batches: std::vec::IntoIter<Batch>,
-}
-
-impl ReturningRows {
-    fn new(types: &[SqlType], rows: Vec<Vec<Datum>>) -> ReturningRows {
-        let mut out = Vec::with_capacity(rows.len() / BATCH_ROWS + 1);
-        let mut builder = BatchBuilder::new(types);
-        for row in rows {
-            builder.push(row);
-            if builder.rows() == BATCH_ROWS {
-                out.push(builder.finish());
-            }
-        }
-        if builder.rows() > 0 {
-            out.push(builder.finish());
-        }
-        ReturningRows { batches: out.into_iter() }
-    }
 }
 
 // Rows that were written, in the forms in which constraints and triggers take them.

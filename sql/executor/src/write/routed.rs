@@ -1,12 +1,11 @@
 //! Rows on their way to the partitions of the table that a statement names.
 
-use super::inserter::Inserter;
+use super::row_writer::{Destination, RowWriter};
 use crate::errors::{ExecResult, shown};
 use crate::state::Cx;
-use plan::eval::{self, Env};
+use plan::eval::{Env, eval_row};
 use plan::physical::{UpdateNode, WriteTarget};
 use plan::routes::{Fork, LeafNode, Next, RoutesNode};
-use std::collections::BTreeMap;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Inserts rows of the partitioned table; answers what was written, in the order of the given rows and with
@@ -14,35 +13,11 @@ use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 pub(super) async fn insert(
     routes: &RoutesNode,
     rows: Vec<Vec<Datum>>,
-    (tells_replaced, tells_place): (bool, bool),
+    tells_place: bool,
     cx: &mut Cx<'_>,
 ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
-    // Each partition gets its rows at once. They keep their places: RETURNING gives them in this order.
-    let mut by_leaf: BTreeMap<usize, (Vec<usize>, Vec<Vec<Datum>>)> = BTreeMap::new();
-    for (place, row) in rows.into_iter().enumerate() {
-        cx.state.env().go_on(place)?;
-        let at = cx.evaluate(|env| leaf_of(routes, &row, env)).await?;
-        let (places, rows) = by_leaf.entry(at).or_default();
-        places.push(place);
-        rows.push(routes.leaves[at].from.own_row(&row));
-    }
-
-    let mut written = Vec::new();
-    for (at, (places, rows)) in by_leaf {
-        let leaf = &routes.leaves[at];
-        let way = Inserter::new(&leaf.target, leaf.conflict.as_ref(), tells_replaced);
-        for (place, row) in way.write(rows, cx).await? {
-            let mut row = leaf.root_row(row);
-            if tells_place {
-                row.push(Datum::Oid(leaf.target.table.oid));
-            }
-            written.push((places[place], row));
-        }
-    }
-
-    // The rows are returned in the order in which they were given.
-    written.sort_by_key(|(place, _)| *place);
-    Ok(written)
+    let to = Destination { named: None, routes: Some(routes), tells_place };
+    Box::pin(RowWriter::write_all(&to, rows, cx)).await
 }
 
 /// Rows that an UPDATE has taken out of their partition: the places of what the statement returns for them,
@@ -67,7 +42,7 @@ pub(super) async fn move_rows(
 
     // To the statement's triggers they are rows that were updated, not inserted.
     let seen = std::mem::take(&mut cx.state.seen);
-    let moved = insert(routes, rows, (false, true), cx).await?;
+    let moved = insert(routes, rows, true, cx).await?;
     cx.state.seen = seen;
 
     let from = positions_in_root(&plan.target, routes);
@@ -104,17 +79,25 @@ fn own_leaf<'r>(target: &WriteTarget, routes: &'r RoutesNode) -> Option<&'r Leaf
     routes.leaves.iter().find(|leaf| leaf.target.table.oid == target.table.oid)
 }
 
-/// The partition that holds a row, by its place among the leaves.
-fn leaf_of(routes: &RoutesNode, row: &[Datum], env: &Env<'_>) -> SqlResult<usize> {
+/// The partition that holds a row, by its place among the leaves. `key` is only memory to work in.
+pub(super) fn leaf_of(
+    routes: &RoutesNode,
+    row: &[Datum],
+    key: &mut Vec<Datum>,
+    env: &Env<'_>,
+) -> SqlResult<usize> {
     let mut at = 0;
     loop {
         // A partition may be partitioned itself, by another key.
         let fork = &routes.forks[at];
-        let key = eval::values(&fork.key, row, env)?;
-        match fork.partitions.find(&key)?.map(|place| fork.next[place]) {
+        key.clear();
+        for part in &fork.key {
+            key.push(eval_row(part, row, env)?);
+        }
+        match fork.partitions.find(key)?.map(|place| fork.next[place]) {
             Some(Next::Leaf(leaf)) => return Ok(leaf),
             Some(Next::Fork(next)) => at = next,
-            None => return Err(no_partition(fork, &key, env.settings)),
+            None => return Err(no_partition(fork, key, env.settings)),
         }
     }
 }

@@ -62,7 +62,7 @@ fn generate(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> SqlResult
     Ok(())
 }
 
-fn completed(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> SqlResult<()> {
+pub(super) fn completed(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> SqlResult<()> {
     // The checks below read generated columns too.
     generate(target, row, env)?;
 
@@ -193,10 +193,13 @@ pub(super) async fn is_member(
 
 fn fits_partition(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> SqlResult<bool> {
     for membership in &target.memberships {
-        let key = eval::values(&membership.key, row, env)?;
+        let found = match &membership.key[..] {
+            [part] => membership.partitions.find(&[eval_row(part, row, env)?])?,
+            parts => membership.partitions.find(&eval::values(parts, row, env)?)?,
+        };
 
         // A partition may be divided itself, and then the row has to fit at each level.
-        if membership.partitions.find(&key)? != Some(membership.place) {
+        if found != Some(membership.place) {
             return Ok(false);
         }
     }

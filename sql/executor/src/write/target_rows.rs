@@ -10,6 +10,7 @@ use base::api::lock::LockStrength;
 use base::layout::PRIMARY_INDEX;
 use plan::batch::{Batch, row_count};
 use plan::physical::{Op, PhysicalPlan, SortSlot};
+use std::collections::VecDeque;
 use std::slice::from_ref;
 
 /// What a row takes besides its values until it is written: its lock, here and in its range.
@@ -22,7 +23,7 @@ const SPILLED_LOCK_BYTES: usize = 32;
 /// done to the rows before, or they are many and nothing can tell.
 pub(super) struct TargetRows<'a> {
     /// These come first.
-    known: std::vec::IntoIter<Batch>,
+    known: &'a mut VecDeque<Batch>,
     rest: Rest,
     input: &'a mut Box<dyn Operator>,
     node: &'a PhysicalPlan,
@@ -49,27 +50,26 @@ pub(super) struct Locks {
 }
 
 impl<'a> TargetRows<'a> {
-    /// `node` is the plan of the input of `write`.
+    /// `node` is the plan of the input of `write`. `known` is empty.
     pub(super) async fn new(
-        input: &'a mut Box<dyn Operator>,
+        (input, known): (&'a mut Box<dyn Operator>, &'a mut VecDeque<Batch>),
         (write, node): (&PhysicalPlan, &'a PhysicalPlan),
         locks: Locks,
         cx: &mut Cx<'_>,
     ) -> ExecResult<TargetRows<'a>> {
-        let mut rows =
-            TargetRows { known: Vec::new().into_iter(), rest: Rest::Pulled, input, node, locks };
+        let mut rows = TargetRows { known, rest: Rest::Pulled, input, node, locks };
         if cx.state.plan.row_by_row {
             return Ok(rows);
         }
 
-        let (mut batches, mut bytes) = (Vec::new(), 0);
+        let mut bytes = 0;
         while let Some(batch) = rows.input.next(node, cx).await? {
             cx.state.charge(batch.memory())?;
             bytes += batch.memory() + batch.rows * LOCK_BYTES;
-            batches.push(batch);
+            rows.known.push_back(batch);
             if spilling::is_large(bytes, cx) {
-                cx.state.release(batches.iter().map(Batch::memory).sum());
-                (rows.known, rows.rest) = (batches.into_iter(), Rest::Scanned);
+                cx.state.release(rows.known.iter().map(Batch::memory).sum());
+                rows.rest = Rest::Scanned;
                 if !stays_behind_its_scan(write) {
                     rows.rest = Rest::Stored(Box::new(Box::pin(rows.store(cx)).await?), 0);
                 }
@@ -78,22 +78,22 @@ impl<'a> TargetRows<'a> {
         }
 
         // All rows are locked together, which takes fewer requests than one by one.
-        lock(&batches, locks, cx).await?;
-        (rows.known, rows.rest) = (batches.into_iter(), Rest::Nothing);
+        lock(rows.known.make_contiguous(), locks, cx).await?;
+        rows.rest = Rest::Nothing;
         Ok(rows)
     }
 
     /// True when no row comes twice.
     pub(super) fn is_distinct(&self) -> bool {
         match self.rest {
-            Rest::Nothing => row_count(self.known.as_slice()) <= 1,
+            Rest::Nothing => row_count(self.known.iter()) <= 1,
             Rest::Pulled => false,
             Rest::Scanned | Rest::Stored(..) => true,
         }
     }
 
     pub(super) async fn next(&mut self, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        if let Some(batch) = self.known.next() {
+        if let Some(batch) = self.known.pop_front() {
             return Ok(Some(batch));
         }
 
@@ -124,7 +124,7 @@ impl<'a> TargetRows<'a> {
         let mut sorter = Sorter::new(types.clone(), vec![by_key], None);
         let mut held = HeldLocks::default();
         loop {
-            let batch = match self.known.next() {
+            let batch = match self.known.pop_front() {
                 Some(batch) => Some(batch),
                 None => self.input.next(self.node, cx).await?,
             };

@@ -14,15 +14,25 @@ use plan::eval::eval_condition;
 use plan::expr::Expr;
 use plan::physical::{TargetTriggers, WriteTarget};
 use schema::{Trigger, TriggerTiming};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use types::{Datum, RowType, SqlError, sqlstate};
 
 /// All rows that a statement has changed, for triggers that ask for them: before and after.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct TransitionTables {
     pub row_type: Option<Arc<RowType>>,
     pub old: Arc<Vec<Vec<Datum>>>,
     pub new: Arc<Vec<Vec<Datum>>>,
+}
+
+/// Shared, so that a trigger without them allocates none.
+static NO_TABLES: LazyLock<TransitionTables> =
+    LazyLock::new(|| TransitionTables { row_type: None, old: Arc::default(), new: Arc::default() });
+
+impl Default for TransitionTables {
+    fn default() -> TransitionTables {
+        NO_TABLES.clone()
+    }
 }
 
 /// A row that was written: as it was, and as it is.
@@ -203,8 +213,15 @@ pub(super) async fn note_after(
 ) -> ExecResult<()> {
     let Some(triggers) = &target.triggers else { return Ok(()) };
 
-    // A MERGE may insert, update and delete. Each of these has its own transition tables.
     let is_whole = triggers.list.iter().any(|(trigger, _)| !trigger.is_for_rows);
+    if !is_whole && !has_transition_tables(target) {
+        for (trigger_op, written) in changes {
+            note_rows(target, *trigger_op, written, cx).await?;
+        }
+        return Ok(());
+    }
+
+    // A MERGE may insert, update and delete. Each of these has its own transition tables.
     let references = &mut cx.state.references;
     let tables = changes.iter().map(|(trigger_op, written)| {
         let tables = transition_tables(triggers, written);
@@ -214,31 +231,9 @@ pub(super) async fn note_after(
         }
     });
     let tables: Vec<_> = tables.collect();
-    let width = target.table.columns.len();
 
     for ((trigger_op, written), tables) in changes.iter().zip(&tables) {
-        for (old, new) in *written {
-            for (at, trigger, condition) in
-                triggers_at(triggers, target, TriggerTiming::After, true, *trigger_op)
-            {
-                if !holds(condition, old.as_deref(), new.as_deref(), width, cx).await? {
-                    continue;
-                }
-
-                let event = Event::Fired {
-                    target: target.clone(),
-                    number: at,
-                    event: trigger_op.event,
-                    old: old.as_deref().map(|row| triggers.record(row)),
-                    new: new.as_deref().map(|row| triggers.record(row)),
-                    tables: tables.clone(),
-                };
-
-                // A constraint trigger may wait for the end of the transaction.
-                let is_deferred = cx.state.host.is_deferred(trigger.constraint_timing());
-                cx.state.references.note(event, is_deferred);
-            }
-        }
+        note_each(target, *trigger_op, written, tables, cx).await?;
     }
 
     // PostgreSQL runs the triggers for the statement after those for its rows.
@@ -246,6 +241,60 @@ pub(super) async fn note_after(
         note_statement(target, triggers, *trigger_op, tables, cx).await?;
     }
     Ok(())
+}
+
+/// Notes which triggers run AFTER some of a statement's rows, unless [`has_transition_tables`]. Its last rows go to
+/// [`note_after`].
+pub(super) async fn note_rows(
+    target: &Arc<WriteTarget>,
+    trigger_op: TriggerOp<'_>,
+    written: &[TriggerRow],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    note_each(target, trigger_op, written, &NO_TABLES, cx).await
+}
+
+async fn note_each(
+    target: &Arc<WriteTarget>,
+    trigger_op: TriggerOp<'_>,
+    written: &[TriggerRow],
+    tables: &TransitionTables,
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    let Some(triggers) = &target.triggers else { return Ok(()) };
+    let width = target.table.columns.len();
+    for (old, new) in written {
+        for (at, trigger, condition) in
+            triggers_at(triggers, target, TriggerTiming::After, true, trigger_op)
+        {
+            if !holds(condition, old.as_deref(), new.as_deref(), width, cx).await? {
+                continue;
+            }
+
+            let event = Event::Fired {
+                target: target.clone(),
+                number: at,
+                event: trigger_op.event,
+                old: old.as_deref().map(|row| triggers.record(row)),
+                new: new.as_deref().map(|row| triggers.record(row)),
+                tables: tables.clone(),
+            };
+
+            // A constraint trigger may wait for the end of the transaction.
+            let is_deferred = cx.state.host.is_deferred(trigger.constraint_timing());
+            cx.state.references.note(event, is_deferred);
+        }
+    }
+    Ok(())
+}
+
+/// True if a trigger sees all rows of the statement at once.
+pub(super) fn has_transition_tables(target: &WriteTarget) -> bool {
+    target.triggers.as_ref().is_some_and(wants_tables)
+}
+
+fn wants_tables(triggers: &TargetTriggers) -> bool {
+    triggers.list.iter().any(|(own, _)| own.old_table.is_some() || own.new_table.is_some())
 }
 
 /// Notes which triggers run AFTER the whole statement.
@@ -271,10 +320,8 @@ async fn note_statement(
 
 /// The rows before and after, if a trigger wants them.
 fn transition_tables(triggers: &TargetTriggers, written: &[TriggerRow]) -> TransitionTables {
-    let wants = |trigger: &Trigger| trigger.old_table.is_some() || trigger.new_table.is_some();
-
     // Most triggers name no transition tables, and copying all rows takes time.
-    if !triggers.list.iter().any(|(trigger, _)| wants(trigger)) {
+    if !wants_tables(triggers) {
         return TransitionTables::default();
     }
     let shown = |row: &Vec<Datum>| triggers.shown(row);

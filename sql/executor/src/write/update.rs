@@ -2,115 +2,150 @@
 
 use super::changes::Changes;
 use super::inherited_write::tell;
+use super::returning::ReturningRows;
 use super::row::{check_policies, check_routed, complete, is_member, know_entries};
 use super::target_rows::{Locks, TargetRows};
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{
-    ReturningRows, foreign, has_triggers_after, has_triggers_before_rows, is_instead, key_of,
-    old_row, replacements, routed, written,
+    RowChange, foreign, has_triggers_after, has_triggers_before_rows, is_instead, key_of,
+    replacements, routed, written,
 };
 use crate::errors::ExecResult;
 use crate::host::TriggerEvent;
 use crate::op::{Operator, Step, mismatch};
+use crate::reuse;
 use crate::state::Cx;
 use base::Key;
 use plan::batch::Batch;
-use plan::eval::{BatchRow, Env, eval_row};
+use plan::eval::eval_row;
 use plan::lock_strength::update_strength;
 use plan::physical::{Awaited, Op, PhysicalPlan, UpdateNode};
 use plan::routes::RoutesNode;
-use std::collections::BTreeSet;
-use types::{Datum, SqlResult};
+use std::collections::{BTreeSet, VecDeque};
+use std::mem::take;
+use types::Datum;
 
 /// A running UPDATE.
 pub(crate) struct UpdateOp {
     input: Box<dyn Operator>,
-    returned: Option<ReturningRows>,
+    batches: VecDeque<Batch>,
+    /// The positions of the columns that it assigns to.
+    assigned: Vec<usize>,
+    buffers: Buffers,
+    is_written: bool,
+}
+
+/// What is kept from row to row, and from run to run.
+#[derive(Default)]
+struct Buffers {
+    /// The row at hand: the slots of the input, and the table's columns before and after.
+    found: Vec<Datum>,
+    old: Vec<Datum>,
+    new: Vec<Datum>,
+    changes: Changes,
+    /// New rows and the slots of the input, side by side.
+    returned: ReturningRows,
 }
 
 impl UpdateOp {
     pub(crate) fn new(input: Box<dyn Operator>) -> UpdateOp {
-        UpdateOp { input, returned: None }
+        let (batches, assigned, buffers) = Default::default();
+        UpdateOp { input, batches, assigned, buffers, is_written: false }
+    }
+
+    async fn write(
+        &mut self,
+        node: &PhysicalPlan,
+        plan: &UpdateNode,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        if self.assigned.is_empty() {
+            self.assigned = plan.assigned();
+        }
+        let trigger_op = TriggerOp::update(&self.assigned);
+        triggers::before_statement(&plan.target, trigger_op, cx).await?;
+
+        // An UPDATE that leaves all keys alone takes a weaker lock: others may still reference the row.
+        let strength = (!plan.locked).then(|| update_strength(&plan.target.table, &self.assigned));
+        let locks = Locks { strength, row_key: plan.row_key };
+        let is_blind = is_blind(node, plan, cx);
+        cx.state.blind_scan = is_blind.then_some(plan.input.id);
+        let input = (&mut self.input, &mut self.batches);
+        let found = TargetRows::new(input, (node, &plan.input), locks, cx).await?;
+
+        self.buffers.returned.begin(node);
+        let mut work = Work {
+            plan,
+            trigger_op,
+            buffers: &mut self.buffers,
+            count: 0,
+            in_order: Vec::new(),
+            changed: Vec::new(),
+            has_triggers_after: has_triggers_after(&plan.target),
+            at_once: cx.state.plan.row_by_row || has_triggers_before_rows(&plan.target),
+            left: Left::default(),
+        };
+        let updated = work.update_all(node, found, cx).await;
+
+        // An error tells of the old row, and so may the entries of indexes.
+        if is_blind && (updated.is_err() || work.count > 0 && !work.buffers.changes.is_one_put()) {
+            cx.txn.confirm().await?;
+        }
+        updated?;
+        work.finish(cx).await
     }
 }
 
 impl Step for UpdateOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Update(plan) = &node.op else { return mismatch() };
-        if self.returned.is_none() {
-            let assigned = plan.assigned();
-            let trigger_op = TriggerOp::update(&assigned);
-            triggers::before_statement(&plan.target, trigger_op, cx).await?;
-
-            // An UPDATE that leaves all keys alone takes a weaker lock: others may still reference
-            // the row.
-            let strength = (!plan.locked).then(|| update_strength(&plan.target.table, &assigned));
-            let locks = Locks { strength, row_key: plan.row_key };
-            let found = TargetRows::new(&mut self.input, (node, &plan.input), locks, cx).await?;
-            let mut work = Work::new(plan, trigger_op);
-            work.is_returned = !node.types.is_empty();
-            let rows = write(work, found, cx).await?;
-            cx.state.affected += rows.len() as u64;
-            self.returned = Some(ReturningRows::new(&node.types, rows));
+        if !self.is_written {
+            self.write(node, plan, cx).await?;
+            self.is_written = true;
         }
+        self.buffers.returned.next(node, cx).await
+    }
 
-        Ok(self.returned.as_mut().and_then(|r| r.batches.next()))
+    fn reset(&mut self) -> bool {
+        take(&mut self.is_written) && {
+            let Buffers { found, old, new, changes, returned } = &mut self.buffers;
+            [found, old, new].into_iter().for_each(Vec::clear);
+            changes.reset();
+            returned.reset();
+            reuse::clear_queue(&mut self.batches);
+            self.input.reset()
+        }
     }
 }
 
-/// Writes all rows; answers new rows and input columns side by side.
-async fn write(
-    mut work: Work<'_>,
-    mut found: TargetRows<'_>,
-    cx: &mut Cx<'_>,
-) -> ExecResult<Vec<Vec<Datum>>> {
-    let (plan, trigger_op) = (work.plan, work.trigger_op);
-    work.at_once |= cx.state.plan.row_by_row;
-
-    // A join may find a row several times: the first pairing counts. So does the first of two
-    // writes of one statement.
-    let mut seen: BTreeSet<Key> = BTreeSet::new();
-    let is_distinct = found.is_distinct();
-
-    while let Some(batch) = found.next(cx).await? {
-        for at in 0..batch.rows {
-            cx.state.env().go_on(at)?;
-            let key = key_of(&plan.target, &batch, plan.row_key, at, seen.len());
-            let Some(key) = key else { continue };
-            triggers::check_untouched(&key, trigger_op, cx)?;
-            if (!is_distinct && !seen.insert(key.clone())) || cx.txn.is_hidden(&key) {
-                // PostgreSQL has computed the new values by then.
-                if cx.state.plan.awaited.iter().any(Awaited::is_volatile) {
-                    let here = BatchRow { batch: &batch, row: at };
-                    cx.evaluate(|env| {
-                        plan.assignments
-                            .iter()
-                            .try_for_each(|(_, expr)| eval_row(expr, &here, env).map(drop))
-                    })
-                    .await?;
-                }
-                continue;
-            }
-            work.update(key, BatchRow { batch: &batch, row: at }, cx).await?;
-            if work.changes.is_spill_due(cx) {
-                Box::pin(work.spill(cx)).await?;
-            }
-        }
-    }
-    work.finish(cx).await
+/// True if the one row that the statement locks goes nowhere but into its next version
+/// (`docs/decisions/0040-locks-pass-at-proposal.md`). A check that it passes would tell something about it.
+fn is_blind(node: &PhysicalPlan, plan: &UpdateNode, cx: &Cx<'_>) -> bool {
+    let (whole, target) = (&cx.state.plan, &plan.target);
+    matches!(&plan.input.op, Op::Scan(scan) if scan.keys.is_point())
+        && node.id == whole.root.id
+        && whole.output.is_empty()
+        && whole.awaited.is_empty()
+        && whole.explain.is_none()
+        && target.triggers.is_none()
+        && target.checks.is_empty()
+        && target.view_checks.is_empty()
+        && target.policy_checks.is_empty()
+        && target.memberships.is_empty()
 }
 
 /// An UPDATE under way.
 struct Work<'p> {
     plan: &'p UpdateNode,
     trigger_op: TriggerOp<'p>,
-    changes: Changes,
-    /// Rows that are returned; empty ones if the statement only counts them.
-    out: Vec<Vec<Datum>>,
-    is_returned: bool,
-    /// Old and new rows, if anything later asks for them.
-    changed: Vec<(Vec<Datum>, Vec<Datum>)>,
-    is_noted: bool,
+    buffers: &'p mut Buffers,
+    /// Rows that have gone to [`Buffers::returned`].
+    count: u64,
+    /// The others, from the first one on that moves to another partition.
+    in_order: Vec<Vec<Datum>>,
+    /// Old and new rows that constraints or triggers ask for.
+    changed: Vec<RowChange>,
+    has_triggers_after: bool,
     /// Functions that triggers or the statement call for a row must see the changes to the rows before it.
     at_once: bool,
     left: Left,
@@ -127,66 +162,92 @@ struct Left {
     moved: Vec<(Vec<Datum>, Vec<Datum>)>,
 }
 
-impl<'p> Work<'p> {
-    fn new(plan: &'p UpdateNode, trigger_op: TriggerOp<'p>) -> Work<'p> {
-        let target = &plan.target;
-        Work {
-            plan,
-            trigger_op,
-            changes: Changes::default(),
-            out: Vec::new(),
-            is_returned: true,
-            changed: Vec::new(),
-            is_noted: target.compares_rows() || target.is_watched(),
-            at_once: has_triggers_before_rows(target),
-            left: Left::default(),
+impl Work<'_> {
+    async fn update_all(
+        &mut self,
+        node: &PhysicalPlan,
+        mut found: TargetRows<'_>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        // A join may find a row several times: the first pairing counts. So does the first of two
+        // writes of one statement.
+        let mut seen: BTreeSet<Key> = BTreeSet::new();
+        let (plan, is_distinct) = (self.plan, found.is_distinct());
+
+        while let Some(batch) = found.next(cx).await? {
+            for at in 0..batch.rows {
+                cx.state.env().go_on(at)?;
+                // Before a row, so that a single one spills nothing.
+                if self.buffers.changes.is_spill_due(cx) {
+                    Box::pin(self.spill(cx)).await?;
+                }
+                if self.buffers.returned.is_full() {
+                    self.buffers.returned.store(node, cx).await?;
+                }
+
+                let key = key_of(&plan.target, &batch, plan.row_key, at, seen.len());
+                let Some(key) = key else { continue };
+                triggers::check_untouched(&key, self.trigger_op, cx)?;
+                if (is_distinct || seen.insert(key.clone())) && !cx.txn.is_hidden(&key) {
+                    self.assign(&batch, at, cx).await?;
+                    self.update(key, cx).await?;
+                } else if cx.state.plan.awaited.iter().any(Awaited::is_volatile) {
+                    // PostgreSQL has computed the new values by then.
+                    self.assign(&batch, at, cx).await?;
+                }
+            }
+            cx.state.pool.recycle(batch);
         }
+        Ok(())
     }
 
-    /// Updates the row with this key, which the input has found.
-    async fn update(&mut self, key: Key, here: BatchRow<'_>, cx: &mut Cx<'_>) -> ExecResult<()> {
-        let target = &self.plan.target;
-        let old = old_row(&self.plan.old, here.batch, here.row);
-        let assigned = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
-            let mut new = old.clone();
-            for (position, expr) in &self.plan.assignments {
-                new[*position] = eval_row(expr, &here, env)?;
+    /// Makes a row of the input the one at hand.
+    async fn assign(&mut self, batch: &Batch, at: usize, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let (plan, Buffers { found, old, new, .. }) = (self.plan, &mut *self.buffers);
+        batch.row_into(at, found);
+        old.clear();
+        old.extend(
+            plan.old.iter().map(|slot| slot.map_or(Datum::Null, |slot| found[slot].clone())),
+        );
+        new.clone_from(old);
+        cx.evaluate(|env| {
+            for (position, expr) in &plan.assignments {
+                new[*position] = eval_row(expr, &found[..], env)?;
             }
-            Ok(new)
-        };
-        let mut new = cx.evaluate(assigned).await?;
+            Ok(())
+        })
+        .await
+    }
 
+    /// Updates the row at hand, which has this key.
+    async fn update(&mut self, key: Key, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let (plan, Buffers { old, new, .. }) = (self.plan, &mut *self.buffers);
+        let target = &plan.target;
         if self.at_once {
-            let row =
-                triggers::before_row(target, self.trigger_op, Some(&old), Some(new), cx).await?;
+            let (old, proposed) = (Some(&old[..]), Some(take(new)));
+            let row = triggers::before_row(target, self.trigger_op, old, proposed, cx).await?;
 
             // A trigger has returned NULL, so the row stays as it is.
             let Some(row) = row else { return Ok(()) };
-            new = row;
+            *new = row;
         }
         triggers::check_untouched(&key, self.trigger_op, cx)?;
-        check_policies(target, &target.policy_checks, &new, cx).await?;
+        check_policies(target, &target.policy_checks, new, cx).await?;
 
         // A row that no longer fits its partition is deleted here, and inserted into another
         // one at the end.
-        if let Some(routes) = self.plan.moves.as_ref().filter(|_| !target.memberships.is_empty())
-            && !is_member(target, &new, cx).await?
+        if let Some(routes) = &plan.moves
+            && !is_member(target, new, cx).await?
         {
-            return self.take_out(routes, key, (old, new), here, cx).await;
+            return Box::pin(self.take_out(routes, key, cx)).await;
         }
-        self.replace(key, (old, new), here, cx).await
+        self.replace(key, cx).await
     }
 
     /// Deletes a row that goes to another partition.
-    async fn take_out(
-        &mut self,
-        routes: &RoutesNode,
-        key: Key,
-        (old, new): (Vec<Datum>, Vec<Datum>),
-        here: BatchRow<'_>,
-        cx: &mut Cx<'_>,
-    ) -> ExecResult<()> {
+    async fn take_out(&mut self, routes: &RoutesNode, key: Key, cx: &mut Cx<'_>) -> ExecResult<()> {
         let target = &self.plan.target;
+        let (old, new) = (take(&mut self.buffers.old), take(&mut self.buffers.new));
 
         // For triggers, the row is deleted here and inserted into the other partition.
         let kept = triggers::before_row(target, TriggerOp::DELETE, Some(&old), None, cx).await?;
@@ -198,13 +259,13 @@ impl<'p> Work<'p> {
         check_routed(target, &new, cx).await?;
 
         know_entries(target, &old, cx).await?;
-        self.changes.move_out(target, key, &old, &cx.state.env())?;
+        self.buffers.changes.move_out(target, key, &old, &cx.state.env())?;
         let (before, after) =
             (routed::to_root(target, routes, &old), routed::to_root(target, routes, &new));
 
         // RETURNING keeps this place for the row, which gets its new columns once it has moved.
-        self.left.leaving.push((self.out.len(), before, after));
-        self.out.push(here.batch.row(here.row));
+        self.left.leaving.push((self.in_order.len(), before, after));
+        self.in_order.push(take(&mut self.buffers.found));
         if !target.children.is_empty() {
             self.left.moved.push((old.clone(), new));
         }
@@ -213,37 +274,34 @@ impl<'p> Work<'p> {
     }
 
     /// Writes a row that stays where it is.
-    async fn replace(
-        &mut self,
-        key: Key,
-        (old, mut new): (Vec<Datum>, Vec<Datum>),
-        here: BatchRow<'_>,
-        cx: &mut Cx<'_>,
-    ) -> ExecResult<()> {
+    async fn replace(&mut self, key: Key, cx: &mut Cx<'_>) -> ExecResult<()> {
         let target = &self.plan.target;
-        complete(target, &mut new, cx).await?;
-        know_entries(target, &old, cx).await?;
+        let Buffers { found, old, new, changes, returned } = &mut *self.buffers;
+        complete(target, new, cx).await?;
+        know_entries(target, old, cx).await?;
 
         // The triggers of a view have done the work already.
         if !is_instead(target) {
-            self.changes.update(target, key, &old, &new, &cx.state.env())?;
-            self.changes.check_size(cx)?;
+            changes.update(target, key, old, new, &cx.state.env())?;
+            changes.check_size(cx)?;
         }
         if self.at_once {
-            self.changes.lock_freed(cx).await?;
-            self.changes.hold_if_excluded(target, (&old[..], &new[..]), cx).await?;
-            self.changes.apply_kept(cx)?;
+            changes.lock_freed(cx).await?;
+            changes.hold_if_excluded(target, (&old[..], &new[..]), cx).await?;
+            changes.apply_kept(cx)?;
+        }
+        if self.has_triggers_after || foreign::may_concern(target, old, new) {
+            self.changed.push((take(old), new.clone()));
         }
 
         // RETURNING may read the new row and the tables of FROM.
-        let mut row = Vec::new();
-        if self.is_returned {
-            row.extend(new.iter().cloned().chain(here.batch.row(here.row)));
-            row.extend(self.plan.tells_place.then_some(Datum::Oid(target.table.oid)));
-        }
-        self.out.push(row);
-        if self.is_noted {
-            self.changed.push((old, new));
+        let place = self.plan.tells_place.then_some(Datum::Oid(target.table.oid));
+        let row = new.drain(..).chain(found.drain(..)).chain(place);
+        if self.in_order.is_empty() {
+            self.count += 1;
+            returned.push(row);
+        } else {
+            self.in_order.push(row.collect());
         }
         Ok(())
     }
@@ -251,45 +309,53 @@ impl<'p> Work<'p> {
     /// Lets the rows so far leave memory, as far as nothing asks for them later.
     async fn spill(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
         let target = &self.plan.target;
-
-        // RETURNING may read no column, and still gives a row for each.
-        if cx.state.plan.output.is_empty() {
-            cx.state.affected += std::mem::take(&mut self.out).len() as u64;
+        if !triggers::has_transition_tables(target) {
+            let rows = self.note_changed(cx)?;
+            triggers::note_rows(target, self.trigger_op, &rows, cx).await?;
+            foreign::bound_parents(cx).await?;
         }
-        if !has_triggers_after(target) {
-            let changed = std::mem::take(&mut self.changed);
+        self.buffers.changes.spill(cx).await
+    }
+
+    /// Notes what constraints between rows have to look at; answers the rows for triggers.
+    fn note_changed(&mut self, cx: &mut Cx<'_>) -> ExecResult<Vec<TriggerRow>> {
+        let (target, changed) = (&self.plan.target, take(&mut self.changed));
+        if !changed.is_empty() {
             foreign::note_written(target, replacements(&changed), cx)?;
             foreign::note_changed(target, &changed, cx);
+            let seen = changed.iter().map(|(old, new)| (Some(&old[..]), Some(&new[..])));
+            tell(target, TriggerEvent::Update, seen, cx);
         }
-        self.changes.spill(cx).await
+        Ok(written(changed))
     }
 
     /// Applies the changes, and notes what constraints and triggers have to look at.
-    async fn finish(self, cx: &mut Cx<'_>) -> ExecResult<Vec<Vec<Datum>>> {
-        let Work { plan, trigger_op, mut changes, mut out, changed, left, .. } = self;
-        let target = &plan.target;
-        changes.lock_freed(cx).await?;
-        changes.apply(cx)?;
-        if let Some(routes) = plan.moves.as_ref().filter(|_| !left.leaving.is_empty()) {
-            // Triggers hear of the row that goes before they hear of the one that comes: a log of both ends with
-            // the row that is there.
-            triggers::note_after(target, &[(TriggerOp::DELETE, &left.gone)], cx).await?;
-            routed::move_rows(plan, routes, left.leaving, &mut out, cx).await?;
-
-            // A trigger of the new partition may have left a row out.
-            out.retain(|row| !row.is_empty());
-            foreign::note_moved(target, routes, &left.moved, cx)?;
+    async fn finish(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let plan = self.plan;
+        self.buffers.changes.lock_freed(cx).await?;
+        self.buffers.changes.apply(cx)?;
+        if let Some(routes) = plan.moves.as_ref().filter(|_| !self.left.leaving.is_empty()) {
+            Box::pin(self.move_rows(routes, cx)).await?;
         }
 
-        // Constraints between rows are checked once all changes are applied.
-        foreign::note_written(target, replacements(&changed), cx)?;
-        foreign::note_changed(target, &changed, cx);
+        cx.state.affected += self.count;
+        let rows = self.note_changed(cx)?;
+        triggers::note_after(&plan.target, &[(self.trigger_op, &rows)], cx).await
+    }
 
-        let seen = changed.iter().map(|(old, new)| (Some(old.as_slice()), Some(new.as_slice())));
-        tell(target, TriggerEvent::Update, seen, cx);
-        if target.triggers.is_some() {
-            triggers::note_after(target, &[(trigger_op, &written(changed))], cx).await?;
+    async fn move_rows(&mut self, routes: &RoutesNode, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let (target, left) = (&self.plan.target, take(&mut self.left));
+
+        // Triggers hear of the row that goes before they hear of the one that comes: a log of both ends with
+        // the row that is there.
+        triggers::note_after(target, &[(TriggerOp::DELETE, &left.gone)], cx).await?;
+        routed::move_rows(self.plan, routes, left.leaving, &mut self.in_order, cx).await?;
+
+        // A trigger of the new partition may have left a row out.
+        for row in self.in_order.drain(..).filter(|row| !row.is_empty()) {
+            self.count += 1;
+            self.buffers.returned.push(row);
         }
-        Ok(out)
+        foreign::note_moved(target, routes, &left.moved, cx)
     }
 }

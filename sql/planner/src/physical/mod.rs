@@ -212,7 +212,11 @@ impl PhysicalPlanner<'_> {
     /// next one when it has written to the first.
     fn reads_while_it_writes(&self) -> bool {
         let has_query = self.awaited.iter().any(|a| matches!(a, Awaited::Query(_)));
-        self.writes_aside || self.writes > 1 || (!self.is_read_only && has_query)
+
+        // So may a stable function, when earlier portions are written already.
+        let is_stable = |awaited: &Awaited| matches!(awaited, Awaited::Call(call) if call.code.is_some() && call.volatility == functions::Volatility::Stable);
+        let has_call = self.writes > 0 && self.awaited.iter().any(is_stable);
+        self.writes_aside || self.writes > 1 || (!self.is_read_only && has_query) || has_call
     }
 
     fn node(&mut self, op: Op, columns: Vec<ColId>, rows: f64) -> PhysicalPlan {

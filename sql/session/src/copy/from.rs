@@ -4,16 +4,15 @@ use super::binary::BinaryRows;
 use super::fields::{Fields, utf8};
 use super::lines::{Row, Rows, check_length};
 use super::options::{CopyForm, CopyOptions};
-use super::place::{bad_format, write_error};
+use super::place::{bad_format, copy_error, write_error};
 use super::target_table::Target;
 use crate::common::sink::{CopyFormat, CopyInput, RowSink};
-use crate::execute::pins;
 use crate::monitor::sessions::LongCommand;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use ::functions::Charset;
 use base::KvError;
-use executor::TableUse;
+use executor::ExecError;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -33,8 +32,10 @@ pub(super) async fn copy_in(
 
     // Values of `regclass` and similar types name objects of the catalog.
     settings.names = Some(types::Names(target.view.clone()));
-    let fields = Fields::default();
-    let mut load = Load { shared, tx, target, options, settings, fields, count: 0, line: 0 };
+    let (fields, values) = (Fields::default(), Vec::new());
+    let mut load =
+        Load { shared, tx, target, options, settings, fields, values, count: 0, line: 0 };
+    load.target.begin(load.tx).await?;
     let mut source = Source::new(options);
     let mut foreign = options.charset.map(Foreign::new);
 
@@ -63,20 +64,7 @@ pub(super) async fn copy_in(
     // The last row may come without an end of its line.
     load.take(&mut source, &mut foreign, &[], true).await?;
 
-    // The rows since the last look at the size count, too.
-    pins::check_size(shared, load.tx)?;
-    let written = load.target.finish(shared, load.tx).await?;
-    // Rows that were left out do not count.
-    let count = written.unwrap_or(load.count);
-    if written.is_none() {
-        shared.count_use(TableUse::Written {
-            table: load.target.table.oid,
-            inserted: count,
-            updated: 0,
-            deleted: 0,
-        });
-    }
-    Ok(count)
+    load.target.finish(shared, load.tx).await
 }
 
 enum Source {
@@ -108,6 +96,7 @@ pub(super) struct Load<'a> {
     settings: Settings,
     /// Those of the row at hand.
     fields: Fields,
+    values: Vec<Datum>,
     count: u64,
     pub(super) line: u64,
 }
@@ -150,8 +139,8 @@ impl Load<'_> {
         match source {
             Source::Lines(rows) => self.drain_lines(rows, is_last).await,
             Source::Binary(rows) => {
-                while let Some(values) = self.read_binary(rows, is_last)? {
-                    self.put(values, None).await?;
+                while self.read_binary(rows, is_last)? {
+                    self.put(None).await?;
                 }
                 Ok(())
             }
@@ -177,25 +166,35 @@ impl Load<'_> {
                 continue;
             }
 
-            let values = self.read_row(row)?;
-            self.put(values, Some(row)).await?;
+            self.read_row(row)?;
+            self.put(Some(row)).await?;
         }
     }
 
     /// `text`: the row as it came, unless it is binary.
-    async fn put(&mut self, values: Vec<Datum>, text: Option<&[u8]>) -> SqlResult<()> {
+    async fn put(&mut self, text: Option<&[u8]>) -> SqlResult<()> {
         self.count += 1;
         if let Some(keys) = &mut self.tx.copied_keys {
             keys.line = self.line;
         }
-        if let Err(error) = self.target.put(self.shared, self.tx, values).await {
+        if let Err(error) = self.target.put(self.tx, &mut self.values).await {
             return Err(Box::pin(self.refusal(error, text)).await);
         }
-        self.target.send(self.shared, self.tx).await
+        if !self.target.is_full(self.shared, self.tx) {
+            return Ok(());
+        }
+        let sent = Box::pin(self.target.send(self.shared, self.tx)).await;
+        sent.map_err(|error| copy_error(error, self.tx, &self.target.view))
     }
 
     /// The error with which the table has refused a row.
-    async fn refusal(&mut self, error: SqlError, text: Option<&[u8]>) -> SqlError {
+    async fn refusal(&mut self, error: ExecError, text: Option<&[u8]>) -> SqlError {
+        let is_of_key = matches!(error, ExecError::Kv(KvError::KeyExists { .. }));
+        let error = copy_error(error, self.tx, &self.target.view);
+        if is_of_key {
+            return error;
+        }
+
         // The keys of earlier rows have been checked along with those of this one.
         if error.code == sqlstate::UNIQUE_VIOLATION
             && let Err(exists @ KvError::KeyExists { .. }) = self.tx.txn.check_inserts().await
@@ -319,7 +318,7 @@ impl Load<'_> {
         Ok(())
     }
 
-    fn read_row(&mut self, row: &[u8]) -> SqlResult<Vec<Datum>> {
+    fn read_row(&mut self, row: &[u8]) -> SqlResult<()> {
         self.split(row)?;
         let (found, wanted) = (self.fields.len(), self.target.positions.len());
 
@@ -328,7 +327,7 @@ impl Load<'_> {
             return Err(self.misfit("extra data after last expected column".to_owned(), row));
         }
 
-        let mut values = Vec::with_capacity(wanted);
+        let mut values = std::mem::take(&mut self.values);
         for at in 0..wanted {
             let (name, ty) = self.target.column(at);
             // Errors in the fields before it come first.
@@ -341,23 +340,21 @@ impl Load<'_> {
                     .map_err(|error| self.in_column(error, name, Some(text)))?,
             });
         }
-        Ok(values)
+        self.values = values;
+        Ok(())
     }
 
-    fn read_binary(
-        &mut self,
-        rows: &mut BinaryRows,
-        is_last: bool,
-    ) -> SqlResult<Option<Vec<Datum>>> {
+    /// False if no whole row has come.
+    fn read_binary(&mut self, rows: &mut BinaryRows, is_last: bool) -> SqlResult<bool> {
         let wanted = self.target.positions.len();
         let Some(fields) =
             rows.next(wanted, is_last).map_err(|e| self.at_line(e, self.line + 1))?
         else {
-            return Ok(None);
+            return Ok(false);
         };
         self.line += 1;
 
-        let mut values = Vec::with_capacity(fields.len());
+        let mut values = std::mem::take(&mut self.values);
         for (at, field) in fields.iter().enumerate() {
             let (name, ty) = self.target.column(at);
             values.push(match field {
@@ -366,7 +363,8 @@ impl Load<'_> {
                     .map_err(|error| self.in_column(error, name, None))?,
             });
         }
-        Ok(Some(values))
+        self.values = values;
+        Ok(true)
     }
 
     /// NULL as a value of a column.

@@ -1,7 +1,6 @@
 //! COPY: bulk rows between a table or query and the client, in text, csv or binary form.
 
 mod binary;
-mod direct;
 mod fields;
 mod from;
 mod insert;
@@ -9,7 +8,6 @@ mod lines;
 mod named_columns;
 mod options;
 mod out;
-mod parents;
 mod place;
 mod target_table;
 
@@ -17,6 +15,7 @@ use crate::common::sink::RowSink;
 use crate::resolve::statement_context::statement_view;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
+use crate::transaction::key_lines::KeyLines;
 use ::functions::Charset;
 use base::BoxFuture;
 use options::CopyOptions;
@@ -59,7 +58,7 @@ pub(crate) fn run<'a>(
                     target_table::Target::new(shared, tx, &view, table_name, columns, condition)
                         .await?;
                 options.check_columns(&target.table, &target.positions)?;
-                tx.copied_keys = target.key_lines();
+                tx.copied_keys = Some(Box::new(KeyLines::new(&target.table.name)));
                 let count = from::copy_in(shared, tx, target, &options, sink).await;
 
                 // Outside of a block it is the commit that checks the keys.

@@ -6,6 +6,7 @@ use crate::state::errors;
 use crate::transaction::Transaction;
 use crate::transaction::key_lines::place;
 use base::KvError;
+use executor::ExecError;
 use types::{SqlError, sqlstate};
 
 /// Longest piece of data that an error's context repeats.
@@ -22,6 +23,15 @@ pub(super) fn write_error(error: KvError, tx: &Transaction, view: &StatementCont
     let mut error = errors::without_values(errors::from_write(error, view), view);
     error.context = context;
     error
+}
+
+/// An error of the writer or its sink.
+pub(super) fn copy_error(error: ExecError, tx: &Transaction, view: &StatementContext) -> SqlError {
+    match error {
+        ExecError::Sql(error) => errors::without_values(error, view),
+        ExecError::Kv(error) => write_error(error, tx, view),
+        ExecError::Restart => errors::concurrent_update(),
+    }
 }
 
 impl Load<'_> {

@@ -18,7 +18,10 @@ use std::collections::VecDeque;
 use txn::{Isolation, Spawned, Txn, TxnClient};
 
 pub(crate) mod entry_sorter;
-pub mod sorters;
+mod sink;
+mod sorters;
+
+pub use sink::{Sink, Sorting};
 
 /// Bytes of rows that are gathered before they are sent.
 const ROW_BYTES: usize = 2 << 20;
@@ -96,11 +99,6 @@ impl Load {
         self.parts.iter().any(|part| part.bytes >= ROW_BYTES)
     }
 
-    /// True if the caller has to note, before it goes on, that the keys may become garbage.
-    pub fn must_announce(&self) -> bool {
-        self.mode == LoadMode::Apart && !self.has_begun && self.bytes() > FEW_BYTES
-    }
-
     /// Begins to write what is enough. An error may come from earlier keys.
     #[inline(never)]
     pub fn send<'a>(&'a mut self, txn: &'a mut Txn) -> BoxFuture<'a, KvResult<()>> {
@@ -165,6 +163,18 @@ impl Load {
     }
 }
 
+/// Turns a full buffer into intents and waits for them, so that a duplicate among them is found here.
+#[inline(never)]
+pub fn spill_if_full(tx: &mut Transaction) -> BoxFuture<'_, KvResult<()>> {
+    Box::pin(async move {
+        if tx.is_buffer_full() {
+            tx.spill().await?;
+            tx.txn.settle_spilled().await?;
+        }
+        Ok(())
+    })
+}
+
 /// Gives writes to a transaction.
 fn pour(writes: Vec<Write>, txn: &mut Txn) {
     for Write { key, op, condition } in writes {
@@ -178,7 +188,7 @@ fn pour(writes: Vec<Write>, txn: &mut Txn) {
     }
 }
 
-/// How COPY writes its rows.
+/// How COPY writes rows that nothing else of its statement reads.
 pub(crate) fn copy_mode(tx: &Transaction, table: &Table) -> LoadMode {
     // The condition of a domain may read the table, where it must not find the rows yet.
     let has_domain = table.columns.iter().any(|c| types::domain_of(c.ty.oid).is_some());
@@ -196,7 +206,7 @@ pub(crate) fn copy_mode(tx: &Transaction, table: &Table) -> LoadMode {
     // The transaction has made the storage since its last savepoint, so whatever undoes the rows abandons
     // the storage, too. Its own changes and locks would be in the way.
     let marked = tx.savepoints.last().map_or(0, |savepoint| savepoint.new_storages);
-    let is_new = tx.new_storages[marked..].contains(&table.storage_id);
+    let is_new = tx.new_storages[marked..].contains(&table.storage_id) && !table.is_partitioned();
     let span = layout::table_span(table.storage_id);
     match tx.isolation {
         Isolation::ReadCommitted if is_new && !tx.txn.has_touched(&span) => LoadMode::Apart,
@@ -205,7 +215,7 @@ pub(crate) fn copy_mode(tx: &Transaction, table: &Table) -> LoadMode {
 }
 
 /// Writes an entry of a row whose lock, or that of its table, is held.
-pub(crate) fn write_entry(txn: &mut Txn, entry: IndexEntry) {
+fn write_entry(txn: &mut Txn, entry: IndexEntry) {
     if entry.is_unique {
         txn.insert(entry.key, entry.value);
     } else {

@@ -3,20 +3,10 @@
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::KvResult;
-use base::change_log::{LogEntry, RowChange};
-use bytes::Bytes;
-use catalog::{CatalogSnapshot, Oid};
+use catalog::CatalogSnapshot;
 use replication::publication::published_in;
 
 impl Transaction {
-    /// Logs a row that does not pass the executor. `published_in`: the database, if the table is published.
-    pub fn log_insertion(&mut self, table: Oid, published_in: Option<Oid>, row: &Bytes) {
-        let Some(database) = published_in else { return self.txn.note_unlogged(table, 1) };
-        let change =
-            RowChange { table, old: None, new: Some(row.clone().into()), changes_key: false };
-        self.txn.log_change(database, LogEntry::Row(change));
-    }
-
     /// True if a slot could not tell from the versions alone what the transaction has done.
     pub(crate) fn needs_log(&self, shared: &SessionState) -> bool {
         let has_ddl = !self.changes.is_empty();

@@ -181,11 +181,6 @@ impl StatementContext {
         }
     }
 
-    /// The same view with further tables in sight.
-    pub(crate) fn with_tables(&self, tables: Arc<Transition>) -> StatementContext {
-        StatementContext { transition: Some(tables), ..self.without_notes() }
-    }
-
     /// The same view for statements on which rules do not act.
     pub fn without_rules(&self) -> StatementContext {
         StatementContext { ignores_rules: true, ..self.without_notes() }

@@ -54,9 +54,11 @@ impl QueueRun<'_> {
 
         // A transaction with one snapshot does not change rows that it cannot see.
         self.txn.lock_as_seen(true);
-        let done = start(&plan, params.into(), context).run_inside(self.txn).await;
+        let mut run = start(&plan, params.into(), context);
+        run.state.references.is_action = true;
+        let done = run.run_inside(self.txn).await;
         self.txn.lock_as_seen(false);
-        done
+        done.map(References::with_parents_queued)
     }
 
     /// [`crate::Host::may_batch_actions`], asked once for each table.

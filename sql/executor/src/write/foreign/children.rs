@@ -1,7 +1,8 @@
 //! Rows that reference others: those have to exist.
 
-use super::keys::{has_values, parent_row_key, same, shown_values, values_of};
-use super::{Event, QueueRun};
+use super::keys::{same, shown_values};
+use super::wanted::{ParentChecks, refers};
+use super::{Event, QueueRun, has_index_checks};
 use crate::errors::ExecResult;
 use crate::state::Cx;
 use crate::write::table_error;
@@ -9,11 +10,10 @@ use base::Key;
 use plan::batch::BATCH_ROWS;
 use plan::physical::WriteTarget;
 use plan::references::ParentKey;
+use schema::RowEncoder;
 use schema::descriptor::{ForeignKey, Table};
-use schema::layout::{self, RowReader};
-use std::collections::BTreeMap;
+use schema::layout::RowReader;
 use std::sync::Arc;
-use txn::TxnLocked;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Notes what rows reference. Each comes with the row that it replaces, if there is one: a reference
@@ -23,144 +23,85 @@ pub(super) fn note_parents<'r>(
     rows: impl Iterator<Item = (Option<&'r [Datum]>, &'r [Datum])> + Clone,
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
-    if target.parents.is_empty() || cx.state.host.is_replica() {
+    let state = &mut *cx.state;
+    if target.parents.is_empty() || state.host.is_replica() {
         return Ok(());
     }
 
+    let mut deferred = Vec::new();
     for (number, parent) in target.parents.iter().enumerate() {
-        note_parent(target, (number, parent), rows.clone(), cx)?;
-    }
-    Ok(())
-}
-
-/// The same for one foreign key.
-fn note_parent<'r>(
-    target: &Arc<WriteTarget>,
-    (number, parent): (usize, &ParentKey),
-    rows: impl Iterator<Item = (Option<&'r [Datum]>, &'r [Datum])>,
-    cx: &mut Cx<'_>,
-) -> ExecResult<()> {
-    let key = &parent.key;
-    let is_deferred = cx.state.host.is_deferred(key.timing());
-    let (mut wanted, mut written) = (BTreeMap::new(), Vec::new());
-    for (old, row) in rows {
-        let values = values_of(&target.table, &key.columns, row);
-        if let Some(old) = old.filter(|old| has_values(&target.table, &key.columns, old, &values)) {
-            // What is noted of a row of this transaction is found by the row's key.
-            let table = &target.table;
-            if !is_deferred || layout::row_key(table, old)? == layout::row_key(table, row)? {
-                continue;
+        if state.host.is_deferred(parent.key.timing()) {
+            deferred.push(number);
+            let written = referring_rows(target, number, rows.clone())?;
+            if !written.is_empty() {
+                state.references.later(Event::Written { target: target.clone(), number, written });
             }
         }
-
-        if !refers(target, key, &values)? {
-            continue;
-        }
-
-        // A deferred check reads the row again, as it may be gone or changed by then.
-        if is_deferred {
-            written.push((layout::row_key(&target.table, row)?, values));
-        } else {
-            let settings = &cx.state.settings;
-            let at = parent_row_key(parent, &target.table, &values, settings, Arc::clone)?;
-            wanted.entry(at).or_insert(values);
-        }
     }
 
-    let target = target.clone();
-    if !wanted.is_empty() {
-        cx.state.references.now(Event::Wanted { target, number, wanted });
-    } else if !written.is_empty() {
-        cx.state.references.later(Event::Written { target, number, written });
+    // The triggers of another write may make the parents, and other constraints of the same rows come first.
+    let references = &mut state.references;
+    let is_queued =
+        (state.plan.writes_aside || has_index_checks(target)) && !references.now.is_empty();
+    let mut queued = is_queued.then(Box::<ParentChecks>::default);
+    let checks = queued.as_mut().unwrap_or_else(|| references.parents.get_or_insert_default());
+    for (old, row) in rows {
+        for (number, parent) in target.parents.iter().enumerate() {
+            let is_kept =
+                old.is_some_and(|old| keeps_reference(&target.table, &parent.key, old, row));
+            if !is_kept && !deferred.contains(&number) {
+                checks.add((target, number), row, &state.settings, |_| None)?;
+            }
+        }
     }
+    references.now.extend(queued.and_then(|checks| Event::wanted(checks.wanted)));
     Ok(())
 }
 
-/// A key with a NULL references nothing. With MATCH FULL, all its columns must be NULL then.
-pub(super) fn refers(target: &WriteTarget, key: &ForeignKey, values: &[Datum]) -> SqlResult<bool> {
-    let nulls = values.iter().filter(|value| matches!(value, Datum::Null)).count();
-    if key.match_full && nulls > 0 && nulls < values.len() {
-        return Err(mixed_nulls(target, key));
+/// The keys of the rows that a deferred check reads again, as they may be gone or changed by then.
+fn referring_rows<'r>(
+    target: &WriteTarget,
+    number: usize,
+    rows: impl Iterator<Item = (Option<&'r [Datum]>, &'r [Datum])>,
+) -> SqlResult<Vec<Key>> {
+    let (table, mut encoder, mut keys) = (&target.table, RowEncoder::default(), Vec::new());
+    for (old, row) in rows {
+        // What is noted of a row of this transaction is found by the row's key.
+        let key = encoder.row_key(table, row)?;
+        if let Some(old) = old
+            && keeps_reference(table, &target.parents[number].key, old, row)
+            && encoder.row_key(table, old)? == key
+        {
+            continue;
+        }
+        keys.extend(refers(target, number, row)?.then_some(key));
     }
-    Ok(nulls == 0)
+    Ok(keys)
 }
 
-/// The keys that must exist for one foreign key of a table, and the values they stand for.
-pub(super) struct WantedKeys {
-    pub(super) target: Arc<WriteTarget>,
-    pub(super) number: usize,
-    pub(super) keys: BTreeMap<Key, Vec<Datum>>,
+fn keeps_reference(table: &Table, key: &ForeignKey, old: &[Datum], new: &[Datum]) -> bool {
+    let mut positions = key.columns.iter().filter_map(|id| table.position(*id));
+    positions.all(|at| same(&old[at..=at], &new[at..=at]))
 }
 
 impl QueueRun<'_> {
-    /// Every row that is referenced has to exist, and stays locked against removal.
-    pub(super) async fn check_wanted(&mut self, wanted: &[WantedKeys]) -> ExecResult<()> {
-        let mut all: Vec<(&WantedKeys, &Key)> =
-            wanted.iter().flat_map(|of| of.keys.keys().map(move |key| (of, key))).collect();
-        all.retain(|(_, key)| !self.txn.holds_row(key));
-        for chunk in all.chunks(BATCH_ROWS) {
-            let keys = chunk.iter().map(|(_, key)| (*key).clone()).collect();
-            let locked = self.txn.lock_parents(keys).await?;
-
-            for (&(of, key), found) in chunk.iter().zip(locked) {
-                let parent = &of.target.parents[of.number];
-                let is_there = match found {
-                    TxnLocked::Held { value, .. } => value.is_some(),
-                    // REPEATABLE READ has one snapshot. As in PostgreSQL a row that it does not show is not
-                    // there, unless partitions hold it: those are looked up in the newest state.
-                    TxnLocked::Younger => parent.partitions.is_some(),
-                    TxnLocked::Skipped => false,
-                };
-                if !is_there {
-                    return Err(
-                        missing_parent(&of.target, parent, &of.keys[key], &self.settings).into()
-                    );
-                }
-            }
-        }
-
-        Ok(())
-    }
-
-    /// What rows refer to that were written earlier in the transaction. Those that are gone by now, or reference
-    /// something else, have nothing to answer for.
-    pub(super) async fn still_wanted(
+    /// Adds what rows refer to by now that were written earlier in the transaction, unless they are gone.
+    pub(super) async fn add_still_wanted(
         &mut self,
-        target: &WriteTarget,
-        number: usize,
-        written: Vec<(Key, Vec<Datum>)>,
-    ) -> ExecResult<BTreeMap<Key, Vec<Datum>>> {
-        let parent = &target.parents[number];
-        let key = &parent.key;
-        let reader = RowReader::new(&target.table)?;
-        let mut wanted = BTreeMap::new();
-
-        for chunk in written.chunks(BATCH_ROWS) {
-            let keys: Vec<Key> = chunk.iter().map(|(key, _)| key.clone()).collect();
-            let rows = self.txn.get(&keys).await?;
-            for ((_, values), row) in chunk.iter().zip(rows) {
-                let Some(row) = row else { continue };
-                let now = values_of(&target.table, &key.columns, &reader.read(&row)?);
-
-                // A row that has changed since then has a later note of its own.
-                if same(&now, values) {
-                    wanted.entry(self.key_by_now(target, parent, values)?).or_insert(now);
-                }
+        (target, number): (&Arc<WriteTarget>, usize),
+        written: &[Key],
+        checks: &mut ParentChecks,
+    ) -> ExecResult<()> {
+        let (reader, mut row) = (RowReader::new(&target.table)?, Vec::new());
+        for keys in written.chunks(BATCH_ROWS) {
+            for value in self.txn.get(keys).await?.into_iter().flatten() {
+                reader.read_into(&value, &mut row)?;
+                checks.add((target, number), &row, &self.settings, |table| {
+                    self.host.table_now(table)
+                })?;
             }
         }
-
-        Ok(wanted)
-    }
-
-    /// The key of the row that values refer to, in the tables as the transaction has made them meanwhile.
-    fn key_by_now(
-        &self,
-        target: &WriteTarget,
-        parent: &ParentKey,
-        values: &[Datum],
-    ) -> SqlResult<Key> {
-        let now = |table: &Arc<Table>| self.host.table_now(table).unwrap_or_else(|| table.clone());
-        parent_row_key(parent, &target.table, values, &self.settings, now)
+        Ok(())
     }
 }
 
@@ -172,12 +113,12 @@ fn violation(target: &WriteTarget, key: &ForeignKey, detail: String) -> SqlError
     error.with_detail(detail).with_constraint(key)
 }
 
-fn mixed_nulls(target: &WriteTarget, key: &ForeignKey) -> SqlError {
+pub(super) fn mixed_nulls(target: &WriteTarget, key: &ForeignKey) -> SqlError {
     let detail = "MATCH FULL does not allow mixing of null and nonnull key values.";
     violation(target, key, detail.to_owned())
 }
 
-fn missing_parent(
+pub(super) fn missing_parent(
     target: &WriteTarget,
     parent: &ParentKey,
     values: &[Datum],

@@ -20,14 +20,17 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, SqlResult, sqlstate};
 
-/// Notes rows that were written, unless they have the same key as the one that they replace.
+/// Notes rows that were written, unless they have the same key as the one that they replace. `are_checked`:
+/// [`check_exclusions`] has seen them.
 pub(super) fn note_rows<'r>(
     target: &Arc<WriteTarget>,
     written: impl Iterator<Item = (Option<&'r [Datum]>, &'r [Datum])> + Clone,
+    are_checked: bool,
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
     let table = &target.table;
-    for index in table.indexes.iter().filter(|index| index.is_exclusion()) {
+    let is_open = |index: &&Index| index.is_exclusion() && (index.is_deferrable || !are_checked);
+    for index in table.indexes.iter().filter(is_open) {
         let columns = key_columns(index);
         let mut rows = Vec::new();
         for (old, row) in written.clone() {
@@ -46,6 +49,29 @@ pub(super) fn note_rows<'r>(
         let event = Event::Apart { target: target.clone(), index: index.id, rows };
         let is_deferred = cx.state.host.is_deferred(index.timing());
         cx.state.references.note(event, is_deferred);
+    }
+    Ok(())
+}
+
+/// True for an EXCLUDE constraint that cannot be deferred.
+pub(in crate::write) fn excludes_at_once(index: &Index) -> bool {
+    index.is_exclusion() && !index.is_deferrable
+}
+
+/// Checks such constraints for a row that was just written.
+pub(in crate::write) async fn check_exclusions(
+    target: &WriteTarget,
+    row: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    for index in &target.table.indexes {
+        if excludes_at_once(index) {
+            let rows = vec![layout::row_key(&target.table, row)?];
+            QueueRun::new(cx.txn, cx.state.context()).check_apart(target, index.id, rows).await?;
+
+            // Its query has shown all writes.
+            cx.txn.hide_writes(cx.state.plan.hides_writes);
+        }
     }
     Ok(())
 }

@@ -2,9 +2,7 @@
 
 use crate::errors::shown;
 use base::{Key, layout};
-use plan::references::ParentKey;
 use schema::descriptor::{ColumnId, Index, IndexColumn, Table};
-use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, base_type, cast, compare};
 
 /// `(a, b)=(1, 2)`, for details of errors.
@@ -48,42 +46,34 @@ pub(super) fn prefix(table: &Table, index: &Index, values: &[Datum]) -> SqlResul
     Ok(out)
 }
 
-/// The key of the row that values of a foreign key refer to. `own`: the table of the foreign key. `now` gives other
-/// tables as they are by now.
-pub(super) fn parent_row_key(
-    parent: &ParentKey,
-    own: &Table,
-    values: &[Datum],
-    settings: &Settings,
-    now: impl Fn(&Arc<Table>) -> Arc<Table>,
-) -> SqlResult<Key> {
-    let named = now(&parent.table);
-    let columns = parent.key.columns.iter().zip(&parent.key.referenced_columns);
-    let fit = |((from, to), value): ((&ColumnId, &ColumnId), &Datum)| {
-        let (from, to) = (type_of(own, *from), type_of(&named, *to));
-        // A value that is out of the other type's range refers to no row, and finds none.
-        cast::cast(value.clone(), from, to, true, settings).unwrap_or_else(|_| value.clone())
-    };
-    let values: Vec<Datum> = columns.zip(values).map(fit).collect();
-    let (table, referenced) = parent.holder(&values)?;
-    referenced_key(&now(table), referenced, &values)
-}
-
 /// The key of a row, or of its entry in a unique index, by the values of referenced columns.
 pub(super) fn referenced_key(
     parent: &Table,
     referenced: &[ColumnId],
     values: &[Datum],
 ) -> SqlResult<Key> {
-    // A foreign key may reference any unique index, not only the primary key.
-    for (index, columns) in unique_indexes(parent) {
-        // A foreign key may name the columns in another order than the index has them.
-        if are_same_columns(columns, referenced)
-            && let Some(ordered) = in_order(columns, referenced, values)
-        {
-            let mut out = layout::index_prefix(parent.storage_id, index);
-            schema::layout::put_key_prefix(parent, columns, &ordered, &mut out)?;
-            return Ok(out.into());
+    let mut ordered = Vec::new();
+    let (index, columns) = referenced_index(parent, referenced, values, &mut ordered)?;
+    let mut out = layout::index_prefix(parent.storage_id, index);
+    schema::layout::put_key_prefix(parent, columns, &ordered, &mut out)?;
+    Ok(out.into())
+}
+
+/// That index with its columns. `ordered` gets the values in their order: a foreign key may name them in another one.
+pub(super) fn referenced_index<'t>(
+    parent: &'t Table,
+    referenced: &[ColumnId],
+    values: &[Datum],
+    ordered: &mut Vec<Datum>,
+) -> SqlResult<(u16, &'t [IndexColumn])> {
+    let place = |key: &IndexColumn| referenced.iter().position(|id| *id == key.column);
+    for (index, columns) in
+        unique_indexes(parent).filter(|(_, own)| are_same_columns(own, referenced))
+    {
+        ordered.clear();
+        ordered.extend(columns.iter().filter_map(place).map(|at| values[at].clone()));
+        if ordered.len() == columns.len() {
+            return Ok((index, columns));
         }
     }
     Err(SqlError::internal(format!("no unique index of \"{}\" is referenced", parent.name)))
@@ -103,12 +93,6 @@ fn unique_indexes(table: &Table) -> impl Iterator<Item = (u16, &[IndexColumn])> 
 fn are_same_columns(columns: &[IndexColumn], named: &[ColumnId]) -> bool {
     let has = |id: &ColumnId| columns.iter().any(|key| key.column == *id);
     columns.len() == named.len() && named.iter().all(has)
-}
-
-/// The values of the named columns in the order of an index.
-fn in_order(columns: &[IndexColumn], named: &[ColumnId], values: &[Datum]) -> Option<Vec<Datum>> {
-    let place = |key: &IndexColumn| named.iter().position(|id| *id == key.column);
-    columns.iter().map(|key| Some(values[place(key)?].clone())).collect()
 }
 
 /// Values of referenced columns as the columns that refer to them hold them; `None` if these cannot: no row

@@ -14,17 +14,17 @@ mod action;
 mod children;
 mod exclusion;
 mod keys;
-mod loaded;
 mod parents;
 mod statement_writes;
 mod unique;
 mod unreferenced;
+mod wanted;
 
 pub use action::{Action, Change};
-pub(super) use exclusion::{ExclusionCheck, meets_other_row};
-pub use loaded::WantedParents;
+pub(super) use exclusion::{ExclusionCheck, check_exclusions, excludes_at_once, meets_other_row};
 pub(super) use parents::{note_changed, note_deleted, note_moved};
 
+use super::changes::{keeps_columns, keeps_key};
 use super::triggers::TransitionTables;
 use crate::errors::ExecResult;
 use crate::host::{Firing, Surroundings, TriggerEvent};
@@ -32,7 +32,6 @@ use crate::kv::Kv;
 use crate::state::Cx;
 use crate::{Context, ExecError};
 use base::{BoxFuture, Key};
-use children::WantedKeys;
 use parents::RemovedKey;
 use plan::Plan;
 use plan::physical::WriteTarget;
@@ -41,14 +40,15 @@ use statement_writes::{StatementWrites, join};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use types::{Datum, Oid, Record, Settings};
+use wanted::{ParentChecks, WantedKeys};
 
 /// What there is to look at.
 #[derive(Clone)]
 pub(super) enum Event {
     /// Keys that must exist, and the values they stand for.
-    Wanted { target: Arc<WriteTarget>, number: usize, wanted: BTreeMap<Key, Vec<Datum>> },
+    Wanted { target: Arc<WriteTarget>, wanted: Box<WantedKeys> },
     /// Rows that reference others, to be looked at once more: deferred constraints.
-    Written { target: Arc<WriteTarget>, number: usize, written: Vec<(Key, Vec<Datum>)> },
+    Written { target: Arc<WriteTarget>, number: usize, written: Vec<Key> },
     /// Referenced keys that are no more.
     Left { target: Arc<WriteTarget>, number: usize, left: Vec<RemovedKey> },
     /// A trigger runs.
@@ -67,10 +67,15 @@ pub(super) enum Event {
 }
 
 impl Event {
+    fn wanted(wanted: WantedKeys) -> Option<Event> {
+        Some(Event::Wanted { target: wanted.target()?.clone(), wanted: Box::new(wanted) })
+    }
+
     /// When the constraint is checked that it is about. Triggers may be none: those never wait.
     fn timing(&self) -> Timing {
         let found = match self {
-            Event::Wanted { target, number, .. } | Event::Written { target, number, .. } => {
+            Event::Wanted { .. } => None,
+            Event::Written { target, number, .. } => {
                 target.parents.get(*number).map(|parent| parent.key.timing())
             }
             Event::Left { target, number, .. } => {
@@ -110,14 +115,52 @@ pub(super) fn note_written<'r>(
     rows: impl Iterator<Item = (Option<&'r [Datum]>, &'r [Datum])> + Clone,
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
+    note_unchecked(target, rows, false, cx)
+}
+
+/// The same. `are_apart`: [`check_exclusions`] has seen the rows.
+pub(super) fn note_unchecked<'r>(
+    target: &Arc<WriteTarget>,
+    rows: impl Iterator<Item = (Option<&'r [Datum]>, &'r [Datum])> + Clone,
+    are_apart: bool,
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
     unique::note_keys(target, rows.clone(), cx)?;
-    exclusion::note_rows(target, rows.clone(), cx)?;
+    exclusion::note_rows(target, rows.clone(), are_apart, cx)?;
     children::note_parents(target, rows, cx)
+}
+
+/// True if the table has a constraint on an index that the store does not check by its keys.
+pub(super) fn has_index_checks(target: &WriteTarget) -> bool {
+    target.table.indexes.iter().any(|index| index.is_deferrable || index.is_exclusion())
+}
+
+/// False if it is plain that an update means nothing to constraints between rows.
+pub(super) fn may_concern(target: &WriteTarget, old: &[Datum], new: &[Datum]) -> bool {
+    let referring = target.parents.iter().flat_map(|parent| &parent.key.columns);
+    let referenced = target.children.iter().flat_map(|child| &child.key.referenced_columns);
+    has_index_checks(target)
+        || !keeps_columns(&target.table, referring.chain(referenced).copied(), old, new)
+        || !target.parents.is_empty() && !keeps_key(&target.table, old, new)
+}
+
+/// Moves the keys of wanted parents out of memory if they are many.
+pub(super) async fn bound_parents(cx: &mut Cx<'_>) -> ExecResult<()> {
+    let References { parents, is_action, .. } = &mut cx.state.references;
+    if let Some(mut checks) = parents.take_if(|checks| !*is_action && checks.is_large(&*cx.txn)) {
+        Box::pin(checks.spill(cx.state)).await?;
+        cx.state.references.parents = Some(checks);
+    }
+    Ok(())
 }
 
 /// What a statement's writes mean for foreign keys.
 #[derive(Default)]
 pub struct References {
+    /// These are checked before all events.
+    parents: Option<Box<ParentChecks>>,
+    /// The statement is the action of a foreign key, so all of this goes to the queue of another one.
+    is_action: bool,
     now: VecDeque<Event>,
     later: Deferred,
     /// Writes of this statement whose triggers for the whole statement have been looked at.
@@ -141,6 +184,19 @@ impl References {
 
     pub(super) fn later(&mut self, event: Event) {
         self.later.0.push(Arc::new(event));
+    }
+
+    fn with_parents_queued(mut self) -> References {
+        if let Some(event) = self.parents.take().and_then(|checks| Event::wanted(checks.wanted)) {
+            self.now.push_front(event);
+        }
+        self
+    }
+
+    /// Between two runs: forgets everything, and keeps the memory for checks of parents.
+    pub(crate) fn reset(&mut self) {
+        *self = References { parents: self.parents.take(), ..References::default() };
+        self.parents.iter_mut().for_each(|checks| checks.reset());
     }
 
     fn extend(&mut self, more: References) {
@@ -197,6 +253,11 @@ impl Deferred {
 pub(crate) async fn check_references(cx: &mut Cx<'_>) -> ExecResult<()> {
     super::spilling::settle(cx).await?;
     cx.state.references.writes = StatementWrites::default();
+    if let Some(mut checks) = cx.state.references.parents.take_if(|checks| !checks.is_empty()) {
+        checks.check_all(cx).await?;
+        cx.state.references.parents = Some(checks);
+    }
+
     let noted = std::mem::take(&mut cx.state.references.now);
     if noted.is_empty() {
         return Ok(());
@@ -236,7 +297,7 @@ impl<'a> QueueRun<'a> {
     #[inline(never)]
     fn run(&mut self, mut queue: VecDeque<Event>) -> BoxFuture<'_, ExecResult<Deferred>> {
         Box::pin(async move {
-            let (mut later, mut wanted) = (Deferred::default(), Vec::new());
+            let (mut later, mut checks) = (Deferred::default(), ParentChecks::default());
             // So many events at the front have lost their unreferenced keys already.
             let mut screened = 0_usize;
             loop {
@@ -251,12 +312,9 @@ impl<'a> QueueRun<'a> {
                     return Err(ExecError::Sql(error));
                 }
                 match event {
-                    Event::Wanted { target, number, wanted: keys } => {
-                        wanted.push(WantedKeys { target, number, keys });
-                    }
+                    Event::Wanted { wanted, .. } => checks.append(*wanted),
                     Event::Written { target, number, written } => {
-                        let keys = self.still_wanted(&target, number, written).await?;
-                        wanted.push(WantedKeys { target, number, keys });
+                        self.add_still_wanted((&target, number), &written, &mut checks).await?;
                     }
                     Event::Single { target, index, keys } => {
                         self.check_single(&target, index, keys).await?;
@@ -281,8 +339,10 @@ impl<'a> QueueRun<'a> {
                 }
 
                 // Parents that are wanted one after the other are asked for together.
-                if !matches!(queue.front(), Some(Event::Wanted { .. } | Event::Written { .. })) {
-                    self.check_wanted(&std::mem::take(&mut wanted)).await?;
+                if checks.is_large(&*self.txn)
+                    || !matches!(queue.front(), Some(Event::Wanted { .. } | Event::Written { .. }))
+                {
+                    checks.check(self.txn, &self.settings).await?;
                 }
             }
 

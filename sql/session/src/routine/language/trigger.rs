@@ -51,16 +51,6 @@ impl Transition {
         (!tables.is_empty()).then(|| Arc::new(Transition { relation, tables }))
     }
 
-    /// A single table with these rows.
-    pub(crate) fn of_rows(
-        name: &str,
-        fields: Vec<(String, SqlType)>,
-        rows: Vec<Vec<Datum>>,
-    ) -> Arc<Transition> {
-        let table = Arc::new(table_of(NEW_TABLE, name, &fields));
-        Arc::new(Transition { relation: 0, tables: vec![(table, Arc::new(rows))] })
-    }
-
     /// The table of a name, and the one whose rows it has.
     pub(crate) fn named(&self, name: &str) -> Option<(&Arc<Table>, Oid)> {
         let (table, _) = self.tables.iter().find(|(table, _)| table.name == name)?;

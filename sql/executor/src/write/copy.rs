@@ -1,0 +1,156 @@
+//! COPY FROM: an INSERT whose rows the session brings, one by one.
+
+use super::defaults::{value_of, varies};
+use super::foreign::{Deferred, check_references, has_index_checks};
+use super::inherited_write::InheritedRows;
+use super::insert::{begin_statement, end_statement};
+use super::inserter::Inserter;
+use super::row_writer::{Destination, RowWriter};
+use crate::Context;
+use crate::errors::ExecResult;
+use crate::kv::Kv;
+use crate::state::{Cx, State};
+use functions::Volatility;
+use plan::Plan;
+use plan::eval::eval_condition;
+use plan::expr::Expr;
+use plan::physical::{Awaited, InsertNode, Op, WriteTarget};
+use plan::references::ParentKey;
+use schema::layout::IndexEntry;
+use std::sync::Arc;
+use types::{Datum, SqlError, SqlResult};
+
+/// A running COPY FROM.
+pub struct CopyWriter {
+    plan: Arc<Plan>,
+    state: State,
+    writer: RowWriter,
+    /// The positions of the columns that the data has.
+    given: Vec<usize>,
+    /// A row with the defaults that are known to be the same for all rows.
+    template: Vec<Datum>,
+    /// The positions of the other defaults.
+    computed: Vec<usize>,
+    has_rows: bool,
+}
+
+impl CopyWriter {
+    /// `plan` inserts one row, with parameters at the positions `given`. What it returns is the condition for rows.
+    pub fn new(plan: &Arc<Plan>, given: &[usize], context: Context) -> SqlResult<CopyWriter> {
+        if let Some(error) = &plan.fails {
+            return Err(error.clone());
+        }
+        let width = parts(plan)?.0.values.len();
+        let mut writer = RowWriter::default();
+        writer.names_rows = true;
+        Ok(CopyWriter {
+            plan: plan.clone(),
+            state: State::new(plan, Arc::new([]), context),
+            writer,
+            given: given.to_vec(),
+            template: vec![Datum::Null; width],
+            computed: (0..width).filter(|at| !given.contains(at)).collect(),
+            has_rows: false,
+        })
+    }
+
+    /// True if a trigger, a function or a constraint may read or write the table beside the COPY. Its rows have to be in
+    /// the transaction's buffer then.
+    pub fn shares_table(&self) -> bool {
+        let (Ok((insert, _)), host) = (parts(&self.plan), &*self.state.host) else { return true };
+        let reads_rows = |parent: &ParentKey| {
+            let table = &insert.target.table;
+            let may_be_own = parent.table.oid == table.oid
+                || (parent.table.is_partition() || parent.table.is_partitioned())
+                    && (table.is_partition() || table.is_partitioned());
+            !host.is_replica() && (may_be_own || host.is_deferred(parent.key.timing()))
+        };
+        let is_shared = |target: &Arc<WriteTarget>| {
+            Inserter::new(target, None, false).triggers(host).next().is_some()
+                || has_index_checks(target)
+                || target.parents.iter().any(reads_rows)
+        };
+
+        let may_read = |awaited: &Awaited| match awaited {
+            Awaited::Call(call) => call.code.is_some() && call.volatility != Volatility::Immutable,
+            Awaited::Query(_) => true,
+        };
+        let mut leaves = insert.routes.iter().flat_map(|routes| &routes.leaves);
+        is_shared(&insert.target)
+            || leaves.any(|leaf| is_shared(&leaf.target))
+            || self.plan.awaited.iter().any(may_read)
+    }
+
+    /// Runs the triggers BEFORE the statement.
+    pub async fn begin(&mut self, txn: &mut dyn Kv) -> ExecResult<()> {
+        txn.hide_writes(self.plan.hides_writes);
+        let mut cx = Cx { txn, state: &mut self.state };
+        begin_statement(parts(&self.plan)?.0, &mut cx).await.map(drop)
+    }
+
+    /// Writes a row, whose given values it takes. [`CopyWriter::take_entries`] has what the transaction has not got.
+    pub async fn write(&mut self, values: &mut Vec<Datum>, txn: &mut dyn Kv) -> ExecResult<()> {
+        let (insert, condition) = parts(&self.plan)?;
+        let (mut cx, row) = (Cx { txn, state: &mut self.state }, &mut self.writer.row);
+        row.clone_from(&self.template);
+        for (value, at) in values.drain(..).zip(&self.given) {
+            row[*at] = value;
+        }
+
+        for at in &self.computed {
+            row[*at] = value_of::<[Datum]>(&self.plan, &insert.values[*at], &[], &mut cx).await?;
+        }
+        if !std::mem::replace(&mut self.has_rows, true) {
+            for at in self.computed.extract_if(.., |at| !varies(&insert.values[*at])) {
+                self.template[at] = row[at].clone();
+            }
+        }
+
+        if let Some(condition) = condition
+            && !cx.evaluate(|env| eval_condition(condition, &row[..], env)).await?
+        {
+            return Ok(());
+        }
+        self.writer.write(&Destination::of(insert), &mut cx).await
+    }
+
+    /// The latest rows, as entries of their primary index, and their other entries. The caller has to write them.
+    pub fn take_entries(&mut self) -> impl Iterator<Item = IndexEntry> {
+        self.writer.changes.take_inserted()
+    }
+
+    /// True when [`CopyWriter::flush`] should be called.
+    pub fn is_full(&self) -> bool {
+        self.writer.is_full()
+    }
+
+    /// Counts and logs the rows so far, and notes them for foreign keys and triggers.
+    pub async fn flush(&mut self, txn: &mut dyn Kv) -> ExecResult<()> {
+        let mut cx = Cx { txn, state: &mut self.state };
+        self.writer.flush(&Destination::of(parts(&self.plan)?.0), &mut cx).await?;
+        cx.state.pause().await
+    }
+
+    /// Checks foreign keys and runs AFTER triggers. Answers the number of rows, and what waits for the commit.
+    pub async fn finish(&mut self, txn: &mut dyn Kv) -> ExecResult<(u64, Deferred)> {
+        let (insert, _) = parts(&self.plan)?;
+        let mut cx = Cx { txn, state: &mut self.state };
+        end_statement(&mut self.writer, insert, InheritedRows::default(), &mut cx).await?;
+        check_references(&mut cx).await?;
+        Ok((self.writer.output.count, self.state.references.take_deferred()))
+    }
+}
+
+/// The INSERT, and the condition over its rows.
+fn parts(plan: &Plan) -> SqlResult<(&InsertNode, Option<&Expr>)> {
+    let (node, condition) = match &plan.root.op {
+        Op::Project { input, exprs } => (&**input, exprs.first()),
+        _ => (&plan.root, None),
+    };
+    match &node.op {
+        Op::Insert(insert) if condition.is_some() != plan.output.is_empty() => {
+            Ok((insert, condition))
+        }
+        _ => Err(SqlError::not_supported("cannot use subquery in COPY FROM WHERE condition")),
+    }
+}

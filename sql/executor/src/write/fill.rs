@@ -1,0 +1,104 @@
+//! Rows and index entries for storage that DDL has made. No trigger runs for them, and DDL validates constraints itself.
+
+use super::inserter::Inserter;
+use super::row::know_entries;
+use super::row_writer::{Destination, RowWriter};
+use crate::Context;
+use crate::errors::ExecResult;
+use crate::kv::Kv;
+use crate::state::{Cx, State};
+use plan::Plan;
+use plan::physical::{Op, WriteTarget};
+use schema::layout::IndexEntry;
+use schema::{Index, IndexState, Table};
+use std::sync::Arc;
+use types::{Datum, Oid, SqlError, SqlResult};
+
+/// What the rows are to their table.
+#[derive(Clone, Copy)]
+pub enum RowOrigin {
+    /// They are inserted: in the change log of this database, if the table is published.
+    New(Option<Oid>),
+    /// It has had them before.
+    Stored,
+}
+
+/// Fills a table, or some of its indexes. A row is a datum for each of the table's columns.
+pub struct FillWriter {
+    target: Arc<WriteTarget>,
+    state: State,
+    writer: RowWriter,
+}
+
+impl FillWriter {
+    /// If the table has partial indexes, `plan` is a DELETE from it, which has their predicates.
+    pub fn new(
+        (table, is_filled): (&Table, &dyn Fn(&Index) -> bool),
+        origin: RowOrigin,
+        plan: &Arc<Plan>,
+        context: Context,
+    ) -> SqlResult<FillWriter> {
+        let mut table = table.clone();
+        for index in table.indexes.iter_mut().filter(|index| index.is_stored()) {
+            index.state =
+                if is_filled(index) { IndexState::Public } else { IndexState::DeleteOnly };
+        }
+        let known = match &plan.root.op {
+            Op::Delete(delete) => &delete.target.predicates[..],
+            _ => &[],
+        };
+        let partial =
+            table.secondary_indexes().filter(|own| own.is_valid() && own.predicate.is_some());
+        let predicates = partial.map(|index| known.iter().find(|(id, _)| *id == index.id).cloned());
+        let predicates = predicates.collect::<Option<Vec<_>>>();
+
+        let (mut writer, mut published_in) = (RowWriter::default(), None);
+        writer.is_unwatched = true;
+        match origin {
+            RowOrigin::New(database) => published_in = database,
+            // Below all that the counter of the storage gives.
+            RowOrigin::Stored => writer.own_ids = Some(i64::MIN + 1..0),
+        }
+
+        let target = Arc::new(WriteTarget {
+            predicates: predicates
+                .ok_or_else(|| SqlError::internal("a predicate is not planned"))?,
+            table: Arc::new(table),
+            published_in,
+            schema: String::new(),
+            generated: Vec::new(),
+            checks: Vec::new(),
+            memberships: Vec::new(),
+            view_checks: Vec::new(),
+            policy_checks: Vec::new(),
+            parents: Vec::new(),
+            children: Vec::new(),
+            triggers: None,
+            seen_by: None,
+        });
+        Ok(FillWriter { target, state: State::new(plan, Arc::new([]), context), writer })
+    }
+
+    /// Writes a row with its entries. It gets a new row id, if the table has those.
+    pub async fn write(&mut self, row: Vec<Datum>, txn: &mut dyn Kv) -> ExecResult<()> {
+        self.writer.row = row;
+        let to = Destination::table(Inserter::new(&self.target, None, false));
+        self.writer.write(&to, &mut Cx { txn, state: &mut self.state }).await
+    }
+
+    /// Writes the entries of a row that stays where it is.
+    pub async fn index(&mut self, row: &[Datum], txn: &mut dyn Kv) -> ExecResult<()> {
+        know_entries(&self.target, row, &mut Cx { txn, state: &mut self.state }).await?;
+        Ok(self.writer.changes.insert_entries(&self.target, row, &self.state.env())?)
+    }
+
+    /// The latest rows, as entries of the primary index, and other entries. The caller has to store them.
+    pub fn take_entries(&mut self) -> impl Iterator<Item = IndexEntry> {
+        self.writer.changes.take_inserted()
+    }
+
+    /// Counts and logs the rows so far as inserted.
+    pub fn log(&mut self, txn: &mut dyn Kv) -> ExecResult<()> {
+        self.writer.changes.apply(&mut Cx { txn, state: &mut self.state })
+    }
+}

@@ -1,0 +1,289 @@
+//! The rows that written rows refer to. Each is locked once against removal, and has to exist.
+
+use super::children::{missing_parent, mixed_nulls};
+use super::keys::{referenced_index, type_of};
+use crate::errors::ExecResult;
+use crate::kv::Kv;
+use crate::reuse;
+use crate::spill::Sorter;
+use crate::state::{Cx, State};
+use base::Key;
+use bytes::Bytes;
+use plan::batch::{BATCH_ROWS, BatchBuilder};
+use plan::physical::{SortSlot, WriteTarget};
+use rustc_hash::FxHashSet;
+use schema::{RowEncoder, Table};
+use std::sync::Arc;
+use txn::TxnLocked;
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, cast, oid, tuple};
+
+/// Keys beyond which they are sorted externally, and what each counts for where a transaction spills sooner.
+const KEYS_MAX: usize = 128 << 10;
+const KEY_BYTES: usize = 32;
+
+/// A sorted key, the number of its source, and its values.
+const SORTED_TYPES: [SqlType; 3] =
+    [SqlType::new(oid::BYTEA), SqlType::INT8, SqlType::new(oid::BYTEA)];
+
+/// Keys that must exist.
+#[derive(Clone, Default)]
+pub(in crate::write) struct WantedKeys {
+    /// Written tables, each with the number of one of its foreign keys.
+    sources: Vec<(Arc<WriteTarget>, usize)>,
+    keys: Vec<WantedKey>,
+    /// What the keys stand for, in the order of the rows.
+    values: Vec<Datum>,
+}
+
+#[derive(Clone)]
+struct WantedKey {
+    key: Key,
+    source: usize,
+    /// The place of its first value.
+    start: usize,
+}
+
+/// Gathers such keys and checks them, in memory that is kept between runs.
+#[derive(Default)]
+pub(super) struct ParentChecks {
+    pub(super) wanted: WantedKeys,
+    seen: FxHashSet<Bytes>,
+    /// Earlier keys, if there are many.
+    sorter: Option<Box<Sorter>>,
+    encoder: RowEncoder,
+    /// The values at hand: with the types of the referenced columns, and in the order of their index.
+    converted: Vec<Datum>,
+    ordered: Vec<Datum>,
+    /// One request and its answer.
+    asked: Vec<Key>,
+    locked: Vec<TxnLocked>,
+}
+
+impl ParentChecks {
+    pub(super) fn is_empty(&self) -> bool {
+        self.wanted.keys.is_empty() && self.sorter.is_none()
+    }
+
+    /// Adds what a row refers to by a foreign key. `now` gives another table if it has changed since the plan.
+    pub(super) fn add(
+        &mut self,
+        (target, number): (&Arc<WriteTarget>, usize),
+        row: &[Datum],
+        settings: &Settings,
+        now: impl Fn(&Arc<Table>) -> Option<Arc<Table>>,
+    ) -> SqlResult<()> {
+        let (own, parent) = (&target.table, &target.parents[number]);
+        let values = parent.key.columns.iter().filter_map(|id| row.get(own.position(*id)?));
+        if !refers(target, number, row)? {
+            return Ok(());
+        }
+
+        let named = now(&parent.table);
+        let named = named.as_ref().unwrap_or(&parent.table);
+        let columns = parent.key.columns.iter().zip(&parent.key.referenced_columns);
+        self.converted.clear();
+        self.converted.extend(columns.zip(values.clone()).map(|((from, to), value)| {
+            let (from, to) = (type_of(own, *from), type_of(named, *to));
+            // A value that is out of the other type's range refers to no row, and finds none.
+            let other = (from != to).then(|| cast::cast(value.clone(), from, to, true, settings));
+            other.and_then(Result::ok).unwrap_or_else(|| value.clone())
+        }));
+
+        let (holder, referenced) = parent.holder(&self.converted)?;
+        let changed = now(holder);
+        let holder = changed.as_ref().unwrap_or(holder);
+        let index = referenced_index(holder, referenced, &self.converted, &mut self.ordered)?;
+        let is_new = |key: &[u8]| !self.seen.contains(key);
+        if let Some(key) = self.encoder.lookup_key(holder, index, &self.ordered, is_new)? {
+            self.seen.insert(key.0.clone());
+            let source = self.wanted.source(target, number);
+            self.wanted.keys.push(WantedKey { key, source, start: self.wanted.values.len() });
+            self.wanted.values.extend(values.cloned());
+        }
+        Ok(())
+    }
+
+    /// Adds keys that were gathered elsewhere.
+    pub(super) fn append(&mut self, mut more: WantedKeys) {
+        let all = &mut self.wanted;
+        for WantedKey { key, source, start } in more.keys {
+            let (target, number) = &more.sources[source];
+            let source = all.source(target, *number);
+            all.keys.push(WantedKey { key, source, start: start + all.values.len() });
+        }
+        all.values.append(&mut more.values);
+    }
+
+    pub(super) fn is_large(&self, txn: &dyn Kv) -> bool {
+        let keys = self.wanted.keys.len();
+        keys > 1 && (keys >= KEYS_MAX || txn.is_spill_due(keys * KEY_BYTES))
+    }
+
+    /// Moves the keys so far to the external sort.
+    pub(super) async fn spill(&mut self, state: &mut State) -> ExecResult<()> {
+        let by_key = SortSlot { slot: 0, desc: false, nulls_first: false, ty: SORTED_TYPES[0] };
+        let new = || Box::new(Sorter::new(SORTED_TYPES.to_vec(), vec![by_key], None));
+        let sorter = self.sorter.get_or_insert_with(new);
+
+        let mut builder = BatchBuilder::new(&SORTED_TYPES);
+        for chunk in self.wanted.keys.chunks(BATCH_ROWS) {
+            for wanted in chunk {
+                let mut values = Vec::new();
+                for value in self.wanted.values_of(wanted) {
+                    tuple::put_value(&mut values, value);
+                }
+                let (key, source) = (wanted.key.0.clone(), wanted.source as i64);
+                builder.push([Datum::Bytea(key), Datum::Int8(source), Datum::Bytea(values.into())]);
+            }
+            sorter.push(builder.finish(), state).await?;
+        }
+        self.forget_keys();
+        Ok(())
+    }
+
+    /// Checks all keys.
+    pub(super) async fn check_all(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        match self.sorter.is_some() {
+            true => Box::pin(self.check_sorted(cx)).await,
+            false => self.check(cx.txn, &cx.state.settings).await,
+        }
+    }
+
+    /// The locks on so many rows become intents, which take no memory.
+    async fn check_sorted(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        self.spill(cx.state).await?;
+        let Some(sorter) = self.sorter.take() else { return Ok(()) };
+        let mut sorted = sorter.finish(None, cx.state).await?;
+        let (mut last, mut count) = (Bytes::new(), 0);
+
+        while let Some(batch) = sorted.next(&SORTED_TYPES, cx.state).await? {
+            for row in 0..batch.rows {
+                let [Datum::Bytea(key), Datum::Int8(source), Datum::Bytea(values)] =
+                    [0, 1, 2].map(|column| batch.get(column, row))
+                else {
+                    return Err(SqlError::internal("a sorted key is damaged").into());
+                };
+                if std::mem::replace(&mut last, key.clone()) != key {
+                    self.wanted.push_encoded(Key(key), source as usize, &values)?;
+                }
+            }
+
+            let keys: Vec<Key> = self.wanted.keys.iter().map(|own| own.key.clone()).collect();
+            let mark = cx.txn.lock_mark();
+            self.check(cx.txn, &cx.state.settings).await?;
+            count += keys.len();
+            if cx.txn.is_spill_due(count * KEY_BYTES) {
+                cx.txn.spill_locks(keys, mark).await?;
+            }
+            cx.state.pause().await?;
+        }
+        Ok(cx.txn.settle().await?)
+    }
+
+    /// Checks the keys that are in memory.
+    pub(super) async fn check(&mut self, txn: &mut dyn Kv, settings: &Settings) -> ExecResult<()> {
+        let WantedKeys { sources, keys, .. } = &mut self.wanted;
+        keys.retain(|wanted| !txn.holds_row(&wanted.key));
+        keys.sort_unstable_by(|a, b| {
+            (sources[a.source].1, &a.key).cmp(&(sources[b.source].1, &b.key))
+        });
+
+        for chunk in self.wanted.keys.chunks(BATCH_ROWS) {
+            self.asked.clear();
+            self.asked.extend(chunk.iter().map(|wanted| wanted.key.clone()));
+            self.locked.clear();
+            txn.lock_parents_into(&self.asked, &mut self.locked).await?;
+            self.wanted.refuse_missing(chunk, &self.locked, settings)?;
+        }
+        self.forget_keys();
+        Ok(())
+    }
+
+    fn forget_keys(&mut self) {
+        self.wanted.keys.clear();
+        self.wanted.values.clear();
+        self.seen.clear();
+    }
+
+    /// Between two runs.
+    pub(super) fn reset(&mut self) {
+        reuse::clear(&mut self.wanted.sources);
+        reuse::clear(&mut self.wanted.keys);
+        reuse::clear(&mut self.wanted.values);
+        reuse::clear(&mut self.asked);
+        reuse::clear(&mut self.locked);
+
+        self.seen.clear();
+        self.seen.shrink_to(16);
+        self.converted.clear();
+        self.ordered.clear();
+        self.sorter = None;
+        self.encoder.reset();
+    }
+}
+
+impl WantedKeys {
+    /// The first of the written tables.
+    pub(super) fn target(&self) -> Option<&Arc<WriteTarget>> {
+        self.sources.first().map(|(target, _)| target)
+    }
+
+    fn source(&mut self, target: &Arc<WriteTarget>, number: usize) -> usize {
+        let is_same =
+            |own: &(Arc<WriteTarget>, usize)| Arc::ptr_eq(&own.0, target) && own.1 == number;
+        self.sources.iter().rposition(is_same).unwrap_or_else(|| {
+            self.sources.push((target.clone(), number));
+            self.sources.len() - 1
+        })
+    }
+
+    fn values_of(&self, wanted: &WantedKey) -> &[Datum] {
+        let (target, number) = &self.sources[wanted.source];
+        &self.values[wanted.start..][..target.parents[*number].key.columns.len()]
+    }
+
+    fn push_encoded(&mut self, key: Key, source: usize, mut values: &[u8]) -> SqlResult<()> {
+        self.keys.push(WantedKey { key, source, start: self.values.len() });
+        while !values.is_empty() {
+            self.values.push(tuple::take_value(&mut values)?);
+        }
+        Ok(())
+    }
+
+    /// Fails for the earliest row whose parent was not found.
+    fn refuse_missing(
+        &self,
+        keys: &[WantedKey],
+        found: &[TxnLocked],
+        settings: &Settings,
+    ) -> SqlResult<()> {
+        let parent_of = |wanted: &WantedKey| {
+            let (target, number) = &self.sources[wanted.source];
+            (target, &target.parents[*number])
+        };
+        let missing = keys.iter().zip(found).filter(|(wanted, found)| match found {
+            TxnLocked::Held { value, .. } => value.is_none(),
+            // REPEATABLE READ has one snapshot. As in PostgreSQL a row that it does not show is not
+            // there, unless partitions hold it: those are looked up in the newest state.
+            TxnLocked::Younger => parent_of(wanted).1.partitions.is_none(),
+            TxnLocked::Skipped => true,
+        });
+
+        let Some((wanted, _)) = missing.min_by_key(|(wanted, _)| wanted.start) else {
+            return Ok(());
+        };
+        let (target, parent) = parent_of(wanted);
+        Err(missing_parent(target, parent, self.values_of(wanted), settings))
+    }
+}
+
+/// A key with a NULL references nothing. With MATCH FULL, all its columns must be NULL then.
+pub(super) fn refers(target: &WriteTarget, number: usize, row: &[Datum]) -> SqlResult<bool> {
+    let key = &target.parents[number].key;
+    let values = key.columns.iter().map(|id| row.get(target.table.position(*id)?));
+    let nulls = values.filter(|value| matches!(value, None | Some(Datum::Null))).count();
+    if key.match_full && nulls > 0 && nulls < key.columns.len() {
+        return Err(mixed_nulls(target, key));
+    }
+    Ok(nulls == 0)
+}

@@ -1,0 +1,457 @@
+//! The one writer of new rows: partitions, row ids, triggers, constraints, conflicts and index entries
+//! (`docs/decisions/0067-one-writer-of-rows.md`).
+//!
+//! What depends on a row alone is done when the row is given, so an error is about that row. Rows reach the
+//! transaction, foreign keys and AFTER triggers in portions; at once if a trigger or function could look for them.
+
+use super::changes::Changes;
+use super::conflict::Arbiter;
+use super::inherited_write::tell;
+use super::inserter::Inserter;
+use super::returning::ReturningRows;
+use super::row::{check_policies, check_routed, complete, complete_proposed};
+use super::triggers::{self, TriggerOp, TriggerRow};
+use super::{ENTRY_BYTES, borrowed, foreign, is_instead, routed};
+use crate::errors::ExecResult;
+use crate::host::TriggerEvent;
+use crate::reuse;
+use crate::state::Cx;
+use functions::vector::datum_memory;
+use plan::physical::InsertNode;
+use plan::routes::{LeafNode, RoutesNode};
+use schema::TriggerTiming;
+use std::mem::take;
+use std::ops::Range;
+use types::Datum;
+
+const PORTION_BYTES: usize = 512 << 10;
+
+/// Row ids that are drawn at first for an unknown number of rows, and the most at a time. A draw may cost a write.
+const IDS_MIN: u64 = 1_000;
+const IDS_MAX: u64 = 100_000;
+
+/// Where rows go.
+#[derive(Clone, Copy)]
+pub(super) struct Destination<'a> {
+    /// The table that the statement names; `None` if its partitions alone have a say.
+    pub(super) named: Option<Inserter<'a>>,
+    pub(super) routes: Option<&'a RoutesNode>,
+    /// Behind each returned row stands the OID of its partition.
+    pub(super) tells_place: bool,
+}
+
+impl<'a> Destination<'a> {
+    pub(super) fn of(plan: &'a InsertNode) -> Destination<'a> {
+        let (routes, tells_place) = (plan.routes.as_deref(), plan.tells_place);
+        Destination { named: Some(Inserter::of(plan)), routes, tells_place }
+    }
+
+    pub(super) fn table(table: Inserter<'a>) -> Destination<'a> {
+        Destination { named: Some(table), routes: None, tells_place: false }
+    }
+
+    fn leaf(&self, at: usize) -> Option<&'a LeafNode> {
+        self.routes.map(|routes| &routes.leaves[at])
+    }
+
+    /// The way into a partition, by its place among the leaves; without partitions, into the table.
+    fn way(&self, at: usize) -> Inserter<'a> {
+        let Some(leaf) = self.leaf(at) else { return self.named.expect("rows go somewhere") };
+        let tells_replaced = self.named.is_some_and(|named| named.tells_replaced);
+        Inserter::new(&leaf.target, leaf.conflict.as_ref(), tells_replaced)
+    }
+}
+
+/// It can be kept for the next run of the same plan.
+#[derive(Default)]
+pub(super) struct RowWriter {
+    /// The row to write: a datum for each column of the named table. Writing it uses it up.
+    pub(super) row: Vec<Datum>,
+    /// How many rows are to come, if that is known.
+    pub(super) expected: Option<u64>,
+    /// Row ids that the caller provides.
+    pub(super) own_ids: Option<Range<i64>>,
+    /// Errors of EXCLUDE constraints and of the conditions of AFTER triggers come with their row, too.
+    pub(super) names_rows: bool,
+    /// Nothing can read the storage yet, and no constraint between rows is checked.
+    pub(super) is_unwatched: bool,
+    pub(super) changes: Changes,
+    pub(super) output: Output,
+    /// The tables that have got rows, in the order of their places among the leaves.
+    tables: Vec<TableWriter>,
+    /// One of an earlier run, for its memory.
+    spare: Option<TableWriter>,
+    /// For partition keys, and for a row with the columns of its partition.
+    scratch: Vec<Datum>,
+    /// The table that has got the last row.
+    current: usize,
+    given: usize,
+    /// Bytes of the portion.
+    pending: usize,
+}
+
+/// The rows that were inserted, or updated instead.
+#[derive(Default)]
+pub(super) struct Output {
+    pub(super) count: u64,
+    pub(super) returned: ReturningRows,
+    /// If it is set, they go here, each with its place among the given ones.
+    listed: Option<Vec<(usize, Vec<Datum>)>>,
+}
+
+/// What is kept for a table that holds rows.
+#[derive(Default)]
+struct TableWriter {
+    leaf: usize,
+    has_triggers_before: bool,
+    has_triggers_after: bool,
+    /// Constraints between rows or triggers ask for written rows.
+    is_watched: bool,
+    /// Each row is a portion.
+    is_checked_singly: bool,
+    /// The position of the hidden row id, the ids that are left, and how many were drawn.
+    row_id: Option<usize>,
+    ids: Range<i64>,
+    drawn: u64,
+    /// The values of the rows that are still to be noted, one after the other.
+    written: Vec<Datum>,
+    /// Rows for AFTER triggers. They stay to the end if one has a transition table.
+    inserted: Vec<TriggerRow>,
+    updated: Vec<TriggerRow>,
+    /// Rows that ON CONFLICT has to decide about, with their places.
+    proposed: Vec<(usize, Vec<Datum>)>,
+    arbiter: Option<Box<Arbiter>>,
+}
+
+impl RowWriter {
+    /// Writes some rows; answers those that were written, each with its place among the given ones.
+    pub(super) async fn write_all(
+        to: &Destination<'_>,
+        rows: Vec<Vec<Datum>>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
+        let mut writer = RowWriter { expected: Some(rows.len() as u64), ..RowWriter::default() };
+        writer.output.listed = Some(Vec::with_capacity(rows.len()));
+        for row in rows {
+            writer.row = row;
+            writer.write(to, cx).await?;
+        }
+        writer.finish(to, cx).await?;
+        Ok(writer.output.listed.unwrap_or_default())
+    }
+
+    /// Writes [`RowWriter::row`], unless a trigger leaves it out.
+    pub(super) async fn write(&mut self, to: &Destination<'_>, cx: &mut Cx<'_>) -> ExecResult<()> {
+        cx.state.env().go_on(self.given)?;
+        self.given += 1;
+        let leaf = match to.routes {
+            Some(routes) => self.route(to, routes, cx).await?,
+            None => 0,
+        };
+        let way = to.way(leaf);
+        self.turn_to(leaf, &way, cx);
+        if self.tables[self.current].row_id.is_some() {
+            self.number(to, &way, cx).await?;
+        }
+
+        let (target, table) = (way.target, &mut self.tables[self.current]);
+        if table.has_triggers_before {
+            // Rows of other partitions may still be here.
+            self.changes.apply(cx)?;
+            let row = Some(take(&mut self.row));
+            let decided = triggers::before_row(target, TriggerOp::INSERT, None, row, cx).await?;
+            let Some(decided) = decided else { return Ok(()) };
+            self.row = decided;
+        }
+
+        // Policies are about the row that the triggers have made.
+        if !target.policy_checks.is_empty() {
+            check_policies(target, &target.policy_checks, &self.row, cx).await?;
+        }
+        let at_once = table.has_triggers_before || cx.state.plan.row_by_row && !self.is_unwatched;
+        let ends_portion = table.is_checked_singly || at_once && way.conflict.is_some();
+        if way.conflict.is_some() {
+            complete_proposed(target, &mut self.row, cx).await?;
+            self.pending += ENTRY_BYTES + self.row.iter().map(datum_memory).sum::<usize>();
+            table.proposed.push((self.given - 1, take(&mut self.row)));
+        } else {
+            complete(target, &mut self.row, cx).await?;
+            self.store(to, &way, cx)?;
+        }
+
+        if ends_portion {
+            Box::pin(self.flush(to, cx)).await?;
+        } else if at_once {
+            self.changes.apply(cx)?;
+        }
+        Ok(())
+    }
+
+    /// Finds the partition, and gives the row its columns.
+    async fn route(
+        &mut self,
+        to: &Destination<'_>,
+        routes: &RoutesNode,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<usize> {
+        let RowWriter { row, scratch, .. } = self;
+        if let Some(Inserter { target, .. }) = to.named {
+            check_policies(target, &target.policy_checks, row, cx).await?;
+            check_routed(target, row, cx).await?;
+        }
+        let leaf = cx.evaluate(|env| routed::leaf_of(routes, row, scratch, env)).await?;
+
+        let positions = routes.leaves[leaf].from.positions.iter();
+        scratch.clear();
+        scratch.extend(positions.map(|position| match position {
+            Some(at) => std::mem::replace(&mut row[*at], Datum::Null),
+            None => Datum::Null,
+        }));
+        std::mem::swap(row, scratch);
+
+        // AFTER triggers run in the order of the rows.
+        if let Some(last) = self.tables.get_mut(self.current)
+            && last.has_triggers_after
+            && last.leaf != leaf
+        {
+            let way = to.way(last.leaf);
+            Box::pin(last.note(&way, self.names_rows, cx)).await?;
+        }
+        Ok(leaf)
+    }
+
+    /// Makes a table the current one.
+    fn turn_to(&mut self, leaf: usize, way: &Inserter<'_>, cx: &Cx<'_>) {
+        let found = self.tables.binary_search_by_key(&leaf, |table| table.leaf);
+        self.current = found.unwrap_or_else(|at| {
+            let mut table = self.spare.take().unwrap_or_default();
+            table.begin(leaf, way, self.names_rows, cx);
+            table.is_watched &= !self.is_unwatched;
+            self.tables.insert(at, table);
+            at
+        });
+    }
+
+    /// Gives the row the number that is its key in a table without a primary key.
+    async fn number(
+        &mut self,
+        to: &Destination<'_>,
+        way: &Inserter<'_>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let table = &mut self.tables[self.current];
+        let ids = self.own_ids.as_mut().unwrap_or(&mut table.ids);
+        if ids.is_empty() {
+            let left = self.expected.map(|all| all.saturating_sub(self.given as u64) + 1);
+            let count = match left {
+                // It is not known how many of the rows this partition gets.
+                Some(left) if to.routes.is_some() => table.drawn.clamp(1, left),
+                Some(left) => left,
+                None => table.drawn.max(IDS_MIN),
+            };
+            let count = count.min(IDS_MAX);
+            let first = cx.state.host.row_ids(&way.target.table, count).await?;
+            (*ids, table.drawn) = (first..first + count as i64, table.drawn + count);
+        }
+
+        if let (Some(position), Some(id)) = (table.row_id, ids.next()) {
+            self.row[position] = Datum::Int8(id);
+        }
+        Ok(())
+    }
+
+    /// Encodes the complete row.
+    fn store(
+        &mut self,
+        to: &Destination<'_>,
+        way: &Inserter<'_>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        // The triggers of a view have done the work.
+        let before = self.changes.memory();
+        if !is_instead(way.target) {
+            self.changes.insert(way.target, &self.row, &cx.state.env())?;
+        }
+        self.pending += (self.changes.memory() - before).max(ENTRY_BYTES);
+
+        let table = &mut self.tables[self.current];
+        self.output.push(to, table.leaf, self.given - 1, &self.row);
+        if table.is_watched {
+            // A view may have no columns.
+            self.row.extend(self.row.is_empty().then_some(Datum::Null));
+            table.written.append(&mut self.row);
+        }
+        Ok(())
+    }
+
+    pub(super) fn pending_bytes(&self) -> usize {
+        self.pending
+    }
+
+    /// True when [`RowWriter::flush`] should be called.
+    pub(super) fn is_full(&self) -> bool {
+        self.pending >= PORTION_BYTES
+    }
+
+    /// Ends a portion: the transaction gets its rows, and constraints between rows and triggers hear of them.
+    pub(super) async fn flush(&mut self, to: &Destination<'_>, cx: &mut Cx<'_>) -> ExecResult<()> {
+        self.pending = 0;
+        self.changes.apply(cx)?;
+
+        let mut decided = Vec::new();
+        for table in &mut self.tables {
+            let way = to.way(table.leaf);
+            if !table.proposed.is_empty() {
+                let rows = table.arbitrate(&way, cx).await?.into_iter();
+                decided.extend(rows.map(|(place, row)| (place, table.leaf, row)));
+            }
+            if table.is_watched {
+                table.note(&way, self.names_rows, cx).await?;
+            }
+        }
+
+        // RETURNING gives rows in the order in which they came.
+        decided.sort_unstable_by_key(|(place, ..)| *place);
+        for (place, leaf, row) in decided {
+            self.output.push(to, leaf, place, &row);
+            self.row = row;
+        }
+        foreign::bound_parents(cx).await
+    }
+
+    /// Ends the last portion. Triggers for the statement are noted too, unless the table is partitioned.
+    pub(super) async fn finish(&mut self, to: &Destination<'_>, cx: &mut Cx<'_>) -> ExecResult<()> {
+        self.flush(to, cx).await?;
+        if self.tables.is_empty() && to.routes.is_none() {
+            self.turn_to(0, &to.way(0), cx);
+        }
+        for table in &self.tables {
+            let way = to.way(table.leaf);
+            if way.target.triggers.is_some() {
+                way.note_triggers(&table.inserted, &table.updated, cx).await?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn reset(&mut self) {
+        if let Some(mut table) = self.tables.pop() {
+            reuse::clear(&mut table.written);
+            reuse::clear(&mut table.inserted);
+            reuse::clear(&mut table.updated);
+            table.arbiter.iter_mut().for_each(|arbiter| arbiter.reset());
+            self.spare = Some(table);
+        }
+        reuse::clear(&mut self.tables);
+
+        self.row.clear();
+        self.scratch.clear();
+        self.changes.reset();
+        self.output.returned.reset();
+        (self.given, self.output.count) = (0, 0);
+    }
+}
+
+impl Output {
+    /// Takes a row with the columns of the table that holds it.
+    fn push(&mut self, to: &Destination<'_>, leaf: usize, place: usize, row: &[Datum]) {
+        self.count += 1;
+        let leaf = to.leaf(leaf);
+        let as_named = || {
+            let Some(leaf) = leaf else { return row.to_vec() };
+            let mut row = leaf.root_row(row.to_vec());
+            row.extend(to.tells_place.then_some(Datum::Oid(leaf.target.table.oid)));
+            row
+        };
+
+        match &mut self.listed {
+            Some(listed) => listed.push((place, as_named())),
+            None if leaf.is_some() && self.returned.has_columns() => self.returned.push(as_named()),
+            None => self.returned.push(row.iter().cloned()),
+        }
+    }
+}
+
+impl TableWriter {
+    fn begin(&mut self, leaf: usize, way: &Inserter<'_>, names_rows: bool, cx: &Cx<'_>) {
+        let (target, table) = (way.target, &way.target.table);
+        if std::mem::replace(&mut self.leaf, leaf) != leaf {
+            self.arbiter = None;
+        }
+        self.row_id = table.row_id().and_then(|column| table.position(column.id));
+        (self.ids, self.drawn) = (0..0, 0);
+
+        let mut has_conditions = false;
+        (self.has_triggers_before, self.has_triggers_after) = (false, false);
+        for (trigger, condition) in way.triggers(&*cx.state.host) {
+            let is_after = trigger.timing == TriggerTiming::After;
+            self.has_triggers_before |= !is_after && trigger.is_for_rows;
+            self.has_triggers_after |= is_after;
+            has_conditions |= is_after && condition.is_some();
+        }
+        self.is_watched =
+            self.has_triggers_after || target.seen_by.is_some() || target.compares_rows();
+        self.is_checked_singly =
+            names_rows && (has_conditions || table.indexes.iter().any(foreign::excludes_at_once));
+    }
+
+    /// Lets ON CONFLICT decide about the proposed rows; answers what it has written.
+    async fn arbitrate(
+        &mut self,
+        way: &Inserter<'_>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
+        let arbiter = match &mut self.arbiter {
+            Some(arbiter) => arbiter,
+            none => none.insert(Box::new(Arbiter::new(way.target)?)),
+        };
+        let written = Box::pin(arbiter.run(way, take(&mut self.proposed), cx)).await?;
+
+        let (mut inserted, mut updated) = arbiter.take_written();
+        tell(way.target, TriggerEvent::Insert, borrowed(&inserted), cx);
+        tell(way.target, TriggerEvent::Update, borrowed(&updated), cx);
+        if self.has_triggers_after {
+            self.inserted.append(&mut inserted);
+            self.updated.append(&mut updated);
+        }
+        Ok(written)
+    }
+
+    /// Tells constraints between rows and AFTER triggers of the rows since the last time.
+    async fn note(
+        &mut self,
+        way: &Inserter<'_>,
+        names_rows: bool,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let target = way.target;
+        if names_rows && self.is_checked_singly && !self.written.is_empty() {
+            Box::pin(foreign::check_exclusions(target, &self.written, cx)).await?;
+        }
+
+        self.note_written(way, names_rows, cx)?;
+        if self.has_triggers_after && !triggers::has_transition_tables(target) {
+            way.note_row_triggers(&self.inserted, &self.updated, cx).await?;
+            self.inserted.clear();
+            self.updated.clear();
+        }
+        Ok(())
+    }
+
+    fn note_written(
+        &mut self,
+        way: &Inserter<'_>,
+        names_rows: bool,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let width = way.target.table.columns.len();
+        let rows = self.written.chunks(width.max(1)).map(|row| &row[..width]);
+        foreign::note_unchecked(way.target, rows.clone().map(|row| (None, row)), names_rows, cx)?;
+        tell(way.target, TriggerEvent::Insert, rows.clone().map(|row| (None, Some(row))), cx);
+        if self.has_triggers_after {
+            self.inserted.extend(rows.map(|row| (None, Some(row.to_vec()))));
+        }
+        self.written.clear();
+        Ok(())
+    }
+}
