@@ -17,6 +17,8 @@ pub struct RpcConfig {
     pub in_flight_max: usize,
     /// Most connections that a server accepts. It closes further ones at once.
     pub connections_max: usize,
+    /// A client's threads are spread over so many connections for requests, and as many for statements.
+    pub pool_size: usize,
     /// Time limit for connecting and the handshake.
     pub connect_timeout: Duration,
     /// First pause after a failed connection; doubles up to `backoff_max`.
@@ -45,6 +47,7 @@ impl Default for RpcConfig {
             queue_bytes_max: 64 << 20,
             in_flight_max: 16_384,
             connections_max: 4_096,
+            pool_size: 1,
             connect_timeout: limits::CONNECT_TIMEOUT,
             backoff_min: limits::BACKOFF_MIN,
             backoff_max: limits::BACKOFF_MAX,

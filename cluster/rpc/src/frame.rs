@@ -51,6 +51,8 @@ pub enum Kind {
     Cancel = 12,
     /// The server's policy refuses the client; the payload is the reason.
     Denied = 13,
+    /// A control request that runs SQL, on a connection of its own. Since [`base::Version::INTEGRITY`].
+    Statement = 14,
 }
 
 impl Kind {
@@ -70,6 +72,7 @@ impl Kind {
             OtherCluster,
             Cancel,
             Denied,
+            Statement,
         ];
         kinds.into_iter().find(|kind| *kind as u8 == byte)
     }

@@ -28,4 +28,8 @@ pub trait Handler: Send + Sync + 'static {
     fn peer(&self, from: NodeId, messages: Vec<PeerMessage>);
     /// Answers any other request. Callers that belong to no cluster yet may use only this.
     fn control(&self, caller: Caller, payload: Vec<u8>) -> BoxFuture<'static, Vec<u8>>;
+    /// The threads that take over the connections of [`crate::Peer::call_statement`].
+    fn sessions(&self) -> Option<&tokio::runtime::Handle> {
+        None
+    }
 }

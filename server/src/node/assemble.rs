@@ -71,6 +71,7 @@ impl Foundation {
     fn process(&self, identity: &Identity, peers: &Arc<Peers>) -> Result<Process, Failure> {
         let host = Arc::new(ProcessHost {
             peers: peers.clone(),
+            sessions: self.handler.sessions.get().expect("set at the start").clone(),
             access: self.access.clone(),
             disk: self.disk.clone(),
             metrics: self.metrics.clone(),
@@ -146,7 +147,9 @@ impl Foundation {
             meta = self.learn_members(identity.cluster, &mut addresses).await?;
         }
 
-        let pool = Arc::new(Pool::new(self.rpc_identity.clone(), RpcConfig::default()));
+        let config =
+            RpcConfig { pool_size: Sizing::of(&self.settings).pool_size(), ..RpcConfig::default() };
+        let pool = Arc::new(Pool::new(self.rpc_identity.clone(), config));
         Ok(Peers::new(identity.node, pool, self.local.clone(), addresses, meta))
     }
 

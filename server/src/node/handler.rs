@@ -3,17 +3,15 @@
 use super::admit::Admission;
 use crate::time_slices::{PageCost, in_time_slices};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::codec::{Needs, from_message, to_message};
+use base::codec::{from_message, put_message_at, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
 use base::{BoxFuture, KvError, KvResult, NodeId};
 use node::Node;
 use node::control::{ControlRequest, ControlResponse};
 use rpc::{Caller, Handler};
-use sql::delegation::{Request, Response};
 use std::sync::{Arc, OnceLock};
 use tokio::runtime::Handle;
-use tokio::task::JoinSet;
 
 /// The handler of the internal protocol. Until the process belongs to a cluster, it answers only
 /// the questions of `discovery`.
@@ -73,18 +71,24 @@ impl Handler for NodeHandler {
         }
     }
 
+    fn sessions(&self) -> Option<&Handle> {
+        self.sessions.get()
+    }
+
     fn control(&self, caller: Caller, payload: Vec<u8>) -> BoxFuture<'static, Vec<u8>> {
         let (admission, node) = (self.admission.clone(), self.node.get().cloned());
-        let sessions = self.sessions.get().cloned();
         Box::pin(async move {
             let response = match from_message::<ControlRequest>(&payload) {
                 Ok(request) if caller.cluster.is_none() && !request.is_allowed_before_joining() => {
                     ControlResponse::Failed("the caller must name the cluster first".into())
                 }
-                Ok(request) => answer(request, &admission, node.zip(sessions)).await,
+                Ok(request) => answer(request, &admission, node).await,
                 Err(_) => ControlResponse::Failed("the request is of another version".into()),
             };
-            to_message(&response)
+            match response {
+                ControlResponse::Delegated(..) => delegation_message(&response),
+                _ => to_message(&response),
+            }
         })
     }
 }
@@ -93,34 +97,27 @@ impl Handler for NodeHandler {
 async fn answer(
     request: ControlRequest,
     admission: &Admission,
-    node: Option<(Arc<Node>, Handle)>,
+    node: Option<Arc<Node>>,
 ) -> ControlResponse {
     match (request, node) {
         (ControlRequest::Hello, _) => admission.hello(),
         (ControlRequest::Claim { address, instance }, _) => admission.claim(&address, instance),
-        (ControlRequest::Delegate(_, request), Some((node, sessions))) => {
-            run_delegated(node, &sessions, request).await
+        (ControlRequest::Delegate(_, request), Some(node)) => {
+            // Like the transactions of this node's clients, it runs on their threads and within the memory budget.
+            let work = Box::pin(async move { node.serve_delegated(*request).await });
+            crate::memory::statement(in_time_slices(work)).await
         }
-        (request @ ControlRequest::Monitor(_), Some((node, _))) => {
+        (request @ ControlRequest::Monitor(_), Some(node)) => {
             in_time_slices(node.serve_control(request)).await
         }
-        (request, Some((node, _))) => node.serve_control(request).await,
+        (request, Some(node)) => node.serve_control(request).await,
         (_, None) => ControlResponse::Failed("the node has not joined its cluster yet".into()),
     }
 }
 
-/// Runs a transaction like those of this node's clients: on their threads, and within the memory budget.
-async fn run_delegated(
-    node: Arc<Node>,
-    sessions: &Handle,
-    request: Box<Request>,
-) -> ControlResponse {
-    // The set ends the task when the caller gives up.
-    let mut task = JoinSet::new();
-    let work = Box::pin(async move { node.serve_delegated(*request).await });
-    task.spawn_on(crate::memory::statement(in_time_slices(work)), sessions);
-    task.join_next()
-        .await
-        .and_then(Result::ok)
-        .unwrap_or(ControlResponse::Delegated(Needs, Response::Unknown))
+/// Encodes a delegated transaction or its answer in one pass.
+pub(super) fn delegation_message(message: &impl bincode::Encode) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(1024);
+    put_message_at(base::Version::INTEGRITY, message, &mut bytes);
+    bytes
 }

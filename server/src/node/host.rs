@@ -2,6 +2,7 @@
 
 use super::access::Access;
 use super::failpoint::{FailingTransport, Failpoint};
+use super::handler::delegation_message;
 use super::own_session;
 use super::peers::Peers;
 use crate::metrics::{Metrics, meta_operation, range_operation};
@@ -22,6 +23,7 @@ use storage::DiskUsage;
 
 pub(super) struct ProcessHost {
     pub(super) peers: Arc<Peers>,
+    pub(super) sessions: tokio::runtime::Handle,
     pub(super) access: Arc<Access>,
     pub(super) disk: storage::Engine,
     pub(super) metrics: Arc<Metrics>,
@@ -57,9 +59,15 @@ impl Host for ProcessHost {
         request: &ControlRequest,
         timeout: Duration,
     ) -> BoxFuture<'static, KvResult<ControlResponse>> {
-        let (peers, payload) = (self.peers.clone(), to_message(request));
+        let peers = self.peers.clone();
+        let (sessions, payload) = match request {
+            ControlRequest::Delegate(..) => {
+                (Some(self.sessions.clone()), delegation_message(request))
+            }
+            _ => (None, to_message(request)),
+        };
         Box::pin(async move {
-            let answer = peers.call_control(node, &payload, timeout).await?;
+            let answer = peers.call_control(node, sessions, &payload, timeout).await?;
             from_message(&answer)
                 .map_err(|_| KvError::Ambiguous(format!("{node} speaks another version")))
         })

@@ -120,14 +120,20 @@ impl Peers {
         }
     }
 
-    /// Sends a control request to another node. The error keeps the reason, for the log.
+    /// Sends a control request to another node; with `sessions`, one that runs SQL. The error keeps the reason, for the log.
     pub(crate) async fn call_control(
         &self,
         node: NodeId,
+        sessions: Option<tokio::runtime::Handle>,
         payload: &[u8],
         timeout: Duration,
-    ) -> KvResult<Vec<u8>> {
-        self.pool.call_control(node, payload, timeout).await.map_err(|error| {
+    ) -> KvResult<bytes::Bytes> {
+        let answer = match sessions.zip(self.pool.peer(node)) {
+            Some((sessions, peer)) => peer.call_statement(&sessions, payload, timeout).await,
+            None => self.pool.call_control(node, payload, timeout).await.map(Into::into),
+        };
+
+        answer.map_err(|error| {
             let reason = error.to_string();
             if error.into_kv(node).is_ambiguous() {
                 KvError::Ambiguous(reason)

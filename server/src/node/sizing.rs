@@ -45,6 +45,11 @@ impl Sizing {
         self.partitions > 1 || self.cores >= CORES_PER_PARTITION
     }
 
+    /// Connections of each kind to another node.
+    pub(super) fn pool_size(self) -> usize {
+        self.partitions.min(4)
+    }
+
     /// `files_max`: the table files that the limit of the process allows.
     pub(super) fn engine(self, files_max: usize) -> EngineOptions {
         // The defaults suit two cores.

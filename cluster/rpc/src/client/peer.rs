@@ -14,8 +14,9 @@ use base::peer_api::PeerMessage;
 use base::{KvResult, NodeId};
 use bincode::Decode;
 use bytes::Bytes;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 /// Most bytes of Raft messages in one frame. The receiver handles a frame only when all of it has
@@ -30,7 +31,9 @@ const ADDRESS_BYTES: usize = 64;
 pub struct Peer {
     address: String,
     node: NodeId,
-    requests: Arc<Channel>,
+    local: Arc<LocalIdentity>,
+    requests: Vec<Arc<Channel>>,
+    statements: OnceLock<Vec<Arc<Channel>>>,
     /// Raft traffic has its own connection, so that it never waits behind a large answer.
     raft: Arc<Channel>,
     config: Arc<RpcConfig>,
@@ -57,8 +60,17 @@ impl Peer {
     ) -> Peer {
         let channel =
             |watch| Arc::new(Channel::new(address, node, local.clone(), config.clone(), watch));
-        let (requests, raft) = (channel(None), channel(watch));
-        Peer { address: address.into(), node, requests, raft, config }
+        let requests = (0..config.pool_size).map(|_| channel(None)).collect();
+        let raft = channel(watch);
+        Peer {
+            address: address.into(),
+            node,
+            local,
+            requests,
+            statements: OnceLock::new(),
+            raft,
+            config,
+        }
     }
 
     /// The client of the process at an address, whichever node it is: for discovery and the command
@@ -101,6 +113,30 @@ impl Peer {
         self.call(Kind::Control, payload, timeout).await.map(|answer| answer.to_vec())
     }
 
+    /// The same for a request that runs SQL. The threads of sessions serve its connection at both ends, so neither the
+    /// request nor the answer has to wake another thread.
+    pub async fn call_statement(
+        &self,
+        sessions: &Handle,
+        payload: &[u8],
+        timeout: Duration,
+    ) -> Result<Bytes, RpcError> {
+        let channels = self.statements.get_or_init(|| {
+            let _runtime = sessions.enter();
+            let channel = |_| {
+                Channel::new(
+                    &self.address,
+                    self.node,
+                    self.local.clone(),
+                    self.config.clone(),
+                    None,
+                )
+            };
+            (0..self.config.pool_size).map(channel).map(Arc::new).collect()
+        });
+        call_on(channels, Kind::Statement, payload, timeout).await
+    }
+
     /// Sends Raft messages, in several frames if necessary. Never blocks. Returns false when
     /// messages were dropped, because the connection is not open yet or its queue is full.
     pub fn send_peer(&self, messages: &[PeerMessage]) -> bool {
@@ -135,14 +171,25 @@ impl Peer {
 
     /// Sends a payload on the connection for requests and waits for the answer.
     async fn call(&self, kind: Kind, payload: &[u8], timeout: Duration) -> Result<Bytes, RpcError> {
-        let deadline = Instant::now() + timeout;
-        self.requests.session(deadline).await?.call(kind, payload, deadline).await
+        call_on(&self.requests, kind, payload, timeout).await
     }
+}
+
+async fn call_on(
+    channels: &[Arc<Channel>],
+    kind: Kind,
+    payload: &[u8],
+    timeout: Duration,
+) -> Result<Bytes, RpcError> {
+    let (channel, deadline) =
+        (&channels[base::thread_number() % channels.len()], Instant::now() + timeout);
+    channel.session(deadline).await?.call(kind, payload, deadline).await
 }
 
 impl Drop for Peer {
     fn drop(&mut self) {
-        self.requests.close();
+        let statements = self.statements.get().into_iter().flatten();
+        self.requests.iter().chain(statements).for_each(|channel| channel.close());
         self.raft.close();
     }
 }

@@ -19,7 +19,9 @@ use parking_lot::Mutex;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
+use tokio::io::Interest;
 use tokio::net::TcpStream;
+use tokio::runtime::Handle;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 use write::KEPT_BUFFER_BYTES_MAX;
@@ -54,6 +56,36 @@ struct Outgoing {
     spare: Vec<u8>,
     /// A caller or the task is writing. Only the writer may take buffers, so frames stay in order.
     is_writing: bool,
+}
+
+/// A frame in the outgoing buffer. Dropping this writes the buffer.
+pub(crate) struct Queued<'a> {
+    link: Option<&'a Link>,
+    is_first: bool,
+}
+
+impl Queued<'_> {
+    /// With `gathers`, the tasks that are ready run first, and their frames leave with the same system call.
+    pub(crate) async fn write(mut self, gathers: bool) {
+        if gathers && self.is_first {
+            tokio::task::yield_now().await;
+        } else if gathers {
+            // Whoever has queued the first frame writes this one too.
+            self.link = None;
+        }
+    }
+}
+
+impl Drop for Queued<'_> {
+    fn drop(&mut self) {
+        let Some(link) = self.link else { return };
+
+        // The present writer will find the frame in the buffer.
+        let has_writer = std::mem::replace(&mut link.outgoing.lock().is_writing, true);
+        if !has_writer && !link.write_some() {
+            link.blocked.notify_one();
+        }
+    }
 }
 
 /// Why a frame was not queued.
@@ -105,41 +137,36 @@ impl Link {
 
     /// Queues a frame that has no deadline and, usually, writes it at once.
     pub(crate) fn send(&self, kind: Kind, id: u64, payload: &[u8]) -> Result<(), SendError> {
-        self.request(kind, id, 0, payload)
+        self.queue(kind, id, 0, payload).map(drop)
     }
 
-    /// Queues a request, which the server may give up after its timeout.
-    pub(crate) fn request(
+    /// Queues a frame, which the server may give up after its timeout.
+    pub(crate) fn queue(
         &self,
         kind: Kind,
         id: u64,
         timeout_ms: u32,
         payload: &[u8],
-    ) -> Result<(), SendError> {
-        {
-            let mut outgoing = self.outgoing.lock();
-            if self.is_closed() {
-                return Err(SendError::Closed);
-            }
-
-            // A cancellation is short and frees resources on the server: a full queue accepts it.
-            if outgoing.buffer.len() > self.queue_bytes_max && kind != Kind::Cancel {
-                return Err(SendError::Full);
-            }
-
-            frame::encode(&mut outgoing.buffer, kind, id, timeout_ms, payload);
-
-            // The present writer will find this frame in the buffer.
-            if outgoing.is_writing {
-                return Ok(());
-            }
-            outgoing.is_writing = true;
+    ) -> Result<Queued<'_>, SendError> {
+        let mut outgoing = self.outgoing.lock();
+        if self.is_closed() {
+            return Err(SendError::Closed);
         }
 
-        if !self.write_some() {
-            self.blocked.notify_one();
+        // A cancellation is short and frees resources on the server: a full queue accepts it.
+        if outgoing.buffer.len() > self.queue_bytes_max && kind != Kind::Cancel {
+            return Err(SendError::Full);
         }
-        Ok(())
+
+        let is_first = outgoing.buffer.is_empty();
+        frame::encode(&mut outgoing.buffer, kind, id, timeout_ms, payload);
+        Ok(Queued { link: Some(self), is_first })
+    }
+
+    /// Lets the threads of another runtime wait for its socket.
+    pub(crate) fn move_to(self, runtime: &Handle) -> io::Result<Link> {
+        let _runtime = runtime.enter();
+        Ok(Link { stream: TcpStream::from_std(self.stream.into_std()?)?, ..self })
     }
 
     /// Returns the next frame as soon as all of it has arrived.
@@ -164,11 +191,13 @@ impl Link {
 
     /// Waits for bytes and appends them to the input.
     async fn read_more(&self, input: &mut BytesMut) -> Result<(), ReadError> {
-        input.reserve(READ_BYTES);
+        if input.capacity() - input.len() < READ_BYTES / 4 {
+            input.reserve(READ_BYTES);
+        }
         loop {
             let read = match &self.tls {
                 Some(tls) => tls.try_read(&self.stream, input),
-                None => self.stream.try_read_buf(input),
+                None => try_read(&self.stream, input),
             };
             match read {
                 // The other side has closed the connection.
@@ -224,6 +253,19 @@ impl Link {
     pub(crate) fn is_closed(&self) -> bool {
         self.closed.is_cancelled()
     }
+}
+
+/// Reads what has arrived. A short read has emptied the socket, so no further system call has to find that out.
+fn try_read(stream: &TcpStream, buffer: &mut impl bytes::BufMut) -> io::Result<usize> {
+    let (room, mut read) = (buffer.chunk_mut().len(), None);
+
+    // `WouldBlock` clears only the readiness from before the read.
+    let result =
+        stream.try_io(Interest::READABLE, || match *read.insert(stream.try_read_buf(buffer)?) {
+            count if 0 < count && count < room => Err(io::ErrorKind::WouldBlock.into()),
+            count => Ok(count),
+        });
+    read.map_or(result, Ok)
 }
 
 /// Lets small frames leave without waiting for the acknowledgement of earlier ones.

@@ -101,7 +101,7 @@ impl Tls {
         let mut received = self.received.lock();
         received.clear();
         received.reserve(super::READ_BYTES);
-        let count = stream.try_read_buf(&mut *received)?;
+        let count = super::try_read(stream, &mut *received)?;
 
         let (mut connection, mut rest) = (self.connection.lock(), &received[..]);
         while !rest.is_empty() {

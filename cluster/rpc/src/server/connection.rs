@@ -1,13 +1,13 @@
 //! One accepted connection. When it ends, the server stops all requests that came on it, as their
 //! answers have no receiver.
 
-use super::greeting::Greeted;
+use super::greeting::{Greeted, OpenLink};
 use crate::config::RpcConfig;
 use crate::frame::{Frame, Kind};
 use crate::handler::{Caller, Handler};
-use crate::link::{Link, ReadError};
+use crate::link::{Link, Queued, ReadError};
 use crate::policy::Policy;
-use base::codec::{from_message, to_message};
+use base::codec::{from_message, from_shared_message, to_message};
 use base::peer_api::PeerMessage;
 use base::{BoxFuture, KvError, KvResult};
 use bincode::{Decode, Encode};
@@ -19,7 +19,8 @@ use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::AbortHandle;
+use tokio::runtime::Handle;
+use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::timeout;
 
 /// Clients ping long before `silence_max`. A connection that is silent for this many times as long
@@ -34,12 +35,9 @@ pub(super) async fn serve(
     handler: Arc<dyn Handler>,
     config: Arc<RpcConfig>,
 ) {
-    let Greeted { open, input, caller, party } = greeted;
-    let link = open.link.clone();
-    let connection = Connection { link, handler, config, caller, running: Arc::default() };
-
+    let Greeted { link, input, caller, party } = greeted;
     let error = tokio::select! {
-        error = connection.run(input) => error,
+        Err(error) = open(link, input, caller, handler, config) => error,
         reason = policy.refuses(&party) => {
             return tracing::info!(target: "audit", %address, %reason, "connection closed");
         }
@@ -47,6 +45,53 @@ pub(super) async fn serve(
     if !matches!(error, ReadError::Closed) {
         tracing::info!(%address, node = %caller.node, %error, "connection ended");
     }
+}
+
+/// Serves a connection on the threads that its first frame asks for.
+async fn open(
+    mut link: Link,
+    mut input: BytesMut,
+    caller: Caller,
+    handler: Arc<dyn Handler>,
+    config: Arc<RpcConfig>,
+) -> Result<std::convert::Infallible, ReadError> {
+    let first = tokio::select! {
+        frame = next_frame(&link, &mut input, &config) => frame?,
+        () = link.write_rest() => return Err(ReadError::Closed),
+    };
+    let sessions = handler.sessions().filter(|_| first.kind == Kind::Statement).cloned();
+    if let Some(sessions) = &sessions {
+        link = link.move_to(sessions)?;
+    }
+
+    let run = async move {
+        let open = OpenLink::new(link);
+        let connection = Connection {
+            link: open.link.clone(),
+            handler,
+            config,
+            caller,
+            running: Arc::default(),
+        };
+        connection.frame(first);
+        connection.run(input).await
+    };
+    let Some(sessions) = sessions else { return Err(run.await) };
+
+    // The set ends the task when this one ends.
+    let mut task = JoinSet::new();
+    task.spawn_on(run, &sessions);
+    Err(task.join_next().await.and_then(Result::ok).unwrap_or(ReadError::Closed))
+}
+
+async fn next_frame(
+    link: &Link,
+    input: &mut BytesMut,
+    config: &RpcConfig,
+) -> Result<Frame, ReadError> {
+    // A living client would have sent a ping.
+    let read = link.read_frame(input, config.payload_bytes_max);
+    timeout(config.silence_max * SILENCE_FACTOR, read).await.unwrap_or(Err(ReadError::Closed))
 }
 
 /// A connection after its handshake.
@@ -75,12 +120,9 @@ impl Connection {
             // requests.
             self.link.wait_queue_below(self.config.queue_bytes_max).await;
 
-            let read = self.link.read_frame(&mut input, self.config.payload_bytes_max);
-            match timeout(self.config.silence_max * SILENCE_FACTOR, read).await {
-                Ok(Ok(frame)) => self.frame(frame),
-                Ok(Err(error)) => return error,
-                // A living client would have sent a ping.
-                Err(_) => return ReadError::Closed,
+            match next_frame(&self.link, &mut input, &self.config).await {
+                Ok(frame) => self.frame(frame),
+                Err(error) => return error,
             }
         }
     }
@@ -92,10 +134,10 @@ impl Connection {
             Kind::Range => self.request(frame, move |request| handler.range(request)),
             Kind::Meta => self.request(frame, move |request| handler.meta(request)),
             // Control answers are opaque bytes without an error form: an empty one means failure.
-            Kind::Control if self.is_full() => self.send_answer(frame.id, &[]),
-            Kind::Control => {
+            Kind::Control | Kind::Statement if self.is_full() => self.send_answer(frame.id, &[]),
+            Kind::Control | Kind::Statement => {
                 let work = handler.control(self.caller, frame.payload.to_vec());
-                self.answer(frame.id, self.timeout(&frame), work, Vec::new);
+                self.answer(&frame, work, Vec::new);
             }
             Kind::Cancel => {
                 if let Some(task) = self.running.lock().remove(&frame.id) {
@@ -123,7 +165,7 @@ impl Connection {
         if self.caller.cluster.is_none() {
             return tracing::warn!("Raft traffic of a process without a cluster");
         }
-        match from_message::<Vec<PeerMessage>>(payload) {
+        match from_shared_message::<Vec<PeerMessage>>(payload) {
             Ok(messages) => self.handler.peer(self.caller.node, messages),
             Err(error) => tracing::warn!(%error, node = %self.caller.node, "Raft traffic"),
         }
@@ -144,7 +186,7 @@ impl Connection {
             match from_message(&frame.payload) {
                 Ok(request) => {
                     let work = handle(request).map(|answer| to_message(&answer));
-                    return self.answer(frame.id, self.timeout(&frame), work, panicked::<A>);
+                    return self.answer(&frame, work, panicked::<A>);
                 }
                 Err(error) => KvError::Fatal(error.to_string()),
             }
@@ -170,29 +212,42 @@ impl Connection {
     /// deadline, or when the caller cancels earlier, the task ends without an answer.
     fn answer(
         &self,
-        id: u64,
-        deadline: Duration,
+        frame: &Frame,
         work: impl Future<Output = Vec<u8>> + Send + 'static,
         panicked: fn() -> Vec<u8>,
     ) {
+        let (id, deadline, is_statement) =
+            (frame.id, self.timeout(frame), frame.kind == Kind::Statement);
+        let runtime = self
+            .handler
+            .sessions()
+            .filter(|_| is_statement)
+            .cloned()
+            .unwrap_or_else(Handle::current);
         let (link, running) = (self.link.clone(), self.running.clone());
         let payload_bytes_max = self.config.payload_bytes_max;
 
         // Hold the lock until the task is registered: otherwise a fast task could remove itself
         // first and would then stay registered for ever.
         let mut entered = self.running.lock();
-        let task = tokio::spawn(async move {
+        let task = runtime.spawn(async move {
             let answer = timeout(deadline, AssertUnwindSafe(work).catch_unwind()).await;
-            running.lock().remove(&id);
+            let is_busy = {
+                let mut running = running.lock();
+                running.remove(&id);
+                !running.is_empty()
+            };
             let Ok(answer) = answer else { return };
             let answer = answer.unwrap_or_else(|_| panicked());
-            send_answer(&link, id, &answer, payload_bytes_max);
+            if let Some(queued) = queue_answer(&link, id, &answer, payload_bytes_max) {
+                queued.write(is_busy && is_statement).await;
+            }
         });
         entered.insert(id, task.abort_handle());
     }
 
     fn send_answer(&self, id: u64, answer: &[u8]) {
-        send_answer(&self.link, id, answer, self.config.payload_bytes_max);
+        drop(queue_answer(&self.link, id, answer, self.config.payload_bytes_max));
     }
 }
 
@@ -201,16 +256,20 @@ fn panicked<A: Encode>() -> Vec<u8> {
     to_message::<KvResult<A>>(&Err(KvError::Ambiguous("the request failed badly".into())))
 }
 
-/// Sends an answer, or an error in its place if it is too long for a frame.
-fn send_answer(link: &Link, id: u64, answer: &[u8], payload_bytes_max: usize) {
+/// Queues an answer, or an error in its place if it is too long for a frame.
+fn queue_answer<'a>(
+    link: &'a Link,
+    id: u64,
+    answer: &[u8],
+    payload_bytes_max: usize,
+) -> Option<Queued<'a>> {
     if answer.len() <= payload_bytes_max {
         // If the connection is lost, the caller knows.
-        let _ = link.send(Kind::Answer, id, answer);
-        return;
+        return link.queue(Kind::Answer, id, 0, answer).ok();
     }
 
     let reason = format!("answer of {} bytes is longer than {payload_bytes_max}", answer.len());
     tracing::warn!(%reason);
     let error: KvResult<()> = Err(KvError::Fatal(reason));
-    let _ = link.send(Kind::Answer, id, &to_message(&error));
+    link.queue(Kind::Answer, id, 0, &to_message(&error)).ok()
 }

@@ -18,7 +18,7 @@ pub(super) struct OpenLink {
 }
 
 impl OpenLink {
-    fn new(link: Link) -> OpenLink {
+    pub(super) fn new(link: Link) -> OpenLink {
         let link = Arc::new(link);
         let writer = link.clone();
         tokio::spawn(async move { writer.write_rest().await });
@@ -34,7 +34,7 @@ impl Drop for OpenLink {
 
 /// A connection whose client was let in.
 pub(super) struct Greeted {
-    pub(super) open: OpenLink,
+    pub(super) link: Link,
     pub(super) input: BytesMut,
     pub(super) caller: Caller,
     pub(super) party: Party,
@@ -54,14 +54,19 @@ pub(super) async fn greet(stream: TcpStream, local: &LocalIdentity) -> Result<Gr
     };
 
     let (link, mut input) = Link::new(stream, tls, usize::MAX);
-    let open = OpenLink::new(link);
-    match shake_hands(&open.link, &mut input, local).await {
-        Ok((caller, party)) => Ok(Greeted { open, input, caller, party }),
-        Err(refusal) => {
-            refuse(&open.link, &refusal).await;
-            Err(refusal)
+    let handshake = async {
+        let outcome = shake_hands(&link, &mut input, local).await;
+        if let Err(refusal) = &outcome {
+            refuse(&link, refusal).await;
         }
-    }
+        outcome
+    };
+    let (caller, party) = tokio::select! {
+        biased;
+        outcome = handshake => outcome?,
+        () = link.write_rest() => return Err(Refusal::Other("the connection was lost".into())),
+    };
+    Ok(Greeted { link, input, caller, party })
 }
 
 /// Reads the client's introduction and accepts or refuses it.

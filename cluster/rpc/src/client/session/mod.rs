@@ -109,16 +109,21 @@ impl Session {
         // Register before sending: the answer may arrive before this thread runs again.
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let (sender, receiver) = oneshot::channel();
-        match &mut *self.pending.lock() {
-            Some(pending) => pending.insert(id, sender),
+        let is_busy = match &mut *self.pending.lock() {
+            Some(pending) => {
+                pending.insert(id, sender);
+                pending.len() > 1
+            }
             None => return Err(self.unreachable()),
         };
 
         // From here on, dropping this future tells the server to stop working on the request.
         let mut awaited = Awaited { session: self, id, is_sent: false };
         let timeout_ms = milliseconds(deadline.saturating_duration_since(Instant::now()));
-        self.link.request(kind, id, timeout_ms, payload).map_err(|error| self.not_sent(error))?;
+        let queued =
+            self.link.queue(kind, id, timeout_ms, payload).map_err(|error| self.not_sent(error))?;
         awaited.is_sent = true;
+        queued.write(is_busy && kind == Kind::Statement).await;
 
         match timeout_at(deadline, receiver).await {
             Ok(Ok(answer)) => Ok(answer),
