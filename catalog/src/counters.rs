@@ -8,6 +8,7 @@
 //! after a large statement. **Values go back only if the counter was not written since they were fetched**, which the
 //! commit checks, and only after the process has forgotten them. So none is handed out twice.
 
+use base::Striped;
 use base::api::increment::{Counter, IncrementOp};
 use base::{BoxFuture, KvError, KvResult, MonoTime, Timestamp};
 use bytes::Bytes;
@@ -48,8 +49,8 @@ struct Block {
 /// Blocks in use by this process.
 #[derive(Default)]
 pub struct Counters {
-    row_ids: Mutex<FxHashMap<u32, Block>>,
-    sequences: Mutex<FxHashMap<u32, Arc<SequenceSlot>>>,
+    row_ids: Striped<Mutex<FxHashMap<u32, Block>>>,
+    sequences: Striped<Mutex<FxHashMap<u32, Arc<SequenceSlot>>>>,
 }
 
 /// A sequence's block. Locked while it is fetched or the sequence is set: what was fetched before a
@@ -141,7 +142,9 @@ impl Counters {
     /// The first of `count` fresh, consecutive row ids.
     pub async fn row_ids(&self, client: &TxnClient, storage_id: u32, count: u64) -> KvResult<i64> {
         let wanted = i64::try_from(count).unwrap_or(i64::MAX);
-        if let Some(first) = take(self.row_ids.lock().get_mut(&storage_id), wanted) {
+        if let Some(first) =
+            take(self.row_ids.get(storage_id as usize).lock().get_mut(&storage_id), wanted)
+        {
             return Ok(first);
         }
 
@@ -163,7 +166,7 @@ impl Counters {
 
         // Another session may have fetched a block meanwhile. It is replaced, and the ids left in
         // it are skipped.
-        self.row_ids.lock().insert(storage_id, block);
+        self.row_ids.get(storage_id as usize).lock().insert(storage_id, block);
         Ok(taken)
     }
 
@@ -234,7 +237,7 @@ impl Counters {
 
     /// The same for consecutive row ids.
     pub fn put_back_row_ids(&self, storage_id: u32, ids: &[i64]) {
-        if let Some(block) = self.row_ids.lock().get_mut(&storage_id)
+        if let Some(block) = self.row_ids.get(storage_id as usize).lock().get_mut(&storage_id)
             && block.left > 0
             && ids.last() == Some(&(block.next - 1))
         {
@@ -293,7 +296,12 @@ impl Counters {
     }
 
     fn slot(&self, sequence: &Sequence) -> Arc<SequenceSlot> {
-        self.sequences.lock().entry(sequence.storage_id).or_default().clone()
+        self.sequences
+            .get(sequence.storage_id as usize)
+            .lock()
+            .entry(sequence.storage_id)
+            .or_default()
+            .clone()
     }
 }
 

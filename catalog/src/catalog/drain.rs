@@ -1,13 +1,13 @@
 //! Drains: waits for the transactions that still use an older version of a table.
 
 use super::Catalog;
+use super::pin::PinCounts;
 use crate::CatalogError;
 use base::Timestamp;
 use base::zoo::Bug;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use schema::TableLock;
 use schema::descriptor::Oid;
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Pause between looks at transactions that hold up a drain.
@@ -47,7 +47,7 @@ impl Drop for DrainGuard<'_> {
 
 /// True while a transaction that began to use the table below a version is in the way of a lock.
 pub(super) fn is_pinned(
-    pins: &BTreeMap<(Oid, TableLock, Timestamp), u64>,
+    pins: &[MutexGuard<'_, PinCounts>],
     drain: Drain,
     below: Timestamp,
 ) -> bool {
@@ -58,14 +58,14 @@ pub(super) fn is_pinned(
     in_the_way.copied().any(|weak| {
         // Pins at `below` or later already follow the new definition.
         let older = (table, weak, Timestamp::ZERO)..(table, weak, below);
-        pins.range(older).next().is_some()
+        pins.iter().any(|counts| counts.range(older.clone()).next().is_some())
     })
 }
 
 impl Catalog {
     /// True if a drain would have to wait for a transaction of this process.
     pub fn is_in_use(&self, drain: Drain) -> bool {
-        is_pinned(&self.pins.lock(), drain, Timestamp::MAX)
+        is_pinned(&self.lock_pins(), drain, Timestamp::MAX)
     }
 
     /// A change committed at `at`: loads the catalog as of then or later; with `drain` also waits
@@ -79,7 +79,7 @@ impl Catalog {
         // fewer.
         if let Some(drain) = drain.filter(|_| !Bug::NoDrain.is_planted()) {
             let _noted = DrainGuard::begin(&self.draining, (drain, at));
-            while is_pinned(&self.pins.lock(), drain, at) {
+            while is_pinned(&self.lock_pins(), drain, at) {
                 self.clock.sleep(DRAIN_POLL).await;
             }
 

@@ -31,7 +31,7 @@ use crate::advisory;
 use crate::changes::Log;
 use crate::sweeper::Sweeper;
 use crate::{CatalogError, bootstrap};
-use base::{Clock, Timestamp};
+use base::{Clock, Striped, Timestamp};
 use claim::Claims;
 use history::History;
 use lease::Lease;
@@ -39,8 +39,7 @@ use load::{LoadedCatalog, with_builtin};
 use parking_lot::{Mutex, RwLock};
 use schema::descriptor::{Descriptor, Oid};
 use schema::map::Map;
-use schema::{CatalogSnapshot, Statistics, TableLock};
-use std::collections::BTreeMap;
+use schema::{CatalogSnapshot, Statistics};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use txn::TxnClient;
@@ -65,7 +64,7 @@ pub struct Catalog {
     /// Changes of this process that are committed and could not be made known yet.
     unpublished: AtomicU64,
     /// How many transactions have used a table under the version of a timestamp, by how they lock it.
-    pins: Mutex<BTreeMap<(Oid, TableLock, Timestamp), u64>>,
+    pins: Striped<Arc<Mutex<pin::PinCounts>>>,
     /// The drains that this process still holds up, each with the version below which pins count.
     draining: Mutex<Vec<(Drain, Timestamp)>>,
     /// Counts changes of statistics.
@@ -105,7 +104,7 @@ impl Catalog {
             claims: Arc::default(),
             advisory: advisory::Tables::default(),
             unpublished: AtomicU64::new(0),
-            pins: Mutex::new(BTreeMap::new()),
+            pins: Striped::default(),
             draining: Mutex::new(Vec::new()),
             counts_id: AtomicU64::new(0),
             log: futures::lock::Mutex::default(),

@@ -5,14 +5,19 @@ use super::drain::{Drain, is_pinned};
 use super::load::LoadedCatalog;
 use base::Timestamp;
 use base::meta_api::LeaseEpoch;
+use parking_lot::{Mutex, MutexGuard};
 use schema::descriptor::Oid;
 use schema::{Fence, FenceOwner, TableLock};
+use std::collections::BTreeMap;
 use std::sync::Arc;
+
+/// The pins that some threads have made.
+pub(super) type PinCounts = BTreeMap<(Oid, TableLock, Timestamp), u64>;
 
 /// A transaction uses a table under one version of the catalog; dropping the pin lets drains of the
 /// table pass.
 pub struct Pin {
-    catalog: Arc<Catalog>,
+    counts: Arc<Mutex<PinCounts>>,
     table: Oid,
     lock: TableLock,
     at: Timestamp,
@@ -43,7 +48,7 @@ impl Pin {
 
 impl Drop for Pin {
     fn drop(&mut self) {
-        let mut pins = self.catalog.pins.lock();
+        let mut pins = self.counts.lock();
         if let Some(count) = pins.get_mut(&(self.table, self.lock, self.at)) {
             *count -= 1;
 
@@ -56,6 +61,10 @@ impl Drop for Pin {
 }
 
 impl Catalog {
+    pub(super) fn lock_pins(&self) -> Vec<MutexGuard<'_, PinCounts>> {
+        self.pins.iter().map(|counts| counts.lock()).collect()
+    }
+
     /// A transaction is about to write to a table under this snapshot; `None` when the snapshot is
     /// no longer current and the statement has to be planned again.
     pub fn pin(self: &Arc<Self>, table: Oid, snapshot: u64) -> Option<Pin> {
@@ -94,8 +103,8 @@ impl Catalog {
         let of_table = |(drain, _): &&(Drain, Timestamp)| drain.table == table;
         let drains: Vec<_> = draining.iter().filter(of_table).collect();
 
-        // The drains look under the same lock, so none of them can end in between.
-        let mut pins = self.pins.lock();
+        // The drains look under the same locks, so none of them can end in between.
+        let mut pins = self.lock_pins();
         let waiting = |lock: TableLock| {
             let mut all = drains.iter().filter(|(drain, _)| drain.lock == lock);
             let count = all.clone().count();
@@ -108,15 +117,16 @@ impl Catalog {
 
         // Older than all versions from which on pins do not count.
         let at = drains.iter().map(|(_, below)| *below).min()?.prev();
-        *pins.entry((table, lock, at)).or_insert(0) += 1;
+        *pins[0].entry((table, lock, at)).or_insert(0) += 1;
         let epoch = self.lease_epoch();
-        Some(Pin { catalog: self.clone(), table, lock, at, epoch })
+        Some(Pin { counts: self.pins.get(0).clone(), table, lock, at, epoch })
     }
 
     /// `current` is locked: a newer version that is adopted afterwards finds the pin.
     fn add_pin(self: &Arc<Self>, current: &LoadedCatalog, table: Oid, lock: TableLock) -> Pin {
         let epoch = self.lease_epoch();
-        *self.pins.lock().entry((table, lock, current.at)).or_insert(0) += 1;
-        Pin { catalog: self.clone(), table, lock, at: current.at, epoch }
+        let counts = self.pins.local().clone();
+        *counts.lock().entry((table, lock, current.at)).or_insert(0) += 1;
+        Pin { counts, table, lock, at: current.at, epoch }
     }
 }

@@ -7,13 +7,12 @@ use crate::client::TxnClient;
 use crate::txn::Txn;
 use base::api::Write;
 use base::meta_api::RangeCalls;
-use base::{NodeId, RangeId};
-use parking_lot::RwLock;
+use base::{NodeId, RangeId, Striped};
+use parking_lot::Mutex;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 /// A transaction over more ranges is bulk work, which gains from leaders on many nodes. It does not count.
 const RANGES_MAX: usize = 8;
@@ -44,7 +43,7 @@ pub fn on_behalf_of<T>(
 
 /// The counts of a process since its last heartbeat. `None` is this node.
 #[derive(Default)]
-pub(crate) struct CallCounts(RwLock<BTreeMap<(RangeId, Option<NodeId>), AtomicU64>>);
+pub(crate) struct CallCounts(Striped<Mutex<BTreeMap<(RangeId, Option<NodeId>), u64>>>);
 
 impl CallCounts {
     /// Counts a read without a transaction.
@@ -53,13 +52,11 @@ impl CallCounts {
     }
 
     fn note(&self, range: RangeId, gateway: Option<NodeId>) {
-        if let Some(count) = self.0.read().get(&(range, gateway)) {
-            count.fetch_add(1, Ordering::Relaxed);
-            return;
+        let mut counts = self.0.local().lock();
+        match counts.get_mut(&(range, gateway)) {
+            Some(count) => *count += 1,
+            None => base::memory::uncharged(|| *counts.entry((range, gateway)).or_default() += 1),
         }
-        base::memory::uncharged(|| {
-            *self.0.write().entry((range, gateway)).or_default().get_mut() += 1
-        });
     }
 }
 
@@ -123,11 +120,17 @@ impl Txn {
 impl TxnClient {
     /// Takes the counts since the last call: see [`base::meta_api::Traffic::calls`].
     pub fn take_calls(&self) -> Vec<RangeCalls> {
-        let (own, counts) = (self.node(), std::mem::take(&mut *self.core.calls.0.write()));
+        let (own, mut counts) = (self.node(), BTreeMap::<_, u64>::new());
+        for (key, count) in
+            self.core.calls.0.iter().flat_map(|own| std::mem::take(&mut *own.lock()))
+        {
+            *counts.entry(key).or_default() += count;
+        }
+
         let calls = counts.into_iter().map(|((range, gateway), count)| RangeCalls {
             range,
             gateway: gateway.unwrap_or(own),
-            count: count.into_inner(),
+            count,
         });
         let draws =
             RangeCalls { range: RangeId::META, gateway: own, count: self.core.oracle.take_draws() };

@@ -7,6 +7,7 @@ use super::Work;
 use super::account::{Account, Reserved};
 use super::system::{Purge, Usage};
 use crate::time_slices::beside_tasks;
+use base::Striped;
 use base::memory::{OutOfMemory, SMALL_BYTES};
 use parking_lot::Mutex;
 use std::cmp::Reverse;
@@ -74,7 +75,7 @@ pub(super) struct Pool {
     /// The other bytes of the process, as last measured.
     rest: AtomicUsize,
     allowance: AtomicUsize,
-    accounts: Mutex<Vec<Weak<Account>>>,
+    accounts: Striped<Mutex<Vec<Weak<Account>>>>,
     /// When the accounts were last judged. One thread does so at a time.
     judged: Mutex<Option<Instant>>,
     /// When a session was last ended.
@@ -95,7 +96,7 @@ impl Pool {
             charged: AtomicUsize::new(0),
             rest: AtomicUsize::new(0),
             allowance: AtomicUsize::new(limits.budget),
-            accounts: Mutex::default(),
+            accounts: Striped::default(),
             judged: Mutex::default(),
             evicted: Mutex::default(),
             refusals: AtomicU64::new(0),
@@ -105,7 +106,7 @@ impl Pool {
 
     pub(super) fn open(&'static self) -> Arc<Account> {
         let account = Arc::new(Account::new(self));
-        self.accounts.lock().push(Arc::downgrade(&account));
+        self.accounts.local().lock().push(Arc::downgrade(&account));
         account
     }
 
@@ -238,7 +239,10 @@ impl Pool {
         if judged.is_some_and(|judged| judged.elapsed() < pause) {
             return;
         }
-        let accounts: Vec<_> = self.accounts.lock().iter().filter_map(Weak::upgrade).collect();
+        let mut accounts: Vec<Arc<Account>> = Vec::new();
+        self.accounts
+            .iter()
+            .for_each(|own| accounts.extend(own.lock().iter().filter_map(Weak::upgrade)));
 
         // An account may free the last of its memory during the measurement, which then still counts the pages.
         let was_leaving: usize = accounts.iter().map(|one| one.standing().leaving).sum();
@@ -277,7 +281,9 @@ impl Pool {
             let (used, budget) = (self.used(), self.limits.budget);
             let is_idle = used < (budget / 8).max(budget.saturating_sub(ROOM_BYTES));
             std::thread::sleep(if is_idle { MEASURE_IDLE_EVERY } else { MEASURE_EVERY });
-            self.accounts.lock().retain(|account| account.strong_count() > 0);
+            for accounts in self.accounts.iter() {
+                accounts.lock().retain(|account| account.strong_count() > 0);
+            }
 
             // Freed pages make later allocations faster, as long as there is room for them.
             let is_tight = self.used() > self.limits.budget / 2;

@@ -12,6 +12,7 @@
 mod histogram;
 mod history;
 mod jobs;
+mod latency;
 mod loops;
 mod operation;
 mod proxy;

@@ -1,11 +1,11 @@
 //! Metrics of SQL statements and logins.
 
-use super::{LATENCY_BUCKETS, Metrics, role};
+use super::latency::LatencyHistogram;
+use super::{Metrics, role};
 use crate::tls::ExpiryMetric;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
 use std::time::Duration;
 
@@ -52,7 +52,7 @@ pub(super) struct ProxyMetrics {
     simple: Counter,
     extended: Counter,
     errors: Family<ErrorLabels, Counter>,
-    latency: Histogram,
+    latency: LatencyHistogram,
     login_failures: Family<LoginLabels, Counter>,
 }
 
@@ -68,7 +68,7 @@ impl ProxyMetrics {
             simple,
             extended,
             errors: Family::default(),
-            latency: Histogram::new(LATENCY_BUCKETS),
+            latency: LatencyHistogram::default(),
             login_failures: Family::default(),
         };
 
@@ -91,6 +91,6 @@ impl ProxyMetrics {
             let class = code.chars().take(2).collect();
             self.errors.get_or_create(&ErrorLabels { class }).inc();
         }
-        self.latency.observe(latency.as_secs_f64());
+        self.latency.observe(latency);
     }
 }

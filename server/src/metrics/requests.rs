@@ -1,10 +1,11 @@
 //! Metrics of requests of the internal API, by operation: number, latency and errors.
 
-use super::LATENCY_BUCKETS;
+use super::latency::LatencyHistogram;
+use base::Striped;
+use parking_lot::Mutex;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
 use std::time::Duration;
 
@@ -17,8 +18,10 @@ struct Labels {
 #[derive(Debug)]
 pub(super) struct RequestMetrics {
     requests: Family<Labels, Counter>,
+    /// Those of its counters that a thread has used: the family would hash the label under a lock.
+    known: Striped<Mutex<Vec<(&'static str, Counter)>>>,
     errors: Family<Labels, Counter>,
-    latency: Histogram,
+    latency: LatencyHistogram,
 }
 
 impl RequestMetrics {
@@ -26,8 +29,9 @@ impl RequestMetrics {
     pub(super) fn register(registry: &mut Registry, service: &str) -> RequestMetrics {
         let metrics = RequestMetrics {
             requests: Family::default(),
+            known: Striped::default(),
             errors: Family::default(),
-            latency: Histogram::new(LATENCY_BUCKETS),
+            latency: LatencyHistogram::default(),
         };
 
         let name = |what: &str| format!("{service}_{what}");
@@ -42,10 +46,19 @@ impl RequestMetrics {
     }
 
     pub(super) fn record(&self, operation: &'static str, latency: Duration, is_ok: bool) {
-        self.requests.get_or_create(&Labels { operation }).inc();
+        let mut known = self.known.local().lock();
+        let place = known
+            .iter()
+            .position(|(name, _)| std::ptr::eq(*name, operation))
+            .unwrap_or(known.len());
+        if place == known.len() {
+            known.push((operation, self.requests.get_or_create(&Labels { operation }).clone()));
+        }
+        known[place].1.inc();
+
         if !is_ok {
             self.errors.get_or_create(&Labels { operation }).inc();
         }
-        self.latency.observe(latency.as_secs_f64());
+        self.latency.observe(latency);
     }
 }

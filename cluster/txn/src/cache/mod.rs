@@ -82,6 +82,8 @@ pub(crate) struct TableCache {
 pub(crate) struct CacheUse {
     /// The tables for which it counts as a writer, with [`Writers::generation`] when they were found free of leases.
     written: BTreeMap<u32, Option<u64>>,
+    /// Where it is counted.
+    stripe: Option<usize>,
     /// The copies in which it has locked rows, and under which id.
     locked: Vec<(Arc<Holding>, TxnId)>,
     /// The locks that the last run of its commit has left out.

@@ -1,20 +1,21 @@
 //! The writers' side of read leases.
 //!
 //! **A node agrees to a lease only while it has no writer of the table, and its later writers end all listed leases
-//! before they send anything.** Both happen under one lock. A transaction is a writer from its first write or lock
+//! before they send anything.** The agreement holds the locks of all writers. A transaction is a writer from its first write or lock
 //! beyond FOR KEY SHARE until it is dropped.
 
 use super::registry::{self, LEASES, RECALLS, ReadLease};
-use super::{LeaseRequest, is_key_check, user_table};
+use super::{CacheUse, LeaseRequest, is_key_check, user_table};
 use crate::client::TxnClient;
 use crate::costs::RoundTrip;
 use crate::txn::{Isolation, Txn};
+use base::Striped;
 use base::api::Write;
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
 use base::{BoxFuture, Key, KvResult, MonoTime, Timestamp};
 use futures::future::try_join_all;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -25,19 +26,23 @@ const ASK_AGAIN: Duration = Duration::from_millis(200);
 /// The writers of this process.
 #[derive(Default)]
 pub(crate) struct Writers {
-    state: Mutex<State>,
+    /// A transaction counts in one stripe. Notices are in all of them.
+    stripes: Striped<Mutex<Tables>>,
+    notices: AtomicU64,
+    /// The epoch in which the list was read.
+    learned_in: Mutex<Option<LeaseEpoch>>,
     /// Grows when the list is read: it may have leases to which this node has not agreed.
     generation: AtomicU64,
     /// A draw behind the last revocation.
     floor: AtomicU64,
 }
 
-#[derive(Default)]
-struct State {
-    tables: BTreeMap<u32, TableWriters>,
-    notices: u64,
-    /// The epoch in which the list was read.
-    learned_in: Option<LeaseEpoch>,
+type Tables = BTreeMap<u32, TableWriters>;
+
+/// All stripes, locked.
+struct State<'a> {
+    stripes: Vec<MutexGuard<'a, Tables>>,
+    notices: &'a AtomicU64,
 }
 
 #[derive(Default)]
@@ -58,39 +63,47 @@ impl TableWriters {
     }
 }
 
-impl State {
+impl State<'_> {
     fn is_quiet(&self, table: u32, now: MonoTime, quiet: Duration) -> bool {
-        self.tables.get(&table).is_none_or(|writers| writers.is_quiet(now, quiet))
+        self.stripes
+            .iter()
+            .filter_map(|tables| tables.get(&table))
+            .all(|writers| writers.is_quiet(now, quiet))
     }
 
     fn note_lease(&mut self, table: u32) {
-        self.notices += 1;
-        self.tables.entry(table).or_default().notice = Some(self.notices);
+        let notice = Some(self.notices.fetch_add(1, Ordering::Relaxed));
+        self.stripes.iter_mut().for_each(|tables| tables.entry(table).or_default().notice = notice);
     }
 }
 
 impl Writers {
+    fn lock(&self) -> State<'_> {
+        State { stripes: self.stripes.iter().map(Mutex::lock).collect(), notices: &self.notices }
+    }
+
     /// False for a commit timestamp that was drawn so early that a copy may have been read above it.
     pub(crate) fn allows(&self, ts: Timestamp) -> bool {
         ts.0 > self.floor.load(Ordering::Acquire)
     }
 
     pub(super) fn is_quiet(&self, table: u32, now: MonoTime, quiet: Duration) -> bool {
-        self.state.lock().is_quiet(table, now, quiet)
+        self.lock().is_quiet(table, now, quiet)
     }
 
     /// Forgets the tables of which there is nothing to tell.
     pub(super) fn prune(&self, now: MonoTime, quiet: Duration) {
-        let tables = &mut self.state.lock().tables;
-        tables.retain(|_, table| {
-            table.open > 0 || table.notice.is_some() || !table.is_quiet(now, quiet)
-        });
+        for tables in self.stripes.iter() {
+            tables.lock().retain(|_, table| {
+                table.open > 0 || table.notice.is_some() || !table.is_quiet(now, quiet)
+            });
+        }
     }
 
     /// Counts a transaction as a writer of the tables of these keys.
     fn enter<'k>(
         &self,
-        written: &mut BTreeMap<u32, Option<u64>>,
+        CacheUse { written, stripe, .. }: &mut CacheUse,
         keys: impl Iterator<Item = &'k Key>,
     ) -> LeasedTables {
         let generation = Some(self.generation.load(Ordering::Acquire));
@@ -100,8 +113,9 @@ impl Writers {
                 continue;
             }
 
-            let mut state = self.state.lock();
-            let writers = state.tables.entry(table).or_default();
+            let mut tables =
+                self.stripes.get(*stripe.get_or_insert_with(base::thread_number)).lock();
+            let writers = tables.entry(table).or_default();
             let before = written.insert(table, generation.filter(|_| writers.notice.is_none()));
             writers.open += usize::from(before.is_none());
             leased.extend(writers.notice.map(|notice| (table, notice)));
@@ -116,7 +130,7 @@ impl Txn {
     /// Makes the transaction a writer of the tables of these keys. [`Txn::revoke_leases`] has to follow.
     #[must_use]
     pub(crate) fn enter_tables<'k>(&mut self, keys: impl Iterator<Item = &'k Key>) -> LeasedTables {
-        self.core.cache.writers.enter(&mut self.cache.written, keys)
+        self.core.cache.writers.enter(&mut self.cache, keys)
     }
 
     /// The same for writes, among which key checks do not count.
@@ -130,7 +144,7 @@ impl Txn {
     /// The same for all that is buffered.
     #[must_use]
     pub(crate) fn enter_buffered_tables(&mut self) -> LeasedTables {
-        self.core.cache.writers.enter(&mut self.cache.written, self.buffer.keys())
+        self.core.cache.writers.enter(&mut self.cache, self.buffer.keys())
     }
 
     /// Returns when no node reads these tables from a copy.
@@ -143,14 +157,12 @@ impl Txn {
 
     /// The transaction has ended, or its outcome is noted as unknown.
     pub(crate) fn leave_tables(&mut self) {
-        if self.cache.written.is_empty() {
-            return;
-        }
+        let Some(stripe) = self.cache.stripe.take() else { return };
 
         let now = self.core.env.clock.now();
-        let mut state = self.core.cache.writers.state.lock();
+        let mut tables = self.core.cache.writers.stripes.get(stripe).lock();
         for table in std::mem::take(&mut self.cache.written).into_keys() {
-            let writers = state.tables.get_mut(&table).expect("a table with writers is kept");
+            let writers = tables.get_mut(&table).expect("a table with writers is kept");
             (writers.open, writers.last_end) = (writers.open - 1, Some(now));
         }
     }
@@ -164,7 +176,7 @@ fn revoke_all(client: TxnClient, table: u32, notice: u64) -> BoxFuture<'static, 
 
         let (floor, writers) = (client.now().await?, &client.core.cache.writers);
         writers.floor.fetch_max(floor.0, Ordering::AcqRel);
-        if let Some(table) = writers.state.lock().tables.get_mut(&table) {
+        for table in writers.lock().stripes.iter_mut().filter_map(|tables| tables.get_mut(&table)) {
             table.notice.take_if(|latest| *latest == notice);
         }
         Ok(())
@@ -217,18 +229,18 @@ impl TxnClient {
     /// leases that were taken before it started, or while it was silent.
     pub async fn learn_read_leases(&self, epoch: LeaseEpoch) -> KvResult<()> {
         let writers = &self.core.cache.writers;
-        let is_known = writers.state.lock().learned_in == Some(epoch);
+        let is_known = *writers.learned_in.lock() == Some(epoch);
         if is_known || Bug::ReadLeasesForgotten.is_planted() {
             return Ok(());
         }
 
         let leases = registry::read(self, LEASES, None).await?;
-        let mut state = writers.state.lock();
+        let mut state = writers.lock();
         leases.iter().for_each(|lease| state.note_lease(lease.table));
-        state.learned_in = Some(epoch);
         let is_listed = leases.iter().any(|lease| lease.node == self.node());
         self.core.cache.may_be_listed.fetch_or(is_listed, Ordering::AcqRel);
         writers.generation.fetch_add(1, Ordering::AcqRel);
+        *writers.learned_in.lock() = Some(epoch);
         Ok(())
     }
 
@@ -240,7 +252,7 @@ impl TxnClient {
         is_binding: bool,
     ) -> KvResult<bool> {
         {
-            let mut state = self.core.cache.writers.state.lock();
+            let mut state = self.core.cache.writers.lock();
             let is_quiet = state.is_quiet(table, self.clock().now(), quiet);
             if !is_quiet || !is_binding {
                 return Ok(is_quiet);

@@ -5,8 +5,8 @@ pub(crate) mod redaction;
 use super::fingerprint::TEXT_BYTES_MAX;
 use super::{Answer, Fingerprint, Question, gather};
 use crate::state::session_state::SessionState;
-use base::Version;
 use base::codec::Since;
+use base::{Striped, Version};
 use bincode::{Decode, Encode};
 use catalog::Oid;
 use parking_lot::Mutex;
@@ -21,6 +21,10 @@ const PARTS: usize = 16;
 
 /// Most statements of a node, as `pg_stat_statements.max`.
 const STATEMENTS_MAX: usize = 5_000;
+
+/// A stripe adds its calls to those of the node when it has so many, or so many statements.
+const RECENT_CALLS_MAX: usize = 4_096;
+const RECENT_STATEMENTS_MAX: usize = 128;
 
 /// Role, database and the fingerprint's id.
 pub(crate) type Key = (Oid, Oid, i64);
@@ -74,6 +78,15 @@ impl StatementReport {
 pub(crate) struct StatementStatistics {
     parts: [Mutex<Part>; PARTS],
     evictions: AtomicU64,
+    /// Locked before `parts`.
+    recent: Striped<Mutex<RecentCalls>>,
+}
+
+/// Further calls of known statements. All sessions may run the same one, and would meet at its part.
+#[derive(Default)]
+struct RecentCalls {
+    sums: FxHashMap<Key, StatementReport>,
+    calls: usize,
 }
 
 #[derive(Default)]
@@ -90,10 +103,53 @@ impl StatementStatistics {
         sample: Option<&str>,
         (millis, rows, costs): (f64, u64, Costs),
     ) {
-        let (key, mut part) = (
-            (role, database, fingerprint.id),
-            self.parts[(fingerprint.id >> 32) as usize % PARTS].lock(),
-        );
+        let key = (role, database, fingerprint.id);
+        let call = StatementReport {
+            calls: 1,
+            rows,
+            total: millis,
+            squares: millis * millis,
+            min: millis,
+            max: millis,
+            round_trips: Since(costs.round_trips),
+            commits: Since(costs.commits),
+            distributed_commits: Since(costs.distributed_commits),
+            ..StatementReport::default()
+        };
+
+        let mut recent = self.recent.local().lock();
+        recent.calls += 1;
+        recent.sums.entry(key).and_modify(|sum| sum.add(&call)).or_insert_with(|| {
+            self.enter(key, fingerprint, sample, &call);
+            StatementReport::default()
+        });
+        if recent.calls >= RECENT_CALLS_MAX || recent.sums.len() >= RECENT_STATEMENTS_MAX {
+            self.add_recent(&mut recent);
+        }
+    }
+
+    fn part(&self, key: Key) -> &Mutex<Part> {
+        &self.parts[(key.2 >> 32) as usize % PARTS]
+    }
+
+    fn add_recent(&self, recent: &mut RecentCalls) {
+        recent.calls = 0;
+        for (key, sum) in recent.sums.drain().filter(|(_, sum)| sum.calls > 0) {
+            if let Some((known, _)) = self.part(key).lock().known.get_mut(&key) {
+                known.add(&sum);
+            }
+        }
+    }
+
+    /// Adds a call to those of the node, and the statement if it is new.
+    fn enter(
+        &self,
+        key: Key,
+        fingerprint: &Fingerprint,
+        sample: Option<&str>,
+        call: &StatementReport,
+    ) {
+        let mut part = self.part(key).lock();
         part.calls += 1;
         if part.known.len() >= STATEMENTS_MAX / PARTS && !part.known.contains_key(&key) {
             // The tenth that has been idle longest goes.
@@ -119,22 +175,13 @@ impl StatementStatistics {
         };
         let number = part.calls;
         let (known, last) = part.known.entry(key).or_insert_with(first);
-        known.add(&StatementReport {
-            calls: 1,
-            rows,
-            total: millis,
-            squares: millis * millis,
-            min: millis,
-            max: millis,
-            round_trips: Since(costs.round_trips),
-            commits: Since(costs.commits),
-            distributed_commits: Since(costs.distributed_commits),
-            ..StatementReport::default()
-        });
+        known.add(call);
         *last = number;
     }
 
     pub(super) fn reports(&self, active: Version) -> Answer {
+        self.recent.iter().for_each(|recent| self.add_recent(&mut recent.lock()));
+
         let readable = |mut report: StatementReport| {
             if active < Version::INTEGRITY {
                 (report.round_trips, report.commits, report.distributed_commits) =
@@ -156,6 +203,8 @@ impl StatementStatistics {
         let is_meant = |key: &Key| {
             [0, key.0].contains(&role) && [0, key.1].contains(&database) && [0, key.2].contains(&id)
         };
+        let mut recent: Vec<_> = self.recent.iter().map(Mutex::lock).collect();
+        recent.iter_mut().for_each(|recent| self.add_recent(recent));
         self.parts.iter().for_each(|part| part.lock().known.retain(|key, _| !is_meant(key)));
     }
 }

@@ -17,6 +17,7 @@ use crate::state::guc::Guc;
 use crate::state::listed_session::SessionInfo;
 use crate::state::session_state::SessionState;
 use crate::transaction::{State, begin};
+use base::Striped;
 use base::codec::{Blob, from_message};
 use base::{BoxFuture, Key, RangeId};
 use bytestring::ByteString;
@@ -27,7 +28,7 @@ use sqlparser::ast::{Set, Statement as Ast};
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use txn::{Costs, Footprint, Isolation};
 use types::{SqlError, SqlResult, sqlstate};
@@ -43,7 +44,12 @@ const LONG_RUN: Duration = Duration::from_secs(1);
 
 /// The shadow sessions of a node. It declines all requests until it is opened.
 #[derive(Default)]
-pub struct Shadows(Mutex<Pool>);
+pub struct Shadows {
+    pools: Striped<Mutex<Pool>>,
+    /// Over all pools.
+    idle: AtomicUsize,
+    running: AtomicUsize,
+}
 
 #[derive(Default)]
 struct Pool {
@@ -76,30 +82,37 @@ struct Running<'a>(&'a Shadows, RequestId);
 
 impl Drop for Running<'_> {
     fn drop(&mut self) {
-        self.0.0.lock().running.remove(&self.1);
+        self.0.pool(self.1).lock().running.remove(&self.1);
+        self.0.running.fetch_sub(1, Ordering::SeqCst);
     }
 }
 
 impl Shadows {
+    fn pool(&self, id: RequestId) -> &Mutex<Pool> {
+        self.pools.get(id.principal.session as usize)
+    }
+
     /// Whether it takes requests. Those that run go on.
     pub fn set_open(&self, is_open: bool) {
-        self.0.lock().is_open = is_open;
+        self.pools.iter().for_each(|pool| pool.lock().is_open = is_open);
     }
 
     pub fn running(&self) -> usize {
-        self.0.lock().running.len()
+        self.running.load(Ordering::SeqCst)
     }
 
     pub fn cancel(&self, id: RequestId) {
-        self.0.lock().running.get(&id).into_iter().for_each(|token| token.cancel());
+        self.pool(id).lock().running.get(&id).into_iter().for_each(|token| token.cancel());
     }
 
     /// Ends the shadows that were not used since the last call.
     pub fn trim(&self) {
         let is_unused =
             |_: &Principal, own: &mut Box<ShadowSession>| !std::mem::take(&mut own.was_used);
-        let unused: Vec<_> = self.0.lock().idle.extract_if(.., is_unused).collect();
-        drop(unused);
+        for pool in self.pools.iter() {
+            let unused: Vec<_> = pool.lock().idle.extract_if(.., is_unused).collect();
+            self.idle.fetch_sub(unused.len(), Ordering::Relaxed);
+        }
     }
 
     /// Runs a request. If the future is dropped, the transaction is rolled back unless its commit has begun.
@@ -117,9 +130,11 @@ impl Shadows {
             drop(running);
             let is_clean = matches!(&response, Response::Answered(answer, _) if answer.error.is_none() && answer.declared.is_empty());
             if is_clean && own.session.shared.cancel.check_cancelled().is_ok() {
-                let mut pool = self.0.lock();
-                if pool.idle.len() < SHADOWS_MAX {
-                    pool.idle.insert(id.principal, own);
+                let mut pool = self.pool(id).lock();
+                if self.idle.load(Ordering::Relaxed) < SHADOWS_MAX
+                    && pool.idle.insert(id.principal, own).is_none()
+                {
+                    self.idle.fetch_add(1, Ordering::Relaxed);
                 }
             }
             response
@@ -130,13 +145,15 @@ impl Shadows {
         if !engine.catalog().has_lease() || base::memory::is_short() {
             return None;
         }
-        let idle = self.0.lock().idle.remove(&id.principal);
+        let idle = self.pool(id).lock().idle.remove(&id.principal);
+        self.idle.fetch_sub(usize::from(idle.is_some()), Ordering::Relaxed);
         let own = idle.or_else(|| ShadowSession::open(engine, id.principal))?;
 
-        let mut pool = self.0.lock();
-        if !pool.is_open || pool.running.len() >= SHADOWS_MAX {
+        let mut pool = self.pool(id).lock();
+        if !pool.is_open || self.running() >= SHADOWS_MAX {
             return None;
         }
+        self.running.fetch_add(1, Ordering::SeqCst);
         pool.running.insert(id, own.session.cancel_token());
         Some(own)
     }

@@ -8,7 +8,7 @@ use super::engine::Engine;
 use super::guc::parse_bool;
 use crate::common::quote;
 use crate::transaction::prepared;
-use base::MonoTime;
+use base::{MonoTime, Striped};
 use catalog::{Catalog, CatalogSnapshot, Index, IndexMethod, Oid, Table, TableKind};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
@@ -28,7 +28,7 @@ const REST: Duration = Duration::from_secs(60);
 #[derive(Default)]
 pub(crate) struct ChangedRows {
     /// Since the last search for stale tables.
-    committed: Mutex<FxHashMap<Oid, RowCounts>>,
+    committed: Striped<Mutex<FxHashMap<Oid, RowCounts>>>,
     /// Of prepared transactions, with the identifier of one that they wait for.
     prepared: Mutex<FxHashMap<Oid, (RowCounts, String)>>,
     /// Since each table was last looked at.
@@ -80,8 +80,9 @@ impl Engine {
         }
 
         // A commit may have made a table that this node's catalog does not have yet.
-        let committed = std::mem::take(&mut *rows.committed.lock());
-        if committed.keys().any(|table| catalog.current().table(*table).is_none())
+        let committed: Vec<_> =
+            rows.committed.iter().flat_map(|own| std::mem::take(&mut *own.lock())).collect();
+        if committed.iter().any(|(table, _)| catalog.current().table(*table).is_none())
             && !self.has_caught_up().await
         {
             rows.note_committed(committed);
@@ -123,7 +124,7 @@ impl Engine {
 
 impl ChangedRows {
     pub(crate) fn note_committed(&self, tables: impl IntoIterator<Item = (Oid, RowCounts)>) {
-        let mut committed = self.committed.lock();
+        let mut committed = self.committed.local().lock();
         tables.into_iter().for_each(|(table, rows)| committed.entry(table).or_default().add(rows));
     }
 
