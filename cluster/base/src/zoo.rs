@@ -218,6 +218,16 @@ pub enum Bug {
     LocalLocksDropped,
     /// A read lease ends while a commit without key checks is under way.
     UncheckedCommitNotAwaited,
+    /// The tasks of a parallel join draw snapshots of their own.
+    TaskDrawsSnapshot,
+    /// A task that runs again sends the rows that the gateway has passed on already.
+    TaskRepeatsRows,
+    /// The rows of an exchange whose node is gone count as none.
+    LostExchangeIgnored,
+    /// Tasks read a table that their transaction has written.
+    TaskMissesOwnWrites,
+    /// SERIALIZABLE does not note what tasks read.
+    TaskReadsNotNoted,
     /// A follower acknowledges entries before they are synced.
     AcknowledgedBeforeSync,
     /// A leader counts its own copy of an entry before it is synced.
