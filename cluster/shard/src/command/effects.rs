@@ -11,8 +11,8 @@ use storage::{BatchOp, Keyspace, WriteBatch};
 
 /// Bytes of the pieces of memory that keys and values share.
 const BLOCK_BYTES: usize = 64 << 10;
-/// Commands with fewer writes take as much memory as they need.
-const MANY_WRITES: usize = 64;
+/// A small command takes a block of so many bytes for each write that it expects.
+const WRITE_BYTES: usize = 160;
 /// A resolution that reads more is long work for the applier.
 const SHORT_READ_BYTES: usize = 4 << 10;
 
@@ -32,7 +32,11 @@ pub(crate) struct Effects {
 
 impl Effects {
     pub(crate) fn with_capacity(writes: usize) -> Effects {
-        Effects { list: Vec::with_capacity(writes), ..Effects::default() }
+        let entry = Entry {
+            key: Vec::with_capacity(WRITE_BYTES),
+            value: Vec::with_capacity(4 * WRITE_BYTES),
+        };
+        Effects { list: Vec::with_capacity(writes), entry, ..Effects::default() }
     }
 
     pub(crate) fn into_list(self) -> Vec<Effect> {
@@ -135,7 +139,7 @@ impl Effects {
     }
 
     fn remove_lock_entry(&mut self) {
-        let key = stored(&mut self.block, &self.entry.key, self.list.len());
+        let key = stored(&mut self.block, &self.entry.key, self.list.capacity());
         self.list.push(Effect { keyspace: Keyspace::Locks as u8, key, value: None });
     }
 
@@ -159,27 +163,32 @@ impl Effects {
                 // Commands never delete spans of keys; only the removal of a replica does.
                 BatchOp::DeleteRange(..) => continue,
             };
-            let value = value.map(|value| value.to_vec().into());
-            self.list.push(Effect { keyspace: keyspace as u8, key: key.to_vec().into(), value });
+            let mut copy = |bytes| stored(&mut self.block, bytes, batch.len());
+            self.list.push(Effect {
+                keyspace: keyspace as u8,
+                key: copy(key),
+                value: value.map(copy),
+            });
         }
     }
 
     fn put_entry(&mut self, keyspace: Keyspace) {
-        let count = self.list.len();
+        let count = self.list.capacity();
         let key = stored(&mut self.block, &self.entry.key, count);
         let value = Some(stored(&mut self.block, &self.entry.value, count));
         self.list.push(Effect { keyspace: keyspace as u8, key, value });
     }
 }
 
-/// Copies bytes into the block, or into a new one. `count` is the number of writes so far.
+/// Copies bytes into the block, or into a new one. `count` is the number of writes that are expected.
 fn stored(block: &mut BytesMut, bytes: &[u8], count: usize) -> Blob {
     // Many small writes share a block, which saves allocations.
-    if count < MANY_WRITES || bytes.len() > BLOCK_BYTES {
+    if bytes.len() > BLOCK_BYTES {
         return bytes.to_vec().into();
     }
     if block.capacity() < bytes.len() {
-        *block = BytesMut::with_capacity(BLOCK_BYTES);
+        *block =
+            BytesMut::with_capacity((count.max(2) * WRITE_BYTES).clamp(bytes.len(), BLOCK_BYTES));
     }
     block.extend_from_slice(bytes);
     block.split().freeze().into()

@@ -287,5 +287,7 @@ fn replaced(call: &Call, writes: &[Write]) -> Vec<(Key, Blob)> {
         }
         _ => None,
     };
-    writes.iter().filter_map(replaced).collect()
+    let mut rows = Vec::with_capacity(writes.len());
+    rows.extend(writes.iter().filter_map(replaced));
+    rows
 }

@@ -73,6 +73,21 @@ impl Stretch {
 }
 
 impl Generation {
+    /// [`Generation::add`] that copies only the keys that it keeps.
+    fn widen(&mut self, index: Index, (first, last): (&[u8], &[u8]), written: u64, ts: Timestamp) {
+        let new =
+            || Stretch { first: Key::copy_from(first), last: Key::copy_from(last), written: 0 };
+        let known = self.stretches.entry(index).or_insert_with(new);
+        if first < &known.first[..] {
+            known.first = Key::copy_from(first);
+        }
+        if last > &known.last[..] {
+            known.last = Key::copy_from(last);
+        }
+        known.written += written;
+        self.max_ts = self.max_ts.max(ts);
+    }
+
     fn add(&mut self, index: Index, stretch: Stretch, ts: Timestamp) {
         self.max_ts = self.max_ts.max(ts);
         match self.stretches.get_mut(&index) {
@@ -101,8 +116,7 @@ impl Garbage {
 
             let mut index = Index::default();
             index[..prefix.len()].copy_from_slice(prefix);
-            let (first, last) = (Key::copy_from(first), Key::copy_from(last));
-            state.young.add(index, Stretch { first, last, written }, ts);
+            state.young.widen(index, (first, last), written, ts);
         }
     }
 

@@ -139,9 +139,7 @@ impl CommitJob {
                 assert!(*ts >= drawn, "committed at {ts}, below the drawn timestamp {drawn}");
 
                 // The range has released the locks on its own keys.
-                let elsewhere = |key: &base::Key| !sent.spans.contains(key);
-                let keys = self.locks.keys().into_iter().filter(elsewhere).collect();
-                self.release_in_background(keys);
+                self.release_in_background(self.locks.keys_outside(&sent.spans));
                 Ok(Step::Committed(*ts))
             }
             RangeResponse::Commit1Pc(Commit1PcResponse::TooLate(_)) => Ok(Step::TooLate),

@@ -267,6 +267,15 @@ impl LockSet {
         keys
     }
 
+    /// Those of [`LockSet::keys`] that lie in none of these spans.
+    pub(crate) fn keys_outside(&self, spans: &base::SpanSet) -> Vec<Key> {
+        let all = self.held.keys().chain(self.stray.keys());
+        let mut keys: Vec<Key> = all.filter(|key| !spans.contains(key)).cloned().collect();
+        keys.sort();
+        keys.dedup();
+        keys
+    }
+
     /// True if the commit depends on one of the locks itself.
     pub(crate) fn has_needed(&self) -> bool {
         self.held.values().any(|held| held.is_needed)
