@@ -36,6 +36,35 @@ async fn ten_thousand_calls_at_once_each_get_their_answer() {
     assert_eq!(server.commands.handled(), 10_000);
 }
 
+#[tokio::test]
+async fn statements_run_on_the_threads_of_sessions() {
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    let runtime = builder.worker_threads(2).thread_name("session").enable_all().build().unwrap();
+    let server = Server::start().await;
+    let sessions = server.commands.sessions.get_or_init(|| runtime.handle().clone());
+    let peer = Arc::new(client(&server, RpcConfig { pool_size: 2, ..RpcConfig::default() }));
+    let call = |what, number| {
+        let (peer, own) = (peer.clone(), sessions.clone());
+        sessions.spawn(async move {
+            peer.call_statement(&own, &command(what, number), LONG).await.unwrap()
+        })
+    };
+
+    // Beside a running request, frames are gathered.
+    let hanging = call(b'h', 0);
+    eventually(|| server.commands.waiting() == 1).await;
+    assert_eq!(call(b't', 0).await.unwrap(), "session");
+    for (number, answer) in
+        (0..2_000).map(|number| (number, call(b'e', number))).collect::<Vec<_>>()
+    {
+        assert_eq!(answer.await.unwrap(), command(b'e', number));
+    }
+
+    hanging.abort();
+    eventually(|| server.commands.dropped() == 1).await;
+    runtime.shutdown_background();
+}
+
 /// Small and large payloads from two threads at once. However many bytes the socket takes at a
 /// time, each caller gets the complete answer to its own request.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

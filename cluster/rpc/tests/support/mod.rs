@@ -34,10 +34,11 @@ pub(crate) fn stats(range: u64, timeout_ms: u64) -> RangeRequest {
     RangeRequest { range: RangeId(range), epoch: 1, txn: None, timeout_ms, body }
 }
 
-/// Echoes (`e`), waits for a go (`w`, `g`), hangs (`h`), answers a megabyte (`m`).
+/// Echoes (`e`), waits for a go (`w`, `g`), hangs (`h`), answers a megabyte (`m`) or its thread's name (`t`).
 #[derive(Default)]
 pub(crate) struct Commands {
     go: Notify,
+    pub(crate) sessions: std::sync::OnceLock<tokio::runtime::Handle>,
     waiting: AtomicU64,
     handled: AtomicU64,
     dropped: AtomicU64,
@@ -107,6 +108,10 @@ impl Handler for Obey {
         self.0.peers.lock().extend(messages);
     }
 
+    fn sessions(&self) -> Option<&tokio::runtime::Handle> {
+        self.0.sessions.get()
+    }
+
     fn control(&self, _: Caller, payload: Vec<u8>) -> BoxFuture<'static, Vec<u8>> {
         let commands = self.0.clone();
         Box::pin(async move {
@@ -119,6 +124,7 @@ impl Handler for Obey {
                 }
                 b'g' => commands.go.notify_waiters(),
                 b'h' => commands.hang().await,
+                b't' => return std::thread::current().name().unwrap_or_default().into(),
                 b'm' => return vec![0; 1 << 20],
                 _ => {}
             }
