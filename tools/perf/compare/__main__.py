@@ -8,7 +8,7 @@ from pathlib import Path
 
 import psycopg
 
-from compare import idle, instructions, rolling, scale, speed, tpcc, tpch
+from compare import idle, instructions, rolling, scale, serial, speed, tpcc, tpch
 from compare.launch import Launcher
 from compare.server import BenchmarkError
 from compare.shop import Shop
@@ -59,6 +59,9 @@ def parse_arguments() -> argparse.Namespace:
     command.add_argument("--scripts", nargs="+", default=[], help="names in testdata/statements; all if none")
     command.add_argument("--top", type=count, default=0, help="also list so many functions and callers of the allocator")
 
+    command = add("serial", "the serial share of a transaction's time, and the ceiling on many cores", seconds=8)
+    command.add_argument("--clients", type=count, default=16, help="connections")
+
     add("idle", "start time, and what an idle node uses", seconds=5)
 
     command = add("rolling", "pgbench's p99 and failures while nodes join and restart", seconds=15)
@@ -94,6 +97,8 @@ def run(args: argparse.Namespace) -> None:
             tpch.measure(launcher, args.scale)
         case "instructions":
             instructions.measure(launcher, args.scripts, args.top)
+        case "serial":
+            serial.measure(launcher, args.clients, args.seconds)
         case "idle":
             idle.measure(launcher, args.seconds)
         case "rolling":

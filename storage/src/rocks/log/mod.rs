@@ -153,7 +153,7 @@ impl Log {
         }
     }
 
-    /// All that writers do one after the other. `make serial` looks for this name.
+    /// All that writers do one after the other. `make perf-serial` looks for this name.
     #[inline(never)]
     fn append(
         &self,
