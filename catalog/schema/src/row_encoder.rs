@@ -134,7 +134,7 @@ impl RowEncoder {
 }
 
 /// The columns that the value of an entry has, some of them twice. The key of a unique entry lacks the row's key.
-pub fn stored_columns(table: &Table, index: &Index) -> impl Iterator<Item = ColumnId> {
+pub fn stored_columns<'a>(table: &'a Table, index: &'a Index) -> impl Iterator<Item = ColumnId> {
     let keys = index.columns.iter().chain(&table.key);
     keys.map(|key| key.column).chain(index.include.iter().copied())
 }

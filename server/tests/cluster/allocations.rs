@@ -1,6 +1,7 @@
 //! Allocations of the whole process for each transaction of `testdata/statements`.
 
 use crate::common::{Cluster, succeeds};
+use futures::SinkExt;
 use std::process::Command;
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/statements");
@@ -60,4 +61,57 @@ async fn prepared_statements_allocate_little() {
         }
     }
     assert_eq!(excess, []);
+}
+
+/// What follows the columns of a table, and how many allocations a row may cost beyond that of a plain one.
+const FEATURES: [(&str, u64); 9] = [
+    (")", 0),
+    (", CHECK (n >= 0))", 2),
+    (", g int GENERATED ALWAYS AS (n * 2) STORED)", 2),
+    ("); CREATE INDEX ON t (n) WHERE n = 3", 2),
+    ("); CREATE INDEX ON t ((n + 1))", 12),
+    (", FOREIGN KEY (n) REFERENCES parent)", 2),
+    (
+        ") PARTITION BY HASH (id);
+         CREATE TABLE t0 PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+         CREATE TABLE t1 PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 1)",
+        2,
+    ),
+    ("); CREATE TRIGGER pass BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION pass()", 30),
+    ("); CREATE TRIGGER pass AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION pass()", 30),
+];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_feature_of_a_table_is_a_cliff_for_copy() {
+    const ROWS: u64 = 10_000;
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.nodes[0].spawn_with(&[("MALLOC_CONF", "tcache:false")]);
+    let client = cluster.client(0).await;
+    let run = async |sql: &str| client.batch_execute(sql).await.expect(sql);
+
+    // The rows take three times what the transaction may hold.
+    run("CREATE TABLE parent (id int PRIMARY KEY); INSERT INTO parent SELECT generate_series(0, 99);
+         CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+         SET sharddb.transaction_spill_bytes = '300kB'; SET sharddb.transaction_bytes_max = '1MB'")
+    .await;
+    let lines: String = (0..ROWS).map(|id| format!("{id}\t{}\t{id:0200}\n", id % 100)).collect();
+
+    let mut counts = Vec::new();
+    for (at, (feature, _)) in FEATURES.iter().enumerate() {
+        run(&format!("CREATE SCHEMA s{at}; SET search_path = s{at}, public")).await;
+        run(&format!("CREATE TABLE t (id int PRIMARY KEY, n int, w text{feature}")).await;
+    }
+
+    // In one transaction, so that no cleanup runs meanwhile.
+    run("BEGIN").await;
+    for (at, (feature, more)) in FEATURES.iter().enumerate() {
+        let before = counter(&cluster);
+        let copy = format!("COPY s{at}.t FROM STDIN");
+        let mut sink = Box::pin(client.copy_in(&copy).await.expect("begins"));
+        sink.send(bytes::Bytes::from(lines.clone())).await.expect("sends");
+        assert_eq!(sink.as_mut().finish().await.expect(feature), ROWS);
+        counts.push(((counter(&cluster) - before) / ROWS, *more));
+    }
+    println!("{counts:?}");
+    assert!(counts.iter().all(|(each, more)| *each <= counts[0].0 + more), "{counts:?}");
 }

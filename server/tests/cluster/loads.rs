@@ -114,3 +114,51 @@ async fn a_copy_finds_that_a_parent_went_while_it_ran_and_keeps_the_others() {
     run(&client, "COMMIT").await;
     run(&other, wanted).await;
 }
+
+/// The number of rows, or the SQLSTATE.
+async fn copy_in(client: &Client, sql: &str, lines: String) -> Result<u64, String> {
+    let code = |error: tokio_postgres::Error| error.code().expect(sql).code().to_owned();
+    let mut sink = Box::pin(client.copy_in(sql).await.map_err(code)?);
+    sink.send(bytes::Bytes::from(lines)).await.expect("sends");
+    sink.as_mut().finish().await.map_err(code)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_into_partitions_sorts_many_parents_and_shares_their_locks() {
+    let cluster = Cluster::start(3).await;
+    let (client, other) = (cluster.client(1).await, cluster.client(2).await);
+    run(
+        &client,
+        "CREATE TABLE parent (id int PRIMARY KEY, n int); INSERT INTO parent SELECT generate_series(0, 2999);
+         CREATE TABLE child (id int, up int REFERENCES parent, w text) PARTITION BY HASH (id);
+         CREATE TABLE c0 PARTITION OF child FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+         CREATE TABLE c1 PARTITION OF child FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+         CREATE INDEX ON child (up) WHERE id % 2 = 0",
+    )
+    .await;
+    run(&client, "SELECT sharddb.split_table('parent', 1500)").await;
+    run(&client, "SET sharddb.transaction_spill_bytes = '64kB'; SET work_mem = '64kB'").await;
+    let lines: String =
+        (0..9_000).map(|id| format!("{id}\t{}\t{id:0250}\n", id * 7 % 3_000)).collect();
+    let copy = "COPY child FROM STDIN";
+    assert_eq!(copy_in(&client, copy, format!("0\t3000\tx\n{lines}")).await, Err("23503".into()));
+
+    run(&client, "BEGIN").await;
+    assert_eq!(copy_in(&client, copy, lines.clone()).await, Ok(9_000));
+    run(&other, "SET lock_timeout = '20s'; INSERT INTO child VALUES (0, 2999)").await;
+    run(&other, "UPDATE parent SET n = 1 WHERE id = 2998").await;
+    let wanted = "SELECT FROM parent WHERE id = 2997 FOR UPDATE NOWAIT";
+    assert_eq!(failure(&other, wanted).await, "55P03");
+    run(&client, "COMMIT").await;
+
+    assert_eq!(copy_in(&client, copy, lines).await, Ok(9_000));
+    assert_eq!(value(&other, "SELECT count(*) FROM child").await, "18001");
+    assert_eq!(value(&other, "SELECT count(*) FROM child WHERE id % 2 = 0 AND up = 14").await, "6");
+
+    // The condition reads nothing that the role may not.
+    run(&client, "CREATE ROLE loader; GRANT INSERT ON child TO loader; SET ROLE loader").await;
+    let line = || "1\t1\tx\n".to_owned();
+    assert_eq!(copy_in(&client, &format!("{copy} WHERE id = 1"), line()).await, Ok(1));
+    let peeking = format!("{copy} WHERE id IN (SELECT n FROM parent)");
+    assert_eq!(failure(&client, &peeking).await, "42501");
+}

@@ -2,7 +2,8 @@
 //! of PostgreSQL 15. `first` is a first session; `errors` is nothing but errors, shown with
 //! SQLSTATE, place in the statement and names of what they are about; `describe` is psql's `\d` and
 //! its kin; `definitions` are expressions and queries that it writes back; `dependencies` is what DROP
-//! says of the objects that need the dropped one; `copy` is COPY with data; `load` are many rows in tables
+//! says of the objects that need the dropped one; `copy` is COPY with data, and `copy_features` into
+//! tables with constraints, triggers and partitions; `load` are many rows in tables
 //! that their transaction has made or emptied; `rules` are queries that rules add to statements.
 //!
 //! The expected output is recorded, never typed:
@@ -13,8 +14,17 @@ use crate::postgres::Postgres;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-const SESSIONS: [&str; 8] =
-    ["first", "errors", "describe", "definitions", "dependencies", "copy", "load", "rules"];
+const SESSIONS: [&str; 9] = [
+    "first",
+    "errors",
+    "describe",
+    "definitions",
+    "dependencies",
+    "copy",
+    "copy_features",
+    "load",
+    "rules",
+];
 
 fn path(file: &str) -> PathBuf {
     PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/psql")).join(file)

@@ -84,13 +84,19 @@ impl Partitions {
         if key.iter().any(|value| matches!(value, Datum::Null)) {
             return None;
         }
-        let key: Vec<Edge> = key.iter().cloned().map(Edge::Value).collect();
+        match key {
+            [value] => self.find_between(&[Edge::Value(value.clone())]),
+            _ => self.find_between(&key.iter().cloned().map(Edge::Value).collect::<Vec<_>>()),
+        }
+    }
+
+    fn find_between(&self, key: &[Edge]) -> Option<usize> {
         let begins_before = |(from, _, _): &(Vec<Edge>, Vec<Edge>, usize)| {
-            compare_edges(from, &key, &self.key) != Ordering::Greater
+            compare_edges(from, key, &self.key) != Ordering::Greater
         };
         let behind = self.ranges.partition_point(begins_before);
         let (_, to, place) = self.ranges.get(behind.checked_sub(1)?)?;
-        (compare_edges(&key, to, &self.key) == Ordering::Less).then_some(*place)
+        (compare_edges(key, to, &self.key) == Ordering::Less).then_some(*place)
     }
 
     fn find_value(&self, key: &[Datum]) -> Option<usize> {

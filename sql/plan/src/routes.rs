@@ -80,12 +80,6 @@ impl PlaceInNamed {
         }
         out
     }
-
-    /// A row of the named table as this one has it, without the columns of its own.
-    pub fn own_row(&self, row: &[Datum]) -> Vec<Datum> {
-        let value = |position: &Option<usize>| position.map_or(Datum::Null, |at| row[at].clone());
-        self.positions.iter().map(value).collect()
-    }
 }
 
 /// Where the named table has a column of another table.

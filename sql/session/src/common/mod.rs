@@ -2,7 +2,6 @@
 
 pub mod api;
 pub mod checksum;
-pub(crate) mod firing;
 pub mod missing;
 pub mod names;
 pub mod place;

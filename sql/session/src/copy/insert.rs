@@ -29,14 +29,22 @@ pub(super) fn insert_plan(
     };
 
     if let Some(condition) = condition {
-        // It has the errors of a WHERE, and sees no generated or system column.
-        let names = name_list(table, &loadable(table).collect::<Vec<_>>());
-        let rows =
-            format!("(SELECT {names} FROM ONLY {target}) AS {}", quote::identifier(&table.name));
-        plan(view, &format!("SELECT FROM {rows} WHERE {condition}"), &[])?;
+        check_condition(view, table, condition)?;
         sql += &format!(" RETURNING CASE WHEN {condition} THEN true ELSE false END");
     }
     plan(view, &sql, &types)
+}
+
+/// It has the errors of a WHERE, and sees no generated or system column. What else it uses takes privileges.
+fn check_condition(view: &Arc<StatementContext>, table: &Table, condition: &str) -> SqlResult<()> {
+    let (mut columns, mut types) = (Vec::new(), Vec::new());
+    for column in loadable(table).map(|at| &table.columns[at]) {
+        types.push(column.ty.oid);
+        columns.push(format!("${} AS {}", types.len(), quote::identifier(&column.name)));
+    }
+    let (columns, name) = (columns.join(", "), quote::identifier(&table.name));
+    plan(view, &format!("SELECT FROM (SELECT {columns}) AS {name} WHERE {condition}"), &types)?
+        .check()
 }
 
 fn plan(view: &Arc<StatementContext>, sql: &str, types: &[Oid]) -> SqlResult<CachedPlan> {

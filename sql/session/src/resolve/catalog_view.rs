@@ -2,7 +2,6 @@
 
 use super::reg;
 use super::statement_context::StatementContext;
-use crate::common::firing::fires;
 use crate::common::quote;
 use catalog::acl::right;
 use catalog::{
@@ -311,7 +310,7 @@ impl StatementContext {
         if let Some(notes) = &self.notes {
             notes.rules(is_replica);
         }
-        !self.ignores_rules && fires(firing, is_replica)
+        !self.ignores_rules && firing.fires(is_replica)
     }
 }
 

@@ -8,6 +8,7 @@ use crate::routine::language::Transition;
 use crate::state::identity::is_superuser_role;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
+use crate::transaction::referential::ConstraintPlans;
 use base::Timestamp;
 use base::zoo::Bug;
 use catalog::acl::right;
@@ -45,6 +46,7 @@ pub struct StatementContext {
     pub(super) ignores_rules: bool,
     /// Set while a statement is planned.
     pub(super) notes: Option<Notes>,
+    pub(crate) constraint_plans: ConstraintPlans,
 }
 
 /// The schemas of a search path.
@@ -109,6 +111,7 @@ impl StatementContext {
             new_table: None,
             ignores_rules: false,
             notes: None,
+            constraint_plans: ConstraintPlans::default(),
         };
 
         // Schemas that the role may not use are left out of its path.
@@ -164,6 +167,7 @@ impl StatementContext {
             new_table: self.new_table.clone(),
             ignores_rules: self.ignores_rules,
             notes: None,
+            constraint_plans: ConstraintPlans::default(),
         }
     }
 

@@ -5,7 +5,6 @@
 //! ```
 
 use super::language;
-use crate::common::firing::fires;
 use crate::deparse::identity::{Identity, identify};
 use crate::depend::{Address, Graph, RELATION, SCHEMA};
 use crate::resolve::statement_context::{StatementContext, make_view};
@@ -80,7 +79,7 @@ impl Watch {
 fn triggers(view: &StatementContext, tag: &str) -> Vec<Arc<EventTrigger>> {
     let is_replica = view.is_replica();
     let runs =
-        |trigger: &&Arc<EventTrigger>| fires(trigger.firing, is_replica) && is_for(trigger, tag);
+        |trigger: &&Arc<EventTrigger>| trigger.firing.fires(is_replica) && is_for(trigger, tag);
     view.catalog.event_triggers(view.shared.database).filter(runs).cloned().collect()
 }
 

@@ -9,12 +9,30 @@ use binder::BindContext;
 use catalog::descriptor::{ForeignKey, ForeignKeyAction};
 use catalog::{Descriptor, Index, Object, Oid, POSTGRES_ROLE, Table, Timing, Trigger};
 use executor::{Action, Change, Deferred, ExecError};
+use parking_lot::Mutex;
 use plan::Plan;
 use replication::publication::check_identity;
 use sqlparser::ast::ObjectName;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
+
+const KEPT_PLANS_MAX: usize = 16;
+
+/// An action for more keys takes longer than its planning.
+const KEPT_PARAMS_MAX: usize = 16;
+
+/// The plans that the constraints of a statement have asked for. They last as long as its view of the catalog.
+#[derive(Default)]
+pub(crate) struct ConstraintPlans(Mutex<Vec<ConstraintPlan>>);
+
+struct ConstraintPlan {
+    sql: String,
+    declared: Vec<Oid>,
+    /// It decides which rules act.
+    is_replica: bool,
+    plan: Arc<Plan>,
+}
 
 /// What SET CONSTRAINTS has said in a transaction.
 #[derive(Clone, Default)]
@@ -122,6 +140,28 @@ fn check_published(view: &StatementContext, table: Oid, is_update: bool) -> SqlR
 /// Plans a statement that a constraint asks for. `declared`: the types of its parameters. It sees all rows, whatever
 /// policies the session's role has to keep to.
 pub(super) fn plan_text(
+    view: &StatementContext,
+    sql: &str,
+    declared: &[Oid],
+) -> SqlResult<Arc<Plan>> {
+    let (kept, is_replica) = (&view.constraint_plans.0, view.is_replica());
+    let is_same = |own: &&ConstraintPlan| {
+        own.sql == sql && own.declared == declared && own.is_replica == is_replica
+    };
+    if let Some(found) = kept.lock().iter().find(is_same) {
+        return Ok(found.plan.clone());
+    }
+
+    let plan = plan_for_superuser(view, sql, declared)?;
+    let mut kept = kept.lock();
+    if kept.len() < KEPT_PLANS_MAX && declared.len() <= KEPT_PARAMS_MAX {
+        let (sql, declared) = (sql.to_owned(), declared.to_vec());
+        kept.push(ConstraintPlan { sql, declared, is_replica, plan: plan.clone() });
+    }
+    Ok(plan)
+}
+
+fn plan_for_superuser(
     view: &StatementContext,
     sql: &str,
     declared: &[Oid],

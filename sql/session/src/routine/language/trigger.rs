@@ -1,7 +1,6 @@
 //! Triggers: functions that run for the rows that a statement writes.
 
 use super::{Deep, Entry, columns, plpgsql};
-use crate::common::firing::fires;
 use crate::resolve::statement_context::{StatementContext, make_view};
 use crate::routine::functions::own_settings;
 use crate::state::session_state::SessionState;
@@ -78,7 +77,7 @@ pub async fn fire(
 ) -> Result<Option<Arc<Record>>, ExecError> {
     let shared = &view.shared;
     // The row goes on as if the trigger had returned it.
-    if !fires(firing.trigger.firing, view.is_replica()) {
+    if !firing.trigger.firing.fires(view.is_replica()) {
         return Ok(firing.new.clone().or_else(|| firing.old.clone()));
     }
 
