@@ -321,3 +321,51 @@ async fn tenants_are_cut_alike_and_later_tables_and_indexes_follow() {
         "0"
     );
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ranges_split_merge_and_are_copied_across_raft_partitions() {
+    let mut cluster = Cluster::plan(&[None; 3]);
+    let env = |partitions| [PLACES, ("SHARDDB_RAFT_PARTITIONS", partitions)];
+    ["2", "3", "4"]
+        .into_iter()
+        .enumerate()
+        .for_each(|(i, count)| cluster.restart_with(i, &env(count)));
+    let (bank, client) = (Bank::open(&cluster, 0).await, cluster.client(0).await);
+    let set = async |name, to| {
+        value(&client, &format!("SELECT sharddb.set_setting('{name}', '{to}')")).await
+    };
+    let count = value(&client, "SELECT count(*) FROM sharddb.ranges").await;
+    set("range.max_bytes", 1_000_000).await;
+    client.batch_execute(WIDE).await.expect("loads");
+    wait_for(&client, &format!("count(*) > {count} + 2 FROM sharddb.ranges")).await;
+
+    set("range.max_bytes", 1_000_000_000).await;
+    set("placement.window_ms", 100).await;
+    wait_for(
+        &client,
+        "count(*) >= 2 FROM sharddb.events WHERE action LIKE 'merge%' AND error IS NULL",
+    )
+    .await;
+
+    // A node misses more than a log keeps.
+    cluster.kill(2);
+    client.batch_execute("CREATE TABLE filler (body text)").await.expect("a table");
+    for _ in 0..20 {
+        client
+            .batch_execute("INSERT INTO filler VALUES (repeat('x', 1000000))")
+            .await
+            .expect("a row");
+    }
+    bank.goes_on().await;
+    cluster.restart_with(2, &env("5"));
+    cluster.client(2).await;
+    bank.close().await;
+
+    // All logs are replayed, and the late node is needed for the majority.
+    (0..3).for_each(|i| cluster.kill(i));
+    (1..3).for_each(|i| cluster.restart_with(i, &env("2")));
+    let client = cluster.client(2).await;
+    wait_for(&client, "count(*) = 20 FROM filler").await;
+    assert_eq!(value(&client, "SELECT count(*) FROM wide").await, "8000");
+    assert_eq!(value(&client, "SELECT sum(balance) FROM accounts").await, "9000");
+}

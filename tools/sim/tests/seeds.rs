@@ -141,6 +141,8 @@ fn seeds() {
         return;
     }
 
+    assert!(tally["split or merge across partitions"] > count, "ranges seldom change partitions");
+    assert!(tally["crash during a sync"] > count / 30, "the power seldom fails before a sync");
     assert!(tally["intent replaced"] > count, "writers seldom meet announced commits");
 
     // A cluster that does nothing breaks no promise.
