@@ -10,6 +10,7 @@
 mod claim;
 mod control;
 mod error;
+mod foreground;
 mod job;
 mod parts;
 pub mod protection;
@@ -19,5 +20,9 @@ mod runner;
 pub use claim::Claim;
 pub use control::{Order, create, give, wait};
 pub use error::{JobError, JobResult};
+pub use foreground::Foreground;
 pub use job::{Job, JobState};
 pub use runner::{Runner, Worker};
+
+/// The kind of the jobs that build an index concurrently.
+pub const INDEX_BUILD: &str = "index";

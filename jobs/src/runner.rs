@@ -5,14 +5,15 @@ use base::{BoxFuture, NodeId, Timestamp, Version};
 use futures::channel::oneshot;
 use futures::future::select;
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use txn::TxnClient;
 
 /// Pause after an error that may pass.
-const RETRY: Duration = Duration::from_secs(1);
+pub(crate) const RETRY: Duration = Duration::from_secs(1);
 
 /// The code of a kind of job. Its futures may be dropped at any time.
 pub trait Worker: Send + Sync {
@@ -27,7 +28,10 @@ pub trait Worker: Send + Sync {
 
 /// One per process that serves SQL.
 pub struct Runner {
-    client: TxnClient,
+    pub(crate) client: TxnClient,
+    /// The epochs of the jobs that statements of this process run themselves.
+    pub(crate) foreground: Mutex<BTreeSet<Timestamp>>,
+    pub(crate) is_stopping: AtomicBool,
     workers: Mutex<BTreeMap<&'static str, Arc<dyn Worker>>>,
     /// By job and part. Locked for a whole round, so that the rows which a round reads are newer than all runs.
     runs: futures::lock::Mutex<BTreeMap<(u64, u32), Run>>,
@@ -42,7 +46,18 @@ struct Run {
 impl Runner {
     /// Knows no kind of job yet.
     pub fn new(client: TxnClient) -> Arc<Runner> {
-        Arc::new(Runner { client, workers: Mutex::default(), runs: Default::default() })
+        Arc::new(Runner {
+            client,
+            foreground: Mutex::default(),
+            is_stopping: AtomicBool::new(false),
+            workers: Mutex::default(),
+            runs: Default::default(),
+        })
+    }
+
+    /// The process is about to end its sessions. Their jobs are not cancelled with them, and it starts no others.
+    pub fn stop(&self) {
+        self.is_stopping.store(true, Ordering::Relaxed);
     }
 
     /// Adds a kind of job.
@@ -64,7 +79,8 @@ impl Runner {
     }
 
     async fn reconcile(&self) -> JobResult<bool> {
-        if self.client.active_version() < Version::FEED {
+        if self.client.active_version() < Version::FEED || self.is_stopping.load(Ordering::Relaxed)
+        {
             return Ok(false);
         }
 
@@ -93,6 +109,9 @@ impl Runner {
         };
 
         for job in due.iter().filter(|job| job.node == own || !works(job.node)) {
+            if self.foreground.lock().contains(&job.epoch) {
+                continue;
+            }
             let worker = self.workers.lock().get(job.kind.as_str()).cloned();
             if let Some(worker) = worker.filter(|_| !runs.contains_key(&(job.id, job.part)))
                 && let Some(claim) = Claim::take(&self.client, job).await?

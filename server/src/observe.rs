@@ -132,6 +132,7 @@ impl Running {
             storage_free_bytes: usage.free_bytes,
             storage_column_block_bytes: self.node.disk.column_blocks().1 as u64,
             storage_ingested_keys: self.node.store.ingested_keys(),
+            index_entries_sent: self.node.sorts.entries_sent(),
             locks_held: locks_held as u64,
             lock_waiting: lock_waiting as u64,
             lock_waits: self.node.store.lock_waits(),

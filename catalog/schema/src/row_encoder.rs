@@ -66,15 +66,28 @@ impl RowEncoder {
         Ok(())
     }
 
+    /// The same for a caller that copies keys and values.
+    pub fn visit_entries(
+        &mut self,
+        table: &Table,
+        index: &Index,
+        row: &[Datum],
+        mut visit: impl FnMut(&[u8], &[u8]),
+    ) -> SqlResult<()> {
+        if index.has_search_keys {
+            return search_keys::put(table, index, row, |key| visit(key, &[]));
+        }
+
+        // An entry is no larger than its row, whose size was checked.
+        self.set_entry_key(table, index, row)?;
+        visit(&self.key, self.tuples.encode(stored_values(&mut self.stored, table, index, row)));
+        Ok(())
+    }
+
     /// The one entry of a row in an index that is no GIN index.
     pub fn entry(&mut self, table: &Table, index: &Index, row: &[Datum]) -> SqlResult<IndexEntry> {
         let (key, is_unique) = self.entry_key(table, index, row)?;
-
-        self.stored.clear();
-        self.stored.extend(stored_columns(table, index).filter_map(|id| table.position(id)));
-        self.stored.sort_unstable();
-        self.stored.dedup();
-        let columns = self.stored.iter().map(|at| (table.columns[*at].id, &row[*at]));
+        let columns = stored_values(&mut self.stored, table, index, row);
         let value = encode_value(&mut self.tuples, &mut self.blocks, columns)?;
         Ok(IndexEntry { key, value, is_unique })
     }
@@ -86,6 +99,11 @@ impl RowEncoder {
         index: &Index,
         row: &[Datum],
     ) -> SqlResult<(Key, bool)> {
+        let is_unique = self.set_entry_key(table, index, row)?;
+        Ok((Key(self.blocks.copy(&self.key)), is_unique))
+    }
+
+    fn set_entry_key(&mut self, table: &Table, index: &Index, row: &[Datum]) -> SqlResult<bool> {
         self.begin_key(table, index.id);
         put_columns(table, &index.columns, row, &mut self.key)?;
         insert_bucket(index.buckets, &mut self.key);
@@ -98,7 +116,7 @@ impl RowEncoder {
             put_columns(table, &table.key, row, &mut self.key)?;
         }
         check_key(&self.key, &index.name)?;
-        Ok((Key(self.blocks.copy(&self.key)), is_unique))
+        Ok(is_unique)
     }
 
     /// The key at which a unique index, or the primary one, has the row with these values in its `columns`; `None`
@@ -137,6 +155,20 @@ impl RowEncoder {
 pub fn stored_columns<'a>(table: &'a Table, index: &'a Index) -> impl Iterator<Item = ColumnId> {
     let keys = index.columns.iter().chain(&table.key);
     keys.map(|key| key.column).chain(index.include.iter().copied())
+}
+
+/// Their values, each once. `positions` is scratch space.
+fn stored_values<'a>(
+    positions: &'a mut Vec<usize>,
+    table: &'a Table,
+    index: &Index,
+    row: &'a [Datum],
+) -> impl Iterator<Item = (ColumnId, &'a Datum)> + Clone {
+    positions.clear();
+    positions.extend(stored_columns(table, index).filter_map(|id| table.position(id)));
+    positions.sort_unstable();
+    positions.dedup();
+    positions.iter().map(move |at| (table.columns[*at].id, &row[*at]))
 }
 
 fn has_null(table: &Table, index: &Index, row: &[Datum]) -> bool {

@@ -4,6 +4,7 @@ use crate::broadcast::Broadcast;
 use crate::delegation::OtherNodes;
 use crate::gc::GcWatermark;
 use crate::heartbeat::MetaContact;
+use crate::index_builds::SortingNodes;
 use crate::monitor::AllNodes;
 use crate::plugs::FromTxn;
 use crate::table_cache::ControlPeers;
@@ -46,6 +47,7 @@ pub struct Node {
     pub meta: Option<Arc<MetaService>>,
     /// If the node serves SQL.
     pub engine: Option<Arc<sql::Engine>>,
+    pub sorts: Arc<ddl::SortService>,
     pub supervisor: Arc<Supervisor>,
 
     /// They run the transactions that other nodes delegate.
@@ -138,6 +140,7 @@ fn connect(
 
     let node = Arc::new(Node {
         id,
+        sorts: ddl::SortService::new(client.clone(), temp.clone()),
         meta: local.meta.get().cloned(),
         engine: temp.map(|temp| sql_engine(&host, &client, temp)),
         clock,
@@ -160,6 +163,8 @@ fn connect(
     });
     if let Some(engine) = &node.engine {
         engine.delegation.set_delegates(Arc::new(OtherNodes(node.host.clone())));
+        engine.sort_peers.get_or_init(|| Arc::new(SortingNodes(node.host.clone())));
+        ddl::register_jobs(engine);
         engine.set_nodes(Arc::new(AllNodes(Arc::downgrade(&node))));
     }
     Ok((node, workers))

@@ -90,6 +90,8 @@ pub enum ControlRequest {
     /// Runs a transaction for a session of the caller.
     Delegate(Needs<{ Version::INTEGRITY.0 }>, Box<sql::delegation::Request>),
     CancelDelegated(Needs<{ Version::INTEGRITY.0 }>, sql::delegation::RequestId),
+    /// For the node's [`ddl::SortService`].
+    SortEntries(Needs<{ Version::INTEGRITY.0 }>, base::codec::Blob),
 }
 
 impl ControlRequest {
@@ -145,6 +147,7 @@ pub enum ControlResponse {
     Advisory(catalog::advisory::Answer),
     Monitor(sql::monitor::Answer),
     Delegated(Needs<{ Version::INTEGRITY.0 }>, sql::delegation::Response),
+    SortedEntries(Needs<{ Version::INTEGRITY.0 }>, base::codec::Blob),
 }
 
 /// One of the nodes with which a cluster began.

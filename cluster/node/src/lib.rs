@@ -21,6 +21,7 @@ mod delegation;
 mod gc;
 mod heartbeat;
 mod host;
+mod index_builds;
 mod loops;
 mod monitor;
 mod plugs;

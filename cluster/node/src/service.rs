@@ -82,6 +82,7 @@ impl Node {
                 self.shadows.cancel(id);
                 Ok(ControlResponse::Done)
             }
+            ControlRequest::SortEntries(_, request) => Ok(self.sort_entries(request).await),
             ControlRequest::Meta(request) => {
                 self.client.meta(request).await.map(ControlResponse::Meta)
             }

@@ -15,7 +15,7 @@ use txn::TxnClient;
 /// Time between two readings. A request for metrics does not wait for the cluster.
 const EVERY: Duration = Duration::from_secs(5);
 
-const KINDS: [&str; 3] = [backup::BACKUP, backup::RESTORE, subscription::JOB];
+const KINDS: [&str; 4] = [backup::BACKUP, backup::RESTORE, subscription::JOB, jobs::INDEX_BUILD];
 const MICROS: u64 = 1_000_000;
 
 /// The last reading.

@@ -62,6 +62,7 @@ pub(crate) struct ShardSample {
     pub(crate) storage_free_bytes: u64,
     pub(crate) storage_column_block_bytes: u64,
     pub(crate) storage_ingested_keys: u64,
+    pub(crate) index_entries_sent: u64,
     /// Keys that are locked now.
     pub(crate) locks_held: u64,
     /// Requests that wait for a lock now.
@@ -190,6 +191,7 @@ struct ShardMetrics {
     storage_free_bytes: Gauge,
     storage_column_block_bytes: Gauge,
     storage_damage_errors: Counter,
+    index_entries_sent: Counter,
     storage_ingested_keys: Counter,
     locks_held: Gauge,
     lock_waiting: Gauge,
@@ -223,6 +225,7 @@ impl ShardMetrics {
                 "storage_ingested_keys",
                 "Keys that loads wrote as files",
             ),
+            index_entries_sent: counter(to, "index_entries_sent", "Entries sorted for other nodes"),
             locks_held: gauge(to, "locks_held", "Keys that are locked now"),
             lock_waiting: gauge(to, "lock_waiting", "Requests that wait for a lock now"),
             lock_waits: counter(to, "lock_waits", "Requests that had to wait for a lock"),
@@ -241,6 +244,7 @@ impl ShardMetrics {
         set(&self.storage_free_bytes, sample.storage_free_bytes);
         set(&self.storage_column_block_bytes, sample.storage_column_block_bytes);
         count(&self.storage_ingested_keys, sample.storage_ingested_keys);
+        count(&self.index_entries_sent, sample.index_entries_sent);
         set(&self.locks_held, sample.locks_held);
         set(&self.lock_waiting, sample.lock_waiting);
         count(&self.lock_waits, sample.lock_waits.begun);

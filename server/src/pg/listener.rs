@@ -91,6 +91,7 @@ impl PgServer {
 
     /// Ends all sessions, and the statements that they run, with error 57P01.
     pub(crate) fn terminate_sessions(&self) {
+        self.engine.jobs().stop();
         self.engine.sessions_and_shadows().iter().for_each(|session| session.cancel.terminate());
     }
 }

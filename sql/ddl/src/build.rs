@@ -3,17 +3,21 @@
 use super::Ddl;
 use super::messages::{duplicated_key, duplicates_in_index};
 use super::rewrite::CHUNK_BYTES;
-use base::{Key, KvError, layout as keys};
+use base::{Key, KvError, Version, layout as keys};
 use catalog::layout::{RowReader, read_key, row_span};
 use catalog::{CatalogError, Index, RowEncoder, Table};
 use executor::{ExecError, PartialIndexes};
 use sql::execute::internal;
+use sql::load::LoadMode;
 use sql::monitor::sessions::LongCommand;
 use sql::prepare::planning::plan_single;
 use sql::state::errors::{self, catalog_changed};
 use std::sync::Arc;
 use txn::{Isolation, Txn, TxnScan, TxnScanPage};
 use types::{Datum, SqlError, SqlResult};
+
+/// A smaller table is indexed by the session alone, unless `sharddb.transaction_spill_bytes` is smaller still.
+const PARALLEL_BYTES_MIN: usize = 256 << 10;
 
 impl Ddl<'_> {
     /// Writes the entries of every row into a new index of a fenced table (or of one that this
@@ -22,6 +26,23 @@ impl Ddl<'_> {
         let Some(index) = table.index(id).cloned() else {
             return Err(SqlError::internal("an index is missing from its table"));
         };
+
+        // The transaction's snapshot may be older than the fence, and rows committed in between
+        // need entries too.
+        let mut fresh = self.fresh_reader(table);
+        let least = self.shared.guc.lock().derived().spill_bytes.clamp(1, PARALLEL_BYTES_MIN);
+        let (mut page, is_large) = self.read_first_rows(&mut fresh, table, least).await?;
+        if is_large
+            && self.fill_mode() == LoadMode::Apart
+            && self.shared.engine.client().active_version() >= Version::INTEGRITY
+            && let Some(reader) = &mut fresh
+        {
+            let snapshot = reader.snapshot().await.map_err(|error| self.kv(error))?;
+            if self.build_in_parallel(table, &index, snapshot).await? {
+                return Ok(());
+            }
+        }
+
         // A predicate may read any column.
         let reader = match index.predicate {
             Some(_) => RowReader::new(table)?,
@@ -32,14 +53,7 @@ impl Ddl<'_> {
         let mut writer = RowEncoder::default();
         let mut load = self.sorted_load();
 
-        // The transaction's snapshot may be older than the fence, and rows committed in between
-        // need entries too.
-        let mut fresh = self.fresh_reader(table);
-        let mut next = Some(row_span(table));
-
-        while let Some(span) = next {
-            let request = TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) };
-            let page = self.read_page(&mut fresh, request).await?;
+        loop {
             self.shared.advance(
                 LongCommand::CreateIndex { index: index.oid, is_concurrent: false },
                 table.oid,
@@ -55,9 +69,35 @@ impl Ddl<'_> {
 
             // No query reads the index yet, and the fence keeps writers off.
             self.send_sorted(&mut load, table, Some(id)).await?;
-            next = page.resume;
+            let Some(span) = page.resume else { break };
+            page = self
+                .read_page(
+                    &mut fresh,
+                    TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) },
+                )
+                .await?;
         }
         self.finish_sorted(load, table, Some(id)).await
+    }
+
+    /// Reads so many bytes of rows as one page. False if the table has fewer.
+    async fn read_first_rows(
+        &mut self,
+        fresh: &mut Option<Txn>,
+        table: &Table,
+        bytes: usize,
+    ) -> SqlResult<(TxnScanPage, bool)> {
+        let (mut all, mut read) =
+            (TxnScanPage { resume: Some(row_span(table)), ..TxnScanPage::default() }, 0);
+        while let Some(span) = all.resume.take_if(|_| read < bytes) {
+            let page = self
+                .read_page(fresh, TxnScan { limit_bytes: bytes as u64, ..TxnScan::forward(span) })
+                .await?;
+            read += page.rows.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>();
+            all.rows.extend(page.rows);
+            all.resume = page.resume;
+        }
+        Ok((all, read >= bytes))
     }
 
     /// What decides which rows belong to the partial indexes of a table, if it has any. The catalog

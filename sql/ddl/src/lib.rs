@@ -85,6 +85,8 @@ mod write;
 mod writers;
 
 pub(crate) use find::{is_missing, object_word};
+pub use index::job_worker::register_jobs;
+pub use index::parallel::SortService;
 pub use runner::Runner;
 
 use binder::{BindContext, Stored};
@@ -109,6 +111,8 @@ pub(crate) struct Ddl<'a> {
     extension: Option<Oid>,
     /// Objects that the statement has locked.
     locked: Vec<Oid>,
+    /// While it builds an index concurrently.
+    job: Option<Box<index::job::BuildRun>>,
 }
 
 impl<'a> Ddl<'a> {
@@ -128,6 +132,7 @@ impl<'a> Ddl<'a> {
             first_schema: None,
             extension: None,
             locked: Vec::new(),
+            job: None,
         }
     }
 }

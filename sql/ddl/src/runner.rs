@@ -40,6 +40,15 @@ impl DdlRunner for Runner {
         Box::pin(async move { Ddl::new(shared, tx, sql).utility(utility).await })
     }
 
+    fn queue_reindex<'a>(
+        &self,
+        engine: &'a sql::Engine,
+        table: Oid,
+        index: Oid,
+    ) -> BoxFuture<'a, jobs::JobResult<()>> {
+        Box::pin(super::index::job_worker::queue_reindex(engine, table, index))
+    }
+
     fn lock_tables<'a>(
         &self,
         shared: &'a Arc<SessionState>,

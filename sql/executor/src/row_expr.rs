@@ -8,6 +8,7 @@ use crate::op::below_projection;
 use crate::state::{Cx, State};
 use plan::Plan;
 use plan::eval::eval_row;
+use plan::expr::{Expr, ExprKind};
 use plan::physical::{Op, PhysicalPlan, Scan};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType};
@@ -31,6 +32,25 @@ impl RowExpr {
     /// Type of the value.
     pub fn ty(&self) -> SqlType {
         self.plan.output.first().map_or(SqlType::TEXT, |column| column.ty)
+    }
+
+    /// The expression as a fragment has it, if shards can evaluate it. `columns` become those of its slots.
+    pub fn pushable(&self, columns: &mut Vec<(u32, SqlType, Datum)>) -> Option<Expr> {
+        let (scan, Op::Project { exprs, .. }) = (scan(&self.plan.root)?, &self.plan.root.op) else {
+            return None;
+        };
+        let slots = scan
+            .emit
+            .iter()
+            .map(|slot| scan.columns.get(*slot).map(|own| (own.id, own.ty, own.missing.clone())));
+        *columns = slots.collect::<Option<_>>()?;
+        let needs_session = |expr: &Expr| {
+            plan::is_known_before(expr) || matches!(expr.kind, ExprKind::Awaited { .. })
+        };
+        exprs
+            .first()
+            .filter(|expr| plan::pushable::is_pushable(expr) && !expr.any(&needs_session))
+            .cloned()
     }
 
     /// The value for a row, a datum for each of the table's columns. Functions of users run in the transaction.

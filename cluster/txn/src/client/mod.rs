@@ -190,6 +190,11 @@ impl TxnClient {
         &self.core.router
     }
 
+    /// Its limits.
+    pub fn config(&self) -> &crate::TxnConfig {
+        &self.core.env.config
+    }
+
     /// True if this process runs the transaction, and it may hold locks or write.
     pub fn is_running(&self, txn: TxnId) -> bool {
         self.core.keeper.is_running(txn)

@@ -30,6 +30,9 @@ use types::{Datum, SqlResult, sqlstate};
 /// Most rows of a transaction.
 const BATCH_ROWS_MAX: u64 = 2_048;
 
+/// A very low `sharddb.transaction_spill_bytes` lowers that, down to this.
+const BATCH_ROWS_MIN: u64 = 16;
+
 /// Most entries of a transaction. What a larger one has read would be checked as a single long span.
 const BATCH_ENTRIES_MAX: usize = 2_048;
 
@@ -117,14 +120,20 @@ impl Ddl<'_> {
 
     /// Goes through the table. Batches shrink where they meet writers, and grow again behind that.
     async fn backfill(&mut self, table: &Table, pass: &mut Pass) -> SqlResult<()> {
-        let (mut next, mut rows) = (Some(row_span(table)), BATCH_ROWS_MAX);
+        let Span { start, end } = row_span(table);
+        let start = self.job.as_ref().and_then(|run| run.build.next.clone()).unwrap_or(start);
+        let most = (self.shared.guc.lock().derived().spill_bytes as u64)
+            .clamp(BATCH_ROWS_MIN, BATCH_ROWS_MAX);
+        let (mut next, mut rows) = (Some(Span::new(start, end)), most);
+
         while let Some(span) = next.clone() {
             self.fence_epoch()?;
+            self.checkpoint().await?;
 
             // A single row waits for locks as the session would, so its timeout and its deadlock count.
             let is_single = rows == 1;
             match self.fill_batch(table, pass, span, rows).await {
-                Ok(rest) => (next, rows) = (rest, (rows * 2).min(BATCH_ROWS_MAX)),
+                Ok(rest) => (next, rows) = (rest, (rows * 2).min(most)),
                 Err(error) if is_single && errors::is_retryable(&error) => {
                     self.shared.engine.clock().sleep(ROW_AGAIN).await;
                 }
@@ -176,6 +185,10 @@ impl Ddl<'_> {
                     self.put_entries(txn, table, entries, some).await?;
                 }
             }
+        }
+
+        if let Some(run) = &mut self.job {
+            run.advance(&page);
         }
         Ok(page.resume)
     }
@@ -286,6 +299,7 @@ impl Ddl<'_> {
             for (entry, row) in self.entries_of(table, entries, &page).await? {
                 wanted.add(&entry.key, &row);
             }
+            self.checkpoint().await?;
             next = page.resume;
         }
 
@@ -295,6 +309,7 @@ impl Ddl<'_> {
             for (key, value) in &page.rows {
                 found.add(key, &entries.row_of(table, value)?);
             }
+            self.checkpoint().await?;
             next = page.resume;
         }
 

@@ -9,16 +9,18 @@
 //! writer that adds entries removes them. And once all writers add entries, [`super::backfill`] adds those of the older rows.
 //!
 //! The statement holds a SHARE UPDATE EXCLUSIVE fence, which keeps other DDL out, and all its commits rest on the epoch of
-//! that fence. If it ends early, an invalid index stays, as in PostgreSQL.
+//! that fence. If it fails or is cancelled, an invalid index stays, as in PostgreSQL. A build is a [job](super::job).
 
 use crate::Ddl;
 use crate::names::{free_relation_name, object_name};
 use base::KvError;
 use base::meta_api::LeaseEpoch;
+use base::zoo::Bug;
 use catalog::{
     Catalog, CatalogChanges, Index, IndexState, Oid, Table, TableKind, TableLock, changes,
 };
 use futures::channel::oneshot;
+use futures::future::select;
 use sql::deparse::partition_text::ancestors;
 use sql::depend::{Address, RELATION};
 use sql::state::errors::{self, catalog_changed};
@@ -27,6 +29,7 @@ use sql::utility::check::is_about_data;
 use sqlparser::ast::CreateIndex;
 use std::collections::BTreeSet;
 use std::mem::swap;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use txn::{Isolation, Txn};
@@ -43,7 +46,7 @@ const TWIN: &str = "ccnew";
 
 /// A change of an index.
 #[derive(Clone, Copy)]
-enum Step<'a> {
+pub(super) enum Step<'a> {
     Create(&'a CreateIndex),
     /// An invalid index begins anew, without entries.
     Renew(Oid),
@@ -72,24 +75,32 @@ impl Ddl<'_> {
         table: Oid,
     ) -> SqlResult<()> {
         self.fence_as(table, TableLock::ShareUpdateExclusive).await?;
-        if let Some(index) = self.step(table, Step::Create(create)).await? {
-            self.complete(table, index, Step::Enter(index, IndexState::Public)).await?;
-        }
-        self.unfence().await
+        self.begin_job(table, None).await?;
+        let built = match self.step(table, Step::Create(create)).await {
+            Ok(Some(index)) => {
+                self.complete(table, index, Step::Enter(index, IndexState::Public)).await
+            }
+            other => other.map(drop),
+        };
+        self.end_job(built).await
     }
 
     /// Rebuilds a secondary index.
     pub(crate) async fn reindex_concurrently(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
         self.fence_as(table, TableLock::ShareUpdateExclusive).await?;
-        let (_, found) = self.committed(table, index)?;
-        if !found.is_valid() {
-            self.retire(table, index, TableLock::AccessExclusive).await?;
-            self.step(table, Step::Renew(index)).await?;
-            self.complete(table, index, Step::Enter(index, IndexState::Public)).await?;
-        } else {
-            self.replace_by_twin(table, index).await?;
+        self.committed(table, index)?;
+        self.begin_job(table, Some(index)).await?;
+        let built = self.rebuild_beside_writers(table, index).await;
+        self.end_job(built).await
+    }
+
+    pub(super) async fn rebuild_beside_writers(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+        if self.committed(table, index)?.1.is_valid() {
+            return self.replace_by_twin(table, index).await;
         }
-        self.unfence().await
+        self.retire(table, index, TableLock::AccessExclusive).await?;
+        self.step(table, Step::Renew(index)).await?;
+        self.complete(table, index, Step::Enter(index, IndexState::Public)).await
     }
 
     /// Queries use the old entries until the new ones are complete.
@@ -107,6 +118,15 @@ impl Ddl<'_> {
         self.wait_for_users(table, TableLock::Share).await?;
         self.validate_apart(table, index).await?;
         let twin = self.step(table, Step::Copy(index)).await?.ok_or_else(catalog_changed)?;
+        self.complete_twin(table, index, twin).await
+    }
+
+    pub(super) async fn complete_twin(
+        &mut self,
+        table: Oid,
+        index: Oid,
+        twin: Oid,
+    ) -> SqlResult<()> {
         self.complete(table, twin, Step::Swap(index, twin)).await?;
         self.discard(table, twin).await
     }
@@ -120,7 +140,7 @@ impl Ddl<'_> {
     }
 
     /// Removes an invalid index. As in PostgreSQL, readers are waited for as well: their plans may use it.
-    async fn discard(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+    pub(super) async fn discard(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
         self.retire(table, index, TableLock::AccessExclusive).await?;
         self.step(table, Step::Remove(index)).await.map(drop)
     }
@@ -141,29 +161,46 @@ impl Ddl<'_> {
         self.unfence().await
     }
 
-    /// Fills an index that is `DeleteOnly`. The last step lets queries use its entries.
-    async fn complete(&mut self, table: Oid, index: Oid, last: Step<'_>) -> SqlResult<()> {
-        let filled = self.fill_beside_writers(table, index).await;
+    /// Fills an index that is `DeleteOnly` or `Incomplete`. The last step lets queries use its entries.
+    pub(super) async fn complete(
+        &mut self,
+        table: Oid,
+        index: Oid,
+        last: Step<'_>,
+    ) -> SqlResult<()> {
+        let filled = Box::pin(self.fill_beside_writers(table, index)).await;
         let Err(error) = filled else {
             return self.step(table, last).await.map(drop);
         };
 
         // If rows do not fit the index, it must not fail their writers as well.
         if is_about_data(&error) {
-            self.retire(table, index, TableLock::Share).await?;
-            self.step(table, Step::Enter(index, IndexState::Failed)).await?;
+            if let Some(run) = &mut self.job {
+                run.build.error = Some((error.code.0.to_owned(), error.message.clone()));
+            }
+            self.give_up(table, index).await?;
         }
         Err(error)
     }
 
-    async fn fill_beside_writers(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
-        // From here on writers compute the expressions. An entry is found by the values in its row, so these come first.
-        self.wait_for_users(table, TableLock::Share).await?;
-        let (found, of_table) = self.committed(table, index)?;
-        self.backfill_columns(&found, &of_table).await?;
+    pub(super) async fn give_up(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+        self.retire(table, index, TableLock::Share).await?;
+        self.step(table, Step::Enter(index, IndexState::Failed)).await.map(drop)
+    }
 
-        self.step(table, Step::Enter(index, IndexState::Incomplete)).await?;
-        self.wait_for_users(table, TableLock::Share).await?;
+    async fn fill_beside_writers(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+        let is_resumed = self.committed(table, index)?.1.takes_entries();
+        if !is_resumed {
+            // From here on writers compute the expressions. An entry is found by the values in its row, so these come first.
+            self.wait_for_users(table, TableLock::Share).await?;
+            let (found, of_table) = self.committed(table, index)?;
+            self.backfill_columns(&found, &of_table).await?;
+            self.step(table, Step::Enter(index, IndexState::Incomplete)).await?;
+        }
+
+        if !(is_resumed && Bug::ResumedBuildSkipsDrain.is_planted()) {
+            self.wait_for_users(table, TableLock::Share).await?;
+        }
         let (found, of_table) = self.committed(table, index)?;
         self.backfill_entries(&found, &of_table).await
     }
@@ -187,7 +224,10 @@ impl Ddl<'_> {
 
         // Rows reach a partition by way of the tables above it too.
         for table in ancestors(&catalog, found) {
-            self.drain(table.oid, lock).await?;
+            select(Box::pin(self.drain(table.oid, lock)), pin!(self.watch_job()))
+                .await
+                .factor_first()
+                .0?;
         }
         Ok(())
     }
@@ -200,7 +240,7 @@ impl Ddl<'_> {
     }
 
     /// All work is committed, so the end of the statement need not rest on the fence.
-    async fn unfence(&mut self) -> SqlResult<()> {
+    pub(super) async fn unfence(&mut self) -> SqlResult<()> {
         if let Err(error) = self.tx.fences.release().await {
             tracing::warn!(%error, "fences could not be released");
         }
@@ -215,7 +255,7 @@ impl Ddl<'_> {
     async fn step(&mut self, table: Oid, step: Step<'_>) -> SqlResult<Option<Oid>> {
         loop {
             let epoch = self.fence_epoch()?;
-            match self.try_step(table, step, epoch).await {
+            match Box::pin(self.try_step(table, step, epoch)).await {
                 // GRANT and the like change the table without a fence.
                 Err(error)
                     if errors::is_retryable(&error) && !errors::is_catalog_changed(&error) =>
@@ -236,8 +276,14 @@ impl Ddl<'_> {
         let (shared, isolation) = (self.shared, Isolation::ReadCommitted);
         let txn = begin(shared, &shared.guc.lock(), isolation);
         let mut own = Box::new(Transaction::new(shared, txn, isolation, false, self.tx.started));
-        let Some(index) = Ddl::new(shared, &mut own, self.sql).apply(table, step).await? else {
+        let Some((changed, index)) =
+            Ddl::new(shared, &mut own, self.sql).apply(table, step).await?
+        else {
             return Ok(None);
+        };
+        let build = match &mut self.job {
+            Some(run) => Some(run.save_step(&mut own.txn, step, &changed, index).await?),
+            None => None,
         };
 
         // The statement cannot run again any more.
@@ -253,11 +299,15 @@ impl Ddl<'_> {
             let _ = done.send(commit(&catalog, txn, changes).await);
         }));
         let ended = ended.await.unwrap_or(Err(KvError::Shutdown));
-        ended.map(|()| Some(index)).map_err(|error| self.kv(error))
+        ended.map_err(|error| self.kv(error))?;
+        if let Some((run, build)) = self.job.as_mut().zip(build) {
+            run.step_committed(build);
+        }
+        Ok(Some(index))
     }
 
-    /// Changes the table's descriptor; the index.
-    async fn apply(&mut self, table: Oid, step: Step<'_>) -> SqlResult<Option<Oid>> {
+    /// Changes the table's descriptor. Answers the new one, and the index.
+    async fn apply(&mut self, table: Oid, step: Step<'_>) -> SqlResult<Option<(Arc<Table>, Oid)>> {
         let old = self.lock_table(table).await?;
         let mut new = (*old).clone();
         let (index, state) = match step {
@@ -292,8 +342,7 @@ impl Ddl<'_> {
             Some(state) => new.indexes[at].state = state,
             None => drop(new.indexes.remove(at)),
         }
-        self.replace_table(&old, new).await?;
-        Ok(Some(index))
+        Ok(Some((self.replace_table(&old, new).await?, index)))
     }
 
     /// Adds an index that is defined like another one; its OID.

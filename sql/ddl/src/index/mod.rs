@@ -3,6 +3,9 @@
 mod backfill;
 mod concurrent;
 mod expressions;
+pub(crate) mod job;
+pub(crate) mod job_worker;
+pub(crate) mod parallel;
 mod rebuild;
 mod vectors;
 

@@ -73,6 +73,7 @@ mod commands;
 mod first_password;
 pub(crate) mod function_call;
 pub(crate) mod gateway;
+mod job_session;
 mod login;
 mod measured;
 mod named_statements;

@@ -192,8 +192,19 @@ impl StaleTable {
         })
     }
 
-    /// The names of its `hnsw` indexes that have too few lists for its rows, as SQL wants them.
-    pub fn outgrown_indexes(&self, catalog: &Catalog) -> Vec<String> {
+    /// Makes jobs that rebuild its `hnsw` indexes, if they have too few lists for its rows.
+    pub async fn rebuild_outgrown_indexes(&self, engine: &Engine) -> types::SqlResult<()> {
+        for index in self.outgrown_indexes(engine.catalog()) {
+            engine
+                .ddl
+                .queue_reindex(engine, self.oid, index)
+                .await
+                .map_err(super::errors::from_job)?;
+        }
+        Ok(())
+    }
+
+    fn outgrown_indexes(&self, catalog: &Catalog) -> Vec<Oid> {
         let (snapshot, statistics) = (catalog.current(), catalog.statistics(self.oid));
 
         // Another node may be at it.
@@ -211,13 +222,7 @@ impl StaleTable {
                 && index.is_valid()
                 && found.is_some_and(|(quantizer, vectors)| quantizer.is_outgrown_by(vectors))
         };
-        let schema = snapshot.schema(table.schema).map_or("", |schema| &schema.name);
-        table
-            .indexes
-            .iter()
-            .filter(is_outgrown)
-            .map(|index| quote::qualified(schema, &index.name))
-            .collect()
+        table.indexes.iter().filter(is_outgrown).map(|index| index.oid).collect()
     }
 }
 

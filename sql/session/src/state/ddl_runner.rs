@@ -1,13 +1,21 @@
 //! What sessions ask of the crate `ddl`, which depends on this one.
 
+use super::engine::Engine;
 use super::session_state::SessionState;
 use crate::transaction::Transaction;
-use base::BoxFuture;
+use base::codec::Blob;
+use base::{BoxFuture, NodeId};
 use catalog::{Oid, Table};
 use grammar::Utility;
 use sqlparser::ast::{Lock, Statement};
 use std::sync::Arc;
 use types::SqlResult;
+
+/// Carries the requests of index builds to other nodes.
+pub trait SortPeers: Send + Sync {
+    /// The answer; `None` after any failure.
+    fn call(&self, node: NodeId, request: Blob) -> BoxFuture<'static, Option<Blob>>;
+}
 
 /// Changes the catalog in a session's transaction.
 pub trait DdlRunner: Sync {
@@ -28,6 +36,14 @@ pub trait DdlRunner: Sync {
         utility: &'a Utility,
         sql: &'a str,
     ) -> BoxFuture<'a, SqlResult<()>>;
+
+    /// Makes a job that rebuilds an index concurrently, unless there is one.
+    fn queue_reindex<'a>(
+        &self,
+        engine: &'a Engine,
+        table: Oid,
+        index: Oid,
+    ) -> BoxFuture<'a, jobs::JobResult<()>>;
 
     /// LOCK TABLE.
     fn lock_tables<'a>(

@@ -1,7 +1,7 @@
 //! The process's SQL engine: what all sessions share.
 
 use super::changed_rows::ChangedRows;
-use super::ddl_runner::DdlRunner;
+use super::ddl_runner::{DdlRunner, SortPeers};
 use super::errors;
 use super::listed_session::SessionInfo;
 use super::notify::Listeners;
@@ -77,6 +77,7 @@ pub struct Engine {
     pub(crate) ended_counters: Mutex<counters::Counters>,
     pub(crate) statement_statistics: StatementStatistics,
     pub delegation: Delegation,
+    pub sort_peers: OnceLock<Arc<dyn SortPeers>>,
     jobs: Arc<Runner>,
     pub(crate) stores: OnceLock<Arc<dyn Stores>>,
     publishers: OnceLock<Arc<dyn Publishers>>,
@@ -103,6 +104,7 @@ impl Engine {
             jobs: Runner::new(env.client.clone()),
             delegation: Delegation::default(),
             stores: OnceLock::new(),
+            sort_peers: OnceLock::new(),
             nodes: OnceLock::new(),
             ended_counters: Mutex::default(),
             statement_statistics: StatementStatistics::default(),

@@ -43,7 +43,7 @@ pub struct SessionState {
     pub process_id: i32,
     /// Unique within the process.
     pub session_id: u64,
-    pub(crate) cancel: Arc<CancelToken>,
+    pub cancel: Arc<CancelToken>,
     pub guc: Mutex<Guc>,
     pub(crate) sequences: Mutex<SessionSequences>,
     /// Notices of functions, sent with the next message.
@@ -342,7 +342,7 @@ impl SessionState {
     }
 
     /// What the session may use for rows that operators and cursors keep.
-    pub(crate) fn limits(&self) -> ResourceLimits {
+    pub fn limits(&self) -> ResourceLimits {
         let guc = self.guc.lock();
         ResourceLimits {
             work_mem: guc.derived().work_mem,

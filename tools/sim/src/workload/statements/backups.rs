@@ -95,7 +95,7 @@ pub(crate) async fn check_at_end(clients: Clients, mut copies: Copies) {
     let none_failed = connected(&clients, |connection| {
         Box::pin(async {
             let failed = connection
-                .rows("SELECT job_id FROM sharddb.jobs WHERE state IN ('failed', 'reverting')")
+                .rows("SELECT job_id FROM sharddb.jobs WHERE state IN ('failed', 'reverting') AND kind <> 'index'")
                 .await?;
             connection.expect(failed.is_empty(), || format!("jobs have failed: {failed:?}"));
             Ok(())

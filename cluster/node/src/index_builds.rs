@@ -1,0 +1,35 @@
+//! Carries the parts of index builds between nodes (`docs/decisions/0070-index-builds.md`).
+
+use crate::control::{ControlRequest, ControlResponse};
+use crate::{Host, Node};
+use base::codec::{Blob, Needs};
+use base::{BoxFuture, NodeId};
+use sql::state::ddl_runner::SortPeers;
+use std::sync::Arc;
+use std::time::Duration;
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Sends them as control requests.
+pub(crate) struct SortingNodes(pub(crate) Arc<dyn Host>);
+
+impl SortPeers for SortingNodes {
+    fn call(&self, node: NodeId, request: Blob) -> BoxFuture<'static, Option<Blob>> {
+        let call = self.0.call_control(node, &ControlRequest::SortEntries(Needs, request), TIMEOUT);
+        Box::pin(async move {
+            match call.await {
+                Ok(ControlResponse::SortedEntries(_, answer)) => Some(answer),
+                _ => None,
+            }
+        })
+    }
+}
+
+impl Node {
+    pub(crate) async fn sort_entries(&self, request: Blob) -> ControlResponse {
+        match self.sorts.clone().serve(request.0).await {
+            Ok(answer) => ControlResponse::SortedEntries(Needs, answer.into()),
+            Err(error) => ControlResponse::Failed(error.message.clone()),
+        }
+    }
+}

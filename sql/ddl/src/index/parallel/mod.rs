@@ -1,0 +1,215 @@
+//! Builds an index of a fenced table on all nodes (`docs/decisions/0070-index-builds.md`).
+//!
+//! ```text
+//! node 1   scan, encode, sort ─┐
+//! node 2   scan, encode, sort ─┼─► session: merge, find duplicates, pack ─► replicas ingest files
+//! node 3   scan, encode, sort ─┘
+//! ```
+
+mod part;
+mod service;
+mod shares;
+mod task;
+
+pub use service::SortService;
+
+use crate::Ddl;
+use base::api::load::RowPacker;
+use base::{BoxFuture, Key, Timestamp};
+use catalog::layout::{entry_columns, key_type, row_span};
+use catalog::{Index, Table};
+use executor::pushdown::{Fragment, Output};
+use futures::future::{Either, select};
+use part::{Part, Remote};
+use spill::{Cursor, Merge, Records, Run, SortedRecords};
+use sql::monitor::sessions::LongCommand;
+use sql::resolve::stored::expression_text;
+use std::collections::VecDeque;
+use std::pin::pin;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use task::{RUN_BYTES_MIN, SortTask};
+use types::{Datum, Settings, SqlResult};
+
+/// The size of a part's runs, unless `work_mem` is lower.
+const RUN_BYTES: usize = 8 << 20;
+
+/// Loads that may be under way.
+const LOADS_MAX: usize = 3;
+
+const PROGRESS_EVERY: Duration = Duration::from_millis(200);
+
+impl Ddl<'_> {
+    /// Writes the entries of the rows at a snapshot, which the caller holds. False, and nothing done, if only this session
+    /// can evaluate the predicate.
+    #[inline(never)]
+    pub(crate) fn build_in_parallel<'f>(
+        &'f mut self,
+        table: &'f Table,
+        index: &'f Index,
+        snapshot: Timestamp,
+    ) -> BoxFuture<'f, SqlResult<bool>> {
+        Box::pin(async move {
+            let Some(task) = self.sort_task(table, index, snapshot)? else { return Ok(false) };
+            self.answer_for(table, Some(index.id)).await?;
+            let parts = self.start_parts(&task).await?;
+            let sorted = self.merge_parts(parts, &task).await?;
+            self.load_entries(sorted, table, index).await.map(|()| true)
+        })
+    }
+
+    /// What all parts have in common.
+    fn sort_task(
+        &mut self,
+        table: &Table,
+        index: &Index,
+        snapshot: Timestamp,
+    ) -> SqlResult<Option<SortTask>> {
+        let (mut columns, mut filter) = (Vec::new(), None);
+        if let Some(stored) = &index.predicate {
+            let view = self.view();
+            let text = format!("({}) IS TRUE", expression_text(&view, stored, Some(table), false)?);
+            filter =
+                view.row_expression(table, &text).ok().and_then(|expr| expr.pushable(&mut columns));
+            if filter.is_none() {
+                return Ok(None);
+            }
+        }
+
+        let (stored, mut emit, mut positions) =
+            (entry_columns(table, index), Vec::new(), Vec::new());
+        for (position, column) in
+            (0..).zip(&table.columns).filter(|(_, column)| stored.contains(&column.id))
+        {
+            let known = columns.iter().position(|(id, ..)| *id == column.id);
+            positions.push(position);
+            emit.push(known.unwrap_or(columns.len()));
+            if known.is_none() {
+                let missing = column
+                    .missing
+                    .as_ref()
+                    .map(|text| types::text::parse(column.ty, text, &Settings::default()));
+                columns.push((column.id, column.ty, missing.transpose()?.unwrap_or(Datum::Null)));
+            }
+        }
+
+        let keys =
+            index.columns.iter().chain(&table.key).filter_map(|key| key_type(table, key).ok());
+        let mut definitions = Vec::new();
+        types::put_definitions(
+            columns.iter().map(|(_, ty, _)| *ty).chain(keys).map(|ty| ty.oid),
+            &mut definitions,
+        );
+        let (output, limits) = (Output::Emit(emit), self.shared.limits());
+        let fragment = Fragment {
+            columns,
+            with_key: false,
+            filter,
+            limit: 0,
+            output,
+            runtime_filters: Vec::new(),
+        };
+
+        Ok(Some(SortTask {
+            table: Table {
+                indexes: table.primary_key().cloned().into_iter().collect(),
+                ..table.clone()
+            },
+            index: index.clone(),
+            types: definitions.into(),
+            fragment: fragment.encode().into(),
+            positions,
+            spans: Vec::new(),
+            snapshot,
+            run_bytes: limits.work_mem.unwrap_or(RUN_BYTES).clamp(RUN_BYTES_MIN, RUN_BYTES) as u64,
+            temp_file_limit: limits.file_limit,
+            unknown: Default::default(),
+        }))
+    }
+
+    async fn start_parts(&self, task: &SortTask) -> SqlResult<Vec<Part>> {
+        let (engine, mut parts) = (&self.shared.engine, Vec::new());
+        let client = engine.client();
+        let shares = shares::divide(client, &row_span(&task.table), task.snapshot).await;
+
+        for ((node, _), spans) in shares.map_err(|error| self.kv(error))? {
+            let mut remote = None;
+            if let Some(peers) = engine.sort_peers.get().filter(|_| node != client.node()) {
+                let id = client.now().await.map_err(|error| self.kv(error))?;
+                remote = Some(Remote { client: client.clone(), peers: peers.clone(), node, id });
+            }
+            parts.push(Part::start(
+                client,
+                self.shared.limits(),
+                SortTask { spans, ..task.clone() },
+                remote,
+            ));
+        }
+        Ok(parts)
+    }
+
+    /// Waits until all parts are sorted, and shows their progress.
+    async fn merge_parts(&self, parts: Vec<Part>, task: &SortTask) -> SqlResult<SortedRecords> {
+        let counters: Vec<_> = parts.iter().map(|part| part.rows.clone()).collect();
+        let runs = parts.into_iter().map(|part| Box::new(part) as Box<dyn Run>).collect();
+        let (mut merge, mut shown) = (pin!(Merge::new(Records, runs)), 0);
+        let command = LongCommand::CreateIndex { index: task.index.oid, is_concurrent: false };
+
+        loop {
+            let first =
+                select(merge.as_mut(), self.shared.engine.clock().sleep(PROGRESS_EVERY)).await;
+            let rows =
+                counters.iter().map(|rows| rows.load(Ordering::Relaxed)).sum::<u64>().max(shown);
+            self.shared.advance(command, task.table.oid, rows - shown, 0);
+            shown = rows;
+            if let Either::Left((sorted, _)) = first {
+                return sorted;
+            }
+        }
+    }
+
+    async fn load_entries(
+        &mut self,
+        mut sorted: SortedRecords,
+        table: &Table,
+        index: &Index,
+    ) -> SqlResult<()> {
+        let client = self.shared.engine.client();
+        let most = client.config().command_bytes_max;
+        let (mut packer, mut loads) = (RowPacker::default(), VecDeque::<txn::Spawned<()>>::new());
+
+        while sorted.peek().is_some() {
+            let (mut full, mut is_duplicate) = (None, false);
+            let packed = sorted.feed(|entry| {
+                // The key of an entry that is not unique ends with that of its row.
+                let (key, value) = (entry.key(), entry.value());
+                is_duplicate = key == packer.last_key();
+                if packer.plain_bytes() + key.len() + value.len() > most {
+                    full = packer.take();
+                }
+                packer.push(key, value);
+                full.is_none() && !is_duplicate
+            });
+            packed.await?;
+            if is_duplicate {
+                return Err(self.not_unique(table, index, &Key::copy_from(packer.last_key())));
+            }
+
+            // Without the fence, the sweeper may have passed these keys already.
+            self.fence_epoch()?;
+            loads.extend(full.map(|rows| client.load_packed(rows)));
+            if loads.len() > LOADS_MAX
+                && let Some(oldest) = loads.pop_front()
+            {
+                oldest.answer().await.map_err(|error| self.kv(error))?;
+            }
+            self.breathe().await?;
+        }
+
+        loads.extend(packer.take().map(|rows| client.load_packed(rows)));
+        for load in loads {
+            load.answer().await.map_err(|error| self.kv(error))?;
+        }
+        Ok(())
+    }
+}
