@@ -73,7 +73,7 @@ async fn indexes_that_are_built_beside_writers_agree_with_their_table() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_dies_in_the_middle_leaves_an_invalid_index() {
+async fn a_build_survives_the_death_of_its_node() {
     let mut cluster = Cluster::start(3).await;
     let (client, open, builder) =
         (cluster.client(0).await, cluster.client(1).await, cluster.client(2).await);
@@ -86,14 +86,18 @@ async fn a_node_that_dies_in_the_middle_leaves_an_invalid_index() {
     let invalid = "SELECT count(*) FROM pg_index WHERE indrelid = 't'::regclass AND NOT indisvalid";
     eventually("the build waits", async || value(&client, invalid).await == "1").await;
     run(&client, "INSERT INTO t VALUES (2, 2)").await;
+    let jobs = rows(&client, "SELECT kind, description, state FROM sharddb.jobs").await;
+    assert_eq!(jobs, [["index", "CREATE INDEX postgres.public.t_v", "running"]]);
     cluster.kill(2);
     building.await.expect("no panic").expect_err("the connection is lost");
 
     // The loss of the node may have cost the open transaction its row locks, but nobody has taken them.
     run(&open, "COMMIT").await;
-    assert_eq!(value(&client, invalid).await, "1");
-    run(&client, "REINDEX INDEX CONCURRENTLY t_v").await;
-    assert_eq!(value(&client, invalid).await, "0");
+    eventually("another node completes it", async || value(&client, invalid).await == "0").await;
+    assert_eq!(
+        rows(&client, "SELECT state, progress FROM sharddb.jobs").await,
+        [["succeeded", "1"]]
+    );
     assert_eq!(rows(&open, "SELECT id FROM t WHERE v IN (1, 2) ORDER BY id").await, [["1"], ["2"]]);
     open.batch_execute("INSERT INTO t VALUES (3, 1)").await.expect_err("the key is taken");
 }

@@ -1,6 +1,7 @@
 //! Statements that write more than they keep in memory, on three nodes: index builds, rewrites and COPY.
 
-use crate::common::{Cluster, rows, value};
+use crate::common::{Cluster, eventually, rows, value};
+use crate::http::metric;
 use futures::SinkExt;
 use tokio_postgres::Client;
 
@@ -26,7 +27,11 @@ async fn an_index_of_several_sorted_runs_has_every_row_once() {
     let unique = "CREATE UNIQUE INDEX wide ON t (w)";
     assert_eq!(failure(&client, unique).await, "23505");
 
-    run(&client, "DELETE FROM t WHERE id = 20001; SET temp_file_limit = '1MB'").await;
+    run(
+        &client,
+        "DELETE FROM t WHERE id = 20001; SET temp_file_limit = '1MB'; SET work_mem = '1MB'",
+    )
+    .await;
     assert_eq!(failure(&client, unique).await, "53400");
     run(&client, "RESET temp_file_limit").await;
     run(&client, unique).await;
@@ -161,4 +166,36 @@ async fn a_copy_into_partitions_sorts_many_parents_and_shares_their_locks() {
     assert_eq!(copy_in(&client, &format!("{copy} WHERE id = 1"), line()).await, Ok(1));
     let peeking = format!("{copy} WHERE id IN (SELECT n FROM parent)");
     assert_eq!(failure(&client, &peeking).await, "42501");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_nodes_sort_narrow_entries_and_ingest_them() {
+    let mut cluster = Cluster::start(3).await;
+    let client = cluster.client(1).await;
+    run(&client, "CREATE TABLE t AS SELECT g * 7919 % 1000 AS n FROM generate_series(1, 30000) g")
+        .await;
+    let ports: Vec<u16> = cluster.nodes.iter().map(|node| node.http).collect();
+    let ingested = |node: usize| metric(ports[node], "sharddb_storage_ingested_keys_total");
+    eventually("the rows are files", async || {
+        (0..3).all(|node| ingested(node) > 0.0 && ingested(node) == ingested(0))
+    })
+    .await;
+
+    // No entry passes a write buffer.
+    let before = ingested(0);
+    run(&client, "CREATE INDEX ON t (n) WHERE n >= 100").await;
+    eventually("the entries are files", async || {
+        (0..3).all(|node| ingested(node) >= before + 27_000.0)
+    })
+    .await;
+    for other in [0, 2] {
+        let share = metric(ports[other], "sharddb_index_entries_sent_total");
+        assert!((6_000.0..12_000.0).contains(&share), "{share}");
+    }
+
+    // A replica that is killed applies the last entries of its log again.
+    cluster.kill(2);
+    cluster.restart(2);
+    let restarted = cluster.client(2).await;
+    assert_eq!(value(&restarted, "SELECT count(*) FROM sharddb.check('t')").await, "0");
 }

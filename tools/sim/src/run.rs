@@ -153,6 +153,10 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
     let lives = cluster.ids().into_iter().filter_map(|id| cluster.life(id));
     tally
         .insert(("intent", "replaced"), lives.map(|life| life.node.store.replaced_intents()).sum());
+    for life in cluster.ids().into_iter().filter_map(|id| cluster.life(id)) {
+        *tally.entry(("key", "ingested")).or_default() += life.node.store.ingested_keys();
+        *tally.entry(("entry", "sorted remotely")).or_default() += life.node.sorts.entries_sent();
+    }
     cluster.add_to(&mut tally);
     let trace_hash = executor.trace_hash();
     cluster.end();

@@ -143,6 +143,9 @@ fn seeds() {
 
     assert!(tally["split or merge across partitions"] > count, "ranges seldom change partitions");
     assert!(tally["crash during a sync"] > count / 30, "the power seldom fails before a sync");
+    for what in ["key ingested", "entry sorted remotely", "index job done"] {
+        assert!(tally.get(what).is_some_and(|times| *times > 0), "no {what}");
+    }
     assert!(tally["intent replaced"] > count, "writers seldom meet announced commits");
 
     // A cluster that does nothing breaks no promise.

@@ -1,4 +1,4 @@
-//! `sharddb.jobs`: backups, restores and subscriptions, for superusers and members of `pg_read_all_stats`.
+//! `sharddb.jobs`: backups, restores, subscriptions and index builds, for superusers and members of `pg_read_all_stats`.
 
 use crate::cell::{int8, opt_text, text};
 use crate::source::{Items, ScanRequest, source};

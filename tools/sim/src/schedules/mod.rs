@@ -5,6 +5,7 @@ mod cached_tables;
 mod commits;
 mod costs;
 mod delegation;
+mod index_builds;
 mod key_checks;
 mod leaders;
 mod leadership;
@@ -74,6 +75,11 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         short_writes::steady_sequence => None,
         reads::function_beside_transfers => Some(Bug::OptimisticRowsStreamed),
         reads::queries_beside_a_slow_commit => None,
+        index_builds::shares_of_a_build => None,
+        index_builds::sorting_node_dies => Some(Bug::LostPartEnds),
+        index_builds::builder_dies_while_it_waits => Some(Bug::ResumedBuildSkipsDrain),
+        index_builds::builder_dies_in_the_backfill => None,
+        index_builds::orders_for_a_build => None,
         nodes::panic_in_every_loop => None,
         nodes::deadlock_across_nodes => None,
         delegation::crash_after_the_commit => Some(Bug::DelegatedRunsTwice),
@@ -140,6 +146,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         commits::read_below_the_safe_point => Some(Bug::SafePointIgnored),
         commits::write_after_a_collected_delete => None,
         commits::serializable_beside_a_reader => None,
+        index_builds::load_without_an_answer => Some(Bug::LoadIgnoresVersions),
+        index_builds::feed_beside_a_load => Some(Bug::JournalMissesLoad),
         commits::load_through_an_outage => None,
         key_checks::children_share_syncs => Some(Bug::ChecksNotShared),
         key_checks::children_share_syncs_across_ranges => Some(Bug::ChecksNotShared),

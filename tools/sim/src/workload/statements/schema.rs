@@ -13,6 +13,9 @@ pub(super) const TABLES: &str = "
 /// The values of `u`, which is unique at times. They are few, so that rows meet.
 const KEYS: [i32; 7] = [1, 2, 3, 4, 5, 6, 7];
 
+/// About half a minute.
+const JOB_LOOKS_MAX: u32 = 240;
+
 pub(super) const ALL: &str = "SELECT id FROM item";
 
 /// One operation, with its name.
@@ -58,6 +61,8 @@ async fn change_table(connection: &mut Connection) -> SqlResult<()> {
         "ALTER TABLE item ALTER w TYPE bigint USING w + 1",
     ]);
 
+    build_as_if_large(connection).await?;
+
     // Either of the last two removes what is wrong with the index.
     check_index(connection).await?;
     if world.chance(0.3) {
@@ -68,7 +73,15 @@ async fn change_table(connection: &mut Connection) -> SqlResult<()> {
     two_phase::commit(connection).await
 }
 
-/// Whatever ends one of these early leaves an invalid index, which a later one finds.
+/// Makes most builds use all nodes, or several batches.
+async fn build_as_if_large(connection: &mut Connection) -> SqlResult<()> {
+    match connection.world().chance(0.6) {
+        true => connection.run("SET sharddb.transaction_spill_bytes = 64").await,
+        false => Ok(()),
+    }
+}
+
+/// What ends one of these early leaves an invalid index, which a later one finds, or a job that races with it.
 async fn change_concurrently(connection: &mut Connection) -> SqlResult<()> {
     let world = connection.world();
     let (name, kind, columns) = world.pick(&[
@@ -79,6 +92,7 @@ async fn change_concurrently(connection: &mut Connection) -> SqlResult<()> {
         ("item_e", "INDEX", "((v * 2))"),
     ]);
 
+    build_as_if_large(connection).await?;
     check_index(connection).await?;
     if world.chance(0.6) {
         connection.run(&format!("DROP INDEX CONCURRENTLY IF EXISTS {name}")).await?;
@@ -124,6 +138,18 @@ async fn check_index(connection: &mut Connection) -> SqlResult<()> {
 }
 
 pub(super) async fn check_at_end(connection: &mut Connection) -> SqlResult<()> {
+    let jobs = "SELECT count(*) FILTER (WHERE finished IS NULL), count(*) FILTER (WHERE state = 'succeeded')
+        FROM sharddb.jobs WHERE kind = 'index'";
+    let mut counts = connection.row(jobs).await?;
+    for _ in 0..JOB_LOOKS_MAX {
+        if counts[0] > 0 {
+            connection.think().await;
+            counts = connection.row(jobs).await?;
+        }
+    }
+    connection.expect(counts[0] == 0, || "an index build does not end".into());
+    (0..counts[1]).for_each(|_| connection.model().count("index job", crate::model::Fate::Done));
+
     check_index(connection).await?;
     connection.run("UPDATE item SET w = 0 WHERE id = 1").await?;
     connection.run("BEGIN; LOCK TABLE item; COMMIT").await?;
