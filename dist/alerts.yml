@@ -68,7 +68,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "A {{ $labels.kind }} keeps failing; sharddb.jobs has the error."}
       - alert: ShardDBJobFailed
-        expr: time() - max by (kind) (sharddb_job_failure_timestamp_seconds) < 3600
+        expr: time() - max by (kind) (sharddb_job_failure_timestamp_seconds{kind!="index"}) < 3600
         for: 0m
         labels: {severity: warning}
         annotations: {summary: "A {{ $labels.kind }} has failed; sharddb.jobs has the error."}

@@ -89,8 +89,8 @@ impl Command {
         // A buffer that grows would copy a large command twice.
         let bytes: usize = self.effects.iter().map(|effect| effect.bytes() + EFFECT_OVERHEAD).sum();
         let mut out = Vec::with_capacity(bytes + COMMAND_OVERHEAD);
-        let is_resolution = matches!(self.trigger, Some(Trigger::Resolve { .. }));
-        let needed = if is_resolution { Version::INTEGRITY } else { Version::FIRST };
+        let is_new = matches!(self.trigger, Some(Trigger::Resolve { .. } | Trigger::Load(..)));
+        let needed = if is_new { Version::INTEGRITY } else { Version::FIRST };
         put_message_at(needed, self, &mut out);
         out
     }
