@@ -1,11 +1,12 @@
 //! The store of a process.
 
-use crate::blocks::{self, Blocks};
+use crate::cache::Caches;
+use crate::cache::pages::Loads;
+use crate::counts::{Event, ReadCounts};
 use crate::damage::{Damage, DamageLog};
-use crate::dead_spans::{AllDeadSpans, Limits};
 use crate::memory::{MemDisk, MemEngine};
 use crate::rocks::RocksEngine;
-use crate::snapshot::Pinned;
+use crate::snapshot::Source;
 use crate::sorted_files::{Entries, SortedFiles};
 use crate::{DiskUsage, Durability, EngineOptions, Iter, Keyspace, Room, Snapshot};
 use crate::{StorageError, StorageResult, WriteBatch};
@@ -19,8 +20,7 @@ use std::sync::Arc;
 #[derive(Clone)]
 pub struct Engine {
     inner: Inner,
-    dead_spans: Arc<AllDeadSpans>,
-    blocks: Arc<Blocks>,
+    caches: Arc<Caches>,
 }
 
 #[derive(Clone)]
@@ -33,19 +33,14 @@ impl Engine {
     /// Opens the store in a directory. Creates both if they do not exist.
     pub fn open(path: &Path, options: &EngineOptions) -> StorageResult<Engine> {
         let inner = Inner::Rocks(Arc::new(RocksEngine::open(path, options)?));
-        Ok(Engine::new(inner, Limits::ON_DISK, options))
+        Ok(Engine { inner, caches: Arc::new(Caches::on_disk(options)) })
     }
 
     /// Opens a simulated disk. An engine that was open on it can write no more, like a process that
     /// has died.
     pub fn in_memory(disk: MemDisk) -> Engine {
         let inner = Inner::Memory(Arc::new(MemEngine::open(disk)));
-        Engine::new(inner, Limits::SIMULATED, &EngineOptions::default())
-    }
-
-    fn new(inner: Inner, limits: Limits, options: &EngineOptions) -> Engine {
-        let blocks = Arc::new(Blocks::new(blocks::share_of(options)));
-        Engine { inner, dead_spans: Arc::new(AllDeadSpans::new(limits)), blocks }
+        Engine { inner, caches: Arc::new(Caches::simulated()) }
     }
 
     /// From now on, and after every start, the store writes a log of its own. Programs before format 6 do not read
@@ -67,9 +62,19 @@ impl Engine {
 
     /// Pins the present state.
     pub fn snapshot(&self) -> Snapshot {
-        Snapshot::new(&self.dead_spans, &self.blocks, || match &self.inner {
-            Inner::Rocks(engine) => Pinned::Rocks(engine.snapshot()),
-            Inner::Memory(engine) => Pinned::Memory(engine.snapshot()),
+        self.caches.counters.count(Event::Snapshot);
+        Snapshot::new(&self.caches, || match &self.inner {
+            Inner::Rocks(engine) => Source::Rocks(engine.snapshot()),
+            Inner::Memory(engine) => Source::Memory(engine.snapshot()),
+        })
+    }
+
+    /// A view that pins nothing, and so costs next to nothing. **It shows each entry as of some moment from now on**, and
+    /// an iterator or a [`crate::mvcc::Reader`] no earlier one than that of its own creation.
+    pub fn live(&self) -> Snapshot {
+        Snapshot::new(&self.caches, || match &self.inner {
+            Inner::Rocks(engine) => Source::Rocks(engine.live()),
+            Inner::Memory(engine) => Source::LiveMemory(engine.clone()),
         })
     }
 
@@ -83,10 +88,7 @@ impl Engine {
 
     /// Iterates over the present state of `[lower, upper)`. An empty `upper` is no bound.
     pub fn iter(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> Iter {
-        match &self.inner {
-            Inner::Rocks(engine) => Iter::rocks(engine.iter(keyspace, lower, upper), lower, upper),
-            Inner::Memory(engine) => Iter::memory(engine.snapshot().iter(keyspace), lower, upper),
-        }
+        self.live().iter(keyspace, lower, upper)
     }
 
     /// Writes a batch: all of it or nothing.
@@ -95,7 +97,17 @@ impl Engine {
     }
 
     fn write_batch(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<()> {
-        let _writing = (self.dead_spans.begin(batch), self.blocks.begin(batch));
+        let Some(writing) = self.caches.begin(batch) else {
+            return self.write_through(batch, durability);
+        };
+        let loads = Loads::of(self, batch, &writing);
+        self.write_through(batch, durability)?;
+        loads.keep(&self.caches, writing.succeed());
+        Ok(())
+    }
+
+    /// The batch is visible when this returns.
+    fn write_through(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<()> {
         match &self.inner {
             Inner::Rocks(engine) => engine.write(batch, durability),
             Inner::Memory(engine) => engine.write(batch, durability),
@@ -130,12 +142,10 @@ impl Engine {
     /// the store still remembers deleted entries: then they have to be written as batches.
     pub fn ingest(&self, files: SortedFiles) -> StorageResult<()> {
         let SortedFiles { spans, entries, .. } = files;
-        let mut touched = WriteBatch::new();
-        spans.iter().for_each(|span| touched.delete_range(Keyspace::Data, &span.start, &span.end));
-        let _writing = (self.dead_spans.begin_spans(&spans), self.blocks.begin(&touched));
+        let _writing = self.caches.begin_spans(&spans);
 
         match (entries, &self.inner) {
-            (Entries::Rocks(files), Inner::Rocks(engine)) => engine.ingest(files, &touched),
+            (Entries::Rocks(files), Inner::Rocks(engine)) => engine.ingest(files),
             (Entries::Memory(batch), Inner::Memory(engine)) => {
                 engine.write(&batch, Durability::Synced)
             }
@@ -251,7 +261,17 @@ impl Engine {
 
     /// The number of column blocks in memory, and their bytes.
     pub fn column_blocks(&self) -> (usize, usize) {
-        self.blocks.size()
+        self.caches.blocks.size()
+    }
+
+    /// What the row cache takes in memory.
+    pub fn row_cache_bytes(&self) -> usize {
+        self.caches.rows.bytes()
+    }
+
+    /// What reads have asked of the engine so far.
+    pub fn read_counts(&self) -> ReadCounts {
+        self.caches.counters.read()
     }
 
     /// An integer property of the engine, summed over the keyspaces, for metrics. `None` if there

@@ -1,81 +1,71 @@
 //! Iteration in key order, both ways.
 
-use crate::StorageResult;
-use crate::memory::MemIter;
+use crate::cache::pages::{PageReader, Purpose};
+use crate::cursor::Cursor;
 use crate::mvcc::IntentRun;
-use crate::rocks::{PageReader, RocksIter, tombstones_passed};
+use crate::{KeyBuf, StorageResult};
 use base::{StoredRows, Timestamp};
 
 /// Walks a stretch of one keyspace. Starts nowhere: seek first. Every step says whether it found an
 /// entry; an error is an error and never the end.
 pub struct Iter {
     inner: Inner,
-    lower: Vec<u8>,
-    upper: Vec<u8>,
     is_valid: bool,
     moves: u64,
-    /// What [`tombstones_passed`] said at the beginning.
-    tombstones_before: u64,
 }
 
 enum Inner {
-    Rocks(RocksIter),
+    Store(Cursor),
     Pages(PageReader),
-    Memory(MemIter),
 }
 
-/// Calls the same method on whichever engine's iterator this is.
+/// Calls the same method with pages or without.
 macro_rules! step {
     ($self:ident, $method:ident($($arg:expr),*)) => {
         match &mut $self.inner {
-            Inner::Rocks(iter) => iter.$method($($arg),*),
+            Inner::Store(iter) => iter.$method($($arg),*),
             Inner::Pages(iter) => iter.$method($($arg),*),
-            Inner::Memory(iter) => iter.$method($($arg),*),
         }
     };
 }
 
 impl Iter {
-    pub(crate) fn rocks(iter: RocksIter, lower: &[u8], upper: &[u8]) -> Iter {
-        Iter::new(Inner::Rocks(iter), lower, upper)
+    pub(crate) fn plain(cursor: Cursor) -> Iter {
+        Iter { inner: Inner::Store(cursor), is_valid: false, moves: 0 }
     }
 
-    pub(crate) fn pages(iter: PageReader, lower: &[u8], upper: &[u8]) -> Iter {
-        Iter::new(Inner::Pages(iter), lower, upper)
+    pub(crate) fn with_pages(cursor: Cursor, purpose: Purpose) -> Iter {
+        Iter { inner: Inner::Pages(PageReader::new(purpose, cursor)), is_valid: false, moves: 0 }
     }
 
-    pub(crate) fn memory(iter: MemIter, lower: &[u8], upper: &[u8]) -> Iter {
-        Iter::new(Inner::Memory(iter), lower, upper)
-    }
-
-    fn new(inner: Inner, lower: &[u8], upper: &[u8]) -> Iter {
-        let (lower, upper, tombstones_before) =
-            (lower.to_vec(), upper.to_vec(), tombstones_passed());
-        Iter { inner, lower, upper, is_valid: false, moves: 0, tombstones_before }
+    fn cursor(&self) -> &Cursor {
+        match &self.inner {
+            Inner::Store(cursor) => cursor,
+            Inner::Pages(reader) => &reader.iter,
+        }
     }
 
     /// Its moves, and the deleted entries that RocksDB has passed in them. These are counted for the thread, so
     /// the number is an estimate if other iterators have moved meanwhile.
     #[inline]
     pub(crate) fn steps(&self) -> u64 {
-        match self.inner {
-            Inner::Memory(_) => self.moves,
-            _ => self.moves + tombstones_passed().saturating_sub(self.tombstones_before),
-        }
+        self.moves + self.cursor().tombstones_passed()
     }
 
     /// Goes to the first entry.
     pub fn seek_to_first(&mut self) -> StorageResult<bool> {
-        let found = step!(self, seek(&self.lower))?;
+        let lower = KeyBuf::from_slice(&self.cursor().lower);
+        let found = step!(self, seek(&lower))?;
         Ok(self.settle(found))
     }
 
     /// Goes to the last entry.
     pub fn seek_to_last(&mut self) -> StorageResult<bool> {
-        let found = if self.upper.is_empty() {
+        let upper = KeyBuf::from_slice(&self.cursor().upper);
+        let found = if upper.is_empty() {
             step!(self, seek_to_last())?
         } else {
-            step!(self, seek_before(&self.upper))?
+            step!(self, seek_before(&upper))?
         };
         Ok(self.settle(found))
     }
@@ -83,7 +73,7 @@ impl Iter {
     /// Goes to the first entry at or behind the key.
     pub fn seek(&mut self, key: &[u8]) -> StorageResult<bool> {
         // The engine in memory does not know the bound, and would stop at an entry before it.
-        if key <= &self.lower[..] {
+        if key <= &self.cursor().lower[..] {
             return self.seek_to_first();
         }
         let found = step!(self, seek(key))?;
@@ -92,7 +82,7 @@ impl Iter {
 
     /// Goes to the last entry at or before the key.
     pub fn seek_for_prev(&mut self, key: &[u8]) -> StorageResult<bool> {
-        if !self.upper.is_empty() && key >= &self.upper[..] {
+        if !self.cursor().upper.is_empty() && key >= &self.cursor().upper[..] {
             return self.seek_to_last();
         }
         let found = step!(self, seek_for_prev(key))?;
@@ -129,9 +119,8 @@ impl Iter {
     pub fn key(&self) -> &[u8] {
         match (&self.inner, self.is_valid) {
             (_, false) => &[],
-            (Inner::Rocks(iter), true) => iter.key(),
+            (Inner::Store(iter), true) => iter.key(),
             (Inner::Pages(iter), true) => iter.key(),
-            (Inner::Memory(iter), true) => iter.key(),
         }
     }
 
@@ -140,9 +129,8 @@ impl Iter {
     pub fn value(&self) -> &[u8] {
         match (&self.inner, self.is_valid) {
             (_, false) => &[],
-            (Inner::Rocks(iter), true) => iter.value(),
+            (Inner::Store(iter), true) => iter.value(),
             (Inner::Pages(iter), true) => iter.value(),
-            (Inner::Memory(iter), true) => iter.value(),
         }
     }
 
@@ -172,16 +160,10 @@ impl Iter {
         }
     }
 
-    /// RocksDB was told the bounds; the engine in memory was not.
     #[inline]
     fn settle(&mut self, found: bool) -> bool {
         self.moves += 1;
         self.is_valid = found;
-        if found && let Inner::Memory(iter) = &self.inner {
-            let key = iter.key();
-            self.is_valid =
-                &self.lower[..] <= key && (self.upper.is_empty() || key < &self.upper[..]);
-        }
-        self.is_valid
+        found
     }
 }

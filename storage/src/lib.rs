@@ -3,7 +3,7 @@
 //! ```text
 //!   mvcc   raft_log   chunks   identity        give the bytes a meaning
 //!      └──────┴─────────┴─────────┘
-//!   Engine · Snapshot · Iter · WriteBatch       read and write bytes
+//!   Engine · Snapshot · Iter · WriteBatch       read and write bytes, through `cache`
 //!      ┌──────────────┴──────────────┐
 //!   RocksDB                       memory        two engines, one contract
 //! ```
@@ -23,8 +23,10 @@
 
 mod batch;
 pub mod blocks;
-mod changes;
+mod cache;
 pub mod chunks;
+mod counts;
+mod cursor;
 mod damage;
 mod dead_spans;
 #[cfg(feature = "rocksdb")]
@@ -44,6 +46,7 @@ mod snapshot;
 mod sorted_files;
 
 pub use batch::{BatchOp, WriteBatch};
+pub use counts::ReadCounts;
 pub use damage::Damage;
 #[cfg(feature = "rocksdb")]
 pub use directory::{format_of, raise_format};
@@ -56,3 +59,6 @@ pub use memory::MemDisk;
 pub use options::{DiskUsage, Durability, EngineOptions, Room};
 pub use snapshot::Snapshot;
 pub use sorted_files::SortedFiles;
+
+/// A key or bound. Most need no allocation.
+type KeyBuf = smallvec::SmallVec<[u8; 64]>;

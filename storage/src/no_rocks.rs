@@ -1,19 +1,18 @@
 //! Stands in for `rocks` where the feature `rocksdb` is off. Opening a directory fails, so no value
 //! of these types ever exists, and the rest of the crate needs no conditions.
 
+use crate::cursor::Reach;
 use crate::damage::DamageLog;
-use crate::mvcc::IntentRun;
 use crate::{DiskUsage, Durability, EngineOptions, Keyspace, Room};
 use crate::{StorageError, StorageResult, WriteBatch};
-use base::{RowEntries, StoredRows, Timestamp};
 use bytes::Bytes;
 use std::convert::Infallible;
 use std::path::Path;
-use std::sync::Arc;
 
 /// Declares a type without values, and its methods.
 macro_rules! uninhabited {
     ($name:ident { $(fn $method:ident($this:ident: $own:ty $(, $arg:ty)*) -> $result:ty;)* }) => {
+        #[derive(Clone)]
         pub(crate) struct $name(Infallible);
 
         impl $name {
@@ -30,17 +29,13 @@ impl RocksEngine {
     }
 }
 
-pub(crate) fn tombstones_passed() -> u64 {
-    0
-}
-
 uninhabited!(RocksEngine {
-    fn snapshot(self: &Self) -> Arc<RocksSnapshot>;
+    fn snapshot(self: &Self) -> RocksView;
+    fn live(self: &Self) -> RocksView;
     fn get(self: &Self, Keyspace, &[u8]) -> StorageResult<Option<Bytes>>;
-    fn iter(self: &Self, Keyspace, &[u8], &[u8]) -> RocksIter;
     fn write(self: &Self, &WriteBatch, Durability) -> StorageResult<()>;
     fn table_files(self: &Self) -> StorageResult<TableFiles>;
-    fn ingest(self: &Self, TableFiles, &WriteBatch) -> StorageResult<()>;
+    fn ingest(self: &Self, TableFiles) -> StorageResult<()>;
     fn sync(self: &Self) -> StorageResult<()>;
     fn damage_log(self: &Self) -> &DamageLog;
     fn is_behind(self: &Self) -> bool;
@@ -62,18 +57,12 @@ uninhabited!(TableFiles {
     fn put(self: &mut Self, &[u8], &[u8]) -> StorageResult<()>;
 });
 
-uninhabited!(RocksSnapshot {
+uninhabited!(RocksView {
     fn get(self: &Self, Keyspace, &[u8]) -> StorageResult<Option<Bytes>>;
-    fn iter(this: &Arc<Self>, Keyspace, &[u8], &[u8]) -> RocksIter;
-    fn impatient_iter(this: &Arc<Self>, Keyspace, (&[u8], &[u8]), u64) -> RocksIter;
-    fn scan(this: &Arc<Self>, &[u8], &[u8]) -> PageReader;
-    fn scan_locks(this: &Arc<Self>, &[u8], &[u8], bool) -> PageReader;
-    fn point_iter(this: &Arc<Self>) -> PageReader;
+    fn iter(self: &Self, Keyspace, Reach, &[u8], &[u8]) -> RocksIter;
 });
 
-pub(crate) type RocksIter = PageReader;
-
-uninhabited!(PageReader {
+uninhabited!(RocksIter {
     fn seek(self: &mut Self, &[u8]) -> StorageResult<bool>;
     fn seek_for_prev(self: &mut Self, &[u8]) -> StorageResult<bool>;
     fn seek_before(self: &mut Self, &[u8]) -> StorageResult<bool>;
@@ -82,12 +71,6 @@ uninhabited!(PageReader {
     fn prev(self: &mut Self) -> StorageResult<bool>;
     fn key(self: &Self) -> &[u8];
     fn value(self: &Self) -> &[u8];
-    fn rows(self: &Self, Timestamp) -> Option<StoredRows<'_>>;
-    fn intents(self: &Self) -> Option<IntentRun>;
-    fn go_to(self: &mut Self, usize) -> ();
-});
-
-uninhabited!(Page {
-    fn entry(self: &Self, usize) -> (&[u8], &[u8]);
-    fn stored(self: &Self, RowEntries<'_>) -> StoredRows<'_>;
+    fn is_reused(self: &Self) -> bool;
+    fn tombstones_passed(self: &Self) -> u64;
 });

@@ -10,6 +10,8 @@ pub struct EngineOptions {
     pub scan_cache_bytes: usize,
     /// Bytes of entries in one such copy.
     pub scan_page_bytes: usize,
+    /// Most bytes of the row cache. 0: there is none.
+    pub row_cache_bytes: usize,
     /// Most bytes that all unflushed writes may take.
     pub write_buffer_bytes: usize,
     /// Number of threads for flushes and compactions.
@@ -31,6 +33,7 @@ impl Default for EngineOptions {
             cache_bytes: 256 << 20,
             scan_cache_bytes: 256 << 20,
             scan_page_bytes: 64 << 10,
+            row_cache_bytes: 64 << 20,
             write_buffer_bytes: 96 << 20,
             background_jobs: 2,
             open_files_max: 512,

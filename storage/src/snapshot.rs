@@ -1,56 +1,45 @@
-//! A pinned view of the whole store.
+//! A view of the whole store.
 
-use crate::blocks::Blocks;
-use crate::dead_spans::{AllDeadSpans, Contained, DeadSpans, Kind};
-use crate::memory::MemSnapshot;
-use crate::rocks::RocksSnapshot;
+use crate::cache::pages::Purpose;
+use crate::cache::{Caches, Tick};
+use crate::counts::Event;
+use crate::cursor::{Cursor, Reach};
+use crate::memory::{MemEngine, MemSnapshot};
+use crate::rocks::RocksView;
 use crate::{Iter, Keyspace, StorageResult};
 use bytes::Bytes;
 use std::sync::Arc;
 
 /// The state of the store at one moment, in all keyspaces. It is cheap to clone. While it exists,
 /// the disk keeps the overwritten data that it shows, so do not hold it for long.
+///
+/// [`crate::Engine::live`] gives one that is not pinned.
 #[derive(Clone)]
 pub struct Snapshot {
-    pinned: Pinned,
-    dead_spans: Arc<AllDeadSpans>,
-    contained: [Contained; 3],
-    blocks: Arc<Blocks>,
-    /// See [`Blocks::seen`].
-    seen: u64,
+    pub(crate) source: Source,
+    pub(crate) caches: Arc<Caches>,
+    /// It shows all writes that had ended by then.
+    pub(crate) begun: Tick,
 }
 
-/// The snapshot of one of the engines.
+/// One of the engines.
 #[derive(Clone)]
-pub(crate) enum Pinned {
-    Rocks(Arc<RocksSnapshot>),
+pub(crate) enum Source {
+    Rocks(RocksView),
     Memory(Arc<MemSnapshot>),
+    LiveMemory(Arc<MemEngine>),
 }
 
 impl Snapshot {
-    pub(crate) fn new(
-        dead_spans: &Arc<AllDeadSpans>,
-        blocks: &Arc<Blocks>,
-        pin: impl FnOnce() -> Pinned,
-    ) -> Snapshot {
-        let seen = blocks.seen();
-        let (pinned, contained) = dead_spans.pin(pin);
-        Snapshot { pinned, dead_spans: dead_spans.clone(), contained, blocks: blocks.clone(), seen }
+    pub(crate) fn new(caches: &Arc<Caches>, pin: impl FnOnce() -> Source) -> Snapshot {
+        let begun = caches.now();
+        Snapshot { source: pin(), caches: caches.clone(), begun }
     }
 
-    /// Those of the store, and the number up to which it contains all writes.
-    pub(crate) fn blocks(&self) -> (&Blocks, u64) {
-        (&self.blocks, self.seen)
-    }
-
-    /// Those of the store, as they are now.
-    pub(crate) fn dead_spans(&self, kind: Kind) -> &DeadSpans {
-        self.dead_spans.of(kind)
-    }
-
-    /// The writes that it contains.
-    pub(crate) fn contained(&self, kind: Kind) -> Contained {
-        self.contained[kind as usize]
+    pub(crate) fn count(&self, keyspace: Keyspace, event: Event) {
+        if matches!(keyspace, Keyspace::Data | Keyspace::Locks) {
+            self.caches.counters.count(event);
+        }
     }
 
     /// True if a walk through `[lower, upper)` takes so many steps. It takes no more to find out. An error is left
@@ -62,13 +51,7 @@ impl Snapshot {
         upper: &[u8],
         steps: u64,
     ) -> bool {
-        let mut iter = match &self.pinned {
-            Pinned::Rocks(snapshot) => {
-                let iter = RocksSnapshot::impatient_iter(snapshot, keyspace, (lower, upper), steps);
-                Iter::rocks(iter, lower, upper)
-            }
-            Pinned::Memory(_) => self.iter(keyspace, lower, upper),
-        };
+        let mut iter = Iter::plain(Cursor::new(self, keyspace, Reach::Near(steps), lower, upper));
 
         // RocksDB fails a step that passes too many of its tombstones.
         let mut moved = iter.seek_to_first();
@@ -80,9 +63,11 @@ impl Snapshot {
 
     /// Reads one key.
     pub fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
-        match &self.pinned {
-            Pinned::Rocks(snapshot) => snapshot.get(keyspace, key),
-            Pinned::Memory(snapshot) => Ok(snapshot.get(keyspace, key)),
+        self.count(keyspace, Event::Seek);
+        match &self.source {
+            Source::Rocks(view) => view.get(keyspace, key),
+            Source::Memory(pinned) => Ok(pinned.get(keyspace, key)),
+            Source::LiveMemory(engine) => engine.get(keyspace, key),
         }
     }
 
@@ -97,44 +82,29 @@ impl Snapshot {
 
     /// Iterates over `[lower, upper)`. An empty `upper` is no bound.
     pub fn iter(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> Iter {
-        match &self.pinned {
-            Pinned::Rocks(snapshot) => {
-                Iter::rocks(RocksSnapshot::iter(snapshot, keyspace, lower, upper), lower, upper)
-            }
-            Pinned::Memory(snapshot) => Iter::memory(snapshot.iter(keyspace), lower, upper),
-        }
+        Iter::plain(Cursor::new(self, keyspace, Reach::Span, lower, upper).open())
     }
 
     /// Iterates over `[lower, upper)` of [`Keyspace::Data`], for reads of many rows: entries that such
     /// a read has gone through stay in memory, and the next one finds them there.
     pub fn scan(&self, lower: &[u8], upper: &[u8]) -> Iter {
-        match &self.pinned {
-            Pinned::Rocks(snapshot) => {
-                Iter::pages(RocksSnapshot::scan(snapshot, lower, upper), lower, upper)
-            }
-            Pinned::Memory(_) => self.iter(Keyspace::Data, lower, upper),
-        }
+        Iter::with_pages(
+            Cursor::new(self, Keyspace::Data, Reach::Span, lower, upper),
+            Purpose::Scan,
+        )
     }
 
     /// The same for [`Keyspace::Locks`]. `are_many`: there may be many entries, or many may have been deleted of
     /// late, as after a load.
     pub(crate) fn scan_locks(&self, lower: &[u8], upper: &[u8], are_many: bool) -> Iter {
-        match &self.pinned {
-            Pinned::Rocks(snapshot) => {
-                let iter = RocksSnapshot::scan_locks(snapshot, lower, upper, are_many);
-                Iter::pages(iter, lower, upper)
-            }
-            Pinned::Memory(_) => self.iter(Keyspace::Locks, lower, upper),
-        }
+        let purpose = if are_many { Purpose::PastDeleted } else { Purpose::Scan };
+        Iter::with_pages(Cursor::new(self, Keyspace::Locks, Reach::Span, lower, upper), purpose)
     }
 
     /// Iterates over the versions of single keys in [`Keyspace::Data`]. It uses filters to skip
     /// files without the key, so it may miss entries of other keys. After `seek(key ++ ts)` only
     /// entries of that key are reliable.
     pub(crate) fn point_iter(&self) -> Iter {
-        match &self.pinned {
-            Pinned::Rocks(snapshot) => Iter::pages(RocksSnapshot::point_iter(snapshot), &[], &[]),
-            Pinned::Memory(snapshot) => Iter::memory(snapshot.iter(Keyspace::Data), &[], &[]),
-        }
+        Iter::with_pages(Cursor::new(self, Keyspace::Data, Reach::Key, &[], &[]), Purpose::Points)
     }
 }

@@ -9,26 +9,25 @@
 //! become do not.
 
 use super::Kind;
-use super::map::{Bound, DeadSpan, Reader};
+use super::map::{Bound, Reader};
 use crate::Snapshot;
 use base::{Key, Span, Timestamp};
-use std::sync::atomic::Ordering;
 
 /// The span without the deleted rows with which a scan at the timestamp would begin.
 pub fn without_deleted(snapshot: &Snapshot, span: &Span, at: Timestamp, reverse: bool) -> Span {
-    let spans = snapshot.dead_spans(Kind::Rows);
-    if span.is_empty() || spans.is_unused.load(Ordering::Relaxed) {
+    if span.is_empty() {
         return span.clone();
     }
 
-    let reader = Reader { at, contains: snapshot.contained(Kind::Rows).all_to };
-    let found = spans.state.lock().spans.find((&span.start, &span.end), reverse, reader);
-    match found {
+    let reader = Reader { at, contains: snapshot.begun };
+    let found = Kind::Rows
+        .look(snapshot, &span.start, |spans| spans.find((&span.start, &span.end), reverse, reader));
+    match found.flatten() {
         Some(chain) if !reverse && chain.start.key[..] <= span.start[..] => {
-            Span::new(Key::from(chain.end).min(span.end.clone()), span.end.clone())
+            Span::new(Key::copy_from(&chain.end).min(span.end.clone()), span.end.clone())
         }
         Some(chain) if reverse && span.end[..] <= chain.end[..] => {
-            Span::new(span.start.clone(), Key::from(chain.start.key).max(span.start.clone()))
+            Span::new(span.start.clone(), Key::copy_from(&chain.start.key).max(span.start.clone()))
         }
         _ => span.clone(),
     }
@@ -37,10 +36,7 @@ pub fn without_deleted(snapshot: &Snapshot, span: &Span, at: Timestamp, reverse:
 /// Notes that a reader at the timestamp has found no row in a span, after reading so many intents that delete. **All
 /// intents there must be committed at or below the timestamp, and no version may lie above it.**
 pub fn note_deleted(snapshot: &Snapshot, span: &Span, at: Timestamp, intents: usize) {
-    let (spans, contained) = (snapshot.dead_spans(Kind::Rows), snapshot.contained(Kind::Rows));
-    if !span.is_empty() && intents as u64 >= spans.limits.steps_min {
-        let (end, needs) = (span.end[..].into(), contained.none_behind);
-        let dead = DeadSpan { end, since: at, needs, is_long: true };
-        spans.keep(&Bound::border(&span.start), dead, contained);
+    if !span.is_empty() && intents as u64 >= Kind::Rows.steps_min(snapshot) {
+        Kind::Rows.keep(snapshot, &Bound::border(&span.start), &span.end, at, true);
     }
 }

@@ -5,6 +5,8 @@
 //! chain merges parts of similar age, so a reader walks only over what has died shortly before its snapshot.
 
 use super::Limits;
+use crate::KeyBuf;
+use crate::cache::Tick;
 use base::Timestamp;
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
@@ -12,7 +14,7 @@ use std::ops::Bound::{Excluded, Included, Unbounded};
 /// A place among the entries of a keyspace.
 #[derive(Clone, Default)]
 pub(super) struct Bound {
-    pub(super) key: Vec<u8>,
+    pub(super) key: KeyBuf,
     /// It lies just behind a version, and not between two keys.
     pub(super) is_in_row: bool,
 }
@@ -20,7 +22,7 @@ pub(super) struct Bound {
 impl Bound {
     /// A bound between two keys.
     pub(super) fn border(key: &[u8]) -> Bound {
-        Bound { key: key.to_vec(), is_in_row: false }
+        Bound { key: KeyBuf::from_slice(key), is_in_row: false }
     }
 }
 
@@ -29,7 +31,7 @@ impl Bound {
 pub(super) struct DeadSpan {
     pub(super) end: Box<[u8]>,
     pub(super) since: Timestamp,
-    pub(super) needs: u64,
+    pub(super) needs: Tick,
     /// It is known to be worth a jump. What a cut leaves of a span may be next to nothing.
     pub(super) is_long: bool,
 }
@@ -38,14 +40,14 @@ pub(super) struct DeadSpan {
 #[derive(Clone, Copy)]
 pub(super) struct Reader {
     pub(super) at: Timestamp,
-    /// Its snapshot contains all writes up to this number.
-    pub(super) contains: u64,
+    /// Its snapshot contains all writes that had ended by then.
+    pub(super) contains: Tick,
 }
 
 /// Dead spans side by side.
 pub(super) struct Chain {
     pub(super) start: Bound,
-    pub(super) end: Vec<u8>,
+    pub(super) end: KeyBuf,
     /// That of its first span.
     pub(super) since: Timestamp,
     pub(super) is_long: bool,
@@ -60,7 +62,7 @@ struct Kept {
 }
 
 /// Dead spans by their starts. They do not overlap.
-pub(super) struct SpanMap {
+pub(crate) struct SpanMap {
     spans: BTreeMap<Box<[u8]>, Kept>,
     limits: Limits,
     /// Counts the searches.
@@ -68,7 +70,7 @@ pub(super) struct SpanMap {
 }
 
 impl SpanMap {
-    pub(super) fn new(limits: Limits) -> SpanMap {
+    pub(crate) fn new(limits: Limits) -> SpanMap {
         SpanMap { spans: BTreeMap::new(), limits, clock: 0 }
     }
 
@@ -81,11 +83,12 @@ impl SpanMap {
     ) -> Option<Chain> {
         self.clock += 1;
         let clock = self.clock;
-        let first = self.covering(lower).map(|(start, _)| start.to_vec());
+        let first = self.covering(lower).map(|(start, _)| KeyBuf::from_slice(start));
         let from = first.as_deref().unwrap_or(lower);
         let inside = self.spans.range_mut::<[u8], _>((Included(from), Excluded(upper)));
-        let usable = inside
-            .filter(|(_, kept)| kept.span.since <= reader.at && kept.span.needs <= reader.contains);
+        let usable = inside.filter(|(_, kept)| {
+            kept.span.since <= reader.at && kept.span.needs.is_valid_for(reader.contains)
+        });
         match reverse {
             false => first_chain(usable, clock),
             true => first_chain(usable.rev(), clock),
@@ -129,8 +132,8 @@ impl SpanMap {
         }
     }
 
-    /// Merges spans of the chain around a key until it is short enough. `now` is the number of the last write.
-    pub(super) fn merge_around(&mut self, key: &[u8], now: u64) {
+    /// Merges spans of the chain around a key until it is short enough.
+    pub(super) fn merge_around(&mut self, key: &[u8], now: Tick) {
         while let Some(second) = self.pair_to_merge(key, now).map(<[u8]>::to_vec) {
             let Some(second_kept) = self.spans.remove(&second[..]) else { return };
             let mut before = self.spans.range_mut::<[u8], _>((Unbounded, Excluded(&second[..])));
@@ -147,7 +150,7 @@ impl SpanMap {
     }
 
     /// If the chain around a key is too long: the start of the span whose age is closest to that of the one before.
-    fn pair_to_merge(&self, key: &[u8], now: u64) -> Option<&[u8]> {
+    fn pair_to_merge(&self, key: &[u8], now: Tick) -> Option<&[u8]> {
         let (mut first, _) = self.covering(key)?;
         for (start, kept) in self.spans.range::<[u8], _>((Unbounded, Excluded(first))).rev() {
             if &kept.span.end[..] != first {
@@ -164,7 +167,7 @@ impl SpanMap {
         }
 
         // The older part is lost to readers whose snapshots lie between the two.
-        let age = |kept: &Kept| (now.saturating_sub(kept.span.needs) + 1) as f64;
+        let age = |kept: &Kept| (now.0.saturating_sub(kept.span.needs.0) + 1) as f64;
         let ratios = pairs.map(|((_, left), (start, right))| {
             (age(left).max(age(right)) / age(left).min(age(right)), &start[..])
         });
@@ -245,6 +248,6 @@ fn first_chain<'a>(
         }
     }
 
-    let start = Bound { key: lowest.0.to_vec(), is_in_row: lowest.1.starts_in_row };
-    Some(Chain { start, end: end.to_vec(), since: lowest.1.span.since, is_long })
+    let start = Bound { key: KeyBuf::from_slice(lowest.0), is_in_row: lowest.1.starts_in_row };
+    Some(Chain { start, end: KeyBuf::from_slice(end), since: lowest.1.span.since, is_long })
 }

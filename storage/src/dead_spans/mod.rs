@@ -11,11 +11,12 @@
 //!
 //! **The invariant: in every snapshot that contains the writes up to a dead span's `needs`, the span holds no intent,
 //! no version above its `since`, and no version that is a row for a reader at or above `since`.** Each version in it
-//! is a tombstone, or lies behind a newer one at or below `since`. Writes are numbered when they begin:
+//! is a tombstone, or lies behind a newer one at or below `since`. The rules of [`crate::cache`] take this form:
 //!
 //! 1. A write cuts the keys that it puts out of all dead spans, before it reaches the store.
 //! 2. What a scan has found is cut in the same way by all writes that had not ended when its snapshot was taken. If
-//!    these are forgotten, it is not kept. It needs all writes that had begun by then: it may rest on their removals.
+//!    these are forgotten, it is not kept. It may rest on their removals: it needs those that have ended, and the
+//!    others cut it too.
 //! 3. A reader looks dead spans up after its snapshot was taken, and uses those only whose `needs` had ended before
 //!    that, and whose `since` is not above its timestamp.
 //! 4. A dead span may begin among the versions of a key, but ends between two keys: a reader that jumps over a
@@ -33,23 +34,17 @@ mod deleted;
 mod map;
 mod sweep;
 
-use crate::changes::Changes;
+use crate::cache::Tick;
+use crate::cache::changes::{Change, Effect};
+use crate::cache::partition::{Content, State};
 use crate::mvcc::{self, TIMESTAMP_LEN};
-use crate::{BatchOp, Keyspace, WriteBatch};
-use base::Span;
+use crate::{KeyBuf, Keyspace, Snapshot};
+use base::Timestamp;
 use base::zoo::Bug;
 pub use deleted::{note_deleted, without_deleted};
-use map::{Bound, DeadSpan, SpanMap};
-use parking_lot::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+pub(crate) use map::SpanMap;
+use map::{Bound, DeadSpan};
 pub(crate) use sweep::Sweep;
-
-/// Keys that are remembered for rule 2: those of some seconds, as long as a scan of millions of entries takes.
-const CHANGES_MAX: usize = 65_536;
-
-/// A batch with so many writes is remembered in stretches of [`STRETCH`] ascending keys.
-const MANY_WRITES: usize = 256;
-const STRETCH: usize = 64;
 
 /// When a span is worth noting, and how many are kept.
 #[derive(Clone, Copy)]
@@ -60,7 +55,7 @@ pub(crate) struct Limits {
     lock_steps_min: u64,
     /// Most dead spans side by side. More are merged.
     chain_max: usize,
-    /// Most dead spans of a kind.
+    /// Most dead spans of a kind in one partition.
     spans_max: usize,
 }
 
@@ -92,193 +87,119 @@ impl Kind {
         if keyspace == Keyspace::Data { Kind::Versions } else { Kind::Intents }
     }
 
-    fn is_touched_by(self, batch: &WriteBatch) -> bool {
-        (self != Kind::Intents && batch.has(Keyspace::Data))
-            || (self != Kind::Versions && batch.has(Keyspace::Locks))
+    /// The keyspace by which its keys find their partition.
+    fn keyspace(self) -> Keyspace {
+        if self == Kind::Intents { Keyspace::Locks } else { Keyspace::Data }
     }
 
-    /// The key that a write cuts out.
-    fn cut_by<'a>(self, keyspace: Keyspace, op: BatchOp<'a>) -> Option<&'a [u8]> {
-        let BatchOp::Put(key, value) = op else { return None };
+    /// A stored key as one of its own; `None` if it does not depend on such entries.
+    fn own_key(self, keyspace: Keyspace, entry: &[u8]) -> Option<&[u8]> {
         match (self, keyspace) {
-            (Kind::Versions, Keyspace::Data) | (Kind::Intents, Keyspace::Locks) => Some(key),
-            (Kind::Rows, _) => mvcc::row_made_by(keyspace, key, value),
+            (Kind::Versions, Keyspace::Data) | (Kind::Intents, Keyspace::Locks) => Some(entry),
+            (Kind::Rows, Keyspace::Data) => Some(mvcc::row_in(entry)),
+            (Kind::Rows, Keyspace::Locks) => entry.get(1..),
             _ => None,
         }
     }
-}
 
-/// The dead spans of a store, by their kind.
-pub(crate) struct AllDeadSpans([DeadSpans; 3]);
-
-/// What a snapshot contains of the writes that concern one kind.
-#[derive(Clone, Copy)]
-pub(crate) struct Contained {
-    /// All up to this number.
-    all_to: u64,
-    /// None behind this number.
-    none_behind: u64,
-}
-
-impl AllDeadSpans {
-    pub(crate) fn new(limits: Limits) -> AllDeadSpans {
-        let of_intents = Limits { steps_min: limits.lock_steps_min, ..limits };
-        AllDeadSpans([
-            DeadSpans::new(Kind::Versions, limits),
-            DeadSpans::new(Kind::Intents, of_intents),
-            DeadSpans::new(Kind::Rows, of_intents),
-        ])
-    }
-
-    pub(crate) fn of(&self, kind: Kind) -> &DeadSpans {
-        &self.0[kind as usize]
-    }
-
-    /// Takes a snapshot, and tells which writes it contains.
-    pub(crate) fn pin<T>(&self, take: impl FnOnce() -> T) -> (T, [Contained; 3]) {
-        let ended = self.0.each_ref().map(|spans| spans.ended.load(Ordering::SeqCst));
-        let snapshot = take();
-        let begun = self.0.each_ref().map(|spans| spans.begun.load(Ordering::SeqCst));
-        (snapshot, [0, 1, 2].map(|at| Contained { all_to: ended[at], none_behind: begun[at] }))
-    }
-
-    /// Announces a write, before it reaches the store. It has ended when the answer is dropped.
-    pub(crate) fn begin(&self, batch: &WriteBatch) -> [Option<Writing<'_>>; 3] {
-        self.0.each_ref().map(|spans| spans.kind.is_touched_by(batch).then(|| spans.begin(batch)))
-    }
-
-    /// The same for a write of any versions in some spans.
-    pub(crate) fn begin_spans(&self, written: &[Span]) -> [Writing<'_>; 2] {
-        [Kind::Versions, Kind::Rows].map(|kind| self.of(kind).begin_spans(written))
-    }
-}
-
-/// The dead spans of one kind.
-pub(crate) struct DeadSpans {
-    kind: Kind,
-    limits: Limits,
-    /// The number of the last write that has begun, and the one up to which all have ended.
-    begun: AtomicU64,
-    ended: AtomicU64,
-    /// True until the first span is noted: scans need not ask then.
-    is_unused: AtomicBool,
-    state: Mutex<State>,
-}
-
-struct State {
-    changes: Changes,
-    spans: SpanMap,
-}
-
-impl DeadSpans {
-    fn new(kind: Kind, limits: Limits) -> DeadSpans {
-        let state = State { changes: Changes::new(CHANGES_MAX), spans: SpanMap::new(limits) };
-        DeadSpans {
-            kind,
-            limits,
-            begun: AtomicU64::new(0),
-            ended: AtomicU64::new(0),
-            is_unused: AtomicBool::new(true),
-            state: Mutex::new(state),
+    fn is_cut_by(self, effect: Effect) -> bool {
+        match effect {
+            Effect::Removal | Effect::Clearing => false,
+            Effect::Tombstone => self != Kind::Rows,
+            Effect::Put | Effect::Ingestion => true,
         }
+    }
+
+    fn steps_min(self, snapshot: &Snapshot) -> u64 {
+        let limits = &snapshot.caches.dead_span_limits;
+        if self.has_versions() { limits.steps_min } else { limits.lock_steps_min }
+    }
+
+    /// Looks at the dead spans around a key.
+    fn look<R>(
+        self,
+        snapshot: &Snapshot,
+        key: &[u8],
+        look: impl FnOnce(&mut SpanMap) -> R,
+    ) -> Option<R> {
+        let mut state =
+            snapshot.caches.holding(Content::DeadSpans, self.keyspace(), key)?.state.lock();
+        Some(look(&mut state.dead_spans[self as usize]))
     }
 
     /// The first start or end of a dead span behind a key. It says where a walk gets expensive, and proves nothing.
-    pub(crate) fn next_border(&self, key: &[u8]) -> Option<Vec<u8>> {
-        if self.is_unused.load(Ordering::Relaxed) {
-            return None;
-        }
-        self.state.lock().spans.next_border(key).map(<[u8]>::to_vec)
-    }
-
-    /// Rule 1.
-    fn begin(&self, batch: &WriteBatch) -> Writing<'_> {
-        let keys = batch.iter().filter_map(|(keyspace, op)| self.kind.cut_by(keyspace, op));
-        let mut keys = keys.peekable();
-        let at_once = if batch.len() < MANY_WRITES { 1 } else { STRETCH };
-
-        let State { changes, spans } = &mut *self.state.lock();
-        let number = changes.begin();
-        self.begun.store(number, Ordering::SeqCst);
-
-        // What the store keeps belongs to no session.
-        base::memory::uncharged(|| {
-            while let Some(first) = keys.next() {
-                let (mut last, mut count) = (first, 1);
-                self.cut(spans, first);
-                while let Some(key) = keys.next_if(|key| count < at_once && last < *key) {
-                    (last, count) = (key, count + 1);
-                    self.cut(spans, key);
-                }
-                changes.note(number, first, (count > 1).then(|| self.behind(last).key).as_deref());
-            }
-        });
-        Writing { spans: self, number }
-    }
-
-    /// Rule 1 for a write whose keys are not known. No scan that has missed it leaves a dead span.
-    fn begin_spans(&self, written: &[Span]) -> Writing<'_> {
-        let State { changes, spans } = &mut *self.state.lock();
-        let number = changes.begin();
-        self.begun.store(number, Ordering::SeqCst);
-        changes.forget(number);
-        for span in written {
-            spans.cut(&span.start, &Bound::border(&span.end));
-        }
-        Writing { spans: self, number }
-    }
-
-    /// Takes an entry out of the dead spans, and the newer versions of its key too: rule 4.
-    fn cut(&self, spans: &mut SpanMap, entry: &[u8]) {
-        let row = self.row(entry);
-        if spans.any_between(row, entry) && !Bug::DeadSpanNotCut.is_planted() {
-            spans.cut(row, &self.behind(entry));
-        }
+    pub(crate) fn next_border(self, snapshot: &Snapshot, key: &[u8]) -> Option<Vec<u8>> {
+        self.look(snapshot, key, |spans| spans.next_border(key).map(<[u8]>::to_vec))?
     }
 
     /// Rule 2: keeps what a scan has found in a snapshot.
-    fn keep(&self, start: &Bound, span: DeadSpan, contained: Contained) {
-        let State { changes, spans } = &mut *self.state.lock();
-        let Some(later) = changes.behind(contained.all_to) else { return };
-        let (lower, end) = (self.border_before(start), span.end.clone());
-
-        base::memory::uncharged(|| {
-            spans.insert(lower, start, span);
-            for (first, upper) in later {
-                // Only the new span is cut: the others were when the write began.
-                let from = self.row(first).max(lower);
-                let upper = upper.map_or_else(|| self.behind(first).key, <[u8]>::to_vec);
-                if from < &end[..] && start.key < upper {
-                    let to = match upper[..] < end[..] {
-                        true => Bound { key: upper, is_in_row: self.has_versions() },
-                        false => Bound::border(&end),
-                    };
-                    spans.cut(from, &to);
-                }
+    fn keep(self, snapshot: &Snapshot, start: &Bound, end: &[u8], since: Timestamp, is_long: bool) {
+        let (caches, lower) = (&snapshot.caches, self.border_before(start));
+        let Some(partition) = caches.covering(self.keyspace(), lower, end) else { return };
+        let State { changes, dead_spans, .. } = &mut *partition.state.lock();
+        let Some(later) = changes.since(snapshot.begun) else { return };
+        let cuts = |change: &Change| self.is_cut_by(change.effect) || change.ended == Tick::OPEN;
+        let (mut needs, mut holes) = (snapshot.begun, Vec::new());
+        for change in later {
+            match self.overlap(change, start, end) {
+                None => {}
+                Some(hole) if cuts(change) => holes.push(hole),
+                Some(_) => needs = needs.max(change.ended),
             }
-            spans.merge_around(&start.key, self.begun.load(Ordering::Relaxed));
+        }
+
+        let spans = &mut dead_spans[self as usize];
+        partition.note_held(Content::DeadSpans);
+        base::memory::uncharged(|| {
+            spans.insert(lower, start, DeadSpan { end: end.into(), since, needs, is_long });
+
+            // Only the new span is cut: the others were when the write began.
+            holes.iter().for_each(|(from, to)| spans.cut(from, to));
+            spans.merge_around(&start.key, caches.now());
         });
-        self.is_unused.store(false, Ordering::Relaxed);
     }
 
-    fn has_versions(&self) -> bool {
-        self.kind == Kind::Versions
+    /// What a change would cut out of a dead span.
+    fn overlap<'a>(
+        self,
+        change: &'a Change,
+        start: &'a Bound,
+        end: &[u8],
+    ) -> Option<(&'a [u8], Bound)> {
+        let lower = self.border_before(start);
+        if change.effect >= Effect::Clearing {
+            let of_intents = || {
+                change.touches(Keyspace::Locks, &mvcc::intent_key(lower), &mvcc::intent_key(end))
+            };
+            let touches =
+                change.touches(self.keyspace(), lower, end) || self == Kind::Rows && of_intents();
+            return touches.then(|| (lower, Bound::border(end)));
+        }
+
+        let from = self.row(self.own_key(change.keyspace, change.first())?).max(lower);
+        let to = self.behind(self.own_key(change.keyspace, change.last())?);
+        (from < end && start.key < to.key)
+            .then(|| (from, if &to.key[..] < end { to } else { Bound::border(end) }))
+    }
+
+    fn has_versions(self) -> bool {
+        self == Kind::Versions
     }
 
     /// The border in front of all entries of this entry's key.
-    fn row<'a>(&self, entry: &'a [u8]) -> &'a [u8] {
+    fn row(self, entry: &[u8]) -> &[u8] {
         let suffix = if self.has_versions() { TIMESTAMP_LEN } else { 0 };
         &entry[..entry.len().saturating_sub(suffix)]
     }
 
     /// The bound just behind an entry. Older versions of its key may follow.
-    fn behind(&self, entry: &[u8]) -> Bound {
-        let key = if self.kind == Kind::Rows { behind_row(entry) } else { [entry, &[0]].concat() };
+    fn behind(self, entry: &[u8]) -> Bound {
+        let key = if self == Kind::Rows { behind_row(entry) } else { joined(entry, &[0]) };
         Bound { key, is_in_row: self.has_versions() }
     }
 
     /// The nearest border between two keys at or before a bound.
-    fn border_before<'a>(&self, bound: &'a Bound) -> &'a [u8] {
+    fn border_before(self, bound: &Bound) -> &[u8] {
         match bound.key.split_last() {
             Some((_, entry)) if bound.is_in_row => self.row(entry),
             _ => &bound.key,
@@ -286,7 +207,7 @@ impl DeadSpans {
     }
 
     /// The nearest border between two keys at or behind a bound.
-    fn border_behind(&self, bound: &Bound) -> Vec<u8> {
+    fn border_behind(self, bound: &Bound) -> KeyBuf {
         match bound.is_in_row {
             true => behind_row(self.border_before(bound)),
             false => bound.key.clone(),
@@ -295,19 +216,34 @@ impl DeadSpans {
 }
 
 /// The border behind the oldest possible version of a key.
-fn behind_row(row: &[u8]) -> Vec<u8> {
-    [row, &[0xff; TIMESTAMP_LEN], &[0]].concat()
+fn behind_row(row: &[u8]) -> KeyBuf {
+    let mut border = joined(row, &[0xff; TIMESTAMP_LEN]);
+    border.push(0);
+    border
 }
 
-/// A write that has begun. It ends when this is dropped.
-pub(crate) struct Writing<'a> {
-    spans: &'a DeadSpans,
-    number: u64,
+fn joined(key: &[u8], suffix: &[u8]) -> KeyBuf {
+    let mut joined = KeyBuf::from_slice(key);
+    joined.extend_from_slice(suffix);
+    joined
 }
 
-impl Drop for Writing<'_> {
-    fn drop(&mut self) {
-        let mut state = self.spans.state.lock();
-        self.spans.ended.store(state.changes.end(self.number), Ordering::SeqCst);
+/// Rule 1: takes an entry out of the dead spans, and for rule 4 the newer versions of its key too.
+pub(crate) fn cut_key(state: &mut State, keyspace: Keyspace, entry: &[u8], effect: Effect) {
+    for kind in [Kind::of(keyspace), Kind::Rows] {
+        let spans = &mut state.dead_spans[kind as usize];
+        if let Some(key) = kind.own_key(keyspace, entry).filter(|_| kind.is_cut_by(effect))
+            && spans.any_between(kind.row(key), key)
+            && !Bug::DeadSpanNotCut.is_planted()
+        {
+            spans.cut(kind.row(key), &kind.behind(key));
+        }
+    }
+}
+
+/// The same for any versions in `[lower, upper)`.
+pub(crate) fn cut_span(state: &mut State, lower: &[u8], upper: &[u8]) {
+    for kind in [Kind::Versions, Kind::Rows] {
+        state.dead_spans[kind as usize].cut(lower, &Bound::border(upper));
     }
 }

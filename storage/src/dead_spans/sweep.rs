@@ -9,13 +9,12 @@
 //!
 //! The scan tells the sweep about every key that it meets: **what it passes without a word counts as dead.**
 
-use super::map::{Bound, Chain, DeadSpan, Reader};
-use super::{Contained, DeadSpans, Kind, behind_row};
+use super::map::{Bound, Chain, Reader};
+use super::{Kind, behind_row};
 use crate::mvcc::ScanMode;
-use crate::{Iter, Keyspace, Snapshot, StorageResult};
+use crate::{Iter, KeyBuf, Keyspace, Snapshot, StorageResult};
 use base::Timestamp;
 use base::zoo::Bug;
-use std::sync::atomic::Ordering;
 
 /// An iterator over a span that leaves out its dead spans.
 pub(crate) struct Sweep {
@@ -35,7 +34,7 @@ struct Route {
     at: Timestamp,
     mode: ScanMode,
     /// What is left of the span, with the present segment.
-    lower: Vec<u8>,
+    lower: KeyBuf,
     upper: Bound,
     /// The dead spans at which the present segment ends.
     ahead: Option<Chain>,
@@ -73,7 +72,7 @@ impl Sweep {
             keyspace,
             at,
             mode,
-            lower: lower.to_vec(),
+            lower: KeyBuf::from_slice(lower),
             upper: Bound::border(upper),
             ahead: None,
             since_above: Timestamp::ZERO,
@@ -119,7 +118,7 @@ impl Sweep {
             return self.start();
         }
         if key >= self.route.segment_bounds().1 {
-            (self.route.lower, self.route.has_jumped) = (key.to_vec(), false);
+            (self.route.lower, self.route.has_jumped) = (KeyBuf::from_slice(key), false);
             self.replace_iter();
             return self.start();
         }
@@ -159,7 +158,7 @@ impl Sweep {
         let (from, since) = match route.is_backward() {
             false => (Bound::border(&route.lower), Timestamp::ZERO),
             true => {
-                let key = route.spans().border_behind(&route.upper);
+                let key = route.kind().border_behind(&route.upper);
                 let since = if route.upper.is_in_row { route.since_above } else { Timestamp::ZERO };
                 (Bound { key, is_in_row: false }, since)
             }
@@ -183,7 +182,7 @@ impl Sweep {
 
     fn is_long(&self, steps: u64) -> bool {
         let Passed { is_open, steps: before, .. } = self.passed;
-        is_open && steps.saturating_sub(before) >= self.route.spans().limits.steps_min
+        is_open && steps.saturating_sub(before) >= self.route.kind().steps_min(&self.route.snapshot)
     }
 
     /// Notes the passed stretch, which reaches the end of the segment.
@@ -204,7 +203,7 @@ impl Sweep {
             }
             // The dead span ahead vouches for the rest of the key in which it begins.
             Some(Chain { start, since: ahead, .. }) if start.is_in_row => {
-                route.note(from, &route.spans().border_behind(start), *since.max(ahead), is_long);
+                route.note(from, &route.kind().border_behind(start), *since.max(ahead), is_long);
             }
             _ => route.note(from, upper, *since, is_long),
         }
@@ -220,7 +219,7 @@ impl Sweep {
         let steps = self.iter.steps();
         if self.is_long(steps) {
             let (route, Passed { from, since, .. }) = (&self.route, &self.passed);
-            route.note(from, route.spans().row(self.iter.key()), *since, true);
+            route.note(from, route.kind().row(self.iter.key()), *since, true);
         }
         self.passed.is_open = false;
         steps
@@ -253,9 +252,9 @@ impl Sweep {
     pub(crate) fn meet_backward(&mut self, row: &[u8], visible: Option<Timestamp>, steps: u64) {
         if self.is_long(steps) {
             let start = match visible {
-                Some(ts) => self.route.spans().behind(&[row, &(!ts.0).to_be_bytes()].concat()),
+                Some(ts) => self.route.kind().behind(&[row, &(!ts.0).to_be_bytes()].concat()),
                 None if self.route.keyspace == Keyspace::Data => Bound::border(&behind_row(row)),
-                None => self.route.spans().behind(row),
+                None => self.route.kind().behind(row),
             };
             let since = self.passed.since.max(visible.unwrap_or_default());
             self.route.note(&start, &self.passed.from.key, since, true);
@@ -269,18 +268,14 @@ impl Sweep {
             self.note_to_end();
         } else if self.is_long(self.iter.steps()) {
             let (route, Passed { from, since, .. }) = (&self.route, &self.passed);
-            route.note(&route.spans().behind(self.iter.key()), &from.key, *since, true);
+            route.note(&route.kind().behind(self.iter.key()), &from.key, *since, true);
         }
     }
 }
 
 impl Route {
-    fn spans(&self) -> &DeadSpans {
-        self.snapshot.dead_spans(Kind::of(self.keyspace))
-    }
-
-    fn contained(&self) -> Contained {
-        self.snapshot.contained(Kind::of(self.keyspace))
+    fn kind(&self) -> Kind {
+        Kind::of(self.keyspace)
     }
 
     fn is_backward(&self) -> bool {
@@ -309,7 +304,7 @@ impl Route {
             }
         }
 
-        // Copies of entries in memory (see `rocks::pages`) serve forward scans only.
+        // Copies of entries in memory (see `cache::pages`) serve forward scans only.
         let (lower, upper) = self.segment_bounds();
         match (self.mode, self.keyspace) {
             (ScanMode::Backward, _) => self.snapshot.iter(self.keyspace, lower, upper),
@@ -331,35 +326,37 @@ impl Route {
 
     /// The next dead spans that are worth a jump: rule 3.
     fn find(&self) -> Option<Chain> {
-        let spans = self.spans();
-        if self.is_over() || spans.is_unused.load(Ordering::Relaxed) {
+        if self.is_over() {
             return None;
         }
         let at = if Bug::DeadSpanTooYoung.is_planted() { Timestamp::MAX } else { self.at };
-        let reader = Reader { at, contains: self.contained().all_to };
+        let (kind, snapshot) = (self.kind(), &self.snapshot);
+        let (reader, rest) =
+            (Reader { at, contains: snapshot.begun }, (&self.lower[..], &self.upper.key[..]));
 
         loop {
-            let rest = (&self.lower[..], &self.upper.key[..]);
-            let chain = spans.state.lock().spans.find(rest, self.is_backward(), reader)?;
+            let chain =
+                kind.look(snapshot, rest.0, |spans| spans.find(rest, self.is_backward(), reader))??;
             if chain.is_long {
                 return Some(chain);
             }
 
             // Writes have cut it. It is measured once, so that scans do not jump over scraps for ever.
-            let (start, steps) = (&chain.start, spans.limits.steps_min);
-            if self.snapshot.takes_steps(self.keyspace, &start.key, &chain.end, steps) {
-                spans.state.lock().spans.confirm(&start.key);
+            let start = &chain.start;
+            if snapshot.takes_steps(self.keyspace, &start.key, &chain.end, kind.steps_min(snapshot))
+            {
+                kind.look(snapshot, rest.0, |spans| spans.confirm(&start.key));
                 return Some(chain);
             }
-            spans.state.lock().spans.cut(spans.border_before(start), &Bound::border(&chain.end));
+            kind.look(snapshot, rest.0, |spans| {
+                spans.cut(kind.border_before(start), &Bound::border(&chain.end))
+            });
         }
     }
 
     fn note(&self, start: &Bound, end: &[u8], since: Timestamp, is_long: bool) {
         if start.key[..] < *end {
-            let contained = self.contained();
-            let span = DeadSpan { end: end.into(), since, needs: contained.none_behind, is_long };
-            self.spans().keep(start, span, contained);
+            self.kind().keep(&self.snapshot, start, end, since, is_long);
         }
     }
 }

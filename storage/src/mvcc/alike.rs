@@ -1,23 +1,16 @@
 //! Intents of one transaction side by side, as a load leaves them: a scan takes many at once.
 
-use super::raw_intent::RawIntent;
+use super::layout::INTENT;
+use super::raw_intent::{Head, RawIntent, short_put};
 use crate::StorageResult;
-use crate::rocks::Page;
-use base::{RowEntries, StoredRows};
+use crate::cache::pages::Page;
+use base::{OwnBytes, RowEntries, StoredRows};
 use std::ops::Range;
 use std::sync::Arc;
-#[cfg(feature = "rocksdb")]
-use {
-    super::layout::INTENT,
-    super::raw_intent::{Head, short_put},
-    base::OwnBytes,
-};
 
 /// Says that some entries are intents which put rows, and are equal but for these.
-#[cfg(feature = "rocksdb")]
 pub(crate) struct Alike(OwnBytes);
 
-#[cfg(feature = "rocksdb")]
 impl Alike {
     /// Looks at neighbouring entries.
     pub(crate) fn of<'a>(
@@ -54,7 +47,6 @@ pub struct IntentRun {
 
 impl IntentRun {
     /// These entries of a page, all of which are alike.
-    #[cfg(feature = "rocksdb")]
     pub(crate) fn new(page: Arc<Page>, entries: Range<usize>) -> IntentRun {
         IntentRun { page, entries }
     }

@@ -1,7 +1,7 @@
 //! The layout of the keys under which versions, intents and records are stored.
 
 use super::version::RawVersion;
-use crate::{Keyspace, StorageError, StorageResult};
+use crate::{KeyBuf, Keyspace, StorageError, StorageResult};
 use base::api::TxnAnchor;
 use base::{Key, Span, SpanSet, Timestamp, TxnId};
 use bytes::Bytes;
@@ -10,7 +10,7 @@ use bytes::Bytes;
 /// come first.
 pub(crate) const TIMESTAMP_LEN: usize = 8;
 /// First byte of an intent's key.
-pub(super) const INTENT: u8 = 0x01;
+pub(crate) const INTENT: u8 = 0x01;
 /// First byte of a transaction record's key.
 pub(super) const RECORD: u8 = 0x02;
 /// First byte of a check intent's key.
@@ -47,11 +47,6 @@ pub(super) fn lock_bounds(tag: u8, span: &Span) -> (Vec<u8>, Vec<u8>) {
     (tagged(tag, &span.start), tagged(tag, &span.end))
 }
 
-/// The key of an intent.
-pub(super) fn intent_key(key: &[u8]) -> Vec<u8> {
-    tagged(INTENT, key)
-}
-
 /// The key of a transaction's record.
 pub(super) fn record_key(anchor: &TxnAnchor) -> Vec<u8> {
     let mut out = tagged(RECORD, &anchor.anchor);
@@ -84,14 +79,23 @@ pub fn row_in(entry: &[u8]) -> &[u8] {
     &entry[..entry.len().saturating_sub(TIMESTAMP_LEN)]
 }
 
-/// The key of the row that a stored entry is or may become: a version other than a tombstone, or any intent.
-pub(crate) fn row_made_by<'a>(keyspace: Keyspace, key: &'a [u8], value: &[u8]) -> Option<&'a [u8]> {
-    let is_tombstone = || RawVersion::parse(value).is_ok_and(|version| version.value.is_none());
-    match keyspace {
-        Keyspace::Data if !is_tombstone() => Some(split_version_key(key).ok()?.0),
-        Keyspace::Locks => key.strip_prefix(&[INTENT]),
-        _ => None,
-    }
+/// True for the stored value of a tombstone.
+pub(crate) fn is_tombstone(value: &[u8]) -> bool {
+    RawVersion::parse(value).is_ok_and(|version| version.value.is_none())
+}
+
+/// Where a reader at the timestamp finds its version of a key.
+pub(super) fn seek_key(key: &[u8], at: Timestamp) -> KeyBuf {
+    let mut out = KeyBuf::from_slice(key);
+    out.extend_from_slice(&(!at.0).to_be_bytes());
+    out
+}
+
+/// The place of a key or bound among the intents.
+pub(crate) fn intent_key(key: &[u8]) -> KeyBuf {
+    let mut out = KeyBuf::from_slice(&[INTENT]);
+    out.extend_from_slice(key);
+    out
 }
 
 /// Splits the key of a version into the row's key and the timestamp.

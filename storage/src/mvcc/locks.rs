@@ -13,6 +13,7 @@ use bincode::de::{Decoder, read::Reader};
 use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
+use bytes::Bytes;
 use std::ops::ControlFlow;
 
 /// A write of a transaction whose fate is not known under its key yet.
@@ -65,8 +66,22 @@ impl<C> Decode<C> for TxnRecord {
 
 /// The intent under a key.
 pub fn intent(snapshot: &Snapshot, key: &Key) -> StorageResult<Option<Intent>> {
-    let bytes = snapshot.get(Keyspace::Locks, &intent_key(key))?;
+    let bytes = stored_intent(snapshot, key)?;
     bytes.map(|bytes| from_message(&bytes).map_err(StorageError::from)).transpose()
+}
+
+/// The same as it is stored. The row cache remembers if there is none.
+pub(super) fn stored_intent(snapshot: &Snapshot, key: &[u8]) -> StorageResult<Option<Bytes>> {
+    let Snapshot { caches, begun, .. } = snapshot;
+    if caches.find_row(Keyspace::Locks, key, *begun, |_| ()).is_some() {
+        return Ok(None);
+    }
+
+    let stored = snapshot.get(Keyspace::Locks, &intent_key(key))?;
+    if stored.is_none() {
+        caches.keep_row(Keyspace::Locks, key, *begun, [&[], &[]]);
+    }
+    Ok(stored)
 }
 
 /// The intents in a span in key order, at most `limit` of them; 0 is no limit.

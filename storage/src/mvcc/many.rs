@@ -2,13 +2,14 @@
 //! Then a key in an empty part of the table costs only a comparison.
 
 use super::layout::{INTENT, intent_key, lock_bounds, split_version_key, version_key};
-use super::locks::Intent;
+use super::locks::{Intent, stored_intent};
 use super::point::Reader;
 use super::raw_intent::{Head, RawIntent};
 use super::scan::STEPS_BEFORE_SEEK;
 use super::version::{RawVersion, Version};
 use crate::dead_spans::Kind;
 use crate::{Iter, Keyspace, Snapshot, StorageResult};
+use base::layout::table_of;
 use base::{Key, Span, Timestamp};
 use std::ops::ControlFlow;
 
@@ -24,7 +25,7 @@ pub fn newest_of(snapshot: &Snapshot, keys: &[&Key]) -> StorageResult<Vec<Option
     let mut out = Vec::with_capacity(keys.len());
 
     // One reader serves all keys: a new iterator is the largest part of a read's cost.
-    let mut reader = Reader::new(snapshot);
+    let mut reader = Reader::for_keys(snapshot, keys.len());
     for (keys, walked) in groups(snapshot, Keyspace::Data, keys) {
         match walked {
             Some(span) => walk_newest(snapshot, &span, keys, &mut out)?,
@@ -79,6 +80,7 @@ pub fn visit_intents_of(
     keys: &[&Key],
     take: &mut dyn FnMut(&Key, Option<RawIntent<'_>>) -> ControlFlow<()>,
 ) -> StorageResult<()> {
+    let is_bulk = keys.len() > PAUSE_KEYS;
     for (keys, walked) in groups(snapshot, Keyspace::Locks, keys) {
         let mut walk = match walked {
             Some(span) => {
@@ -92,7 +94,10 @@ pub fn visit_intents_of(
             let flow = match walk.as_mut().and_then(Walk::if_worth_it) {
                 Some(walk) => take(key, walk.intent(key)?),
                 None => {
-                    let stored = snapshot.get(Keyspace::Locks, &intent_key(key))?;
+                    let stored = match is_bulk {
+                        true => snapshot.get(Keyspace::Locks, &intent_key(key))?,
+                        false => stored_intent(snapshot, key)?,
+                    };
                     take(key, stored.as_deref().map(RawIntent::parse).transpose()?)
                 }
             };
@@ -112,7 +117,6 @@ fn groups<'a>(
     mut keys: &'a [&'a Key],
 ) -> impl Iterator<Item = (&'a [&'a Key], Option<Span>)> {
     let is_ascending = keys.is_sorted_by(|a, b| a < b);
-    let dead_spans = snapshot.dead_spans(Kind::of(keyspace));
     std::iter::from_fn(move || {
         let first = *keys.first()?;
         if !is_ascending || keys.len() < WALK_KEYS_MIN {
@@ -120,13 +124,18 @@ fn groups<'a>(
         }
 
         let border = match keyspace {
-            Keyspace::Data => dead_spans.next_border(first),
-            _ => dead_spans
-                .next_border(&intent_key(first))
+            Keyspace::Data => Kind::Versions.next_border(snapshot, first),
+            _ => Kind::Intents
+                .next_border(snapshot, &intent_key(first))
                 .and_then(|border| Some(border.strip_prefix(&[INTENT])?.to_vec())),
         };
-        let count =
-            border.map_or(keys.len(), |border| keys.partition_point(|key| key[..] < border[..]));
+
+        // Dead spans are known by table, so a walk ends with its table too.
+        let is_before = |key: &&Key| {
+            table_of(key) == table_of(first)
+                && border.as_ref().is_none_or(|border| key[..] < border[..])
+        };
+        let count = keys.partition_point(is_before);
         let group = keys.split_off(..count.max(1))?;
         let span = || Span::new(first.clone(), group[group.len() - 1].after());
         Some((group, (group.len() >= WALK_KEYS_MIN).then(span)))

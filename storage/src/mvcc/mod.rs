@@ -27,7 +27,6 @@ mod layout;
 mod locks;
 mod many;
 mod near;
-#[cfg(feature = "rocksdb")]
 mod plain;
 mod point;
 mod raw_intent;
@@ -38,7 +37,6 @@ mod version;
 mod visit;
 
 pub use crate::dead_spans::{note_deleted, without_deleted};
-#[cfg(feature = "rocksdb")]
 pub(crate) use alike::Alike;
 pub use alike::IntentRun;
 pub use check_intents::{check_intent, check_intents};
@@ -46,7 +44,7 @@ pub use count::count;
 pub use cuts::cuts;
 pub use history::History;
 pub use intent_lock::IntentLock;
-pub(crate) use layout::{TIMESTAMP_LEN, is_within, row_made_by};
+pub(crate) use layout::{INTENT, TIMESTAMP_LEN, intent_key, is_tombstone, is_within};
 pub use layout::{range_parts, row_in, row_of};
 pub use locks::{
     Intent, TxnRecord, bare_intents, count_intents, intent, intents, put_intent, put_record,
@@ -54,7 +52,6 @@ pub use locks::{
 };
 pub use many::{intents_of, newest_of, visit_intents_of};
 pub use near::near;
-#[cfg(feature = "rocksdb")]
 pub(crate) use plain::Newest;
 pub use point::{Reader, any_newer, get, newest, versions};
 pub use raw_intent::{RawIntent, RawOp};

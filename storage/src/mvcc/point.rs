@@ -1,11 +1,20 @@
 //! Reads single keys.
 
-use super::layout::{split_version_key, version_key};
+use super::layout::{TIMESTAMP_LEN, seek_key, split_version_key};
 use super::version::{RawVersion, Version};
 use super::visit::ScanMode;
+use crate::counts::Event;
 use crate::dead_spans::Sweep;
-use crate::{Iter, Keyspace, Snapshot, StorageResult};
+use crate::{Iter, KeyBuf, Keyspace, Snapshot, StorageResult};
 use base::{Key, Span, Timestamp};
+use bytes::{Bytes, BytesMut};
+use std::cell::RefCell;
+
+/// A reader with more misses is bulk work. It leaves the row cache to others.
+const MISSES_MAX: u32 = 256;
+
+/// Values up to a quarter of this are copied into shared chunks of this size.
+const CHUNK_BYTES: usize = 4 << 10;
 
 /// The newest version of a key at or below `at`. It may be a tombstone.
 pub fn get(snapshot: &Snapshot, key: &Key, at: Timestamp) -> StorageResult<Option<Version>> {
@@ -22,53 +31,106 @@ pub fn versions(snapshot: &Snapshot, key: &Key, above: Timestamp) -> StorageResu
     Reader::new(snapshot).versions(key, above)
 }
 
-/// Reads one key after the other with the same iterator. Creating an iterator is the largest part
-/// of a read's cost.
-pub struct Reader {
-    iter: Iter,
-    target: Vec<u8>,
+/// Reads one key after the other: from the row cache, or else with the same iterator.
+pub struct Reader<'a> {
+    snapshot: &'a Snapshot,
+    iter: Option<Iter>,
+    misses: u32,
 }
 
-impl Reader {
+impl<'a> Reader<'a> {
     /// Reads what the snapshot shows.
-    pub fn new(snapshot: &Snapshot) -> Reader {
-        Reader { iter: snapshot.point_iter(), target: Vec::new() }
+    pub fn new(snapshot: &'a Snapshot) -> Reader<'a> {
+        Reader { snapshot, iter: None, misses: 0 }
+    }
+
+    /// The same for so many keys.
+    pub fn for_keys(snapshot: &'a Snapshot, keys: usize) -> Reader<'a> {
+        Reader {
+            snapshot,
+            iter: None,
+            misses: if keys > MISSES_MAX as usize { MISSES_MAX } else { 0 },
+        }
     }
 
     /// The newest version of the key at or below `at`, tombstones included.
     pub fn get(&mut self, key: &[u8], at: Timestamp) -> StorageResult<Option<Version>> {
-        version_key(&mut self.target, key, at);
-        if !self.iter.seek(&self.target)? {
-            return Ok(None);
+        if self.misses < MISSES_MAX {
+            let newest = self.newest(key)?;
+            if newest.as_ref().is_none_or(|newest| newest.ts <= at) {
+                return Ok(newest);
+            }
         }
-        let (found, ts) = split_version_key(self.iter.key())?;
+        decode(self.seek(key, at)?)
+    }
+
+    fn newest(&mut self, key: &[u8]) -> StorageResult<Option<Version>> {
+        let Snapshot { caches, begun, .. } = self.snapshot;
+        let of_record =
+            |stored: &[u8]| decode(stored.split_at(TIMESTAMP_LEN.min(stored.len())).into());
+        if let Some(cached) = caches.find_row(Keyspace::Data, key, *begun, of_record) {
+            caches.counters.count(Event::RowCacheHit);
+            return cached;
+        }
+
+        self.misses += 1;
+        let stored = self.seek(key, Timestamp::MAX)?;
+        caches.keep_row(Keyspace::Data, key, *begun, stored);
+        decode(stored)
+    }
+
+    /// The end of the stored key and the stored value; both empty if there is no such version.
+    fn seek(&mut self, key: &[u8], at: Timestamp) -> StorageResult<[&[u8]; 2]> {
+        let iter = self.iter.get_or_insert_with(|| self.snapshot.point_iter());
 
         // If no version of the key is old enough, the seek ends on another key.
-        if found != key {
-            return Ok(None);
-        }
-        RawVersion::parse(self.iter.value()).map(|raw| Some(raw.to_version(ts)))
+        let is_found = iter.seek(&seek_key(key, at))? && split_version_key(iter.key())?.0 == key;
+        Ok(if is_found { [&iter.key()[key.len()..], iter.value()] } else { [&[], &[]] })
     }
 
     /// All versions of the key above `above`, newest first.
     pub fn versions(&mut self, key: &[u8], above: Timestamp) -> StorageResult<Vec<Version>> {
-        version_key(&mut self.target, key, Timestamp::MAX);
-
+        let iter = self.iter.get_or_insert_with(|| self.snapshot.point_iter());
         let mut out = Vec::new();
-        let mut is_valid = self.iter.seek(&self.target)?;
+        let mut is_valid = iter.seek(&seek_key(key, Timestamp::MAX))?;
         while is_valid {
-            let (found, ts) = split_version_key(self.iter.key())?;
+            let (found, ts) = split_version_key(iter.key())?;
 
             // Versions come newest first, so all that follow are older still.
             if found != key || ts <= above {
                 break;
             }
 
-            out.push(RawVersion::parse(self.iter.value())?.to_version(ts));
-            is_valid = self.iter.next()?;
+            out.push(RawVersion::parse(iter.value())?.to_version(ts));
+            is_valid = iter.next()?;
         }
         Ok(out)
     }
+}
+
+/// The version that [`Reader::seek`] has found.
+fn decode([suffix, stored]: [&[u8]; 2]) -> StorageResult<Option<Version>> {
+    if suffix.is_empty() {
+        return Ok(None);
+    }
+    let RawVersion { value, requested_ts } = RawVersion::parse(stored)?;
+    Ok(Some(Version { ts: split_version_key(suffix)?.1, value: value.map(copy), requested_ts }))
+}
+
+/// Copies a value, mostly without an allocation: a chunk whose values are all dropped is used again.
+fn copy(value: &[u8]) -> Bytes {
+    thread_local!(static CHUNK: RefCell<BytesMut> = RefCell::default());
+    if value.len() > CHUNK_BYTES / 4 {
+        return Bytes::copy_from_slice(value);
+    }
+
+    CHUNK.with_borrow_mut(|chunk| {
+        if !chunk.try_reclaim(value.len()) {
+            *chunk = BytesMut::with_capacity(CHUNK_BYTES);
+        }
+        chunk.extend_from_slice(value);
+        chunk.split().freeze()
+    })
 }
 
 /// Searches a span for a version in `(above, at_most]`. Returns its key and timestamp. `None`
@@ -87,7 +149,7 @@ pub fn any_newer(
     let sweep =
         Sweep::new(snapshot, Keyspace::Data, (&span.start, &span.end), above, ScanMode::Forward);
     let mut sweep = sweep.without_notes();
-    let mut target = Vec::new();
+    let mut target = KeyBuf::new();
     let mut is_valid = sweep.start()?;
 
     while is_valid {
@@ -95,7 +157,7 @@ pub fn any_newer(
 
         // Skip the versions that are too new.
         let moved = if ts > at_most {
-            version_key(&mut target, key, at_most);
+            target = seek_key(key, at_most);
             sweep.iter.seek(&target)?
         } else if ts > above {
             return Ok(Some((Key::copy_from(key), ts)));
@@ -118,7 +180,7 @@ fn differ(a: &[u8], b: &[u8]) -> bool {
 }
 
 /// Moves to the first version of the next key. Overwrites `scratch`.
-pub(super) fn next_key(iter: &mut Iter, scratch: &mut Vec<u8>) -> StorageResult<bool> {
+pub(super) fn next_key(iter: &mut Iter, scratch: &mut KeyBuf) -> StorageResult<bool> {
     let (key, _) = split_version_key(iter.key())?;
     scratch.clear();
     scratch.extend_from_slice(key);
@@ -133,7 +195,7 @@ pub(super) fn next_key(iter: &mut Iter, scratch: &mut Vec<u8>) -> StorageResult<
         }
     }
     // Behind the key's oldest possible version.
-    scratch.extend_from_slice(&[0xff; super::layout::TIMESTAMP_LEN]);
+    scratch.extend_from_slice(&[0xff; TIMESTAMP_LEN]);
     scratch.push(0);
     iter.seek(scratch)
 }

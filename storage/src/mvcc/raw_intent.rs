@@ -108,14 +108,12 @@ pub(super) struct Head {
 
 impl Head {
     /// Of one stored intent.
-    #[cfg(feature = "rocksdb")]
     pub(super) fn of(stored: &[u8]) -> StorageResult<Head> {
         let mut head = Head::default();
         head.read(stored)?;
         Ok(head)
     }
 
-    #[cfg(feature = "rocksdb")]
     pub(super) fn as_bytes(&self) -> &[u8] {
         &self.bytes
     }

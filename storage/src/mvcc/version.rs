@@ -12,7 +12,6 @@ const FLAG_DELETE: u8 = 0x01;
 const FLAG_REQUESTED: u8 = 0x02;
 
 /// What stands before the value in nearly all versions: the layout and no flags.
-#[cfg(feature = "rocksdb")]
 pub(super) const PLAIN_HEAD: [u8; 2] = [LAYOUT, 0];
 
 /// A value that a key had from a timestamp on.

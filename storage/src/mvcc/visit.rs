@@ -1,7 +1,7 @@
 //! The way through the intents of a span.
 
 use super::alike::IntentRun;
-use super::layout::{INTENT, lock_bounds};
+use super::layout::intent_key;
 use super::raw_intent::{Head, RawIntent};
 use crate::dead_spans::Sweep;
 use crate::{Keyspace, Snapshot, StorageResult};
@@ -60,7 +60,7 @@ pub fn feed_intents(
     if span.is_empty() {
         return Ok(None);
     }
-    let (lower, upper) = lock_bounds(INTENT, span);
+    let (lower, upper) = (intent_key(&span.start), intent_key(&span.end));
     let reverse = mode == ScanMode::Backward;
     let mut sweep = Sweep::new(snapshot, Keyspace::Locks, (&lower, &upper), Timestamp::MAX, mode);
 

@@ -1,6 +1,7 @@
 //! An open RocksDB, with the damage that was found in it.
 
 use super::errors::read_error;
+use super::iter::IterPool;
 use super::listener::Listener;
 use crate::StorageError;
 use crate::damage::DamageLog;
@@ -25,8 +26,12 @@ impl Database {
         &self.listener.damage_log
     }
 
+    pub(super) fn iterators(&self) -> &IterPool {
+        &self.listener.iterators
+    }
+
     /// The error of a read. Damage is reported here, so that no caller can forget it.
-    pub(super) fn read_error(&self, error: rocksdb::Error) -> StorageError {
+    pub(super) fn read_error(&self, error: impl Into<String>) -> StorageError {
         let error = read_error(error);
         if let StorageError::Corrupt(text) = &error {
             self.damage_log().report(text);
@@ -45,6 +50,8 @@ impl Deref for Database {
 
 impl Drop for Database {
     fn drop(&mut self) {
+        self.iterators().clear();
+
         // RocksDB holds the listener, whose reference would keep it open.
         self.listener.set_db(None);
     }

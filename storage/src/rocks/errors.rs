@@ -8,8 +8,8 @@ use std::path::Path;
 const NO_SPACE: &str = "No space left on device";
 
 /// The error of a read.
-pub(crate) fn read_error(error: Error) -> StorageError {
-    let text = error.into_string();
+pub(crate) fn read_error(error: impl Into<String>) -> StorageError {
+    let text = error.into();
     if is_damage(&text) { StorageError::Corrupt(text) } else { StorageError::Io(text) }
 }
 

@@ -3,9 +3,12 @@
 //! RocksDB would refuse all writes from then on, and again after every start. A node that cannot
 //! write cannot even read: elections and timestamps need the log. But a failed compaction has
 //! changed nothing. So its error is only reported, and its column family is compacted no more.
+//!
+//! It also ends idle iterators, which would keep what flushes and compactions have replaced.
 #![expect(unsafe_code, reason = "the rocksdb crate does not wrap RocksDB's event listener")]
 
 use super::errors::is_damage;
+use super::iter::IterPool;
 use crate::damage::DamageLog;
 use librocksdb_sys as ffi;
 use parking_lot::Mutex;
@@ -23,6 +26,7 @@ const COMPACTION_NICENESS: i32 = 5;
 #[derive(Default)]
 pub(super) struct Listener {
     pub(super) damage_log: DamageLog,
+    pub(super) iterators: IterPool,
     db: Mutex<Option<Arc<DB>>>,
 }
 
@@ -42,7 +46,7 @@ impl Listener {
                 state,
                 Some(release),
                 Some(ignore_of_db),
-                Some(ignore_of_db),
+                Some(on_flush_completed),
                 Some(on_compaction_begin),
                 Some(on_compaction_completed),
                 Some(ignore),
@@ -84,6 +88,15 @@ extern "C" fn on_compaction_begin(
     }
 }
 
+unsafe extern "C" fn on_flush_completed(
+    state: *mut c_void,
+    _db: *mut ffi::rocksdb_t,
+    _info: *const ffi::rocksdb_flushjobinfo_t,
+) {
+    // SAFETY: `state` is that of `register`.
+    unsafe { (*state.cast::<Listener>()).iterators.clear() };
+}
+
 unsafe extern "C" fn on_compaction_completed(
     state: *mut c_void,
     _db: *mut ffi::rocksdb_t,
@@ -91,6 +104,7 @@ unsafe extern "C" fn on_compaction_completed(
 ) {
     // SAFETY: `state` is that of `register`, and `info` with its name lives until this returns.
     unsafe {
+        (*state.cast::<Listener>()).iterators.clear();
         let error = error_of(|error| ffi::rocksdb_compactionjobinfo_status(info, error));
         if error.is_some_and(|error| is_damage(&error)) {
             let mut len = 0;

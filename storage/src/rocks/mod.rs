@@ -6,32 +6,30 @@
 
 mod database;
 mod errors;
-mod late;
+mod iter;
 mod listener;
 mod log;
-mod pages;
-mod pinned;
 mod recovery;
 mod setup;
 mod sizes;
 mod sync_mark;
 mod table_files;
+mod view;
 mod wal;
 
+use crate::cursor::Reach;
 use crate::damage::DamageLog;
 use crate::{BatchOp, DiskUsage, Durability, EngineOptions, Keyspace, Room};
-use crate::{StorageError, StorageResult, WriteBatch, blocks, directory};
+use crate::{StorageError, StorageResult, WriteBatch, directory};
 use bytes::Bytes;
 use database::Database;
 use errors::{read_error, sync_error, write_error};
+pub(crate) use iter::RocksIter;
 use log::Log;
-use pages::{AllPages, Writing};
-pub(crate) use pages::{Page, PageReader};
 use parking_lot::Mutex;
-pub(crate) use pinned::{RocksIter, RocksSnapshot, tombstones_passed};
 use recovery::Recovery;
 use rocksdb::properties::NUM_IMMUTABLE_MEM_TABLE;
-use rocksdb::{BottommostLevelCompaction, CompactOptions, ReadTier};
+use rocksdb::{BottommostLevelCompaction, CompactOptions};
 use rocksdb::{ColumnFamily, DB};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -39,6 +37,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use sync_mark::{SyncMark, Synced};
 pub(crate) use table_files::TableFiles;
+pub(crate) use view::RocksView;
 
 /// Bytes that are written between two checks of the free space.
 const SPACE_CHECK_BYTES: u64 = 1 << 20;
@@ -49,7 +48,6 @@ const INCOMING: &str = "incoming";
 /// An open RocksDB.
 pub(crate) struct RocksEngine {
     db: Arc<Database>,
-    pages: AllPages,
     path: PathBuf,
     sync_mark: SyncMark,
     /// Empty while RocksDB's log is used.
@@ -87,10 +85,6 @@ impl RocksEngine {
         let _ = std::fs::remove_dir_all(path.join(INCOMING));
         Ok(RocksEngine {
             db,
-            pages: AllPages::new(
-                options.scan_cache_bytes - blocks::share_of(options),
-                options.scan_page_bytes,
-            ),
             sync_mark,
             log: log.map(OnceLock::from).unwrap_or_default(),
             wal: Mutex::default(),
@@ -121,27 +115,19 @@ impl RocksEngine {
         self.log.get().into_iter().for_each(Log::allow_concurrent_writes);
     }
 
-    pub(crate) fn snapshot(&self) -> Arc<RocksSnapshot> {
-        RocksSnapshot::new(&self.db, &self.pages)
+    pub(crate) fn snapshot(&self) -> RocksView {
+        RocksView::pin(&self.db)
+    }
+
+    pub(crate) fn live(&self) -> RocksView {
+        RocksView::Live(self.db.clone())
     }
 
     pub(crate) fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
-        let found = self.db.get_pinned_cf(column(&self.db, keyspace), key);
-        let found = found.map_err(|error| self.db.read_error(error))?;
-        Ok(found.map(|value| Bytes::copy_from_slice(&value)))
-    }
-
-    pub(crate) fn iter(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> RocksIter {
-        RocksIter::new(&self.db, None, keyspace, pinned::scan_options(lower, upper))
+        self.live().get(keyspace, key)
     }
 
     pub(crate) fn write(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<()> {
-        // Removes the entries' copies in memory before the store changes. The write ends when this is dropped.
-        let mut writing = self.pages.begin(batch);
-        for writing in writing.iter_mut().flatten() {
-            writing.look(|keyspace, first, last| self.is_free(keyspace, first, last));
-        }
-
         let wal = self.log.get().is_none().then(|| self.wal.lock());
         let mut in_wal = None;
         match (self.log.get(), durability) {
@@ -155,7 +141,6 @@ impl RocksEngine {
                 );
             }
         }
-        writing.into_iter().flatten().for_each(Writing::keep);
 
         drop(wal);
         let bytes = batch.bytes() as u64;
@@ -177,10 +162,7 @@ impl RocksEngine {
         TableFiles::create(self.path.join(INCOMING).join(number.to_string()))
     }
 
-    pub(crate) fn ingest(&self, files: TableFiles, touched: &WriteBatch) -> StorageResult<()> {
-        // For the pages it is a write to all these keys.
-        let _writing = self.pages.begin(touched);
-
+    pub(crate) fn ingest(&self, files: TableFiles) -> StorageResult<()> {
         self.unchecked_bytes.store(0, Ordering::Relaxed);
         files.ingest(&self.db, column(&self.db, Keyspace::Data))
     }
@@ -244,9 +226,7 @@ impl RocksEngine {
     }
 
     pub(crate) fn stored_bytes(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> u64 {
-        let mut options = pinned::scan_options(lower, upper);
-        options.set_read_tier(ReadTier::Memtable);
-        let mut buffered = RocksIter::new(&self.db, None, keyspace, options);
+        let mut buffered = self.live().iter(keyspace, Reach::Buffered, lower, upper);
 
         let mut bytes = self.bytes_in_files(keyspace, lower, upper);
         let mut found = buffered.seek(lower);
@@ -283,12 +263,6 @@ impl RocksEngine {
             let value = self.db.property_int_value_cf(column(&self.db, keyspace), name);
             Some(sum + value.ok().flatten()?)
         })
-    }
-
-    /// True if there certainly is no entry between these keys, nor at one of them.
-    fn is_free(&self, keyspace: Keyspace, first: &[u8], last: &[u8]) -> bool {
-        let upper = [last, &[0]].concat();
-        matches!(self.iter(keyspace, first, &upper).seek(first), Ok(false))
     }
 
     fn free_bytes(&self) -> Option<u64> {

@@ -72,9 +72,6 @@ impl Tee<'_> {
     /// Reads the first rows of a span, and keeps their block. Answers the first key that is unread.
     fn read(&mut self, call: &Call, read_view: &ReadView<'_>, span: Span) -> KvResult<Key> {
         let view = &read_view.view;
-        if self.builder.is_some() {
-            blocks::watch(&view.snapshot);
-        }
         let mut scan = mvcc::Scan::new(&view.snapshot, &span, read_view.at, false);
         let _ = scan.feed(self)?;
         read_view.note_scan(&scan);

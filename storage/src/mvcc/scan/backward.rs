@@ -4,7 +4,7 @@
 //! key, and is copied before.
 
 use crate::StorageResult;
-use crate::mvcc::layout::{TIMESTAMP_LEN, split_version_key, version_key};
+use crate::mvcc::layout::{TIMESTAMP_LEN, seek_key, split_version_key};
 use crate::mvcc::scan::{STEPS_BEFORE_SEEK, Scan};
 use crate::mvcc::version::RawVersion;
 
@@ -60,9 +60,7 @@ impl Scan {
         }
 
         // The key has many versions: jump to the newest visible one.
-        let mut target = Vec::new();
-        version_key(&mut target, &self.key, self.at);
-        self.sweep.iter.seek(&target)?;
+        self.sweep.iter.seek(&seek_key(&self.key, self.at))?;
         self.take_entry()
     }
 

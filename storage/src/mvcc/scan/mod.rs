@@ -7,13 +7,13 @@
 
 mod backward;
 
-use super::layout::{split_version_key, version_key};
+use super::layout::{seek_key, split_version_key};
 use super::point::next_key;
 use super::sink::{Each, RowSink, Visitor};
 use super::version::{RawVersion, Version};
 use super::visit::ScanMode;
 use crate::dead_spans::Sweep;
-use crate::{Keyspace, Snapshot, StorageResult};
+use crate::{KeyBuf, Keyspace, Snapshot, StorageResult};
 use base::{Key, Span, Timestamp};
 use std::ops::ControlFlow;
 
@@ -27,7 +27,7 @@ pub struct Scan {
     reverse: bool,
     state: State,
     /// Forward: scratch for seeks. Backward: the row's key.
-    key: Vec<u8>,
+    key: KeyBuf,
     /// Backward only: the row's stored value and timestamp.
     entry: Vec<u8>,
     entry_ts: Timestamp,
@@ -60,7 +60,7 @@ impl Scan {
             at,
             reverse,
             state,
-            key: Vec::new(),
+            key: KeyBuf::new(),
             entry: Vec::new(),
             entry_ts: Timestamp::ZERO,
             entry_steps: 0,
@@ -229,7 +229,7 @@ impl Scan {
                 let is_far = steps == STEPS_BEFORE_SEEK;
                 if is_far {
                     steps = 0;
-                    version_key(&mut self.key, key, self.at);
+                    self.key = seek_key(key, self.at);
                 }
                 self.sweep.meet();
                 is_valid = if is_far {

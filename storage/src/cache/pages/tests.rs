@@ -1,18 +1,18 @@
 use super::*;
-use crate::rocks::{RocksEngine, RocksSnapshot};
 use crate::{Durability, EngineOptions};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-fn write(engine: &RocksEngine, numbers: impl Iterator<Item = u32>) {
+fn write(engine: &Engine, numbers: impl Iterator<Item = u32>) {
     let mut batch = WriteBatch::new();
-    numbers.for_each(|n| batch.put(Keyspace::Data, format!("k{n:04}").as_bytes(), b"value"));
-    engine.write(&batch, Durability::Buffered).expect("writes");
+    numbers.for_each(|n| batch.put(Keyspace::Data, format!("\x01k{n:04}").as_bytes(), b"value"));
+    engine.write(batch.clone(), Durability::Buffered).expect("writes");
 }
 
-fn read_all(engine: &RocksEngine) -> usize {
-    let mut iter = RocksSnapshot::scan(&engine.snapshot(), b"k", b"l");
+fn read_all(engine: &Engine) -> usize {
+    let mut iter = engine.snapshot().scan(b"\x01k", b"\x01l");
     let mut rows = 0;
-    let mut is_valid = iter.seek(b"k").expect("reads");
+    let mut is_valid = iter.seek(b"\x01k").expect("reads");
     while is_valid {
         rows += 1;
         is_valid = iter.next().expect("reads");
@@ -21,9 +21,9 @@ fn read_all(engine: &RocksEngine) -> usize {
 }
 
 /// All keys between two, read past the pages.
-fn stored(engine: &RocksEngine) -> usize {
-    let mut iter = engine.iter(Keyspace::Data, b"k", b"l");
-    let mut is_valid = iter.seek(b"k").expect("reads");
+fn stored(engine: &Engine) -> usize {
+    let mut iter = engine.iter(Keyspace::Data, b"\x01k", b"\x01l");
+    let mut is_valid = iter.seek(b"\x01k").expect("reads");
     let mut rows = 0;
     while is_valid {
         rows += 1;
@@ -32,8 +32,16 @@ fn stored(engine: &RocksEngine) -> usize {
     rows
 }
 
-fn starts(engine: &RocksEngine) -> Vec<Box<[u8]>> {
-    engine.pages.data.state.lock().pages.keys().cloned().collect()
+fn starts(engine: &Engine) -> Vec<Box<[u8]>> {
+    starts_in(engine, Keyspace::Data)
+}
+
+fn starts_in(engine: &Engine, keyspace: Keyspace) -> Vec<Box<[u8]>> {
+    let caches = engine.live().caches;
+    let starts = caches
+        .pages
+        .look(&caches, keyspace, b"\x01k", |pages| Some(pages.keys().cloned().collect()));
+    starts.unwrap_or_default()
 }
 
 /// A page that reached into the next one would remove it and leave a new gap behind itself: each scan would
@@ -42,7 +50,7 @@ fn starts(engine: &RocksEngine) -> Vec<Box<[u8]>> {
 fn a_gap_is_filled_and_the_other_pages_stay() {
     let directory = tempfile::tempdir().expect("a directory");
     let options = EngineOptions { scan_page_bytes: 200, ..EngineOptions::default() };
-    let engine = RocksEngine::open(directory.path(), &options).expect("opens");
+    let engine = Engine::open(directory.path(), &options).expect("opens");
     write(&engine, 0..1000);
     assert_eq!(read_all(&engine), 1000);
     let before = starts(&engine);
@@ -60,14 +68,14 @@ fn a_gap_is_filled_and_the_other_pages_stay() {
 fn a_gap_without_entries_repeats_none() {
     let directory = tempfile::tempdir().expect("a directory");
     let options = EngineOptions { scan_page_bytes: 200, ..EngineOptions::default() };
-    let engine = RocksEngine::open(directory.path(), &options).expect("opens");
+    let engine = Engine::open(directory.path(), &options).expect("opens");
     write(&engine, 0..1000);
     assert_eq!(read_all(&engine), 1000);
 
     let pages = starts(&engine);
     let mut batch = WriteBatch::new();
     batch.delete_range(Keyspace::Data, &pages[5], &pages[6]);
-    engine.write(&batch, Durability::Buffered).expect("writes");
+    engine.write(batch.clone(), Durability::Buffered).expect("writes");
 
     let left = read_all(&engine);
     assert!(left < 1000);
@@ -78,7 +86,7 @@ fn a_gap_without_entries_repeats_none() {
 fn a_load_leaves_pages_where_the_store_was_empty() {
     let directory = tempfile::tempdir().expect("a directory");
     let options = EngineOptions { scan_page_bytes: 2_000, ..EngineOptions::default() };
-    let engine = RocksEngine::open(directory.path(), &options).expect("opens");
+    let engine = Engine::open(directory.path(), &options).expect("opens");
     write(&engine, 2000..3000);
     let loaded = starts(&engine);
     assert!(loaded.len() > 4);
@@ -90,7 +98,7 @@ fn a_load_leaves_pages_where_the_store_was_empty() {
     assert_eq!(read_all(&engine), stored(&engine));
 
     // A batch that deletes some of what it puts, and one that puts all twice.
-    let key = |n: u32| format!("k{n:04}").into_bytes();
+    let key = |n: u32| format!("\x01k{n:04}").into_bytes();
     for is_twice in [false, true] {
         let mut batch = WriteBatch::new();
         (5000..6000).for_each(|n| batch.put(Keyspace::Data, &key(n), b"value"));
@@ -98,7 +106,7 @@ fn a_load_leaves_pages_where_the_store_was_empty() {
             true => (5000..6000).for_each(|n| batch.put(Keyspace::Data, &key(n), b"other")),
             false => batch.delete(Keyspace::Data, &key(5500)),
         }
-        engine.write(&batch, Durability::Buffered).expect("writes");
+        engine.write(batch.clone(), Durability::Buffered).expect("writes");
         assert_eq!(read_all(&engine), stored(&engine));
     }
 }
@@ -107,16 +115,16 @@ fn a_load_leaves_pages_where_the_store_was_empty() {
 #[test]
 fn pages_of_a_load_are_for_later_snapshots() {
     let directory = tempfile::tempdir().expect("a directory");
-    let engine = RocksEngine::open(directory.path(), &EngineOptions::default()).expect("opens");
+    let engine = Engine::open(directory.path(), &EngineOptions::default()).expect("opens");
     let before = engine.snapshot();
     write(&engine, 0..1000);
     assert_eq!(starts(&engine).len(), 1);
-    assert!(!RocksSnapshot::scan(&before, b"k", b"l").seek(b"k").expect("reads"));
+    assert!(!before.scan(b"\x01k", b"\x01l").seek(b"\x01k").expect("reads"));
     assert_eq!(read_all(&engine), 1000);
 
     let mut other = WriteBatch::new();
-    other.put(Keyspace::Data, b"k2500", b"value");
-    let under_way = engine.pages.begin(&other);
+    other.put(Keyspace::Data, b"\x01k2500", b"value");
+    let under_way = before.caches.begin(&other);
     write(&engine, 2000..3000);
     assert_eq!(starts(&engine).len(), 1);
     drop(under_way);
@@ -126,23 +134,22 @@ fn pages_of_a_load_are_for_later_snapshots() {
 #[test]
 fn a_scan_notes_where_all_is_deleted() {
     let directory = tempfile::tempdir().expect("a directory");
-    let engine = RocksEngine::open(directory.path(), &EngineOptions::default()).expect("opens");
-    let key = |n: u32| format!("k{n:04}").into_bytes();
+    let engine = Engine::open(directory.path(), &EngineOptions::default()).expect("opens");
+    let key = |n: u32| format!("\x01k{n:04}").into_bytes();
     let mut batch = WriteBatch::new();
     (0..1000).for_each(|n| batch.put(Keyspace::Locks, &key(n), b"value"));
-    engine.write(&batch, Durability::Buffered).expect("writes");
+    engine.write(batch.clone(), Durability::Buffered).expect("writes");
     batch.clear();
     (0..900).for_each(|n| batch.delete(Keyspace::Locks, &key(n)));
-    engine.write(&batch, Durability::Buffered).expect("writes");
+    engine.write(batch.clone(), Durability::Buffered).expect("writes");
 
     for _ in 0..2 {
-        let mut iter = RocksSnapshot::scan_locks(&engine.snapshot(), b"k", b"l", true);
-        assert!(iter.seek(b"k").expect("reads"));
+        let mut iter = engine.snapshot().scan_locks(b"\x01k", b"\x01l", true);
+        assert!(iter.seek(b"\x01k").expect("reads"));
         assert_eq!(iter.key(), key(900));
     }
-    let state = engine.pages.locks.state.lock();
-    let first = state.pages.first_key_value().map(|(start, _)| start.to_vec());
-    assert_eq!(first, Some(b"k".to_vec()));
+    let first = starts_in(&engine, Keyspace::Locks).first().map(|start| start.to_vec());
+    assert_eq!(first, Some(b"\x01k".to_vec()));
 }
 
 /// Small scans leave a page each where no entries are. Many of these in a row must not use up the stack, and scans
@@ -150,16 +157,16 @@ fn a_scan_notes_where_all_is_deleted() {
 #[test]
 fn many_pages_without_entries_follow_each_other() {
     let directory = tempfile::tempdir().expect("a directory");
-    let engine = RocksEngine::open(directory.path(), &EngineOptions::default()).expect("opens");
+    let engine = Engine::open(directory.path(), &EngineOptions::default()).expect("opens");
     let mut batch = WriteBatch::new();
-    batch.put(Keyspace::Locks, b"l", b"value");
-    engine.write(&batch, Durability::Buffered).expect("writes");
+    batch.put(Keyspace::Locks, b"\x01l", b"value");
+    engine.write(batch.clone(), Durability::Buffered).expect("writes");
     let finds = |lower: &[u8], upper: &[u8]| {
-        let mut iter = RocksSnapshot::scan_locks(&engine.snapshot(), lower, upper, true);
+        let mut iter = engine.snapshot().scan_locks(lower, upper, true);
         iter.seek(lower).expect("reads")
     };
-    let key = |n: u32| format!("k{n:05}").into_bytes();
-    let pages = || engine.pages.locks.state.lock().pages.len();
+    let key = |n: u32| format!("\x01k{n:05}").into_bytes();
+    let pages = || starts_in(&engine, Keyspace::Locks).len();
 
     for n in (0..30_000).rev() {
         assert!(!finds(&key(n), &key(n + 1)));
@@ -172,7 +179,7 @@ fn many_pages_without_entries_follow_each_other() {
     assert_eq!(pages(), 30_000);
 
     // From the first page through all the others.
-    assert!(finds(&key(0), b"m"));
+    assert!(finds(&key(0), b"\x01m"));
 }
 
 /// Intents come many at once and go some at a time, while scans make pages. What they show is what RocksDB shows of
@@ -181,8 +188,8 @@ fn many_pages_without_entries_follow_each_other() {
 fn scans_beside_loads_show_their_snapshots() {
     let directory = tempfile::tempdir().expect("a directory");
     let options = EngineOptions { scan_page_bytes: 1_000, ..EngineOptions::default() };
-    let engine = RocksEngine::open(directory.path(), &options).expect("opens");
-    let key = |table: u32, n: u32| format!("k{table}{n:04}").into_bytes();
+    let engine = Engine::open(directory.path(), &options).expect("opens");
+    let key = |table: u32, n: u32| format!("\x01k{table}{n:04}").into_bytes();
     let is_over = AtomicBool::new(false);
 
     thread::scope(|scope| {
@@ -191,9 +198,9 @@ fn scans_beside_loads_show_their_snapshots() {
             scope.spawn(|| {
                 while !is_over.load(Ordering::Relaxed) {
                     let snapshot = engine.snapshot();
-                    let mut plain = RocksSnapshot::iter(&snapshot, Keyspace::Locks, b"k", b"l");
-                    let mut paged = RocksSnapshot::scan_locks(&snapshot, b"k", b"l", true);
-                    let mut found = (plain.seek(b"k"), paged.seek(b"k"));
+                    let mut plain = snapshot.iter(Keyspace::Locks, b"\x01k", b"\x01l");
+                    let mut paged = snapshot.scan_locks(b"\x01k", b"\x01l", true);
+                    let mut found = (plain.seek(b"\x01k"), paged.seek(b"\x01k"));
                     while found == (Ok(true), Ok(true)) {
                         assert_eq!(plain.key(), paged.key());
                         assert_eq!(plain.value(), paged.value());
@@ -210,12 +217,12 @@ fn scans_beside_loads_show_their_snapshots() {
             let mut batch = WriteBatch::new();
             let value = round.to_le_bytes();
             (0..600).for_each(|n| batch.put(Keyspace::Locks, &key(table, n), &value));
-            engine.write(&batch, Durability::Buffered).expect("writes");
+            engine.write(batch.clone(), Durability::Buffered).expect("writes");
             for first in (0..600).step_by(300).take(round as usize % 4) {
                 batch.clear();
                 let resolved = first..first + 300;
                 resolved.for_each(|n| batch.delete(Keyspace::Locks, &key(table, n)));
-                engine.write(&batch, Durability::Buffered).expect("writes");
+                engine.write(batch.clone(), Durability::Buffered).expect("writes");
             }
         }
         is_over.store(true, Ordering::Relaxed);

@@ -1,22 +1,20 @@
 //! An iterator that reads pages where there are some, and RocksDB elsewhere. Large scans make pages
 //! on their way.
 
-use super::{Page, Pages};
-use crate::StorageResult;
+use super::Page;
+use crate::cache::spans::Origin;
+use crate::cursor::Cursor;
 use crate::mvcc::IntentRun;
-use crate::rocks::late::LateIter;
+use crate::{KeyBuf, StorageResult};
 use base::{StoredRows, Timestamp};
 use std::sync::Arc;
-
-/// A scan copies entries once it has read one for so many bytes of a page: short scans are not worth it.
-const BYTES_PER_STEP: usize = 2 << 10;
 
 /// A scan that ends within a page keeps it if it has at least this part of the usual size.
 const KEPT_PART: usize = 16;
 
 /// What an iterator is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::rocks) enum Purpose {
+pub(crate) enum Purpose {
     /// Entry after entry: makes pages.
     Scan,
     /// The same, and it makes pages from the first entry on: RocksDB may have to pass many deleted ones before each,
@@ -30,11 +28,7 @@ pub(in crate::rocks) enum Purpose {
 /// Reads `[…, upper)`. It stands on an entry after a call that answered true.
 pub(crate) struct PageReader {
     purpose: Purpose,
-    iter: LateIter,
-    pages: Arc<Pages>,
-    /// What the snapshot has seen: see [`Pages::seen`].
-    seen: u64,
-    upper: Vec<u8>,
+    pub(crate) iter: Cursor,
     place: Place,
 }
 
@@ -45,19 +39,12 @@ enum Place {
     Store { steps: usize },
     /// On RocksDB's entry, which the page does not have yet. `stop` is where the next page begins; empty
     /// if there is none.
-    Making { page: Page, stop: Vec<u8> },
+    Making { page: Box<Page>, stop: Vec<u8> },
 }
 
 impl PageReader {
-    pub(in crate::rocks) fn new(
-        purpose: Purpose,
-        iter: LateIter,
-        pages: Arc<Pages>,
-        seen: u64,
-        upper: &[u8],
-    ) -> PageReader {
-        let (upper, place) = (upper.to_vec(), Place::Store { steps: 0 });
-        PageReader { purpose, iter, pages, seen, upper, place }
+    pub(crate) fn new(purpose: Purpose, iter: Cursor) -> PageReader {
+        PageReader { purpose, iter, place: Place::Store { steps: 0 } }
     }
 
     /// Goes to the first entry at or behind the key.
@@ -67,7 +54,11 @@ impl PageReader {
         }
         if self.purpose == Purpose::PastDeleted {
             // Small scans, each of which begins where the last one ended, make the same page longer.
-            match self.pages.gap_before(key, self.seen) {
+            match self.iter.snapshot.caches.gap_before(
+                self.iter.keyspace,
+                key,
+                self.iter.snapshot.begun,
+            ) {
                 Some(gap) => self.make_page(gap.start()),
                 None => self.make_page(key),
             }
@@ -170,12 +161,16 @@ impl PageReader {
         let page = match &self.place {
             // Reads of many keys in their order mostly stay in one page.
             Place::Page { page, .. } if page.covers(key) => page.clone(),
-            _ => self.pages.find(key, self.seen)?,
+            _ => self.iter.snapshot.caches.find_page(
+                self.iter.keyspace,
+                key,
+                self.iter.snapshot.begun,
+            )?,
         };
 
         let at = page.first_at(key);
-        let reaches_upper = !self.upper.is_empty() && &self.upper[..] <= page.end();
-        let end = if reaches_upper { page.first_at(&self.upper) } else { page.len() };
+        let reaches_upper = !self.iter.upper.is_empty() && &self.iter.upper[..] <= page.end();
+        let end = if reaches_upper { page.first_at(&self.iter.upper) } else { page.len() };
         if at == end && self.purpose == Purpose::Points {
             // Older versions of the key may lie behind the page.
             return None;
@@ -198,7 +193,7 @@ impl PageReader {
         // Thousands of pages without entries may follow each other.
         let mut page = page.clone();
         loop {
-            if !self.upper.is_empty() && &self.upper[..] <= page.end() {
+            if !self.iter.upper.is_empty() && &self.iter.upper[..] <= page.end() {
                 return Ok(false);
             }
             match self.enter_page(page.end()) {
@@ -242,7 +237,7 @@ impl PageReader {
             return Ok(false);
         }
 
-        let page_bytes = self.pages.page_bytes;
+        let page_bytes = self.iter.snapshot.caches.page_bytes;
         match &self.place {
             // Into the next page it does not go: that one would be lost, and with each scan another one.
             Place::Making { stop, .. } if !stop.is_empty() && self.iter.key() >= &stop[..] => {
@@ -257,7 +252,7 @@ impl PageReader {
             }
 
             // The scan has read enough entries to make a page worth its time.
-            Place::Store { steps } if *steps > page_bytes / BYTES_PER_STEP => {
+            Place::Store { steps } if *steps > self.iter.snapshot.caches.page_steps => {
                 let key = self.iter.key().to_vec();
                 self.go_on_at(&key)
             }
@@ -276,19 +271,20 @@ impl PageReader {
 
     /// Begins a page at a key that no page has.
     fn make_page(&mut self, key: &[u8]) {
-        let (page, stop) = (Page::begin(key, self.pages.page_bytes), self.pages.next_start(key));
+        let caches = &self.iter.snapshot.caches;
+        let stop = caches.pages.next_start(caches, self.iter.keyspace, key).unwrap_or_default();
+        let page = Box::new(Page::begin(key, caches.page_bytes));
         self.place = Place::Making { page, stop };
     }
 
     /// There are no more entries before the upper bound.
     fn finish_at_end(&mut self) {
-        let upper = std::mem::take(&mut self.upper);
+        let upper = KeyBuf::from_slice(&self.iter.upper);
 
         // A page needs an end, and a scan without an upper bound has none.
         if !upper.is_empty() {
             self.finish(&upper);
         }
-        self.upper = upper;
     }
 
     /// Hands over the page that is being made: it has all entries before the key.
@@ -297,7 +293,12 @@ impl PageReader {
             std::mem::replace(&mut self.place, Place::Store { steps: 0 })
             && page.start() < end
         {
-            self.pages.keep(page.finish(self.pages.keyspace, end), self.seen);
+            let Cursor { snapshot, keyspace, .. } = &self.iter;
+            snapshot.caches.keep_page(
+                *keyspace,
+                page.finish(*keyspace, end),
+                Origin::Reader(snapshot.begun),
+            );
         }
     }
 }
@@ -307,13 +308,12 @@ impl Drop for PageReader {
     fn drop(&mut self) {
         let least = match self.purpose {
             Purpose::PastDeleted => 0,
-            _ => self.pages.page_bytes / KEPT_PART + 1,
+            _ => self.iter.snapshot.caches.page_bytes / KEPT_PART + 1,
         };
-        let key = self.iter.key().to_vec();
         if matches!(&self.place, Place::Making { page, .. } if page.entry_bytes() >= least)
-            && !key.is_empty()
+            && !self.iter.key().is_empty()
         {
-            self.finish(&key);
+            self.finish(&KeyBuf::from_slice(self.iter.key()));
         }
     }
 }

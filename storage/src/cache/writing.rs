@@ -1,0 +1,178 @@
+//! Rule 1 of [`super`]: what a write does to the caches.
+
+use super::changes::Effect;
+use super::partition::{self, Content, PARTITIONS, State};
+use super::{Caches, Tick};
+use crate::{BatchOp, Keyspace, WriteBatch, dead_spans, mvcc};
+use base::Span;
+use base::layout::INDEX_PREFIX_LEN;
+use base::zoo::Bug;
+use std::ops::Bound::{self, Excluded, Included};
+use std::sync::atomic::Ordering;
+
+/// A batch with so many writes is logged in stretches of [`STRETCH`] ascending keys.
+const MANY_WRITES: usize = 256;
+const STRETCH: usize = 64;
+
+/// A write that has begun. Dropped without [`Writing::succeed`], it may or may not have changed the store.
+#[must_use]
+pub(crate) struct Writing<'a> {
+    caches: &'a Caches,
+    pub(super) begun: Tick,
+    /// A bit for each partition in whose log it is open.
+    partitions: u64,
+    /// Its batch, if cached rows wait for its end.
+    pending: Option<&'a WriteBatch>,
+}
+
+const _: () = assert!(PARTITIONS <= u64::BITS as usize);
+
+impl Caches {
+    /// Announces a batch before it reaches the store. `None` if it concerns no cache.
+    pub(crate) fn begin<'a>(&'a self, batch: &'a WriteBatch) -> Option<Writing<'a>> {
+        let mut keyspaces =
+            [Keyspace::Data, Keyspace::Locks].into_iter().filter(|own| batch.has(*own)).peekable();
+        keyspaces.peek()?;
+        let mut writing = self.begin_spans(&[]);
+
+        // What the store keeps belongs to no session.
+        base::memory::uncharged(|| {
+            keyspaces.for_each(|keyspace| writing.announce(batch, keyspace));
+
+            // After the log: a reader that has not found the write there has added its row by now.
+            let has_rows = numbers(writing.partitions)
+                .any(|number| self.partitions[number].may_hold(Content::Rows));
+            writing.pending = (has_rows && self.rows.begin(batch, writing.begun)).then_some(batch);
+        });
+        Some(writing)
+    }
+
+    /// The same for a write of any versions in some spans.
+    pub(crate) fn begin_spans(&self, spans: &[Span]) -> Writing<'_> {
+        let mut writing =
+            Writing { caches: self, begun: self.tick(), partitions: 0, pending: None };
+        spans.iter().for_each(|span| {
+            writing.announce_span(Keyspace::Data, &span.start, &span.end, Effect::Ingestion)
+        });
+        writing
+    }
+}
+
+impl Writing<'_> {
+    /// The write is visible. Returns the tick of its end.
+    pub(crate) fn succeed(mut self) -> Tick {
+        self.end(true)
+    }
+
+    fn end(&mut self, is_written: bool) -> Tick {
+        let (caches, ended) = (self.caches, self.caches.tick());
+        if let Some(batch) = self.pending.take() {
+            caches.rows.end(batch, self.begun, is_written.then_some(ended));
+        }
+        for number in numbers(std::mem::take(&mut self.partitions)) {
+            caches.partitions[number].state.lock().changes.end(self.begun, ended);
+        }
+        ended
+    }
+
+    fn announce(&mut self, batch: &WriteBatch, keyspace: Keyspace) {
+        let at_once = if batch.len() < MANY_WRITES { 1 } else { STRETCH };
+        let mut ops = batch.iter().filter(|(own, _)| *own == keyspace).map(|(_, op)| op).peekable();
+        while let Some(op) = ops.next() {
+            if let BatchOp::DeleteRange(lower, upper) = op {
+                self.announce_span(keyspace, lower, upper, Effect::Clearing);
+            }
+            let Some((first, mut effect)) = effect_of(keyspace, op) else { continue };
+            let Some(number) = partition::of_key(keyspace, first) else { continue };
+            let state = &mut *self.caches.partitions[number].state.lock();
+            self.invalidate_key(state, keyspace, first, effect);
+
+            // Whole tables may lie between the keys of two indexes.
+            let index = first.get(..INDEX_PREFIX_LEN + partition::side(keyspace));
+            let (mut last, mut count) = (first, 1);
+            while count < at_once
+                && let Some((key, own)) = ops.peek().and_then(|op| effect_of(keyspace, *op))
+                && last < key
+                && index.is_some_and(|index| key.starts_with(index))
+            {
+                self.invalidate_key(state, keyspace, key, own);
+                (last, count, effect) = (key, count + 1, effect.max(own));
+                ops.next();
+            }
+
+            state.changes.note(self.begun, keyspace, effect, first, last);
+            self.partitions |= 1 << number;
+        }
+    }
+
+    fn announce_span(&mut self, keyspace: Keyspace, lower: &[u8], upper: &[u8], effect: Effect) {
+        for number in partition::overlapping(keyspace, lower, upper) {
+            let partition = &self.caches.partitions[number];
+            let state = &mut *partition.state.lock();
+            state.changes.note(self.begun, keyspace, effect, lower, upper);
+            self.partitions |= 1 << number;
+
+            self.remove_copies(state, keyspace, lower, Excluded(upper));
+            if effect == Effect::Ingestion {
+                dead_spans::cut_span(state, lower, upper);
+            }
+            if keyspace == Keyspace::Data && !Bug::RowOutlivesClear.is_planted() {
+                partition.generation.fetch_add(1, Ordering::SeqCst);
+            }
+        }
+    }
+
+    fn invalidate_key(&self, state: &mut State, keyspace: Keyspace, key: &[u8], effect: Effect) {
+        self.remove_copies(state, keyspace, key, Included(key));
+        dead_spans::cut_key(state, keyspace, key, effect);
+        if let (Keyspace::Locks, Effect::Put, [_, row @ ..]) = (keyspace, effect, key)
+            && !Bug::BlockOutlivesWrite.is_planted()
+        {
+            self.caches.blocks.remove(state, Keyspace::Data, row, Included(row));
+        }
+    }
+
+    fn remove_copies(
+        &self,
+        state: &mut State,
+        keyspace: Keyspace,
+        lower: &[u8],
+        upper: Bound<&[u8]>,
+    ) {
+        if !Bug::PageOutlivesWrite.is_planted() {
+            self.caches.pages.remove(state, keyspace, lower, upper);
+        }
+        if !Bug::BlockOutlivesWrite.is_planted() {
+            self.caches.blocks.remove(state, keyspace, lower, upper);
+        }
+    }
+}
+
+impl Drop for Writing<'_> {
+    fn drop(&mut self) {
+        if self.partitions != 0 {
+            self.end(false);
+        }
+    }
+}
+
+/// `None` for a span.
+fn effect_of(keyspace: Keyspace, op: BatchOp<'_>) -> Option<(&[u8], Effect)> {
+    match op {
+        BatchOp::Put(key, value) if keyspace == Keyspace::Data && mvcc::is_tombstone(value) => {
+            Some((key, Effect::Tombstone))
+        }
+        BatchOp::Put(key, _) => Some((key, Effect::Put)),
+        BatchOp::Delete(key) => Some((key, Effect::Removal)),
+        BatchOp::DeleteRange(..) => None,
+    }
+}
+
+/// The numbers of the set bits.
+fn numbers(mut bits: u64) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(move || {
+        let number = bits.trailing_zeros() as usize;
+        bits &= bits.checked_sub(1)?;
+        Some(number)
+    })
+}

@@ -1,0 +1,142 @@
+//! The iterator of either engine. It is opened when it is first moved: caches answer many reads without it.
+
+use crate::counts::Event;
+use crate::memory::MemIter;
+use crate::rocks::RocksIter;
+use crate::snapshot::Source;
+use crate::{KeyBuf, Keyspace, Snapshot, StorageResult};
+
+/// Which entries an iterator has to show.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// All between its bounds.
+    Span,
+    /// The versions of the key that it has sought. Filters let it skip files without that key.
+    Key,
+    /// Like `Span`, but a step may fail rather than pass more than so many deleted entries.
+    Near(u64),
+    /// Those in the write buffers.
+    #[cfg(feature = "rocksdb")]
+    Buffered,
+}
+
+/// Iterates over `[lower, upper)`. An empty `upper` is no bound.
+pub(crate) struct Cursor {
+    opened: Option<Opened>,
+    pub(crate) snapshot: Snapshot,
+    pub(crate) keyspace: Keyspace,
+    reach: Reach,
+    pub(crate) lower: KeyBuf,
+    pub(crate) upper: KeyBuf,
+}
+
+enum Opened {
+    Rocks(RocksIter),
+    Memory(MemIter),
+}
+
+/// Moves whichever engine's iterator this is. RocksDB was told the bounds; the engine in memory was not.
+macro_rules! step {
+    ($self:ident, $method:ident($($arg:expr),*)) => {
+        match $self.opened() {
+            Opened::Rocks(iter) => iter.$method($($arg),*),
+            Opened::Memory(iter) => Ok(iter.$method($($arg),*)? && $self.is_within_bounds()),
+        }
+    };
+}
+
+impl Cursor {
+    pub(crate) fn new(
+        snapshot: &Snapshot,
+        keyspace: Keyspace,
+        reach: Reach,
+        lower: &[u8],
+        upper: &[u8],
+    ) -> Cursor {
+        let (lower, upper) = (KeyBuf::from_slice(lower), KeyBuf::from_slice(upper));
+        Cursor { opened: None, snapshot: snapshot.clone(), keyspace, reach, lower, upper }
+    }
+
+    /// Opens it now. In a live view, that fixes the state which it shows.
+    pub(crate) fn open(mut self) -> Cursor {
+        self.opened();
+        self
+    }
+
+    pub(crate) fn seek(&mut self, key: &[u8]) -> StorageResult<bool> {
+        self.snapshot.count(self.keyspace, Event::Seek);
+        step!(self, seek(key))
+    }
+
+    pub(crate) fn seek_for_prev(&mut self, key: &[u8]) -> StorageResult<bool> {
+        self.snapshot.count(self.keyspace, Event::Seek);
+        step!(self, seek_for_prev(key))
+    }
+
+    /// Goes to the last entry before the key.
+    pub(crate) fn seek_before(&mut self, key: &[u8]) -> StorageResult<bool> {
+        self.snapshot.count(self.keyspace, Event::Seek);
+        step!(self, seek_before(key))
+    }
+
+    pub(crate) fn seek_to_last(&mut self) -> StorageResult<bool> {
+        self.snapshot.count(self.keyspace, Event::Seek);
+        step!(self, seek_to_last())
+    }
+
+    #[inline]
+    pub(crate) fn next(&mut self) -> StorageResult<bool> {
+        step!(self, next())
+    }
+
+    pub(crate) fn prev(&mut self) -> StorageResult<bool> {
+        step!(self, prev())
+    }
+
+    #[inline]
+    pub(crate) fn key(&self) -> &[u8] {
+        match &self.opened {
+            Some(Opened::Rocks(iter)) => iter.key(),
+            Some(Opened::Memory(iter)) => iter.key(),
+            None => &[],
+        }
+    }
+
+    #[inline]
+    pub(crate) fn value(&self) -> &[u8] {
+        match &self.opened {
+            Some(Opened::Rocks(iter)) => iter.value(),
+            Some(Opened::Memory(iter)) => iter.value(),
+            None => &[],
+        }
+    }
+
+    /// The deleted entries that RocksDB has passed in its moves.
+    #[inline]
+    pub(crate) fn tombstones_passed(&self) -> u64 {
+        match &self.opened {
+            Some(Opened::Rocks(iter)) => iter.tombstones_passed(),
+            _ => 0,
+        }
+    }
+
+    fn is_within_bounds(&self) -> bool {
+        &self.lower[..] <= self.key() && (self.upper.is_empty() || self.key() < &self.upper[..])
+    }
+
+    #[inline]
+    fn opened(&mut self) -> &mut Opened {
+        let Cursor { opened, snapshot, keyspace, reach, lower, upper } = self;
+        opened.get_or_insert_with(|| {
+            let opened = match &snapshot.source {
+                Source::Rocks(view) => Opened::Rocks(view.iter(*keyspace, *reach, lower, upper)),
+                Source::Memory(pinned) => Opened::Memory(pinned.iter(*keyspace)),
+                Source::LiveMemory(engine) => Opened::Memory(engine.snapshot().iter(*keyspace)),
+            };
+            if !matches!(&opened, Opened::Rocks(iter) if iter.is_reused()) {
+                snapshot.count(*keyspace, Event::Iterator);
+            }
+            opened
+        })
+    }
+}
