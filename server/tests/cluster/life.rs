@@ -36,7 +36,7 @@ async fn statements_travel_as_the_page_says() {
     for (title, sql) in [
         ("INSERT", "INSERT INTO life VALUES (1, 'a')"),
         ("SELECT", "SELECT count(*) FROM life"),
-        ("SELECT by primary key", "SELECT * FROM life WHERE id = 1"),
+        ("SELECT of few rows", "SELECT * FROM life WHERE id BETWEEN 1 AND 3"),
     ] {
         let from = cluster.nodes[0].log().len();
         client.simple_query(sql).await.expect("an answer");

@@ -58,6 +58,12 @@ impl HashJoinOp {
 }
 
 impl Step for HashJoinOp {
+    fn reset(&mut self) -> bool {
+        let HashJoinOp { left, right, table, current, left_done } = self;
+        (*table, *current, *left_done) = (None, None, false);
+        left.reset() && right.reset()
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::HashJoin(plan) = &node.op else { return mismatch() };
 
@@ -223,6 +229,11 @@ pub(super) struct ProbeSide {
 impl ProbeSide {
     pub(super) fn new(input: Box<dyn Operator>) -> ProbeSide {
         ProbeSide { input, ahead: VecDeque::new(), is_done: false }
+    }
+
+    pub(super) fn reset(&mut self) -> bool {
+        (self.ahead, self.is_done) = (VecDeque::new(), false);
+        self.input.reset()
     }
 
     /// Reads all rows, unless they are many. Answers them if these are all.

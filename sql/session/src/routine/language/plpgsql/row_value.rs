@@ -26,7 +26,7 @@ pub(super) fn whole_row(
     };
 
     // Columns go to fields by their places. Fields without a column are NULL.
-    let mut values = row.into_iter().zip(columns);
+    let mut values = row.into_iter().zip(columns.iter());
     let fields = row_type.fields.iter().map(|field| match values.next() {
         Some((value, (_, from))) => converted(value, *from, field.ty, settings),
         None => Ok(Datum::Null),
