@@ -64,6 +64,13 @@ impl Member {
     async fn round(&self, upgrader: &mut Upgrader) -> KvResult<bool> {
         let roster = upgrader.round(self, self.node.clock.now()).await?;
         self.node.host.see_roster(&roster);
+
+        // The registration of an earlier process may have arrived after this one's.
+        let mut listed = roster.members.iter().map(|member| &member.status.descriptor);
+        if listed.any(|listed| listed.node == self.node.id && listed.life < self.life) {
+            let mut own = base::NodeDescriptor { life: self.life, ..self.node.descriptor.clone() };
+            self.node.try_register(&mut own).await?;
+        }
         Ok(self.node.local.see_active(roster.active))
     }
 }

@@ -27,7 +27,7 @@ impl Node {
         })
     }
 
-    async fn try_register(&self, own: &mut NodeDescriptor) -> KvResult<()> {
+    pub(crate) async fn try_register(&self, own: &mut NodeDescriptor) -> KvResult<()> {
         // Draw the number before any transaction of this start gets its id: then all of their ids
         // are greater, and other nodes can tell them from abandoned ones.
         if own.life == 0 {

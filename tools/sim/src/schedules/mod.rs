@@ -81,6 +81,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         index_builds::builder_dies_in_the_backfill => None,
         index_builds::orders_for_a_build => None,
         nodes::panic_in_every_loop => None,
+        nodes::late_registration => None,
         nodes::deadlock_across_nodes => None,
         delegation::crash_after_the_commit => Some(Bug::DelegatedRunsTwice),
         delegation::crash_after_the_commit_of_a_pipeline => Some(Bug::DelegatedRunsTwice),

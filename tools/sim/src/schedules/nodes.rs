@@ -3,7 +3,8 @@
 use super::script::{PROXY, Script, Verdict, get, require};
 use crate::trap::{Moment, Step};
 use crate::workload::statements::connection::Connection;
-use base::{NodeId, Version};
+use base::meta_api::MetaRequest;
+use base::{NodeDescriptor, NodeId, Version};
 use futures::future::join;
 
 pub(super) async fn panic_in_every_loop(script: Script) -> Verdict {
@@ -23,6 +24,23 @@ pub(super) async fn panic_in_every_loop(script: Script) -> Verdict {
         require(status.panics == 1 && status.last_success > failed, format!("{status:?}"))?;
     }
     require(session.run("CREATE TABLE u ()").await.is_ok(), "the node serves no more")
+}
+
+async fn registration(script: &Script) -> NodeDescriptor {
+    let mut nodes = script.client(1).nodes().await.expect("the nodes").into_iter();
+    nodes.find(|node| node.descriptor.node == NodeId(PROXY)).expect("the proxy").descriptor
+}
+
+pub(super) async fn late_registration(script: Script) -> Verdict {
+    let earlier = registration(&script).await;
+    script.cluster.crash(NodeId(PROXY));
+    script.cluster.restart(NodeId(PROXY));
+    script.sleep(2_000).await;
+
+    let late = MetaRequest::Join { node: earlier.clone(), cluster: None };
+    script.client(1).meta(late).await.expect("an answer");
+    script.sleep(10_000).await;
+    require(registration(&script).await.life > earlier.life, "meta keeps a process that has ended")
 }
 
 pub(super) async fn deadlock_across_nodes(script: Script) -> Verdict {
