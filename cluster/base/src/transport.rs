@@ -1,5 +1,6 @@
 //! The interface through which requests reach other processes.
 
+use crate::api::local::LocalCall;
 use crate::api::{RangeRequest, RangeResponse};
 use crate::meta_api::{MetaRequest, MetaResponse};
 use crate::{KvResult, NodeId, Version};
@@ -20,10 +21,9 @@ pub trait Transport: Send + Sync {
         node: NodeId,
         request: RangeRequest,
     ) -> BoxFuture<'static, KvResult<RangeResponse>>;
-    /// Answers a request to the own node at once, without a future. Possible for point reads on a
-    /// leader that no lock, intent or other request blocks. `None`: the request must be sent.
-    fn answer_now(&self, node: NodeId, request: &RangeRequest) -> Option<KvResult<RangeResponse>> {
-        let _ = (node, request);
+    /// Has a leader on the own node answer at once. Returns the timestamp of a read, or since when locks are held.
+    /// `None` if it would wait or fail: it has taken no lock then, and the request must be sent.
+    fn call_local(&self, _call: &mut LocalCall<'_>) -> Option<crate::Timestamp> {
         None
     }
     /// Sends a request to the meta replica on `node`.

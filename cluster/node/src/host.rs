@@ -1,6 +1,7 @@
 //! What a node needs from the process in which it runs, besides a clock and a disk.
 
 use crate::control::{ControlRequest, ControlResponse};
+use base::api::local::LocalCall;
 use base::api::{RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, KvResult, NodeDescriptor, NodeId, RemovedNode, Transport, Version};
@@ -76,9 +77,9 @@ pub trait Host: Outbox + Send + Sync + 'static {
         store.execute(request)
     }
 
-    /// [`Store::answer_now`], likewise.
-    fn answer_now(&self, store: &Store, request: &RangeRequest) -> Option<KvResult<RangeResponse>> {
-        store.answer_now(request)
+    /// [`Store::call_local`], likewise.
+    fn call_local(&self, store: &Store, call: &mut LocalCall<'_>) -> Option<base::Timestamp> {
+        store.call_local(call)
     }
 
     /// [`MetaService::try_timestamps`], likewise.

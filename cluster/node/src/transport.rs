@@ -3,6 +3,7 @@
 use crate::Host;
 use crate::batcher::Batcher;
 use base::api::batch::PartResponse;
+use base::api::local::LocalCall;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, KvError, KvResult, NodeId, Transport, Version};
@@ -74,9 +75,8 @@ impl<H: Host> Transport for NodeTransport<H> {
         }
     }
 
-    fn answer_now(&self, node: NodeId, request: &RangeRequest) -> Option<KvResult<RangeResponse>> {
-        let store = self.local.store.get().filter(|_| node == self.node)?;
-        self.host.answer_now(store, request)
+    fn call_local(&self, call: &mut LocalCall<'_>) -> Option<base::Timestamp> {
+        self.host.call_local(self.local.store.get()?, call)
     }
 
     fn send_meta(

@@ -7,7 +7,7 @@ use base::{Key, KvError, KvResult, MonoTime, RangeDescriptor, Span, Timestamp, T
 use futures::future::{Either, select};
 use std::sync::Arc;
 use std::time::Duration;
-use storage::Snapshot;
+use storage::{Engine, Snapshot};
 
 /// A request with its replica and its deadline.
 pub(crate) struct Call {
@@ -32,6 +32,8 @@ pub(crate) struct View {
     pub(crate) term: u64,
     /// True if it is certain that this state holds no intents.
     pub(crate) is_free_of_intents: bool,
+    /// It is not pinned: see [`Call::try_live`].
+    is_live: bool,
 }
 
 impl Call {
@@ -114,11 +116,37 @@ impl Call {
 
     /// Like [`Call::pin`], but without waiting. `None` if a quorum must be asked.
     pub(crate) fn try_pin(&self, term: u64) -> Option<KvResult<View>> {
+        self.try_view(term, Engine::snapshot)
+    }
+
+    /// Like [`Call::try_pin`], but later writes may show ([`Engine::live`]). **A key's intent has to be read before its
+    /// versions, and the result counts only if [`Call::is_current`] holds afterwards.**
+    pub(crate) fn try_live(&self, term: u64) -> Option<KvResult<View>> {
+        Some(self.try_view(term, Engine::live)?.map(|view| View { is_live: true, ..view }))
+    }
+
+    /// The same, or a pinned state if a quorum must be asked.
+    pub(crate) async fn live(&self, term: u64) -> KvResult<View> {
+        match self.try_live(term) {
+            Some(view) => view,
+            None => self.pin(term).await,
+        }
+    }
+
+    /// False if a live view may have shown the removal of the range's data.
+    pub(crate) fn is_current(&self, view: &View) -> bool {
+        let leads =
+            || self.replica.replication.lead(self.now()).is_ok_and(|term| term == view.term);
+        !view.is_live
+            || (leads() || Bug::LeaderLeaseIgnored.is_planted()) && self.descriptor().is_ok()
+    }
+
+    fn try_view(&self, term: u64, open: fn(&Engine) -> Snapshot) -> Option<KvResult<View>> {
         let replica = &self.replica;
         // Look at the count before pinning. If it is zero then, the pinned state can hold no
         // intents.
         let is_free_of_intents = replica.intents.is_zero(term);
-        let snapshot = replica.env.engine.snapshot();
+        let snapshot = open(&replica.env.engine);
         if !is_free_of_intents && replica.intents.is_unknown(term) {
             replica.recount_soon();
         }
@@ -142,7 +170,7 @@ impl Call {
     /// Adds the descriptor to a pinned state.
     fn view(&self, snapshot: Snapshot, term: u64, is_free_of_intents: bool) -> KvResult<View> {
         let descriptor = self.descriptor()?;
-        Ok(View { snapshot, descriptor, term, is_free_of_intents })
+        Ok(View { snapshot, descriptor, term, is_free_of_intents, is_live: false })
     }
 
     /// The range's descriptor. An error if the request was routed by another one.

@@ -7,7 +7,7 @@
 //!   timestamp cache before they read ([`crate::sequencer`]). A write asks the cache while it holds
 //!   its latches. If its timestamp is too low, it draws a new one, still holding the latches, so
 //!   that no read can come in between.
-//! * **A read misses no acknowledged write.** It pins its state after it was admitted, and the
+//! * **A read misses no acknowledged write.** It looks at the data after it was admitted, and the
 //!   lease is checked after that. A read without a drawn snapshot ([`base::api::ReadAt::Latest`]) goes
 //!   higher until it passes nothing that may be committed.
 //! * **A lost row lock costs a retry, never a wrong result**: conditions are checked together with
@@ -32,6 +32,7 @@ use crate::locks::reporter::MetaWaits;
 use crate::replica::observer::Observer;
 use crate::replica::{Env, Replica};
 use crate::replication::{ReplicaHost, ReplicaObserver, Replication};
+use base::api::local::LocalCall;
 use base::api::stats::StatsResponse;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::{BoxFuture, KvError, KvResult, NodeId, RangeDescriptor, RangeId, ReplicaKind};
@@ -99,16 +100,18 @@ impl Store {
         Arc::new(Store { ranges: Arc::new(ranges) })
     }
 
-    /// Evaluates a request in the caller's task. A read without conflicts is answered before this
-    /// returns. Dropping the future ends the waiting, but a proposed command continues.
+    /// Evaluates a request in the caller's task. Dropping the future ends the waiting, but a proposed command continues.
     pub fn execute(&self, request: RangeRequest) -> BoxFuture<'static, KvResult<RangeResponse>> {
         self.ranges.execute(request)
     }
 
-    /// Answers a point read at once, if no other request blocks it. For everything else it returns
-    /// `None`, and [`Store::execute`] must be used.
-    pub fn answer_now(&self, request: &RangeRequest) -> Option<KvResult<RangeResponse>> {
-        self.ranges.answer_now(request)
+    /// See [`base::Transport::call_local`].
+    pub fn call_local(&self, local: &mut LocalCall<'_>) -> Option<Timestamp> {
+        let call = Call::new(self.ranges.replica(local.range)?, local.epoch, local.txn);
+        let ts = eval::try_run(&call, &mut local.op)?;
+        call.replica.load.note_local(&local.op);
+        call.replica.replication.note_use();
+        Some(ts)
     }
 
     /// Releases the locks of transactions from before a node's last start
@@ -248,11 +251,6 @@ impl ReplicaSet {
             return ready(Ok(RangeResponse::QueryCommit(commit, base::codec::Needs)));
         }
 
-        // Most reads of single keys can be answered without waiting.
-        if let Some(answer) = self.answer_now(&request) {
-            return ready(answer);
-        }
-
         let Some(replica) = self.replica(request.range) else {
             return ready(Err(KvError::RangeNotFound(request.range)));
         };
@@ -266,9 +264,7 @@ impl ReplicaSet {
         }
 
         let RangeRequest { epoch, txn, timeout_ms, body, .. } = request;
-        if !matches!(body, RangeOp::Get(_)) {
-            replica.load.note(&body);
-        }
+        replica.load.note(&body);
         if txn.is_some() || matches!(body, RangeOp::Get(_) | RangeOp::Scan(_) | RangeOp::Probe(_)) {
             replica.replication.note_use();
         }
@@ -279,17 +275,6 @@ impl ReplicaSet {
             call.deadline = call.now() + Duration::from_millis(timeout_ms);
         }
         Box::pin(eval::run(call, body).map_err(move |error| retry_if_damaged(&replica, error)))
-    }
-
-    fn answer_now(&self, request: &RangeRequest) -> Option<KvResult<RangeResponse>> {
-        let RangeOp::Get(get) = &request.body else { return None };
-        let replica = self.replica(request.range)?;
-        let RangeRequest { epoch, txn, .. } = *request;
-        replica.load.note(&request.body);
-        replica.replication.note_use();
-        let call = Call::new(replica, epoch, txn);
-        let result = eval::get::try_now(&call, get)?;
-        Some(result.map(RangeResponse::Get).map_err(|error| retry_if_damaged(&call.replica, error)))
     }
 
     pub(crate) fn replica(&self, range: RangeId) -> Option<Arc<Replica>> {

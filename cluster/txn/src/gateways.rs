@@ -46,11 +46,6 @@ pub fn on_behalf_of<T>(
 pub(crate) struct CallCounts(Striped<Mutex<BTreeMap<(RangeId, Option<NodeId>), u64>>>);
 
 impl CallCounts {
-    /// Counts a read without a transaction.
-    pub(crate) fn note_read(&self, range: RangeId) {
-        self.note(range, GATEWAY.get());
-    }
-
     fn note(&self, range: RangeId, gateway: Option<NodeId>) {
         let mut counts = self.0.local().lock();
         match counts.get_mut(&(range, gateway)) {

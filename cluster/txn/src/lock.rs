@@ -1,16 +1,18 @@
 //! Locking reads, and the check of inserted keys at the end of a statement.
 
 use crate::keeper::KeptLocks;
+use crate::local::Few;
 use crate::locks::HeldLock;
 use crate::meta_client::mismatch;
 use crate::refresh;
 use crate::sender::{Attempt, SendOptions, Sent};
 use crate::txn::{Isolation, Txn, TxnLocked};
 use crate::view::View;
+use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::api::{RangeOp, RangeResponse};
 use base::codec::Since;
-use base::{BoxFuture, FingerMap, Key, KvError, KvResult, Span, Timestamp, TxnId};
+use base::{BoxFuture, FingerMap, Key, KvError, KvResult, Span, SpanSet, Timestamp, TxnId};
 use bytes::Bytes;
 
 /// Keys that are locked between two pauses: some milliseconds of work.
@@ -77,7 +79,7 @@ impl Txn {
     }
 
     /// The keys for which a lock of this strength has to be taken.
-    pub(crate) fn to_lock(&self, keys: &[Key], strength: LockStrength) -> Vec<Key> {
+    pub(crate) fn to_lock<K: FromIterator<Key>>(&self, keys: &[Key], strength: LockStrength) -> K {
         // The transaction has locked the keys that it has written, but maybe not as strongly.
         let is_enough = |key: &Key| {
             let held = self.locks.get(key);
@@ -122,23 +124,44 @@ impl Txn {
             }
 
             // In a box, the rest takes no room in the futures of statements that insert nothing.
-            self.check_free(keys).await?;
+            if !self.try_check_free(&keys) {
+                self.check_free(keys.into_vec()).await?;
+            }
         }
     }
 
+    /// Like [`Txn::check_free`]. False if it would wait or fail.
+    pub(crate) fn try_check_free(&mut self, keys: &[Key]) -> bool {
+        let mode = LockMode {
+            strength: LockStrength::Exclusive,
+            rows_only: false,
+            accepts_proposed: false,
+        };
+        let is_free = |value: &LockedValue| matches!(value, LockedValue::Held { value: None, .. });
+        let are_free = self.try_lock(keys, mode).is_some_and(|values| values.iter().all(is_free));
+        if are_free {
+            keys.iter().for_each(|key| self.buffer.set_checked(key));
+        }
+        are_free
+    }
+
     /// The next inserted keys to lock. One that was found empty under an exclusive lock needs no other.
-    pub(crate) fn unchecked_inserts(&mut self) -> Vec<Key> {
+    pub(crate) fn unchecked_inserts(&mut self) -> Few<Key> {
         loop {
-            let mut keys = self.buffer.unchecked().into_vec();
+            let mut keys = self.buffer.unchecked();
             if keys.is_empty() || self.has_spilled() {
                 return keys;
             }
 
             let is_free =
                 |held: &HeldLock| !held.is_live && held.strength >= LockStrength::NoKeyExclusive;
-            for key in keys.extract_if(.., |key| self.locks.get(key).is_some_and(is_free)) {
-                self.buffer.set_checked(&key);
-            }
+            keys.retain(|key| {
+                let is_known = self.locks.get(key).is_some_and(is_free);
+                if is_known {
+                    self.buffer.set_checked(key);
+                }
+                !is_known
+            });
             if !keys.is_empty() {
                 return keys;
             }
@@ -195,13 +218,16 @@ impl Txn {
         if self.is_read_only {
             return Err(KvError::Fatal("a read-only transaction takes no locks".into()));
         }
-        match &self.view {
-            // READ COMMITTED goes on with the newest version of a locked row, so it needs no snapshot.
-            View::Open if self.isolation == Isolation::ReadCommitted => {}
-            View::Open | View::Optimistic(_) => drop(self.draw_view().await?),
-            View::Drawn(_) => {}
+        if !self.takes_newest() {
+            self.snapshot().await?;
         }
         Ok(())
+    }
+
+    /// [`Txn::confirm`] and [`Txn::prepare_view`], unless they would wait or fail.
+    pub(crate) fn try_prepare_view(&mut self) -> Option<()> {
+        let may_lock = self.may_read_locally() && !self.is_read_only;
+        (may_lock && (self.takes_newest() || self.try_snapshot().is_some())).then_some(())
     }
 
     /// True if the locked version is newer than the statement's snapshot.
@@ -226,6 +252,13 @@ impl Txn {
         strength: LockStrength,
         wait: LockWait,
     ) -> KvResult<FingerMap<Key, LockedValue>> {
+        let mode = LockMode { strength, rows_only: false, accepts_proposed: false };
+        if let Some(values) = self.try_lock(&keys, mode) {
+            let mut locked = FingerMap::default();
+            locked.extend(keys.into_iter().zip(values));
+            return Ok(locked);
+        }
+
         self.send_lock(LockRequest {
             keys,
             strength,
@@ -358,21 +391,20 @@ impl Txn {
         locked: &mut FingerMap<Key, LockedValue>,
     ) -> KvResult<()> {
         for (part, sent) in parts {
-            self.note_range(id, &sent);
+            self.touched.add(sent.range, sent.node);
+            self.note_range(id, &sent.spans);
             let RangeResponse::Lock(response) = sent.response else {
                 return Err(mismatch("a locking read"));
             };
-            if let Some(watch) = &self.watch {
-                watch.order.lock().note_locks(&part, strength, &response);
-            }
             self.note_stamps(&part, &response.stamps.0);
-            for (key, value) in part.into_iter().zip(response.values) {
-                self.note_lock(&key, &value, strength, response.since);
-                if response.is_proposed.0 {
-                    self.note_proposed(&key);
-                }
-                locked.insert(key, value);
-            }
+            self.note_locks(
+                &part,
+                &response.values,
+                strength,
+                response.since,
+                response.is_proposed.0,
+            );
+            locked.extend(part.into_iter().zip(response.values));
         }
 
         Ok(())
@@ -385,24 +417,33 @@ impl Txn {
     }
 
     /// Remembers where locks may be.
-    fn note_range(&mut self, id: TxnId, sent: &Sent) {
-        self.touched.add(sent.range, sent.node);
-        self.kept.get_or_insert_with(|| KeptLocks::new(&self.core, id)).note(&sent.spans);
+    pub(crate) fn note_range(&mut self, id: TxnId, spans: &SpanSet) {
+        self.kept.get_or_insert_with(|| KeptLocks::new(&self.core, id)).note(spans);
     }
 
-    /// Records what a range has answered for a key.
-    fn note_lock(
+    /// Records what a range has answered for some keys.
+    pub(crate) fn note_locks(
         &mut self,
-        key: &Key,
-        value: &LockedValue,
+        keys: &[Key],
+        values: &[LockedValue],
         strength: LockStrength,
         since: Timestamp,
+        is_proposed: bool,
     ) {
-        self.locks.settle(key);
-        if let LockedValue::Held { value, observed } = value {
-            let (observed, is_live) = (*observed, value.is_some());
-            let lock = HeldLock { observed, since, is_live, strength, is_needed: false };
-            self.locks.grant(key.clone(), lock);
+        if let Some(watch) = &self.watch {
+            watch.order.lock().note_locks(keys, strength, values, since);
+        }
+
+        for (key, value) in keys.iter().zip(values) {
+            self.locks.settle(key);
+            if let LockedValue::Held { value, observed } = value {
+                let (observed, is_live) = (*observed, value.is_some());
+                let lock = HeldLock { observed, since, is_live, strength, is_needed: false };
+                self.locks.grant(key.clone(), lock);
+            }
+            if is_proposed {
+                self.note_proposed(key);
+            }
         }
     }
 }

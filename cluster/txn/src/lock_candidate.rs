@@ -3,8 +3,11 @@
 //! **A statement neither waits for a row that fails its conditions at the snapshot, nor keeps its lock.** Mostly the row
 //! is free and passes. So the request that reads it also locks it, if that takes no wait.
 
+use crate::lock_point::held_value;
+use crate::reply::Reply;
 use crate::txn::{Isolation, Txn};
 use crate::view::View;
+use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::codec::Since;
 use base::{BoxFuture, Key, KvResult};
@@ -23,17 +26,36 @@ pub struct LockCandidate {
 impl Txn {
     /// Reads a row without waiting for its lock. If it is not wanted, [`Txn::reject_candidate`] has to follow.
     #[inline(never)]
-    pub fn read_candidate(
-        &mut self,
-        key: Key,
-        strength: LockStrength,
-    ) -> BoxFuture<'_, KvResult<LockCandidate>> {
-        Box::pin(async move {
+    pub fn read_candidate(&mut self, key: Key, strength: LockStrength) -> Reply<'_, LockCandidate> {
+        let (before, is_prepared) = (self.locks.mark(), self.try_prepare_view().is_some());
+        let mode = LockMode { strength, rows_only: true, accepts_proposed: false };
+        if is_prepared
+            && self.locks_at_once(&key)
+            && let Some(values) = self.try_lock(from_ref(&key), mode)
+        {
+            return self.judge_candidate(key, values.first(), before);
+        }
+        if is_prepared
+            && self.holds_newest(&key, strength)
+            && let Some(mut answers) = self.try_lock_rows(from_ref(&key), strength)
+        {
+            return Reply::ready(Ok(LockCandidate {
+                value: held_value(answers.pop()),
+                is_locked: true,
+                mark: None,
+            }));
+        }
+
+        Reply::later(async move {
             self.confirm().await?;
             self.prepare_view().await?;
-            let mut mark = None;
-            if self.is_untouched(&key) && !self.reads_newest() {
-                let (before, snapshot) = (self.locks.mark(), self.view.ts());
+            if self.holds_newest(&key, strength) {
+                let value = self.lock_point(key, strength, false).await?;
+                return Ok(LockCandidate { value, is_locked: true, mark: None });
+            }
+
+            let (before, mut locked) = (self.locks.mark(), None);
+            if self.locks_at_once(&key) {
                 let (keys, wait) = (vec![key.clone()], LockWait::Skip);
                 let request = LockRequest {
                     keys,
@@ -42,29 +64,45 @@ impl Txn {
                     rows_only: true,
                     accepts_proposed: Since(false),
                 };
-                match self.send_point_lock(&key, request).await?.get(&key) {
-                    Some(LockedValue::Held { value, observed }) => {
-                        mark = Some(before);
-                        if snapshot.is_none_or(|ts| *observed <= ts) {
-                            let value = value.as_ref().map(|value| value.0.clone());
-                            return Ok(LockCandidate { value, is_locked: true, mark });
-                        }
-                    }
-                    Some(LockedValue::Empty { .. }) if snapshot.is_none() => {
-                        return Ok(LockCandidate { value: None, is_locked: false, mark });
-                    }
-                    _ => {}
-                }
-            } else if self.locks.get(&key).is_some_and(|held| held.strength >= strength)
-                && self.takes_newest()
-            {
-                // Nobody else can have changed it.
-                let value = self.lock_point(key, strength, false).await?;
-                return Ok(LockCandidate { value, is_locked: true, mark });
+                locked = self.send_point_lock(&key, request).await?.remove(&key);
             }
-
-            Ok(LockCandidate { value: self.read_unlocked(&key).await?, is_locked: false, mark })
+            self.judge_candidate(key, locked.as_ref(), before).await
         })
+    }
+
+    fn locks_at_once(&self, key: &Key) -> bool {
+        self.is_untouched(key) && !self.reads_newest()
+    }
+
+    /// True if nobody else can have changed the row.
+    fn holds_newest(&self, key: &Key, strength: LockStrength) -> bool {
+        self.locks.get(key).is_some_and(|held| held.strength >= strength) && self.takes_newest()
+    }
+
+    /// Takes what the attempt to lock has found, if the snapshot shows the same, and else reads the row.
+    fn judge_candidate(
+        &mut self,
+        key: Key,
+        locked: Option<&LockedValue>,
+        before: usize,
+    ) -> Reply<'_, LockCandidate> {
+        let snapshot = self.view.ts();
+        let mark = matches!(locked, Some(LockedValue::Held { .. })).then_some(before);
+
+        match locked {
+            Some(LockedValue::Held { value, observed })
+                if snapshot.is_none_or(|ts| *observed <= ts) =>
+            {
+                let value = value.as_ref().map(|value| value.0.clone());
+                Reply::ready(Ok(LockCandidate { value, is_locked: true, mark }))
+            }
+            Some(LockedValue::Empty { .. }) if snapshot.is_none() => {
+                Reply::ready(Ok(LockCandidate { value: None, is_locked: false, mark }))
+            }
+            _ => Reply::later(async move {
+                Ok(LockCandidate { value: self.read_unlocked(&key).await?, is_locked: false, mark })
+            }),
+        }
     }
 
     /// A statement without a snapshot stays so: the lock of a hot row is then not followed by a comparison with it.
@@ -73,11 +111,11 @@ impl Txn {
         if takes_newest {
             self.begin_optimistic();
         }
-        let values = self.get(from_ref(key)).await;
+        let value = self.get_one(key).await;
         if takes_newest {
             self.view = View::Open;
         }
-        Ok(values?.pop().flatten())
+        value
     }
 
     /// Gives back the lock of a candidate.

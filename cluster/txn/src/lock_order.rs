@@ -6,7 +6,7 @@
 
 use crate::client::TxnClient;
 use crate::watch::TxnWatch;
-use base::api::lock::{LockResponse, LockStrength, LockedValue};
+use base::api::lock::{LockStrength, LockedValue};
 use base::api::push::{PushRequest, PushResponse};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus};
 use base::{BoxFuture, Key, NodeId, Timestamp, TxnId};
@@ -34,7 +34,8 @@ impl LockOrder {
         &mut self,
         keys: &[Key],
         strength: LockStrength,
-        response: &LockResponse,
+        values: &[LockedValue],
+        since: Timestamp,
     ) {
         self.ends_with_value = false;
 
@@ -42,12 +43,12 @@ impl LockOrder {
         let Some(horizon) = self.horizon.filter(|_| strength > LockStrength::KeyShared) else {
             return;
         };
-        for (key, value) in keys.iter().zip(&response.values) {
+        for (key, value) in keys.iter().zip(values) {
             let LockedValue::Held { value, observed } = value else { continue };
             self.is_overtaken |=
                 *observed > horizon || self.marks.len() + self.due.len() > MARKS_MAX;
 
-            if !self.is_overtaken && value.is_some() && response.since > horizon {
+            if !self.is_overtaken && value.is_some() && since > horizon {
                 // The ids under which ranges store the marks of exclusive and of shared locks.
                 let mark = |id| TxnAnchor { txn: TxnId::new(NodeId(0), id), anchor: key.clone() };
                 self.marks.push(mark(0));

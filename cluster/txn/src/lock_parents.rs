@@ -3,6 +3,8 @@
 //! **The two requests run together only if neither waits.** Otherwise the inserted keys come first, as in PostgreSQL, and
 //! no parent of the statement is held meanwhile.
 
+use crate::local::LOCAL_KEYS_MAX;
+use crate::reply::Reply;
 use crate::sender::{Attempt, SendOptions};
 use crate::txn::{Isolation, Txn, TxnLocked};
 use base::api::RangeOp;
@@ -25,9 +27,38 @@ impl Txn {
         held.is_some_and(|held| held.is_live && snapshot.is_none_or(|ts| held.observed <= ts))
     }
 
-    /// Like [`Txn::lock_rows`] FOR KEY SHARE. It may also do the work of [`Txn::check_inserts`], and fail like that.
+    /// Like [`Txn::lock_rows_into`] FOR KEY SHARE. It may also do the work of [`Txn::check_inserts`], and fail like that.
     #[inline(never)]
-    pub fn lock_parents(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+    pub fn lock_parents_into<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        answers: &'a mut Vec<TxnLocked>,
+    ) -> Reply<'a, ()> {
+        answers.clear();
+        if (self.is_alone || self.try_check_inserts())
+            && let Some(found) = self.try_lock_rows(keys, LockStrength::KeyShared)
+        {
+            answers.extend(found);
+            return Reply::ready(Ok(()));
+        }
+
+        Reply::later(async move {
+            *answers = self.request_parents(keys.to_vec()).await?;
+            Ok(())
+        })
+    }
+
+    /// [`Txn::check_inserts`]; false if it would wait or fail.
+    fn try_check_inserts(&mut self) -> bool {
+        if self.buffer.duplicate().is_some() || self.buffer.unchecked_at_most() > LOCAL_KEYS_MAX {
+            return false;
+        }
+        let keys = self.unchecked_inserts();
+        self.try_check_free(&keys)
+    }
+
+    #[inline(never)]
+    fn request_parents(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
         Box::pin(async move {
             if self.is_alone {
                 return self.lock_before_commit(keys).await;
@@ -35,7 +66,8 @@ impl Txn {
             if !self.has_spilled() && self.buffer.unchecked_at_most() <= INSERTS_MAX {
                 let inserts = self.unchecked_inserts();
                 if !inserts.is_empty()
-                    && let Some(parents) = self.try_lock_both(inserts, keys.clone()).await?
+                    && let Some(parents) =
+                        self.try_lock_both(inserts.into_vec(), keys.clone()).await?
                 {
                     return Ok(parents);
                 }

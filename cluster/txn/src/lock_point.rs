@@ -5,13 +5,16 @@
 //! (`docs/decisions/0040-locks-pass-at-proposal.md`).
 
 use crate::lock_rows::newest;
+use crate::reply::Reply;
 use crate::txn::{Txn, TxnLocked};
+use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::codec::Since;
 use base::zoo::Bug;
-use base::{BoxFuture, FingerMap, Key, KvError, KvResult, Timestamp, Version};
+use base::{FingerMap, Key, KvError, KvResult, Timestamp, Version};
 use bytes::Bytes;
 use futures::future::join;
+use std::slice::from_ref;
 
 impl Txn {
     /// Like [`Txn::lock_rows`] for one row. `is_blind`: its value goes nowhere but into its next version, or the
@@ -22,17 +25,28 @@ impl Txn {
         key: Key,
         strength: LockStrength,
         is_blind: bool,
-    ) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
-        Box::pin(async move {
-            if !self.takes_newest() || !self.is_untouched(&key) || self.is_read_only {
-                return match self.lock_rows(vec![key], strength, LockWait::Block).await?.pop() {
-                    Some(TxnLocked::Held { value, .. }) => Ok(value),
-                    _ => Ok(None),
-                };
-            }
+    ) -> Reply<'_, Option<Bytes>> {
+        if !self.takes_newest() || !self.is_untouched(&key) || self.is_read_only {
+            return match self.try_lock_rows(from_ref(&key), strength) {
+                Some(mut answers) => Reply::ready(Ok(held_value(answers.pop()))),
+                None => Reply::later(async move {
+                    Ok(held_value(
+                        self.request_rows(vec![key], strength, LockWait::Block).await?.pop(),
+                    ))
+                }),
+            };
+        }
 
-            let transport = &self.core.env.transport;
-            let accepts_proposed = Since(is_blind && transport.active_version() >= Version::SPILL);
+        let accepts_proposed =
+            is_blind && self.core.env.transport.active_version() >= Version::SPILL;
+        if let Some(values) =
+            self.try_lock(from_ref(&key), LockMode { strength, rows_only: true, accepts_proposed })
+        {
+            return Reply::ready(Ok(newest(&values[0]).and_then(|(value, _)| value)));
+        }
+
+        Reply::later(async move {
+            let accepts_proposed = Since(accepts_proposed);
             let (keys, wait) = (vec![key.clone()], LockWait::Block);
             let request = LockRequest { keys, strength, wait, rows_only: true, accepts_proposed };
             let locked = self.send_point_lock(&key, request).await?;
@@ -48,7 +62,7 @@ impl Txn {
     ) -> KvResult<FingerMap<Key, LockedValue>> {
         let draw = self.draw_early(key);
         let (locked, drawn) = join(self.send_lock(request), draw).await;
-        self.keep_early(drawn, std::slice::from_ref(key));
+        self.keep_early(drawn, from_ref(key));
         locked
     }
 
@@ -78,13 +92,13 @@ impl Txn {
     }
 
     /// Waits until the proposed versions that the transaction has read are committed. `WriteConflict` if one is not.
-    pub async fn confirm(&mut self) -> KvResult<()> {
-        if self.unconfirmed.is_empty() { Ok(()) } else { self.confirm_all().await }
+    pub fn confirm(&mut self) -> Reply<'_, ()> {
+        if self.unconfirmed.is_empty() { Reply::ready(Ok(())) } else { self.confirm_all() }
     }
 
     #[inline(never)]
-    fn confirm_all(&mut self) -> BoxFuture<'_, KvResult<()>> {
-        Box::pin(async move {
+    fn confirm_all(&mut self) -> Reply<'_, ()> {
+        Reply::later(async move {
             // A return to a savepoint may have undone the lock, and the write with it.
             let locks = &self.locks;
             self.unconfirmed
@@ -113,5 +127,12 @@ impl Txn {
     /// True if it has built on a version that was not committed, so that no statement can succeed by running again.
     pub fn is_doomed(&self) -> bool {
         self.is_doomed
+    }
+}
+
+pub(crate) fn held_value(locked: Option<TxnLocked>) -> Option<Bytes> {
+    match locked {
+        Some(TxnLocked::Held { value, .. }) => value,
+        _ => None,
     }
 }

@@ -4,8 +4,11 @@
 //! versions of these. A row that another transaction is inserting does not exist for it. So it neither
 //! waits for such a row nor keeps others from inserting one.
 
+use crate::local::{Few, LOCAL_KEYS_MAX};
+use crate::reply::Reply;
 use crate::txn::{Isolation, Txn, TxnLocked};
 use crate::view::View;
+use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::{BoxFuture, FingerMap, Key, KvResult, Timestamp};
 use bytes::Bytes;
@@ -24,6 +27,96 @@ impl Txn {
     /// fail with `WriteConflict` if a row of the snapshot was changed since.
     #[inline(never)]
     pub fn lock_rows(
+        &mut self,
+        keys: Vec<Key>,
+        strength: LockStrength,
+        wait: LockWait,
+    ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+        Box::pin(async move {
+            match self.try_lock_rows(&keys, strength) {
+                Some(answers) => Ok(answers.into_vec()),
+                None => self.request_rows(keys, strength, wait).await,
+            }
+        })
+    }
+
+    /// The same in place of what the list holds.
+    pub fn lock_rows_into<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        strength: LockStrength,
+        wait: LockWait,
+        answers: &'a mut Vec<TxnLocked>,
+    ) -> Reply<'a, ()> {
+        answers.clear();
+        if let Some(found) = self.try_lock_rows(keys, strength) {
+            answers.extend(found);
+            return Reply::ready(Ok(()));
+        }
+
+        Reply::later(async move {
+            *answers = self.request_rows(keys.to_vec(), strength, wait).await?;
+            Ok(())
+        })
+    }
+
+    /// The same if it neither waits nor has to read the snapshot. Otherwise it may have taken the locks.
+    pub(crate) fn try_lock_rows(
+        &mut self,
+        keys: &[Key],
+        strength: LockStrength,
+    ) -> Option<Few<TxnLocked>> {
+        self.try_prepare_view().filter(|()| keys.len() <= LOCAL_KEYS_MAX)?;
+        let wanted: Few<Key> = self.to_lock(keys, strength);
+        let values = self
+            .try_lock(&wanted, LockMode { strength, rows_only: true, accepts_proposed: false })?;
+        if self.may_miss_rows(values.len())
+            && values.iter().any(|value| matches!(value, LockedValue::Empty { .. }))
+        {
+            return None;
+        }
+
+        let mut locked = wanted.iter().zip(&values).peekable();
+        let answer = |key| {
+            let locked = locked.next_if(|(own, _)| *own == key).map(|(_, value)| value);
+            let (answer, younger) = self.answer_row(key, locked, strength).ok()?;
+            younger.is_none().then_some(answer)
+        };
+        keys.iter().map(answer).collect()
+    }
+
+    /// What a key holds, and the time of that version if it is younger than the snapshot.
+    fn answer_row(
+        &self,
+        key: &Key,
+        locked: Option<&LockedValue>,
+        strength: LockStrength,
+    ) -> KvResult<(TxnLocked, Option<Timestamp>)> {
+        if let Some(slot) = self.buffer.get(key) {
+            return Ok((
+                TxnLocked::Held { value: slot.change.value().cloned(), changed: false },
+                None,
+            ));
+        }
+        let Some((value, observed)) = locked.and_then(newest) else {
+            // `SKIP LOCKED`: another transaction holds the row.
+            return Ok((TxnLocked::Skipped, None));
+        };
+
+        // `FOR KEY SHARE` allows others to change the other columns of the row.
+        let keeps_key = strength == LockStrength::KeyShared && value.is_some();
+        let is_younger = self.view.ts().is_some_and(|ts| observed > ts);
+        let changed = !is_younger && !keeps_key && self.has_changed(key, observed)?;
+        Ok((TxnLocked::Held { value, changed }, is_younger.then_some(observed)))
+    }
+
+    /// See [`Txn::missed`]. READ COMMITTED may see a single row as its range has answered.
+    fn may_miss_rows(&self, keys: usize) -> bool {
+        keys > 1 || self.isolation != Isolation::ReadCommitted
+    }
+
+    #[inline(never)]
+    pub(crate) fn request_rows(
         &mut self,
         keys: Vec<Key>,
         strength: LockStrength,
@@ -49,25 +142,13 @@ impl Txn {
             let mut younger = Vec::new();
             for key in keys {
                 self.pause_after(answers.len()).await;
-                if let Some(slot) = self.buffer.get(&key) {
-                    let value = slot.change.value().cloned();
-                    answers.push(TxnLocked::Held { value, changed: false });
-                    continue;
-                }
-                let Some((value, observed)) = locked.get(&key).and_then(newest) else {
-                    // `SKIP LOCKED`: another transaction holds the row.
-                    answers.push(TxnLocked::Skipped);
-                    continue;
-                };
-
-                // `FOR KEY SHARE` allows others to change the other columns of the row.
-                let keeps_key = strength == LockStrength::KeyShared && value.is_some();
-                let is_younger = self.view.ts().is_some_and(|ts| observed > ts);
-                let changed = !is_younger && !keeps_key && self.has_changed(&key, observed)?;
-                if is_younger {
-                    younger.push(NewerRow { place: answers.len(), key, observed });
-                }
-                answers.push(TxnLocked::Held { value, changed });
+                let (answer, observed) = self.answer_row(&key, locked.get(&key), strength)?;
+                younger.extend(observed.map(|observed| NewerRow {
+                    place: answers.len(),
+                    key,
+                    observed,
+                }));
+                answers.push(answer);
             }
 
             self.compare_with_snapshot(younger, strength, &mut answers).await?;
@@ -79,8 +160,7 @@ impl Txn {
     /// answer one after the other, and a transaction may commit in between: the statement must see all
     /// of its rows, or none.
     async fn missed(&mut self, locked: &FingerMap<Key, LockedValue>) -> KvResult<Vec<Key>> {
-        // READ COMMITTED may see a single row as its range has answered.
-        if locked.len() < 2 && self.isolation == Isolation::ReadCommitted {
+        if !self.may_miss_rows(locked.len()) {
             return Ok(Vec::new());
         }
 

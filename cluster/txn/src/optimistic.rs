@@ -12,6 +12,7 @@ use base::api::ReadAt;
 use base::codec::Needs;
 use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp, Version};
+use smallvec::SmallVec;
 use std::sync::atomic::Ordering;
 
 /// A query with more reads, or more keys and spans, draws. That bounds its refreshes, and the work that a restart loses.
@@ -22,21 +23,33 @@ const SPANS_MAX: usize = 1_024;
 const REPEAT_WEIGHT: u32 = READS_MAX / 2;
 
 /// A snapshot that may still advance.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct OptimisticSnapshot {
     ts: Timestamp,
     /// What was read.
-    spans: Vec<Span>,
+    spans: SmallVec<[Span; 1]>,
+    keys: SmallVec<[Key; 2]>,
     reads: u32,
 }
 
 impl OptimisticSnapshot {
     /// How to read so many more spans; `None` if it is time to draw.
     pub(crate) fn next_read(&mut self, spans: usize, is_in_one_range: bool) -> Option<ReadAt> {
+        let at = self.peek_read(spans, is_in_one_range);
         self.reads += 1;
-        let is_free = is_in_one_range && self.spans.is_empty();
-        let is_short = self.reads <= READS_MAX && self.spans.len() + spans <= SPANS_MAX;
+        at
+    }
+
+    /// The same without counting the read.
+    pub(crate) fn peek_read(&self, spans: usize, is_in_one_range: bool) -> Option<ReadAt> {
+        let is_free = is_in_one_range && self.is_unread();
+        let is_short =
+            self.reads < READS_MAX && self.spans.len() + self.keys.len() + spans <= SPANS_MAX;
         is_short.then_some(ReadAt::Latest { ts: self.ts, is_free, needs: Needs })
+    }
+
+    fn is_unread(&self) -> bool {
+        self.spans.is_empty() && self.keys.is_empty()
     }
 }
 
@@ -59,7 +72,7 @@ impl Txn {
             && self.core.env.transport.active_version() >= Version::INTEGRITY;
         if is_allowed {
             let ts = Timestamp(self.core.observed.load(Ordering::Relaxed));
-            self.view = View::Optimistic(OptimisticSnapshot { ts, spans: Vec::new(), reads: 0 });
+            self.view = View::Optimistic(OptimisticSnapshot { ts, ..Default::default() });
         }
         is_allowed
     }
@@ -78,8 +91,7 @@ impl Txn {
     /// The search is complete, and locks compare their rows with its snapshot. That may be stale for any other key.
     pub fn pin_search(&mut self) {
         if let View::Optimistic(snapshot) = &self.view {
-            self.view = match snapshot.spans.is_empty() || Bug::StaleIndexEntryTrusted.is_planted()
-            {
+            self.view = match snapshot.is_unread() || Bug::StaleIndexEntryTrusted.is_planted() {
                 true => View::Open,
                 false => View::Drawn(self.core.snapshots.pin(snapshot.ts)),
             };
@@ -112,11 +124,28 @@ impl Txn {
         }
     }
 
+    /// The same for single keys.
+    pub(crate) fn note_optimistic_keys(&mut self, keys: &[Key]) {
+        if let View::Optimistic(snapshot) = &mut self.view {
+            snapshot.keys.extend(keys.iter().cloned());
+        }
+    }
+
+    /// Like [`Txn::accept`] for a local call, which it counts. `None` if the earlier reads would need a refresh.
+    pub(crate) fn try_accept(&mut self, ts: Timestamp) -> Option<()> {
+        let View::Optimistic(snapshot) = &mut self.view else { return Some(()) };
+        self.core.observe(ts);
+        (snapshot.is_unread() || snapshot.ts == ts).then(|| {
+            snapshot.ts = ts;
+            snapshot.reads += 1;
+        })
+    }
+
     /// Records a read from the copy of a span, which has been its latest state since `ts`. False if earlier reads keep the
     /// snapshot below that.
     pub(crate) fn accept_copy(&mut self, span: &Span, ts: Timestamp) -> bool {
         let View::Optimistic(snapshot) = &mut self.view else { return false };
-        if snapshot.spans.is_empty() {
+        if snapshot.is_unread() {
             snapshot.ts = snapshot.ts.max(ts);
         }
         if snapshot.ts >= ts && !snapshot.spans.contains(span) {
@@ -136,7 +165,7 @@ impl Txn {
             snapshot.reads += REPEAT_WEIGHT;
         }
 
-        if snapshot.spans.is_empty() {
+        if snapshot.is_unread() {
             snapshot.ts = highest;
         } else if highest != snapshot.ts {
             self.advance(highest).await?;
@@ -154,8 +183,15 @@ impl Txn {
             let mut reads = ReadSet::default();
             if !Bug::SnapshotAdvancesUnchecked.is_planted() {
                 // Before they merge: the spans of two cached tables may touch.
-                let is_open = |span: &&Span| !self.core.is_leased(span, snapshot.ts, to);
-                snapshot.spans.iter().filter(is_open).for_each(|span| reads.add(span));
+                let is_open = |span: &Span| !self.core.is_leased(span, snapshot.ts, to);
+                let points = snapshot.keys.iter().cloned().map(Span::point);
+                snapshot
+                    .spans
+                    .iter()
+                    .cloned()
+                    .chain(points)
+                    .filter(is_open)
+                    .for_each(|span| reads.add(&span));
             }
 
             match refresh::run(&self.core, sending, reads.spans(), snapshot.ts, to).await {

@@ -45,6 +45,12 @@ impl PrivateSpans {
         private.copy.as_ref().filter(|_| private.span.contains(key)).map(|copy| copy.ts)
     }
 
+    /// What [`Txn::private_copy`] answers before any spill; `None` while a copy may still be made.
+    pub(crate) fn settled_copy(&mut self, span: &Span) -> Option<Option<Arc<SpanCopy>>> {
+        let Some(private) = self.covering(span) else { return Some(None) };
+        (private.reads > READS_BEFORE_COPY).then(|| private.copy.clone())
+    }
+
     fn covering(&mut self, span: &Span) -> Option<&mut PrivateSpan> {
         let (_, private) = self.spans.range_mut::<Key, _>(..=&span.start).next_back()?;
         let is_usable =

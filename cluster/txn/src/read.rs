@@ -1,8 +1,8 @@
 //! Reads at the statement's snapshot: chooses the snapshot, and reads single keys.
 
-use crate::client::TxnClient;
 use crate::meta_client::mismatch;
 use crate::optimistic::ReadTimes;
+use crate::reply::Reply;
 use crate::scatter::{Routed, Scattered};
 use crate::sender::Attempt;
 use crate::txn::{Isolation, Txn};
@@ -11,6 +11,7 @@ use base::api::get::{GetRequest, GetResponse};
 use base::api::{RangeOp, RangeResponse, ReadAt};
 use base::{BoxFuture, Key, KvResult, Span, Timestamp};
 use bytes::Bytes;
+use std::slice::from_ref;
 
 /// The snapshot of one read.
 #[derive(Clone, Copy, Debug)]
@@ -38,6 +39,14 @@ impl Txn {
         }
     }
 
+    /// The same if it needs no waiting.
+    pub(crate) fn try_snapshot(&mut self) -> Option<Timestamp> {
+        if let View::Open = self.view {
+            self.view = View::Drawn(self.core.snapshots.pin(self.core.oracle.try_now()?));
+        }
+        self.view.ts()
+    }
+
     /// The first statement of a transaction with one snapshot begins: the snapshot is of this moment,
     /// even if the statement reads nothing.
     pub async fn fix_snapshot(&mut self) -> KvResult<()> {
@@ -53,8 +62,46 @@ impl Txn {
     #[inline(never)]
     pub fn get<'a>(&'a mut self, keys: &'a [Key]) -> BoxFuture<'a, KvResult<Vec<Option<Bytes>>>> {
         Box::pin(async move {
+            let mut values = Vec::new();
+            self.get_into(keys, &mut values).await?;
+            Ok(values)
+        })
+    }
+
+    /// The same for one key.
+    pub fn get_one<'a>(&'a mut self, key: &'a Key) -> Reply<'a, Option<Bytes>> {
+        let mut values = [None];
+        if self.try_get(from_ref(key), &mut values).is_some() {
+            return Reply::ready(Ok(values[0].take()));
+        }
+        Reply::later(async move {
+            self.request_keys(from_ref(key), &mut values).await?;
+            Ok(values[0].take())
+        })
+    }
+
+    /// The same in place of what the list holds.
+    pub fn get_into<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        values: &'a mut Vec<Option<Bytes>>,
+    ) -> Reply<'a, ()> {
+        values.clear();
+        values.resize(keys.len(), None);
+        match self.try_get(keys, values) {
+            Some(()) => Reply::ready(Ok(())),
+            None => self.request_keys(keys, values),
+        }
+    }
+
+    #[inline(never)]
+    fn request_keys<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        values: &'a mut [Option<Bytes>],
+    ) -> Reply<'a, ()> {
+        Reply::later(async move {
             self.confirm().await?;
-            let mut values: Vec<Option<Bytes>> = vec![None; keys.len()];
             let mut missing: Vec<(Key, usize)> = Vec::with_capacity(keys.len());
 
             // The ranges do not know the transaction's own writes yet.
@@ -75,25 +122,8 @@ impl Txn {
                     values[*i] = found.next().flatten();
                 }
             }
-            Ok(values)
+            Ok(())
         })
-    }
-
-    /// Reads one key at once, like [`TxnClient::read_now`], for a statement that begins with this.
-    /// It sees the transaction's own changes. `None` says nothing about the key.
-    pub fn read_now(&self, key: &Key) -> Option<Option<Bytes>> {
-        // The other levels read an older snapshot. And changes that were sent to their ranges before
-        // COMMIT are no longer in the buffer.
-        if self.isolation != Isolation::ReadCommitted
-            || self.has_spilled()
-            || !self.unconfirmed.is_empty()
-        {
-            return None;
-        }
-        match self.buffer.get(key) {
-            Some(slot) => Some(slot.change.value().cloned()),
-            None => TxnClient { core: self.core.clone() }.read_now(key),
-        }
     }
 
     /// Chooses the snapshot for reading `count` keys or spans within a span.
@@ -201,7 +231,7 @@ impl Txn {
             }
             self.note_keys(&part);
         }
-        self.note_optimistic(keys.into_iter().map(Span::point));
+        self.note_optimistic_keys(&keys);
         Ok(values)
     }
 

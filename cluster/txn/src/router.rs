@@ -61,6 +61,11 @@ impl Router {
         self.map.read().get(key).cloned()
     }
 
+    /// The same for the keys just below a bound.
+    pub(crate) fn cached_before(&self, bound: &[u8]) -> Option<Arc<Route>> {
+        self.map.read().get_before(bound).cloned()
+    }
+
     /// The range that holds a key, from the cache or from meta.
     pub async fn lookup(&self, key: &Key) -> KvResult<Arc<Route>> {
         let mut backoff = Backoff::default();
@@ -82,8 +87,8 @@ impl Router {
 
     /// The range that holds the last keys of a span.
     pub async fn lookup_last(&self, span: &Span) -> KvResult<Arc<Route>> {
-        if let Some(route) = self.map.read().get_before(&span.end) {
-            return Ok(route.clone());
+        if let Some(route) = self.cached_before(&span.end) {
+            return Ok(route);
         }
         let last = self.pieces(span).await?.pop().map(|(_, route)| route);
         last.ok_or_else(|| KvError::Fatal(format!("span {span} is empty")))

@@ -77,9 +77,19 @@ impl SpanCopy {
 impl Txn {
     /// The copy that answers a read within this span at the statement's snapshot; `None` if the ranges have to.
     pub(crate) async fn local_copy(&mut self, span: &Span) -> KvResult<Option<Arc<SpanCopy>>> {
-        match self.core.cache.covering(span) {
-            Some(holding) => self.cached_copy(holding).await,
-            None => self.private_copy(span).await,
+        let Some(holding) = self.holding_of(span) else { return self.private_copy(span).await };
+        if !self.is_optimistic() {
+            self.snapshot().await?;
         }
+        Ok(self.cached_copy(&holding))
+    }
+
+    /// The same if it needs no waiting.
+    pub(crate) fn try_local_copy(&mut self, span: &Span) -> Option<Option<Arc<SpanCopy>>> {
+        let Some(holding) = self.holding_of(span) else { return self.private.settled_copy(span) };
+        if !self.is_optimistic() {
+            self.try_snapshot()?;
+        }
+        Some(self.cached_copy(&holding))
     }
 }

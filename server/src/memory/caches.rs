@@ -9,6 +9,9 @@ use serde::Deserialize;
 const BLOCK_SHARE: usize = 12;
 const SCAN_SHARE: usize = 6;
 
+/// The same for the row cache.
+const ROW_SHARE: usize = 16;
+
 /// The same for cached tables, which take nothing until a table is chosen.
 const TABLE_SHARE: usize = 16;
 
@@ -47,6 +50,7 @@ impl CacheSize {
 pub(crate) struct Caches {
     pub block_bytes: usize,
     pub scan_bytes: usize,
+    pub row_bytes: usize,
     pub table_bytes: usize,
 }
 
@@ -61,6 +65,7 @@ impl Caches {
         Caches {
             block_bytes: settings.cache_bytes.or(budget / BLOCK_SHARE),
             scan_bytes: settings.scan_cache_bytes.or(budget / SCAN_SHARE),
+            row_bytes: settings.row_cache_bytes.or(budget / ROW_SHARE),
             table_bytes: settings.table_cache_bytes.or(budget / TABLE_SHARE),
         }
     }

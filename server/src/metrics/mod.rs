@@ -20,7 +20,7 @@ mod requests;
 mod sample;
 
 pub(crate) use history::History;
-pub(crate) use operation::{meta_operation, range_operation};
+pub(crate) use operation::{local_operation, meta_operation, range_operation};
 pub(crate) use proxy::Protocol;
 pub(crate) use sample::{NodeSample, ProxySample, Sample, ShardSample};
 

@@ -5,7 +5,8 @@ use super::failpoint::{FailingTransport, Failpoint};
 use super::handler::delegation_message;
 use super::own_session;
 use super::peers::Peers;
-use crate::metrics::{Metrics, meta_operation, range_operation};
+use crate::metrics::{Metrics, local_operation, meta_operation, range_operation};
+use base::api::local::LocalCall;
 use base::api::{RangeRequest, RangeResponse};
 use base::codec::{from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
@@ -141,11 +142,11 @@ impl Host for ProcessHost {
     }
 
     #[inline]
-    fn answer_now(&self, store: &Store, request: &RangeRequest) -> Option<KvResult<RangeResponse>> {
+    fn call_local(&self, store: &Store, call: &mut LocalCall<'_>) -> Option<base::Timestamp> {
         let start = Instant::now();
-        let answer = store.answer_now(request)?;
-        self.metrics.range(range_operation(&request.body), start.elapsed(), answer.is_ok());
-        Some(answer)
+        let ts = store.call_local(call)?;
+        self.metrics.range(local_operation(&call.op), start.elapsed(), true);
+        Some(ts)
     }
 
     fn draw_now(&self, meta: &MetaService) -> Option<base::Timestamp> {

@@ -137,6 +137,7 @@ impl Foundation {
         let options = EngineOptions {
             cache_bytes: caches.block_bytes,
             scan_cache_bytes: caches.scan_bytes,
+            row_cache_bytes: caches.row_bytes,
             reserve_bytes: settings.reserve_bytes,
             may_begin_own_log: true,
             ..defaults

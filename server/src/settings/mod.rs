@@ -67,6 +67,8 @@ pub(crate) struct Settings {
     pub cache_bytes: CacheSize,
     /// Most bytes of rows that large scans leave in memory for the next ones; 0: none.
     pub scan_cache_bytes: CacheSize,
+    /// Most bytes of the newest versions of rows that were read by key; 0: none.
+    pub row_cache_bytes: CacheSize,
     /// Most bytes of the copies of tables that rarely change; 0: none.
     pub table_cache_bytes: CacheSize,
     /// The number of Raft loops and of appliers; 0: by the cores.
@@ -317,6 +319,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("memory_bytes", "0"),
     ("cache_bytes", "auto"),
     ("scan_cache_bytes", "auto"),
+    ("row_cache_bytes", "auto"),
     ("table_cache_bytes", "auto"),
     ("raft_partitions", "0"),
     ("column_block_rows", "4096"),

@@ -3,16 +3,49 @@
 
 use base::api::lock::{LockStrength, LockWait};
 use base::change_log::LogEntry;
-use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span, Timestamp};
+use base::{BoxFuture, Key, KvResult, NodeId, RangeId, RowBuffer, Span, Timestamp};
 use bytes::Bytes;
 use std::any::Any;
 use std::collections::BTreeSet;
-use txn::{LockCandidate, RowFate, RowMove, Txn, TxnLocked, TxnScan, TxnScanPage};
+use txn::{LockCandidate, Reply, RowFate, RowMove, Txn, TxnLocked, TxnScan, TxnScanPage};
 
 /// A transaction as operators see it.
 pub trait Kv: Send {
     /// Reads keys at the statement's snapshot; own writes win.
     fn get<'a>(&'a mut self, keys: &'a [Key]) -> BoxFuture<'a, KvResult<Vec<Option<Bytes>>>>;
+    /// The same for one key.
+    fn get_one<'a>(&'a mut self, key: &'a Key) -> Reply<'a, Option<Bytes>> {
+        Reply::later(async move { Ok(self.get(std::slice::from_ref(key)).await?.pop().flatten()) })
+    }
+    /// The same in place of what the list holds.
+    fn get_into<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        values: &'a mut Vec<Option<Bytes>>,
+    ) -> Reply<'a, ()> {
+        Reply::later(async move { self.get(keys).await.map(|found| *values = found) })
+    }
+    /// See [`Txn::scan_rows`].
+    fn scan_rows<'a>(
+        &'a mut self,
+        span: &'a Span,
+        reverse: bool,
+        limit_rows: u64,
+        rows: &'a mut RowBuffer,
+    ) -> Reply<'a, Option<Span>> {
+        Reply::later(async move {
+            let page = self
+                .scan(TxnScan { reverse, limit_rows, ..TxnScan::forward(span.clone()) })
+                .await?;
+            rows.clear();
+            page.rows.iter().for_each(|(key, value)| rows.push(key, value));
+            Ok(page.resume)
+        })
+    }
+    /// See [`Txn::is_local`].
+    fn is_local(&self, _span: &Span, _reverse: bool) -> bool {
+        false
+    }
     /// Reads one page of a span.
     fn scan(&mut self, request: TxnScan) -> BoxFuture<'_, KvResult<TxnScanPage>>;
     /// See [`Txn::scan_each`].
@@ -45,13 +78,29 @@ pub trait Kv: Send {
         strength: LockStrength,
         wait: LockWait,
     ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>>;
+    /// The same in place of what the list holds.
+    fn lock_rows_into<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        strength: LockStrength,
+        wait: LockWait,
+        answers: &'a mut Vec<TxnLocked>,
+    ) -> Reply<'a, ()> {
+        Reply::later(async move {
+            self.lock(keys.to_vec(), strength, wait).await.map(|found| *answers = found)
+        })
+    }
     /// See [`Txn::holds_row`].
     fn holds_row(&self, _key: &Key) -> bool {
         false
     }
-    /// Locks rows that foreign keys refer to: see [`Txn::lock_parents`].
-    fn lock_parents(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
-        self.lock(keys, LockStrength::KeyShared, LockWait::Block)
+    /// Locks rows that foreign keys refer to: see [`Txn::lock_parents_into`].
+    fn lock_parents_into<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        answers: &'a mut Vec<TxnLocked>,
+    ) -> Reply<'a, ()> {
+        self.lock_rows_into(keys, LockStrength::KeyShared, LockWait::Block, answers)
     }
     /// See [`Txn::begin_search`].
     fn begin_search(&mut self, _floor: Timestamp) -> bool {
@@ -79,9 +128,9 @@ pub trait Kv: Send {
         key: Key,
         strength: LockStrength,
         _is_blind: bool,
-    ) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
+    ) -> Reply<'_, Option<Bytes>> {
         let locked = self.lock(vec![key], strength, LockWait::Block);
-        Box::pin(async move {
+        Reply::later(async move {
             match locked.await?.pop() {
                 Some(TxnLocked::Held { value, .. }) => Ok(value),
                 _ => Ok(None),
@@ -89,12 +138,8 @@ pub trait Kv: Send {
         })
     }
     /// Reads a row that is to be locked if it satisfies some conditions: see [`Txn::read_candidate`].
-    fn read_candidate(
-        &mut self,
-        key: Key,
-        _strength: LockStrength,
-    ) -> BoxFuture<'_, KvResult<LockCandidate>> {
-        Box::pin(async move {
+    fn read_candidate(&mut self, key: Key, _strength: LockStrength) -> Reply<'_, LockCandidate> {
+        Reply::later(async move {
             let value = self.get(&[key]).await?.pop().flatten();
             Ok(LockCandidate { value, is_locked: false, mark: None })
         })
@@ -104,8 +149,8 @@ pub trait Kv: Send {
         Box::pin(std::future::ready(Ok(())))
     }
     /// Waits until it is certain that what blind writes have read is committed.
-    fn confirm(&mut self) -> BoxFuture<'_, KvResult<()>> {
-        Box::pin(std::future::ready(Ok(())))
+    fn confirm(&mut self) -> Reply<'_, ()> {
+        Reply::ready(Ok(()))
     }
     /// Locks keys for rows that are inserted where nothing is, and reads what they hold now. `taken`: how
     /// strongly keys stay locked that hold something; `None`: not at all.
@@ -228,6 +273,42 @@ pub(crate) fn is_changed(locked: &TxnLocked) -> bool {
 }
 
 impl Kv for Txn {
+    fn get_one<'a>(&'a mut self, key: &'a Key) -> Reply<'a, Option<Bytes>> {
+        Txn::get_one(self, key)
+    }
+
+    fn get_into<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        values: &'a mut Vec<Option<Bytes>>,
+    ) -> Reply<'a, ()> {
+        Txn::get_into(self, keys, values)
+    }
+
+    fn scan_rows<'a>(
+        &'a mut self,
+        span: &'a Span,
+        reverse: bool,
+        limit_rows: u64,
+        rows: &'a mut RowBuffer,
+    ) -> Reply<'a, Option<Span>> {
+        Txn::scan_rows(self, span, reverse, limit_rows, rows)
+    }
+
+    fn is_local(&self, span: &Span, reverse: bool) -> bool {
+        Txn::is_local(self, span, reverse)
+    }
+
+    fn lock_rows_into<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        strength: LockStrength,
+        wait: LockWait,
+        answers: &'a mut Vec<TxnLocked>,
+    ) -> Reply<'a, ()> {
+        Txn::lock_rows_into(self, keys, strength, wait, answers)
+    }
+
     fn get<'a>(&'a mut self, keys: &'a [Key]) -> BoxFuture<'a, KvResult<Vec<Option<Bytes>>>> {
         Txn::get(self, keys)
     }
@@ -287,12 +368,12 @@ impl Kv for Txn {
         key: Key,
         strength: LockStrength,
         is_blind: bool,
-    ) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
+    ) -> Reply<'_, Option<Bytes>> {
         Txn::lock_point(self, key, strength, is_blind)
     }
 
-    fn confirm(&mut self) -> BoxFuture<'_, KvResult<()>> {
-        Box::pin(Txn::confirm(self))
+    fn confirm(&mut self) -> Reply<'_, ()> {
+        Txn::confirm(self)
     }
 
     fn hold(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<()>> {
@@ -307,11 +388,7 @@ impl Kv for Txn {
         Txn::lock_as_seen(self, on);
     }
 
-    fn read_candidate(
-        &mut self,
-        key: Key,
-        strength: LockStrength,
-    ) -> BoxFuture<'_, KvResult<LockCandidate>> {
+    fn read_candidate(&mut self, key: Key, strength: LockStrength) -> Reply<'_, LockCandidate> {
         Txn::read_candidate(self, key, strength)
     }
 
@@ -384,7 +461,7 @@ impl Kv for Txn {
     }
 
     fn touched(&self) -> Vec<(RangeId, NodeId)> {
-        Txn::touched(self).touched.clone()
+        Txn::touched(self).touched.to_vec()
     }
 
     fn as_any(&mut self) -> Option<&mut (dyn Any + Send)> {

@@ -16,6 +16,9 @@ use std::ops::ControlFlow;
 /// Fewer keys than this are read one by one: filters make such reads cheap.
 const WALK_KEYS_MIN: usize = 16;
 
+/// Up to so many keys are those of a short transaction, whose locks have brought them into the row cache.
+const CACHED_KEYS_MAX: usize = 128;
+
 /// When a walk through intents pauses, and for how many keys: see [`Walk::if_worth_it`].
 const SEEKS_MAX: usize = 16;
 const PAUSE_KEYS: usize = 256;
@@ -26,6 +29,13 @@ pub fn newest_of(snapshot: &Snapshot, keys: &[&Key]) -> StorageResult<Vec<Option
 
     // One reader serves all keys: a new iterator is the largest part of a read's cost.
     let mut reader = Reader::for_keys(snapshot, keys.len());
+    if keys.len() <= CACHED_KEYS_MAX {
+        for key in keys {
+            out.push(reader.get(key, Timestamp::MAX)?);
+        }
+        return Ok(out);
+    }
+
     for (keys, walked) in groups(snapshot, Keyspace::Data, keys) {
         match walked {
             Some(span) => walk_newest(snapshot, &span, keys, &mut out)?,
@@ -80,14 +90,14 @@ pub fn visit_intents_of(
     keys: &[&Key],
     take: &mut dyn FnMut(&Key, Option<RawIntent<'_>>) -> ControlFlow<()>,
 ) -> StorageResult<()> {
-    let is_bulk = keys.len() > PAUSE_KEYS;
+    let is_bulk = keys.len() > CACHED_KEYS_MAX;
     for (keys, walked) in groups(snapshot, Keyspace::Locks, keys) {
         let mut walk = match walked {
-            Some(span) => {
+            Some(span) if is_bulk => {
                 let (lower, upper) = lock_bounds(INTENT, &span);
                 Some(Walk::new(snapshot.scan_locks(&lower, &upper, false))?)
             }
-            None => None,
+            _ => None,
         };
 
         for key in keys {

@@ -1,7 +1,6 @@
 //! Collects the writes of a command.
 
 use crate::command::{ApplyReads, Effect, Resolution, Trigger};
-use crate::locks::table::WrittenRow;
 use base::api::TxnAnchor;
 use base::codec::{Blob, Needs};
 use base::{Key, Span, Timestamp, TxnId};
@@ -41,22 +40,6 @@ impl Effects {
 
     pub(crate) fn into_list(self) -> Vec<Effect> {
         self.list
-    }
-
-    /// The keys of the rows that get a version or lose one.
-    pub(crate) fn rows(&self) -> impl Iterator<Item = Key> {
-        let versions = self.list.iter().filter(|effect| effect.keyspace == Keyspace::Data as u8);
-        let resolved = self.resolved.iter().map(|(key, ..)| key.clone());
-        versions.map(|effect| storage::mvcc::row_of(&effect.key.0)).chain(resolved)
-    }
-
-    /// The versions that are written.
-    pub(crate) fn versions(&self) -> impl Iterator<Item = WrittenRow> {
-        let writes = self.list.iter().filter(|effect| effect.keyspace == Keyspace::Data as u8);
-        writes.filter_map(|effect| {
-            let (key, value) = (effect.key.clone(), effect.value.clone()?);
-            Some(WrittenRow { row: storage::mvcc::row_of(&key.0), key, value })
-        })
     }
 
     /// The key of each row that gets a version, and the size of that version.

@@ -7,7 +7,6 @@
 use crate::call::View;
 use crate::command::effects::Effects;
 use crate::command::{Command, Trigger};
-use crate::locks::table::Reign;
 use crate::replica::Replica;
 use crate::replica::check_index::CheckId;
 use base::codec::Blob;
@@ -98,9 +97,6 @@ pub(crate) async fn replicate<L: Send + 'static>(
     mut plan: Plan,
 ) -> KvResult<()> {
     tracing::trace!(target: "statement", "proposal::replicate");
-    // The table of locks knows the newest versions of some rows. It must forget them before these become visible.
-    let fresh = replica.locks().announce(&plan.effects, Reign::of(view));
-
     replica.garbage.note(&plan.effects, plan.max_ts);
     replica.journal.note(&plan.effects, plan.max_ts, || replica.env.clock.now());
 
@@ -148,10 +144,6 @@ pub(crate) async fn replicate<L: Send + 'static>(
         match &result {
             Ok(()) => {
                 owner.saw(max_ts);
-                // While the latches are held, no other write can have replaced these versions.
-                if let Some(fresh) = fresh {
-                    owner.locks().applied(fresh);
-                }
                 owner.intents.remove(term, removed);
                 owner.checks.remove(term, &checks_removed);
                 if let Some(spans) = &shrunk_to {

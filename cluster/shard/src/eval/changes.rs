@@ -28,7 +28,7 @@ pub(super) async fn run(call: &Call, mut request: ChangesRequest) -> KvResult<Ch
 
     let look = |read_view: &ReadView<'_>| evaluate(call, read_view, &request, &parts);
     let at = ReadAt::Snapshot(request.upto);
-    let (mut page, _) = read::read(call, at, LatchSpans::spans(&parts), look).await?;
+    let (mut page, _) = read::read_pinned(call, at, LatchSpans::spans(&parts), look).await?;
     page.resume = page.resume.or(beyond.map(|key| (key, request.upto)));
     Ok(page)
 }

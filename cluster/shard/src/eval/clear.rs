@@ -32,7 +32,6 @@ pub(super) async fn run(call: &Call, request: ClearRequest) -> KvResult<GcRespon
 
     let latch = call.replica.sequencer.write(LatchSpans::spans(&part), Timestamp::MAX).await;
     let view = call.pin(term).await?;
-    call.replica.locks().forget_rows(&part[0]);
 
     let [Span { start, end }] = part;
     let next = (end < request.span.end).then(|| end.clone());

@@ -73,7 +73,10 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
         let term = call.leading().await?;
 
         let latch = latched.acquire(call, request.commit_ts).await;
-        let view = call.pin(term).await?;
+
+        // Under the latches only the loss of the range changes these keys, and then the proposal fails. But a retry
+        // that missed its own versions would report a commit as refused.
+        let view = if request.is_retry { call.pin(term).await? } else { call.live(term).await? };
 
         match evaluate(call, &view, request)? {
             Evaluated::Blocked(intents) => {

@@ -1,90 +1,73 @@
 //! Reads the values under some keys. Touches the keys, as a read.
 
 use super::overlay::Overlay;
-use super::read::{self, ReadView, check_safe_point, timestamp};
+use super::read::{self, ReadView};
 use crate::call::Call;
-use crate::conflict::{Conflicts, Outcome};
+use crate::conflict::Outcome;
 use crate::sequencer::latches::LatchSpans;
 use base::api::ReadAt;
 use base::api::get::{GetRequest, GetResponse};
 use base::codec::Blob;
 use base::zoo::Bug;
-use base::{KvResult, Timestamp};
-use std::sync::atomic::Ordering;
+use base::{Key, KvResult, Timestamp};
+use bytes::Bytes;
 use storage::mvcc;
-
-type Values = Vec<Option<Blob>>;
 
 pub(super) async fn run(call: &Call, request: GetRequest) -> KvResult<GetResponse> {
     let GetRequest { keys, at } = request;
-    let look = |read_view: &ReadView<'_>| evaluate(read_view, &keys);
-    let (values, read_ts) = read::read(call, at, LatchSpans::keys(&keys), look).await?;
-    Ok(GetResponse { values, read_ts })
-}
-
-/// Answers at once if no other request blocks the read and no other node must be asked. `None`
-/// means that the request must be evaluated by [`run`].
-pub(crate) fn try_now(call: &Call, request: &GetRequest) -> Option<KvResult<GetResponse>> {
-    // A read on a follower has to ask the leader first.
-    if matches!(request.at, ReadAt::Follower(_) | ReadAt::Before { .. }) {
-        return None;
-    }
-
-    let term = call.replica.leadership.serving()?;
-
-    let at = timestamp(call, request.at, term)?;
-
-    // Record the read before the state is pinned. Then no write can go below it unseen.
-    if !call.replica.sequencer.try_read(LatchSpans::keys(&request.keys), at, None) {
-        return None;
-    }
-
-    let view = match call.try_pin(term)? {
-        Ok(view) => view,
-        Err(error) => return Some(Err(error)),
+    let look = |read_view: &ReadView<'_>| {
+        let mut values = vec![None; keys.len()];
+        Ok(match evaluate(read_view, &keys, &mut values)? {
+            Outcome::Done(()) => Outcome::Done(values),
+            Outcome::Blocked(intents) => Outcome::Blocked(intents),
+        })
     };
-    if let Err(error) = check_safe_point(call, at) {
-        // The safe point was raised after the timestamp was picked. `run` picks a new one.
-        return matches!(request.at, ReadAt::Snapshot(_)).then_some(Err(error));
-    }
-
-    let conflicts = Conflicts::default();
-    let mut read_view = ReadView::new(call, &view, at, &conflicts);
-    read_view.is_optimistic = matches!(request.at, ReadAt::Latest { .. });
-    match evaluate(&read_view, &request.keys) {
-        Ok(Outcome::Done(values)) if read_view.newer().is_none() => {
-            call.replica.reads.fetch_add(1, Ordering::Relaxed);
-            Some(Ok(GetResponse { values, read_ts: at }))
-        }
-        Ok(_) => None,
-        Err(error) => Some(Err(error)),
-    }
+    let (values, read_ts) = read::read(call, at, LatchSpans::keys(&keys), look).await?;
+    Ok(GetResponse { values: values.into_iter().map(|value| value.map(Blob)).collect(), read_ts })
 }
 
-/// Reads the keys on one state of the data. Own intents and committed ones count like versions.
-fn evaluate(read_view: &ReadView<'_>, keys: &[base::Key]) -> KvResult<Outcome<Values>> {
+/// [`run`] as a local call.
+pub(super) fn try_run(
+    call: &Call,
+    keys: &[Key],
+    at: ReadAt,
+    values: &mut [Option<Bytes>],
+) -> Option<Timestamp> {
+    let look = |read_view: &ReadView<'_>| evaluate(read_view, keys, values);
+    Some(read::try_read(call, at, LatchSpans::keys(keys), look)?.1)
+}
+
+/// Fills in the values of the keys. Own intents and committed ones count like versions.
+fn evaluate(
+    read_view: &ReadView<'_>,
+    keys: &[Key],
+    values: &mut [Option<Bytes>],
+) -> KvResult<Outcome<()>> {
     read_view.view.check_keys(keys)?;
-    let mut reader = mvcc::Reader::new(&read_view.view.snapshot);
-    let mut values = Vec::with_capacity(keys.len());
-    let mut blocked = Vec::new();
+
+    // All intents come first: one may become a version meanwhile. All blocking ones are settled together.
+    let (mut written, mut blocked) = (Vec::new(), Vec::new());
+    for (place, key) in keys.iter().enumerate() {
+        let mut overlay = Overlay::of_key(read_view, key)?;
+        blocked.append(&mut overlay.blocked);
+        if !overlay.written.is_empty() {
+            written.push((place, overlay.written.value(0).map(Bytes::copy_from_slice)));
+        }
+    }
+
+    let mut reader = mvcc::Reader::for_keys(&read_view.view.snapshot, keys.len());
     let wants_newest = read_view.is_optimistic && !Bug::NewerVersionPassed.is_planted();
     let at = if wants_newest { Timestamp::MAX } else { read_view.at };
-
-    for key in keys {
-        let mut overlay = Overlay::of_key(read_view, key)?;
-
-        // The search goes on, so that all blocking intents are settled together.
-        blocked.append(&mut overlay.blocked);
-
+    let mut written = written.into_iter().peekable();
+    for (place, (key, value)) in keys.iter().zip(values).enumerate() {
         // What a visible intent writes replaces the stored version.
-        let value = match overlay.written.is_empty() {
-            false => overlay.written.value(0).map(|value| value.to_vec().into()),
-            true => reader.get(key, at)?.and_then(|version| {
+        *value = match written.next_if(|(own, _)| *own == place) {
+            Some((_, written)) => written,
+            None => reader.get(key, at)?.and_then(|version| {
                 read_view.note_commit(version.ts);
-                version.value.map(Blob)
+                version.value
             }),
         };
-        values.push(value);
     }
-    Ok(if blocked.is_empty() { Outcome::Done(values) } else { Outcome::Blocked(blocked) })
+    Ok(if blocked.is_empty() { Outcome::Done(()) } else { Outcome::Blocked(blocked) })
 }

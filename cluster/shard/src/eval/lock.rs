@@ -15,16 +15,19 @@
 
 use super::lock_intents::{FoundIntents, IntentCheck, has_row};
 use super::locked;
-use crate::call::Call;
+use crate::call::{Call, View, check_keys};
 use crate::conflict::group::Alive;
 use crate::locks::probe::{has_ended, release_ended};
+use crate::locks::table::Moment;
 use crate::locks::wait::Taken;
-use crate::sequencer::latches::LatchSpans;
+use crate::sequencer::latches::{Access, LatchSpans};
+use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockResponse, LockStrength, LockWait, LockedValue};
 use base::codec::Since;
 use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp};
 use futures::future::{Either, select};
+use smallvec::SmallVec;
 use std::pin::pin;
 use storage::mvcc;
 
@@ -37,75 +40,226 @@ pub(super) enum Claim {
     Empty,
 }
 
-pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockResponse> {
-    let txn = call.require_txn()?;
-    let (keys, wait) = (&request.keys, request.wait);
+type Claims = SmallVec<[Claim; 16]>;
 
+/// A request and its locks so far.
+struct Locking<'a> {
+    call: &'a Call,
+    keys: &'a [Key],
+    mode: LockMode,
+    taken: Taken,
+    /// Those of the first keys.
+    claims: Claims,
+}
+
+impl<'a> Locking<'a> {
+    fn begin(call: &'a Call, keys: &'a [Key], mut mode: LockMode) -> KvResult<Locking<'a>> {
+        check_keys(&*call.descriptor()?, keys)?;
+        let mut taken = Taken::new(call, call.require_txn()?);
+        mode.accepts_proposed &= keys.len() == 1;
+        if mode.accepts_proposed {
+            taken.accept_proposed();
+        }
+        Ok(Locking { call, keys, mode, taken, claims: Claims::with_capacity(keys.len()) })
+    }
+
+    /// Claims the next keys as far as they are free. True if none is left.
+    fn claim_free(&mut self) -> KvResult<bool> {
+        for key in &self.keys[self.claims.len()..] {
+            if !self.taken.try_lock(self.call, key, self.mode.strength)? {
+                return Ok(false);
+            }
+            self.claims.push(Claim::Held);
+        }
+        Ok(true)
+    }
+
+    /// Claims the keys that have no claim yet. It stops before a wait if an intent may lie under one of the earlier ones.
+    async fn claim_next(&mut self, term: u64, request: &LockRequest) -> KvResult<()> {
+        let (call, first) = (self.call, self.claims.len());
+        while !self.claim_free()? {
+            if self.claims.len() > first
+                && request.wait == LockWait::Block
+                && !(call.replica.intents.is_zero(term) && call.replica.checks.is_empty())
+            {
+                break;
+            }
+            let key = &self.keys[self.claims.len()];
+            let claim = claim(call, &mut self.taken, term, key, request).await?;
+            self.claims.push(claim);
+        }
+        Ok(())
+    }
+
+    /// Takes back the claims from this place on.
+    fn give_back_from(&mut self, place: usize) {
+        self.keys[place..self.claims.len()].iter().rev().for_each(|key| self.taken.give_back(key));
+        self.claims.truncate(place);
+    }
+
+    /// Running requests that block this access have to end before the rows are read.
+    fn access(&self) -> Access {
+        match self.mode.strength == LockStrength::Exclusive
+            && !Bug::RunningCheckIgnored.is_planted()
+        {
+            true => Access::Drain,
+            false => Access::Read(Timestamp::MAX),
+        }
+    }
+
+    /// Like [`Locking::answer`], with the version that the last holder has proposed, if its outcome is still open.
+    fn answer_proposed(&mut self, values: &mut [LockedValue]) -> Option<Timestamp> {
+        let replica = &self.call.replica;
+        if !self.mode.accepts_proposed
+            || self.claims[0] != Claim::Held
+            || self.mode.strength == LockStrength::Exclusive
+                && !replica.checks.of_rows(self.keys).is_empty()
+        {
+            return None;
+        }
+
+        let (moment, (observed, value)) = {
+            let locks = replica.locks();
+            (locks.moment(), locks.proposed(&self.keys[0])?)
+        };
+        let since = replica.seen().max(replica.safe_point()).max(observed);
+        values[0] = LockedValue::Held { value: Some(value), observed };
+        self.taken.try_keep(since, moment).then_some(since)
+    }
+
+    /// Reads the rows and keeps the locks, once all keys are claimed and no intent is in the way. Returns
+    /// [`LockResponse::since`], or `None` if another round is needed.
+    fn answer(
+        &mut self,
+        view: &View,
+        found: &FoundIntents,
+        moment: Moment,
+        values: &mut [LockedValue],
+    ) -> KvResult<Option<Timestamp>> {
+        let Locking { call, keys, .. } = *self;
+        locked::read(view, keys, &self.claims, values)?;
+        locked::overlay(keys, values, found);
+        if !call.is_current(view) {
+            return Ok(None);
+        }
+
+        // A row that has come since its key was found empty must be locked too.
+        if let Some(place) = come(values, &self.claims) {
+            self.give_back_from(place);
+            return Ok(None);
+        }
+        if self.mode.rows_only {
+            self.leave_empty(values);
+        }
+
+        // If the table was frozen, the next round waits for the latch of whoever has done that.
+        let since = call.replica.seen().max(call.replica.safe_point());
+        let since = found.committed.iter().fold(since, |all, (.., ts)| all.max(*ts));
+        Ok(self.taken.try_keep(since, moment).then_some(since))
+    }
+
+    /// Releases the keys under which there is no row, so that others can insert there.
+    fn leave_empty(&mut self, values: &mut [LockedValue]) {
+        for ((key, claim), value) in self.keys.iter().zip(&mut self.claims).zip(values) {
+            if let LockedValue::Held { value: None, observed } = *value {
+                self.taken.give_back(key);
+                (*claim, *value) = (Claim::Empty, LockedValue::Empty { observed });
+            }
+        }
+    }
+
+    /// One round of [`run`] in which nothing is waited for.
+    fn try_round(
+        &mut self,
+        term: u64,
+        values: &mut [LockedValue],
+        is_proposed: &mut bool,
+    ) -> Option<Timestamp> {
+        let Locking { call, keys, mode, .. } = *self;
+        self.claim_free().ok().filter(|is_complete| *is_complete)?;
+        if let Some(since) = self.answer_proposed(values) {
+            *is_proposed = true;
+            return Some(since);
+        }
+
+        let moment = call.replica.locks().moment();
+        if call.replica.sequencer.blocks(LatchSpans::keys(keys), self.access()) {
+            return None;
+        }
+        let view = call.try_live(term)?.ok()?;
+        let found =
+            IntentCheck::new(call, mode).find(&view, keys).ok().filter(FoundIntents::is_clear)?;
+        self.answer(&view, &found, moment, values).ok()?
+    }
+}
+
+/// [`run`] as a local call, for a transaction without intents.
+pub(super) fn try_run(
+    call: &Call,
+    keys: &[Key],
+    mode: LockMode,
+    values: &mut [LockedValue],
+    is_proposed: &mut bool,
+) -> Option<Timestamp> {
+    let term = call.replica.leadership.serving()?;
+    let mut locking = Locking::begin(call, keys, mode).ok()?;
+    let since = locking.try_round(term, values, is_proposed);
+    if since.is_none() {
+        locking.give_back_from(0);
+    }
+    since
+}
+
+pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockResponse> {
+    let LockRequest {
+        ref keys,
+        strength,
+        wait,
+        rows_only,
+        accepts_proposed: Since(accepts_proposed),
+    } = request;
+    let mode = LockMode { strength, rows_only, accepts_proposed };
     let term = call.leading().await?;
-    crate::call::check_keys(&*call.descriptor()?, keys)?;
 
     // First the row locks, key by key. They may have to wait for other transactions.
-    let mut taken = Taken::new(call, txn);
-    let accepts_proposed = request.accepts_proposed.0 && keys.len() == 1;
-    if accepts_proposed {
-        taken.accept_proposed();
-    }
-    let mut claims = Vec::with_capacity(keys.len());
-    claim_next(call, &mut taken, term, &request, &mut claims).await?;
-    if accepts_proposed
-        && claims[0] == Claim::Held
-        && (request.strength < LockStrength::Exclusive
-            || call.replica.checks.of_rows(keys).is_empty())
-        && let Some(response) = proposed(call, &mut taken, &keys[0])
-    {
-        return Ok(response);
+    let mut locking = Locking::begin(call, keys, mode)?;
+    locking.claim_next(term, &request).await?;
+    let mut values = vec![LockedValue::Skipped; keys.len()];
+    if let Some(since) = locking.answer_proposed(&mut values) {
+        return Ok(LockResponse {
+            values,
+            since,
+            is_proposed: Since(true),
+            stamps: Since::default(),
+        });
     }
 
     // Then wait for writes that were running already, and for intents.
-    let (mut intents, mut checked) = (IntentCheck::new(call, &request), 0);
+    let (mut intents, mut checked) = (IntentCheck::new(call, mode), 0);
     loop {
-        let is_complete = claims.len() == keys.len();
+        let is_complete = locking.claims.len() == keys.len();
         let from = if is_complete { 0 } else { checked };
-        let wanted = wanted(&keys[from..], &claims[from..]);
-        let since = call.replica.locks().moment();
-        if request.strength == LockStrength::Exclusive && !Bug::RunningCheckIgnored.is_planted() {
-            call.replica.sequencer.drain(LatchSpans::keys(&wanted)).await;
-        } else {
-            call.replica.sequencer.settle(LatchSpans::keys(&wanted), Timestamp::MAX).await;
-        }
-        let view = call.pin(term).await?;
+        let wanted = wanted(&keys[from..], &locking.claims[from..]);
+        let moment = call.replica.locks().moment();
+        call.replica.sequencer.drain(LatchSpans::keys(&wanted), locking.access()).await;
 
+        // All keys are answered as of one moment. Those that are locked stay as they are.
+        let view = match locking.claims.contains(&Claim::Empty) {
+            true => call.pin(term).await?,
+            false => call.live(term).await?,
+        };
         let mut found = intents.find(&view, &wanted)?;
         if found.is_clear() && is_complete {
-            let mut values = locked::read(call, &view, keys, &claims, since)?;
-            locked::overlay(keys, &mut values, &found);
-
-            // All keys are answered as they are at one moment, so a row that has come in between
-            // must be locked too.
-            if let Some(place) = come(&values, &claims) {
-                give_back_from(place, &mut taken, keys, &mut claims);
-            } else {
-                if request.rows_only {
-                    values = leave_empty(&mut taken, keys, &mut claims, values);
-                }
-                let held_since = call.replica.seen().max(call.replica.safe_point());
-                let held_since =
-                    found.committed.iter().fold(held_since, |all, (.., ts)| all.max(*ts));
-                // The next round waits for the latch of whoever has frozen the table.
-                if !taken.try_keep(held_since, since) {
-                    continue;
-                }
-
-                // COMMIT need not read these versions again.
-                let stored =
-                    locked::found(keys, &values).filter(|(key, _)| found.newest(key).is_none());
-                call.replica.locks().note_rows(stored, since);
+            if let Some(since) = locking.answer(&view, &found, moment, &mut values)? {
                 return Ok(LockResponse {
                     values,
-                    since: held_since,
+                    since,
                     is_proposed: Since(false),
                     stamps: Since(found.stamps()),
                 });
+            }
+            if locking.claims.len() == keys.len() {
+                continue;
             }
         }
 
@@ -119,7 +273,7 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
                 if !alive.is_prepared && has_ended(call, alive.txn).await {
                     Box::pin(intents.pause(alive)).await?;
                 } else if wait == LockWait::Skip {
-                    skip(&alive, &found, &mut taken, keys, &mut claims);
+                    skip(&alive, &found, &mut locking.taken, keys, &mut locking.claims);
                 } else {
                     return Err(KvError::LockNotAvailable { key: alive.key });
                 }
@@ -128,45 +282,15 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
 
             if !Bug::LocksAheadOfIntent.is_planted() {
                 let place = keys.iter().position(|key| *key == alive.key).unwrap_or_default();
-                give_back_from(place, &mut taken, keys, &mut claims);
+                locking.give_back_from(place);
             }
             Box::pin(intents.wait(term, &alive.key, &found)).await?;
         }
 
         // What was uncommitted need not be so after a wait.
-        (intents, checked) = (IntentCheck::new(call, &request), claims.len());
-        claim_next(call, &mut taken, term, &request, &mut claims).await?;
+        (intents, checked) = (IntentCheck::new(call, mode), locking.claims.len());
+        locking.claim_next(term, &request).await?;
     }
-}
-
-/// Claims the keys that have no claim yet. It stops before a wait if an intent may lie under one of the earlier ones.
-async fn claim_next(
-    call: &Call,
-    taken: &mut Taken,
-    term: u64,
-    request: &LockRequest,
-    claims: &mut Vec<Claim>,
-) -> KvResult<()> {
-    for (earlier, key) in request.keys[claims.len()..].iter().enumerate() {
-        // Mostly the key is free, and the row need not be looked at before.
-        if taken.lock(call, key, request.strength, LockWait::Skip).await? {
-            claims.push(Claim::Held);
-        } else if earlier > 0
-            && request.wait == LockWait::Block
-            && !(call.replica.intents.is_zero(term) && call.replica.checks.is_empty())
-        {
-            break;
-        } else {
-            claims.push(claim(call, taken, term, key, request).await?);
-        }
-    }
-    Ok(())
-}
-
-/// Takes back the claims from this place on.
-fn give_back_from(place: usize, taken: &mut Taken, keys: &[Key], claims: &mut Vec<Claim>) {
-    keys[place..claims.len()].iter().rev().for_each(|key| taken.give_back(key));
-    claims.truncate(place);
 }
 
 /// SKIP LOCKED: gives up the keys that a transaction's intents block.
@@ -185,22 +309,6 @@ fn skip(
             *claim = Claim::Skipped;
         }
     }
-}
-
-/// The answer with the version that the last holder of the lock has proposed, if its outcome is still open.
-fn proposed(call: &Call, taken: &mut Taken, key: &Key) -> Option<LockResponse> {
-    let (moment, (observed, value)) = {
-        let locks = call.replica.locks();
-        (locks.moment(), locks.proposed(key)?)
-    };
-    let since = call.replica.seen().max(call.replica.safe_point()).max(observed);
-    let values = vec![LockedValue::Held { value: Some(value), observed }];
-    taken.try_keep(since, moment).then_some(LockResponse {
-        values,
-        since,
-        is_proposed: Since(true),
-        stamps: Since::default(),
-    })
 }
 
 /// Locks a key that another transaction holds, or finds out that there is no row to lock.
@@ -270,8 +378,9 @@ async fn until_empty(call: &Call, term: u64, key: &Key) -> KvResult<()> {
 /// True if no row is committed under the key. An own intent counts as a row. So does that of a commit:
 /// its client may have the answer already.
 async fn is_empty(call: &Call, term: u64, key: &Key) -> KvResult<bool> {
-    // Mostly the holder of the lock has found the row.
-    if call.replica.locks().has_row(key) {
+    // Mostly the holder of the lock has found the row. The request then takes its place in the queue at once.
+    let is_proposed = call.replica.locks().proposed(key).is_some();
+    if is_proposed || has_row(&call.live(term).await?, key)? {
         return Ok(false);
     }
 
@@ -299,22 +408,4 @@ fn come(values: &[LockedValue], claims: &[Claim]) -> Option<usize> {
     let is_row = |value: &LockedValue| matches!(value, LockedValue::Held { value: Some(_), .. });
     let mut both = values.iter().zip(claims);
     both.position(|(value, claim)| *claim == Claim::Empty && is_row(value))
-}
-
-/// Releases the keys under which there is no row, so that others can insert there.
-fn leave_empty(
-    taken: &mut Taken,
-    keys: &[Key],
-    claims: &mut [Claim],
-    values: Vec<LockedValue>,
-) -> Vec<LockedValue> {
-    let answer = |((key, claim), value): ((&Key, &mut Claim), LockedValue)| match value {
-        LockedValue::Held { value: None, observed } => {
-            taken.give_back(key);
-            *claim = Claim::Empty;
-            LockedValue::Empty { observed }
-        }
-        other => other,
-    };
-    keys.iter().zip(claims).zip(values).map(answer).collect()
 }

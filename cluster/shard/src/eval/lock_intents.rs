@@ -9,7 +9,8 @@ use crate::conflict::group::Alive;
 use crate::conflict::{Conflicts, IntentVisibility, Purpose};
 use crate::locks::wait::Taken;
 use base::api::WriteOp;
-use base::api::lock::{LockRequest, LockStrength, LockWait};
+use base::api::local::LockMode;
+use base::api::lock::{LockStrength, LockWait};
 use base::api::spill::WriteStamp;
 use base::{Key, KvError, KvResult, Timestamp, TxnId};
 use storage::mvcc::{self, Intent};
@@ -51,20 +52,20 @@ impl FoundIntents {
 /// What one request has learned about the intents of others.
 pub(super) struct IntentCheck<'a> {
     call: &'a Call,
-    request: &'a LockRequest,
+    mode: LockMode,
     conflicts: Conflicts,
     /// Transactions that were found uncommitted.
     passed: Vec<TxnId>,
 }
 
 impl<'a> IntentCheck<'a> {
-    pub(super) fn new(call: &'a Call, request: &'a LockRequest) -> IntentCheck<'a> {
-        IntentCheck { call, request, conflicts: Conflicts::default(), passed: Vec::new() }
+    pub(super) fn new(call: &'a Call, mode: LockMode) -> IntentCheck<'a> {
+        IntentCheck { call, mode, conflicts: Conflicts::default(), passed: Vec::new() }
     }
 
     pub(super) fn find(&self, view: &View, keys: &[Key]) -> KvResult<FoundIntents> {
         let mut found = self.find_ordinary(view, keys)?;
-        if self.request.strength == LockStrength::Exclusive {
+        if self.mode.strength == LockStrength::Exclusive {
             found.blocking.extend(key_checks::foreign(self.call, &view.snapshot, keys)?);
             found.blocking.sort_by(|a, b| a.0.cmp(&b.0));
         }
@@ -77,7 +78,7 @@ impl<'a> IntentCheck<'a> {
         if view.is_free_of_intents {
             return Ok(found);
         }
-        let mut sorted: Vec<&Key> = keys.iter().collect();
+        let mut sorted: smallvec::SmallVec<[&Key; 8]> = keys.iter().collect();
         sorted.sort_unstable();
         sorted.dedup();
 
@@ -100,8 +101,8 @@ impl<'a> IntentCheck<'a> {
     }
 
     fn is_blocking(&self, view: &View, key: &Key, part: &Intent) -> KvResult<bool> {
-        let may_be_absent = self.request.rows_only && part.has_strength();
-        Ok(part.strength().conflicts_with(self.request.strength)
+        let may_be_absent = self.mode.rows_only && part.has_strength();
+        Ok(part.strength().conflicts_with(self.mode.strength)
             && (!may_be_absent || has_row(view, key)?))
     }
 

@@ -7,10 +7,10 @@ use crate::conflict::{Conflicts, IntentVisibility, Outcome, Purpose};
 use crate::sequencer::latches::LatchSpans;
 use base::api::ReadAt;
 use base::zoo::Bug;
-use base::{KvError, KvResult, Timestamp, TxnId};
+use base::{Key, KvError, KvResult, Timestamp, TxnId};
 use std::cell::Cell;
 use std::sync::atomic::Ordering;
-use storage::mvcc::{RawIntent, RawOp, Scan};
+use storage::mvcc::{Intent, RawIntent, RawOp, Scan};
 
 /// After so many higher timestamps, a read of the latest state draws one. On busy keys it would never end otherwise.
 const RAISES_MAX: u32 = 2;
@@ -84,78 +84,209 @@ impl<'a> ReadView<'a> {
     }
 }
 
-/// Evaluates a read. Records the touched keys in the timestamp cache, pins the data after that, and
-/// repeats both until no intent with an unknown transaction state is left. Also returns the
-/// timestamp of the read.
+/// Evaluates a read on a live view ([`Call::try_live`]), and also returns its timestamp.
 pub(super) async fn read<T>(
     call: &Call,
     at: ReadAt,
     latch_spans: LatchSpans<'_>,
     evaluate: impl Fn(&ReadView<'_>) -> KvResult<Outcome<T>>,
 ) -> KvResult<(T, Timestamp)> {
+    Read::new(call, at, latch_spans).run(evaluate).await
+}
+
+/// The same on a pinned state.
+pub(super) async fn read_pinned<T>(
+    call: &Call,
+    at: ReadAt,
+    latch_spans: LatchSpans<'_>,
+    evaluate: impl Fn(&ReadView<'_>) -> KvResult<Outcome<T>>,
+) -> KvResult<(T, Timestamp)> {
+    Read { must_pin: true, ..Read::new(call, at, latch_spans) }.run(evaluate).await
+}
+
+/// [`read`] on a leader; `None` if it would wait or fail.
+pub(super) fn try_read<T>(
+    call: &Call,
+    at: ReadAt,
+    latch_spans: LatchSpans<'_>,
+    mut evaluate: impl FnMut(&ReadView<'_>) -> KvResult<Outcome<T>>,
+) -> Option<(T, Timestamp)> {
+    let done = Read::new(call, at, latch_spans).proceed(&mut evaluate).ok()?.ok()?;
     call.replica.reads.fetch_add(1, Ordering::Relaxed);
-    if let ReadAt::Follower(at) = at
-        && call.replica.leadership.serving().is_none()
-    {
-        return follower::read(call, at, latch_spans, evaluate).await;
+    Some(done)
+}
+
+/// A read under way. It records its keys in the timestamp cache, looks at the data after that, and repeats both until no
+/// intent with an unknown transaction state is left.
+struct Read<'a> {
+    call: &'a Call,
+    at: ReadAt,
+    latch_spans: LatchSpans<'a>,
+    conflicts: Conflicts,
+    /// Later rounds keep the timestamp. With a newer one the read would also see newer writes, find their intents, and
+    /// might never end.
+    kept: Option<Timestamp>,
+    is_optimistic: bool,
+    raises: u32,
+    /// The term and the timestamp for which it was recorded during its last wait.
+    admitted: Option<(u64, Timestamp)>,
+    /// A state that was pinned after that.
+    pinned: Option<View>,
+    must_pin: bool,
+}
+
+/// What a read has to wait for.
+enum Wait {
+    Leader,
+    Draw,
+    Latches(u64, Timestamp),
+    Quorum(u64),
+    Intents(Timestamp, Vec<(Key, Intent)>),
+}
+
+impl<'a> Read<'a> {
+    fn new(call: &'a Call, at: ReadAt, latch_spans: LatchSpans<'a>) -> Read<'a> {
+        let (conflicts, is_optimistic) =
+            (Conflicts::of_read(call), matches!(at, ReadAt::Latest { .. }));
+        Read {
+            call,
+            at,
+            latch_spans,
+            conflicts,
+            kept: None,
+            is_optimistic,
+            raises: 0,
+            admitted: None,
+            pinned: None,
+            must_pin: false,
+        }
     }
 
-    let mut conflicts = Conflicts::of_read(call);
-    let horizon = match at {
-        ReadAt::Before { sequence, .. } if !Bug::OwnLaterIntentsRead.is_planted() => sequence,
-        _ => u64::MAX,
-    };
-    let is_latest = matches!(at, ReadAt::Latest { .. });
-    let may_rise = is_latest || at == ReadAt::Leader;
-    let (mut kept, mut is_optimistic, mut raises) = (None, is_latest, 0);
-    loop {
-        let term = call.leading().await?;
+    async fn run<T>(
+        mut self,
+        mut evaluate: impl Fn(&ReadView<'_>) -> KvResult<Outcome<T>>,
+    ) -> KvResult<(T, Timestamp)> {
+        self.call.replica.reads.fetch_add(1, Ordering::Relaxed);
+        if let ReadAt::Follower(at) = self.at
+            && self.call.replica.leadership.serving().is_none()
+        {
+            return Box::pin(follower::read(self.call, at, self.latch_spans, evaluate)).await;
+        }
 
-        // Keep the timestamp in later rounds. With a newer one the read would also see newer
-        // writes, find their intents, and might never end.
-        let mut ts = match kept.or_else(|| timestamp(call, at, term)) {
-            Some(ts) => ts,
-            None => call.replica.env.oracle.now().await?,
-        };
-        if kept.is_none() && matches!(at, ReadAt::Latest { is_free: true, .. }) {
+        loop {
+            let wait = match self.proceed(&mut evaluate)? {
+                Ok(done) => return Ok(done),
+                Err(wait) => wait,
+            };
+            Box::pin(self.wait(wait)).await?;
+        }
+    }
+
+    /// Goes as far as it can without waiting.
+    fn proceed<T>(
+        &mut self,
+        evaluate: &mut impl FnMut(&ReadView<'_>) -> KvResult<Outcome<T>>,
+    ) -> KvResult<Result<(T, Timestamp), Wait>> {
+        let call = self.call;
+        loop {
+            let (term, ts) = match self.admit() {
+                Ok(admitted) => admitted,
+                Err(wait) => return Ok(Err(wait)),
+            };
+            let open = || if self.must_pin { call.try_pin(term) } else { call.try_live(term) };
+            let Some(view) = self.pinned.take().map(Ok).or_else(open).transpose()? else {
+                return Ok(Err(Wait::Quorum(term)));
+            };
+            match check_safe_point(call, ts) {
+                // The safe point was raised after the timestamp was picked: pick a new one.
+                Err(_) if self.may_rise() => continue,
+                checked => checked?,
+            }
+
+            let (is_optimistic, horizon) = (self.is_optimistic, self.horizon());
+            let read_view = ReadView {
+                is_optimistic,
+                horizon,
+                ..ReadView::new(call, &view, ts, &self.conflicts)
+            };
+            let (outcome, newer) = (evaluate(&read_view), read_view.newer());
+            if !self.must_pin && !(call.is_current(&view) && check_safe_point(call, ts).is_ok()) {
+                self.must_pin = true;
+                continue;
+            }
+
+            match (outcome?, newer) {
+                (_, Some(newer)) if self.raises < RAISES_MAX => {
+                    self.raises += 1;
+                    self.kept =
+                        Some(below_writes(call, self.latch_spans, call.replica.seen()).max(newer));
+                }
+                (_, Some(_)) => return Ok(Err(Wait::Draw)),
+                (Outcome::Done(value), None) => return Ok(Ok((value, ts))),
+                (Outcome::Blocked(intents), None) => return Ok(Err(Wait::Intents(ts, intents))),
+            }
+        }
+    }
+
+    /// Chooses the timestamp, and records the read. From then on no write can go below it unseen.
+    fn admit(&mut self) -> Result<(u64, Timestamp), Wait> {
+        let Read { call, at, latch_spans, .. } = *self;
+        let term = call.replica.leadership.serving().ok_or(Wait::Leader)?;
+        let mut ts = self.kept.or_else(|| timestamp(call, at, term)).ok_or(Wait::Draw)?;
+        if self.kept.is_none() && matches!(at, ReadAt::Latest { is_free: true, .. }) {
             ts = below_writes(call, latch_spans, ts);
         }
-        if may_rise {
+        if self.may_rise() {
             ts = ts.max(call.replica.safe_point());
         }
-        kept = Some(ts);
-        is_optimistic = is_optimistic && !covers_range(call, term, ts);
-        call.replica.sequencer.read(latch_spans, ts, None).await;
+        self.kept = Some(ts);
+        self.is_optimistic = self.is_optimistic && !covers_range(call, term, ts);
 
-        let view = call.pin(term).await?;
-        match check_safe_point(call, ts) {
-            // The safe point was raised after the timestamp was picked: pick a new one.
-            Err(_) if may_rise => continue,
-            checked => checked?,
+        if self.admitted.take() != Some((term, ts)) {
+            self.pinned = None;
+            if !call.replica.sequencer.try_read(latch_spans, ts, None) {
+                return Err(Wait::Latches(term, ts));
+            }
         }
+        Ok((term, ts))
+    }
 
-        let evaluated = {
-            let read_view =
-                ReadView { is_optimistic, horizon, ..ReadView::new(call, &view, ts, &conflicts) };
-            (evaluate(&read_view)?, read_view.newer())
-        };
-        drop(view);
-        match evaluated {
-            (_, Some(newer)) if raises < RAISES_MAX => {
-                raises += 1;
-                kept = Some(below_writes(call, latch_spans, call.replica.seen()).max(newer));
+    async fn wait(&mut self, wait: Wait) -> KvResult<()> {
+        let call = self.call;
+        match wait {
+            Wait::Leader => _ = call.leading().await?,
+            Wait::Draw => {
+                self.kept = Some(call.replica.env.oracle.now().await?);
+                self.is_optimistic = false;
             }
-            (_, Some(_)) => {
-                kept = Some(call.replica.env.oracle.now().await?);
-                is_optimistic = false;
+            Wait::Latches(term, ts) => {
+                call.replica.sequencer.read(self.latch_spans, ts, None).await;
+                self.admitted = Some((term, ts));
             }
-            (Outcome::Done(value), None) => return Ok((value, ts)),
-            (Outcome::Blocked(mut intents), None) => {
-                if is_latest {
-                    Box::pin(conflicts.ask_coordinators(call, &mut intents)).await;
+            Wait::Quorum(term) => {
+                self.pinned = Some(call.pin(term).await?);
+                self.admitted = self.kept.map(|ts| (term, ts));
+            }
+
+            Wait::Intents(ts, mut intents) => {
+                if matches!(self.at, ReadAt::Latest { .. }) {
+                    self.conflicts.ask_coordinators(call, &mut intents).await;
                 }
-                conflicts.settle(call, intents, Purpose::Read(ts)).await?;
+                self.conflicts.settle(call, intents, Purpose::Read(ts)).await?;
             }
+        }
+        Ok(())
+    }
+
+    fn may_rise(&self) -> bool {
+        matches!(self.at, ReadAt::Latest { .. } | ReadAt::Leader)
+    }
+
+    /// See [`ReadView::horizon`].
+    fn horizon(&self) -> u64 {
+        match self.at {
+            ReadAt::Before { sequence, .. } if !Bug::OwnLaterIntentsRead.is_planted() => sequence,
+            _ => u64::MAX,
         }
     }
 }
@@ -171,7 +302,7 @@ fn covers_range(call: &Call, term: u64, ts: Timestamp) -> bool {
 }
 
 /// The timestamp at which a read starts; `None` if it has to be drawn.
-pub(super) fn timestamp(call: &Call, at: ReadAt, term: u64) -> Option<Timestamp> {
+fn timestamp(call: &Call, at: ReadAt, term: u64) -> Option<Timestamp> {
     match at {
         ReadAt::Snapshot(ts) | ReadAt::Follower(ts) | ReadAt::Before { ts, .. } => Some(ts),
         ReadAt::Latest { ts, is_free, .. } => {
@@ -187,8 +318,8 @@ pub(super) fn timestamp(call: &Call, at: ReadAt, term: u64) -> Option<Timestamp>
     }
 }
 
-/// Refuses a snapshot whose versions may have been collected. Call this after the data is pinned:
-/// versions that are removed later are still in the pinned state.
+/// Refuses a snapshot whose versions may have been collected. Call this after the data is pinned, or
+/// after a live view was read: later removals do no harm.
 pub(super) fn check_safe_point(call: &Call, at: Timestamp) -> KvResult<()> {
     let safe_point = call.replica.safe_point();
     if at < safe_point && !Bug::SafePointIgnored.is_planted() {

@@ -6,7 +6,7 @@ use super::lock_marks;
 use crate::admission::admit;
 use crate::call::{Call, View, near_part};
 use crate::command::proposal::{Plan, replicate};
-use crate::sequencer::latches::LatchSpans;
+use crate::sequencer::latches::{Access, LatchSpans};
 use base::api::gc::GcResponse;
 use base::api::lock::LockStrength;
 use base::api::spill::RollbackRequest;
@@ -28,7 +28,10 @@ pub(super) async fn run(call: &Call, mut request: RollbackRequest) -> KvResult<G
 
     // A spill either has its latches by now, or finds the note.
     call.replica.rollbacks.note(txn, request.ts);
-    call.replica.sequencer.drain(LatchSpans::spans(std::slice::from_ref(&part))).await;
+    call.replica
+        .sequencer
+        .drain(LatchSpans::spans(std::slice::from_ref(&part)), Access::Drain)
+        .await;
     let Page { keys, bytes, next } = find(call, &call.pin(term).await?, txn, &request, &part)?;
 
     if !keys.is_empty() {

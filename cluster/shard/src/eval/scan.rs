@@ -9,7 +9,7 @@ use crate::call::{Call, near_part};
 use crate::conflict::Outcome;
 use crate::sequencer::latches::LatchSpans;
 use base::api::scan::{ScanRequest, ScanResponse};
-use base::{Key, KvResult, Span};
+use base::{Key, KvResult, RowBuffer, Span};
 use storage::mvcc::{self, ScanMode};
 
 /// About how many versions a page of a forward scan covers while there are many intents.
@@ -25,10 +25,25 @@ pub(super) async fn run(call: &Call, request: ScanRequest) -> KvResult<ScanRespo
     let descriptor = call.descriptor()?;
     let part = near_part(&descriptor, &request.span, request.reverse)?;
     let spans = [part];
-    let look = |read_view: &ReadView<'_>| evaluate(call, read_view, &request, &spans[0]);
+    let look = |read_view: &ReadView<'_>| evaluate(call, read_view, &request, &spans[0], None);
     let (mut page, read_ts) = read::read(call, request.at, LatchSpans::spans(&spans), look).await?;
     page.read_ts = read_ts;
     Ok(page)
+}
+
+/// [`run`] as a local call. The rows go to the buffer.
+pub(super) fn try_run(
+    call: &Call,
+    request: &ScanRequest,
+    rows: &mut RowBuffer,
+) -> Option<ScanResponse> {
+    let spans = [near_part(&*call.descriptor().ok()?, &request.span, request.reverse).ok()?];
+    let look = |read_view: &ReadView<'_>| {
+        rows.clear();
+        evaluate(call, read_view, request, &spans[0], Some(&mut *rows))
+    };
+    let (page, read_ts) = read::try_read(call, request.at, LatchSpans::spans(&spans), look)?;
+    Some(ScanResponse { read_ts, ..page })
 }
 
 fn evaluate(
@@ -36,13 +51,14 @@ fn evaluate(
     read_view: &ReadView<'_>,
     request: &ScanRequest,
     own: &Span,
+    buffer: Option<&mut RowBuffer>,
 ) -> KvResult<Outcome<ScanResponse>> {
     let (snapshot, at) = (&read_view.view.snapshot, read_view.at);
     let part = &mvcc::without_deleted(snapshot, own, at, request.reverse);
     let has_many =
         !read_view.view.is_free_of_intents && call.replica.intents.is_large(read_view.view.term);
     let mut span = if has_many { near(read_view, part, request.reverse)? } else { part.clone() };
-    let mut page = Page::start(call, request)?;
+    let mut page = Page::start(call, request, buffer)?;
     let way = match request.reverse {
         true => ScanMode::Backward,
         false if has_many => ScanMode::ThroughMany,

@@ -3,7 +3,7 @@
 use crate::call::Call;
 use base::api::scan::{ScanRequest, ScanResponse};
 use base::codec::Blob;
-use base::{FragmentRun, Key, KvResult, MonoTime, RowFlow, Span, StoredRows};
+use base::{FragmentRun, Key, KvResult, MonoTime, RowBuffer, RowFlow, Span, StoredRows};
 use std::ops::ControlFlow;
 use storage::mvcc::RowSink;
 
@@ -67,7 +67,7 @@ impl RowSink for Feed<'_, '_> {
 /// A page under construction.
 pub(super) struct Page<'a> {
     call: &'a Call,
-    sink: Sink,
+    sink: Sink<'a>,
     /// When a fragment's page ends; known from its first row on.
     ends: Option<MonoTime>,
     rows_read: u64,
@@ -77,13 +77,19 @@ pub(super) struct Page<'a> {
     is_done: bool,
 }
 
-enum Sink {
+enum Sink<'a> {
+    /// That of a local caller.
+    Buffer(&'a mut RowBuffer),
     Rows(Vec<(Key, Blob)>),
     Fragment(Box<dyn FragmentRun>),
 }
 
 impl<'a> Page<'a> {
-    pub(super) fn start(call: &'a Call, request: &ScanRequest) -> KvResult<Page<'a>> {
+    pub(super) fn start(
+        call: &'a Call,
+        request: &ScanRequest,
+        buffer: Option<&'a mut RowBuffer>,
+    ) -> KvResult<Page<'a>> {
         let unlimited = |limit: u64| if limit == 0 { u64::MAX } else { limit };
         let mut rows_max = unlimited(request.limit_rows);
 
@@ -95,7 +101,7 @@ impl<'a> Page<'a> {
                 rows_max = rows_max.min(call.config().fragment_rows_max);
                 Sink::Fragment(run)
             }
-            None => Sink::Rows(Vec::new()),
+            None => buffer.map_or(Sink::Rows(Vec::new()), Sink::Buffer),
         };
         if request.parts > 1 {
             // Others wait for their parts of the rest.
@@ -141,6 +147,10 @@ impl<'a> Page<'a> {
         self.rows_read += 1;
         let mut is_slow = false;
         match &mut self.sink {
+            Sink::Buffer(rows) => {
+                rows.push(key, value);
+                self.bytes += key.len() + value.len() + ROW_OVERHEAD;
+            }
             Sink::Rows(rows) => {
                 rows.push((Key::copy_from(key), bytes::Bytes::copy_from_slice(value).into()));
                 self.bytes += key.len() + value.len() + ROW_OVERHEAD;
@@ -191,6 +201,7 @@ impl<'a> Page<'a> {
 
     pub(super) fn finish(self, resume: Option<Span>, cuts: Vec<Key>) -> KvResult<ScanResponse> {
         let (rows, output) = match self.sink {
+            Sink::Buffer(_) => (Vec::new(), None),
             Sink::Rows(rows) => (rows, None),
             Sink::Fragment(run) => (Vec::new(), Some(run.finish()?.into())),
         };

@@ -41,36 +41,15 @@ pub(super) fn newest(
         bound.filter(|_| write.condition == WriteCondition::NotNewerThan(Timestamp::MAX))
     };
 
-    // The table of locks knows it for most rows that the transaction has locked.
-    let mut newest: Vec<Option<Newest>> = {
-        let locks = call.replica.locks();
-        let row = |write: &Write| locks.row(&write.key).map(|ts| Newest { ts, is_row: true });
-        writes.iter().map(|write| stand_in(write).or_else(|| row(write))).collect()
-    };
-
-    let is_unknown = |(write, known): (_, &Option<Newest>)| known.is_none().then_some(write);
-    let unknown: Vec<&Key> = keys(writes).into_iter().zip(&newest).filter_map(is_unknown).collect();
-    if !unknown.is_empty() {
-        let places = newest.iter_mut().filter(|known| known.is_none());
-        places.zip(read_newest(view, &unknown)?).for_each(|(place, read)| *place = read);
-    }
-
-    if cfg!(debug_assertions) {
-        for ((write, known), stored) in
-            writes.iter().zip(&newest).zip(read_newest(view, &keys(writes))?)
-        {
-            match stand_in(write) {
-                Some(bound) => {
-                    assert!(stored.is_none_or(|own| own.ts <= bound.ts), "a version was not seen")
-                }
-                None => assert_eq!(*known, stored, "an outdated row is known"),
-            }
-        }
-    }
-    Ok(newest)
+    // The row cache has those that the transaction has locked, unless they are many.
+    let mut unknown = Vec::with_capacity(writes.len());
+    unknown.extend(writes.iter().filter(|write| stand_in(write).is_none()).map(|write| &write.key));
+    let mut stored = mvcc::newest_of(&view.snapshot, &unknown)?.into_iter();
+    let newest = |write| stand_in(write).or_else(|| stored.next()?.as_ref().map(Newest::of));
+    Ok(writes.iter().map(newest).collect())
 }
 
-/// The same from storage.
+/// The same without stand-ins.
 pub(super) fn read_newest(view: &View, keys: &[&Key]) -> KvResult<Vec<Option<Newest>>> {
     let versions = mvcc::newest_of(&view.snapshot, keys)?;
     Ok(versions.iter().map(|version| version.as_ref().map(Newest::of)).collect())

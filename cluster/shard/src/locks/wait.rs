@@ -11,6 +11,7 @@ use base::api::lock::{LockStrength, LockWait};
 use base::{Key, KvError, KvResult, MonoTime, TxnId};
 use futures::channel::oneshot;
 use futures::future::{Either, select};
+use smallvec::SmallVec;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,15 +23,20 @@ const TURN: Duration = Duration::from_millis(1);
 pub(crate) struct Taken {
     replica: Arc<Replica>,
     asker: Requester,
-    keys: Vec<Key>,
+    keys: SmallVec<[Key; 4]>,
     /// The weaker locks that the transaction has had before.
-    upgraded: Vec<(Key, LockStrength)>,
+    upgraded: SmallVec<[(Key, LockStrength); 1]>,
 }
 
 impl Taken {
     pub(crate) fn new(call: &Call, txn: TxnId) -> Taken {
         let asker = call.replica.locks().asker(txn, call.now());
-        Taken { replica: Arc::clone(&call.replica), asker, keys: Vec::new(), upgraded: Vec::new() }
+        Taken {
+            replica: Arc::clone(&call.replica),
+            asker,
+            keys: SmallVec::new(),
+            upgraded: SmallVec::new(),
+        }
     }
 
     /// See [`base::api::lock::LockRequest::accepts_proposed`].
@@ -59,6 +65,18 @@ impl Taken {
         }
         self.keys.push(key.clone());
         Ok(true)
+    }
+
+    /// The same without waiting.
+    pub(crate) fn try_lock(
+        &mut self,
+        call: &Call,
+        key: &Key,
+        strength: LockStrength,
+    ) -> KvResult<bool> {
+        let is_held = self.request(key, strength, LockWait::Skip, call.now())?.is_some();
+        self.keys.extend(is_held.then(|| key.clone()));
+        Ok(is_held)
     }
 
     /// Asks for a lock. Returns `None` if another transaction holds it and such keys are skipped.

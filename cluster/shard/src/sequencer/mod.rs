@@ -94,10 +94,15 @@ impl Sequencer {
         }
     }
 
-    /// Waits until the running writes and checks of these keys are done.
-    pub(crate) async fn drain(self: &Arc<Self>, latch_spans: LatchSpans<'_>) {
-        if self.state.lock().latches.blocks(latch_spans, Access::Drain) {
-            drop(self.latch(latch_spans, Access::Drain).await);
+    /// True if an access would have to wait.
+    pub(crate) fn blocks(&self, latch_spans: LatchSpans<'_>, access: Access) -> bool {
+        self.state.lock().latches.blocks(latch_spans, access)
+    }
+
+    /// Waits until the requests that block an access now are done.
+    pub(crate) async fn drain(self: &Arc<Self>, latch_spans: LatchSpans<'_>, access: Access) {
+        if self.blocks(latch_spans, access) {
+            drop(self.latch(latch_spans, access).await);
         }
     }
 

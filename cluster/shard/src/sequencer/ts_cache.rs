@@ -18,6 +18,9 @@ use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
+/// A copy: the key of a request may share its memory with much else.
+type OwnKey = smallvec::SmallVec<[u8; 40]>;
+
 /// The latest read of a key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Entry {
@@ -47,9 +50,13 @@ pub struct TsCache {
 
 #[derive(Default)]
 struct Generation {
-    keys: FxHashMap<Key, Entry>,
-    /// Spans: each entry is valid from its key up to the next one.
-    bounds: BTreeMap<Key, Entry>,
+    keys: FxHashMap<OwnKey, Entry>,
+    /// Spans of all keys with a short prefix, as lookups in an index read them.
+    prefixes: FxHashMap<OwnKey, Entry>,
+    /// A bit for each of their lengths.
+    prefix_lengths: u64,
+    /// Other spans: each entry is valid from its key up to the next one.
+    bounds: BTreeMap<OwnKey, Entry>,
     /// The highest timestamp inside.
     max: Timestamp,
     /// Approximate size in bytes.
@@ -105,8 +112,13 @@ impl TsCache {
     pub(super) fn span_floor(&self, span: &Span) -> Timestamp {
         let latest = |own: &Generation| {
             let keys = own.keys.iter().filter(|(key, _)| span.contains(key));
-            let spans = own.bounds.range::<Key, _>(&span.start..&span.end);
+            let spans = own.bounds.range::<[u8], _>(inside(span));
+            let prefixes = own
+                .prefixes
+                .iter()
+                .filter(|(prefix, _)| span.contains(prefix) || span.start.starts_with(prefix));
             keys.chain(spans)
+                .chain(prefixes)
                 .map(|(_, entry)| entry.ts)
                 .fold(own.covering(&span.start).ts, Timestamp::max)
         };
@@ -127,6 +139,8 @@ impl TsCache {
     fn rotate_if_full(&mut self) {
         if self.young.weight > self.weight_max {
             self.rotate();
+            self.young.keys.reserve(self.old.keys.len());
+            self.young.prefixes.reserve(self.old.prefixes.len());
         }
     }
 
@@ -147,27 +161,27 @@ impl Generation {
     /// Records a read of a key. Returns true if the key had no entry.
     fn read_key(&mut self, key: &Key, entry: Entry) -> bool {
         self.max = self.max.max(entry.ts);
-        if let Some(known) = self.keys.get_mut(key) {
-            *known = known.merge(entry);
-            return false;
-        }
-        self.weight += key.len() + ENTRY_WEIGHT;
-        self.keys.insert(key.clone(), entry);
-        true
+        let added = raise(&mut self.keys, key, entry);
+        self.weight += added;
+        added > 0
     }
 
     fn read_span(&mut self, span: &Span, entry: Entry) {
         self.max = self.max.max(entry.ts);
+        if span.start.len() < u64::BITS as usize && is_prefix(span) {
+            self.prefix_lengths |= 1 << span.start.len();
+            self.weight += raise(&mut self.prefixes, &span.start, entry);
+            return;
+        }
 
         // The cuts keep the entries outside of the span as they are.
         self.cut(&span.end);
         self.cut(&span.start);
-        let inside = (Bound::Included(&span.start), Bound::Excluded(&span.end));
 
         // Raise all entries inside the span, and merge neighbours that have become equal.
         let mut previous: Option<Entry> = None;
         let mut superfluous = Vec::new();
-        for (bound, known) in self.bounds.range_mut::<Key, _>(inside) {
+        for (bound, known) in self.bounds.range_mut::<[u8], _>(inside(span)) {
             *known = known.merge(entry);
             if previous == Some(*known) {
                 superfluous.push(bound.clone());
@@ -182,22 +196,47 @@ impl Generation {
     }
 
     /// Splits the entry that covers this key, so that a new one starts there.
-    fn cut(&mut self, key: &Key) {
+    fn cut(&mut self, key: &[u8]) {
         if !self.bounds.contains_key(key) {
             let entry = self.covering(key);
             self.weight += key.len() + ENTRY_WEIGHT;
-            self.bounds.insert(key.clone(), entry);
+            self.bounds.insert(OwnKey::from_slice(key), entry);
         }
     }
 
     /// The span entry that covers a key.
-    fn covering(&self, key: &Key) -> Entry {
+    fn covering(&self, key: &[u8]) -> Entry {
         let up_to = (Bound::Unbounded, Bound::Included(key));
-        self.bounds.range::<Key, _>(up_to).next_back().map(|(_, e)| *e).unwrap_or_default()
+        self.bounds.range::<[u8], _>(up_to).next_back().map(|(_, e)| *e).unwrap_or_default()
     }
 
-    fn entry(&self, key: &Key) -> Entry {
+    fn entry(&self, key: &[u8]) -> Entry {
         let covering = if self.bounds.is_empty() { Entry::default() } else { self.covering(key) };
-        self.keys.get(key).map_or(covering, |entry| covering.merge(*entry))
+        let lengths = (0..=key.len().min(u64::BITS as usize - 1))
+            .filter(|len| (self.prefix_lengths >> len) & 1 == 1);
+        let prefixes = lengths.filter_map(|len| self.prefixes.get(&key[..len]));
+        prefixes.chain(self.keys.get(key)).copied().fold(covering, Entry::merge)
     }
+}
+
+/// Records a read under a key. Returns the weight that this adds.
+fn raise(entries: &mut FxHashMap<OwnKey, Entry>, key: &[u8], entry: Entry) -> usize {
+    if let Some(known) = entries.get_mut(key) {
+        *known = known.merge(entry);
+        return 0;
+    }
+    entries.insert(OwnKey::from_slice(key), entry);
+    key.len() + ENTRY_WEIGHT
+}
+
+/// True only if the span has exactly the keys that begin with its start.
+fn is_prefix(span: &Span) -> bool {
+    let bounds = span.start.split_last().zip(span.end.split_last());
+    bounds.is_some_and(|((low, start), (high, end))| {
+        start == end && low.checked_add(1) == Some(*high)
+    })
+}
+
+fn inside(span: &Span) -> (Bound<&[u8]>, Bound<&[u8]>) {
+    (Bound::Included(&span.start[..]), Bound::Excluded(&span.end[..]))
 }

@@ -44,7 +44,8 @@ impl Txn {
         });
     }
 
-    fn lock_in_copy(&mut self, id: TxnId, key: &Key) -> Option<LockedValue> {
+    /// The same for one row; `None` if its range has to lock it.
+    pub(crate) fn lock_in_copy(&mut self, id: TxnId, key: &Key) -> Option<LockedValue> {
         let holding = self.core.cache.holding(user_table(key)?)?;
 
         // The copy does not know the age of its rows, which an older snapshot has to compare.

@@ -5,8 +5,7 @@ use super::user_table;
 use crate::client::{Core, TxnClient};
 use crate::span_copy::SpanCopy;
 use crate::txn::Txn;
-use base::{Key, KvResult, Span, Timestamp};
-use bytes::Bytes;
+use base::{Key, Span, Timestamp};
 use std::sync::Arc;
 
 impl Txn {
@@ -15,25 +14,24 @@ impl Txn {
         self.cache.is_bypassed = true;
     }
 
-    /// The copy, if it shows the statement's snapshot.
-    pub(crate) async fn cached_copy(
-        &mut self,
-        holding: Arc<Holding>,
-    ) -> KvResult<Option<Arc<SpanCopy>>> {
-        if self.cache.is_bypassed {
-            return Ok(None);
-        }
+    /// The lease under which it may read a span.
+    pub(crate) fn holding_of(&self, span: &Span) -> Option<Arc<Holding>> {
+        self.core.cache.covering(span).filter(|_| !self.cache.is_bypassed)
+    }
 
-        let copy = if self.is_optimistic() {
-            holding.latest(&self.core).filter(|copy| self.accept_copy(&holding.span, copy.ts))
-        } else {
-            let ts = match self.view.ts() {
-                Some(ts) => ts,
-                None => Box::pin(self.draw_view()).await?,
-            };
-            holding.between(&self.core, ts, ts)
+    pub(crate) fn has_cached_copy(&self, span: &Span) -> bool {
+        self.holding_of(span).is_some_and(|holding| holding.copy().is_some())
+    }
+
+    /// The copy, if it shows the statement's snapshot, which is drawn or optimistic.
+    pub(crate) fn cached_copy(&mut self, holding: &Holding) -> Option<Arc<SpanCopy>> {
+        let copy = match self.view.ts() {
+            Some(ts) => holding.between(&self.core, ts, ts),
+            None => {
+                holding.latest(&self.core).filter(|copy| self.accept_copy(&holding.span, copy.ts))
+            }
         };
-        Ok(copy.inspect(|_| self.core.cache.count_hit(&holding)))
+        copy.inspect(|_| self.core.cache.count_hit(holding))
     }
 }
 
@@ -41,14 +39,6 @@ impl Core {
     /// True if a lease proves that nothing is written in a span between two timestamps, now or later.
     pub(crate) fn is_leased(&self, span: &Span, from: Timestamp, to: Timestamp) -> bool {
         self.cache.covering(span).is_some_and(|holding| holding.between(self, from, to).is_some())
-    }
-
-    /// The latest committed value of a key, if a copy can tell.
-    pub(crate) fn read_cached(&self, key: &Key) -> Option<Option<Bytes>> {
-        let holding = self.cache.holding(user_table(key)?)?;
-        let value = holding.latest(self)?.get(key);
-        self.cache.count_hit(&holding);
-        Some(value)
     }
 }
 

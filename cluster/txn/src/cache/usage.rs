@@ -3,6 +3,7 @@
 use super::{is_key_check, user_table};
 use crate::client::{Core, TxnClient};
 use base::Key;
+use base::api::local::LocalOp;
 use base::api::lock::LockStrength;
 use base::api::{RangeOp, Write, WriteOp};
 use parking_lot::Mutex;
@@ -44,6 +45,15 @@ impl Usage {
                 first_of_each_table(lock.keys.iter()).for_each(|key| self.note(Some(key), true));
             }
             _ => {}
+        }
+    }
+
+    /// The same for a local call.
+    pub(crate) fn note_local(&self, op: &LocalOp<'_>) {
+        match op {
+            LocalOp::Get { keys, .. } => self.note(keys.first(), false),
+            LocalOp::Scan { span, .. } => self.note(Some(&span.start), false),
+            LocalOp::Lock { .. } => {}
         }
     }
 

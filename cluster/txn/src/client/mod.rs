@@ -22,15 +22,12 @@ use crate::sender::{Failed, SendOptions};
 use crate::snapshots::{ActiveSnapshots, PinnedSnapshot};
 use crate::txn::{Isolation, Txn};
 use base::Version;
-use base::api::get::GetRequest;
 use base::api::increment::{IncrementOp, IncrementRequest, IncrementResponse};
-use base::api::{RangeOp, RangeRequest, RangeResponse, ReadAt};
-use base::codec::Needs;
+use base::api::{RangeOp, RangeResponse};
 use base::meta_api::{IdKind, MetaRequest, MetaResponse};
 use base::{
     BoxFuture, Clock, Key, KvError, KvResult, NodeId, Pushdown, Timestamp, Transport, TxnId,
 };
-use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -108,41 +105,6 @@ impl TxnClient {
     /// Begins a transaction. Costs nothing until it reads or writes.
     pub fn begin(&self, isolation: Isolation, read_only: bool) -> Txn {
         Txn::new(self.core.clone(), isolation, read_only)
-    }
-
-    /// Reads one key at once, without a transaction and without waiting. This is possible if this
-    /// node caches the table, or leads the key's range and no lock, intent or other request blocks the read. It sees
-    /// everything that was acknowledged before the call, like [`base::api::ReadAt::Latest`]. `None`
-    /// says nothing about the key: then a transaction must read it.
-    pub fn read_now(&self, key: &Key) -> Option<Option<Bytes>> {
-        if let Some(value) = self.core.read_cached(key) {
-            return Some(value);
-        }
-        let transport = &self.core.env.transport;
-        let own = transport.local_node();
-
-        // If the route is outdated, the range refuses the request.
-        let route = self.core.router.cached(key).filter(|route| route.leader == Some(own))?;
-
-        // The request is never encoded, so it needs no active version.
-        let at = ReadAt::Latest { ts: Timestamp::ZERO, is_free: true, needs: Needs };
-        let request = RangeRequest {
-            range: route.descriptor.range,
-            epoch: route.descriptor.epoch,
-            txn: None,
-            timeout_ms: 0,
-            body: RangeOp::Get(GetRequest { keys: vec![key.clone()], at }),
-        };
-
-        self.core.cache.usage.note_request(&request.body, false);
-        match transport.answer_now(own, &request)? {
-            Ok(RangeResponse::Get(mut response)) => {
-                self.core.calls.note_read(request.range);
-                response.values.pop().map(|value| value.map(|blob| blob.0))
-            }
-            // The reason does not matter: a transaction reads the key instead.
-            _ => None,
-        }
     }
 
     /// Draws a timestamp from the oracle: greater than every timestamp used before the call.

@@ -6,18 +6,20 @@ mod scanner;
 use crate::backoff::Backoff;
 use crate::optimistic::{ReadTimes, restart};
 use crate::read::ReadPlan;
+use crate::reply::Reply;
 use crate::scan_types::{TxnScan, TxnScanPage};
 use crate::sender::Failed;
 use crate::span_copy::SpanCopy;
 use crate::stretches::part_at;
 use crate::txn::Txn;
 use base::api::ReadAt;
-use base::{BoxFuture, KvError, KvResult, NodeId, RangeId, Span};
+use base::{BoxFuture, KvError, KvResult, NodeId, RangeId, RowBuffer, Span};
 use futures::stream::{StreamExt, iter};
 use scanner::{Part, Scanner, request_part};
+pub(crate) use scanner::{part_read, rest_behind};
 
 /// Bytes of a page when the caller does not say.
-const PAGE_BYTES: u64 = 4 << 20;
+pub(crate) const PAGE_BYTES: u64 = 4 << 20;
 
 impl Txn {
     /// One page of a span, own buffered writes merged in. Loop while `resume` is set.
@@ -66,6 +68,32 @@ impl Txn {
                 self.touched.add(*range, *node);
             }
             Ok(page)
+        })
+    }
+
+    /// The same for a few rows as they are, in place of what the buffer holds. Returns what is unread.
+    #[inline(never)]
+    pub fn scan_rows<'a>(
+        &'a mut self,
+        span: &'a Span,
+        reverse: bool,
+        limit_rows: u64,
+        rows: &'a mut RowBuffer,
+    ) -> Reply<'a, Option<Span>> {
+        rows.clear();
+        if !span.is_empty()
+            && let Some(resume) = self.try_scan(span, reverse, limit_rows, rows)
+        {
+            return Reply::ready(Ok(resume));
+        }
+
+        Reply::later(async move {
+            let page = self
+                .scan(TxnScan { reverse, limit_rows, ..TxnScan::forward(span.clone()) })
+                .await?;
+            rows.clear();
+            page.rows.iter().for_each(|(key, value)| rows.push(key, value));
+            Ok(page.resume)
         })
     }
 

@@ -110,7 +110,8 @@ impl Scanner<'_> {
             }
 
             if is_late || part.rows_read == request.limit_rows || bytes as u64 >= limit_bytes {
-                part.resume = stored.next().map(|_| rest_behind(request, key));
+                part.resume =
+                    stored.next().map(|_| rest_behind(&request.span, request.reverse, key));
                 break;
             }
         }
@@ -153,15 +154,15 @@ impl Scanner<'_> {
         }
         part.rows.truncate(limit);
         let Some((last, _)) = part.rows.last() else { return };
-        part.resume = Some(rest_behind(request, last));
+        part.resume = Some(rest_behind(&request.span, request.reverse, last));
     }
 }
 
 /// What a scan has not read when it has come to this row.
-fn rest_behind(request: &TxnScan, last: &Key) -> Span {
-    match request.reverse {
-        false => Span::new(last.after(), request.span.end.clone()),
-        true => Span::new(request.span.start.clone(), last.clone()),
+pub(crate) fn rest_behind(span: &Span, reverse: bool, last: &Key) -> Span {
+    match reverse {
+        false => Span::new(last.after(), span.end.clone()),
+        true => Span::new(span.start.clone(), last.clone()),
     }
 }
 
@@ -210,10 +211,13 @@ impl Part {
 
 /// The part of the request's span that was read, given what is left.
 pub(super) fn request_part(request: &TxnScan, resume: Option<&Span>) -> Span {
-    let span = &request.span;
+    part_read(&request.span, request.reverse, resume)
+}
+
+pub(crate) fn part_read(span: &Span, reverse: bool, resume: Option<&Span>) -> Span {
     match resume {
         None => span.clone(),
-        Some(rest) if request.reverse => Span::new(rest.end.clone(), span.end.clone()),
+        Some(rest) if reverse => Span::new(rest.end.clone(), span.end.clone()),
         Some(rest) => Span::new(span.start.clone(), rest.start.clone()),
     }
 }

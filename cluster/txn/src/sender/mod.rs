@@ -182,22 +182,16 @@ impl Core {
         self.cache.usage.note_request(&request.body, is_remote);
         Footprint::note(&request.body, is_remote);
 
-        // A point read on this node needs no task and no timer.
-        let response = match self.env.transport.answer_now(node, &request) {
-            Some(answer) => answer?,
-            None => {
-                let mut answer = self.env.transport.send_range(node, request);
-                if sending.is_spawned && node == self.env.transport.local_node() {
-                    answer = spawn(&*self.env.clock, answer);
-                }
+        let mut answer = self.env.transport.send_range(node, request);
+        if sending.is_spawned && node == self.env.transport.local_node() {
+            answer = spawn(&*self.env.clock, answer);
+        }
 
-                // The range ends the request in time by itself. The grace is for its answer.
-                let trip = RoundTrip::begin();
-                let answer = within(&*self.env.clock, sending.wait + ANSWER_GRACE, answer).await;
-                trip.end(node != self.env.transport.local_node());
-                answer.unwrap_or(Err(KvError::Unreachable { node, maybe_sent: true }))?
-            }
-        };
+        // The range ends the request in time by itself. The grace is for its answer.
+        let trip = RoundTrip::begin();
+        let answer = within(&*self.env.clock, sending.wait + ANSWER_GRACE, answer).await;
+        trip.end(node != self.env.transport.local_node());
+        let response = answer.unwrap_or(Err(KvError::Unreachable { node, maybe_sent: true }))?;
 
         Ok(Sent { response, range, node, spans: route.descriptor.spans.clone() })
     }

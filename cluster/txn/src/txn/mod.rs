@@ -59,7 +59,7 @@ pub enum TxnLocked {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TouchLog {
     /// Pairs in the order of first contact.
-    pub touched: Vec<(RangeId, NodeId)>,
+    pub touched: SmallVec<[(RangeId, NodeId); 2]>,
 }
 
 impl TouchLog {
@@ -271,13 +271,26 @@ impl Txn {
             return Ok(id);
         }
         let id = self.core.ids.next(&self.core.env).await?;
+        Ok(self.set_id(id))
+    }
+
+    /// The same if it needs no waiting.
+    pub(crate) fn try_id(&mut self) -> Option<TxnId> {
+        if self.id.is_none() {
+            let id = self.core.ids.try_next(&self.core.env)?;
+            self.set_id(id);
+        }
+        self.id
+    }
+
+    fn set_id(&mut self, id: TxnId) -> TxnId {
         self.id = Some(id);
 
         // `pg_locks` and `pg_stat_activity` show the id of a transaction once it has one.
         if let Some(watch) = &self.watch {
             watch.has_id(id);
         }
-        Ok(id)
+        id
     }
 
     /// How long a lock may be waited for.

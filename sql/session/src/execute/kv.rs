@@ -4,11 +4,11 @@
 use crate::transaction::Transaction;
 use base::api::lock::{LockStrength, LockWait};
 use base::change_log::LogEntry;
-use base::{BoxFuture, Key, KvResult, NodeId, RangeId, Span, Timestamp};
+use base::{BoxFuture, Key, KvResult, NodeId, RangeId, RowBuffer, Span, Timestamp};
 use bytes::Bytes;
 use executor::Kv;
 use std::any::Any;
-use txn::{LockCandidate, RowFate, RowMove, TxnLocked, TxnScan, TxnScanPage};
+use txn::{LockCandidate, Reply, RowFate, RowMove, TxnLocked, TxnScan, TxnScanPage};
 
 impl Transaction {
     /// The session's transaction, if that is what a query reads through.
@@ -18,6 +18,42 @@ impl Transaction {
 }
 
 impl Kv for Transaction {
+    fn get_one<'a>(&'a mut self, key: &'a Key) -> Reply<'a, Option<Bytes>> {
+        self.txn.get_one(key)
+    }
+
+    fn get_into<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        values: &'a mut Vec<Option<Bytes>>,
+    ) -> Reply<'a, ()> {
+        self.txn.get_into(keys, values)
+    }
+
+    fn scan_rows<'a>(
+        &'a mut self,
+        span: &'a Span,
+        reverse: bool,
+        limit_rows: u64,
+        rows: &'a mut RowBuffer,
+    ) -> Reply<'a, Option<Span>> {
+        self.txn.scan_rows(span, reverse, limit_rows, rows)
+    }
+
+    fn is_local(&self, span: &Span, reverse: bool) -> bool {
+        self.txn.is_local(span, reverse)
+    }
+
+    fn lock_rows_into<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        strength: LockStrength,
+        wait: LockWait,
+        answers: &'a mut Vec<TxnLocked>,
+    ) -> Reply<'a, ()> {
+        self.txn.lock_rows_into(keys, strength, wait, answers)
+    }
+
     fn get<'a>(&'a mut self, keys: &'a [Key]) -> BoxFuture<'a, KvResult<Vec<Option<Bytes>>>> {
         Kv::get(&mut self.txn, keys)
     }
@@ -55,11 +91,17 @@ impl Kv for Transaction {
         self.txn.holds_row(key)
     }
 
-    fn lock_parents(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+    fn lock_parents_into<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        answers: &'a mut Vec<TxnLocked>,
+    ) -> Reply<'a, ()> {
         match self.copied_keys {
             // COPY checks its keys itself, to tell the line of a duplicate.
-            Some(_) => self.txn.lock_rows(keys, LockStrength::KeyShared, LockWait::Block),
-            None => self.txn.lock_parents(keys),
+            Some(_) => {
+                self.txn.lock_rows_into(keys, LockStrength::KeyShared, LockWait::Block, answers)
+            }
+            None => self.txn.lock_parents_into(keys, answers),
         }
     }
 
@@ -101,15 +143,11 @@ impl Kv for Transaction {
         key: Key,
         strength: LockStrength,
         is_blind: bool,
-    ) -> BoxFuture<'_, KvResult<Option<Bytes>>> {
+    ) -> Reply<'_, Option<Bytes>> {
         Kv::lock_point(&mut self.txn, key, strength, is_blind)
     }
 
-    fn read_candidate(
-        &mut self,
-        key: Key,
-        strength: LockStrength,
-    ) -> BoxFuture<'_, KvResult<LockCandidate>> {
+    fn read_candidate(&mut self, key: Key, strength: LockStrength) -> Reply<'_, LockCandidate> {
         self.txn.read_candidate(key, strength)
     }
 
@@ -117,7 +155,7 @@ impl Kv for Transaction {
         self.txn.reject_candidate(mark)
     }
 
-    fn confirm(&mut self) -> BoxFuture<'_, KvResult<()>> {
+    fn confirm(&mut self) -> Reply<'_, ()> {
         Kv::confirm(&mut self.txn)
     }
 

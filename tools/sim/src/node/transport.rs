@@ -2,6 +2,7 @@
 
 use crate::network::{Network, within};
 use crate::trap::{Moment, Step};
+use base::api::local::{LocalCall, LocalOp};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, KvError, KvResult, NodeId, Timestamp, Transport, Version};
@@ -26,10 +27,16 @@ impl Transport for TrappedTransport {
         self.inner.upgrade().map_or(Version::FIRST, |inner| inner.active_version())
     }
 
-    fn answer_now(&self, node: NodeId, request: &RangeRequest) -> Option<KvResult<RangeResponse>> {
-        let answer = self.inner.upgrade()?.answer_now(node, request)?;
-        self.network.executor().detail(|| format!("{node} at once {request:?} {answer:?}"));
-        Some(answer)
+    fn call_local(&self, call: &mut LocalCall<'_>) -> Option<Timestamp> {
+        // A trap catches only what is sent.
+        let is_trapped = match call.op {
+            LocalOp::Get { .. } => false,
+            LocalOp::Scan { .. } => self.network.traps.is_set(Step::Read),
+            LocalOp::Lock { .. } => self.network.traps.is_set(Step::Lock),
+        };
+        let ts = self.inner.upgrade().filter(|_| !is_trapped)?.call_local(call)?;
+        self.network.executor().detail(|| format!("{} at once {call:?} {ts}", self.node));
+        Some(ts)
     }
 
     fn local_node(&self) -> NodeId {

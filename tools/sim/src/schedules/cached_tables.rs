@@ -65,12 +65,12 @@ pub(super) async fn holder_is_cut_off(script: Script) -> Verdict {
     let (client, mut txn) = (script.client(PROXY), script.begin(PROXY));
     let rows = layout::index_span(client.cached_tables()[0].table, layout::PRIMARY_INDEX);
     let (key, _) = txn.scan(TxnScan::forward(rows)).await.expect("the products").rows.remove(0);
-    assert!(client.read_now(&key).is_some());
+    assert!(client.is_cached(&key));
     run(&mut reader, &["BEGIN", "INSERT INTO sale VALUES (1, 1)"]).await;
 
     script.cut(PROXY, &[1, 2, 3]);
     run(&mut writer, &["DELETE FROM product WHERE id = 1"]).await;
-    require(client.read_now(&key).is_none(), "a deleted row is read")?;
+    require(!client.is_cached(&key), "a deleted row is read")?;
 
     script.cluster.heal();
     require(reader.run("COMMIT").await.is_err(), "a sale commits on a revoked lease")?;

@@ -1,11 +1,14 @@
 //! Copies the locks for another table. From then on this one is frozen: the copy would miss a change.
 
 use super::lock::Lock;
-use super::rows::Row;
 use super::txns::Hold;
-use super::{LockTable, Moment, Ticket};
+use super::{LockTable, Ticket};
 use base::api::lock::GrantedLock;
 use base::{MonoTime, SpanSet};
+
+/// A point in the order of events in the table.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Moment(Ticket);
 
 /// Whether a table is frozen.
 #[derive(Default)]
@@ -16,6 +19,10 @@ pub(super) struct Freeze {
 }
 
 impl LockTable {
+    pub(crate) fn moment(&self) -> Moment {
+        Moment(self.next)
+    }
+
     /// Freezes the table, and returns the locks in some spans that their transactions have been told of.
     pub(crate) fn freeze(&mut self, spans: &SpanSet) -> Vec<GrantedLock> {
         self.freeze.is_on = true;
@@ -48,8 +55,7 @@ impl LockTable {
         now: MonoTime,
     ) {
         for GrantedLock { txn, key, strength, since } in granted {
-            let fresh = || Lock::new(Row::unknown(self.next));
-            self.locks.get_or_insert_with(&key, fresh).hold(txn, strength);
+            self.locks.get_or_insert_with(&key, Lock::default).hold(txn, strength);
             self.txns.note(txn, now).held.insert(key, Hold::Kept(since));
         }
     }

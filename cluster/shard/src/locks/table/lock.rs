@@ -1,7 +1,6 @@
 //! The lock on one key: its holders and its queue.
 
 use super::proposed::Proposed;
-use super::rows::Row;
 use super::{Requester, Waker};
 use base::TxnId;
 use base::api::lock::LockStrength;
@@ -9,12 +8,12 @@ use smallvec::SmallVec;
 use std::collections::VecDeque;
 
 /// The state of one lock.
+#[derive(Default)]
 pub(super) struct Lock {
     pub(super) holders: SmallVec<[(TxnId, LockStrength); 1]>,
     pub(super) queue: VecDeque<Waiter>,
-    pub(super) row: Row,
     /// The version that a commit has proposed, until its outcome is known.
-    pub(super) proposed: Option<Box<Proposed>>,
+    pub(super) proposed: Option<Proposed>,
     /// Counts the requests that have got the lock after waiting for their turn. It wraps around.
     pub(super) served: u32,
 }
@@ -27,11 +26,6 @@ pub(super) struct Waiter {
 }
 
 impl Lock {
-    /// A lock that is not held yet.
-    pub(super) fn new(row: Row) -> Lock {
-        Lock { holders: SmallVec::new(), queue: VecDeque::new(), row, proposed: None, served: 0 }
-    }
-
     /// True if no transaction holds the lock or waits for it.
     pub(super) fn is_free(&self) -> bool {
         self.holders.is_empty() && self.queue.is_empty()

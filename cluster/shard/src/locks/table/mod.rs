@@ -27,21 +27,16 @@ mod blockers;
 mod handover;
 mod lock;
 mod proposed;
-mod recent;
 mod release;
-mod rows;
 mod txns;
 
 use crate::replica::recent::RecentTxns;
 use base::api::lock::LockStrength;
 use base::{FingerMap, Key, KvError, KvResult, MonoTime, NodeId, SpanSet, TxnId};
 use futures::channel::oneshot;
+pub(crate) use handover::Moment;
 use lock::{Lock, Waiter};
-use recent::Recent;
-pub(crate) use recent::{Reign, WrittenRow};
 use release::dismiss;
-pub(crate) use rows::Moment;
-use rows::Row;
 use txns::Txns;
 
 /// Tells a waiting request that it holds the lock, or why it never will.
@@ -77,7 +72,6 @@ pub(crate) struct LockTable {
     locks: FingerMap<Key, Lock>,
     txns: Txns,
     ended: RecentTxns,
-    recent: Recent,
     freeze: handover::Freeze,
 }
 
@@ -117,8 +111,7 @@ impl LockTable {
         }
 
         let (waker, receiver) = oneshot::channel();
-        let fresh = || Lock::new(Row::unknown(self.next));
-        let lock = self.locks.get_or_insert_with(key, fresh);
+        let lock = self.locks.get_or_insert_with(key, Lock::default);
         lock.enqueue(Waiter { asker, strength, waker });
         self.txns.note(asker.txn, now).awaited.push(key.clone());
         Requested::Waiting(receiver)
@@ -132,8 +125,7 @@ impl LockTable {
         strength: LockStrength,
         now: MonoTime,
     ) -> bool {
-        let fresh = || Lock::new(Row::unknown(self.next));
-        let lock = self.locks.get_or_insert_with(key, fresh);
+        let lock = self.locks.get_or_insert_with(key, Lock::default);
         if asker.accepts_proposed && lock.queue.is_empty() {
             lock.pass_on(key, &mut self.txns);
         }
@@ -201,7 +193,6 @@ impl LockTable {
             }
         }
         self.txns.retain(spans);
-        self.recent = Recent::default();
     }
 }
 

@@ -44,7 +44,7 @@ impl LockTable {
             else {
                 continue;
             };
-            lock.proposed = Some(Box::new(Proposed { txn, ts, value: value.clone() }));
+            lock.proposed = Some(Proposed { txn, ts, value: value.clone() });
 
             // Others would only wait for the latch instead.
             if lock.queue.front().is_some_and(|waiter| waiter.asker.accepts_proposed) {

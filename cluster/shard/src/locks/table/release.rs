@@ -47,7 +47,8 @@ impl LockTable {
     #[must_use]
     pub(crate) fn release_all(&mut self, txn: TxnId) -> Vec<Waker> {
         let Some(found) = self.txns.get(txn) else { return Vec::new() };
-        let keys: Vec<Key> = found.held.keys().chain(&found.awaited).cloned().collect();
+        let mut keys = Vec::with_capacity(found.held.len() + found.awaited.len());
+        keys.extend(found.held.keys().chain(&found.awaited).cloned());
         keys.iter().flat_map(|key| self.release(txn, key)).collect()
     }
 

@@ -3,8 +3,7 @@
 //! lock was granted, and no entry is left behind.
 
 use super::*;
-use crate::command::effects::Effects;
-use base::{NodeId, Timestamp};
+use base::NodeId;
 use proptest::prelude::*;
 
 #[derive(Clone, Debug)]
@@ -224,65 +223,4 @@ fn a_lock_stays_as_long_as_one_request_counts_on_it() {
     assert!(holds(&table, &key(0), txn(1)));
     fire(table.release(txn(1), &key(0)));
     assert!(table.is_empty());
-}
-
-/// A COMMIT between the read and its note must not be forgotten, also if the lock was lost meanwhile.
-#[test]
-fn the_table_names_no_old_version() {
-    let mut table = LockTable::default();
-    let lock = |table: &mut LockTable| {
-        let asker = table.asker(txn(1), MonoTime(1));
-        assert!(table.try_request(&key(0), asker, LockStrength::Exclusive, MonoTime(1)));
-    };
-
-    lock(&mut table);
-    let before = table.moment();
-    table.note_rows([(&key(0), Timestamp(5))], before);
-    assert_eq!(table.row(&key(0)), Some(Timestamp(5)));
-
-    table.wrote([key(0)]);
-    assert_eq!(table.row(&key(0)), None);
-    table.note_rows([(&key(0), Timestamp(5))], before);
-    assert_eq!(table.row(&key(0)), None, "it was read before the write");
-
-    // Another transaction writes while the lock is not there.
-    let before = table.moment();
-    fire(table.release_all(txn(1)));
-    table.wrote([key(0)]);
-    lock(&mut table);
-    table.note_rows([(&key(0), Timestamp(5))], before);
-    assert_eq!(table.row(&key(0)), None);
-}
-
-/// What a lock finds without a read must be what it would have read.
-#[test]
-fn a_version_is_known_from_its_write_to_the_next() {
-    let (mut table, row) = (LockTable::default(), key(0));
-    let (now, next) = (Reign { term: 3, epoch: 1 }, Reign { term: 5, epoch: 1 });
-    let mut effects = Effects::default();
-    effects.put_version(&row, Timestamp(10), Some(b"row"), None);
-    let found = |table: &LockTable, since, reign| {
-        table.newest(&row, since, reign).map(|version| version.expect("parses").ts)
-    };
-
-    // A row that no transaction has locked is not worth its place.
-    assert!(table.announce(&effects, now).is_none());
-    let asker = table.asker(txn(1), MonoTime(1));
-    assert!(table.try_request(&row, asker, LockStrength::Exclusive, MonoTime(1)));
-
-    let before = table.moment();
-    let fresh = table.announce(&effects, now).expect("the row is locked");
-    assert_eq!(found(&table, table.moment(), now), None, "it may not be visible yet");
-    table.applied(fresh);
-    assert_eq!(found(&table, table.moment(), now), Some(Timestamp(10)));
-    assert_eq!(found(&table, before, now), None, "the reader may have pinned an older state");
-    assert_eq!(found(&table, table.moment(), next), None, "another leader may have written");
-
-    assert!(table.announce(&effects, now).is_some());
-    assert_eq!(found(&table, table.moment(), now), None);
-
-    // Garbage collection may remove a tombstone at any time.
-    let mut removal = Effects::default();
-    removal.put_version(&row, Timestamp(20), None, None);
-    assert!(table.announce(&removal, now).is_none());
 }
