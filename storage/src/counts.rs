@@ -12,6 +12,7 @@ pub struct ReadCounts {
     /// Searches by key, with an iterator or without.
     pub seeks: u64,
     pub row_cache_hits: u64,
+    pub page_hits: u64,
 }
 
 #[derive(Clone, Copy)]
@@ -20,10 +21,11 @@ pub(crate) enum Event {
     Iterator,
     Seek,
     RowCacheHit,
+    PageHit,
 }
 
 #[derive(Default)]
-pub(crate) struct Counters(Striped<[AtomicU64; 4]>);
+pub(crate) struct Counters(Striped<[AtomicU64; 5]>);
 
 impl Counters {
     pub(crate) fn count(&self, event: Event) {
@@ -39,6 +41,7 @@ impl Counters {
             iterators: sum(Event::Iterator),
             seeks: sum(Event::Seek),
             row_cache_hits: sum(Event::RowCacheHit),
+            page_hits: sum(Event::PageHit),
         }
     }
 }

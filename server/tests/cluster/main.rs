@@ -73,6 +73,7 @@ mod slt;
 mod split_move;
 mod start;
 mod storage_lifetime;
+mod storage_reads;
 mod tls;
 mod two_phase;
 mod upgrade;

@@ -125,3 +125,6 @@ impl Caches {
         Some(&self.partitions[partition::of_span(keyspace, lower, upper)?])
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -155,6 +155,9 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
         .insert(("intent", "replaced"), lives.map(|life| life.node.store.replaced_intents()).sum());
     for life in cluster.ids().into_iter().filter_map(|id| cluster.life(id)) {
         *tally.entry(("key", "ingested")).or_default() += life.node.store.ingested_keys();
+        let reads = life.node.disk.read_counts();
+        *tally.entry(("row", "cached")).or_default() += reads.row_cache_hits;
+        *tally.entry(("page", "cached")).or_default() += reads.page_hits;
         *tally.entry(("entry", "sorted remotely")).or_default() += life.node.sorts.entries_sent();
     }
     cluster.add_to(&mut tally);

@@ -18,6 +18,7 @@ mod reader;
 use super::spans::Origin;
 use super::writing::Writing;
 use super::{Caches, Tick};
+use crate::counts::Event;
 use crate::{Engine, Keyspace, WriteBatch};
 use loaded::Run;
 pub(crate) use page::Page;
@@ -28,9 +29,10 @@ use std::sync::Arc;
 impl Caches {
     /// The page with this key in it.
     fn find_page(&self, keyspace: Keyspace, key: &[u8], begun: Tick) -> Option<Arc<Page>> {
-        self.pages.find(self, keyspace, key, |_, entry| {
+        let found = self.pages.find(self, keyspace, key, |_, entry| {
             entry.valid_from.is_valid_for(begun).then(|| entry.value.clone())
-        })
+        });
+        found.inspect(|_| self.counters.count(Event::PageHit))
     }
 
     /// The page without entries that ends at this key.

@@ -2,6 +2,7 @@
 
 mod announcements;
 mod cached_tables;
+mod caches;
 mod commits;
 mod costs;
 mod delegation;
@@ -95,6 +96,13 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
     ]
     Mixed: [
+        caches::row_changes_under_another_leader => Some(Bug::RowOutlivesWrite),
+        caches::row_goes_while_its_replica_is_away => Some(Bug::RowOutlivesClear),
+        caches::intent_after_its_absence => Some(Bug::AbsenceOutlivesIntent),
+        caches::write_into_a_page => Some(Bug::PageOutlivesWrite),
+        caches::reader_older_than_a_write => Some(Bug::StaleEntryCached),
+        caches::reader_older_than_a_write => Some(Bug::YoungEntryRead),
+        caches::local_calls => None,
         tickets::commit_after_the_fence => Some(Bug::FencedTicketCommits),
         tickets::coordinator_dies_while_staging => Some(Bug::ClaimedTicketFenced),
         tickets::receipts_outlive_records_and_ranges => Some(Bug::ReceiptLostWithRecord),
