@@ -5,6 +5,7 @@ use crate::delegation::OtherNodes;
 use crate::gc::GcWatermark;
 use crate::heartbeat::MetaContact;
 use crate::index_builds::SortingNodes;
+use crate::joins::JoinPeers;
 use crate::monitor::AllNodes;
 use crate::plugs::FromTxn;
 use crate::table_cache::ControlPeers;
@@ -12,6 +13,7 @@ use crate::transport::{Local, NodeTransport};
 use crate::{Host, Intervals, NodeConfig, Supervisor};
 use base::placement::REPLICATION_FACTOR;
 use base::{Clock, ClusterId, NodeDescriptor, NodeId, RangeDescriptor, RangeId, Transport};
+use executor::parallel::Worker;
 use executor::pushdown::FragmentHost;
 use executor::spill::TempSpace;
 use meta::{MetaConfig, MetaMachine, MetaService};
@@ -26,8 +28,9 @@ pub struct NodeEnv {
     pub config: NodeConfig,
     pub clock: Arc<dyn Clock>,
     pub disk: storage::Engine,
-    /// Where statements spill; `None` for a node that serves no SQL.
-    pub temp: Option<Arc<dyn TempSpace>>,
+    /// Where statements and their tasks spill.
+    pub temp: Arc<dyn TempSpace>,
+    pub serves_sql: bool,
     /// Wakes whatever polls the workers of replication; one for each partition.
     pub notify: Vec<RaftNotify>,
     pub supervisor: Arc<Supervisor>,
@@ -47,6 +50,8 @@ pub struct Node {
     pub meta: Option<Arc<MetaService>>,
     /// If the node serves SQL.
     pub engine: Option<Arc<sql::Engine>>,
+    /// Runs the tasks of parallel joins.
+    pub joins: Arc<Worker>,
     pub sorts: Arc<ddl::SortService>,
     pub supervisor: Arc<Supervisor>,
 
@@ -89,7 +94,7 @@ fn connect(
     local: Arc<Local>,
     env: NodeEnv,
 ) -> Result<(Arc<Node>, RaftWorkers), RaftError> {
-    let NodeEnv { config, clock, disk, temp, notify, supervisor } = env;
+    let NodeEnv { config, clock, disk, temp, serves_sql, notify, supervisor } = env;
     let (id, cluster) = (config.descriptor.node, config.meta.cluster_if_new);
 
     // `types` checks the values of domains, but cannot evaluate the expression of a CHECK.
@@ -138,11 +143,13 @@ fn connect(
         raft.bootstrap(RangeDescriptor::first(voters));
     }
 
+    let joins = Worker::new(client.clone(), temp.clone(), Box::new(JoinPeers(host.clone())));
     let node = Arc::new(Node {
         id,
         sorts: ddl::SortService::new(client.clone(), temp.clone()),
         meta: local.meta.get().cloned(),
-        engine: temp.map(|temp| sql_engine(&host, &client, temp)),
+        engine: serves_sql.then(|| sql_engine(&host, &client, temp, joins.clone())),
+        joins,
         clock,
         disk,
         client,
@@ -190,6 +197,7 @@ fn sql_engine(
     host: &Arc<dyn Host>,
     client: &TxnClient,
     temp: Arc<dyn TempSpace>,
+    joins: Arc<Worker>,
 ) -> Arc<sql::Engine> {
     sql::Engine::new(sql::EngineEnv {
         ddl: &ddl::Runner,
@@ -199,5 +207,6 @@ fn sql_engine(
         node: client.node(),
         broadcast: Arc::new(Broadcast { host: host.clone(), client: client.clone() }),
         temp,
+        joins,
     })
 }

@@ -92,6 +92,7 @@ pub enum ControlRequest {
     CancelDelegated(Needs<{ Version::INTEGRITY.0 }>, sql::delegation::RequestId),
     /// For the node's [`ddl::SortService`].
     SortEntries(Needs<{ Version::INTEGRITY.0 }>, base::codec::Blob),
+    ParallelJoin(Needs<{ Version::INTEGRITY.0 }>, executor::parallel::JoinRequest),
 }
 
 impl ControlRequest {
@@ -148,6 +149,7 @@ pub enum ControlResponse {
     Monitor(sql::monitor::Answer),
     Delegated(Needs<{ Version::INTEGRITY.0 }>, sql::delegation::Response),
     SortedEntries(Needs<{ Version::INTEGRITY.0 }>, base::codec::Blob),
+    ParallelJoin(Needs<{ Version::INTEGRITY.0 }>, Box<executor::parallel::JoinResponse>),
 }
 
 /// One of the nodes with which a cluster began.
@@ -189,6 +191,8 @@ mod tests {
             "control_response": ControlResponse,
             "delegated_request": sql::delegation::Request,
             "delegated_response": sql::delegation::Response,
+            "join_request": executor::parallel::JoinRequest,
+            "join_response": executor::parallel::JoinResponse,
             "members": Vec<Member>,
             "range_request": api::RangeRequest,
             "range_response": api::RangeResponse,

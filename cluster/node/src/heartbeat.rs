@@ -103,6 +103,7 @@ impl Node {
                 self.watermark.update(safe_point, drawn, gc_retention_ms);
                 self.release_stale_locks(memory, &nodes);
                 self.see_delegates(&nodes);
+                self.see_join_workers(&nodes);
 
                 // Sizes are in the memory of meta's leader alone.
                 let leader =

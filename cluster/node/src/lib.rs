@@ -22,6 +22,7 @@ mod gc;
 mod heartbeat;
 mod host;
 mod index_builds;
+mod joins;
 mod loops;
 mod monitor;
 mod plugs;

@@ -83,6 +83,10 @@ impl Node {
                 Ok(ControlResponse::Done)
             }
             ControlRequest::SortEntries(_, request) => Ok(self.sort_entries(request).await),
+            ControlRequest::ParallelJoin(needs, request) => Ok(ControlResponse::ParallelJoin(
+                needs,
+                Box::new(self.joins.clone().serve(request).await),
+            )),
             ControlRequest::Meta(request) => {
                 self.client.meta(request).await.map(ControlResponse::Meta)
             }

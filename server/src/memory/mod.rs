@@ -173,6 +173,23 @@ pub(crate) async fn statement<F: Future>(statement: F) -> F::Output {
     charged(&owner.0, statement).await
 }
 
+/// An account for several requests, which keep memory between them.
+pub(crate) struct SharedAccount(Option<(Busy, Owner)>);
+
+impl SharedAccount {
+    pub(crate) fn open() -> SharedAccount {
+        let owner = POOL.get().map(|pool| Owner(Work { account: pool.open(), epoch: None }));
+        SharedAccount(owner.map(|owner| (Busy::of(&owner.0), owner)))
+    }
+
+    pub(crate) async fn run<F: Future>(&self, request: F) -> F::Output {
+        match &self.0 {
+            Some((_, owner)) => charged(&owner.0, request).await,
+            None => request.await,
+        }
+    }
+}
+
 async fn charged<F: Future>(work: &Work, future: F) -> F::Output {
     let mut future = pin!(future);
     poll_fn(|cx| {

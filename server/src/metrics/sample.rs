@@ -63,6 +63,10 @@ pub(crate) struct ShardSample {
     pub(crate) storage_column_block_bytes: u64,
     pub(crate) storage_ingested_keys: u64,
     pub(crate) index_entries_sent: u64,
+    pub(crate) joins_open: u64,
+    pub(crate) join_rows: u64,
+    pub(crate) join_sent_bytes: u64,
+    pub(crate) join_task_retries: u64,
     /// Keys that are locked now.
     pub(crate) locks_held: u64,
     /// Requests that wait for a lock now.
@@ -192,6 +196,10 @@ struct ShardMetrics {
     storage_column_block_bytes: Gauge,
     storage_damage_errors: Counter,
     index_entries_sent: Counter,
+    joins_open: Gauge,
+    join_rows: Counter,
+    join_sent_bytes: Counter,
+    join_task_retries: Counter,
     storage_ingested_keys: Counter,
     locks_held: Gauge,
     lock_waiting: Gauge,
@@ -226,6 +234,10 @@ impl ShardMetrics {
                 "Keys that loads wrote as files",
             ),
             index_entries_sent: counter(to, "index_entries_sent", "Entries sorted for other nodes"),
+            joins_open: gauge(to, "joins_open", "Parallel joins in which this node has a part"),
+            join_rows: counter(to, "join_rows", "Rows that parallel joins gave on this node"),
+            join_sent_bytes: counter(to, "join_sent_bytes", "Rows of joins sent to other nodes"),
+            join_task_retries: counter(to, "join_task_retries", "Tasks of joins that ran again"),
             locks_held: gauge(to, "locks_held", "Keys that are locked now"),
             lock_waiting: gauge(to, "lock_waiting", "Requests that wait for a lock now"),
             lock_waits: counter(to, "lock_waits", "Requests that had to wait for a lock"),
@@ -245,6 +257,11 @@ impl ShardMetrics {
         set(&self.storage_column_block_bytes, sample.storage_column_block_bytes);
         count(&self.storage_ingested_keys, sample.storage_ingested_keys);
         count(&self.index_entries_sent, sample.index_entries_sent);
+
+        set(&self.joins_open, sample.joins_open);
+        count(&self.join_rows, sample.join_rows);
+        count(&self.join_sent_bytes, sample.join_sent_bytes);
+        count(&self.join_task_retries, sample.join_task_retries);
         set(&self.locks_held, sample.locks_held);
         set(&self.lock_waiting, sample.lock_waiting);
         count(&self.lock_waits, sample.lock_waits.begun);

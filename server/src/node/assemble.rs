@@ -12,7 +12,6 @@ use crate::remote;
 use crate::stores::NodeStores;
 use crate::subscription::Subscriber;
 use base::{NodeDescriptor, NodeId};
-use executor::spill::TempSpace;
 use meta::MetaConfig;
 use node::control::Identity;
 use node::{Intervals, Node, NodeConfig, NodeEnv};
@@ -84,7 +83,8 @@ impl Foundation {
             config: self.config(identity)?,
             clock: self.clock.clone(),
             disk: self.disk.clone(),
-            temp: self.settings.has(Role::Proxy).then(|| self.temp.clone() as Arc<dyn TempSpace>),
+            temp: self.temp.clone(),
+            serves_sql: self.settings.has(Role::Proxy),
             notify: signals.callbacks(&self.clock),
             supervisor: self.supervisor.clone(),
         };

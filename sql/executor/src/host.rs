@@ -140,6 +140,10 @@ pub trait Host: Send + Sync {
     fn limits(&self) -> ResourceLimits {
         ResourceLimits::default()
     }
+    /// `None` unless a join of so many rows may run as tasks.
+    fn parallelism(&self, _rows: u64) -> Option<crate::parallel::Parallelism> {
+        None
+    }
     /// The first of `count` fresh numbers for the hidden key of a table without a primary key.
     fn row_ids<'a>(&'a self, table: &'a Table, count: u64) -> BoxFuture<'a, SqlResult<i64>>;
     /// Whether a constraint is checked at the end of the transaction, not of the statement.

@@ -230,6 +230,10 @@ pub trait Kv: Send {
     fn commit_groups(&mut self) -> BoxFuture<'_, Option<usize>> {
         Box::pin(std::future::ready(None))
     }
+    /// The transaction of the cluster behind it.
+    fn as_txn(&mut self) -> Option<&mut Txn> {
+        None
+    }
     /// The session's own form of the transaction, for functions that run statements in it.
     fn as_any(&mut self) -> Option<&mut (dyn Any + Send)> {
         None
@@ -273,6 +277,10 @@ pub(crate) fn is_changed(locked: &TxnLocked) -> bool {
 }
 
 impl Kv for Txn {
+    fn as_txn(&mut self) -> Option<&mut Txn> {
+        Some(self)
+    }
+
     fn get_one<'a>(&'a mut self, key: &'a Key) -> Reply<'a, Option<Bytes>> {
         Txn::get_one(self, key)
     }

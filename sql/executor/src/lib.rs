@@ -43,7 +43,7 @@ pub use errors::{ExecError, ExecResult};
 pub use host::{Acting, Firing, Host, Surroundings, TableUse, TriggerEvent, WantedRows};
 pub use keys::KeySet;
 pub use kv::Kv;
-pub use op::{Operator, ScanDirection, build, key_set};
+pub use op::{Operator, ScanDirection, build, key_set, parallel};
 pub use reuse::{Frame, FrameFuture};
 pub use row_expr::RowExpr;
 pub use simple::{is_calculated, is_simple, simple_row, simple_value};

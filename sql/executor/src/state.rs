@@ -78,6 +78,7 @@ pub struct State {
     pub(crate) rule_results: Vec<RuleResult>,
     /// Counters of the operators, for EXPLAIN ANALYZE.
     pub stats: Option<Vec<NodeStats>>,
+    pub(crate) parallel_joins: BTreeMap<usize, crate::parallel::JoinStats>,
     memory: usize,
     /// A function has made a set of many rows. They are not part of `memory`.
     has_large_set: bool,
@@ -161,6 +162,7 @@ impl State {
             spilling: Spilling::default(),
             rule_results: Vec::new(),
             stats: analyze.then(|| vec![NodeStats::default(); plan.node_count]),
+            parallel_joins: BTreeMap::new(),
             memory: 0,
             has_large_set: false,
             lasting: 0,

@@ -145,8 +145,8 @@ impl Maker<'_> {
             Op::Window { input, .. } => self.over(node, "WindowAgg", &[input]),
             Op::ProjectSet { input, .. } => self.over(node, "ProjectSet", &[input]),
             Op::HashJoin(join) if !join.batch_keys.is_empty() => self.batched_join(node, join),
-            Op::HashJoin(join) => self.hash_join(node, join),
-            Op::LookupJoin(join) => self.lookup_join(node, join),
+            Op::HashJoin(join) => self.with_tasks(node, self.hash_join(node, join)),
+            Op::LookupJoin(join) => self.with_tasks(node, self.lookup_join(node, join)),
             Op::NestedLoop(join) => self.nested_loop(node, join),
             Op::Sort { input, keys, presorted: 0, limit } => {
                 self.sort(node, input, keys, limit.is_some())
@@ -261,6 +261,14 @@ fn type_width(ty: SqlType) -> usize {
 // Joins as EXPLAIN shows them.
 
 impl Maker<'_> {
+    /// Adds where the join has run, if tasks have done it.
+    fn with_tasks(&self, node: &PhysicalPlan, mut join: PlanNode) -> PlanNode {
+        join.details.extend(
+            self.state.parallel_joins.get(&node.id).into_iter().flat_map(|stats| stats.details()),
+        );
+        join
+    }
+
     /// PostgreSQL reads the right side by keys too: it calls this a Nested Loop over an index.
     fn lookup_join(&self, node: &PhysicalPlan, join: &LookupJoin) -> PlanNode {
         let mut out = self.over(node, join_name("Nested Loop", join.kind), &[&join.left]);

@@ -2,7 +2,7 @@
 
 use super::limit::bounds;
 use super::scan::needs_key;
-use crate::pushdown::{Fragment, Output, PartialCall, Stage};
+use crate::pushdown::{Fragment, Output, PartialCall};
 use plan::eval::{Env, eval_scalar};
 use plan::expr::{Expr, ExprKind};
 use plan::is_known_before;
@@ -15,7 +15,7 @@ pub(super) fn fragment(scan: &Scan, env: &Env<'_>, left: Option<u64>) -> SqlResu
     let with_key = needs_key(scan);
 
     let output = match &scan.partial {
-        Some(partial) => groups(Vec::new(), partial, env)?,
+        Some(partial) => groups(partial, env)?,
         // The rows are looked at again after the fragment, so all columns come back.
         None if is_checked_again(scan) => {
             Output::Emit((0..scan.columns.len() + usize::from(with_key)).collect())
@@ -48,14 +48,10 @@ fn is_checked_again(scan: &Scan) -> bool {
 }
 
 /// Groups and aggregates that the shards compute as far as they can.
-pub(super) fn groups(
-    stages: Vec<Stage>,
-    partial: &PartialAggregate,
-    env: &Env<'_>,
-) -> SqlResult<Output> {
+fn groups(partial: &PartialAggregate, env: &Env<'_>) -> SqlResult<Output> {
     let groups = all_with_values(&partial.groups, env)?;
     let calls = partial.calls.iter().map(|call| partial_call(call, env));
-    Ok(Output::Partial { stages, groups, calls: calls.collect::<SqlResult<_>>()? })
+    Ok(Output::Partial { stages: Vec::new(), groups, calls: calls.collect::<SqlResult<_>>()? })
 }
 
 fn partial_call(call: &AggregateSlot, env: &Env<'_>) -> SqlResult<PartialCall> {

@@ -16,6 +16,7 @@ mod materialize;
 mod merge_append;
 mod nearest;
 mod nested_loop;
+pub mod parallel;
 mod portions;
 mod prefetch;
 mod project_set;
@@ -119,8 +120,13 @@ impl<T: Step> Operator for T {
 
 /// Starts an operator.
 pub fn build(node: &PhysicalPlan) -> Box<dyn Operator> {
-    let inner = Some(deep(|| build_inner(node)));
-    Box::new(CountingOp { inner, frame: Frame::default(), started: false, rest: None })
+    let inner = deep(|| build_over(node, &mut build));
+    Box::new(CountingOp { join_size: parallel::size(node), ..CountingOp::new(inner) })
+}
+
+/// The same for an operator that stays as it is.
+fn counted(inner: Box<dyn Operator>) -> Box<dyn Operator> {
+    Box::new(CountingOp::new(inner))
 }
 
 /// Takes the place of operators that are not called any more.
@@ -136,7 +142,11 @@ pub(crate) fn below_projection(node: &PhysicalPlan) -> (&PhysicalPlan, Option<&[
     }
 }
 
-fn build_inner(node: &PhysicalPlan) -> Box<dyn Operator> {
+/// The operator itself; `build` starts its inputs.
+fn build_over(
+    node: &PhysicalPlan,
+    build: &mut dyn FnMut(&PhysicalPlan) -> Box<dyn Operator>,
+) -> Box<dyn Operator> {
     match &node.op {
         // `Unit` gives one row without columns, `Empty` gives no row.
         Op::Unit | Op::Empty | Op::Values { .. } => Box::new(basic::ValuesOp::default()),
@@ -214,13 +224,33 @@ struct CountingOp {
     inner: Option<Box<dyn Operator>>,
     frame: Frame,
     started: bool,
+    /// See [`parallel::size`]; and whether this run has tried to distribute it.
+    join_size: u64,
+    is_placed: bool,
     /// A batch that is given row by row, and its next row.
     rest: Option<(Batch, usize)>,
 }
 
 impl CountingOp {
+    fn new(inner: Box<dyn Operator>) -> CountingOp {
+        CountingOp {
+            inner: Some(inner),
+            frame: Frame::default(),
+            started: false,
+            join_size: 0,
+            is_placed: false,
+            rest: None,
+        }
+    }
+
     fn next_batch<'a>(&'a mut self, node: &'a PhysicalPlan, cx: &'a mut Cx<'_>) -> NextRows<'a> {
-        let inner = self.inner.get_or_insert_with(|| deep(|| build_inner(node)));
+        if self.join_size > 0
+            && !std::mem::replace(&mut self.is_placed, true)
+            && let Some(gather) = parallel::gather(node, self.join_size, cx.state)
+        {
+            self.inner = Some(gather);
+        }
+        let inner = self.inner.get_or_insert_with(|| deep(|| build_over(node, &mut build)));
         inner.next_in(&mut self.frame, node, cx)
     }
 
@@ -256,7 +286,7 @@ impl CountingOp {
 
 impl Operator for CountingOp {
     fn reset(&mut self) -> bool {
-        (self.started, self.rest) = (false, None);
+        (self.started, self.is_placed, self.rest) = (false, false, None);
         deep(|| drop(self.inner.take_if(|inner| !inner.reset())));
         true
     }

@@ -19,7 +19,7 @@ use crate::errors::{ExecError, ExecResult};
 use crate::host::TableUse;
 use crate::keys::{KeyBuffer, KeySet, may_hold, put_index_prefix, resolve};
 use crate::one_time::Rest;
-use crate::pushdown::{KeyFilter, LocalFragment, Output, decode_batch};
+use crate::pushdown::{KeyFilter, LocalFragment, decode_batch};
 use crate::reuse::{clear, clear_queue};
 use crate::rows::{BatchDecoder, RowDecoder, has_all_columns};
 use crate::state::Cx;
@@ -88,8 +88,6 @@ pub(super) struct ScanOp {
     moved: Vec<(Key, Bytes)>,
     /// Outputs of fragments that have run ahead, with the key at which each begins.
     waiting: Vec<(Key, Bytes)>,
-    /// What the shards make of the rows, if the plan does not say it.
-    output: Option<Output>,
     /// Room for the keys of one request, and for its answer.
     keys: Vec<Key>,
     values: Vec<Option<Bytes>>,
@@ -156,16 +154,10 @@ impl ScanOp {
             is_searching: false,
             moved: Vec::new(),
             waiting: Vec::new(),
-            output: None,
             keys: Vec::new(),
             values: Vec::new(),
             locked: Vec::new(),
         }
-    }
-
-    /// For a scan with a partial aggregate, which this output replaces.
-    pub(super) fn with_output(id: usize, scan: &Scan, output: Output) -> ScanOp {
-        ScanOp { output: Some(output), ..ScanOp::new(id, scan) }
     }
 
     fn start(
@@ -203,7 +195,6 @@ impl ScanOp {
             work.defers_fragment = work.spans.len() == 1
                 && work.merge.is_none()
                 && runtime_filters.is_empty()
-                && self.output.is_none()
                 && *self.is_local_first.get_or_insert_with(|| local::is_eligible(node, scan));
             match work.defers_fragment {
                 true => local::check_values(scan, env)?,
@@ -223,9 +214,6 @@ impl ScanOp {
     ) -> SqlResult<()> {
         let mut fragment = fragment(scan, env, self.left)?;
         fragment.runtime_filters = runtime_filters.to_vec();
-        if let Some(output) = &self.output {
-            fragment.output = output.clone();
-        }
 
         match fragment.has_huge_value() {
             true => work.local = Some(Box::new(LocalFragment::new(fragment))),
@@ -282,7 +270,6 @@ impl Step for ScanOp {
             is_searching,
             moved,
             waiting,
-            output,
             keys,
             values,
             locked,
@@ -302,7 +289,7 @@ impl Step for ScanOp {
         clear(keys);
         clear(values);
         clear(locked);
-        output.is_none()
+        true
     }
 
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {

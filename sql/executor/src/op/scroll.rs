@@ -4,7 +4,7 @@
 use super::limit::{Bounds, bounds};
 use super::scan::needs_key;
 use super::with::WithOp;
-use super::{Operator, Step, build_inner, mismatch};
+use super::{Operator, Step, build, build_over, mismatch};
 use crate::deep::Deep;
 use crate::errors::ExecResult;
 use crate::spill::Store;
@@ -51,7 +51,7 @@ pub(crate) fn build_scrolling(node: &PhysicalPlan) -> Box<dyn Operator> {
                 Box::new(WithOp { body: build_scrolling(body), started: false })
             }
             _ => Box::new(StoredOp {
-                input: Some(build_inner(node)),
+                input: Some(build_over(node, &mut build)),
                 rows: Store::default(),
                 ends: Vec::new(),
                 current: None,

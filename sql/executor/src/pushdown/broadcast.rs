@@ -1,4 +1,4 @@
-//! Joins that run next to the data: the small side travels with the fragment, and each row has one partner at most.
+//! Joins whose small side travels with a fragment. Only nodes below cluster version 7 still send them.
 
 use super::expr_codec::{
     put_exprs, put_optional, put_type, take_byte, take_exprs, take_list, take_optional, take_type,
@@ -29,11 +29,6 @@ pub enum Stage {
 }
 
 impl Stage {
-    /// True if shards run such joins.
-    pub(crate) fn runs(kind: JoinKind) -> bool {
-        KINDS.contains(&kind)
-    }
-
     /// A join of rows of the first types with rows of the second. `on` has the keys of both sides.
     pub(crate) fn join(
         kind: JoinKind,

@@ -333,7 +333,7 @@ fn take_sort_key(rest: &mut &[u8]) -> Result<(Expr, bool, bool), CodecError> {
     Ok((get_expr(rest)?, take_flag(rest)?, take_flag(rest)?))
 }
 
-fn take_call(rest: &mut &[u8]) -> Result<PartialCall, CodecError> {
+pub(super) fn take_call(rest: &mut &[u8]) -> Result<PartialCall, CodecError> {
     Ok(PartialCall {
         function: take_aggregate(rest)?,
         args: take_exprs(rest)?,

@@ -102,7 +102,7 @@ impl KeyFilter {
     }
 
     /// Appends the set.
-    pub(super) fn put(&self, out: &mut Vec<u8>) {
+    pub(crate) fn put(&self, out: &mut Vec<u8>) {
         put_varint(out, zigzag(self.least));
         put_varint(out, zigzag(self.most));
         out.push(u8::from(self.is_exact));
@@ -111,7 +111,7 @@ impl KeyFilter {
     }
 
     /// Reads what [`KeyFilter::put`] wrote.
-    pub(super) fn take(rest: &mut &[u8]) -> Result<KeyFilter, CodecError> {
+    pub(crate) fn take(rest: &mut &[u8]) -> Result<KeyFilter, CodecError> {
         let (least, most) = (unzigzag(take_varint(rest)?), unzigzag(take_varint(rest)?));
         let is_exact = take_flag(rest)?;
         let (words, more) = take_sized(rest)?.as_chunks::<8>();

@@ -23,14 +23,15 @@ mod partial;
 mod run;
 mod runtime_filters;
 mod sample;
+pub(crate) mod stage;
 mod stored;
 mod top;
 mod wire;
 
-pub(crate) use broadcast::Stage;
 pub use fragment::{Fragment, Output, PartialCall};
 pub use key_filter::KeyFilter;
 pub(crate) use local::{LocalFragment, aggregate_rows, is_cheap};
+pub(crate) use partial::PartialState;
 pub use run::FragmentHost;
 pub use sample::Sample;
 pub(crate) use stored::Reader;

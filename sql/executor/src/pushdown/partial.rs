@@ -17,7 +17,7 @@ use types::{Datum, SqlResult, SqlType};
 const STATE_BYTES: usize = 48;
 
 /// Groups and their states.
-pub(super) struct PartialState {
+pub(crate) struct PartialState {
     groups: Vec<Expr>,
     calls: Vec<PartialCall>,
     /// Argument types by call.
@@ -34,7 +34,7 @@ pub(super) struct PartialState {
 }
 
 impl PartialState {
-    pub(super) fn new(groups: Vec<Expr>, calls: Vec<PartialCall>) -> PartialState {
+    pub(crate) fn new(groups: Vec<Expr>, calls: Vec<PartialCall>) -> PartialState {
         let types = calls.iter().map(|c| c.args.iter().map(|a| a.ty).collect()).collect();
         let values = groups.iter().map(|group| Vector::for_type(group.ty.oid, 0)).collect();
         let states = calls.iter().map(|call| call.function.start_many()).collect();
@@ -55,7 +55,7 @@ impl PartialState {
     }
 
     /// Takes rows.
-    pub(super) fn push(&mut self, batch: &Batch, env: &Env<'_>) -> SqlResult<()> {
+    pub(crate) fn push(&mut self, batch: &Batch, env: &Env<'_>) -> SqlResult<()> {
         let mut group_columns = Vec::with_capacity(self.groups.len());
         for group in &self.groups {
             group_columns.push(eval_batch(group, batch, env)?);
@@ -175,7 +175,7 @@ impl PartialState {
     }
 
     /// The same as columns, and their length.
-    pub(super) fn into_columns(mut self) -> (Vec<Vector>, usize) {
+    pub(crate) fn into_columns(mut self) -> (Vec<Vector>, usize) {
         let mut columns = self.values;
         for states in &mut self.states {
             let mut column = Vec::with_capacity(self.count);
@@ -195,7 +195,7 @@ impl PartialState {
     }
 
     /// Bytes held, roughly.
-    pub(super) fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         // The values take about as much as the keys.
         2 * self.table.memory() + self.count * self.calls.len() * STATE_BYTES
     }

@@ -262,6 +262,10 @@ impl Kv for Transaction {
         Kv::touched(&self.txn)
     }
 
+    fn as_txn(&mut self) -> Option<&mut txn::Txn> {
+        Some(&mut self.txn)
+    }
+
     fn as_any(&mut self) -> Option<&mut (dyn Any + Send)> {
         Some(self)
     }

@@ -8,6 +8,7 @@ use crate::transaction::{action_order, exclusion, referential, shared_snapshot};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use catalog::{Index, Oid, Table, Timing};
 use executor::host::PausedCall;
+use executor::parallel::Parallelism;
 use executor::spill::ResourceLimits;
 use executor::{Acting, Action, ExecResult, Firing, Host, Kv, WantedRows};
 use plan::Plan;
@@ -137,6 +138,12 @@ impl Host for StatementContext {
 
     fn limits(&self) -> ResourceLimits {
         self.shared.limits()
+    }
+
+    fn parallelism(&self, rows: u64) -> Option<Parallelism> {
+        let rows_min =
+            self.shared.guc.lock().derived().parallel_join_rows.filter(|least| rows >= *least)?;
+        Some(Parallelism { worker: self.shared.engine.joins.clone(), rows_min })
     }
 
     fn row_ids<'a>(&'a self, table: &'a Table, count: u64) -> BoxFuture<'a, SqlResult<i64>> {

@@ -46,6 +46,8 @@ pub struct EngineEnv {
     pub broadcast: Arc<dyn CatalogBroadcast>,
     /// Where statements put rows for which there is no memory.
     pub temp: Arc<dyn TempSpace>,
+    /// Runs the tasks of large joins.
+    pub joins: Arc<executor::parallel::Worker>,
     /// Runs DDL.
     pub ddl: &'static dyn DdlRunner,
     /// `pg_catalog`, `information_schema` and `sharddb`.
@@ -77,6 +79,7 @@ pub struct Engine {
     pub(crate) ended_counters: Mutex<counters::Counters>,
     pub(crate) statement_statistics: StatementStatistics,
     pub delegation: Delegation,
+    pub joins: Arc<executor::parallel::Worker>,
     pub sort_peers: OnceLock<Arc<dyn SortPeers>>,
     jobs: Arc<Runner>,
     pub(crate) stores: OnceLock<Arc<dyn Stores>>,
@@ -103,6 +106,7 @@ impl Engine {
         Arc::new(Engine {
             jobs: Runner::new(env.client.clone()),
             delegation: Delegation::default(),
+            joins: env.joins,
             stores: OnceLock::new(),
             sort_peers: OnceLock::new(),
             nodes: OnceLock::new(),

@@ -8,7 +8,6 @@ use base::api::{RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
 use base::{BoxFuture, KvResult, NodeDescriptor, NodeId, RemovedNode, Transport, Version};
-use executor::spill::{TempFile, TempSpace};
 use meta::{Roster, Standing};
 use node::Host;
 use node::control::{ControlRequest, ControlResponse};
@@ -17,7 +16,6 @@ use sql::monitor::Sample;
 use std::sync::Arc;
 use std::time::Duration;
 use storage::DiskUsage;
-use types::{SqlError, SqlResult};
 
 pub(super) struct SimHost {
     pub(super) id: NodeId,
@@ -114,14 +112,5 @@ impl Host for SimHost {
             network: self.site.network.clone(),
             inner: Arc::downgrade(&transport),
         })
-    }
-}
-
-/// No statement of the simulation has more rows than its memory holds.
-pub(crate) struct NoTempSpace;
-
-impl TempSpace for NoTempSpace {
-    fn create(&self) -> BoxFuture<'static, SqlResult<Arc<dyn TempFile>>> {
-        Box::pin(async { Err(SqlError::internal("the simulation has no temporary files")) })
     }
 }

@@ -18,8 +18,8 @@ use crate::upgrade::Installed;
 use crate::workload::statements::backups::Place;
 use base::zoo::Bug;
 use base::{Clock, ClusterId, NodeDescriptor, NodeId};
-use executor::spill::TempSpace;
-use host::{NoTempSpace, SimHost};
+use executor::spill::MemorySpace;
+use host::SimHost;
 use meta::MetaConfig;
 use node::{Intervals, NodeConfig, NodeEnv, PanicPolicy, Supervisor};
 use rand::Rng;
@@ -150,7 +150,8 @@ impl Node {
             clock: clock.clone(),
             // The disk outlives the process, and the engine finds what earlier lives have synced.
             disk: Engine::in_memory(self.disk.clone()),
-            temp: site.scenario.has_sql().then(|| Arc::new(NoTempSpace) as Arc<dyn TempSpace>),
+            temp: Arc::new(MemorySpace::default()),
+            serves_sql: site.scenario.has_sql(),
             notify: bells.callbacks(),
             supervisor: Supervisor::new(clock.clone(), PanicPolicy::Propagate),
         };

@@ -1,6 +1,5 @@
 //! GROUP BY and aggregates, over rows or over what shards have aggregated in part.
 
-mod broadcast;
 mod call;
 mod states;
 
@@ -15,14 +14,11 @@ use plan::eval::{Env, eval_columns, hash_key};
 use plan::physical::{AggregateNode, Op, PhysicalPlan};
 use states::{Table, has_direct};
 use std::ops::Range;
-use std::sync::Arc;
 use types::SqlResult;
 
 /// A running aggregation.
 pub(super) struct AggregateOp {
     input: Portions,
-    /// Takes the place of the plan if the joins below it run on the shards.
-    merging: Option<Arc<AggregateNode>>,
     /// The groups while they take rows. If the statement ends meanwhile, they are freed with the
     /// operator, and so on another thread.
     filling: Option<HashAggregation>,
@@ -46,7 +42,6 @@ impl AggregateOp {
     pub(super) fn new(input: Box<dyn Operator>, may_spill_groups: bool) -> AggregateOp {
         AggregateOp {
             input: Portions::new(input),
-            merging: None,
             filling: None,
             groups: None,
             waiting: Vec::new(),
@@ -58,22 +53,11 @@ impl AggregateOp {
 impl Step for AggregateOp {
     fn reset(&mut self) -> bool {
         (self.filling, self.groups, self.waiting) = (None, None, Vec::new());
-
-        // An input that runs on the shards was made for the values of this run.
-        self.merging.is_none() && self.input.reset()
+        self.input.reset()
     }
 
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Aggregate(plan) = &node.op else { return mismatch() };
-
-        if self.groups.is_none()
-            && broadcast::may_apply(plan, cx)
-            && let Some((merging, input)) = Box::pin(broadcast::start(node, plan, cx)).await?
-        {
-            (self.merging, self.input) = (Some(Arc::new(merging)), Portions::new(input));
-        }
-        let merging = self.merging.clone();
-        let plan: &AggregateNode = merging.as_deref().unwrap_or(plan);
 
         // No group is complete before the last row.
         if self.groups.is_none() {

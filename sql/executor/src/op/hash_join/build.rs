@@ -32,7 +32,7 @@ impl BuildSide {
     }
 
     /// The same rows before any of them has found a partner.
-    pub(super) fn anew(&self) -> BuildSide {
+    pub(in crate::op) fn anew(&self) -> BuildSide {
         let (rows, table) = (self.rows.clone(), self.table.clone());
         BuildSide { rows, table, matched: vec![false; self.matched.len()], drained: 0 }
     }
@@ -42,18 +42,13 @@ impl BuildSide {
         &self.rows
     }
 
-    /// True if no two rows have the same key.
-    pub(in crate::op) fn is_unique(&self) -> bool {
-        (0..self.rows.rows as u32).all(|row| self.table.after(row).is_none())
-    }
-
     /// Bytes that the table takes beside the rows.
     pub(super) fn table_bytes(rows: usize) -> usize {
         rows * JoinTable::ROW_BYTES
     }
 
     /// Bytes that right rows take together with their part of the table.
-    pub(super) fn bytes_for(batch: &Batch) -> usize {
+    pub(in crate::op) fn bytes_for(batch: &Batch) -> usize {
         batch.memory() + BuildSide::table_bytes(batch.rows)
     }
 

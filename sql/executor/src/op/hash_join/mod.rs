@@ -8,7 +8,7 @@ mod runtime_filter;
 
 pub(super) use batched::BatchedJoinOp;
 pub(crate) use probe::join_batch;
-pub(super) use runtime_filter::tell_left;
+pub(super) use runtime_filter::{is_left_first, tell_left, tell_right};
 
 use super::join::needs_partner;
 use super::{Operator, Step, mismatch};
@@ -21,7 +21,6 @@ use plan::expr::{Expr, ExprKind};
 use plan::physical::{HashJoin, Op, PhysicalPlan};
 use plan::volatility::is_volatile;
 use probe::{Probe, probe};
-use runtime_filter::{is_left_first, tell_right};
 use std::collections::VecDeque;
 
 /// Left rows that are joined at once where the condition waits for subqueries: with each answer, all of them
@@ -130,9 +129,9 @@ impl HashJoinOp {
             None => self.build(id, plan, cx).await?,
         };
         if let Right::Held(built) = &table {
-            // The right rows of one batch say nothing of later left rows.
-            if is_whole {
-                tell_left(id, plan, built.rows(), cx.state)?;
+            // The right rows of one batch say nothing of later left rows. For those of another stage the gateway tells.
+            if is_whole && !matches!(plan.right.op, Op::Empty) {
+                tell_left(id, plan, std::slice::from_ref(built.rows()), cx.state)?;
             }
             self.left_done = built.rows().rows == 0 && needs_partner(plan.kind);
         }

@@ -28,20 +28,20 @@ const ROWS_PER_KEY: u64 = 4;
 pub(in crate::op) fn tell_left(
     join: usize,
     plan: &HashJoin,
-    right: &Batch,
+    right: &[Batch],
     state: &mut State,
 ) -> SqlResult<()> {
     if !needs_partner(plan.kind) {
         return Ok(());
     }
     for (to, from) in plan.left_keys.iter().zip(&plan.right_keys) {
-        tell(join, (&plan.left, to), from, std::slice::from_ref(right), state)?;
+        tell(join, (&plan.left, to), from, right, state)?;
     }
     Ok(())
 }
 
 /// Tells the scans on the right side the keys of the left rows, before the right side starts.
-pub(super) fn tell_right<'a>(
+pub(in crate::op) fn tell_right<'a>(
     join: usize,
     plan: &HashJoin,
     left: impl IntoIterator<Item = &'a Batch> + Copy,
@@ -114,7 +114,7 @@ fn few_keys(columns: &[Arc<Vector>], ty: SqlType, most: usize) -> SqlResult<Opti
 /// Whether the left side should be read before the right one, of which rows without a partner are left out. The
 /// right side need not be read if a much smaller left one turns out to be empty. Otherwise the keys of the left
 /// rows have to make the right side smaller.
-pub(super) fn is_left_first(plan: &HashJoin, state: &State) -> bool {
+pub(in crate::op) fn is_left_first(plan: &HashJoin, state: &State) -> bool {
     let is_paced =
         !state.plan.pace.is_empty() && plan.left.descendants().any(|node| state.is_paced(node.id));
     if returns_right(plan.kind) || is_paced {

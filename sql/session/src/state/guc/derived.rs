@@ -53,6 +53,8 @@ pub struct Derived {
     /// Bytes that an operator may hold, once `work_mem` is set. Until then the executor decides: it can
     /// use far more memory than PostgreSQL's default allows.
     pub(crate) work_mem: Option<usize>,
+    /// From so many rows on a join runs in parallel; `None`: never.
+    pub(crate) parallel_join_rows: Option<u64>,
     /// Kilobytes that the temporary files of the session may have. `None` for -1.
     pub(crate) temp_file_limit: Option<u64>,
     /// Lowest severity of notices that are sent: position in PostgreSQL's order of levels.
@@ -91,6 +93,7 @@ impl Default for Derived {
             transaction_bytes_max: TRANSACTION_BYTES_MAX,
             spill_bytes: SPILL_BYTES,
             work_mem: None,
+            parallel_join_rows: Some(PARALLEL_JOIN_ROWS),
             temp_file_limit: None,
             logging: Logging::default(),
             tcp: Default::default(),
@@ -107,6 +110,9 @@ const TRANSACTION_BYTES_MAX: usize = 1 << 30;
 
 /// `sharddb.transaction_spill_bytes` unless it is set.
 const SPILL_BYTES: usize = 16 << 20;
+
+/// `sharddb.parallel_join_rows` unless it is set.
+const PARALLEL_JOIN_ROWS: u64 = 50_000;
 
 const LEVELS: [&str; 9] =
     ["debug5", "debug4", "debug3", "debug2", "debug1", "log", "notice", "warning", "error"];
@@ -148,6 +154,8 @@ impl Derived {
             // So low a limit is meant for all that a transaction writes.
             spill_bytes: if spill_bytes < transaction_bytes_max { spill_bytes } else { usize::MAX },
             work_mem: guc.written("work_mem").and_then(|text| text.parse().ok()).map(kilobytes),
+            parallel_join_rows: (text("max_parallel_workers_per_gather") != "0")
+                .then(|| text("sharddb.parallel_join_rows").parse().unwrap_or(PARALLEL_JOIN_ROWS)),
             temp_file_limit: text("temp_file_limit").parse().ok(),
             logging: Logging::of(guc),
             tcp: guc.parse_tcp_settings(),

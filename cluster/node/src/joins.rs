@@ -1,0 +1,43 @@
+//! Carries the tasks of parallel joins between nodes (`docs/decisions/0071-parallel-joins.md`).
+
+use crate::control::{ControlRequest, ControlResponse};
+use crate::{Host, Node};
+use base::codec::Needs;
+use base::meta_api::NodeStatus;
+use base::{BoxFuture, KvError, KvResult, NodeId, Version};
+use executor::parallel::{JoinRequest, JoinResponse, Peers};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Sends them as control requests.
+pub(crate) struct JoinPeers(pub(crate) Arc<dyn Host>);
+
+impl Peers for JoinPeers {
+    fn call(
+        &self,
+        node: NodeId,
+        request: JoinRequest,
+        timeout: Duration,
+    ) -> BoxFuture<'static, KvResult<JoinResponse>> {
+        let call =
+            self.0.call_control(node, &ControlRequest::ParallelJoin(Needs, request), timeout);
+        Box::pin(async move {
+            match call.await? {
+                ControlResponse::ParallelJoin(_, response) => Ok(*response),
+                _ => Err(KvError::Unreachable { node, maybe_sent: false }),
+            }
+        })
+    }
+}
+
+impl Node {
+    /// Meta has listed the nodes.
+    pub(crate) fn see_join_workers(&self, nodes: &[NodeStatus]) {
+        if self.client.active_version() >= Version::INTEGRITY {
+            let shards = nodes
+                .iter()
+                .filter(|node| node.is_live && node.descriptor.is_shard && !node.is_draining.0);
+            self.joins.set_nodes(shards.map(|node| node.descriptor.node).collect());
+        }
+    }
+}
