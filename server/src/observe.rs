@@ -131,6 +131,8 @@ impl Running {
             storage_bytes: usage.used_bytes,
             storage_free_bytes: usage.free_bytes,
             storage_column_block_bytes: self.node.disk.column_blocks().1 as u64,
+            storage_row_cache_bytes: self.node.disk.row_cache_bytes() as u64,
+            storage_reads: self.node.disk.read_counts(),
             storage_ingested_keys: self.node.store.ingested_keys(),
             index_entries_sent: self.node.sorts.entries_sent(),
             joins_open: self.node.joins.open_joins() as u64,

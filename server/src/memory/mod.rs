@@ -49,10 +49,11 @@ pub(crate) fn start(settings: &Settings) -> Result<(), Failure> {
     base::memory::set_budget(&ThreadBudget);
 
     let caches = Caches::of(settings);
-    let caches = caches.block_bytes.saturating_add(caches.scan_bytes);
+    let caches =
+        caches.block_bytes.saturating_add(caches.scan_bytes).saturating_add(caches.row_bytes);
     if caches > limits.budget / 4 * 3 {
         let budget = limits.budget;
-        tracing::warn!(caches, budget, "cache_bytes and scan_cache_bytes leave little memory");
+        tracing::warn!(caches, budget, "the caches leave little memory");
     }
 
     let monitor = std::thread::Builder::new().name("memory".into()).spawn(|| {

@@ -61,6 +61,8 @@ pub(crate) struct ShardSample {
     /// Free bytes on that disk.
     pub(crate) storage_free_bytes: u64,
     pub(crate) storage_column_block_bytes: u64,
+    pub(crate) storage_row_cache_bytes: u64,
+    pub(crate) storage_reads: storage::ReadCounts,
     pub(crate) storage_ingested_keys: u64,
     pub(crate) index_entries_sent: u64,
     pub(crate) joins_open: u64,
@@ -194,6 +196,11 @@ struct ShardMetrics {
     storage_bytes: Gauge,
     storage_free_bytes: Gauge,
     storage_column_block_bytes: Gauge,
+    storage_row_cache_bytes: Gauge,
+    storage_snapshots: Counter,
+    storage_iterators: Counter,
+    storage_seeks: Counter,
+    storage_row_cache_hits: Counter,
     storage_damage_errors: Counter,
     index_entries_sent: Counter,
     joins_open: Gauge,
@@ -222,6 +229,15 @@ impl ShardMetrics {
             raft_syncs: counter(to, "raft_syncs", "Synced writes of the log"),
             storage_bytes: gauge(to, "storage_bytes", "Bytes on disk"),
             storage_free_bytes: gauge(to, "storage_free_bytes", "Free bytes on the disk"),
+            storage_row_cache_bytes: gauge(to, "storage_row_cache_bytes", "Memory of cached rows"),
+            storage_snapshots: counter(to, "storage_snapshots", "Snapshots of the store"),
+            storage_iterators: counter(to, "storage_iterators", "New iterators over rows"),
+            storage_seeks: counter(to, "storage_seeks", "Searches for rows in the store"),
+            storage_row_cache_hits: counter(
+                to,
+                "storage_row_cache_hits",
+                "Versions from the row cache",
+            ),
             storage_column_block_bytes: gauge(
                 to,
                 "storage_column_block_bytes",
@@ -255,6 +271,13 @@ impl ShardMetrics {
         set(&self.storage_bytes, sample.storage_bytes);
         set(&self.storage_free_bytes, sample.storage_free_bytes);
         set(&self.storage_column_block_bytes, sample.storage_column_block_bytes);
+        set(&self.storage_row_cache_bytes, sample.storage_row_cache_bytes);
+
+        count(&self.storage_snapshots, sample.storage_reads.snapshots);
+        count(&self.storage_iterators, sample.storage_reads.iterators);
+        count(&self.storage_seeks, sample.storage_reads.seeks);
+        count(&self.storage_row_cache_hits, sample.storage_reads.row_cache_hits);
+
         count(&self.storage_ingested_keys, sample.storage_ingested_keys);
         count(&self.index_entries_sent, sample.index_entries_sent);
 
