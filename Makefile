@@ -25,7 +25,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: bench crossed delegated compose run build test check simulate fuzz torture upgrade python-lints placement import-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
+.PHONY: bench crossed delegated joins compose run build test check simulate fuzz torture upgrade python-lints placement import-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -92,6 +92,10 @@ crossed: deps rocksdb
 # The SQL scripts, with each transaction on another node if it may run there.
 delegated: deps rocksdb
 	cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture slt::with_delegation
+
+# Joins of two tables with millions of rows on three nodes; ROWS says how many.
+joins: deps rocksdb
+	cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture parallel_joins::
 
 VENV := $(TARGET)/venv
 TORTURE := PYTHONPATH=tools $(VENV)/bin/python -m torture $(SHARDDB) --seed $(or $(SEED),1)

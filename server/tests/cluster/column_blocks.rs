@@ -1,4 +1,4 @@
-//! Scans by column blocks, and joins on the shards, give what the rows give.
+//! Scans by column blocks, and parallel joins over them, give what the rows give.
 
 use crate::common::{Cluster, http, rows, value};
 use tokio_postgres::Client;
@@ -68,6 +68,7 @@ async fn blocks_follow_writes_snapshots_and_columns() {
     let cluster = Cluster::start(3).await;
     let (client, earlier) = (cluster.client(1).await, cluster.client(2).await);
     run(&client, TABLES).await;
+    run(&client, "SET sharddb.parallel_join_rows = 10000").await;
     run(&client, "SELECT sharddb.split_table('fact', 15000)").await;
     compare(&client, &QUERIES).await;
     assert!(block_bytes(&cluster) > 100_000);

@@ -50,6 +50,7 @@ mod migrate;
 mod monitoring;
 mod notifications;
 mod outage;
+mod parallel_joins;
 mod passwords;
 mod past;
 mod pauses;

@@ -50,6 +50,8 @@ pub enum Theme {
     Colocation,
     /// Sessions send whole transactions, which other nodes run.
     Delegation,
+    /// Joins run as tasks on all nodes, beside writers and splits.
+    Joins,
 }
 
 impl Theme {

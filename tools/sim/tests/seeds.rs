@@ -301,6 +301,27 @@ fn seeds_with_delegation() {
 }
 
 #[test]
+fn seeds_with_joins() {
+    let tally = Mutex::new(BTreeMap::<_, u64>::new());
+    on_all_cores(testkit::seeds(1..10).filter(|seed| Scenario::of(*seed).has_sql()), |seed| {
+        let outcome = run_with(seed, Theme::Joins, named_bug());
+        assert_eq!(outcome.violations.first(), None, "seed {seed}");
+        for (what, times) in outcome.tally {
+            *tally.lock().expect("no worker panics").entry(what).or_default() += times;
+        }
+    });
+
+    let tally = tally.into_inner().expect("done");
+    eprintln!("{tally:?}");
+    for what in ["join", "join of own writes", "charge", "rows sent by tasks", "task retry"] {
+        assert!(
+            std::env::var_os("SEED").is_some() || tally.contains_key(&(what, "done")),
+            "no {what}"
+        );
+    }
+}
+
+#[test]
 fn seeds_with_slots() {
     run_theme(Theme::Slots);
 }

@@ -1,5 +1,5 @@
-//! The scripts where features meet: with every table and index split, with pages of one row, and with spills from the
-//! first byte. No answer may differ, `sharddb.check()` must find nothing, and [`copies`] of the database must be equal.
+//! The scripts where features meet: with every table and index split and joins as tasks, with pages of one row, and with spills
+//! from the first byte. No answer may differ, `sharddb.check()` must find nothing, and [`copies`] of the database must be equal.
 //!
 //! Each script has a cluster of its own.
 
@@ -110,6 +110,10 @@ async fn start(mode: Mode) -> Cluster {
         cluster.client(node).await;
     }
 
+    if mode.splits {
+        rows(&cluster.client(0).await, "ALTER ROLE postgres SET sharddb.parallel_join_rows = 4")
+            .await;
+    }
     if mode.spills {
         rows(
             &cluster.client(0).await,

@@ -7,6 +7,7 @@ mod commits;
 mod costs;
 mod delegation;
 mod index_builds;
+mod joins;
 mod key_checks;
 mod leaders;
 mod leadership;
@@ -93,6 +94,13 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         delegation::quiet_row_in_a_busy_range => None,
         delegation::timeout_of_a_declined_statement => None,
         delegation::routes_follow_tenants_and_leaders => None,
+        joins::commit_behind_the_snapshot => Some(Bug::TaskDrawsSnapshot),
+        joins::own_writes => Some(Bug::TaskMissesOwnWrites),
+        joins::write_skew => Some(Bug::TaskReadsNotNoted),
+        joins::restart_between_pages => Some(Bug::TaskRepeatsRows),
+        joins::restart_between_pages => Some(Bug::LostExchangeIgnored),
+        joins::faults_at_each_moment => None,
+        joins::abandoned_joins_end => None,
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
     ]
     Mixed: [

@@ -175,6 +175,12 @@ impl Connection {
             .map(|count| count.swap(0, Ordering::Relaxed))
     }
 
+    /// The bytes that the node has sent for parallel joins since the last call, and the tasks that it has started again.
+    pub(crate) fn take_join_counts(&self) -> [u64; 2] {
+        let counts = &self.engine.joins.counts;
+        [&counts.sent_bytes, &counts.retries].map(|count| count.swap(0, Ordering::Relaxed))
+    }
+
     fn judge(&self, text: &str, result: SqlResult<()>, sink: Numbers) -> SqlResult<Vec<Vec<i64>>> {
         self.world().note(|| match &result {
             Ok(()) => format!("{text}: {:?}", &sink.0[..sink.0.len().min(3)]),

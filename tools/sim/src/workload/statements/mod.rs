@@ -9,6 +9,7 @@
 //! * `orders`: foreign key checks that stay open during DDL; no orphan.
 //! * `prices`: a cached table; no stale read and no orphan.
 //! * `payments`: delegated transactions; each takes effect once, and its client gets its own answer.
+//! * `joins`: parallel joins; each gives all its rows once, at one snapshot.
 //! * `tenants`: accounts and their entries, which placement regroups; with the outbox of `slots`.
 //! * `savepoints`: spilled writes that are rolled back, beside another workload.
 //! * `templates`: copies of a database beside the sweeper.
@@ -19,6 +20,7 @@ pub(crate) mod backups;
 pub(crate) mod connection;
 pub(crate) mod ddl_fault;
 mod hot_rows;
+pub(crate) mod joins;
 mod locks;
 mod orders;
 pub(crate) mod payments;
@@ -55,6 +57,7 @@ enum Workload {
     Snapshots,
     Orders,
     Payments,
+    Joins,
     Prices,
     Slots,
     Tenants {
@@ -72,6 +75,7 @@ impl Workload {
             (Theme::Colocation, scenario) => {
                 Workload::Tenants { has_events: scenario == Scenario::Locks }
             }
+            (Theme::Joins, _) => Workload::Joins,
             (Theme::Slots, _) => Workload::Slots,
             (Theme::HotRows, _) => Workload::HotRows,
             (Theme::Prepared, Scenario::References) => Workload::Bids,
@@ -124,6 +128,7 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
         Workload::Snapshots => snapshots::TABLES,
         Workload::Orders => orders::TABLES,
         Workload::Prices => prices::TABLES,
+        Workload::Joins => joins::TABLES,
         Workload::Payments => payments::TABLES,
         Workload::Slots => slots::TABLES,
 
@@ -164,6 +169,7 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
                     Workload::Locks => locks::one(connection, id).await,
                     Workload::Snapshots => snapshots::one(connection, id).await,
                     Workload::Orders => orders::one(connection, id).await,
+                    Workload::Joins => joins::one(connection).await,
                     Workload::Prices => prices::one(connection, id).await,
                     Workload::Payments => payments::one(connection, id).await,
                     Workload::Slots => slots::one(connection, id).await,
@@ -200,6 +206,7 @@ pub(crate) async fn check_at_end(clients: &Clients, limit: Duration) {
                     Workload::Locks => locks::check_at_end(connection).await,
                     Workload::Snapshots => snapshots::read_again(connection).await,
                     Workload::Orders => orders::audit(connection).await,
+                    Workload::Joins => joins::check(connection, joins::KEYS[1]).await,
                     Workload::Prices => prices::audit(connection).await,
                     Workload::Payments => payments::audit(connection).await,
                     Workload::Slots => slots::audit(connection).await,
