@@ -47,7 +47,11 @@ fn is_fixed(expr: &Expr) -> bool {
         ExprKind::Call(Callee::Function(f), _) => {
             f.volatility == Volatility::Immutable && !f.variadic
         }
-        ExprKind::Call(Callee::Operator(o), _) => o.volatility == Volatility::Immutable,
+        ExprKind::Call(Callee::Operator(op), _)
+        | ExprKind::AnyAll { op, .. }
+        | ExprKind::InList { eq: op, .. }
+        | ExprKind::Distinct { eq: op, .. }
+        | ExprKind::NullIf(op, _) => op.volatility == Volatility::Immutable,
         ExprKind::Cast { arg, .. } => is_stable_cast(arg.ty, expr.ty),
         _ => true,
     }
