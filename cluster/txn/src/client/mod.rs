@@ -69,6 +69,8 @@ pub(crate) struct Core {
     pub(crate) contradicted_commits: AtomicU64,
     /// See [`Core::observe`].
     pub(crate) observed: AtomicU64,
+    /// Until this monotonic time the replicas of this node count as too far behind for follower reads.
+    pub(crate) lags_until: AtomicU64,
     /// See [`TxnClient::note_recent`].
     pub(crate) recent: AtomicU64,
     /// Commits whose cleanup is running.
@@ -94,6 +96,7 @@ impl TxnClient {
             commit_samples: CommitSamples::default(),
             contradicted_commits: AtomicU64::new(0),
             observed: AtomicU64::new(0),
+            lags_until: AtomicU64::new(0),
             recent: AtomicU64::new(0),
             unresolved: Mutex::default(),
             meta,

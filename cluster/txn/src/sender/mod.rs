@@ -13,6 +13,7 @@ use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::{KvError, NodeId, RangeId, SpanSet, TxnId};
 use failure::Next;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// How much longer than its own timeout a request may take before it counts as lost.
@@ -23,6 +24,9 @@ const LONG_ATTEMPT: Duration = Duration::from_secs(2);
 /// How long a replica on this node may take to catch up with a follower read before the leader is
 /// asked instead.
 const FOLLOWER_WAIT: Duration = Duration::from_secs(2);
+
+/// After such a wait the leaders are asked for this long, or each page of a scan would wait again.
+const FOLLOWER_PAUSE: Duration = Duration::from_secs(10);
 
 /// On whose behalf, and how.
 #[derive(Clone, Copy, Debug)]
@@ -114,13 +118,21 @@ impl Core {
         mut make: impl FnMut(Attempt) -> RangeOp,
     ) -> Result<Sent, Failed> {
         let own = self.env.transport.local_node();
-        if sending.any_replica && route.descriptor.replica_on(own).is_some() {
+        if sending.any_replica
+            && route.descriptor.replica_on(own).is_some()
+            && let begun = self.env.clock.now()
+            && begun.0 >= self.lags_until.load(Ordering::Relaxed)
+        {
             let sending = SendOptions { wait: FOLLOWER_WAIT, ..sending };
             let body = make(Attempt::Follower);
 
             // If the replica on this node cannot answer, the leader can.
             if let Ok(sent) = self.attempt(&route, Some(own), sending, body).await {
                 return Ok(sent);
+            }
+            let now = self.env.clock.now();
+            if now.since(begun) >= FOLLOWER_WAIT {
+                self.lags_until.store((now + FOLLOWER_PAUSE).0, Ordering::Relaxed);
             }
         }
 
