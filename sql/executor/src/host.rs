@@ -3,7 +3,7 @@
 use crate::errors::ExecResult;
 use crate::kv::Kv;
 use crate::spill::ResourceLimits;
-use crate::write::{Action, TransitionTables};
+use crate::write::{Action, TransitionRows, TransitionTables};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use functions::FunctionEnv;
 use plan::Plan;
@@ -123,6 +123,10 @@ pub trait Host: Send + Sync {
         txn: &'a mut dyn Kv,
     ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
         self.call_rows(function, args, txn)
+    }
+    /// The rows of a table that the running trigger names by REFERENCING.
+    fn transition_table(&self, _table: Oid) -> Option<Arc<TransitionRows>> {
+        None
     }
     /// The rows of a virtual table or of a sequence.
     fn rows<'a>(&'a self, wanted: &'a WantedRows<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;

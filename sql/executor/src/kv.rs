@@ -200,9 +200,26 @@ pub trait Kv: Send {
     fn buffered_bytes(&self) -> usize {
         0
     }
-    /// The part of it that counts against the transaction's limit.
-    fn limited_bytes(&self) -> usize {
-        self.buffered_bytes()
+    /// See [`Txn::can_undo_spills`]. Without that, the next four do nothing.
+    fn can_undo_spills(&self) -> bool {
+        false
+    }
+    /// True if all that the transaction holds is worth a spill.
+    fn is_buffer_full(&self) -> bool {
+        false
+    }
+    /// The same of its row locks alone.
+    fn has_many_locks(&self) -> bool {
+        false
+    }
+    /// See [`Txn::hide_later_writes`].
+    fn hide_later_writes(&mut self) {}
+    /// See [`Txn::recall`].
+    fn recall(
+        &mut self,
+        _keys: &mut dyn Iterator<Item = Key>,
+    ) -> Option<BoxFuture<'_, KvResult<()>>> {
+        None
     }
     /// True if so many bytes are too many to keep, and the transaction may spill.
     fn is_spill_due(&self, _bytes: usize) -> bool {
@@ -458,10 +475,6 @@ impl Kv for Txn {
 
     fn buffered_bytes(&self) -> usize {
         Txn::buffered_bytes(self)
-    }
-
-    fn limited_bytes(&self) -> usize {
-        Txn::limited_bytes(self)
     }
 
     fn commit_groups(&mut self) -> BoxFuture<'_, Option<usize>> {

@@ -51,7 +51,7 @@ pub use sort::buffer::SortBuffer;
 pub use state::{Cx, NodeStats, RuleResult, SortUse, State};
 pub use write::{
     Action, Change, CopyWriter, Deferred, FillWriter, PartialIndexes, References, RowOrigin,
-    TransitionTables, transaction_too_large,
+    TransitionRows, TransitionTables, transaction_too_large,
 };
 
 use plan::Plan;
@@ -279,6 +279,7 @@ impl Execution {
         let mut cx = Cx { txn, state: &mut self.state };
         cx.txn.hide_writes(plan.hides_writes);
         while self.root.next(&plan.root, &mut cx).await?.is_some() {}
+        write::settle(&mut cx).await?;
         self.phase = Phase::Done;
         Ok(take(&mut self.state.references))
     }

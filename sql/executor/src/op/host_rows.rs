@@ -13,6 +13,8 @@ use types::{Datum, SqlResult};
 #[derive(Default)]
 pub(super) struct HostRowsOp {
     done: bool,
+    /// The next part of a transition table.
+    part: usize,
 }
 
 impl Step for HostRowsOp {
@@ -20,6 +22,18 @@ impl Step for HostRowsOp {
         let Op::HostRows { relation, columns, equal, .. } = &node.op else {
             return mismatch();
         };
+
+        if let plan::catalog_view::Relation::Table(table) = relation
+            && let Some(all) = cx.state.host.transition_table(table.oid)
+        {
+            let Some(rows) = all.part(self.part).await? else { return Ok(None) };
+            self.part += 1;
+            let mut out = BatchBuilder::new(&node.types);
+            for row in rows.iter() {
+                out.push(columns.iter().map(|at| row.get(*at).cloned().unwrap_or(Datum::Null)));
+            }
+            return Ok(Some(out.finish()));
+        }
 
         // The session gives all rows at once.
         if std::mem::replace(&mut self.done, true) {

@@ -124,6 +124,7 @@ async fn lock_batch(
     targets: &[LockTarget],
     cx: &mut Cx<'_>,
 ) -> ExecResult<(Batch, Vec<LockedRows>)> {
+    crate::write::bound_locks(cx).await?;
     let mut all = Vec::with_capacity(targets.len());
     for LockTarget { key, lock } in targets {
         // A LEFT JOIN may have no row on this side.
@@ -136,6 +137,8 @@ async fn lock_batch(
         let mut rows = LockedRows::new();
         for (key, found) in sorted.into_iter().zip(locked) {
             let (value, is_changed) = match found {
+                // Of a write that has spilled, only the lock tells.
+                _ if cx.txn.is_hidden(&key) => continue,
                 TxnLocked::Held { value, changed } => (value, changed),
                 TxnLocked::Younger => (None, true),
                 TxnLocked::Skipped => continue,

@@ -330,23 +330,6 @@ impl Operator for CountingOp {
     }
 }
 
-/// Pulls everything from an operator, accounting for the memory.
-pub(crate) async fn drain(
-    operator: &mut Box<dyn Operator>,
-    node: &PhysicalPlan,
-    cx: &mut Cx<'_>,
-) -> ExecResult<Vec<Batch>> {
-    let mut out = Vec::new();
-    while let Some(batch) = operator.next(node, cx).await? {
-        if batch.rows > 0 {
-            // A statement that needs too much memory fails here.
-            cx.state.charge(batch.memory())?;
-            out.push(batch);
-        }
-    }
-    Ok(out)
-}
-
 /// Pulls everything from an operator, to be read again and again.
 async fn keep(
     operator: &mut Box<dyn Operator>,

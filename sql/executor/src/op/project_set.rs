@@ -6,18 +6,15 @@ use crate::errors::ExecResult;
 use crate::host::PausedCall;
 use crate::state::Cx;
 use functions::SetRows;
+use plan::HostFunction;
 use plan::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use plan::eval::values::has_null;
 use plan::eval::{self, BatchRow, eval_row};
 use plan::expr::Expr;
 use plan::logical::FunctionSource;
 use plan::physical::{Op, PhysicalPlan};
-use plan::{Command, HostFunction};
 use std::sync::Arc;
 use types::{Datum, Record, RowType, SqlType};
-
-/// Most rows of a set that a write takes one by one.
-const WRITE_ROWS_MAX: usize = 10_000;
 
 /// Set-returning functions in a select list: all advance together, the shorter ones end in NULLs.
 pub(super) struct ProjectSetOp {
@@ -35,7 +32,6 @@ struct SetOfRow {
     row_type: Option<Arc<RowType>>,
     /// Set while the function may have further rows.
     paused: Option<PausedCall>,
-    calls: usize,
 }
 
 impl SetOfRow {
@@ -52,7 +48,6 @@ impl SetOfRow {
             rows: Box::new(std::iter::empty()),
             row_type: row_type(function, ty),
             paused: None,
-            calls: 0,
         };
 
         match function {
@@ -79,15 +74,7 @@ impl SetOfRow {
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
         let host = cx.state.host.clone();
-        let mut rows = host.call_lazily(function, args, &mut self.paused, cx.txn).await?;
-        self.calls += 1;
-
-        // A write could not spill beside a paused query.
-        let is_large_write =
-            self.calls > WRITE_ROWS_MAX && cx.state.plan.command != Command::Select;
-        while is_large_write && self.paused.is_some() {
-            rows.extend(host.call_lazily(function, Vec::new(), &mut self.paused, cx.txn).await?);
-        }
+        let rows = host.call_lazily(function, args, &mut self.paused, cx.txn).await?;
         self.rows = Box::new(rows.into_iter().map(Ok));
         Ok(())
     }

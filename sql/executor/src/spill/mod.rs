@@ -16,6 +16,7 @@ mod cursor_rows;
 mod merge;
 mod partitioner;
 mod row_file;
+pub(crate) mod shared_file;
 mod sorter;
 mod store;
 

@@ -46,6 +46,8 @@ pub(super) struct Changes {
     counts: Vec<(Oid, bool, [u64; 3])>,
     /// Some row has a new unique key, which another one may still have.
     has_new_keys: bool,
+    /// Such a key was taken when the changes had half of this size.
+    blocked_until: usize,
     /// The database and the changed rows, if the table is published.
     logged: Option<(Oid, Vec<LoggedChange>)>,
     exclusions: ExclusionOrder,
@@ -414,9 +416,69 @@ impl Changes {
         }
     }
 
-    /// True if the changes of an UPDATE or DELETE so far should leave memory. New keys wait for the end.
+    /// Before [`Changes::apply`], if triggers of later rows may have changed these and spilled.
+    pub(super) async fn recall(&self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let answer =
+            {
+                let gone = self.gone.iter().filter_map(|own| {
+                    if let RemovedEntry::Row(key) = own { Some(key) } else { None }
+                });
+                let put = self.new.iter().filter_map(|own| {
+                    if let NewEntry::Put(key, _) = own { Some(key) } else { None }
+                });
+                cx.txn.recall(&mut gone.chain(put).cloned())
+            };
+        let Some(answer) = answer else { return Ok(()) };
+        Ok(answer.await?)
+    }
+
+    /// True if the transaction has got them all.
+    pub(super) fn is_applied(&self) -> bool {
+        self.gone.is_empty() && self.new.is_empty()
+    }
+
+    /// True if the changes of an UPDATE or DELETE so far should leave memory.
     pub(super) fn is_spill_due(&self, cx: &mut Cx<'_>) -> bool {
-        !self.has_new_keys && spilling::is_due(self.bytes, cx)
+        self.bytes >= self.blocked_until && spilling::is_due(self.bytes, cx)
+    }
+
+    /// False while one of them may have to wait for a later row, which still has its new key.
+    pub(super) async fn can_go_ahead(
+        &mut self,
+        target: &WriteTarget,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<bool> {
+        if !self.has_new_keys || self.bytes < self.blocked_until {
+            return Ok(!self.has_new_keys);
+        }
+        self.blocked_until = 2 * self.bytes;
+        let is_ordered =
+            self.logged.is_some() && target.table.indexes.iter().any(Index::is_exclusion);
+        if is_ordered || !cx.txn.can_undo_spills() {
+            return Ok(false);
+        }
+
+        for keys in self.keys_from_elsewhere().chunks(BATCH_ROWS) {
+            let found = cx.txn.lock_free(keys.to_vec(), None).await?;
+            if found.iter().any(|own| matches!(own, txn::TxnLocked::Held { value: Some(_), .. })) {
+                return Ok(false);
+            }
+        }
+
+        // The scan must not meet a row again under its new key.
+        spilling::track_writes(cx);
+        Ok(true)
+    }
+
+    /// The new unique keys that none of these changes sets free.
+    fn keys_from_elsewhere(&self) -> Vec<Key> {
+        let gone = self.gone.iter().map(|(RemovedEntry::Row(key) | RemovedEntry::Entry(key))| key);
+        let gone: BTreeSet<&Key> = gone.collect();
+        let taken = self.new.iter().filter_map(|new| match new {
+            NewEntry::Insert(key, _) if !gone.contains(key) => Some(key.clone()),
+            _ => None,
+        });
+        taken.collect()
     }
 
     /// Hands them to the transaction, which spills. Their intents keep others from the unique entries that go.
@@ -428,6 +490,7 @@ impl Changes {
     /// Hands everything to the transaction.
     pub(super) fn apply(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
         (self.bytes, self.has_new_keys, self.is_held) = (0, false, false);
+        self.blocked_until = 0;
         self.freed.clear();
         for (table, is_published, [inserted, updated, deleted]) in self.counts.drain(..) {
             cx.state.host.count(TableUse::Written { table, inserted, updated, deleted });

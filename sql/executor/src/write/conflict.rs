@@ -5,7 +5,7 @@ use super::foreign::{self, ExclusionCheck};
 use super::inserter::Inserter;
 use super::row::{belongs, check_policies, check_shown, complete, is_member, know_entries};
 use super::triggers::{self, TriggerOp, TriggerRow};
-use super::{second_time, written};
+use super::{second_time, spilling, written};
 use crate::errors::{ExecError, ExecResult};
 use crate::op::mismatch;
 use crate::state::Cx;
@@ -74,6 +74,10 @@ impl Arbiter {
         cx: &mut Cx<'_>,
     ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
         let Some(conflict) = plan.conflict else { return mismatch() };
+        if spilling::may_forget(self.held.len(), cx) {
+            self.held.clear();
+        }
+
         let keeps_changed = plan.target.is_watched() || plan.target.compares_rows();
         let Arbiter { reader, held, changes, changed, inserted } = self;
         let mut work =
@@ -424,6 +428,7 @@ impl Arbitration<'_> {
         };
 
         // A WITH query that SET or WHERE reads may have just written the row. The first write counts.
+        spilling::recall(&row_key, cx).await?;
         if cx.txn.is_hidden(&row_key) && !cx.txn.is_changed_by_function(&row_key) {
             self.held.insert(row_key, Held::Own);
             return Ok(None);

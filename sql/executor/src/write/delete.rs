@@ -6,7 +6,9 @@ use super::returning::ReturningRows;
 use super::row::know_entries;
 use super::target_rows::{Locks, TargetRows};
 use super::triggers::{self, TriggerOp, TriggerRow};
-use super::{deleted, foreign, has_triggers_after, has_triggers_before_rows, is_instead, key_of};
+use super::{
+    deleted, foreign, has_triggers_after, has_triggers_before_rows, is_instead, key_of, spilling,
+};
 use crate::errors::ExecResult;
 use crate::host::TriggerEvent;
 use crate::op::{Operator, Step, mismatch};
@@ -90,7 +92,13 @@ impl Work {
                 cx.state.env().go_on(at)?;
                 // Before a row, so that a single one spills nothing.
                 if self.changes.is_spill_due(cx) {
-                    Box::pin(self.spill(plan, cx)).await?;
+                    Box::pin(self.changes.spill(cx)).await?;
+                }
+                if spilling::are_many(self.gone.len(), cx) {
+                    Box::pin(self.note_portion(plan, cx)).await?;
+                }
+                if cx.state.plan.row_by_row && spilling::may_forget(seen.len(), cx) {
+                    seen = FingerMap::default();
                 }
                 if self.returned.is_full() {
                     self.returned.store(node, cx).await?;
@@ -98,6 +106,7 @@ impl Work {
 
                 let key = key_of(&plan.target, &batch, plan.row_key, at, seen.len());
                 let Some(key) = key else { continue };
+                spilling::recall(&key, cx).await?;
                 triggers::check_untouched(&key, TriggerOp::DELETE, cx)?;
 
                 // A join may find a row several times.
@@ -140,6 +149,7 @@ impl Work {
             {
                 return Ok(false);
             }
+            spilling::recall(&key, cx).await?;
             triggers::check_untouched(&key, TriggerOp::DELETE, cx)?;
         }
 
@@ -159,13 +169,10 @@ impl Work {
         Ok(true)
     }
 
-    /// Lets the rows so far leave memory, as far as nothing asks for them later.
-    async fn spill(&mut self, plan: &DeleteNode, cx: &mut Cx<'_>) -> ExecResult<()> {
-        if !triggers::has_transition_tables(&plan.target) {
-            let rows = self.note_gone(plan, cx);
-            triggers::note_rows(&plan.target, TriggerOp::DELETE, &rows, cx).await?;
-        }
-        self.changes.spill(cx).await
+    async fn note_portion(&mut self, plan: &DeleteNode, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let rows = self.note_gone(plan, cx);
+        triggers::note_rows(&plan.target, TriggerOp::DELETE, &rows, cx).await?;
+        foreign::bound(cx).await
     }
 
     /// Notes what foreign keys have to look at; answers the rows for triggers.

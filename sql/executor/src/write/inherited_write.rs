@@ -2,24 +2,50 @@
 //!
 //! The writes tell what they have done to each row if such a trigger wants to see the rows (`Target::seen_by`).
 
+use super::foreign::References;
 use super::triggers::{self, TriggerOp, TriggerRow};
 use crate::errors::ExecResult;
 use crate::host::TriggerEvent;
-use crate::op::{Operator, Step, drain, mismatch};
+use crate::op::{Operator, Step, mismatch};
+use crate::spill::Store;
 use crate::state::Cx;
 use plan::batch::Batch;
 use plan::physical::{Op, PhysicalPlan, WriteTarget};
+use std::mem::take;
+use std::sync::Arc;
 use types::Datum;
 
 /// Rows that were written, as the table has them that the statement names.
 #[derive(Default)]
 pub(crate) struct InheritedRows {
+    /// That table, if it has triggers.
+    pub(super) named: Option<Arc<WriteTarget>>,
     pub(super) inserted: Vec<TriggerRow>,
     pub(super) updated: Vec<TriggerRow>,
     pub(super) deleted: Vec<TriggerRow>,
 }
 
 impl InheritedRows {
+    pub(super) fn new(named: &Arc<WriteTarget>) -> InheritedRows {
+        InheritedRows {
+            named: named.triggers.is_some().then(|| named.clone()),
+            ..InheritedRows::default()
+        }
+    }
+
+    /// Moves the rows so far to the transition tables, which can spill.
+    pub(super) fn hand_over(&mut self, references: &mut References) {
+        let Some(named) = &self.named else { return };
+        let events = [TriggerEvent::Insert, TriggerEvent::Update, TriggerEvent::Delete];
+        for (event, rows) in
+            events.into_iter().zip([&mut self.inserted, &mut self.updated, &mut self.deleted])
+        {
+            if !rows.is_empty() {
+                triggers::gather(named, event, &take(rows), references);
+            }
+        }
+    }
+
     /// Rows that were written in a way.
     pub(super) fn of(&self, event: TriggerEvent) -> &[TriggerRow] {
         match event {
@@ -52,7 +78,8 @@ pub(super) fn tell<'r>(
 /// A running UPDATE or DELETE of several tables.
 pub(crate) struct InheritedWriteOp {
     input: Box<dyn Operator>,
-    returned: Option<std::vec::IntoIter<Batch>>,
+    /// With the number of the next batch.
+    returned: Option<(Store, usize)>,
 }
 
 impl InheritedWriteOp {
@@ -72,14 +99,20 @@ impl Step for InheritedWriteOp {
             triggers::before_statement(&plan.target, trigger_op, cx).await?;
 
             // The writes below note their rows for the triggers of this statement alone.
-            let outer = std::mem::take(&mut cx.state.seen);
-            let batches = drain(&mut self.input, &plan.input, cx).await?;
+            let outer = std::mem::replace(&mut cx.state.seen, InheritedRows::new(&plan.target));
+            let mut store = Store::default();
+            while let Some(batch) = self.input.next(&plan.input, cx).await? {
+                store.push(batch, cx.state).await?;
+                super::foreign::bound(cx).await?;
+            }
             let seen = std::mem::replace(&mut cx.state.seen, outer);
 
             triggers::note_after(&plan.target, &[(trigger_op, seen.of(trigger_op.event))], cx)
                 .await?;
-            self.returned = Some(batches.into_iter());
+            self.returned = Some((store, 0));
         }
-        Ok(self.returned.as_mut().and_then(Iterator::next))
+
+        let Some((store, next)) = &mut self.returned else { return Ok(None) };
+        store.get(std::mem::replace(next, *next + 1)).await
     }
 }

@@ -60,7 +60,7 @@ pub(super) async fn begin_statement(
     if plan.target.triggers.is_some() {
         Inserter::of(plan).before_statement(cx).await?;
     }
-    Ok(take(&mut cx.state.seen))
+    Ok(std::mem::replace(&mut cx.state.seen, InheritedRows::new(&plan.target)))
 }
 
 pub(super) async fn end_statement(
@@ -103,6 +103,9 @@ impl InsertOp {
 
         if let Some(mut store) = self.gather(plan, cx).await? {
             self.writer.expected = None;
+            if !writes_every_row(plan) {
+                spilling::track_writes(cx);
+            }
             for at in 0..store.len() {
                 let Some(batch) = Box::pin(store.get(at)).await? else { return mismatch() };
                 self.write_batch(node, plan, batch, cx).await?;

@@ -4,14 +4,16 @@ use super::changes::Changes;
 use super::inherited_write::{InheritedRows, tell};
 use super::inserter::{Inserter, RowIds};
 use super::row::{check_policies, check_policies_of, complete, is_member, know_entries};
+use super::target_rows::{Locks, TargetRows};
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{
-    RowChange, borrowed, deleted, foreign, keys_in, lock_found, old_row, replacements, routed,
-    second_time, written,
+    RowChange, borrowed, deleted, foreign, old_row, replacements, routed, second_time, spilling,
+    written,
 };
 use crate::errors::ExecResult;
 use crate::host::TriggerEvent;
-use crate::op::{Operator, Step, drain, mismatch};
+use crate::op::{Operator, Step, mismatch};
+use crate::spill::shared_file::row_memory;
 use crate::state::Cx;
 use base::Key;
 use base::api::lock::LockStrength;
@@ -22,7 +24,7 @@ use plan::logical::MergeAction;
 use plan::physical::{InheritedMerge, MergeNode, MergeStep, Op, PhysicalPlan, WriteTarget};
 use plan::routes::PlaceInNamed;
 use schema::layout::RowReader;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use types::{Datum, SqlResult};
 
@@ -53,17 +55,18 @@ impl Step for MergeOp {
             triggers::before_statement(&plan.target, trigger_op, cx).await?;
         }
 
-        let batches = drain(&mut self.input, &plan.input, cx).await?;
-        lock_found(&keys_in(&batches, plan.row_key), LockStrength::Exclusive, cx).await?;
-
-        // The input has the columns of the named table. Tables that inherit from it may have more.
-        let held = match &plan.spread {
-            Some(spread) => held_rows(spread, plan.row_key, &batches, cx).await?,
-            None => BTreeMap::new(),
-        };
+        let locks = Locks { strength: Some(LockStrength::Exclusive), row_key: plan.row_key };
+        let mut known = VecDeque::new();
+        let mut found =
+            TargetRows::new((&mut self.input, &mut known), (node, &plan.input), locks, cx).await?;
 
         let mut work = Work::new(plan);
-        for batch in &batches {
+        while let Some(batch) = &found.next(cx).await? {
+            // The input has the columns of the named table. Tables that inherit from it may have more.
+            let held = match &plan.spread {
+                Some(spread) => held_rows(spread, plan.row_key, batch, cx).await?,
+                None => BTreeMap::new(),
+            };
             for at in 0..batch.rows {
                 cx.state.env().go_on(at)?;
                 let here = BatchRow { batch, row: at };
@@ -80,6 +83,9 @@ impl Step for MergeOp {
                         Box::pin(work.write(plan, cx)).await?;
                     }
                 }
+            }
+            if found.are_stored() || spilling::is_due(work.pending_bytes(), cx) {
+                Box::pin(work.end_portion(plan, trigger_ops(plan, &assigned), cx)).await?;
             }
         }
 
@@ -152,19 +158,15 @@ async fn fitting<'p>(
 async fn held_rows(
     spread: &InheritedMerge,
     row_key: usize,
-    batches: &[Batch],
+    batch: &Batch,
     cx: &mut Cx<'_>,
 ) -> ExecResult<BTreeMap<Key, (usize, Vec<Datum>)>> {
     let mut out = BTreeMap::new();
     for (at, holder) in spread.holders.iter().enumerate() {
         // Each table has its own columns, so a row is read by the table that holds it.
         let table = Datum::Oid(holder.target.table.oid);
-        let is_here = |batch: &Batch, row: usize| batch.get(spread.table_oid, row) == table;
-        let mut keys = BTreeSet::new();
-        for batch in batches {
-            let rows = (0..batch.rows).filter(|row| is_here(batch, *row));
-            keys.extend(rows.filter_map(|row| batch.key_at(row_key, row)));
-        }
+        let rows = (0..batch.rows).filter(|row| batch.get(spread.table_oid, *row) == table);
+        let keys: BTreeSet<Key> = rows.filter_map(|row| batch.key_at(row_key, row)).collect();
 
         let keys: Vec<Key> = keys.into_iter().collect();
         let reader = RowReader::new(&holder.target.table)?;
@@ -206,6 +208,8 @@ pub(super) struct Work {
     touched: BTreeSet<Key>,
     /// How many were.
     affected: u64,
+    /// Only the transaction knows the earlier ones.
+    has_forgotten: bool,
 }
 
 /// A table that holds rows, and how they look in the named one if that is another.
@@ -251,9 +255,10 @@ impl Work {
             parts,
             new: Vec::new(),
             added: Vec::new(),
-            seen: InheritedRows::default(),
+            seen: InheritedRows::new(&plan.target),
             touched: BTreeSet::new(),
             affected: 0,
+            has_forgotten: false,
         }
     }
 
@@ -296,7 +301,7 @@ impl Work {
         check_policies_of("target", &plan.target, checks, &matched.old, cx).await?;
 
         // PostgreSQL has an error for this: `MERGE command cannot affect row a second time`.
-        self.touch(&matched.key)?;
+        self.touch(&matched.key, cx).await?;
         let holder = holder(plan, matched.holder);
         let assigned = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
             let mut new = matched.old.clone();
@@ -324,7 +329,7 @@ impl Work {
         check_policies_of("target", &plan.target, checks, &matched.old, cx).await?;
 
         // The row counts as changed even if a trigger prevents the change.
-        self.touch(&matched.key)?;
+        self.touch(&matched.key, cx).await?;
         let MatchedRow { key, old, holder: at } = matched;
         let target = holder(plan, at).target;
         let decided = triggers::before_row(target, TriggerOp::DELETE, Some(&old), None, cx).await?;
@@ -333,6 +338,7 @@ impl Work {
         }
 
         // The triggers may have changed the row themselves.
+        spilling::recall(&key, cx).await?;
         triggers::check_untouched(&key, TriggerOp::DELETE, cx)?;
         self.affected += 1;
         know_entries(target, &old, cx).await?;
@@ -357,6 +363,7 @@ impl Work {
 
         // A trigger that returns NULL keeps the old row.
         let Some(mut new) = row else { return Ok(()) };
+        spilling::recall(&key, cx).await?;
         triggers::check_untouched(&key, trigger_op, cx)?;
 
         let part = &mut self.parts[at];
@@ -393,12 +400,15 @@ impl Work {
         Ok(())
     }
 
-    fn touch(&mut self, key: &Key) -> SqlResult<()> {
-        if self.touched.insert(key.clone()) {
+    async fn touch(&mut self, key: &Key, cx: &mut Cx<'_>) -> ExecResult<()> {
+        spilling::recall(key, cx).await?;
+        let is_written =
+            self.has_forgotten && cx.txn.is_hidden(key) && !cx.txn.is_changed_by_function(key);
+        if !is_written && self.touched.insert(key.clone()) {
             return Ok(());
         }
         let hint = "Ensure that not more than one source row matches any one target row.";
-        Err(second_time("MERGE", hint))
+        Err(second_time("MERGE", hint).into())
     }
 }
 
@@ -415,11 +425,46 @@ impl Work {
     ) -> ExecResult<()> {
         self.write(plan, cx).await?;
         if plan.spread.is_none() {
-            return self.finish_one(plan, trigger_ops, cx).await;
+            self.seen = self.note_one(plan, cx)?;
         }
 
-        // Triggers for rows ran with the tables that hold them.
+        // If several tables hold the rows, the triggers for rows ran with those.
         triggers::note_after(&plan.target, &last_first(trigger_ops, &self.seen), cx).await
+    }
+
+    fn pending_bytes(&self) -> usize {
+        let new = self.new.last().map_or(0, |row| row_memory(row)) * self.new.len();
+        new + self.parts.iter().map(|part| part.changes.memory()).sum::<usize>()
+    }
+
+    /// Lets the rows so far leave memory.
+    async fn end_portion(
+        &mut self,
+        plan: &MergeNode,
+        trigger_ops: Vec<TriggerOp<'_>>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        spilling::track_writes(cx);
+        for (at, part) in self.parts.iter_mut().enumerate() {
+            if !part.changes.can_go_ahead(holder(plan, at).target, cx).await? {
+                return Ok(());
+            }
+        }
+        self.write(plan, cx).await?;
+
+        self.seen.hand_over(&mut cx.state.references);
+        if plan.spread.is_none() {
+            let seen = self.note_one(plan, cx)?;
+            for (trigger_op, rows) in last_first(trigger_ops, &seen) {
+                triggers::note_rows(&plan.target, trigger_op, rows, cx).await?;
+            }
+        }
+        foreign::bound(cx).await?;
+
+        if spilling::may_forget(self.touched.len(), cx) {
+            (self.touched, self.has_forgotten) = (BTreeSet::new(), true);
+        }
+        if cx.txn.is_buffer_full() { spilling::spill(cx).await } else { Ok(()) }
     }
 
     /// Hands the changes so far to the transaction.
@@ -449,17 +494,15 @@ impl Work {
         }
 
         changes.lock_freed(cx).await?;
+        changes.recall(cx).await?;
         changes.apply(cx)
     }
 
-    async fn finish_one(
-        mut self,
-        plan: &MergeNode,
-        trigger_ops: Vec<TriggerOp<'_>>,
-        cx: &mut Cx<'_>,
-    ) -> ExecResult<()> {
-        let (target, part, new) = (&plan.target, self.parts.pop().unwrap_or_default(), self.added);
-        cx.state.affected += self.affected + new.len() as u64;
+    /// Notes what the written rows of a single table mean for constraints; answers them for triggers.
+    fn note_one(&mut self, plan: &MergeNode, cx: &mut Cx<'_>) -> ExecResult<InheritedRows> {
+        let (target, part) = (&plan.target, std::mem::take(&mut self.parts[0]));
+        let new = std::mem::take(&mut self.added);
+        cx.state.affected += std::mem::take(&mut self.affected) + new.len() as u64;
 
         // Constraints between rows are checked once all changes are applied.
         let added = new.iter().map(|row| (None, row.as_slice()));
@@ -467,15 +510,15 @@ impl Work {
         foreign::note_changed(target, &part.changed, cx);
         foreign::note_deleted(target, &part.gone, cx);
         if target.triggers.is_none() {
-            return Ok(());
+            return Ok(InheritedRows::default());
         }
 
-        let seen = InheritedRows {
+        Ok(InheritedRows {
+            named: None,
             inserted: new.into_iter().map(|new| (None, Some(new))).collect(),
             updated: written(part.changed),
             deleted: deleted(part.gone),
-        };
-        triggers::note_after(target, &last_first(trigger_ops, &seen), cx).await
+        })
     }
 
     async fn write_inherited(
@@ -487,6 +530,7 @@ impl Work {
         // New rows may take keys that these changes set free.
         for part in &mut self.parts {
             part.changes.lock_freed(cx).await?;
+            part.changes.recall(cx).await?;
             std::mem::take(&mut part.changes).apply(cx)?;
         }
 

@@ -26,6 +26,7 @@ mod row;
 mod row_writer;
 mod spilling;
 mod target_rows;
+mod transition_rows;
 mod triggers;
 mod update;
 
@@ -38,7 +39,8 @@ pub(crate) use inherited_write::{InheritedRows, InheritedWriteOp};
 pub(crate) use insert::InsertOp;
 pub(crate) use merge::MergeOp;
 pub use partial::PartialIndexes;
-pub(crate) use spilling::Spilling;
+pub(crate) use spilling::{Spilling, bound_locks, settle};
+pub use transition_rows::TransitionRows;
 pub use triggers::TransitionTables;
 pub(crate) use update::UpdateOp;
 
@@ -152,7 +154,7 @@ const SMALL_BYTES: usize = 64 << 10;
 /// Fails if the transaction is too large, or will be once `gathered` bytes are written. They may replace what it has
 /// written before, so the two are not added.
 fn check_size(gathered: usize, cx: &mut Cx<'_>) -> ExecResult<()> {
-    let bytes = gathered.max(cx.txn.limited_bytes());
+    let bytes = gathered.max(cx.txn.buffered_bytes());
     if bytes < SMALL_BYTES || bytes <= cx.state.limits().transaction_bytes_max {
         return Ok(());
     }

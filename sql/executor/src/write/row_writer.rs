@@ -115,7 +115,7 @@ struct TableWriter {
     drawn: u64,
     /// The values of the rows that are still to be noted, one after the other.
     written: Vec<Datum>,
-    /// Rows for AFTER triggers. They stay to the end if one has a transition table.
+    /// Rows for AFTER triggers.
     inserted: Vec<TriggerRow>,
     updated: Vec<TriggerRow>,
     /// Rows that ON CONFLICT has to decide about, with their places.
@@ -316,7 +316,7 @@ impl RowWriter {
             self.output.push(to, leaf, place, &row);
             self.row = row;
         }
-        foreign::bound_parents(cx).await
+        foreign::bound(cx).await
     }
 
     /// Ends the last portion. Triggers for the statement are noted too, unless the table is partitioned.
@@ -430,7 +430,7 @@ impl TableWriter {
         }
 
         self.note_written(way, names_rows, cx)?;
-        if self.has_triggers_after && !triggers::has_transition_tables(target) {
+        if self.has_triggers_after {
             way.note_row_triggers(&self.inserted, &self.updated, cx).await?;
             self.inserted.clear();
             self.updated.clear();

@@ -1,13 +1,17 @@
-//! When a statement lets its transaction spill. From then on its own reads would see what it has written, and it
-//! cannot run again. So only statements do that which read none of that, and have all their locks or need no second run.
+//! When a statement lets its transaction spill, and how it still knows afterwards which rows it has written.
 
 use super::{has_triggers_before_rows, is_instead};
 use crate::errors::ExecResult;
 use crate::state::Cx;
+use base::Key;
 use plan::Plan;
+use plan::batch::Batch;
 use plan::physical::{Awaited, Op, PhysicalPlan, WriteTarget};
 use std::collections::BTreeSet;
 use types::Oid;
+
+/// What a row counts towards a spill while its statement keeps it in a set or list.
+const LISTED_ROW_BYTES: usize = 256;
 
 /// What a run knows about that.
 #[derive(Default)]
@@ -16,20 +20,65 @@ pub(crate) struct Spilling {
     base: Option<usize>,
     is_allowed: Option<bool>,
     has_begun: bool,
+    /// Writes are hidden although the plan does not ask for that.
+    is_tracking: bool,
 }
 
 /// True if so many bytes are too many to keep, and the statement may spill.
 pub(super) fn is_large(bytes: usize, cx: &mut Cx<'_>) -> bool {
     let state = &mut *cx.state;
     cx.txn.is_spill_due(bytes)
-        && *state.spilling.is_allowed.get_or_insert_with(|| is_allowed(&state.plan))
+        && (cx.txn.can_undo_spills()
+            || *state.spilling.is_allowed.get_or_insert_with(|| is_allowed(&state.plan)))
 }
 
 /// The same of what the statement has put into the buffer, together with changes that it still has itself.
 pub(super) fn is_due(pending: usize, cx: &mut Cx<'_>) -> bool {
     let buffered = cx.txn.buffered_bytes();
-    let base = *cx.state.spilling.base.get_or_insert(buffered);
-    is_large(pending + buffered.saturating_sub(base), cx)
+    let base = cx.state.spilling.base.get_or_insert(buffered);
+
+    // A function may have spilled meanwhile.
+    *base = buffered.min(*base);
+    let own = pending + buffered - *base;
+    is_large(own, cx) || own > 0 && cx.txn.is_buffer_full()
+}
+
+/// True if so many rows are too many to keep a list of.
+pub(super) fn are_many(rows: usize, cx: &Cx<'_>) -> bool {
+    rows > 0 && cx.txn.is_spill_due(rows * LISTED_ROW_BYTES)
+}
+
+/// Before the first write of a large statement: its reads will not see its writes, and the transaction will know them.
+pub(super) fn track_writes(cx: &mut Cx<'_>) {
+    if !cx.state.plan.hides_writes && cx.txn.can_undo_spills() {
+        cx.txn.hide_later_writes();
+        cx.state.spilling.is_tracking = true;
+    }
+}
+
+/// True if a set of so many rows that the transaction has got should be dropped: `Kv::is_hidden` tells them.
+pub(super) fn may_forget(rows: usize, cx: &Cx<'_>) -> bool {
+    (cx.state.spilling.is_tracking || cx.state.plan.hides_writes)
+        && are_many(rows, cx)
+        && cx.txn.can_undo_spills()
+}
+
+/// Comes before a question whether a locked row was written, if there may have been a spill since its lock.
+pub(super) async fn recall(key: &Key, cx: &mut Cx<'_>) -> ExecResult<()> {
+    let Some(answer) = cx.txn.recall(&mut std::iter::once(key).cloned()) else { return Ok(()) };
+    Ok(answer.await?)
+}
+
+/// The same for a column of row keys, with one request.
+pub(super) async fn recall_all(batch: &Batch, column: usize, cx: &mut Cx<'_>) -> ExecResult<()> {
+    let mut keys = (0..batch.rows).filter_map(|row| batch.key_at(column, row));
+    let Some(answer) = cx.txn.recall(&mut keys) else { return Ok(()) };
+    Ok(answer.await?)
+}
+
+/// Before more rows are locked.
+pub(crate) async fn bound_locks(cx: &mut Cx<'_>) -> ExecResult<()> {
+    if cx.txn.has_many_locks() { spill(cx).await } else { Ok(()) }
 }
 
 pub(super) async fn spill(cx: &mut Cx<'_>) -> ExecResult<()> {
@@ -40,13 +89,17 @@ pub(super) async fn spill(cx: &mut Cx<'_>) -> ExecResult<()> {
 }
 
 /// Waits for what the statement has spilled: a duplicate key comes before all that follows the writes.
-pub(super) async fn settle(cx: &mut Cx<'_>) -> ExecResult<()> {
+pub(crate) async fn settle(cx: &mut Cx<'_>) -> ExecResult<()> {
+    if std::mem::take(&mut cx.state.spilling.is_tracking) {
+        cx.txn.hide_writes(false);
+    }
     if std::mem::take(&mut cx.state.spilling.has_begun) {
         cx.txn.settle().await?;
     }
     Ok(())
 }
 
+/// Below cluster version 7 a statement reads what it has spilled, and cannot run again. True if it minds neither.
 fn is_allowed(plan: &Plan) -> bool {
     let Some(writes) = writes_of(&plan.root) else { return false };
     let targets = || writes.iter().flat_map(|write| targets_of(write));

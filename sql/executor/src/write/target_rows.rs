@@ -1,6 +1,6 @@
-//! The rows that UPDATE and DELETE find.
+//! The rows that UPDATE, DELETE and MERGE find.
 
-use super::{has_triggers_before_rows, keys_in, lock_all, lock_found, spilling};
+use super::{has_triggers_before_rows, is_instead, keys_in, lock_all, lock_found, spilling};
 use crate::errors::{ExecError, ExecResult};
 use crate::op::Operator;
 use crate::spill::{Sorter, Store};
@@ -17,7 +17,7 @@ use std::slice::from_ref;
 const LOCK_BYTES: usize = 256;
 
 /// A lock that becomes an intent passes the log once more, so that is put off for longer than a spill of writes.
-const SPILLED_LOCK_BYTES: usize = 32;
+const SPILLED_LOCK_BYTES: usize = 128;
 
 /// All of them are found before the first is written, unless the statement calls functions that see what was
 /// done to the rows before, or they are many and nothing can tell.
@@ -28,6 +28,8 @@ pub(super) struct TargetRows<'a> {
     input: &'a mut Box<dyn Operator>,
     node: &'a PhysicalPlan,
     locks: Locks,
+    /// False for the rows of a view.
+    has_keys: bool,
 }
 
 enum Rest {
@@ -36,7 +38,7 @@ enum Rest {
     Pulled,
     /// The same from a scan that has locked them, and that finds each row once.
     Scanned,
-    /// Locked, each row once; and the number of the next batch.
+    /// Locked, each row once except for MERGE; and the number of the next batch.
     Stored(Box<Store>, usize),
 }
 
@@ -57,8 +59,13 @@ impl<'a> TargetRows<'a> {
         locks: Locks,
         cx: &mut Cx<'_>,
     ) -> ExecResult<TargetRows<'a>> {
-        let mut rows = TargetRows { known, rest: Rest::Pulled, input, node, locks };
-        if cx.state.plan.row_by_row {
+        let (has_keys, is_merge) = match &write.op {
+            Op::Update(update) => (!is_instead(&update.target), false),
+            Op::Delete(delete) => (!is_instead(&delete.target), false),
+            _ => (true, true),
+        };
+        let mut rows = TargetRows { known, rest: Rest::Pulled, input, node, locks, has_keys };
+        if cx.state.plan.row_by_row && !is_merge {
             return Ok(rows);
         }
 
@@ -70,7 +77,9 @@ impl<'a> TargetRows<'a> {
             if spilling::is_large(bytes, cx) {
                 cx.state.release(rows.known.iter().map(Batch::memory).sum());
                 rows.rest = Rest::Scanned;
-                if !stays_behind_its_scan(write) {
+                if is_merge || !has_keys {
+                    rows.rest = Rest::Stored(Box::new(Box::pin(rows.store_in_order(cx)).await?), 0);
+                } else if !stays_behind_its_scan(write) {
                     rows.rest = Rest::Stored(Box::new(Box::pin(rows.store(cx)).await?), 0);
                 }
                 return Ok(rows);
@@ -92,7 +101,20 @@ impl<'a> TargetRows<'a> {
         }
     }
 
+    /// True if they are too many to keep in memory.
+    pub(super) fn are_stored(&self) -> bool {
+        matches!(self.rest, Rest::Stored(..))
+    }
+
     pub(super) async fn next(&mut self, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        let batch = self.next_locked(cx).await?;
+        if let Some(batch) = batch.as_ref().filter(|_| self.has_keys) {
+            spilling::recall_all(batch, self.locks.row_key, cx).await?;
+        }
+        Ok(batch)
+    }
+
+    async fn next_locked(&mut self, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         if let Some(batch) = self.known.pop_front() {
             return Ok(Some(batch));
         }
@@ -100,6 +122,7 @@ impl<'a> TargetRows<'a> {
         match &mut self.rest {
             Rest::Nothing => Ok(None),
             Rest::Pulled | Rest::Scanned => {
+                spilling::bound_locks(cx).await?;
                 let batch = self.input.next(self.node, cx).await?;
                 if let Some(batch) = &batch {
                     lock(from_ref(batch), self.locks, cx).await?;
@@ -107,6 +130,7 @@ impl<'a> TargetRows<'a> {
                 Ok(batch)
             }
             Rest::Stored(store, next) => {
+                spilling::bound_locks(cx).await?;
                 let batch = Box::pin(store.get(std::mem::replace(next, *next + 1))).await?;
                 if batch.is_none() {
                     store.clear(cx.state);
@@ -116,19 +140,36 @@ impl<'a> TargetRows<'a> {
         }
     }
 
+    async fn pull(&mut self, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        match self.known.pop_front() {
+            Some(batch) => Ok(Some(batch)),
+            None => self.input.next(self.node, cx).await,
+        }
+    }
+
     /// Finds and locks all rows, in memory that does not grow with their number.
+    async fn store_in_order(&mut self, cx: &mut Cx<'_>) -> ExecResult<Store> {
+        let (mut store, mut held, mut has_changed) =
+            (Store::default(), HeldLocks::default(), false);
+        while let Some(batch) = self.pull(cx).await? {
+            if let Some(strength) = self.locks.strength {
+                let keys = keys_in(from_ref(&batch), self.locks.row_key);
+                has_changed |= lock_all(&keys, strength, cx).await?;
+                held.note(keys, cx).await?;
+            }
+            store.push(batch, cx.state).await?;
+        }
+        if has_changed { Err(ExecError::Restart) } else { Ok(store) }
+    }
+
+    /// The same in the order of their keys, each row once.
     async fn store(&mut self, cx: &mut Cx<'_>) -> ExecResult<Store> {
         let (Locks { strength, row_key }, types) = (self.locks, &self.node.types);
         let by_key =
             SortSlot { slot: row_key, desc: false, nulls_first: false, ty: types[row_key] };
         let mut sorter = Sorter::new(types.clone(), vec![by_key], None);
         let mut held = HeldLocks::default();
-        loop {
-            let batch = match self.known.pop_front() {
-                Some(batch) => Some(batch),
-                None => self.input.next(self.node, cx).await?,
-            };
-            let Some(batch) = batch else { break };
+        while let Some(batch) = self.pull(cx).await? {
             if strength.is_none() {
                 held.note(keys_in(from_ref(&batch), row_key), cx).await?;
             }
@@ -185,7 +226,7 @@ fn stays_behind_its_scan(write: &PhysicalPlan) -> bool {
     let Some(scan) = spilling::scanned_input(write) else { return false };
     match &write.op {
         Op::Delete(delete) => delete.locked && !has_triggers_before_rows(&delete.target),
-        // Rows with new keys wait for the end of the statement.
+        // Rows with new keys are hidden from it, or wait for the end of the statement.
         Op::Update(update) => {
             update.locked
                 && !has_triggers_before_rows(&update.target)

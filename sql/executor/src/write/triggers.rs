@@ -4,8 +4,9 @@
 //! afterwards stand in the queue of the statement, behind what foreign keys have to say (`foreign`), so
 //! that they see all that it has done.
 
-use super::foreign::Event;
+use super::foreign::{Event, References};
 use super::row::is_member;
+use super::transition_rows::TransitionRows;
 use crate::errors::ExecResult;
 use crate::host::{Firing, TriggerEvent};
 use crate::state::Cx;
@@ -21,8 +22,8 @@ use types::{Datum, RowType, SqlError, sqlstate};
 #[derive(Clone)]
 pub struct TransitionTables {
     pub row_type: Option<Arc<RowType>>,
-    pub old: Arc<Vec<Vec<Datum>>>,
-    pub new: Arc<Vec<Vec<Datum>>>,
+    pub old: Arc<TransitionRows>,
+    pub new: Arc<TransitionRows>,
 }
 
 /// Shared, so that a trigger without them allocates none.
@@ -214,7 +215,7 @@ pub(super) async fn note_after(
     let Some(triggers) = &target.triggers else { return Ok(()) };
 
     let is_whole = triggers.list.iter().any(|(trigger, _)| !trigger.is_for_rows);
-    if !is_whole && !has_transition_tables(target) {
+    if !is_whole && !wants_tables(triggers) {
         for (trigger_op, written) in changes {
             note_rows(target, *trigger_op, written, cx).await?;
         }
@@ -224,7 +225,8 @@ pub(super) async fn note_after(
     // A MERGE may insert, update and delete. Each of these has its own transition tables.
     let references = &mut cx.state.references;
     let tables = changes.iter().map(|(trigger_op, written)| {
-        let tables = transition_tables(triggers, written);
+        gather(target, trigger_op.event, written, references);
+        let tables = references.take_gathered(target, trigger_op.event);
         match is_whole {
             true => references.joined((target.table.oid, trigger_op.event), tables),
             false => tables,
@@ -243,14 +245,14 @@ pub(super) async fn note_after(
     Ok(())
 }
 
-/// Notes which triggers run AFTER some of a statement's rows, unless [`has_transition_tables`]. Its last rows go to
-/// [`note_after`].
+/// Notes which triggers run AFTER some of a statement's rows. Its last rows go to [`note_after`].
 pub(super) async fn note_rows(
     target: &Arc<WriteTarget>,
     trigger_op: TriggerOp<'_>,
     written: &[TriggerRow],
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
+    gather(target, trigger_op.event, written, &mut cx.state.references);
     note_each(target, trigger_op, written, &NO_TABLES, cx).await
 }
 
@@ -289,10 +291,6 @@ async fn note_each(
 }
 
 /// True if a trigger sees all rows of the statement at once.
-pub(super) fn has_transition_tables(target: &WriteTarget) -> bool {
-    target.triggers.as_ref().is_some_and(wants_tables)
-}
-
 fn wants_tables(triggers: &TargetTriggers) -> bool {
     triggers.list.iter().any(|(own, _)| own.old_table.is_some() || own.new_table.is_some())
 }
@@ -318,15 +316,21 @@ async fn note_statement(
     Ok(())
 }
 
-/// The rows before and after, if a trigger wants them.
-fn transition_tables(triggers: &TargetTriggers, written: &[TriggerRow]) -> TransitionTables {
-    // Most triggers name no transition tables, and copying all rows takes time.
-    if !wants_tables(triggers) {
-        return TransitionTables::default();
+/// Adds rows to the transition tables, if a trigger wants them.
+pub(super) fn gather(
+    target: &Arc<WriteTarget>,
+    event: TriggerEvent,
+    written: &[TriggerRow],
+    references: &mut References,
+) {
+    let Some(triggers) = target.triggers.as_ref().filter(|triggers| wants_tables(triggers)) else {
+        return;
+    };
+    let tables = references.gathered(target, event);
+    tables.row_type = Some(triggers.row_type.clone());
+    for (old, new) in written {
+        for (row, table) in [(old, &mut tables.old), (new, &mut tables.new)] {
+            row.iter().for_each(|row| Arc::make_mut(table).push(triggers.shown(row)));
+        }
     }
-    let shown = |row: &Vec<Datum>| triggers.shown(row);
-    let old = written.iter().filter_map(|(old, _)| old.as_ref()).map(shown).collect();
-    let new = written.iter().filter_map(|(_, new)| new.as_ref()).map(shown).collect();
-    let row_type = Some(triggers.row_type.clone());
-    TransitionTables { row_type, old: Arc::new(old), new: Arc::new(new) }
 }

@@ -8,7 +8,7 @@ use super::target_rows::{Locks, TargetRows};
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{
     RowChange, foreign, has_triggers_after, has_triggers_before_rows, is_instead, key_of,
-    replacements, routed, written,
+    replacements, routed, spilling, written,
 };
 use crate::errors::ExecResult;
 use crate::host::TriggerEvent;
@@ -24,6 +24,9 @@ use plan::routes::RoutesNode;
 use std::collections::{BTreeSet, VecDeque};
 use std::mem::take;
 use types::Datum;
+
+/// About what a row takes until it has moved to another partition.
+const MOVED_ROW_BYTES: usize = 1 << 10;
 
 /// A running UPDATE.
 pub(crate) struct UpdateOp {
@@ -178,8 +181,18 @@ impl Work<'_> {
             for at in 0..batch.rows {
                 cx.state.env().go_on(at)?;
                 // Before a row, so that a single one spills nothing.
-                if self.buffers.changes.is_spill_due(cx) {
+                if self.buffers.changes.is_spill_due(cx)
+                    || spilling::is_large(self.in_order.len() * MOVED_ROW_BYTES, cx)
+                {
                     Box::pin(self.spill(cx)).await?;
+                } else if spilling::are_many(self.changed.len(), cx) {
+                    Box::pin(self.note_portion(cx)).await?;
+                }
+                if cx.state.plan.row_by_row
+                    && self.buffers.changes.is_applied()
+                    && spilling::may_forget(seen.len(), cx)
+                {
+                    seen.clear();
                 }
                 if self.buffers.returned.is_full() {
                     self.buffers.returned.store(node, cx).await?;
@@ -187,6 +200,7 @@ impl Work<'_> {
 
                 let key = key_of(&plan.target, &batch, plan.row_key, at, seen.len());
                 let Some(key) = key else { continue };
+                spilling::recall(&key, cx).await?;
                 triggers::check_untouched(&key, self.trigger_op, cx)?;
                 if (is_distinct || seen.insert(key.clone())) && !cx.txn.is_hidden(&key) {
                     self.assign(&batch, at, cx).await?;
@@ -230,6 +244,7 @@ impl Work<'_> {
             // A trigger has returned NULL, so the row stays as it is.
             let Some(row) = row else { return Ok(()) };
             *new = row;
+            spilling::recall(&key, cx).await?;
         }
         triggers::check_untouched(&key, self.trigger_op, cx)?;
         check_policies(target, &target.policy_checks, new, cx).await?;
@@ -306,15 +321,25 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Lets the rows so far leave memory, as far as nothing asks for them later.
+    /// Lets the rows so far leave memory.
     async fn spill(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
-        let target = &self.plan.target;
-        if !triggers::has_transition_tables(target) {
-            let rows = self.note_changed(cx)?;
-            triggers::note_rows(target, self.trigger_op, &rows, cx).await?;
-            foreign::bound_parents(cx).await?;
+        let plan = self.plan;
+        if !self.buffers.changes.can_go_ahead(&plan.target, cx).await? {
+            return Ok(());
         }
-        self.buffers.changes.spill(cx).await
+        self.buffers.changes.recall(cx).await?;
+        self.buffers.changes.apply(cx)?;
+        if let Some(routes) = plan.moves.as_ref().filter(|_| !self.left.leaving.is_empty()) {
+            Box::pin(self.move_rows(routes, cx)).await?;
+        }
+        self.note_portion(cx).await?;
+        spilling::spill(cx).await
+    }
+
+    async fn note_portion(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let rows = self.note_changed(cx)?;
+        triggers::note_rows(&self.plan.target, self.trigger_op, &rows, cx).await?;
+        foreign::bound(cx).await
     }
 
     /// Notes what constraints between rows have to look at; answers the rows for triggers.
@@ -333,6 +358,7 @@ impl Work<'_> {
     async fn finish(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
         let plan = self.plan;
         self.buffers.changes.lock_freed(cx).await?;
+        self.buffers.changes.recall(cx).await?;
         self.buffers.changes.apply(cx)?;
         if let Some(routes) = plan.moves.as_ref().filter(|_| !self.left.leaving.is_empty()) {
             Box::pin(self.move_rows(routes, cx)).await?;

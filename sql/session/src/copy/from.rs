@@ -180,7 +180,7 @@ impl Load<'_> {
         if let Err(error) = self.target.put(self.tx, &mut self.values).await {
             return Err(Box::pin(self.refusal(error, text)).await);
         }
-        if !self.target.is_full(self.shared, self.tx) {
+        if !self.target.is_full(self.tx) {
             return Ok(());
         }
         let sent = Box::pin(self.target.send(self.shared, self.tx)).await;

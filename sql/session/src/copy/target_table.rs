@@ -4,7 +4,7 @@ use super::insert::insert_plan;
 use super::named_columns::{find_table, positions};
 use super::place::{copy_error, write_error};
 use crate::access::RequiredPrivileges;
-use crate::execute::{paused, pins};
+use crate::execute::pins;
 use crate::load::{self, LoadMode, Sink, Sorting};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::session_state::SessionState;
@@ -85,8 +85,8 @@ impl Target {
     }
 
     /// True when [`Target::send`] should be called.
-    pub(super) fn is_full(&self, shared: &SessionState, tx: &Transaction) -> bool {
-        self.writer.is_full() || tx.is_buffer_full() || paused::must_finish(shared, tx, 0)
+    pub(super) fn is_full(&self, tx: &Transaction) -> bool {
+        self.writer.is_full() || tx.is_buffer_full()
     }
 
     /// Sends rows on their way. An error may be about any of the earlier ones.
@@ -95,9 +95,6 @@ impl Target {
         shared: &Arc<SessionState>,
         tx: &mut Transaction,
     ) -> ExecResult<()> {
-        if paused::must_finish(shared, tx, 0) {
-            paused::finish(shared, tx).await?;
-        }
         self.writer.flush(tx).await?;
         self.announce(shared, tx).await?;
         self.sink.send(shared, &mut tx.txn).await?;

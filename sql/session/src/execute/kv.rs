@@ -230,8 +230,27 @@ impl Kv for Transaction {
         self.txn.buffered_bytes()
     }
 
-    fn limited_bytes(&self) -> usize {
-        self.txn.limited_bytes()
+    fn can_undo_spills(&self) -> bool {
+        self.txn.can_undo_spills()
+    }
+
+    fn is_buffer_full(&self) -> bool {
+        Transaction::is_buffer_full(self) && self.txn.can_undo_spills()
+    }
+
+    fn has_many_locks(&self) -> bool {
+        self.txn.has_many_locks()
+    }
+
+    fn hide_later_writes(&mut self) {
+        self.txn.hide_later_writes();
+    }
+
+    fn recall(
+        &mut self,
+        keys: &mut dyn Iterator<Item = Key>,
+    ) -> Option<BoxFuture<'_, KvResult<()>>> {
+        self.txn.recall(keys)
     }
 
     fn is_spill_due(&self, bytes: usize) -> bool {

@@ -7,7 +7,6 @@ pub mod internal;
 pub(crate) mod job;
 mod kv;
 mod notices;
-pub(crate) mod paused;
 pub mod pins;
 pub(crate) mod publish;
 pub(crate) mod query;

@@ -136,7 +136,7 @@ pub fn check_size(shared: &SessionState, transaction: &Transaction) -> SqlResult
     {
         shared.require_gateway()?;
     }
-    let bytes = transaction.txn.limited_bytes();
+    let bytes = transaction.txn.buffered_bytes();
     if bytes == 0 || bytes <= shared.guc.lock().derived().transaction_bytes_max {
         return Ok(());
     }

@@ -1,10 +1,8 @@
 //! A job in an open transaction runs again after conflicts, as far as that is allowed.
 
 use super::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Job, JobResult, work};
-use super::paused::{self, SizeRetry};
 use crate::common::sink::RowSink;
 use crate::locks::advisory;
-use crate::prepare::classify::Class;
 use crate::resolve::statement_context::statement_view;
 use crate::state::cancel::run_statement;
 use crate::state::errors::{self, is_catalog_changed};
@@ -15,7 +13,7 @@ use base::KvResult;
 use std::pin::pin;
 use std::sync::Arc;
 use txn::{Isolation, SavepointId, Txn};
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 /// What a rollback in the store does not undo, as it was before a statement. Changes of the catalog are the caller's.
 pub(crate) struct RetryPoint {
@@ -124,10 +122,9 @@ fn can_repeat(
     is_passing && !transaction.txn.is_doomed() && transaction.endings == 0 && attempt < ATTEMPTS_MAX
 }
 
-/// True between two statements if the buffer is large.
-pub(crate) fn needs_spill(shared: &SessionState, transaction: &mut Transaction) -> bool {
-    paused::exempt_held_writes(shared, transaction);
-    transaction.is_buffer_full() || paused::must_finish(shared, transaction, 0)
+/// True between two statements if its writes, locks or deferred checks take much memory.
+pub(crate) fn needs_spill(transaction: &Transaction) -> bool {
+    transaction.is_buffer_full() || transaction.deferred.is_large(transaction)
 }
 
 /// See [`Transaction::finish_spills`].
@@ -135,8 +132,8 @@ pub(crate) async fn finish_spills(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
 ) -> SqlResult<()> {
-    if paused::must_finish(shared, transaction, 0) {
-        paused::finish(shared, transaction).await?;
+    if transaction.deferred.is_large(&*transaction) {
+        transaction.deferred.spill(&shared.limits()).await?;
     }
     let Err(error) = transaction.finish_spills().await else { return Ok(()) };
     let view = statement_view(shared, Some(transaction));
@@ -157,40 +154,6 @@ pub(crate) async fn run_with_retries(
     transaction.guards = 0;
     transaction.functions_running = 0;
 
-    // The client sends the rows of COPY only once.
-    let can_run_again = match job {
-        Job::Part { .. } => false,
-        Job::Command { statement } => statement.class != Class::Copy,
-        Job::Plan { .. } | Job::Open { .. } => true,
-    };
-    let mut retry = if can_run_again { SizeRetry::begin(shared, transaction) } else { None };
-    let mark = sink.mark();
-    loop {
-        let result = retry_conflicts(shared, transaction, job, attempt, sink).await;
-        let Some(retry) = retry.take() else { return result };
-        let error = result
-            .as_ref()
-            .err()
-            .filter(|error| error.code == sqlstate::OUT_OF_MEMORY && sink.rewind(mark));
-        let is_too_large = error.is_some();
-        let runs_again = {
-            let end = pin!(retry.end(shared, transaction, error));
-            if is_too_large { run_statement(shared, end).await? } else { end.await? }
-        };
-        if !runs_again {
-            return result;
-        }
-        job.plan_again();
-    }
-}
-
-async fn retry_conflicts(
-    shared: &Arc<SessionState>,
-    transaction: &mut Transaction,
-    job: &mut Job<'_>,
-    attempt: &mut u32,
-    sink: &mut dyn RowSink,
-) -> SqlResult<JobResult> {
     let clock = shared.engine.clock().clone();
     let mark = sink.mark();
     let savepoint = (!matches!(job, Job::Part { .. })).then(|| transaction.txn.savepoint());
@@ -211,8 +174,7 @@ async fn retry_conflicts(
         match (result, savepoint) {
             (Ok(done), savepoint) => {
                 savepoint.into_iter().for_each(|savepoint| transaction.txn.release(savepoint));
-                if !is_alone && (needs_spill(shared, transaction) || transaction.txn.has_spilled())
-                {
+                if !is_alone && (needs_spill(transaction) || transaction.txn.has_spilled()) {
                     run_statement(shared, Box::pin(finish_spills(shared, transaction)).as_mut())
                         .await?;
                 }

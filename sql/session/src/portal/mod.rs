@@ -85,7 +85,6 @@ pub(crate) struct PortalTable {
     last: u64,
     /// Names that were made up for cursors.
     unnamed: u64,
-    uses: u64,
 }
 
 impl Portals {
@@ -95,19 +94,12 @@ impl Portals {
 
     pub(crate) fn take(&self, name: &str) -> Option<Portal> {
         let mut table = self.0.lock();
-        table.uses += 1;
         table.by_name.remove(name)
     }
 
     pub(crate) fn put(&self, name: &str, portal: Portal) {
         let mut table = self.0.lock();
-        table.uses += 1;
         table.by_name.insert(name.to_owned(), portal);
-    }
-
-    /// Rises when a portal is opened, read or closed by name.
-    pub(crate) fn uses(&self) -> u64 {
-        self.0.lock().uses
     }
 
     pub(crate) fn any(&self, test: impl Fn(&Portal) -> bool) -> bool {

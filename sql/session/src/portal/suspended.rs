@@ -4,7 +4,6 @@ use super::Portal;
 use crate::common::sink::{RowKeeper, RowSink};
 use crate::execute::reading::Reading;
 use crate::prepare::classify::{Class, command_name};
-use crate::transaction::Transaction;
 use base::BoxFuture;
 use executor::spill::CursorRows;
 use std::collections::VecDeque;
@@ -111,32 +110,6 @@ impl Portal {
             reading.allow_scrolling();
         }
         self.progress = Progress::Suspended(Suspended::of_query((reading, VecDeque::new())));
-    }
-
-    /// True if its query has not ended, and locks rows or runs users' functions.
-    pub(crate) fn is_paused(&self) -> bool {
-        let Progress::Suspended(suspended) = &self.progress else { return false };
-        suspended.reading.as_ref().is_some_and(|reading| !reading.run.planned.only_reads())
-    }
-
-    /// Computes all remaining rows. The cursor stays where it is.
-    pub(crate) async fn finish_query(&mut self, transaction: &mut Transaction) -> SqlResult<()> {
-        // A query that has run backward gives some of the kept rows again.
-        let repeated =
-            self.scrolling().map_or(0, |_| self.kept_count().saturating_sub(self.position));
-        let Progress::Suspended(suspended) = &mut self.progress else { return Ok(()) };
-        let Some(mut reading) = suspended.reading.take() else { return Ok(()) };
-        loop {
-            let rows = reading.next(transaction, u64::MAX).await?;
-            if rows.is_empty() {
-                break;
-            }
-            suspended.waiting.extend(rows);
-        }
-
-        let repeated = suspended.waiting.len().min(repeated as usize);
-        suspended.waiting.drain(..repeated);
-        Ok(())
     }
 
     /// The tag of an Execute that finds the portal at its end.

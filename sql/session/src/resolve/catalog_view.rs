@@ -138,7 +138,7 @@ impl CatalogView for StatementContext {
 
     fn virtual_rows(&self, table: &Table) -> u64 {
         match self.transition_rows(table.oid) {
-            Some(rows) => rows.len() as u64,
+            Some(rows) => rows.count(),
             None => self.shared.engine.system_views.estimate(self, table),
         }
     }

@@ -14,7 +14,6 @@ use base::zoo::Bug;
 use catalog::acl::right;
 use catalog::{CatalogSnapshot, Oid, PG_CATALOG, PendingStatistics, Statistics};
 use std::sync::{Arc, OnceLock};
-use types::Datum;
 
 /// What binder and executor see of the catalog and of the session.
 pub struct StatementContext {
@@ -211,7 +210,7 @@ impl StatementContext {
     }
 
     /// The rows of a table that a trigger names.
-    pub(crate) fn transition_rows(&self, table: Oid) -> Option<&Arc<Vec<Vec<Datum>>>> {
+    pub(crate) fn transition_rows(&self, table: Oid) -> Option<&Arc<executor::TransitionRows>> {
         self.transition.as_ref()?.rows(table)
     }
 

@@ -88,17 +88,13 @@ impl Host for StatementContext {
         }
     }
 
+    fn transition_table(&self, table: Oid) -> Option<Arc<executor::TransitionRows>> {
+        self.transition_rows(table).cloned()
+    }
+
     fn rows<'a>(&'a self, wanted: &'a WantedRows<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>> {
         Box::pin(async move {
             let columns = wanted.columns;
-
-            // The tables that REFERENCING names have their rows in memory.
-            if let Relation::Table(table) = wanted.relation
-                && let Some(rows) = self.transition_rows(table.oid)
-            {
-                return Ok(rows.iter().map(|row| picked(row, columns)).collect());
-            }
-
             self.shared.require_gateway()?;
             match wanted.relation {
                 Relation::Table(table) => {

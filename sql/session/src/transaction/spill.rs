@@ -5,10 +5,11 @@ use base::KvResult;
 use base::layout::{FIRST_USER_OID, table_span};
 
 impl Transaction {
-    /// True if nothing could ask for the writes back: neither a savepoint, nor a statement that has called a function and
-    /// must not see them.
+    /// Below cluster version 7 nothing may ask for the writes back: neither a savepoint, nor a statement that has called a
+    /// function and must not see them.
     pub(crate) fn may_spill(&self) -> bool {
-        self.savepoints.is_empty() && self.guards == 0 && self.functions_running == 0
+        self.txn.can_undo_spills()
+            || self.savepoints.is_empty() && self.guards == 0 && self.functions_running == 0
     }
 
     /// True if it may, and so many bytes are worth a spill.
@@ -24,7 +25,7 @@ impl Transaction {
 
     /// True between two statements, or two rows of COPY, if the buffer is large.
     pub(crate) fn is_buffer_full(&self) -> bool {
-        self.is_spill_due(self.txn.unspilled_bytes())
+        self.is_spill_due(self.txn.unspilled_bytes()) || self.txn.has_many_locks()
     }
 
     /// Ends a statement after which the transaction goes on.

@@ -3,7 +3,6 @@
 
 use super::maintain;
 use super::set::{characteristic, setting_of};
-use crate::execute::paused::SizeRetry;
 use crate::prepare::classify::{self, Class, classify, command_name};
 use crate::resolve::statement_context::make_view;
 use crate::routine::events;
@@ -177,15 +176,7 @@ impl Command<'_> {
             Command::Node(statement) if self.class() == Class::Session => {
                 set_in_function(shared, tx, statement)
             }
-            _ => {
-                let retry = SizeRetry::begin(shared, tx);
-                let result = self.run(shared, tx, sql).await;
-                let Some(retry) = retry else { return result };
-                if retry.end(shared, tx, result.as_ref().err()).await? {
-                    return self.run(shared, tx, sql).await;
-                }
-                result
-            }
+            _ => self.run(shared, tx, sql).await,
         }
     }
 

@@ -101,6 +101,7 @@ impl ScanOp {
     ) -> ExecResult<()> {
         let most = if cx.state.is_paced(self.id) { cx.state.stride(self.id) } else { BATCH_ROWS };
         let count = self.left.map_or(most, |left| most.min(left as usize)).min(self.unlocked.len());
+        crate::write::bound_locks(cx).await?;
         self.keys.extend(self.unlocked.drain(..count));
         cx.state.count_read(self.id, scan, count as u64);
         cx.txn.lock_rows_into(&self.keys, lock.strength, lock.wait, &mut self.locked).await?;

@@ -54,7 +54,10 @@ pub(super) fn note_parents<'r>(
             }
         }
     }
-    references.now.extend(queued.and_then(|checks| Event::wanted(checks.wanted)));
+    queued
+        .and_then(|checks| Event::wanted(checks.wanted))
+        .into_iter()
+        .for_each(|event| references.now(event));
     Ok(())
 }
 

@@ -16,6 +16,7 @@ mod exclusion;
 mod keys;
 mod parents;
 mod statement_writes;
+mod stored;
 mod unique;
 mod unreferenced;
 mod wanted;
@@ -29,6 +30,7 @@ use super::triggers::TransitionTables;
 use crate::errors::ExecResult;
 use crate::host::{Firing, Surroundings, TriggerEvent};
 use crate::kv::Kv;
+use crate::spill::ResourceLimits;
 use crate::state::Cx;
 use crate::{Context, ExecError};
 use base::{BoxFuture, Key};
@@ -39,8 +41,12 @@ use schema::descriptor::{ColumnId, Index, Timing, Trigger};
 use statement_writes::{StatementWrites, join};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
-use types::{Datum, Oid, Record, Settings};
+use stored::{Spool, StoredEvents, is_large};
+use types::{Datum, Oid, Record, Settings, SqlResult};
 use wanted::{ParentChecks, WantedKeys};
+
+/// About what a deferred event keeps of its plan.
+const PLAN_BYTES: usize = 1 << 10;
 
 /// What there is to look at.
 #[derive(Clone)]
@@ -64,6 +70,8 @@ pub(super) enum Event {
     Single { target: Arc<WriteTarget>, index: u16, keys: BTreeMap<Vec<u8>, Vec<Datum>> },
     /// Rows that were written, which an EXCLUDE constraint keeps apart from all others.
     Apart { target: Arc<WriteTarget>, index: u16, rows: Vec<Key> },
+    /// Many of the others, in a temporary file.
+    Stored(StoredEvents),
 }
 
 impl Event {
@@ -74,7 +82,7 @@ impl Event {
     /// When the constraint is checked that it is about. Triggers may be none: those never wait.
     fn timing(&self) -> Timing {
         let found = match self {
-            Event::Wanted { .. } => None,
+            Event::Wanted { .. } | Event::Stored(_) => None,
             Event::Written { target, number, .. } => {
                 target.parents.get(*number).map(|parent| parent.key.timing())
             }
@@ -91,14 +99,22 @@ impl Event {
         found.unwrap_or_default()
     }
 
-    fn target(&self) -> &WriteTarget {
+    fn concerns(&self, table: Oid) -> bool {
         match self {
+            Event::Stored(stored) => stored.templates().any(|own| own.concerns(table)),
+            _ => self.target().is_some_and(|target| target.table.oid == table),
+        }
+    }
+
+    fn target(&self) -> Option<&WriteTarget> {
+        match self {
+            Event::Stored(_) => None,
             Event::Wanted { target, .. }
             | Event::Written { target, .. }
             | Event::Left { target, .. }
             | Event::Single { target, .. }
             | Event::Apart { target, .. }
-            | Event::Fired { target, .. } => target,
+            | Event::Fired { target, .. } => Some(target),
         }
     }
 }
@@ -144,12 +160,25 @@ pub(super) fn may_concern(target: &WriteTarget, old: &[Datum], new: &[Datum]) ->
         || !target.parents.is_empty() && !keeps_key(&target.table, old, new)
 }
 
-/// Moves the keys of wanted parents out of memory if they are many.
-pub(super) async fn bound_parents(cx: &mut Cx<'_>) -> ExecResult<()> {
-    let References { parents, is_action, .. } = &mut cx.state.references;
-    if let Some(mut checks) = parents.take_if(|checks| !*is_action && checks.is_large(&*cx.txn)) {
-        Box::pin(checks.spill(cx.state)).await?;
-        cx.state.references.parents = Some(checks);
+/// Moves what the writes have noted out of memory, if it is much.
+pub(super) async fn bound(cx: &mut Cx<'_>) -> ExecResult<()> {
+    cx.state.seen.hand_over(&mut cx.state.references);
+    if let Some(mut checks) =
+        cx.state.references.parents.take_if(|checks| checks.is_large(&*cx.txn))
+    {
+        if cx.state.references.is_action {
+            Event::wanted(checks.wanted)
+                .into_iter()
+                .for_each(|event| cx.state.references.now(event));
+        } else {
+            Box::pin(checks.spill(cx.state)).await?;
+            cx.state.references.parents = Some(checks);
+        }
+    }
+
+    if is_large(cx.state.references.memory(), &*cx.txn) {
+        let limits = cx.state.limits().clone();
+        cx.state.references.spill(&limits).await?;
     }
     Ok(())
 }
@@ -162,6 +191,7 @@ pub struct References {
     /// The statement is the action of a foreign key, so all of this goes to the queue of another one.
     is_action: bool,
     now: VecDeque<Event>,
+    spool: Spool,
     later: Deferred,
     /// Writes of this statement whose triggers for the whole statement have been looked at.
     writes: StatementWrites,
@@ -169,7 +199,12 @@ pub struct References {
 
 /// What waits for the end of the transaction.
 #[derive(Clone, Default)]
-pub struct Deferred(Vec<Arc<Event>>);
+pub struct Deferred {
+    events: Vec<Arc<Event>>,
+    /// With those in blocks, so that a spill moves no mark.
+    count: usize,
+    spool: Spool,
+}
 
 impl References {
     /// `is_deferred`: what the event asks for is done at the end of the transaction, not of the
@@ -179,15 +214,34 @@ impl References {
     }
 
     pub(super) fn now(&mut self, event: Event) {
+        self.spool.bytes += event.memory();
         self.now.push_back(event);
     }
 
     pub(super) fn later(&mut self, event: Event) {
-        self.later.0.push(Arc::new(event));
+        self.later.push(Arc::new(event));
+    }
+
+    fn memory(&self) -> usize {
+        let tables = self.writes.gathered.iter().map(|(.., tables)| tables.memory());
+        self.spool.bytes + self.later.spool.bytes + tables.sum::<usize>()
+    }
+
+    #[inline(never)]
+    fn spill<'a>(&'a mut self, limits: &'a ResourceLimits) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move {
+            for (.., tables) in &mut self.writes.gathered {
+                tables.spill(limits).await?;
+            }
+            let stored = self.spool.spill(self.now.iter().collect(), limits).await?;
+            self.now = stored;
+            self.later.spill(limits).await
+        })
     }
 
     fn with_parents_queued(mut self) -> References {
         if let Some(event) = self.parents.take().and_then(|checks| Event::wanted(checks.wanted)) {
+            self.spool.bytes += event.memory();
             self.now.push_front(event);
         }
         self
@@ -201,7 +255,8 @@ impl References {
 
     fn extend(&mut self, more: References) {
         join(&mut self.now, more.now);
-        self.later.0.extend(more.later.0);
+        self.spool.bytes += more.spool.bytes;
+        self.later.append(more.later);
     }
 
     /// What waits for the end of the transaction, taken out.
@@ -213,38 +268,79 @@ impl References {
 impl Deferred {
     /// Whether nothing waits.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.events.is_empty()
     }
 
     /// How much waits: a mark for [`Deferred::truncate`].
     pub fn len(&self) -> usize {
-        self.0.len()
+        self.count
     }
 
     /// Forgets what came after a mark.
     pub fn truncate(&mut self, mark: usize) {
-        self.0.truncate(mark);
+        while self.count > mark
+            && let Some(last) = self.events.pop()
+        {
+            self.count -= last.count();
+            if let Event::Stored(stored) = &*last
+                && self.count < mark
+            {
+                self.push(Arc::new(Event::Stored(stored.part(mark - self.count, |_| true))));
+            }
+        }
+    }
+
+    fn push(&mut self, event: Arc<Event>) {
+        self.count += event.count();
+        self.spool.bytes += event.memory();
+        self.events.push(event);
     }
 
     /// Adds what another statement has left.
-    pub fn append(&mut self, mut more: Deferred) {
-        self.0.append(&mut more.0);
+    pub fn append(&mut self, more: Deferred) {
+        // Its events may be all that keeps its plan in memory.
+        self.spool.bytes += if more.is_empty() { 0 } else { PLAN_BYTES };
+        more.events.into_iter().for_each(|event| self.push(event));
+    }
+
+    /// True when [`Deferred::spill`] should be called.
+    pub fn is_large(&self, txn: &dyn Kv) -> bool {
+        is_large(self.spool.bytes, txn)
+    }
+
+    /// Moves all of it to a temporary file. A failure changes nothing.
+    pub async fn spill(&mut self, limits: &ResourceLimits) -> SqlResult<()> {
+        let events: Vec<&Event> = self.events.iter().map(|event| &**event).collect();
+        let stored = self.spool.spill(events, limits).await?;
+        self.events = stored.into_iter().map(Arc::new).collect();
+        Ok(())
     }
 
     /// What some constraints have to say.
     pub fn of(&self, is_meant: impl Fn(Timing) -> bool) -> Deferred {
-        Deferred(self.0.iter().filter(|event| is_meant(event.timing())).cloned().collect())
+        let mut meant = Deferred::default();
+        for event in &self.events {
+            if let Event::Stored(stored) = &**event {
+                let part = stored.part(event.count(), |own| is_meant(own.timing()));
+                if part.templates().next().is_some() {
+                    meant.push(Arc::new(Event::Stored(part)));
+                }
+            } else if is_meant(event.timing()) {
+                meant.push(event.clone());
+            }
+        }
+        meant
     }
 
     /// Whether something waits that concerns this table.
     pub fn concerns(&self, table: Oid) -> bool {
-        self.0.iter().any(|event| event.target().table.oid == table)
+        self.events.iter().any(|event| event.concerns(table))
     }
 
     /// Looks at all of it now.
     pub async fn check(self, txn: &mut dyn Kv, context: Context) -> ExecResult<()> {
         // Actions are never deferred, so nothing is left to wait for.
-        let events = self.0.into_iter().map(Arc::unwrap_or_clone).collect();
+        let events = self.events.into_iter().map(Arc::unwrap_or_clone).collect();
         QueueRun::new(txn, context).run(events).await.map(|_| ())
     }
 }
@@ -258,6 +354,7 @@ pub(crate) async fn check_references(cx: &mut Cx<'_>) -> ExecResult<()> {
         cx.state.references.parents = Some(checks);
     }
 
+    cx.state.references.spool = Spool::default();
     let noted = std::mem::take(&mut cx.state.references.now);
     if noted.is_empty() {
         return Ok(());
@@ -295,14 +392,16 @@ impl<'a> QueueRun<'a> {
     /// Looks at everything, and at what comes of it; answers what waits for the end of the
     /// transaction.
     #[inline(never)]
-    fn run(&mut self, mut queue: VecDeque<Event>) -> BoxFuture<'_, ExecResult<Deferred>> {
+    fn run(&mut self, now: VecDeque<Event>) -> BoxFuture<'_, ExecResult<Deferred>> {
         Box::pin(async move {
-            let (mut later, mut checks) = (Deferred::default(), ParentChecks::default());
+            let (mut noted, mut checks) =
+                (References { now, ..References::default() }, ParentChecks::default());
             // So many events at the front have lost their unreferenced keys already.
             let mut screened = 0_usize;
             loop {
+                let queue = &mut noted.now;
                 if screened == 0 && queue.len() > 1 && matches!(queue[0], Event::Left { .. }) {
-                    screened = Box::pin(self.drop_unreferenced(&mut queue)).await?;
+                    screened = Box::pin(self.drop_unreferenced(queue)).await?;
                 }
                 screened = screened.saturating_sub(1);
                 let Some(event) = queue.pop_front() else { break };
@@ -312,6 +411,14 @@ impl<'a> QueueRun<'a> {
                     return Err(ExecError::Sql(error));
                 }
                 match event {
+                    Event::Stored(stored) => {
+                        stored
+                            .read()
+                            .await?
+                            .into_iter()
+                            .rev()
+                            .for_each(|event| queue.push_front(event));
+                    }
                     Event::Wanted { wanted, .. } => checks.append(*wanted),
                     Event::Written { target, number, written } => {
                         self.add_still_wanted((&target, number), &written, &mut checks).await?;
@@ -325,8 +432,7 @@ impl<'a> QueueRun<'a> {
                     Event::Left { target, number, left } => {
                         // What an action has changed is looked at after all that waits already.
                         let more = self.settle_left(&target, number, left).await?;
-                        join(&mut queue, more.now);
-                        later.append(more.later);
+                        noted.extend(more);
                     }
                     Event::Fired { target, number, event, old, new, tables } => {
                         let Some(trigger) = trigger_at(&target, number) else { continue };
@@ -340,13 +446,32 @@ impl<'a> QueueRun<'a> {
 
                 // Parents that are wanted one after the other are asked for together.
                 if checks.is_large(&*self.txn)
-                    || !matches!(queue.front(), Some(Event::Wanted { .. } | Event::Written { .. }))
+                    || !matches!(
+                        noted.now.front(),
+                        Some(Event::Wanted { .. } | Event::Written { .. })
+                    )
                 {
                     checks.check(self.txn, &self.settings).await?;
                 }
+                if !noted.now.is_empty() && self.bound(&mut noted).await? {
+                    screened = 0;
+                }
             }
 
-            Ok(later)
+            Ok(noted.later)
         })
+    }
+
+    /// Spills what many small actions and checks add up to. True if the events have moved to a file.
+    async fn bound(&mut self, noted: &mut References) -> ExecResult<bool> {
+        if self.txn.is_buffer_full() {
+            self.txn.spill().await?;
+            self.txn.settle().await?;
+        }
+        let is_large = is_large(noted.memory(), &*self.txn);
+        if is_large {
+            noted.spill(&self.host.limits()).await?;
+        }
+        Ok(is_large)
     }
 }

@@ -30,10 +30,10 @@ const ACTION_KEYS_MAX: usize = 256;
 pub(in crate::write) struct RemovedKey {
     pub(super) values: Vec<Datum>,
     /// The key that the row has now; `None` if it is gone.
-    now: Option<Vec<Datum>>,
-    action: ForeignKeyAction,
+    pub(super) now: Option<Vec<Datum>>,
+    pub(super) action: ForeignKeyAction,
     /// The partitioned table in which the row has moved to another partition: errors speak of it.
-    moved_in: Option<Arc<Table>>,
+    pub(super) moved_in: Option<Arc<Table>>,
 }
 
 impl RemovedKey {
@@ -234,6 +234,8 @@ impl QueueRun<'_> {
             let most = if is_batched { ACTION_KEYS_MAX } else { 1 };
             for (part, rows) in left.chunks(most).zip(rows.chunks(most)) {
                 more.extend(self.act(target, number, change, part).await?);
+                self.bound(&mut more).await?;
+
                 // Rows that had their defaults before did not change: nothing else looks at them.
                 if change == Change::SetDefault && rows[0].is_none() {
                     self.refuse_references(target, number, part).await?;

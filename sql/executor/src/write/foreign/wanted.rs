@@ -6,6 +6,7 @@ use crate::errors::ExecResult;
 use crate::kv::Kv;
 use crate::reuse;
 use crate::spill::Sorter;
+use crate::spill::shared_file::{put_row, row_memory, take_row};
 use crate::state::{Cx, State};
 use base::Key;
 use bytes::Bytes;
@@ -226,6 +227,37 @@ impl WantedKeys {
     /// The first of the written tables.
     pub(super) fn target(&self) -> Option<&Arc<WriteTarget>> {
         self.sources.first().map(|(target, _)| target)
+    }
+
+    pub(super) fn memory(&self) -> usize {
+        self.keys.len() * (size_of::<WantedKey>() + KEY_BYTES) + row_memory(&self.values)
+    }
+
+    pub(super) fn has_sources_of(&self, other: &WantedKeys) -> bool {
+        let identity =
+            |(target, number): &(Arc<WriteTarget>, usize)| (Arc::as_ptr(target), *number);
+        self.sources.iter().map(identity).eq(other.sources.iter().map(identity))
+    }
+
+    /// Appends all but the sources.
+    pub(super) fn encode(&self, out: &mut Vec<u8>) {
+        for wanted in &self.keys {
+            tuple::put_sized(out, &wanted.key);
+            tuple::put_varint(out, wanted.source as u64);
+            put_row(out, Some(self.values_of(wanted)));
+        }
+    }
+
+    /// Encoded keys of the same sources.
+    pub(super) fn decode(&self, rest: &mut &[u8]) -> SqlResult<WantedKeys> {
+        let mut all = WantedKeys { sources: self.sources.clone(), ..WantedKeys::default() };
+        while !rest.is_empty() {
+            let key = Key::copy_from(tuple::take_sized(rest)?);
+            let source = tuple::take_varint(rest)? as usize;
+            all.keys.push(WantedKey { key, source, start: all.values.len() });
+            all.values.extend(take_row(rest)?.unwrap_or_default());
+        }
+        Ok(all)
     }
 
     fn source(&mut self, target: &Arc<WriteTarget>, number: usize) -> usize {

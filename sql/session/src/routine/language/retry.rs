@@ -3,9 +3,8 @@
 
 use super::cache::current_view;
 use crate::execute::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN};
-use crate::execute::paused::SizeRetry;
 use crate::execute::query::next_rows;
-use crate::execute::retry::{RetryPoint, may_pass};
+use crate::execute::retry::{RetryPoint, finish_spills, may_pass, needs_spill};
 use crate::prepare::planning::CachedPlan;
 use crate::state::errors::is_catalog_changed;
 use crate::state::session_state::SessionState;
@@ -74,16 +73,11 @@ impl<'a> NestedRun<'a> {
     }
 
     async fn run_to_end(mut self, planned: &Arc<CachedPlan>) -> SqlResult<CountedRows> {
-        let may_write = planned.is_write() || planned.runs_code;
-        let mut retry =
-            if may_write { SizeRetry::begin(self.shared, self.transaction) } else { None };
-        loop {
-            let result = self.run_with_retries(planned).await;
-            let Some(retry) = retry.take() else { return result };
-            if !retry.end(self.shared, self.transaction, result.as_ref().err()).await? {
-                return result;
-            }
+        let result = self.run_with_retries(planned).await?;
+        if (planned.is_write() || planned.has_locks()) && needs_spill(self.transaction) {
+            Box::pin(finish_spills(self.shared, self.transaction)).await?;
         }
+        Ok(result)
     }
 
     async fn run_with_retries(&mut self, planned: &Arc<CachedPlan>) -> SqlResult<CountedRows> {

@@ -6,10 +6,10 @@ use crate::routine::functions::own_settings;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use catalog::{Column, FunctionVolatility, Header, Oid, Table, TableKind, TriggerTiming};
-use executor::{ExecError, Firing, Kv, TransitionTables, TriggerEvent};
+use executor::{ExecError, Firing, Kv, TransitionRows, TransitionTables, TriggerEvent};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use types::{Datum, Record, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Record, SqlError, SqlResult, SqlType, sqlstate};
 
 /// OIDs of the tables that a trigger names by REFERENCING; no object of the catalog has them.
 const OLD_TABLE: Oid = Oid::MAX - 1;
@@ -19,7 +19,7 @@ const NEW_TABLE: Oid = Oid::MAX - 2;
 pub const SUPPRESS_REDUNDANT_UPDATES: Oid = 1291;
 
 /// Rows of a table.
-type Rows = Arc<Vec<Vec<Datum>>>;
+type Rows = Arc<TransitionRows>;
 
 /// The rows that a statement has changed, as tables in the code of its trigger.
 pub(crate) struct Transition {

@@ -72,10 +72,6 @@ impl CodeStack {
         queries.filter_map(Weak::upgrade).find(|query| query.is_paused())
     }
 
-    pub(crate) fn has_paused_query(&self) -> bool {
-        self.paused_query().is_some()
-    }
-
     /// True when no code runs.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()

@@ -173,9 +173,16 @@ impl Interpreter<'_> {
                 // reader of its own.
                 let reader = self.transaction.txn.reader().await;
                 let reader = reader.map_err(|e| errors::from_kv(e, &planned.view.catalog))?;
-                let reading =
-                    Some(Box::new(Reading { run, access: Access::Reader(Box::new(reader)) }));
-                return Ok(Rows { reading, ..Rows::known(columns, waiting.into()) });
+                let reading = Box::new(Reading { run, access: Access::Reader(Box::new(reader)) });
+                let rows = Rows::known(columns, waiting.into());
+                if is_cursor || self.is_atomic || !self.transaction.txn.has_spilled() {
+                    return Ok(Rows { reading: Some(reading), ..rows });
+                }
+
+                // It reads intents, so it has to end before a COMMIT in the loop resolves them.
+                let query = Arc::new(LoopQuery::new(reading));
+                self.transaction.calls.add_query(&query);
+                return Ok(Rows { query: Some((query, true)), ..rows });
             }
         }
         Ok(Rows::known(columns, waiting.into()))

@@ -4,7 +4,6 @@ use super::context::{in_prepared, in_sql};
 use super::program::Prepared;
 use super::{Interpreter, current_view, settings_of};
 use crate::common::names::fold;
-use crate::execute::retry::{finish_spills, needs_spill};
 use crate::portal::cursors::Fetched;
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::CachedPlan;
@@ -82,10 +81,7 @@ impl Interpreter<'_> {
         limit: usize,
     ) -> SqlResult<StatementResult> {
         self.note_place(prepared.context.clone());
-        let mut answer = self.run_nested(planned, prepared.columns.clone(), params, limit).await;
-        if answer.is_ok() && planned.is_write() && needs_spill(self.shared, self.transaction) {
-            answer = Box::pin(finish_spills(self.shared, self.transaction)).await.and(answer);
-        }
+        let answer = self.run_nested(planned, prepared.columns.clone(), params, limit).await;
         answer.map_err(|error| in_prepared(error, prepared))
     }
 
