@@ -89,7 +89,7 @@ impl Footprint {
                 RangeOp::Prewrite(prewrite) => {
                     own.add(Access::Prewrite, written(&prewrite.writes), is_remote)
                 }
-                RangeOp::Spill(_) => own.is_bulk = true,
+                RangeOp::Spill(_) | RangeOp::WriteScan(_) => own.is_bulk = true,
                 _ => {}
             }
         });

@@ -71,7 +71,7 @@ pub use cache::{
     CacheCatalog, CacheCounts, CacheManager, CacheProfile, CachedTable, LeasePeers, LeaseRequest,
 };
 pub use client::{Feed, TxnClient, TxnEnv};
-pub use commit::{DirectWrites, PreparedTxn};
+pub use commit::{DirectWrites, PreparedTxn, WriteProgress, WriteScan};
 pub use config::TxnConfig;
 pub use costs::Costs;
 pub use footprint::{Access, Footprint};

@@ -19,6 +19,7 @@ type Answer = BoxFuture<'static, KvResult<RangeResponse>>;
 pub(crate) fn serve(request: &RangeOp) -> fn(Answer) -> Answer {
     let charge: fn(Answer) -> Answer = match request {
         RangeOp::Scan(scan) if scan.fragment.is_some() => |answer| Box::pin(statement(answer)),
+        RangeOp::WriteScan(_) => |answer| Box::pin(statement(answer)),
         RangeOp::Lock(lock) if lock.keys.len() >= MANY_LOCKS => |answer| Box::pin(locking(answer)),
         _ => return |answer| answer,
     };

@@ -37,6 +37,7 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::Merge(_) => "merge",
         RangeOp::Changes(_) => "changes",
         RangeOp::Rollback(_) => "rollback",
+        RangeOp::WriteScan(_) => "write_scan",
         RangeOp::Spill(_) => "spill",
         RangeOp::ResolvePage(_) => "resolve_page",
         RangeOp::Outcome(..) => "outcome",

@@ -49,7 +49,10 @@ impl Handler for NodeHandler {
 
         // A scan comes as many short requests, so only their common cost shows that it is long
         // work.
-        let is_scan = matches!(request.body, RangeOp::Scan(_));
+        let is_scan = matches!(
+            request.body,
+            RangeOp::Scan(_) | RangeOp::WriteScan(_) | RangeOp::ResolvePage(_)
+        );
         let work = node.serve_range(request);
         if !is_scan {
             return Box::pin(in_time_slices(work));

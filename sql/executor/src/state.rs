@@ -121,6 +121,8 @@ pub struct NodeStats {
     pub loops: u64,
     /// Rows that shards looked at.
     pub rows_read: u64,
+    /// Rows that they have updated or deleted by themselves.
+    pub rows_written: u64,
     /// Microseconds spent, inputs included.
     pub micros: i64,
     /// How it has sorted, if it does.

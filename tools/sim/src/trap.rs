@@ -69,7 +69,7 @@ impl Step {
             RangeOp::Refresh(_) => Step::Refresh,
             RangeOp::Commit1Pc(_) | RangeOp::Load(_) => Step::OnePhase,
             RangeOp::Prewrite(prewrite) if prewrite.staging.is_some() => Step::Staging,
-            RangeOp::Prewrite(_) | RangeOp::Spill(_) => Step::Prewrite,
+            RangeOp::Prewrite(_) | RangeOp::Spill(_) | RangeOp::WriteScan(_) => Step::Prewrite,
 
             RangeOp::EndTxn(end)
                 if matches!(

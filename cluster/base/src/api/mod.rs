@@ -60,6 +60,7 @@ pub mod spill;
 pub mod stats;
 pub mod ticket;
 mod write;
+pub mod write_scan;
 
 use crate::codec::Needs;
 use crate::{Key, RangeDescriptor, RangeId, Timestamp, TxnId, Version};
@@ -125,6 +126,7 @@ pub enum RangeOp {
     Batch(Vec<batch::BatchPart>, Needs<{ Version::INTEGRITY.0 }>),
     Rollback(spill::RollbackRequest),
     Load(Box<load::LoadRequest>),
+    WriteScan(Box<write_scan::WriteScanRequest>),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -160,6 +162,7 @@ pub enum RangeResponse {
     Changes(changes::ChangesResponse),
     Ticket(ticket::TicketOutcome, Needs<{ Version::INTEGRITY.0 }>),
     Batch(Vec<batch::PartResponse>, Needs<{ Version::INTEGRITY.0 }>),
+    WriteScan(Box<write_scan::WriteScanResponse>, Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// The timestamp of a read.

@@ -50,7 +50,7 @@ impl CommittedIntents {
         stored: &mut [Option<Intent>],
         shares_checks: bool,
     ) -> CommittedIntents {
-        let (mut found, mut bytes) = (CommittedIntents::default(), None);
+        let (mut found, mut bytes, mut spilled_bytes) = (CommittedIntents::default(), None, 0);
         for (place, (write, slot)) in writes.iter().zip(stored).enumerate() {
             let foreign = slot.as_ref().filter(|intent| call.txn != Some(intent.anchor.txn));
             let Some(intent) = foreign else { continue };
@@ -61,10 +61,15 @@ impl CommittedIntents {
             // Under a shared latch the intent has to stay.
             let value = write::value(&intent.op);
             if !(shares_checks && key_checks::is_key_check(write)) {
-                let bytes = bytes.get_or_insert_with(|| bytes_of(writes));
+                let most = call.config().command_bytes_max;
+                let (bytes, most) = match intent.has_strength() {
+                    // A full spill may meet a whole load, whose values stay out of the log.
+                    true => (&mut spilled_bytes, 4 * most),
+                    false => (bytes.get_or_insert_with(|| bytes_of(writes)), most),
+                };
                 *bytes +=
                     3 * write.key.len() + intent.anchor.anchor.len() + value.map_or(0, <[u8]>::len);
-                if *bytes > call.config().command_bytes_max {
+                if *bytes > most {
                     continue;
                 }
                 found.replaced.push((write.key.clone(), intent.clone(), ts));
@@ -85,11 +90,18 @@ impl CommittedIntents {
 
     /// Adds their resolution to a command, ahead of the request's own effects.
     pub(super) fn replace(&self, call: &Call, plan: &mut Plan) {
+        self.replace_by(call, plan, false);
+    }
+
+    /// The same. `overwrites`: the request puts an intent under each of its keys, so none has to be removed.
+    pub(super) fn replace_by(&self, call: &Call, plan: &mut Plan, overwrites: bool) {
         for (key, intent, ts) in &self.replaced {
             if !Bug::ReplacedIntentLeavesNoVersion.is_planted() {
                 resolve::commit(call, &mut plan.effects, key, RawIntent::of(intent), Some(*ts));
             }
-            plan.effects.remove_intent(key);
+            if !overwrites {
+                plan.effects.remove_intent(key);
+            }
             plan.intents_removed += 1;
 
             if !intent.has_strength() && !Bug::ReplacedIntentLeavesNoEvidence.is_planted() {

@@ -59,6 +59,7 @@ pub(crate) mod ticket;
 pub(crate) mod transfer_leader;
 mod unlock;
 mod write;
+mod write_scan;
 
 use crate::call::Call;
 use base::api::{RangeOp, RangeResponse as Answer};
@@ -85,6 +86,9 @@ pub(crate) fn run(call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<Answ
         RangeOp::Prewrite(request) => boxed!(prewrite(request) => Answer::Prewrite),
         RangeOp::Rollback(request) => boxed!(rollback(request) => Answer::Gc),
         RangeOp::Spill(request) => boxed!(spill(request) => done),
+        RangeOp::WriteScan(request) => {
+            boxed!(write_scan(request) => |page| Answer::WriteScan(page, Needs))
+        }
         RangeOp::ResolvePage(request) => {
             Box::pin(async move { resolve::page(&call, request).await.map(Answer::Gc) })
         }

@@ -3,6 +3,7 @@
 //! **A request replaces only intents below its timestamp**, so neither a repeated nor a late copy takes back a later
 //! write. A copy that arrives after the commit writes above it, which has no meaning ([`super::prewrite`]).
 
+use super::committed::CommittedIntents;
 use super::latched::Latched;
 use super::write::{self, Newest};
 use super::{foreign_locks, lock_marks};
@@ -45,7 +46,8 @@ pub(super) async fn run(call: &Call, request: SpillRequest) -> KvResult<()> {
             continue;
         }
 
-        let intents = write::intents(&view, writes)?;
+        let mut intents = write::intents(&view, writes)?;
+        let committed = CommittedIntents::take(call, writes, &mut intents, false);
         let wanted = wanted_locks(call, &request);
         let strengths =
             wanted.iter().map(|locks| locks.strength().unwrap_or(LockStrength::Exclusive));
@@ -59,13 +61,18 @@ pub(super) async fn run(call: &Call, request: SpillRequest) -> KvResult<()> {
             continue;
         }
 
-        let fresh = evaluate(call, &view, &request, &intents, &wanted)?;
+        let fresh = evaluate(call, &view, &request, &intents, &wanted, &committed)?;
         if !fresh.writes.is_empty() {
             let is_allowed = request.ts > fresh.floor;
             let ts = if is_allowed { request.ts } else { call.draw_above(fresh.floor).await? };
             let marked = lock_marks::timestamp(call, writes, ts).await?;
-            replicate(&call.replica, &view, latch, plan(call, &request, &fresh, ts, marked))
-                .await?;
+            replicate(
+                &call.replica,
+                &view,
+                latch,
+                plan(call, &request, &fresh, &committed, ts, marked),
+            )
+            .await?;
         }
 
         if fresh.is_complete {
@@ -124,6 +131,7 @@ fn evaluate<'a>(
     request: &'a SpillRequest,
     intents: &'a [Option<Intent>],
     wanted: &[LockHistory],
+    committed: &CommittedIntents,
 ) -> KvResult<Fresh<'a>> {
     let own = write::own(request.anchor.txn, intents);
     let weaker_than = |strength| {
@@ -140,7 +148,9 @@ fn evaluate<'a>(
     let (mut copied, mut is_complete) = (0, true);
 
     // Another draw costs less than the reads that could spare it.
-    let newest = write::newest(call, view, &request.writes, Timestamp::MAX)?;
+    let mut newest = write::newest(call, view, &request.writes, Timestamp::MAX)?;
+    committed.overlay(&mut newest);
+    floor = floor.max(committed.floor());
     for (at, (write, newest)) in request.writes.iter().zip(newest).enumerate() {
         let (stored, own) = (intents[at].as_ref(), own[at].as_ref());
         let held = own.map(Intent::locks).unwrap_or_default();
@@ -196,10 +206,14 @@ fn plan(
     call: &Call,
     request: &SpillRequest,
     fresh: &Fresh<'_>,
+    committed: &CommittedIntents,
     ts: Timestamp,
     marked: Timestamp,
 ) -> Plan {
-    let mut effects = Effects::with_capacity(fresh.writes.len());
+    let effects = Effects::with_capacity(fresh.writes.len());
+    let mut plan = Plan { effects, max_ts: marked, ..Plan::default() };
+    committed.replace_by(call, &mut plan, fresh.is_complete);
+
     let knows_strengths = call.replica.env.peers.active_version() >= Version::INTEGRITY;
     let (sequencing, none) = (request.sequencing.0.as_ref(), Boundaries::default());
     let boundaries = sequencing.map_or(&none, |own| &own.boundaries);
@@ -224,10 +238,15 @@ fn plan(
             }
             _ => part,
         };
-        effects.put_intent(&write.key, &intent);
+        plan.effects.put_intent(&write.key, &intent);
     }
 
-    lock_marks::leave(call, &mut effects, fresh.writes.iter().map(|fresh| fresh.write), marked);
+    lock_marks::leave(
+        call,
+        &mut plan.effects,
+        fresh.writes.iter().map(|fresh| fresh.write),
+        marked,
+    );
     let intents_added = fresh.writes.iter().filter(|fresh| fresh.stored.is_none()).count();
-    Plan { effects, max_ts: marked, intents_added, ..Plan::default() }
+    Plan { intents_added, ..plan }
 }

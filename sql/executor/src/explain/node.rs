@@ -2,6 +2,7 @@
 
 use super::deparse::{Names, conjunction, show};
 use super::scan::{bare, slots};
+use crate::write::fragment::{USUAL_ROWS_MIN, program};
 use crate::{Host, NodeStats, State};
 use base::{NodeId, RangeId, Span};
 use plan::Plan;
@@ -230,6 +231,15 @@ impl Maker<'_> {
         let mut out = self.over(node, verb, &[input]);
         out.suffix = format!(" on {}", target.table.name);
         out.properties.push(("Relation Name", target.table.name.clone()));
+
+        let is_expected = || input.rows >= USUAL_ROWS_MIN && program(self.plan, input.id).is_some();
+        match self.stats(input.id).map(|stats| stats.rows_written) {
+            Some(rows @ 1..) => out.details.push(("Rows Written on Shards", rows.to_string())),
+            None if is_expected() => {
+                out.details.push(("Rows Written on Shards", "expected".into()))
+            }
+            _ => {}
+        }
         out
     }
 }

@@ -75,7 +75,7 @@ fn first_rows(scan: &Scan, env: &Env<'_>) -> SqlResult<Option<FirstRows>> {
 }
 
 /// The expression with everything put in that is known before the scan.
-fn with_values(expr: &Expr, env: &Env<'_>) -> SqlResult<Expr> {
+pub(super) fn with_values(expr: &Expr, env: &Env<'_>) -> SqlResult<Expr> {
     let mut expr = expr.clone();
     let mut failed = None;
     expr.rewrite(&mut |e| {

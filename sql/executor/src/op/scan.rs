@@ -10,6 +10,7 @@ mod local;
 mod locking;
 mod optimistic;
 mod point;
+mod writing;
 
 use super::fragment::fragment;
 use super::limit::bounds;
@@ -38,6 +39,7 @@ use std::mem::take;
 use std::sync::Arc;
 use txn::{TxnLocked, TxnScan};
 use types::{Datum, SqlResult};
+use writing::Locker;
 
 /// Stretches that are read at once where the order of rows does not matter.
 const SCATTER_SPANS: usize = 16;
@@ -110,6 +112,7 @@ struct Work {
     has_long_spans: bool,
     /// Reads the spans, if they lie in several hash buckets and are merged.
     merge: Option<Box<BucketMerge>>,
+    locker: Locker,
 }
 
 impl Work {
@@ -336,8 +339,13 @@ impl Step for ScanOp {
             if let Some(batch) = self.ready.pop_front() {
                 return Ok(Some(self.limited(batch)));
             }
+            if !self.unlocked.is_empty() && self.is_bulk_write(cx) {
+                Box::pin(self.write_at_shards(scan, cx)).await?;
+            }
+
             let Some(work) = &mut self.plan else { return mismatch() };
-            if let Some(lock) = scan.lock.filter(|_| !self.unlocked.is_empty()) {
+            let locks_now = !self.unlocked.is_empty() && work.locker == Locker::Session;
+            if let Some(lock) = scan.lock.filter(|_| locks_now) {
                 self.lock_next(scan, lock, cx).await?;
 
                 // A range on this node locks without any wait, and a page may hold very many rows.

@@ -27,6 +27,7 @@ pub(crate) mod stage;
 mod stored;
 mod top;
 mod wire;
+mod writing;
 
 pub use fragment::{Fragment, Output, PartialCall};
 pub use key_filter::KeyFilter;
@@ -37,3 +38,4 @@ pub use sample::Sample;
 pub(crate) use stored::Reader;
 pub use wire::decode_batch;
 pub(crate) use wire::encode_batch;
+pub(crate) use writing::encode_writing;

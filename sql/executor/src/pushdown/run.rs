@@ -42,6 +42,9 @@ impl Pushdown for FragmentHost {
         if let Some(sample) = Sample::begin(fragment) {
             return sample;
         }
+        if let Some(writing) = super::writing::begin(fragment) {
+            return writing;
+        }
         let (fragment, drafts) = Fragment::decode(fragment).map_err(damaged)?;
         let run = Box::new(drafts.apply(|| Run::new(fragment, Arc::default())));
         Ok(with_drafts(run, drafts))

@@ -14,6 +14,7 @@ mod delete;
 mod exclusion_order;
 mod fill;
 mod foreign;
+pub(crate) mod fragment;
 mod inherited_write;
 mod insert;
 mod inserter;

@@ -13,6 +13,9 @@ mod large;
 mod listed;
 mod own_reads;
 mod rollback;
+mod write_scan;
+
+pub use write_scan::{WriteProgress, WriteScan};
 
 use super::cleanup::{Record, Verdict, finish_later};
 use super::heartbeats::{HeartbeatFailure, spawn_heartbeats};
