@@ -110,6 +110,14 @@ async fn answer(
             let work = Box::pin(async move { node.serve_delegated(*request).await });
             crate::memory::statement(in_time_slices(work)).await
         }
+        (ControlRequest::ParallelJoin(needs, request), Some(node)) => {
+            let account = node.joins.account(&request, crate::memory::SharedAccount::open);
+            let work = node.serve_control(ControlRequest::ParallelJoin(needs, request));
+            match account {
+                Some(account) => account.run(crate::time_slices::in_long_time_slices(work)).await,
+                None => work.await,
+            }
+        }
         (request @ ControlRequest::Monitor(_), Some(node)) => {
             in_time_slices(node.serve_control(request)).await
         }

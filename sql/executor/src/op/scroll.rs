@@ -109,7 +109,7 @@ struct ComputingOp {
 impl Step for ComputingOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Some(input) = self.bare.as_ref().or(node.inputs().pop()) else { return mismatch() };
-        while let Some(row) = Deep::new(self.input.next(input, cx)).await? {
+        while let Some(row) = Deep::new(Box::pin(self.input.next(input, cx))).await? {
             let row = match &node.op {
                 Op::Project { exprs, .. } => Batch::new(cx.columns(exprs, &row).await?, 1),
                 Op::Filter { predicate, .. } => cx.filtered(predicate, row).await?,

@@ -25,6 +25,7 @@ pub(crate) async fn run(clients: Clients, pause: Duration, end: u64) {
 /// The tables of a workload, each with an integer column.
 fn targets(workload: Workload) -> &'static [(&'static str, &'static str)] {
     match workload {
+        Workload::Joins => &[("invoice", "region"), ("line", "owner")],
         Workload::References => &[("parent", "n"), ("child", "parent")],
         Workload::Schema => &[("item", "u")],
         Workload::Locks => &[("mutex", "n"), ("mutex", "n"), ("counter", "n")],
