@@ -1,5 +1,6 @@
 //! Records which rows of user tables some work asks for, so that SQL can learn where to run it. Task-local, like [`crate::Costs`].
 
+use base::api::local::LocalOp;
 use base::api::{RangeOp, Write, WriteOp};
 use base::layout::{FIRST_USER_OID, INDEX_PREFIX_LEN, table_of};
 use base::{Key, Span};
@@ -92,6 +93,16 @@ impl Footprint {
                 RangeOp::Spill(_) | RangeOp::WriteScan(_) => own.is_bulk = true,
                 _ => {}
             }
+        });
+    }
+
+    /// A local call was answered.
+    pub(crate) fn note_local(op: &LocalOp<'_>) {
+        CURRENT.with_borrow_mut(|current| match (current, op) {
+            (Some(own), LocalOp::Get { keys, .. }) => own.add(Access::Read, keys.iter(), false),
+            (Some(own), LocalOp::Lock { keys, .. }) => own.add(Access::Lock, keys.iter(), false),
+            (Some(own), LocalOp::Scan { span, .. }) => own.add_scan(span, false),
+            (None, _) => {}
         });
     }
 

@@ -1,7 +1,17 @@
 //! The names of the internal API's operations, used as labels.
 
 use base::api::RangeOp;
+use base::api::local::LocalOp;
 use base::meta_api::MetaRequest;
+
+/// A local call has the name of its request.
+pub(crate) fn local_operation(operation: &LocalOp<'_>) -> &'static str {
+    match operation {
+        LocalOp::Get { .. } => "get",
+        LocalOp::Scan { .. } => "scan",
+        LocalOp::Lock { .. } => "lock",
+    }
+}
 
 /// The name of a request to a range.
 pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {

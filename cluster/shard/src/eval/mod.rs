@@ -24,7 +24,7 @@ mod end_txn;
 mod follower;
 mod foreign_locks;
 mod gc;
-pub(crate) mod get;
+mod get;
 mod increment;
 mod ingest;
 mod intent_rows;
@@ -62,9 +62,11 @@ mod write;
 mod write_scan;
 
 use crate::call::Call;
+use base::api::local::LocalOp;
+use base::api::scan::ScanRequest;
 use base::api::{RangeOp, RangeResponse as Answer};
 use base::codec::Needs;
-use base::{BoxFuture, KvResult};
+use base::{BoxFuture, KvResult, Timestamp};
 
 /// Evaluates a request. Each command is boxed by itself, so that a small one does not need the
 /// memory of the largest.
@@ -130,6 +132,31 @@ pub(crate) fn run(call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<Answ
         RangeOp::Stats(request) => {
             let answer = stats::run(&call, request).map(Answer::Stats);
             Box::pin(std::future::ready(answer))
+        }
+    }
+}
+
+/// See [`base::Transport::call_local`].
+pub(crate) fn try_run(call: &Call, op: &mut LocalOp<'_>) -> Option<Timestamp> {
+    match op {
+        LocalOp::Get { keys, at, values } => get::try_run(call, keys, *at, values),
+        LocalOp::Lock { keys, mode, values, is_proposed } => {
+            lock::try_run(call, keys, *mode, values, is_proposed)
+        }
+
+        LocalOp::Scan { span, reverse, at, limit_rows, limit_bytes, rows, resume } => {
+            let request = ScanRequest {
+                span: (*span).clone(),
+                reverse: *reverse,
+                at: *at,
+                limit_rows: *limit_rows,
+                limit_bytes: *limit_bytes,
+                fragment: None,
+                parts: 0,
+            };
+            let page = scan::try_run(call, &request, rows)?;
+            **resume = page.resume;
+            Some(page.read_ts)
         }
     }
 }

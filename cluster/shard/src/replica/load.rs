@@ -1,6 +1,7 @@
 //! Counts the requests of a range, and keeps a sample of their keys to find a split that divides them.
 
 use base::Key;
+use base::api::local::LocalOp;
 use base::api::{RangeOp, Write};
 use base::colocation::{SMALL_COMMIT_KEYS, outline, sample_weight};
 use parking_lot::Mutex;
@@ -63,6 +64,17 @@ impl Load {
         }
     }
 
+    /// The same for a local call.
+    pub(crate) fn note_local(&self, op: &LocalOp<'_>) {
+        match op {
+            LocalOp::Get { keys, .. } => self.count(RequestKind::Lookup, keys.iter()),
+            LocalOp::Lock { keys, .. } => self.count(RequestKind::Lock, keys.iter()),
+            LocalOp::Scan { span, .. } => {
+                self.count(RequestKind::Scan, [&span.start, &span.end].into_iter())
+            }
+        }
+    }
+
     fn count<'k>(&self, kind: RequestKind, keys: impl ExactSizeIterator<Item = &'k Key>) {
         let len = keys.len();
         if len == 0 {
@@ -74,7 +86,9 @@ impl Load {
             return;
         }
 
-        let keys: Vec<&Key> = keys.step_by(len.div_ceil(SMALL_COMMIT_KEYS)).collect();
+        let mut keys: smallvec::SmallVec<[&Key; 8]> =
+            keys.step_by(len.div_ceil(SMALL_COMMIT_KEYS)).collect();
+        keys.sort_unstable();
         let sample = Sample { keys: outline(&keys), kind };
         let mut samples = self.samples.lock();
         base::memory::uncharged(|| {
