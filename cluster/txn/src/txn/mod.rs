@@ -103,8 +103,6 @@ pub struct Txn {
     pub(crate) unspillable_bytes: usize,
     /// How many locks the last spill of locks has left.
     pub(crate) unspillable_locks: usize,
-    /// See [`Txn::exempt`].
-    pub(crate) exempt_bytes: usize,
     /// Shared with its readers, so it tells whether there are any.
     pub(crate) readers: Option<Arc<()>>,
     /// For a reader: the transaction whose intents it sees.
@@ -156,7 +154,6 @@ impl Txn {
             spill_bytes: usize::MAX,
             unspillable_bytes: 0,
             unspillable_locks: 0,
-            exempt_bytes: 0,
             readers: None,
             reads_for: None,
             reads_before: None,

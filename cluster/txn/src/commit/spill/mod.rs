@@ -28,6 +28,7 @@ use crate::snapshots::PinnedSnapshot;
 use crate::spawned::Spawned;
 use crate::txn::{Isolation, Txn};
 use crate::watch::TxnWatch;
+use base::api::lock::LockStrength;
 use base::api::push::{PushRequest, PushResponse};
 use base::api::spill::{Boundaries, Sequencing, WriteStamp};
 use base::api::{RangeOp, RangeResponse, ReadAt, TxnAnchor, Write};
@@ -130,16 +131,6 @@ impl Txn {
         }
     }
 
-    /// So many bytes of the buffer do not count against the transaction's limit, until the next spill.
-    pub fn exempt(&mut self, bytes: usize) {
-        self.exempt_bytes = bytes;
-    }
-
-    /// What counts against that limit.
-    pub fn limited_bytes(&self) -> usize {
-        self.buffer.bytes().saturating_sub(self.exempt_bytes)
-    }
-
     fn can_spill(&self) -> bool {
         let is_known = match &self.spilled {
             Some(spilled) => spilled.listed.is_none(),
@@ -184,7 +175,7 @@ impl Txn {
             self.buffer.forget_stamps();
         }
 
-        (self.unspillable_bytes, self.exempt_bytes) = (self.buffer.bytes_with_history(), 0);
+        self.unspillable_bytes = self.buffer.bytes_with_history();
         if with_locks {
             self.unspillable_locks = self.locks.len();
         }
@@ -253,13 +244,15 @@ impl Txn {
     }
 
     /// Begins to turn the locks on these keys into intents, as far as they were taken since the mark. They must be for
-    /// rows that the statement goes on to write.
+    /// rows that the statement goes on to write, or refers to.
     pub async fn spill_locks(&mut self, keys: Vec<Key>, mark: usize) -> KvResult<()> {
         if !self.can_spill() {
             return Ok(());
         }
-        let keys: BTreeSet<Key> =
-            keys.into_iter().filter(|key| !self.buffer.contains(key)).collect();
+        let keys: BTreeSet<Key> = keys
+            .into_iter()
+            .filter(|key| !self.buffer.contains(key) && !self.is_locked_in_copy(key))
+            .collect();
         let mut keys: Vec<Key> =
             self.locks.new_since(mark).filter(|key| keys.contains(*key)).cloned().collect();
         keys.sort();
@@ -267,9 +260,11 @@ impl Txn {
         self.begin_spilling(first).await?;
         self.note_spilled_locks(&keys).await?;
 
-        // Such a check leaves no lock mark: the row is going to get a version.
+        // A row that is going to get a version needs no lock mark.
         let mut locks = self.locks.hand_over(mark, |key| keys.binary_search(key).is_ok());
-        locks.iter_mut().for_each(|(.., lock)| lock.is_live = false);
+        locks
+            .iter_mut()
+            .for_each(|(.., lock)| lock.is_live &= lock.strength < LockStrength::NoKeyExclusive);
         self.enqueue(Vec::new(), locks, Boundaries::default());
         self.send_pending().await
     }
