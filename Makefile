@@ -8,6 +8,7 @@
 # make check     the quick loop: format, and all tests that need neither RocksDB nor a server
 # make simulate  the simulator's long run (docs/reliability.md)
 # make crossed   all SQL scripts with splits, pages of one row and spills, then dumped, restored and copied
+# make large-upsert  five million upserts under a savepoint on a node with 750 MB; ROWS sets another number
 # make deny compose   checks dependencies and docker-compose.yml, with tools that micromamba installs; CI runs both
 # make torture   real processes under faults, for TIME seconds (docs/reliability.md)
 # make upgrade   a rolling upgrade under load from the last release, which it builds unless OLD names its binary
@@ -25,7 +26,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: bench crossed delegated joins compose run build test check simulate fuzz torture upgrade python-lints placement import-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
+.PHONY: large-upsert bench crossed delegated joins compose run build test check simulate fuzz torture upgrade python-lints placement import-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -88,6 +89,9 @@ simulate: deps rocksdb
 
 crossed: deps rocksdb
 	cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture --test-threads 1 slt::crossed
+
+large-upsert: deps rocksdb
+	cargo test --release --locked --workspace --test cluster -- --ignored --nocapture millions_of_upserts
 
 # The SQL scripts, with each transaction on another node if it may run there.
 delegated: deps rocksdb

@@ -77,9 +77,8 @@ async fn each_statement_sees_those_before_it_and_changes_a_row_once() {
         assert_eq!(value(&other, SUMS).await, "20000 20000 20000", "{sql}");
     }
 
-    // What is written under a savepoint stays in memory, and can be taken back.
-    run(&client, "SAVEPOINT s").await;
-    assert_eq!(failure(&client, "UPDATE t SET n = 0").await, "53200");
+    // What is written under a savepoint can be taken back.
+    run(&client, "SAVEPOINT s; UPDATE t SET n = 0").await;
     run(&client, "ROLLBACK TO s; DELETE FROM t WHERE id < 100").await;
     assert_eq!(failure(&client, "INSERT INTO t VALUES (20000, 0)").await, "23505");
     run(&client, "ROLLBACK TO s; COMMIT").await;
@@ -222,4 +221,93 @@ async fn a_spilled_insert_with_a_foreign_key_keeps_its_last_rows() {
         }
         assert_eq!(value(&client, "SELECT count(*) FROM line").await, "80");
     }
+}
+
+/// Upserts so many rows under a savepoint, of which half are there. Then it updates them all in many statements, and
+/// takes that back.
+async fn upsert_under_a_savepoint(client: &Client, rows: u64) {
+    let upsert = |from: u64, to: u64| {
+        format!(
+            "INSERT INTO t SELECT g, 1, md5(g::text) FROM generate_series({from}, {to}) g
+             ON CONFLICT (id) DO UPDATE SET n = t.n + 1"
+        )
+    };
+    let half = rows / 2;
+    run(client, "CREATE TABLE t (id int PRIMARY KEY, n int, note text); CREATE INDEX ON t (n)")
+        .await;
+    run(
+        client,
+        &format!("INSERT INTO t SELECT 2 * g, 1, md5(g::text) FROM generate_series(1, {half}) g"),
+    )
+    .await;
+
+    run(client, "BEGIN; SAVEPOINT kept").await;
+    assert_eq!(client.execute(&upsert(1, rows), &[]).await.expect("upserts"), rows);
+    run(client, "SAVEPOINT undone").await;
+    for first in (1..rows).step_by(1_000) {
+        run(client, &format!("SAVEPOINT one; {}; RELEASE one", upsert(first, first + 999))).await;
+    }
+    assert_eq!(value(client, "SELECT sum(n) FROM t").await, (5 * half).to_string());
+    run(client, "ROLLBACK TO undone; COMMIT").await;
+
+    let by_table = value(client, "SELECT count(note) || ' ' || sum(n) FROM t").await;
+    assert_eq!(by_table, format!("{rows} {}", 3 * half));
+    run(client, "SET enable_seqscan = off").await;
+    for (n, count) in [(1, half), (2, half), (3, 0)] {
+        assert_eq!(
+            value(client, &format!("SELECT count(*) FROM t WHERE n = {n}")).await,
+            count.to_string()
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn upserts_spill_under_a_savepoint() {
+    let cluster = Cluster::start(3).await;
+    let client = cluster.client(1).await;
+    run(&client, LIMITS).await;
+    upsert_under_a_savepoint(&client, 8_000).await;
+}
+
+#[tokio::test]
+#[ignore = "takes minutes: make large-upsert"]
+async fn millions_of_upserts_fit_a_small_node() {
+    const BUDGET: u64 = 750_000_000;
+    let rows = std::env::var("ROWS").map_or(5_000_000, |rows| rows.parse().expect("a number"));
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.nodes[0].spawn_with(&[("SHARDDB_MEMORY_BYTES", &BUDGET.to_string())]);
+    upsert_under_a_savepoint(&cluster.client(0).await, u64::next_multiple_of(rows, 1_000)).await;
+
+    let status = std::fs::read_to_string(format!("/proc/{}/status", cluster.nodes[0].pid()))
+        .expect("a status");
+    let peak =
+        status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.split_whitespace().next());
+    let peak = peak.and_then(|kib| kib.parse::<u64>().ok()).expect("a peak") << 10;
+    println!("{rows} rows: at most {} MB were resident", peak / 1_000_000);
+    assert!(peak <= BUDGET);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_statement_that_has_spilled_runs_again_and_is_prepared() {
+    let cluster = Cluster::start(3).await;
+    let (client, other) = (cluster.client(1).await, cluster.client(2).await);
+    run(&client, "CREATE TABLE t (id int PRIMARY KEY, n int); CREATE INDEX ON t (n); INSERT INTO t VALUES (0, 0)").await;
+    run(&client, LIMITS).await;
+    let pid = value(&client, "SELECT pg_backend_pid()").await;
+    run(&other, "BEGIN; UPDATE t SET n = 10").await;
+
+    // The join finds row 0 changed when the inserts have spilled.
+    let large = "BEGIN; INSERT INTO t VALUES (1, 100); SAVEPOINT s;
+        WITH new AS (INSERT INTO t SELECT g, 1 FROM generate_series(1, 3000) g ON CONFLICT (id) DO UPDATE SET n = t.n + 1 RETURNING id)
+        UPDATE t SET n = n + 1 FROM (SELECT min(id) FROM new) m WHERE id < min";
+    let commit = async {
+        let blockers = format!("SELECT cardinality(pg_blocking_pids({pid}))");
+        eventually("it waits", async || value(&other, &blockers).await == "1").await;
+        run(&other, "COMMIT").await;
+    };
+    tokio::join!(run(&client, large), commit);
+
+    run(&client, "SAVEPOINT s; DELETE FROM t; ROLLBACK TO s; PREPARE TRANSACTION 'p'").await;
+    run(&other, "COMMIT PREPARED 'p'").await;
+    assert_eq!(value(&other, SUMS).await, "3001 3111 3111");
 }
