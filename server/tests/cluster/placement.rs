@@ -335,12 +335,12 @@ async fn ranges_split_merge_and_are_copied_across_raft_partitions() {
         value(&client, &format!("SELECT sharddb.set_setting('{name}', '{to}')")).await
     };
     let count = value(&client, "SELECT count(*) FROM sharddb.ranges").await;
+    set("placement.window_ms", 500).await;
     set("range.max_bytes", 1_000_000).await;
     client.batch_execute(WIDE).await.expect("loads");
     wait_for(&client, &format!("count(*) > {count} + 2 FROM sharddb.ranges")).await;
 
     set("range.max_bytes", 1_000_000_000).await;
-    set("placement.window_ms", 100).await;
     wait_for(
         &client,
         "count(*) >= 2 FROM sharddb.events WHERE action LIKE 'merge%' AND error IS NULL",
