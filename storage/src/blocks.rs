@@ -2,7 +2,7 @@
 //!
 //! **The invariant: a block has exactly the rows that its span has for a reader at or above its `since`, in every
 //! snapshot that may use it.** The rules of [`crate::cache`] see to the writes, and the span had no version
-//! above `since`. A new intent counts as a write of its row.
+//! above `since`. Its intents were committed by then, and a new one counts as a write of its row.
 
 use crate::cache::spans::Origin;
 use crate::{Keyspace, Snapshot};
@@ -56,7 +56,8 @@ pub fn cuts(snapshot: &Snapshot, span: &Span, parts: usize) -> Option<Vec<Key>> 
     })
 }
 
-/// Keeps a block of all rows that the snapshot has in a span. **No version there may lie above `since`.**
+/// Keeps a block of all rows that the snapshot has in a span. **All versions and intents there must be committed at or
+/// below `since`.**
 pub fn keep(snapshot: &Snapshot, span: Span, since: Timestamp, block: Arc<dyn ColumnBlock>) {
     let (caches, bytes, origin) = (&snapshot.caches, block.bytes(), Origin::Reader(snapshot.begun));
 

@@ -7,11 +7,21 @@
 //! it is noted, its intents are committed and its versions written at or below `since`. A row can come only by a new
 //! intent or a new version with a value, and these cut it by the rules of [`super`]. The tombstones that the intents
 //! become do not.
+//!
+//! A writing fragment notes such spans ahead, so that not even the first reader has to pass them. They are *pending* until
+//! somebody meets a committed write of that statement, which proves that no savepoint has taken it back.
 
 use super::Kind;
 use super::map::{Bound, Reader};
 use crate::Snapshot;
-use base::{Key, Span, Timestamp};
+use base::{Key, Span, Timestamp, TxnId};
+
+/// The writes of a transaction with one sequence number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Deletion {
+    pub txn: TxnId,
+    pub sequence: u64,
+}
 
 /// The span without the deleted rows with which a scan at the timestamp would begin.
 pub fn without_deleted(snapshot: &Snapshot, span: &Span, at: Timestamp, reverse: bool) -> Span {
@@ -39,4 +49,15 @@ pub fn note_deleted(snapshot: &Snapshot, span: &Span, at: Timestamp, intents: us
     if !span.is_empty() && intents as u64 >= Kind::Rows.steps_min(snapshot) {
         Kind::Rows.keep(snapshot, &Bound::border(&span.start), &span.end, at, true);
     }
+}
+
+/// Notes that a span has no row once a deletion commits. **Only its transaction may have intents there.**
+pub fn note_pending(snapshot: &Snapshot, span: &Span, deletion: Deletion) {
+    let bounds = (&Bound::border(&span.start), &span.end[..]);
+    Kind::Rows.keep_for(snapshot, bounds, Timestamp::MAX, true, Some(deletion));
+}
+
+/// A write of the deletion under this key is committed at or below the timestamp.
+pub fn commit_deleted(snapshot: &Snapshot, key: &[u8], deletion: Deletion, at: Timestamp) {
+    Kind::Rows.look(snapshot, key, |spans| spans.commit(deletion, at));
 }

@@ -5,6 +5,7 @@
 //! chain merges parts of similar age, so a reader walks only over what has died shortly before its snapshot.
 
 use super::Limits;
+use super::deleted::Deletion;
 use crate::KeyBuf;
 use crate::cache::Tick;
 use base::Timestamp;
@@ -34,6 +35,8 @@ pub(super) struct DeadSpan {
     pub(super) needs: Tick,
     /// It is known to be worth a jump. What a cut leaves of a span may be next to nothing.
     pub(super) is_long: bool,
+    /// Nobody uses it until this is known to be committed.
+    pub(super) pending: Option<Deletion>,
 }
 
 /// What a reader may use.
@@ -87,7 +90,9 @@ impl SpanMap {
         let from = first.as_deref().unwrap_or(lower);
         let inside = self.spans.range_mut::<[u8], _>((Included(from), Excluded(upper)));
         let usable = inside.filter(|(_, kept)| {
-            kept.span.since <= reader.at && kept.span.needs.is_valid_for(reader.contains)
+            kept.span.pending.is_none()
+                && kept.span.since <= reader.at
+                && kept.span.needs.is_valid_for(reader.contains)
         });
         match reverse {
             false => first_chain(usable, clock),
@@ -132,6 +137,13 @@ impl SpanMap {
         }
     }
 
+    /// Opens the spans of a deletion to readers at or above a timestamp.
+    pub(super) fn commit(&mut self, deletion: Deletion, since: Timestamp) {
+        for kept in self.spans.values_mut().filter(|kept| kept.span.pending == Some(deletion)) {
+            (kept.span.pending, kept.span.since) = (None, since);
+        }
+    }
+
     /// Merges spans of the chain around a key until it is short enough.
     pub(super) fn merge_around(&mut self, key: &[u8], now: Tick) {
         while let Some(second) = self.pair_to_merge(key, now).map(<[u8]>::to_vec) {
@@ -162,6 +174,7 @@ impl SpanMap {
         let spans = self.spans.range::<[u8], _>((Included(first), Unbounded));
         let pairs = spans.clone().zip(spans.skip(1));
         let pairs = pairs.take_while(|((_, left), (start, _))| left.span.end == **start);
+        let pairs = pairs.filter(|((_, left), (_, right))| left.span.pending == right.span.pending);
         if pairs.clone().count() < self.limits.chain_max {
             return None;
         }

@@ -41,7 +41,7 @@ use crate::mvcc::{self, TIMESTAMP_LEN};
 use crate::{KeyBuf, Keyspace, Snapshot};
 use base::Timestamp;
 use base::zoo::Bug;
-pub use deleted::{note_deleted, without_deleted};
+pub use deleted::{Deletion, commit_deleted, note_deleted, note_pending, without_deleted};
 pub(crate) use map::SpanMap;
 use map::{Bound, DeadSpan};
 pub(crate) use sweep::Sweep;
@@ -134,6 +134,18 @@ impl Kind {
 
     /// Rule 2: keeps what a scan has found in a snapshot.
     fn keep(self, snapshot: &Snapshot, start: &Bound, end: &[u8], since: Timestamp, is_long: bool) {
+        self.keep_for(snapshot, (start, end), since, is_long, None);
+    }
+
+    /// The same for a span that may rest on an uncommitted deletion.
+    fn keep_for(
+        self,
+        snapshot: &Snapshot,
+        (start, end): (&Bound, &[u8]),
+        since: Timestamp,
+        is_long: bool,
+        pending: Option<Deletion>,
+    ) {
         let (caches, lower) = (&snapshot.caches, self.border_before(start));
         let Some(partition) = caches.covering(self.keyspace(), lower, end) else { return };
         let State { changes, dead_spans, .. } = &mut *partition.state.lock();
@@ -151,7 +163,11 @@ impl Kind {
         let spans = &mut dead_spans[self as usize];
         partition.note_held(Content::DeadSpans);
         base::memory::uncharged(|| {
-            spans.insert(lower, start, DeadSpan { end: end.into(), since, needs, is_long });
+            spans.insert(
+                lower,
+                start,
+                DeadSpan { end: end.into(), since, needs, is_long, pending },
+            );
 
             // Only the new span is cut: the others were when the write began.
             holes.iter().for_each(|(from, to)| spans.cut(from, to));

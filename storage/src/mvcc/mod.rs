@@ -36,7 +36,9 @@ pub mod tickets;
 mod version;
 mod visit;
 
-pub use crate::dead_spans::{note_deleted, without_deleted};
+pub use crate::dead_spans::{
+    Deletion, commit_deleted, note_deleted, note_pending, without_deleted,
+};
 pub(crate) use alike::Alike;
 pub use alike::IntentRun;
 pub use check_intents::{check_intent, check_intents};

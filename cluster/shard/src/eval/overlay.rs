@@ -16,6 +16,9 @@ const INTENTS_MAX: usize = 16_384;
 /// one.
 const BLOCKED_MAX: usize = 256;
 
+/// So many intents in a span are likely to come from a large transaction.
+const CROWD: usize = 64;
+
 /// The effect of the intents in a span on a read.
 #[derive(Default)]
 pub(super) struct Overlay {
@@ -92,6 +95,26 @@ impl Overlay {
 /// True if the reader's transaction has written it since the statement began.
 fn is_too_new(read_view: &ReadView<'_>, intent: RawIntent<'_>) -> bool {
     intent.sequence >= read_view.horizon && read_view.own == Some(intent.txn)
+}
+
+/// True if a span has so many intents that a page should not look for all of them. They may show that a large
+/// DELETE is committed, over whose rows readers can jump from then on.
+pub(super) fn is_crowded(read_view: &ReadView<'_>, span: &Span, mode: ScanMode) -> KvResult<bool> {
+    let (snapshot, mut count) = (&read_view.view.snapshot, 0);
+    let rest = mvcc::visit_intents(snapshot, span, mode, &mut |key, intent| {
+        count += 1;
+        if count < CROWD {
+            return ControlFlow::Continue(());
+        }
+
+        let meaning = read_view.conflicts.meaning(intent.txn, intent.ts, read_view.at, None);
+        if intent.op == RawOp::Delete && meaning == IntentVisibility::Visible {
+            let deletion = mvcc::Deletion { txn: intent.txn, sequence: intent.sequence };
+            mvcc::commit_deleted(snapshot, key, deletion, read_view.at);
+        }
+        ControlFlow::Break(())
+    })?;
+    Ok(rest.is_some())
 }
 
 fn is_committed(

@@ -14,7 +14,7 @@ use base::{Key, KvError, KvResult, Span, Timestamp, TxnId, Version};
 use std::ops::ControlFlow;
 use std::slice::from_ref;
 use std::sync::atomic::Ordering;
-use storage::mvcc::{self, RawIntent, RawOp, ScanMode};
+use storage::mvcc::{self, Deletion, RawIntent, RawOp, ScanMode};
 
 /// Most intents of a span that are read at once.
 const SPAN_BATCH: usize = 4_096;
@@ -68,7 +68,15 @@ async fn first_inside(
 
     let commands = Some(call.replica.writes.load(Ordering::SeqCst))
         .filter(|_| !call.replica.sequencer.is_being_written(LatchSpans::spans(from_ref(span))));
-    let mut page = IntentPage::read(call, &call.pin(term).await?, txn, span)?;
+    let view = call.pin(term).await?;
+    let mut page = IntentPage::read(call, &view, txn, span)?;
+    if let (Some((key, sequence, written)), TxnStatus::Committed(ts)) = (&page.deletion, status)
+        && *written <= ts
+    {
+        mvcc::commit_deleted(&view.snapshot, key, Deletion { txn, sequence: *sequence }, ts);
+    }
+
+    drop(view);
     let next = page.next.take();
     if let Some(page) = as_span(call, term, (txn, status), page, commands).await? {
         under(call, txn, status, page.own.into_iter().map(|intent| intent.key).collect()).await?;
@@ -92,6 +100,8 @@ struct IntentPage {
     /// Other transactions have intents between these, or parts in them.
     is_mixed: bool,
     bytes: usize,
+    /// The key, sequence number and timestamp of the first one that deletes.
+    deletion: Option<(Key, u64, Timestamp)>,
     /// The first one that was not read.
     next: Option<Key>,
 }
@@ -123,6 +133,9 @@ impl IntentPage {
                     let len = (intent.op != RawOp::Check).then_some(intent.value_len());
                     page.bytes += key.len() + intent.value_len();
                     page.own.push(OwnIntent { key: Key::copy_from(key), ts: intent.ts, len });
+                }
+                if is_alone && intent.op == RawOp::Delete && page.deletion.is_none() {
+                    page.deletion = Some((Key::copy_from(key), intent.sequence, intent.ts));
                 }
                 page.is_mixed |= !is_alone && !page.own.is_empty();
                 ControlFlow::Continue(())

@@ -1,7 +1,7 @@
 //! Scan: one page of the live rows of a span, raw or through a plan fragment. Touches the span's
 //! nearest part inside the range, as a read.
 
-use super::overlay::Overlay;
+use super::overlay::{Overlay, is_crowded};
 use super::read::{self, ReadView};
 use super::scan_page::{Feed, Page};
 use super::{merged, scan_blocks};
@@ -12,11 +12,11 @@ use base::api::scan::{ScanRequest, ScanResponse};
 use base::{Key, KvResult, RowBuffer, Span};
 use storage::mvcc::{self, ScanMode};
 
-/// About how many versions a page of a forward scan covers while there are many intents.
-const FORWARD_VERSIONS_MAX: usize = 32_768;
+/// About how many versions a page covers while there are many intents.
+const VERSIONS_MAX: usize = 8_192;
 
-/// The same of a backward scan, which has to look at each of them. It mostly wants few rows.
-const BACKWARD_VERSIONS_MAX: usize = 1_024;
+/// The same for a scan that wants few rows, as backward ones mostly do.
+const SHORT_VERSIONS_MAX: usize = 1_024;
 
 pub(super) async fn run(call: &Call, request: ScanRequest) -> KvResult<ScanResponse> {
     tracing::trace!(target: "statement", "scan::run");
@@ -57,35 +57,38 @@ fn evaluate(
     let part = &mvcc::without_deleted(snapshot, own, at, request.reverse);
     let has_many =
         !read_view.view.is_free_of_intents && call.replica.intents.is_large(read_view.view.term);
-    let mut span = if has_many { near(read_view, part, request.reverse)? } else { part.clone() };
-    let mut page = Page::start(call, request, buffer)?;
     let way = match request.reverse {
         true => ScanMode::Backward,
         false if has_many => ScanMode::ThroughMany,
         false => ScanMode::Forward,
     };
-    let overlay = Overlay::of_span(read_view, &span, way, page.limits())?;
-    if !overlay.blocked.is_empty() {
-        return Ok(Outcome::Blocked(overlay.blocked));
-    }
 
-    // If there are many intents, only the first of them were read, and the page ends with them.
-    match (overlay.rest.clone(), request.reverse) {
-        (None, _) => {}
-        (Some(rest), false) => span.end = rest,
-        (Some(rest), true) => span.start = rest.after(),
-    }
+    // The intents of a range may all belong to another table.
+    let has_many = has_many && is_crowded(read_view, part, way)?;
+    let (mut page, mut span, mut last) = (Page::start(call, request, buffer)?, part.clone(), None);
 
     // A page with a limit of rows has to end at any one of them.
     if !request.reverse && request.limit_rows == 0 && page.fragment().is_some() {
-        let end = overlay.written.key(0).map_or_else(|| span.end.clone(), Key::copy_from);
-        span.start = scan_blocks::fill(call, read_view, &mut page, Span::new(span.start, end))?;
-    }
-    let mut last = None;
-    if page.goes_on() {
-        last = fill(read_view, &mut page, &span, &overlay, request.reverse)?;
+        match scan_blocks::fill(call, read_view, &mut page, span.clone(), way)? {
+            Outcome::Done(unread) => span.end = unread,
+            Outcome::Blocked(intents) => return Ok(Outcome::Blocked(intents)),
+        }
     } else {
-        span.end = span.start.clone();
+        if has_many {
+            span = near(read_view, part, request)?;
+        }
+        let overlay = Overlay::of_span(read_view, &span, way, page.limits())?;
+        if !overlay.blocked.is_empty() {
+            return Ok(Outcome::Blocked(overlay.blocked));
+        }
+
+        // If there are many intents, only the first of them were read, and the page ends with them.
+        match (overlay.rest.clone(), request.reverse) {
+            (None, _) => {}
+            (Some(rest), false) => span.end = rest,
+            (Some(rest), true) => span.start = rest.after(),
+        }
+        last = fill(read_view, &mut page, &span, &overlay, request.reverse)?;
     }
 
     let wanted = &request.span;
@@ -143,11 +146,11 @@ fn fill(
     Ok(last)
 }
 
-/// The part of a span in which one page looks for intents. While those of a large transaction are being resolved,
-/// the search passes all that are gone, and there are about as many of them as versions.
-fn near(read_view: &ReadView<'_>, part: &Span, reverse: bool) -> KvResult<Span> {
-    let versions = if reverse { BACKWARD_VERSIONS_MAX } else { FORWARD_VERSIONS_MAX };
-    Ok(mvcc::near(&read_view.view.snapshot, part, reverse, versions)?)
+/// The part of a span in which one page looks for intents. Those of a large transaction may lie far ahead.
+fn near(read_view: &ReadView<'_>, part: &Span, request: &ScanRequest) -> KvResult<Span> {
+    let is_short = request.reverse || (1..=SHORT_VERSIONS_MAX as u64).contains(&request.limit_rows);
+    let versions = if is_short { SHORT_VERSIONS_MAX } else { VERSIONS_MAX };
+    Ok(mvcc::near(&read_view.view.snapshot, part, request.reverse, versions)?)
 }
 
 /// What is unread behind the last row.

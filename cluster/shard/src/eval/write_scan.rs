@@ -19,7 +19,8 @@ use base::api::{ReadAt, Write, WriteCondition, WriteOp};
 use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Span, Timestamp};
 use bytes::Bytes;
-use storage::mvcc::Intent;
+use std::ops::ControlFlow;
+use storage::mvcc::{self, Deletion, Intent, RawOp, ScanMode};
 
 /// What an intent takes in a command besides its keys and values.
 const INTENT_BYTES: usize = 48;
@@ -48,6 +49,7 @@ pub(super) async fn run(
     while !page.writes.is_empty() && !page.try_write().await? {
         call.check_deadline().map_err(|_| KvError::Unavailable("intents keep changing".into()))?;
     }
+    page.note_emptied()?;
     Ok(Box::new(page.answer))
 }
 
@@ -121,6 +123,40 @@ impl Page<'_> {
             replicate(&call.replica, &view, latch, plan).await?;
         }
         Ok(true)
+    }
+
+    /// Tells the store if the page has deleted all its rows, so that readers can jump over it after the commit.
+    fn note_emptied(&self) -> KvResult<()> {
+        let (request, answer) = (self.request, &self.answer);
+        let is_delete = self.writes.first().is_some_and(|write| write.op == WriteOp::Delete);
+        if !is_delete || answer.rows_written != answer.rows_read {
+            return Ok(());
+        }
+
+        let Span { start, end } = &request.scan.span;
+        let span = Span::new(
+            start.clone(),
+            answer.resume.as_ref().map_or(end, |rest| &rest.start).clone(),
+        );
+        let (snapshot, txn) = (self.call.replica.env.engine.snapshot(), request.anchor.txn);
+        let other =
+            mvcc::visit_intents(
+                &snapshot,
+                &span,
+                ScanMode::Forward,
+                &mut |_, intent| match intent.txn == txn && intent.op == RawOp::Delete {
+                    true => ControlFlow::Continue(()),
+                    false => ControlFlow::Break(()),
+                },
+            )?;
+
+        if other.is_none()
+            && mvcc::any_newer(&snapshot, &span, self.snapshot, Timestamp::MAX)?.is_none()
+        {
+            let sequence = request.sequencing.stamp.sequence;
+            mvcc::note_pending(&snapshot, &span, Deletion { txn, sequence });
+        }
+        Ok(())
     }
 
     /// Ends the page where the command is full, or at the first row lock of another transaction.
