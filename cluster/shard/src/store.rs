@@ -90,6 +90,7 @@ impl Store {
             resolving: Mutex::default(),
             commits: Commits::default(),
             announced: Default::default(),
+            fragment_rows: Default::default(),
             admission: Admission::default(),
             cleanup_pace: Default::default(),
             is_stopping: Default::default(),
@@ -207,6 +208,11 @@ impl Store {
             let locks = replica.locks();
             (held + locks.len(), waiting + locks.waiting())
         })
+    }
+
+    /// How many rows writing fragments have written here.
+    pub fn fragment_rows(&self) -> u64 {
+        self.ranges.env.fragment_rows.load(std::sync::atomic::Ordering::Relaxed)
     }
 
     /// How many intents of announced commits were replaced by the next writer of their row.

@@ -311,3 +311,27 @@ async fn a_statement_that_has_spilled_runs_again_and_is_prepared() {
     run(&other, "COMMIT PREPARED 'p'").await;
     assert_eq!(value(&other, SUMS).await, "3001 3111 3111");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn large_updates_and_deletes_run_at_the_shards() {
+    let cluster = Cluster::start(3).await;
+    let (client, other) = (filled(&cluster).await, cluster.client(2).await);
+    run(&client, "ALTER TABLE t ADD CHECK (n < 10)").await;
+    assert_eq!(failure(&client, "UPDATE t SET n = n + id / 20000 * 9").await, "23514");
+
+    for (sql, written, sums) in [
+        ("UPDATE t SET n = n + 1", Some("20000"), "20000 40000 40000"),
+        ("UPDATE t SET n = n + 1 WHERE id % 2000 = 0", None, "20000 40010 40010"),
+        ("DELETE FROM t WHERE id > 500", Some("19500"), "500 1000 1000"),
+        ("UPDATE t SET n = n + 1 + (random() * 0)::int", None, "500 1500 1500"),
+    ] {
+        let lines = client.query(&format!("EXPLAIN ANALYZE {sql}"), &[]).await.expect(sql);
+        let mut lines = lines.iter().map(|line| line.get::<_, &str>(0).trim());
+        assert_eq!(
+            lines.find_map(|line| line.strip_prefix("Rows Written on Shards: ")),
+            written,
+            "{sql}"
+        );
+        assert_eq!(value(&other, SUMS).await, sums, "{sql}");
+    }
+}

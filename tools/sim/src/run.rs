@@ -154,6 +154,8 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
     tally
         .insert(("intent", "replaced"), lives.map(|life| life.node.store.replaced_intents()).sum());
     for life in cluster.ids().into_iter().filter_map(|id| cluster.life(id)) {
+        *tally.entry(("row of a writing fragment", "done")).or_default() +=
+            life.node.store.fragment_rows();
         *tally.entry(("key", "ingested")).or_default() += life.node.store.ingested_keys();
         let reads = life.node.disk.read_counts();
         *tally.entry(("row", "cached")).or_default() += reads.row_cache_hits;

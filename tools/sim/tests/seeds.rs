@@ -272,6 +272,7 @@ fn seeds_with_spills() {
     let done = run_theme(Theme::Spills);
     eprintln!("{done:?}");
     assert!(testkit::seeds(1..THEME_SEEDS).count() < 10 || done.contains_key("rollback of spills"));
+    assert!(testkit::seeds(1..THEME_SEEDS).count() < 10 || done["row of a writing fragment"] > 0);
 }
 
 #[test]

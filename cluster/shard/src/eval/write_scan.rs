@@ -20,6 +20,7 @@ use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Span, Timestamp};
 use bytes::Bytes;
 use std::ops::ControlFlow;
+use std::sync::atomic::Ordering;
 use storage::mvcc::{self, Deletion, Intent, RawOp, ScanMode};
 
 /// What an intent takes in a command besides its keys and values.
@@ -49,7 +50,9 @@ pub(super) async fn run(
     while !page.writes.is_empty() && !page.try_write().await? {
         call.check_deadline().map_err(|_| KvError::Unavailable("intents keep changing".into()))?;
     }
+
     page.note_emptied()?;
+    call.replica.env.fragment_rows.fetch_add(page.answer.rows_written, Ordering::Relaxed);
     Ok(Box::new(page.answer))
 }
 

@@ -51,6 +51,8 @@ pub(crate) struct Env {
     /// Committed transactions whose intents reads have met.
     pub(crate) commits: Commits,
     pub(crate) announced: Announced,
+    /// Rows that writing fragments have reported.
+    pub(crate) fragment_rows: AtomicU64,
     pub(crate) admission: Admission,
     pub(crate) cleanup_pace: crate::cleanup_pace::CleanupPace,
     /// The node is handing its ranges over, and takes none back.

@@ -1,6 +1,7 @@
 //! Scripted schedules: each leads a calm cluster through the exact steps of one race that random faults seldom find.
 
 mod announcements;
+mod bulk_writes;
 mod cached_tables;
 mod caches;
 mod commits;
@@ -85,6 +86,11 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         nodes::panic_in_every_loop => None,
         nodes::late_registration => None,
         nodes::deadlock_across_nodes => None,
+        bulk_writes::repeated_page => Some(Bug::RepeatedFragmentSkipsRows),
+        bulk_writes::page_after_the_commit => None,
+        bulk_writes::changed_rows => Some(Bug::FragmentOverwritesChange),
+        bulk_writes::locked_row => None,
+        bulk_writes::undone_delete => None,
         delegation::crash_after_the_commit => Some(Bug::DelegatedRunsTwice),
         delegation::crash_after_the_commit_of_a_pipeline => Some(Bug::DelegatedRunsTwice),
         delegation::cut_off_before_the_commit => None,
@@ -155,6 +161,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         syncs::leader_with_a_hanging_disk => None,
         syncs::snapshot_before_the_split_of_another_partition => Some(Bug::OtherPartitionsIgnored),
         syncs::messages_of_a_commit => None,
+        bulk_writes::values_are_logged_once => None,
+        bulk_writes::follower_catches_up => Some(Bug::ResolutionMissesBatch),
         stalls::transfers => None,
         stalls::splits => None,
         stalls::rolling_restart => None,

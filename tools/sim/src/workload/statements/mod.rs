@@ -12,11 +12,13 @@
 //! * `joins`: parallel joins; each gives all its rows once, at one snapshot.
 //! * `tenants`: accounts and their entries, which placement regroups; with the outbox of `slots`.
 //! * `savepoints`: spilled writes that are rolled back, beside another workload.
+//! * `bulk_writes`: writing fragments, likewise; each row is changed and counted once.
 //! * `templates`: copies of a database beside the sweeper.
 //! * `slots`: an outbox whose replication slot has each commit once, in order.
 //! * `backups`: copies of the database, by backup and restore.
 
 pub(crate) mod backups;
+pub(crate) mod bulk_writes;
 pub(crate) mod connection;
 pub(crate) mod ddl_fault;
 mod hot_rows;
@@ -141,6 +143,7 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
         Box::pin(async move {
             if connection.theme() == Theme::Spills {
                 connection.run(savepoints::TABLES).await?;
+                connection.run(bulk_writes::TABLES).await?;
             }
             connection.run(text).await
         })
@@ -158,6 +161,9 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
                 let (what, result) = match workload {
                     _ if connection.theme() == Theme::Spills && connection.world().chance(0.4) => {
                         ("savepoints", savepoints::one(connection, id).await)
+                    }
+                    _ if connection.theme() == Theme::Spills && connection.world().chance(0.5) => {
+                        bulk_writes::one(connection).await
                     }
                     Workload::Templates if templates::is_due(connection) => {
                         ("copy", templates::copy(connection, id).await)
@@ -197,6 +203,7 @@ pub(crate) async fn check_at_end(clients: &Clients, limit: Duration) {
                 connection.run("SET statement_timeout = '15s'").await?;
                 if connection.theme() == Theme::Spills {
                     savepoints::audit(connection).await?;
+                    bulk_writes::audit(connection).await?;
                 }
                 match workload {
                     Workload::Bids | Workload::Templates => two_phase::outbid(connection).await,
