@@ -1,16 +1,16 @@
 //! Filling a new index, and checking rows that are there against a new constraint.
 
 use super::Ddl;
+use super::load::fill_writer;
 use super::messages::{duplicated_key, duplicates_in_index};
 use super::rewrite::CHUNK_BYTES;
 use base::{Key, KvError, Version, layout as keys};
 use catalog::layout::{RowReader, read_key, row_span};
-use catalog::{CatalogError, Index, RowEncoder, Table};
-use executor::{ExecError, PartialIndexes};
+use catalog::{CatalogError, Index, Table};
+use executor::{ExecError, RowOrigin};
 use sql::execute::internal;
 use sql::load::LoadMode;
 use sql::monitor::sessions::LongCommand;
-use sql::prepare::planning::plan_single;
 use sql::state::errors::{self, catalog_changed};
 use std::sync::Arc;
 use txn::{Isolation, Txn, TxnScan, TxnScanPage};
@@ -49,9 +49,8 @@ impl Ddl<'_> {
             None => RowReader::for_entries(table, &index)?,
         };
 
-        let mut partial = self.partial_indexes(table)?;
-        let mut writer = RowEncoder::default();
-        let mut load = self.sorted_load();
+        let mut writer = fill_writer(&self.view(), table, RowOrigin::Stored, |own| own.id == id)?;
+        let (mut load, mut row) = (self.sorted_load(), Vec::new());
 
         loop {
             self.shared.advance(
@@ -61,10 +60,9 @@ impl Ddl<'_> {
                 0,
             );
             for (_, value) in &page.rows {
-                let row = reader.read(value)?;
-                if self.belongs(partial.as_mut(), &index, &row).await? {
-                    writer.entries(table, &index, &row, |entry| load.put(id, entry))?;
-                }
+                reader.read_into(value, &mut row)?;
+                writer.index(&row, &mut *self.tx).await.map_err(|error| self.failed(error))?;
+                load.put_all(writer.take_entries(), &mut self.tx.txn);
             }
 
             // No query reads the index yet, and the fence keeps writers off.
@@ -98,22 +96,6 @@ impl Ddl<'_> {
             all.resume = page.resume;
         }
         Ok((all, read >= bytes))
-    }
-
-    /// What decides which rows belong to the partial indexes of a table, if it has any. The catalog
-    /// must show the table as it is given.
-    pub(super) fn partial_indexes(&mut self, table: &Table) -> SqlResult<Option<PartialIndexes>> {
-        if table.indexes.iter().all(|index| index.predicate.is_none()) {
-            return Ok(None);
-        }
-        let (view, settings) = (Arc::new(self.view().without_rules()), self.shared.settings());
-
-        // The plan of a write has the predicates of the indexes. DELETE needs no values for it.
-        let sql = format!("DELETE FROM ONLY {}", view.display_name(table.oid));
-        let statement = grammar::parse_statement(&sql)?;
-        let planned = plan_single(&view, &statement, &sql, &[], &settings)?;
-        let context = view.execution_context(settings);
-        Ok(Some(PartialIndexes::new(&planned.plan, context)))
     }
 
     /// Fails if a query returns a row, whatever the transaction's snapshot: `violation` makes the
@@ -172,22 +154,6 @@ impl Ddl<'_> {
 }
 
 impl Ddl<'_> {
-    /// True when a row belongs to an index.
-    pub(super) async fn belongs(
-        &mut self,
-        partial: Option<&mut PartialIndexes>,
-        index: &Index,
-        row: &[Datum],
-    ) -> SqlResult<bool> {
-        match partial {
-            Some(partial) if index.predicate.is_some() => {
-                let found = partial.have(index, row, &mut *self.tx).await;
-                found.map_err(|error| self.failed(error))
-            }
-            _ => Ok(true),
-        }
-    }
-
     /// What has kept an expression from its value.
     pub(super) fn failed(&self, error: ExecError) -> SqlError {
         match error {

@@ -9,15 +9,14 @@
 //! A transaction of many rows gives up when it meets a lock. Only one of a single row waits, and it holds nothing meanwhile.
 
 use crate::Ddl;
+use crate::load::fill_writer;
 use crate::messages::duplicates_in_index;
 use crate::rewrite::CHUNK_BYTES;
 use base::api::lock::{LockStrength, LockWait};
 use base::{Key, Span};
-use catalog::layout::{
-    IndexEntry, RowReader, index_entries, index_span, row_key, row_span, row_value,
-};
+use catalog::layout::{IndexEntry, RowReader, index_span, row_key, row_span, row_value};
 use catalog::{Index, Table};
-use executor::{PartialIndexes, RowExpr};
+use executor::{FillWriter, RowExpr, RowOrigin};
 use sql::common::checksum::Checksum;
 use sql::monitor::sessions::LongCommand;
 use sql::state::errors;
@@ -55,7 +54,7 @@ enum Pass {
 /// Finds the entries of rows in an index.
 struct Entries {
     index: Index,
-    partial: Option<PartialIndexes>,
+    writer: FillWriter,
     /// For the values of entries.
     reader: RowReader,
 }
@@ -103,10 +102,11 @@ impl Ddl<'_> {
         // Functions in the index's predicate act for the owner of the table, as in PostgreSQL.
         let before = self.lend_to(table.owner);
         let filled = async {
-            let (partial, reader) =
-                (self.partial_indexes(table)?, RowReader::for_entries(table, index)?);
+            let writer =
+                fill_writer(&self.view(), table, RowOrigin::Stored, |own| own.id == index.id)?;
+            let reader = RowReader::for_entries(table, index)?;
             let mut pass =
-                Pass::Entries(Box::new(Entries { index: index.clone(), partial, reader }));
+                Pass::Entries(Box::new(Entries { index: index.clone(), writer, reader }));
             self.backfill(table, &mut pass).await?;
             match &mut pass {
                 Pass::Entries(entries) if index.is_unique => self.verify(table, entries).await,
@@ -280,9 +280,8 @@ impl Ddl<'_> {
         let mut out = Vec::with_capacity(page.rows.len());
         for (key, stored) in &page.rows {
             let row: Vec<Datum> = whole.as_ref().unwrap_or(&entries.reader).read(stored)?;
-            if self.belongs(entries.partial.as_mut(), &entries.index, &row).await? {
-                index_entries(table, &entries.index, &row, |entry| out.push((entry, key.clone())))?;
-            }
+            entries.writer.index(&row, &mut *self.tx).await.map_err(|error| self.failed(error))?;
+            out.extend(entries.writer.take_entries().map(|entry| (entry, key.clone())));
         }
         Ok(out)
     }

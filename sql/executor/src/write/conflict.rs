@@ -8,6 +8,7 @@ use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{second_time, spilling, written};
 use crate::errors::{ExecError, ExecResult};
 use crate::op::mismatch;
+use crate::reuse;
 use crate::state::Cx;
 use base::Key;
 use base::api::lock::LockStrength;
@@ -18,15 +19,18 @@ use plan::eval::{Env, eval_condition, eval_row};
 use plan::expr::Expr;
 use plan::lock_strength::update_strength;
 use plan::physical::{ConflictNode, WriteTarget};
-use schema::layout::{self, RowReader};
-use std::collections::{BTreeMap, BTreeSet};
+use rustc_hash::FxHashMap;
+use schema::RowEncoder;
+use schema::layout::RowReader;
+use std::mem::take;
 use txn::TxnLocked;
 use types::{Datum, SqlError, SqlResult};
 
 /// Decides for each row between insert, update and nothing.
 pub(super) struct Arbiter {
     reader: RowReader,
-    held: BTreeMap<Key, Held>,
+    held: FxHashMap<Key, Held>,
+    buffers: Buffers,
     changes: Changes,
     /// Rows that were updated, before and after, if anything later asks for them.
     changed: Vec<(Vec<Datum>, Vec<Datum>)>,
@@ -34,12 +38,33 @@ pub(super) struct Arbiter {
     inserted: Vec<TriggerRow>,
 }
 
+/// What is kept from row to row, and from run to run.
+#[derive(Default)]
+struct Buffers {
+    encoder: RowEncoder,
+    /// How DO UPDATE locks rows, once that was asked.
+    strength: Option<LockStrength>,
+    /// The keys that decide about the row at hand, with the index of each.
+    own: Vec<(u16, Key)>,
+    /// Those of all proposed rows, and how many each row has.
+    keys: Vec<(u16, Key)>,
+    counts: Vec<usize>,
+    /// Sorted keys to lock: of rows, of entries, and of the rows behind those.
+    locked: [Vec<Key>; 3],
+    /// For each written row the place of its change among the changed ones.
+    replaced: Vec<Option<usize>>,
+    /// A stored row; and the same with the proposed one behind it.
+    old: Vec<Datum>,
+    both: Vec<Datum>,
+}
+
 /// An [`Arbiter`] at work on one portion of rows.
 struct Arbitration<'a> {
     plan: &'a Inserter<'a>,
     conflict: &'a ConflictNode,
     reader: &'a RowReader,
-    held: &'a mut BTreeMap<Key, Held>,
+    held: &'a mut FxHashMap<Key, Held>,
+    buffers: &'a mut Buffers,
     changed: &'a mut Vec<(Vec<Datum>, Vec<Datum>)>,
     keeps_changed: bool,
     inserted: &'a mut Vec<TriggerRow>,
@@ -58,94 +83,109 @@ impl Arbiter {
     pub(super) fn new(target: &WriteTarget) -> SqlResult<Arbiter> {
         Ok(Arbiter {
             reader: RowReader::new(&target.table)?,
-            held: BTreeMap::new(),
+            held: FxHashMap::default(),
+            buffers: Buffers::default(),
             changes: Changes::default(),
             changed: Vec::new(),
             inserted: Vec::new(),
         })
     }
 
-    /// Writes the rows; answers those that were inserted or updated, each with its place. A statement may write its
+    /// Writes the rows, and leaves those that were inserted or updated, each with its place. A statement may write its
     /// rows with several calls.
     pub(super) async fn run(
         &mut self,
         plan: &Inserter<'_>,
-        rows: Vec<(usize, Vec<Datum>)>,
+        rows: &mut Vec<(usize, Vec<Datum>)>,
         cx: &mut Cx<'_>,
-    ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
+    ) -> ExecResult<()> {
         let Some(conflict) = plan.conflict else { return mismatch() };
         if spilling::may_forget(self.held.len(), cx) {
             self.held.clear();
         }
 
         let keeps_changed = plan.target.is_watched() || plan.target.compares_rows();
-        let Arbiter { reader, held, changes, changed, inserted } = self;
+        let Arbiter { reader, held, buffers, changes, changed, inserted } = self;
         let mut work =
-            Arbitration { plan, conflict, reader, held, changed, keeps_changed, inserted };
+            Arbitration { plan, conflict, reader, held, buffers, changed, keeps_changed, inserted };
         work.run(rows, changes, cx).await
     }
 
     /// What was inserted, and what was updated, since the last time.
     pub(super) fn take_written(&mut self) -> (Vec<TriggerRow>, Vec<TriggerRow>) {
-        (std::mem::take(&mut self.inserted), written(std::mem::take(&mut self.changed)))
+        (take(&mut self.inserted), written(take(&mut self.changed)))
     }
 
     /// Between two runs.
     pub(super) fn reset(&mut self) {
         self.held.clear();
+        self.held.shrink_to(16);
         self.changes.reset();
+
+        let Buffers { encoder, own, keys, counts, locked, replaced, old, both, .. } =
+            &mut self.buffers;
+        encoder.reset();
+        [own, keys].into_iter().for_each(reuse::clear);
+        [old, both].into_iter().for_each(Vec::clear);
+        locked.iter_mut().for_each(reuse::clear);
+        reuse::clear(counts);
+        reuse::clear(replaced);
     }
 }
 
 impl Arbitration<'_> {
     async fn run(
         &mut self,
-        rows: Vec<(usize, Vec<Datum>)>,
+        rows: &mut Vec<(usize, Vec<Datum>)>,
         changes: &mut Changes,
         cx: &mut Cx<'_>,
-    ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
-        let mut keys = Vec::with_capacity(rows.len());
-        for (_, row) in &rows {
-            keys.push(self.keys(row, cx)?);
+    ) -> ExecResult<()> {
+        let mut keys = take(&mut self.buffers.keys);
+        keys.clear();
+        self.buffers.counts.clear();
+        self.buffers.replaced.clear();
+        for (_, row) in rows.iter() {
+            self.find_keys(row, cx)?;
+            self.buffers.counts.push(self.buffers.own.len());
+            keys.append(&mut self.buffers.own);
         }
 
         let apart = ExclusionCheck::all(&self.plan.target.table, &self.conflict.indexes, cx)?;
 
         // All keys are looked at before the first row is written, in their own order: so two
         // statements do not wait for each other.
-        self.look_at(keys.iter().flatten().cloned().collect(), cx).await?;
+        self.look_at(&keys, cx).await?;
 
-        // `replaced` has for each written row the place of its change among `self.changed`.
-        let mut out = Vec::with_capacity(rows.len());
-        let mut replaced = Vec::with_capacity(rows.len());
-        let first_change = self.changed.len();
-        for ((place, row), keys) in rows.into_iter().zip(keys) {
-            let decision = self.decide(&keys, cx).await?;
-            match decision {
-                Decision::Nothing => {}
-                Decision::Insert if self.is_refused(&apart, &row, cx).await? => {}
+        let (first_change, mut start) = (self.changed.len(), 0);
+        for at in 0..rows.len() {
+            let (place, row) = take(&mut rows[at]);
+            let own = &keys[start..][..self.buffers.counts[at]];
+            start += own.len();
+            let (written, replaced) = match self.decide(own, cx).await? {
+                Decision::Nothing => continue,
+                Decision::Insert if self.is_refused(&apart, &row, cx).await? => continue,
                 Decision::Insert => {
                     check_shown(self.plan.target, &row, cx).await?;
-                    let written = self.insert(keys, row, &apart, changes, cx)?;
-                    out.push((place, self.told(written, false)));
-                    replaced.push(None);
+                    (Some(self.insert(own, row, &apart, changes, cx)?), None)
                 }
                 Decision::Update(key, old) => {
-                    let at = self.changed.len();
-                    let written = self.update((key, old), row, changes, cx).await?;
-                    if let Some(written) = written {
-                        out.push((place, self.told(written, true)));
-                        replaced.push(Some(at));
-                    }
+                    let change = self.changed.len();
+                    (self.update((key, old), row, changes, cx).await?, Some(change))
                 }
+            };
+
+            if let Some(row) = written {
+                rows[self.buffers.replaced.len()] = (place, self.told(row, replaced.is_some()));
+                self.buffers.replaced.push(replaced);
             }
         }
+        rows.truncate(self.buffers.replaced.len());
+        self.buffers.keys = keys;
 
         changes.lock_freed(cx).await?;
         changes.apply(cx)?;
         foreign::note_changed(self.plan.target, &self.changed[first_change..], cx);
-        self.note(&out, &replaced, cx)?;
-        Ok(out)
+        self.note(rows, &self.buffers.replaced, cx)
     }
 
     /// Notes what constraints between rows have to look at once all rows are written. `replaced`: the places of the
@@ -165,7 +205,7 @@ impl Arbitration<'_> {
     /// Inserts a row that no other one is in the way of.
     fn insert(
         &mut self,
-        keys: Vec<(u16, Key)>,
+        keys: &[(u16, Key)],
         row: Vec<Datum>,
         apart: &[ExclusionCheck],
         changes: &mut Changes,
@@ -178,18 +218,11 @@ impl Arbitration<'_> {
             changes.apply(cx)?;
         }
         // A later row with the same key conflicts with this one.
-        self.mark(keys, Held::Own);
+        self.held.extend(keys.iter().map(|(_, key)| (key.clone(), Held::Own)));
         if self.plan.target.is_watched() {
             self.inserted.push((None, Some(row.clone())));
         }
         Ok(row)
-    }
-
-    /// Notes what these keys hold from now on.
-    fn mark(&mut self, keys: Vec<(u16, Key)>, held: Held) {
-        for (_, key) in keys {
-            self.held.insert(key, held.clone());
-        }
     }
 
     /// Whether a row would break one of these constraints. DO NOTHING then leaves it out.
@@ -248,7 +281,7 @@ impl Arbitration<'_> {
                 return Err(ExecError::Restart);
             }
             seen = now;
-            self.look_at(vec![(index, key)], cx).await?;
+            Box::pin(self.look_at(&[(index, key)], cx)).await?;
         }
         Ok(Decision::Insert)
     }
@@ -264,7 +297,7 @@ impl Arbitration<'_> {
     /// What a taken key decides, given what stands in its index; `None` if its row is not there any more, or has
     /// another key by now.
     async fn decided_by(
-        &self,
+        &mut self,
         index: u16,
         key: &Key,
         value: &Bytes,
@@ -278,16 +311,20 @@ impl Arbitration<'_> {
         }
 
         let row_key = if index == PRIMARY_INDEX { key.clone() } else { self.row_of(value)? };
-        let old = match self.held.get(&row_key) {
+        let mut old = take(&mut self.buffers.old);
+        match self.held.get(&row_key) {
             // A trigger may have changed the row since it was looked at.
-            Some(Held::Taken(row)) if !cx.txn.is_hidden(&row_key) => self.reader.read(row)?,
+            Some(Held::Taken(row)) if !cx.txn.is_hidden(&row_key) => {
+                self.reader.read_into(row, &mut old)?
+            }
             Some(Held::Own) => return self.met_own().map(Some),
             _ => return Ok(None),
-        };
+        }
 
         if index != PRIMARY_INDEX {
             know_entries(self.plan.target, &old, cx).await?;
-            if !self.keys(&old, cx)?.iter().any(|(_, own)| own == key) {
+            self.find_keys(&old, cx)?;
+            if !self.buffers.own.iter().any(|(_, own)| own == key) {
                 return Ok(None);
             }
         }
@@ -303,17 +340,20 @@ impl Arbitration<'_> {
     }
 
     /// The key of the row to which an index entry leads.
-    fn row_of(&self, entry: &Bytes) -> SqlResult<Key> {
-        layout::row_key(&self.plan.target.table, &self.reader.read(entry)?)
+    fn row_of(&mut self, entry: &Bytes) -> SqlResult<Key> {
+        let Buffers { encoder, old, .. } = &mut *self.buffers;
+        self.reader.read_into(entry, old)?;
+        encoder.row_key(&self.plan.target.table, old)
     }
 
-    /// The keys that decide about a row, with the index of each.
-    fn keys(&self, row: &[Datum], cx: &Cx<'_>) -> SqlResult<Vec<(u16, Key)>> {
+    /// Puts the keys that decide about a row into [`Buffers::own`].
+    fn find_keys(&mut self, row: &[Datum], cx: &Cx<'_>) -> SqlResult<()> {
         let table = &self.plan.target.table;
-        let mut out = Vec::with_capacity(self.conflict.indexes.len());
+        let Buffers { encoder, own, .. } = &mut *self.buffers;
+        own.clear();
         for &id in &self.conflict.indexes {
             if id == PRIMARY_INDEX {
-                out.push((id, layout::row_key(table, row)?));
+                own.push((id, encoder.row_key(table, row)?));
                 continue;
             }
             let Some(index) = table.index(id).filter(|index| !index.is_exclusion()) else {
@@ -325,50 +365,53 @@ impl Arbitration<'_> {
                 continue;
             }
 
-            let entry = layout::index_entry(table, index, row)?;
+            let (key, is_unique) = encoder.entry_key(table, index, row)?;
             // An entry with a NULL in its key conflicts with no other one.
-            if entry.is_unique {
-                out.push((id, entry.key));
-            }
+            own.extend(is_unique.then_some((id, key)));
         }
-        Ok(out)
+        Ok(())
     }
 
     /// Finds out what keys hold, and what the rows are to which entries lead.
-    async fn look_at(&mut self, keys: Vec<(u16, Key)>, cx: &mut Cx<'_>) -> ExecResult<()> {
-        let (mut rows, mut entries) = (BTreeSet::new(), BTreeSet::new());
+    async fn look_at(&mut self, keys: &[(u16, Key)], cx: &mut Cx<'_>) -> ExecResult<()> {
+        self.buffers.locked.iter_mut().for_each(Vec::clear);
+        let [mut rows, mut entries, mut behind] = take(&mut self.buffers.locked);
         for (index, key) in keys {
-            let own = if index == PRIMARY_INDEX { &mut rows } else { &mut entries };
-            own.insert(key);
+            let own = if *index == PRIMARY_INDEX { &mut rows } else { &mut entries };
+            own.push(key.clone());
         }
 
         // DO NOTHING leaves the rows that it finds to others.
-        let table = &self.plan.target.table;
-        let strength = self.conflict.update.as_ref();
-        let strength = strength.map(|_| update_strength(table, &self.conflict.assigned()));
-        self.lock(rows.iter().cloned().collect(), strength, cx).await?;
+        if self.conflict.update.is_some() && self.buffers.strength.is_none() {
+            self.buffers.strength =
+                Some(update_strength(&self.plan.target.table, &self.conflict.assigned()));
+        }
+        let strength = self.buffers.strength;
+        self.lock(&mut rows, strength, cx).await?;
+        self.lock(&mut entries, None, cx).await?;
 
-        let entries: Vec<Key> = entries.into_iter().collect();
-        self.lock(entries.clone(), None, cx).await?;
-
-        let mut behind = BTreeSet::new();
         for entry in &entries {
-            if let Some(Held::Taken(value)) = self.held.get(entry) {
-                behind.insert(self.row_of(value)?);
+            if let Some(Held::Taken(value)) = self.held.get(entry).cloned() {
+                behind.push(self.row_of(&value)?);
             }
         }
-        self.lock(behind.difference(&rows).cloned().collect(), strength, cx).await
+        behind.retain(|key| rows.binary_search(key).is_err());
+        self.lock(&mut behind, strength, cx).await?;
+        self.buffers.locked = [rows, entries, behind];
+        Ok(())
     }
 
-    /// Locks sorted keys and reads what they hold. Free ones stay locked; `taken` says how strongly the others do.
+    /// Sorts keys, locks them and reads what they hold. Free ones stay locked; `taken` says how strongly the others do.
     async fn lock(
         &mut self,
-        mut keys: Vec<Key>,
+        keys: &mut Vec<Key>,
         taken: Option<LockStrength>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
         // The transaction does not have all rows yet that this statement has written.
         keys.retain(|key| !matches!(self.held.get(key), Some(Held::Own)));
+        keys.sort_unstable();
+        keys.dedup();
         for chunk in keys.chunks(BATCH_ROWS) {
             let locked = cx.txn.lock_free(chunk.to_vec(), taken).await?;
             for (key, found) in chunk.iter().zip(locked) {
@@ -398,15 +441,16 @@ impl Arbitration<'_> {
     async fn update(
         &mut self,
         (row_key, old): (Key, Vec<Datum>),
-        excluded: Vec<Datum>,
+        mut excluded: Vec<Datum>,
         changes: &mut Changes,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Option<Vec<Datum>>> {
         let Some((assignments, filter)) = &self.conflict.update else { return mismatch() };
 
         // SET and WHERE read the stored row, the new one as `excluded`, and the stamp for `xmin`.
-        let mut both = old.clone();
-        both.extend(excluded);
+        let mut both = take(&mut self.buffers.both);
+        both.clone_from(&old);
+        both.append(&mut excluded);
         both.push(Datum::Null);
         if let Some(Held::Taken(stored)) = self.held.get(&row_key) {
             let last = both.len() - 1;
@@ -423,7 +467,7 @@ impl Arbitration<'_> {
         // A row that the UPDATE policies hide is an error, unlike in a plain UPDATE, which skips
         // it.
         check_policies(self.plan.target, &self.conflict.old_policies, &old, cx).await?;
-        let Some(mut new) = self.assigned(&old, &both, assignments, cx).await? else {
+        let Some(mut new) = self.assigned((&old, excluded), &both, assignments, cx).await? else {
             return Ok(None);
         };
 
@@ -447,37 +491,41 @@ impl Arbitration<'_> {
         self.held.insert(row_key, Held::Own);
 
         // The row leaves its old keys to later rows, and is found by its new ones.
-        self.change_keys(&old, &new, cx)?;
-        if self.keeps_changed {
-            self.changed.push((old, new.clone()));
+        self.mark(&old, Held::Free, cx)?;
+        self.mark(&new, Held::Own, cx)?;
+        self.buffers.both = both;
+        match self.keeps_changed {
+            true => self.changed.push((old, new.clone())),
+            false => self.buffers.old = old,
         }
         Ok(Some(new))
     }
 
-    fn change_keys(&mut self, old: &[Datum], new: &[Datum], cx: &Cx<'_>) -> SqlResult<()> {
-        self.mark(self.keys(old, cx)?, Held::Free);
-        self.mark(self.keys(new, cx)?, Held::Own);
+    /// Notes what the keys of a row hold from now on.
+    fn mark(&mut self, row: &[Datum], held: Held, cx: &Cx<'_>) -> SqlResult<()> {
+        self.find_keys(row, cx)?;
+        self.held.extend(self.buffers.own.drain(..).map(|(_, key)| (key, held.clone())));
         Ok(())
     }
 
     /// The row as SET and the triggers make it; `None` if a trigger keeps the old one. `both`: the
-    /// stored row and the new one.
+    /// stored row and the proposed one. `new` is empty.
     async fn assigned(
         &self,
-        old: &[Datum],
+        (old, mut new): (&[Datum], Vec<Datum>),
         both: &[Datum],
         assignments: &[(usize, Expr)],
         cx: &mut Cx<'_>,
     ) -> ExecResult<Option<Vec<Datum>>> {
-        let assigned = |env: &Env<'_>| -> SqlResult<Vec<Datum>> {
-            let mut new = old.to_vec();
+        new.extend_from_slice(old);
+        let assigned = |env: &Env<'_>| -> SqlResult<()> {
             for (position, expr) in assignments {
                 new[*position] = eval_row(expr, both, env)?;
             }
-            Ok(new)
+            Ok(())
         };
 
-        let mut new = cx.evaluate(assigned).await?;
+        cx.evaluate(assigned).await?;
         if self.plan.target.triggers.is_some() {
             let assigned = self.conflict.assigned();
             let trigger_op = TriggerOp::update(&assigned);

@@ -83,6 +83,8 @@ pub(super) struct RowWriter {
     spare: Option<TableWriter>,
     /// For partition keys, and for a row with the columns of its partition.
     scratch: Vec<Datum>,
+    /// What ON CONFLICT has written: the place of each row, and that of its partition.
+    decided: Vec<(usize, usize, Vec<Datum>)>,
     /// The table that has got the last row.
     current: usize,
     given: usize,
@@ -298,12 +300,13 @@ impl RowWriter {
         self.pending = 0;
         self.changes.apply(cx)?;
 
-        let mut decided = Vec::new();
         for table in &mut self.tables {
             let way = to.way(table.leaf);
             if !table.proposed.is_empty() {
-                let rows = table.arbitrate(&way, cx).await?.into_iter();
-                decided.extend(rows.map(|(place, row)| (place, table.leaf, row)));
+                table.arbitrate(&way, cx).await?;
+                let leaf = table.leaf;
+                self.decided
+                    .extend(table.proposed.drain(..).map(|(place, row)| (place, leaf, row)));
             }
             if table.is_watched {
                 table.note(&way, self.names_rows, cx).await?;
@@ -311,8 +314,8 @@ impl RowWriter {
         }
 
         // RETURNING gives rows in the order in which they came.
-        decided.sort_unstable_by_key(|(place, ..)| *place);
-        for (place, leaf, row) in decided {
+        self.decided.sort_unstable_by_key(|(place, ..)| *place);
+        for (place, leaf, row) in self.decided.drain(..) {
             self.output.push(to, leaf, place, &row);
             self.row = row;
         }
@@ -339,10 +342,12 @@ impl RowWriter {
             reuse::clear(&mut table.written);
             reuse::clear(&mut table.inserted);
             reuse::clear(&mut table.updated);
+            reuse::clear(&mut table.proposed);
             table.arbiter.iter_mut().for_each(|arbiter| arbiter.reset());
             self.spare = Some(table);
         }
         reuse::clear(&mut self.tables);
+        reuse::clear(&mut self.decided);
 
         self.row.clear();
         self.scratch.clear();
@@ -395,17 +400,13 @@ impl TableWriter {
             names_rows && (has_conditions || table.indexes.iter().any(foreign::excludes_at_once));
     }
 
-    /// Lets ON CONFLICT decide about the proposed rows; answers what it has written.
-    async fn arbitrate(
-        &mut self,
-        way: &Inserter<'_>,
-        cx: &mut Cx<'_>,
-    ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
+    /// Lets ON CONFLICT decide about the proposed rows; those that it has written stay.
+    async fn arbitrate(&mut self, way: &Inserter<'_>, cx: &mut Cx<'_>) -> ExecResult<()> {
         let arbiter = match &mut self.arbiter {
             Some(arbiter) => arbiter,
             none => none.insert(Box::new(Arbiter::new(way.target)?)),
         };
-        let written = Box::pin(arbiter.run(way, take(&mut self.proposed), cx)).await?;
+        Box::pin(arbiter.run(way, &mut self.proposed, cx)).await?;
 
         let (mut inserted, mut updated) = arbiter.take_written();
         tell(way.target, TriggerEvent::Insert, borrowed(&inserted), cx);
@@ -414,7 +415,7 @@ impl TableWriter {
             self.inserted.append(&mut inserted);
             self.updated.append(&mut updated);
         }
-        Ok(written)
+        Ok(())
     }
 
     /// Tells constraints between rows and AFTER triggers of the rows since the last time.

@@ -116,6 +116,10 @@ pub(in crate::write) fn note_changed(
     changed: &[(Vec<Datum>, Vec<Datum>)],
     cx: &mut Cx<'_>,
 ) {
+    if !changed.iter().any(|(old, new)| super::may_concern(target, old, new)) {
+        return;
+    }
+
     let mut removed = Vec::new();
     for child in &target.children {
         let mut left = Vec::new();
