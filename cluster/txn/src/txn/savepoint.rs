@@ -1,6 +1,6 @@
 //! Savepoints, and the way back to them.
 
-use super::Txn;
+use super::{Isolation, Txn};
 use crate::buffer::BufferMark;
 use crate::locks::Undone;
 use crate::release;
@@ -51,6 +51,10 @@ impl Txn {
         let undone = self.locks.undo_to(marks.locks);
 
         // What the released locks have shown still counts as read.
+        if let (Some(spilled), Isolation::Serializable) = (&self.spilled, self.isolation) {
+            spilled.released_spans().iter().for_each(|span| self.reads.add(span));
+            Box::pin(self.snapshot()).await?;
+        }
         self.note_observed(&undone.released).await?;
         self.give_back(undone).await;
         if let Some(spilled) = &mut self.spilled {

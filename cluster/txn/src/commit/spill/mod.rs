@@ -26,7 +26,7 @@ use crate::meta_client::mismatch;
 use crate::sender::SendOptions;
 use crate::snapshots::PinnedSnapshot;
 use crate::spawned::Spawned;
-use crate::txn::{Isolation, Txn};
+use crate::txn::Txn;
 use crate::watch::TxnWatch;
 use base::api::lock::LockStrength;
 use base::api::push::{PushRequest, PushResponse};
@@ -170,7 +170,7 @@ impl Txn {
             self.begin_spilling(&first).await?;
 
             let boundaries = self.boundaries_of_spill();
-            self.take_buffer(from, &locked, boundaries).await?;
+            self.take_buffer(from, &locked, boundaries);
         } else if self.can_undo_spills() {
             self.buffer.forget_stamps();
         }
@@ -193,20 +193,8 @@ impl Txn {
     }
 
     /// Makes a batch of the writes from a key on, of their locks, and of those on the sorted keys `locked`.
-    async fn take_buffer(
-        &mut self,
-        from: &Key,
-        locked: &[Key],
-        boundaries: Boundaries,
-    ) -> KvResult<()> {
-        // SERIALIZABLE counts a lock as a read once it is given back, and a rollback does not list those of intents.
-        if self.isolation == Isolation::Serializable && !self.buffer.savepoints().is_empty() {
-            let mut keys = self.locks.keys();
-            keys.retain(|key| key >= from);
-            self.note_spilled_locks(&keys).await?;
-        }
-
-        let Some(spilled) = &mut self.spilled else { return Ok(()) };
+    fn take_buffer(&mut self, from: &Key, locked: &[Key], boundaries: Boundaries) {
+        let Some(spilled) = &mut self.spilled else { return };
         let (mut entries, mut by_functions, depth) =
             (Vec::new(), Vec::new(), self.buffer.callers());
         self.buffer.take_from(from, |key, mut slot| {
@@ -227,15 +215,6 @@ impl Txn {
                 || locked.binary_search(key).is_ok()
         });
         self.enqueue(entries, locks, boundaries);
-        Ok(())
-    }
-
-    async fn note_spilled_locks(&mut self, keys: &[Key]) -> KvResult<()> {
-        if self.isolation == Isolation::Serializable && !keys.is_empty() {
-            self.snapshot().await?;
-            keys.iter().for_each(|key| self.reads.add(&Span::point(Key::copy_from(key))));
-        }
-        Ok(())
     }
 
     /// The place among the transaction's locks, for [`Txn::spill_locks`].
@@ -258,7 +237,6 @@ impl Txn {
         keys.sort();
         let Some(first) = keys.first() else { return Ok(()) };
         self.begin_spilling(first).await?;
-        self.note_spilled_locks(&keys).await?;
 
         // A row that is going to get a version needs no lock mark.
         let mut locks = self.locks.hand_over(mark, |key| keys.binary_search(key).is_ok());
@@ -472,7 +450,7 @@ impl Txn {
                 let leased = self.enter_buffered_tables();
                 self.revoke_leases(leased).await?;
                 self.forget_savepoints();
-                self.take_buffer(&Key::MIN, &self.locks.keys(), Boundaries::default()).await?;
+                self.take_buffer(&Key::MIN, &self.locks.keys(), Boundaries::default());
                 self.send_pending().await?;
             }
 

@@ -77,6 +77,12 @@ impl Spilled {
         Some(locked)
     }
 
+    /// Cover the locks that the rollbacks under way give back.
+    pub(crate) fn released_spans(&self) -> Vec<Span> {
+        let releasing = self.rollbacks.iter().filter(|rollback| !rollback.keeps_locks);
+        releasing.flat_map(|rollback| rollback.cover.spans()).collect()
+    }
+
     /// Waits until none of these rollbacks is under way.
     pub(super) async fn await_rollbacks(
         &mut self,
