@@ -16,6 +16,7 @@ ONCE_PER_NODE: list[tuple[str | None, str]] = [
     (None, r"MemTable|SkipList|WriteBatchInternal::InsertInto|AwaitState"),
     ("RocksDB's write groups", r"DBImpl::WriteImpl"),
     ("RocksDB's snapshots", r"DBImpl::(Get|Release)Snapshot"),
+    ("the caches' logs of changes, as if for one table", r"cache::changes::|Writing>?::(announce|invalidate_key)"),
 ]
 ONCE_PER_RANGE: list[tuple[str | None, str]] = [
     ("the applier", r"\Aapply\b|raft::apply::"),
