@@ -86,8 +86,8 @@ pub(super) async fn rewrite_during_a_draw(script: Script) -> Verdict {
         writer.run(change).await.expect("a rewrite");
         script.cluster.heal();
     };
-    let (row, ()) = join(reader.row("SELECT a.v, b.v FROM a, b"), rewrite).await;
-    require(row.as_ref().is_ok_and(|row| row == &[1, 1]), format!("the query gives {row:?}"))
+    let (row, ()) = join(reader.rows("SELECT a.v, b.v FROM a, b"), rewrite).await;
+    require(row.as_ref().is_ok_and(|row| row == &[[1, 1]]), format!("the query gives {row:?}"))
 }
 
 /// An idle range has no lease, and the quorum's answer takes longer than the leader waits before it asks again.
