@@ -4,7 +4,6 @@
 //! [`consensus::Ready`] explains the order of the steps within a group.
 
 use crate::raft::engine_log;
-use crate::raft::error::RaftError;
 use crate::raft::events::ApplyTask;
 use crate::raft::group::committed::Committed;
 use crate::raft::raft_loop::RaftLoop;

@@ -18,7 +18,7 @@ use crate::raft::local::{self, AppliedState, KnownState};
 use crate::raft::raft_loop::RaftLoop;
 use crate::raft::snapshot::exchange::clear_spans;
 use base::MergePhase;
-use base::{KvError, KvResult, MonoTime, RangeDescriptor, RangeId};
+use base::{KvError, KvResult, MonoTime, RangeDescriptor};
 use std::sync::Arc;
 
 impl Applier {
