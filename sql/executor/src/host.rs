@@ -125,7 +125,7 @@ pub trait Host: Send + Sync {
         self.call_rows(function, args, txn)
     }
     /// The rows of a table that the running trigger names by REFERENCING.
-    fn transition_table(&self, _table: Oid) -> Option<Arc<TransitionRows>> {
+    fn transition_table(&self, _table: &Table) -> Option<Arc<TransitionRows>> {
         None
     }
     /// The rows of a virtual table or of a sequence.

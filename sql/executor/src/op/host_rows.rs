@@ -24,7 +24,7 @@ impl Step for HostRowsOp {
         };
 
         if let plan::catalog_view::Relation::Table(table) = relation
-            && let Some(all) = cx.state.host.transition_table(table.oid)
+            && let Some(all) = cx.state.host.transition_table(table)
         {
             let Some(rows) = all.part(self.part).await? else { return Ok(None) };
             self.part += 1;

@@ -137,7 +137,7 @@ impl CatalogView for StatementContext {
     }
 
     fn virtual_rows(&self, table: &Table) -> u64 {
-        match self.transition_rows(table.oid) {
+        match self.transition_rows(table) {
             Some(rows) => rows.count(),
             None => self.shared.engine.system_views.estimate(self, table),
         }

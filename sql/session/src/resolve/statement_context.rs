@@ -210,7 +210,10 @@ impl StatementContext {
     }
 
     /// The rows of a table that a trigger names.
-    pub(crate) fn transition_rows(&self, table: Oid) -> Option<&Arc<executor::TransitionRows>> {
+    pub(crate) fn transition_rows(
+        &self,
+        table: &catalog::Table,
+    ) -> Option<&Arc<executor::TransitionRows>> {
         self.transition.as_ref()?.rows(table)
     }
 

@@ -88,7 +88,7 @@ impl Host for StatementContext {
         }
     }
 
-    fn transition_table(&self, table: Oid) -> Option<Arc<executor::TransitionRows>> {
+    fn transition_table(&self, table: &Table) -> Option<Arc<executor::TransitionRows>> {
         self.transition_rows(table).cloned()
     }
 
@@ -97,6 +97,11 @@ impl Host for StatementContext {
             let columns = wanted.columns;
             self.shared.require_gateway()?;
             match wanted.relation {
+                // Only another trigger of the function names it.
+                Relation::Table(table) if super::language::Transition::is_table(table) => {
+                    let message = format!("relation \"{}\" does not exist", table.name);
+                    Err(types::SqlError::new(types::sqlstate::UNDEFINED_TABLE, message))
+                }
                 Relation::Table(table) => {
                     self.shared.engine.system_views.rows(self.shown(), table, wanted).await
                 }

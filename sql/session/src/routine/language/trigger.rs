@@ -56,9 +56,14 @@ impl Transition {
         Some((table, self.relation))
     }
 
-    /// The rows of a table.
-    pub(crate) fn rows(&self, table: Oid) -> Option<&Rows> {
-        self.tables.iter().find(|(known, _)| known.oid == table).map(|(_, rows)| rows)
+    pub(crate) fn is_table(table: &Table) -> bool {
+        [OLD_TABLE, NEW_TABLE].contains(&table.oid)
+    }
+
+    /// The rows of a table, by its name: the plan may have been made for another trigger of the same function.
+    pub(crate) fn rows(&self, table: &Table) -> Option<&Rows> {
+        let (_, rows) = self.tables.iter().find(|(known, _)| known.name == table.name)?;
+        Transition::is_table(table).then_some(rows)
     }
 }
 

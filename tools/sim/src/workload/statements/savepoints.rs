@@ -69,7 +69,7 @@ fn write(kind: u32, first: i64, id: u64, rows: &mut Rows) -> String {
             "WITH own AS (INSERT INTO draft VALUES (0, {id}, 1) ON CONFLICT (k, owner) DO {add} RETURNING k)
              UPDATE draft SET n = n + 1 FROM own WHERE owner = -1 AND draft.k > own.k"
         ),
-        4 => format!("DO $$ BEGIN {upsert}; RAISE no_data; EXCEPTION WHEN no_data THEN NULL; END $$"),
+        4 => format!("DO $$ BEGIN {upsert}; RAISE no_data_found; EXCEPTION WHEN no_data_found THEN NULL; END $$"),
         _ => format!("INSERT INTO draft VALUES (9, {id}, 9), ({first}, -1, 9)"),
     }
 }
