@@ -73,7 +73,7 @@ pub(super) async fn write_skew(script: Script) -> Verdict {
     )
 }
 
-/// The node of a task restarts when some of its rows have reached the client.
+/// The node of a task restarts when some of its rows have reached the client, and so does one that holds its input.
 pub(super) async fn restart_between_pages(script: Script) -> Verdict {
     let expected = set_up(&script).await.rows(SLOW).await.expect("a calm run");
     let has_joined =
@@ -81,11 +81,13 @@ pub(super) async fn restart_between_pages(script: Script) -> Verdict {
     let victim = script.cluster.ids().into_iter().find(has_joined).expect("a task");
     assert_eq!(expected.len(), PAIRS);
 
-    let mut session = session(&script, victim.0 % PROXY + 1).await;
+    let mut session = session(&script, if victim.0 == 3 { 2 } else { 3 }).await;
     let restart = async {
         script.sleep(700).await;
-        script.cluster.crash(victim);
-        script.cluster.restart(victim);
+        for node in [victim, NodeId(1)] {
+            script.cluster.crash(node);
+            script.cluster.restart(node);
+        }
     };
     let (found, ()) = join(session.rows(SLOW), restart).await;
     assert!(session.take_join_counts()[1] > 0, "the task runs again");
