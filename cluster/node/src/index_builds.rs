@@ -26,8 +26,13 @@ impl SortPeers for SortingNodes {
 }
 
 impl Node {
-    pub(crate) async fn sort_entries(&self, request: Blob) -> ControlResponse {
-        match self.sorts.clone().serve(request.0).await {
+    /// See [`ddl::SortService::serve`].
+    pub async fn sort_entries(
+        &self,
+        request: Blob,
+        account: Arc<dyn Send + Sync>,
+    ) -> ControlResponse {
+        match self.sorts.clone().serve(request.0, account).await {
             Ok(answer) => ControlResponse::SortedEntries(Needs, answer.into()),
             Err(error) => ControlResponse::Failed(error.message.clone()),
         }

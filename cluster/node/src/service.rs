@@ -82,7 +82,9 @@ impl Node {
                 self.shadows.cancel(id);
                 Ok(ControlResponse::Done)
             }
-            ControlRequest::SortEntries(_, request) => Ok(self.sort_entries(request).await),
+            ControlRequest::SortEntries(_, request) => {
+                Ok(self.sort_entries(request, Arc::new(())).await)
+            }
             ControlRequest::ParallelJoin(needs, request) => Ok(ControlResponse::ParallelJoin(
                 needs,
                 Box::new(self.joins.clone().serve(request).await),

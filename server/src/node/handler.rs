@@ -118,6 +118,10 @@ async fn answer(
                 None => work.await,
             }
         }
+        (ControlRequest::SortEntries(_, request), Some(node)) => {
+            let account = Arc::new(crate::memory::SharedAccount::open());
+            account.run(node.sort_entries(request, account.clone())).await
+        }
         (request @ ControlRequest::Monitor(_), Some(node)) => {
             in_time_slices(node.serve_control(request)).await
         }

@@ -63,6 +63,7 @@ struct ServedPart {
     /// With the number of entries that were sent.
     output: futures::lock::Mutex<(Part, u64)>,
     is_wanted: AtomicBool,
+    _account: Arc<dyn Send + Sync>,
 }
 
 impl SortService {
@@ -75,14 +76,18 @@ impl SortService {
         self.sent.load(Ordering::Relaxed)
     }
 
-    /// Answers a request.
+    /// Answers a request. A part that it starts keeps the `account` in the memory budget under which it runs.
     #[inline(never)]
-    pub fn serve(self: Arc<Self>, request: Bytes) -> BoxFuture<'static, SqlResult<Bytes>> {
+    pub fn serve(
+        self: Arc<Self>,
+        request: Bytes,
+        account: Arc<dyn Send + Sync>,
+    ) -> BoxFuture<'static, SqlResult<Bytes>> {
         Box::pin(async move {
             let request: Request =
                 get_field(&request).map_err(|error| SqlError::internal(error.to_string()))?;
             match (request.action, request.task) {
-                (Action::Start, Some(task)) => self.start(request.part, task),
+                (Action::Start, Some(task)) => self.start(request.part, task, account),
                 (Action::Fetch, _) => {
                     return Ok(self.fetch(request.part, request.received).await?.to_bytes());
                 }
@@ -93,14 +98,15 @@ impl SortService {
         })
     }
 
-    fn start(self: &Arc<Self>, id: Timestamp, task: SortTask) {
+    fn start(self: &Arc<Self>, id: Timestamp, task: SortTask, account: Arc<dyn Send + Sync>) {
         let limits = ResourceLimits {
             space: self.temp.clone(),
             file_limit: task.temp_file_limit,
             ..ResourceLimits::default()
         };
         let output = futures::lock::Mutex::new((Part::start(&self.client, limits, task, None), 0));
-        let part = Arc::new(ServedPart { output, is_wanted: AtomicBool::new(true) });
+        let part =
+            Arc::new(ServedPart { output, is_wanted: AtomicBool::new(true), _account: account });
         let (service, watched) = (self.clone(), Arc::downgrade(&part));
         self.parts.lock().entry(id).or_insert(part);
 

@@ -23,6 +23,8 @@ pub(super) async fn divide(client: &TxnClient, rows: &Span, at: Timestamp) -> Kv
         holders.flat_map(|node| (0..threads).map(move |thread| (node, thread))).collect()
     };
 
+    // Holders are known only from routes that were looked up.
+    client.router().lookup(&rows.start).await?;
     let multiple = parts_at(&rows.start).len().max(1);
     let division = Division { parts: multiple * STRETCHES, multiple, rows_min: 1 };
     let cuts = client.cut_keys(vec![rows.clone()], at, division).await?;

@@ -8,7 +8,7 @@ use executor::pushdown::decode_batch;
 use spill::{ResourceLimits, SortedRecords, Sorter};
 use sql::state::errors::from_kv;
 use std::sync::atomic::{AtomicU64, Ordering};
-use txn::{Isolation, Txn, TxnClient, TxnScan, TxnScanPage};
+use txn::{Txn, TxnClient, TxnScan, TxnScanPage};
 use types::{Datum, SqlResult};
 
 /// The size of a run when the node is short of memory.
@@ -59,17 +59,12 @@ impl SortTask {
         let (clock, drafts) = (&**client.clock(), types::take_definitions(&mut &self.types[..])?);
         let (mut sorter, mut encoder) = (Sorter::default(), RowEncoder::default());
         let mut row = vec![Datum::Null; self.table.columns.len()];
-        let mut txn = client.begin(Isolation::RepeatableRead, true);
-        txn.set_snapshot(self.snapshot);
+        let mut txn = client.begin_task(self.snapshot, true);
 
         for (start, end) in &self.spans {
-            txn.set_follower_reads(true);
             let mut next = Some(Span::new(start.clone(), end.clone()));
             while let Some(span) = next {
                 let page = self.read(&mut txn, span).await?;
-                // A replica that lags would delay every page.
-                txn.set_follower_reads(page.nodes.contains(&client.node()));
-
                 for output in &page.outputs {
                     let (batch, mut at) = (drafts.apply(|| decode_batch(output))?, 0);
                     while at < batch.rows {
