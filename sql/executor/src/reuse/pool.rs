@@ -122,8 +122,13 @@ impl BatchPool {
     }
 
     fn gather_column(&mut self, column: &Vector, rows: &[u32]) -> Vector {
-        let spare = if rows.len() <= GATHERED_ROWS_MAX { self.like(column) } else { None };
-        let Some(mut out) = spare else { return column.gather_padded(rows) };
+        if rows.len() > GATHERED_ROWS_MAX || form(column).is_none() {
+            return column.gather_padded(rows);
+        }
+
+        // The size of a batch decides about spills, so it must not depend on what the pool has.
+        let mut out = self.like(column).unwrap_or_else(|| column.gather(&[]));
+        out.clear();
         if let (Vector::Decimal(to), Vector::Decimal(from)) = (&mut out, column) {
             to.scale = from.scale;
         }
