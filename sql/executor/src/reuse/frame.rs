@@ -54,12 +54,6 @@ impl Frame {
         let occupant: &'a mut Option<_> = memory.alloc(Some(future));
         FrameFuture(Place::Frame(occupant))
     }
-
-    /// The same for a small future.
-    #[inline(always)]
-    pub fn hold<'a, F: Future + Send + 'a>(&'a mut self, future: F) -> FrameFuture<'a, F::Output> {
-        self.hold_with(|| future)
-    }
 }
 
 impl<'a, T> FrameFuture<'a, T> {
@@ -100,13 +94,13 @@ mod tests {
         let mut sizes = Vec::new();
         for round in 0..100 {
             let own = held.clone();
-            let waiting = frame.hold(async move {
+            let waiting = frame.hold_with(|| async move {
                 std::future::pending::<()>().await;
                 drop(own);
             });
             assert_eq!(waiting.now_or_never(), None);
             assert_eq!(Arc::strong_count(&held), 1);
-            assert_eq!(frame.hold(async move { round }).now_or_never(), Some(round));
+            assert_eq!(frame.hold_with(|| async move { round }).now_or_never(), Some(round));
             sizes.push(frame.0.get_mut().allocated_bytes());
         }
         assert_eq!(sizes[1], sizes[99]);
