@@ -78,13 +78,19 @@ impl Writing<'_> {
     fn announce(&mut self, batch: &WriteBatch, keyspace: Keyspace) {
         let at_once = if batch.len() < MANY_WRITES { 1 } else { STRETCH };
         let mut ops = batch.iter().filter(|(own, _)| *own == keyspace).map(|(_, op)| op).peekable();
+        let partitions = &self.caches.partitions;
+        // The locked partition, kept for its next key. Never two at once.
+        let mut held = None;
         while let Some(op) = ops.next() {
             if let BatchOp::DeleteRange(lower, upper) = op {
+                held = None;
                 self.announce_span(keyspace, lower, upper, Effect::Clearing);
             }
             let Some((first, mut effect)) = effect_of(keyspace, op) else { continue };
             let Some(number) = partition::of_key(keyspace, first) else { continue };
-            let state = &mut *self.caches.partitions[number].state.lock();
+            // A large batch lets readers in between its stretches.
+            held = held.filter(|(locked, _)| *locked == number && at_once == 1);
+            let (_, state) = held.get_or_insert_with(|| (number, partitions[number].state.lock()));
             self.invalidate_key(state, keyspace, first, effect);
 
             // Whole tables may lie between the keys of two indexes.

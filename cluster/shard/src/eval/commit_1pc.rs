@@ -74,11 +74,17 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
 
         let latch = latched.acquire(call, request.commit_ts).await;
 
-        // Under the latches only the loss of the range changes these keys, and then the proposal fails. But a retry
-        // that missed its own versions would report a commit as refused.
+        // A retry that missed its own versions would report a commit as refused, so it pins them.
         let view = if request.is_retry { call.pin(term).await? } else { call.live(term).await? };
+        let evaluated = evaluate(call, &view, request);
 
-        match evaluate(call, &view, request)? {
+        // Under the latches, only the loss of the range and garbage collection change these keys.
+        if !call.is_current(&view) {
+            continue;
+        }
+        let too_old = if request.is_retry { None } else { check_age(call, request)? };
+
+        match too_old.map_or(evaluated, Ok)? {
             Evaluated::Blocked(intents) => {
                 drop((latch, view));
                 // The owner of an intent may need its lock again.

@@ -9,10 +9,11 @@ use tokio::process::{Child, Command};
 
 /// The settings that the node takes from the environment. Others could make it join a cluster, or
 /// ask for passwords.
-const INHERITED: [&str; 4] = [
+const INHERITED: [&str; 5] = [
     "SHARDDB_MEMORY_BYTES",
     "SHARDDB_CACHE_BYTES",
     "SHARDDB_SCAN_CACHE_BYTES",
+    "SHARDDB_ROW_CACHE_BYTES",
     "SHARDDB_RESERVE_BYTES",
 ];
 
