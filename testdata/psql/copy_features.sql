@@ -86,6 +86,9 @@ COPY p FROM stdin;
 COPY p FROM stdin;
 \.
 INSERT INTO p VALUES (16, 'd'), (4, 'e'), (17, 'f'), (5, 'g') RETURNING tableoid::regclass, *;
+TRUNCATE p;
+DROP TRIGGER after ON p;
+INSERT INTO p VALUES (6, 'h'), (18, 'i'), (6, 'j'), (7, 'k') ON CONFLICT DO NOTHING RETURNING *;
 SELECT what FROM log ORDER BY n;
 -- A row may refer to a later one. The first row without a parent is named.
 CREATE TABLE tree (id int PRIMARY KEY, up int REFERENCES tree, CHECK (id > 0));
@@ -115,6 +118,16 @@ COPY apart FROM stdin;
 [2,3)
 [8,9)
 \.
+-- A trigger may change what a stable default is.
+CREATE TABLE chain (a text, previous text DEFAULT current_setting('chain.last', true));
+CREATE FUNCTION remember() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM set_config('chain.last', NEW.a, true); RETURN NEW; END $$;
+CREATE TRIGGER remember BEFORE INSERT ON chain FOR EACH ROW EXECUTE FUNCTION remember();
+COPY chain (a) FROM stdin;
+x
+y
+z
+\.
+SELECT * FROM chain ORDER BY a;
 -- A volatile default sees earlier rows, a stable check sees none.
 CREATE TABLE seen (a int);
 CREATE FUNCTION so_far() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT count(*) FROM seen); END';

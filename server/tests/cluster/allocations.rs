@@ -69,7 +69,7 @@ const FEATURES: [(&str, u64); 9] = [
     (", CHECK (n >= 0))", 2),
     (", g int GENERATED ALWAYS AS (n * 2) STORED)", 2),
     ("); CREATE INDEX ON t (n) WHERE n = 3", 2),
-    ("); CREATE INDEX ON t ((n + 1))", 12),
+    ("); CREATE INDEX ON t ((n + 1))", 2),
     (", FOREIGN KEY (n) REFERENCES parent)", 2),
     (
         ") PARTITION BY HASH (id);

@@ -31,7 +31,8 @@ pub struct CopyWriter {
     template: Vec<Datum>,
     /// The positions of the other defaults.
     computed: Vec<usize>,
-    has_rows: bool,
+    /// Stable defaults go to the template with the first row, unless code may change settings between rows.
+    may_keep_stable: bool,
 }
 
 impl CopyWriter {
@@ -50,7 +51,7 @@ impl CopyWriter {
             given: given.to_vec(),
             template: vec![Datum::Null; width],
             computed: (0..width).filter(|at| !given.contains(at)).collect(),
-            has_rows: false,
+            may_keep_stable: false,
         })
     }
 
@@ -83,6 +84,7 @@ impl CopyWriter {
 
     /// Runs the triggers BEFORE the statement.
     pub async fn begin(&mut self, txn: &mut dyn Kv) -> ExecResult<()> {
+        self.may_keep_stable = !self.shares_table();
         txn.hide_writes(self.plan.hides_writes);
         let mut cx = Cx { txn, state: &mut self.state };
         begin_statement(parts(&self.plan)?.0, &mut cx).await.map(drop)
@@ -100,7 +102,7 @@ impl CopyWriter {
         for at in &self.computed {
             row[*at] = value_of::<[Datum]>(&self.plan, &insert.values[*at], &[], &mut cx).await?;
         }
-        if !std::mem::replace(&mut self.has_rows, true) {
+        if std::mem::take(&mut self.may_keep_stable) {
             for at in self.computed.extract_if(.., |at| !varies(&insert.values[*at])) {
                 self.template[at] = row[at].clone();
             }

@@ -156,11 +156,14 @@ impl RowWriter {
             self.number(to, &way, cx).await?;
         }
 
-        let (target, table) = (way.target, &mut self.tables[self.current]);
-        if table.has_triggers_before {
+        let target = way.target;
+        if self.tables[self.current].has_triggers_before {
             // Rows of other partitions may still be here.
-            self.changes.apply(cx)?;
             let row = Some(take(&mut self.row));
+            match way.conflict {
+                Some(_) if self.pending > 0 => Box::pin(self.flush(to, cx)).await?,
+                _ => self.changes.apply(cx)?,
+            }
             let decided = triggers::before_row(target, TriggerOp::INSERT, None, row, cx).await?;
             let Some(decided) = decided else { return Ok(()) };
             self.row = decided;
@@ -170,6 +173,7 @@ impl RowWriter {
         if !target.policy_checks.is_empty() {
             check_policies(target, &target.policy_checks, &self.row, cx).await?;
         }
+        let table = &mut self.tables[self.current];
         let at_once = table.has_triggers_before || cx.state.plan.row_by_row && !self.is_unwatched;
         let ends_portion = table.is_checked_singly || at_once && way.conflict.is_some();
         if way.conflict.is_some() {

@@ -31,6 +31,8 @@ struct ConstraintPlan {
     declared: Vec<Oid>,
     /// It decides which rules act.
     is_replica: bool,
+    /// Changes with the statistics of any table.
+    statistics: u64,
     plan: Arc<Plan>,
 }
 
@@ -145,6 +147,8 @@ pub(super) fn plan_text(
     declared: &[Oid],
 ) -> SqlResult<Arc<Plan>> {
     let (kept, is_replica) = (&view.constraint_plans.0, view.is_replica());
+    let statistics = view.shared.engine.catalog().counts_id();
+    kept.lock().retain(|own| own.statistics == statistics);
     let is_same = |own: &&ConstraintPlan| {
         own.sql == sql && own.declared == declared && own.is_replica == is_replica
     };
@@ -156,7 +160,7 @@ pub(super) fn plan_text(
     let mut kept = kept.lock();
     if kept.len() < KEPT_PLANS_MAX && declared.len() <= KEPT_PARAMS_MAX {
         let (sql, declared) = (sql.to_owned(), declared.to_vec());
-        kept.push(ConstraintPlan { sql, declared, is_replica, plan: plan.clone() });
+        kept.push(ConstraintPlan { sql, declared, is_replica, statistics, plan: plan.clone() });
     }
     Ok(plan)
 }
