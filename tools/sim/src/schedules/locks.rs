@@ -59,7 +59,9 @@ pub(super) async fn delete_of_a_spilled_parent(script: Script) -> Verdict {
 }
 
 async fn restart_leader(script: &Script) {
+    // Without a commit, the next leader would inherit the locks that were handed over.
     script.lead(1, 1).await;
+    script.write(2, 0).await;
     script.cluster.crash(NodeId(1));
     script.cluster.restart(NodeId(1));
 }

@@ -107,6 +107,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         joins::restart_between_pages => Some(Bug::LostExchangeIgnored),
         joins::faults_at_each_moment => None,
         joins::abandoned_joins_end => None,
+        leases::rewrite_during_a_draw => Some(Bug::SettledBeforeDraw),
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
     ]
     Mixed: [
@@ -131,7 +132,6 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leases::commit_after_revocation => Some(Bug::DeadlineIgnored),
         leases::commit_after_revocation => Some(Bug::EarlyRevocation),
         leases::commit_after_its_caller_left => Some(Bug::UnknownOutcomeNotAwaited),
-        leases::rewrite_during_a_draw => Some(Bug::SettledBeforeDraw),
         leases::read_with_a_distant_quorum => None,
         nodes::election_after_a_missed_split => None,
         leases::read_at_a_deposed_leader => Some(Bug::LeaderLeaseIgnored),
