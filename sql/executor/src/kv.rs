@@ -13,10 +13,6 @@ use txn::{LockCandidate, Reply, RowFate, RowMove, Txn, TxnLocked, TxnScan, TxnSc
 pub trait Kv: Send {
     /// Reads keys at the statement's snapshot; own writes win.
     fn get<'a>(&'a mut self, keys: &'a [Key]) -> BoxFuture<'a, KvResult<Vec<Option<Bytes>>>>;
-    /// The same for one key.
-    fn get_one<'a>(&'a mut self, key: &'a Key) -> Reply<'a, Option<Bytes>> {
-        Reply::later(async move { Ok(self.get(std::slice::from_ref(key)).await?.pop().flatten()) })
-    }
     /// The same in place of what the list holds.
     fn get_into<'a>(
         &'a mut self,
@@ -296,10 +292,6 @@ pub(crate) fn is_changed(locked: &TxnLocked) -> bool {
 impl Kv for Txn {
     fn as_txn(&mut self) -> Option<&mut Txn> {
         Some(self)
-    }
-
-    fn get_one<'a>(&'a mut self, key: &'a Key) -> Reply<'a, Option<Bytes>> {
-        Txn::get_one(self, key)
     }
 
     fn get_into<'a>(

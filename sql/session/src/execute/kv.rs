@@ -18,10 +18,6 @@ impl Transaction {
 }
 
 impl Kv for Transaction {
-    fn get_one<'a>(&'a mut self, key: &'a Key) -> Reply<'a, Option<Bytes>> {
-        self.txn.get_one(key)
-    }
-
     fn get_into<'a>(
         &'a mut self,
         keys: &'a [Key],
