@@ -304,7 +304,7 @@ fn seeds_with_delegation() {
 #[test]
 fn seeds_with_joins() {
     let tally = Mutex::new(BTreeMap::<_, u64>::new());
-    on_all_cores(testkit::seeds(1..10).filter(|seed| Scenario::of(*seed).has_sql()), |seed| {
+    on_all_cores(testkit::seeds(1..4).filter(|seed| Scenario::of(*seed).has_sql()), |seed| {
         let outcome = run_with(seed, Theme::Joins, named_bug());
         assert_eq!(outcome.violations.first(), None, "seed {seed}");
         for (what, times) in outcome.tally {

@@ -50,8 +50,18 @@ enum StoredBatch {
 impl Outputs {
     /// Keeps the inner side of a broadcast as one partition.
     pub(super) fn insert(&self, id: u64, batches: Vec<Batch>) {
+        self.held.fetch_add(batches.iter().map(Batch::memory).sum(), Ordering::Relaxed);
         let batches = batches.into_iter().map(StoredBatch::Held).collect();
         self.partitions.lock().insert(id, Arc::new([batches]));
+    }
+
+    pub(super) fn remove(&self, id: u64) {
+        let Some(output) = self.partitions.lock().remove(&id) else { return };
+        for stored in output.iter().flatten() {
+            if let StoredBatch::Held(batch) = stored {
+                self.held.fetch_sub(batch.memory(), Ordering::Relaxed);
+            }
+        }
     }
 
     async fn store(
@@ -250,7 +260,9 @@ impl ExchangeReader {
                 Ok(Answer::Fetched { rows, is_last }) => (rows, is_last),
                 Ok(_) => return Err(unexpected()),
                 Err(_) if Bug::LostExchangeIgnored.is_planted() => (Vec::new(), true),
-                Err(ExecError::Kv(_)) => return Err(lost(source.node)),
+                Err(_) if source.node != self.worker.client.node() => {
+                    return Err(lost(source.node));
+                }
                 Err(error) => return Err(error),
             };
             source.next = (!is_last).then_some(from + rows.len());

@@ -77,7 +77,7 @@ pub(super) fn size(mut node: &PhysicalPlan) -> u64 {
     for _ in 0..DEPTH_MAX {
         let (rows, input) = match &node.op {
             Op::HashJoin(join) => (join.left.rows + join.right.rows, &join.left),
-            Op::LookupJoin(join) => (join.left.rows * LOOKUP_WEIGHT, &join.left),
+            Op::LookupJoin(join) => (join.left.rows.max(node.rows) * LOOKUP_WEIGHT, &join.left),
             Op::Aggregate(plan) => {
                 (if plan.groups.is_empty() { 0.0 } else { node.rows }, &plan.input)
             }

@@ -83,6 +83,12 @@ enum Phase {
     Finished,
 }
 
+/// True for a lack of memory, disk or files, which another node may not have.
+fn is_of_node(code: &str) -> bool {
+    code.starts_with("58")
+        || code.starts_with("53") && code != types::sqlstate::CONFIGURATION_LIMIT_EXCEEDED.0
+}
+
 impl StageRun {
     fn new(stage: usize, tasks: impl IntoIterator<Item = usize>, window: usize) -> StageRun {
         let tasks =
@@ -185,8 +191,27 @@ impl Scheduler {
         Box::pin(async move {
             let mut run = StageRun::new(stage, self.missing(stage), usize::MAX);
             self.note_round_trip();
-            self.next(&mut run, state).await.map(drop)
+            self.next(&mut run, state).await?;
+            if self.is_alone() {
+                self.free_inputs(stage);
+            }
+            Ok(())
         })
+    }
+
+    fn free_inputs(&self, stage: usize) {
+        let outputs = &self.join.state.outputs;
+        for operator in &self.stages[stage].operators {
+            match operator.role {
+                Role::Broadcast(output) => outputs.remove(output),
+                Role::Exchange(input) => self.stages[input]
+                    .outputs
+                    .iter()
+                    .flatten()
+                    .for_each(|output| outputs.remove(output.id)),
+                _ => {}
+            }
+        }
     }
 
     /// Begins a stage whose rows go to the gateway.
@@ -386,6 +411,8 @@ impl Scheduler {
     ) -> ExecResult<()> {
         let gateway = self.join.id.gateway;
         let culprit = match &error {
+            ExecError::Sql(error) if is_of_node(error.code.0) => node,
+            ExecError::Kv(KvError::Sql { code, .. }) if is_of_node(code) => node,
             ExecError::Kv(KvError::Sql { .. } | KvError::SnapshotTooOld { .. }) => gateway,
             ExecError::Kv(KvError::Unreachable { node: other, .. })
                 if *other != gateway

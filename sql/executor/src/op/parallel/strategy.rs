@@ -31,6 +31,9 @@ const SPANS_MAX: usize = 64;
 /// No inner side is sent to other nodes that is expected to be larger.
 const BROADCAST_ROWS_MAX: f64 = 500_000.0;
 
+/// On a single node, one thread hashes so many times the rows of a large join faster than all exchange both sides.
+const SHARED_TABLE_FACTOR: f64 = 5.0;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Method {
     Broadcast,
@@ -174,8 +177,10 @@ impl Strategy {
         // The keys of the outer rows save much work on the inner side.
         let filters_right = is_left_first(join, state) && right.descendants().any(is_large);
         let may_broadcast = self.may_broadcast(join) && !filters_right;
-        let is_smaller = right.rows * 2.0 * self.nodes as f64 <= left.rows
-            && (self.nodes == 1 || right.rows <= BROADCAST_ROWS_MAX);
+        let is_smaller = match self.nodes {
+            1 => right.rows <= (left.rows / 2.0).max(self.rows_min * SHARED_TABLE_FACTOR),
+            nodes => right.rows <= (left.rows / 2.0 / nodes as f64).min(BROADCAST_ROWS_MAX),
+        };
         let mut keys = join.left_keys.iter().zip(&join.right_keys);
 
         // Queries count on the order of a sorted subquery, which an exchange would lose.

@@ -188,6 +188,9 @@ impl Worker {
         if let Some(stage) = stages.get(&number) {
             return stage.clone();
         }
+
+        // Earlier stages have ended. After a failure they are loaded again.
+        stages.retain(|other, _| *other > number);
         let stage = LoadedStage::load(self, id, number).await.map(Arc::new);
         stages.insert(number, stage.clone());
         stage
