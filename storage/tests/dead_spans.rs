@@ -219,6 +219,23 @@ fn resolved_intents_are_passed_once() {
 }
 
 #[test]
+#[cfg(feature = "rocksdb")]
+fn intents_that_were_resolved_by_span_are_passed_once() {
+    let compared =
+        || rocksdb::PerfContext::default().metric(rocksdb::PerfMetric::UserKeyComparisonCount);
+    let table = Table::on_disk();
+    table.intents(0..10_001, true);
+    table.write(|batch| mvcc::remove_intents(batch, &span(0..10_000)));
+
+    let costs = [(); 2].map(|()| {
+        let before = compared();
+        assert_eq!(intents(&table.engine.snapshot(), ALL, ScanMode::Forward), [10_000]);
+        compared() - before
+    });
+    assert!(costs[0] > 10_000 && costs[1] < 1_000, "{costs:?} comparisons");
+}
+
+#[test]
 fn rows_that_intents_delete_stay_out_of_scans_until_a_row_may_come() {
     let mut table = Table::in_memory();
     table.put(0..100);

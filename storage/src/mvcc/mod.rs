@@ -66,7 +66,7 @@ use crate::Keyspace;
 use crate::WriteBatch;
 use base::Span;
 
-/// Removes the intents of a span. Readers pass them in one step, but each such removal costs all of them a little.
+/// Removes the intents of a span. Each such removal costs all readers a little, so it should cover many.
 pub fn remove_intents(batch: &mut WriteBatch, span: &Span) {
     let (lower, upper) = layout::lock_bounds(layout::INTENT, span);
     batch.delete_range(Keyspace::Locks, &lower, &upper);

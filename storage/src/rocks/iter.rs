@@ -155,6 +155,7 @@ pub(crate) struct RocksIter {
     /// That of the pool at the beginning, if the iterator may go there.
     generation: Option<u64>,
     is_reused: bool,
+    keyspace: Keyspace,
     tombstones_before: u64,
     view: RocksView,
 }
@@ -182,7 +183,8 @@ impl RocksIter {
             entry: None,
             generation,
             is_reused,
-            tombstones_before: tombstones_of_thread(),
+            keyspace,
+            tombstones_before: tombstones_of_thread(keyspace),
             view,
         }
     }
@@ -193,7 +195,7 @@ impl RocksIter {
 
     #[inline]
     pub(crate) fn tombstones_passed(&self) -> u64 {
-        tombstones_of_thread().saturating_sub(self.tombstones_before)
+        tombstones_of_thread(self.keyspace).saturating_sub(self.tombstones_before)
     }
 
     pub(crate) fn seek(&mut self, key: &[u8]) -> StorageResult<bool> {
@@ -295,9 +297,19 @@ pub(super) unsafe fn bytes_at(start: *const c_char, len: usize) -> &'static [u8]
     if len == 0 { &[] } else { unsafe { std::slice::from_raw_parts(start.cast(), len) } }
 }
 
+/// So many that a plain seek does not look like a long walk.
+const COMPARISONS_PER_STEP: u64 = 16;
+
 /// How many of RocksDB's own tombstones the iterators of this thread have passed.
 #[inline]
-fn tombstones_of_thread() -> u64 {
+fn tombstones_of_thread(keyspace: Keyspace) -> u64 {
     thread_local!(static COUNTERS: PerfContext = PerfContext::default());
-    COUNTERS.with(|counters| counters.metric(PerfMetric::InternalDeleteSkippedCount))
+    COUNTERS.with(|counters| {
+        // Intents are also removed by span. RocksDB does not count the entries that it passes there, but compares them.
+        let compared = match keyspace {
+            Keyspace::Locks => counters.metric(PerfMetric::UserKeyComparisonCount),
+            _ => 0,
+        };
+        counters.metric(PerfMetric::InternalDeleteSkippedCount) + compared / COMPARISONS_PER_STEP
+    })
 }
