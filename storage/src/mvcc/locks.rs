@@ -160,6 +160,22 @@ impl Entry {
         put_message_at(needed, intent, &mut self.value);
     }
 
+    /// The same if the entry is an intent that differs only in its operation, which begins at `head`. Without `head` it
+    /// answers that place.
+    pub fn set_next_intent(&mut self, key: &Key, intent: &Intent, head: Option<usize>) -> usize {
+        let head = head.unwrap_or_else(|| {
+            // A check is one byte.
+            self.set_intent(key, &Intent { op: WriteOp::Check, ..intent.clone() });
+            self.value.len() - 1
+        });
+
+        self.set_intent_key(key);
+        self.value.truncate(head);
+        bincode::encode_into_std_write(&intent.op, &mut self.value, bincode::config::standard())
+            .expect("memory takes bytes");
+        head
+    }
+
     /// Takes the key of an intent, to remove that one.
     pub fn set_intent_key(&mut self, key: &Key) {
         self.key.clear();

@@ -23,6 +23,8 @@ pub(crate) struct Effects {
     /// cost more than the rest.
     block: BytesMut,
     entry: Entry,
+    /// While `entry` is a spilled intent: one with the same head, and the length of that. Thousands in a row share it.
+    head: Option<(Box<Intent>, usize)>,
     /// The versions that replicas make of their intents: key, timestamp and size.
     resolved: Vec<(Key, Timestamp, usize)>,
     /// Names those intents in place of their keys.
@@ -102,8 +104,17 @@ impl Effects {
     }
 
     pub(crate) fn put_intent(&mut self, key: &Key, intent: &Intent) {
-        self.entry.set_intent(key, intent);
+        if !intent.has_strength() {
+            self.entry.set_intent(key, intent);
+            return self.put_entry(Keyspace::Locks);
+        }
+
+        let same = self.head.take().filter(|(last, _)| {
+            last.ts == intent.ts && last.anchor == intent.anchor && last.lock == intent.lock
+        });
+        let len = self.entry.set_next_intent(key, intent, same.as_ref().map(|(_, len)| *len));
         self.put_entry(Keyspace::Locks);
+        self.head = same.or_else(|| Some((Box::new(intent.clone()), len)));
     }
 
     pub(crate) fn remove_intent(&mut self, key: &Key) {
@@ -156,6 +167,7 @@ impl Effects {
     }
 
     fn put_entry(&mut self, keyspace: Keyspace) {
+        self.head = None;
         let count = self.list.capacity();
         let key = stored(&mut self.block, &self.entry.key, count);
         let value = Some(stored(&mut self.block, &self.entry.value, count));

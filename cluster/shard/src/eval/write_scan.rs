@@ -11,6 +11,7 @@ use super::read::check_safe_point;
 use super::{scan, write};
 use crate::admission::{admit, bytes_of};
 use crate::call::{Call, View};
+use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
 use crate::conflict::{Conflicts, Purpose};
 use base::api::scan::ScanRequest;
@@ -97,7 +98,10 @@ impl Page<'_> {
     async fn try_write(&mut self) -> KvResult<bool> {
         let (call, request) = (self.call, self.request);
         let (txn, term) = (request.anchor.txn, call.leading().await?);
-        let latch = Latched::of(&self.writes, |_| false).acquire(call, request.ts).await;
+
+        // The page's own draw lies above more reads than the statement's, and below all later spills too.
+        let wanted = request.sequencing.sent;
+        let latch = Latched::of(&self.writes, |_| false).acquire(call, wanted).await;
         let view = call.pin(term).await?;
         if call.replica.finished.contains(txn) {
             return Err(KvError::TxnAborted { txn });
@@ -121,7 +125,7 @@ impl Page<'_> {
 
         let (fresh, floor) = self.evaluate(&view, &intents, &committed)?;
         if !fresh.is_empty() {
-            let ts = if request.ts > floor { request.ts } else { call.draw_above(floor).await? };
+            let ts = if wanted > floor { wanted } else { call.draw_above(floor).await? };
             let plan = self.plan(&fresh, &intents, &committed, ts);
             replicate(&call.replica, &view, latch, plan).await?;
         }
@@ -222,7 +226,7 @@ impl Page<'_> {
 
         self.answer.entries = entries.into();
         let keys = fresh.iter().map(|at| &self.writes[*at].key);
-        let floor = call.replica.sequencer.floor_below(request.ts, keys, call.txn);
+        let floor = call.replica.sequencer.floor_below(request.sequencing.sent, keys, call.txn);
         Ok((fresh, floor.max(committed.floor())))
     }
 
@@ -234,7 +238,8 @@ impl Page<'_> {
         ts: Timestamp,
     ) -> Plan {
         let WriteScanRequest { anchor, strength, sequencing, .. } = self.request;
-        let mut plan = Plan { max_ts: ts, ..Plan::default() };
+        let effects = Effects::with_capacity(fresh.len());
+        let mut plan = Plan { effects, max_ts: ts, ..Plan::default() };
         committed.replace_by(self.call, &mut plan, fresh.len() == self.writes.len());
 
         for (write, stored) in fresh.iter().map(|at| (&self.writes[*at], intents[*at].as_ref())) {
