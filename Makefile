@@ -15,7 +15,7 @@
 # make fuzz      a long run of the fuzzer of our parsers (docs/reliability.md)
 # make import-18 PG18_BIN=…  an import from PostgreSQL 18, whose programs are in that folder
 # make s3        backup and restore against a real server of S3, which micromamba installs
-# make perf-speed, -tpcc, -tpch, -trips, -growth, -endurance, -rolling, -idle, -instructions, -serial   benchmarks; they take SHARDDB=binary and ARGS (docs/performance.md)
+# make perf-speed, -tpcc, -tpch, -trips, -growth, -endurance, -rolling, -idle, -instructions, -large, -serial   benchmarks; they take SHARDDB=binary and ARGS (docs/performance.md)
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
 
@@ -126,7 +126,7 @@ $(VENV)/perf-installed: tools/perf/requirements.txt $(VENV)/installed
 	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
 	touch $@
 
-PERF := $(addprefix perf-,speed tpcc tpch trips growth endurance rolling idle instructions serial)
+PERF := $(addprefix perf-,speed tpcc tpch trips growth endurance rolling idle instructions large serial)
 .PHONY: $(PERF)
 
 # Nothing is built if the command line names a binary.

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import psycopg
 
-from compare import idle, instructions, rolling, scale, serial, speed, tpcc, tpch
+from compare import idle, instructions, large, rolling, scale, serial, speed, tpcc, tpch
 from compare.launch import Launcher
 from compare.server import BenchmarkError
 from compare.shop import Shop
@@ -62,6 +62,9 @@ def parse_arguments() -> argparse.Namespace:
     command = add("serial", "the serial share of a transaction's time, and the ceiling on many cores", seconds=8)
     command.add_argument("--clients", type=count, default=16, help="connections")
 
+    command = add("large", "pgbench with ten times more data than the memory budget", seconds=5)
+    command.add_argument("--megabytes", type=count, default=128, help="the budget, and PostgreSQL's shared buffers")
+
     add("idle", "start time, and what an idle node uses", seconds=5)
 
     command = add("rolling", "pgbench's p99 and failures while nodes join and restart", seconds=15)
@@ -99,6 +102,8 @@ def run(args: argparse.Namespace) -> None:
             instructions.measure(launcher, args.scripts, args.top)
         case "serial":
             serial.measure(launcher, args.clients, args.seconds)
+        case "large":
+            large.measure(launcher, args.megabytes, args.seconds)
         case "idle":
             idle.measure(launcher, args.seconds)
         case "rolling":

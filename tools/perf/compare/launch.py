@@ -20,7 +20,6 @@ POSTGRES_USER = "postgres" if os.geteuid() == 0 else None
 POSTGRES_SETTINGS = [
     f"--listen_addresses={HOST}",
     "--unix_socket_directories=",
-    "--shared_buffers=2GB",
     "--max_connections=300",
     "--max_wal_size=8GB",
 ]
@@ -62,6 +61,7 @@ class Launcher:
     port: int
     # The command under which nodes run.
     wrapper: tuple[str, ...] = ()
+    shared_buffers: str = "2GB"
 
     @contextmanager
     def folder(self) -> Iterator[Path]:
@@ -114,15 +114,16 @@ class Launcher:
                 return process
 
             spawn("initdb", "primary", "-E", "UTF8", "--locale=C", "-U", "postgres").await_success()
+            settings = [*POSTGRES_SETTINGS, f"--shared_buffers={self.shared_buffers}"]
             quorum = "--synchronous_standby_names=" + ("ANY 1 (*)" if replicated else "")
-            primary = spawn("postgres", "primary", "-p", self.port, *POSTGRES_SETTINGS, quorum)
+            primary = spawn("postgres", "primary", "-p", self.port, *settings, quorum)
             primary.await_output("ready to accept connections")
             server = Server(self.port, primary.child.pid, folder / "primary")
 
             for number in (1, 2) if replicated else ():
                 data = f"standby-{number}"
                 spawn("pg_basebackup", data, "-R", "--checkpoint=fast", "-d", server.url("postgres")).await_success()
-                spawn("postgres", data, "-p", self.port + number, *POSTGRES_SETTINGS).await_output("started streaming")
+                spawn("postgres", data, "-p", self.port + number, *settings).await_output("started streaming")
             yield server
 
     @contextmanager
