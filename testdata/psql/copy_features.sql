@@ -34,6 +34,12 @@ COPY t (a) FROM stdin WHERE id % 2 = 0;
 26
 \.
 SELECT id, a, g, (SELECT count(DISTINCT r) FROM t) FROM t WHERE upper(b) = 'NONE' ORDER BY id;
+-- The arguments of a predicate's function outgrow the memory for its answers.
+CREATE FUNCTION is_long(t text) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN octet_length(t) > 9; END';
+CREATE TABLE wide (id int PRIMARY KEY, n int);
+CREATE INDEX ON wide (id) WHERE is_long(repeat(md5(n::text), 32000));
+INSERT INTO wide SELECT g, g FROM generate_series(1, 20) g ON CONFLICT DO NOTHING;
+UPDATE wide SET n = -n;
 -- Partitions, with triggers in the order of the rows.
 CREATE TABLE p (k int, v text) PARTITION BY RANGE (k);
 CREATE TABLE low PARTITION OF p FOR VALUES FROM (0) TO (10);

@@ -3,7 +3,9 @@
 use super::changes::Changes;
 use super::foreign::{self, ExclusionCheck};
 use super::inserter::Inserter;
-use super::row::{belongs, check_policies, check_shown, complete, is_member, know_entries};
+use super::row::{
+    belongs, check_policies, check_shown, complete, is_member, know_entries, know_replaced,
+};
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{second_time, spilling, written};
 use crate::errors::{ExecError, ExecResult};
@@ -145,6 +147,7 @@ impl Arbitration<'_> {
         self.buffers.counts.clear();
         self.buffers.replaced.clear();
         for (_, row) in rows.iter() {
+            know_entries(self.plan.target, row, cx).await?;
             self.find_keys(row, cx)?;
             self.buffers.counts.push(self.buffers.own.len());
             keys.append(&mut self.buffers.own);
@@ -161,7 +164,9 @@ impl Arbitration<'_> {
             let (place, row) = take(&mut rows[at]);
             let own = &keys[start..][..self.buffers.counts[at]];
             start += own.len();
-            let (written, replaced) = match self.decide(own, cx).await? {
+            let decision = self.decide(own, cx).await?;
+            know_entries(self.plan.target, &row, cx).await?;
+            let (written, replaced) = match decision {
                 Decision::Nothing => continue,
                 Decision::Insert if self.is_refused(&apart, &row, cx).await? => continue,
                 Decision::Insert => {
@@ -485,7 +490,7 @@ impl Arbitration<'_> {
 
         check_policies(self.plan.target, &self.conflict.new_policies, &new, cx).await?;
         complete(self.plan.target, &mut new, cx).await?;
-        know_entries(self.plan.target, &old, cx).await?;
+        know_replaced(self.plan.target, &old, &new, cx).await?;
         let env = cx.state.env();
         changes.update(self.plan.target, row_key.clone(), &old, &new, &env)?;
         self.held.insert(row_key, Held::Own);

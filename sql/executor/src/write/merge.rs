@@ -3,7 +3,9 @@
 use super::changes::Changes;
 use super::inherited_write::{InheritedRows, tell};
 use super::inserter::{Inserter, RowIds};
-use super::row::{check_policies, check_policies_of, complete, is_member, know_entries};
+use super::row::{
+    check_policies, check_policies_of, complete, is_member, know_entries, know_replaced,
+};
 use super::target_rows::{Locks, TargetRows};
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{
@@ -390,7 +392,7 @@ impl Work {
         self.affected += 1;
         check_policies(target, &plan.policies.changed, &new, cx).await?;
         complete(target, &mut new, cx).await?;
-        know_entries(target, &old, cx).await?;
+        know_replaced(target, &old, &new, cx).await?;
         let env = cx.state.env();
         part.changes.update(target, key, &old, &new, &env)?;
         if cx.state.plan.row_by_row {

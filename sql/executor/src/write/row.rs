@@ -50,6 +50,17 @@ pub(super) async fn know_entries(
     cx.evaluate(|env| predicates(target, row, env)).await
 }
 
+/// The same for a row that a complete one replaces. Its answers may have displaced those about the new row.
+pub(super) async fn know_replaced(
+    target: &WriteTarget,
+    old: &[Datum],
+    new: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    know_entries(target, old, cx).await?;
+    know_entries(target, new, cx).await
+}
+
 fn predicates(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> SqlResult<()> {
     target.predicates.iter().try_for_each(|(_, e)| eval_row(e, row, env).map(drop))
 }

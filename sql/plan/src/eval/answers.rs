@@ -205,8 +205,8 @@ impl AnswerCache {
     fn insert(&mut self, args: &[Datum], answer: Datum) -> SqlResult<()> {
         let key = encoded(args)?;
 
-        // It is not known which answers later rows will ask for, so all are forgotten at once.
-        if self.bytes > KEPT_BYTES {
+        // It is not known which answers later rows will ask for, so all are forgotten at once. An update needs two.
+        if self.bytes > KEPT_BYTES && self.by_args.len() > 1 {
             self.by_args.clear();
             self.bytes = 0;
         }
