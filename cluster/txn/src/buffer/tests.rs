@@ -20,7 +20,7 @@ fn a_numbered_row_waits_for_commit_to_be_checked() {
     let mut buffer = WriteBuffer::default();
     buffer.insert(key("a"), Bytes::from_static(b"1"));
     buffer.insert_as(key("b"), Bytes::from_static(b"2"), true);
-    assert_eq!(buffer.unchecked(), [key("a")]);
+    assert_eq!(buffer.unchecked()[..], [key("a")]);
     let is_absent = |write: &Write| write.condition == WriteCondition::Absent;
     assert!(buffer.writes().iter().all(is_absent));
 }
@@ -138,13 +138,13 @@ fn a_checked_insert_is_unchecked_again_when_what_came_before_the_check_is_back()
     buffer.insert(key("a"), Bytes::from_static(b"1"));
     let mark = buffer.mark();
     buffer.change(key("a"), Change::Put(Bytes::from_static(b"2")), Guard::Free);
-    assert_eq!(buffer.unchecked(), vec![key("a"), key("b")]);
+    assert_eq!(buffer.unchecked()[..], [key("a"), key("b")]);
 
     buffer.set_checked(&key("a"));
     buffer.set_checked(&key("b"));
     assert!(buffer.unchecked().is_empty());
     buffer.undo_to(mark);
-    assert_eq!(buffer.unchecked(), vec![key("a")]);
+    assert_eq!(buffer.unchecked()[..], [key("a")]);
 }
 
 #[test]
@@ -154,11 +154,11 @@ fn inserts_where_nothing_can_be_are_not_checked() {
     buffer.set_empty(span.clone(), true);
     buffer.insert(key("a"), Bytes::from_static(b"1"));
     buffer.insert(key("c"), Bytes::from_static(b"1"));
-    assert_eq!(buffer.unchecked(), vec![key("c")]);
+    assert_eq!(buffer.unchecked()[..], [key("c")]);
 
     buffer.set_empty(span, false);
     buffer.insert(key("b"), Bytes::from_static(b"1"));
-    assert_eq!(buffer.unchecked(), vec![key("b"), key("c")]);
+    assert_eq!(buffer.unchecked()[..], [key("b"), key("c")]);
     assert!(buffer.writes().iter().all(|write| write.condition == WriteCondition::Absent));
 }
 
@@ -166,7 +166,7 @@ fn inserts_where_nothing_can_be_are_not_checked() {
 fn an_insert_that_is_deleted_again_only_checks() {
     let mut buffer = WriteBuffer::default();
     buffer.insert(key("a"), Bytes::from_static(b"1"));
-    assert_eq!(buffer.unchecked(), vec![key("a")]);
+    assert_eq!(buffer.unchecked()[..], [key("a")]);
     buffer.change(key("a"), Change::Delete, Guard::Free);
     assert_eq!(buffer.writes()[0].op, WriteOp::Check);
     assert_eq!(buffer.writes()[0].condition, WriteCondition::Absent);

@@ -5,6 +5,9 @@ use crate::errors::ExecResult;
 use crate::state::State;
 use plan::batch::Batch;
 
+/// What the rows of a large write may take in memory.
+const WRITE_BYTES_MAX: usize = 8 << 20;
+
 /// Batches in their order. Those for which there is no room are in a file.
 #[derive(Default)]
 pub struct Store {
@@ -14,9 +17,15 @@ pub struct Store {
     /// The others.
     file: Option<RowFile>,
     blocks: Vec<Block>,
+    is_of_write: bool,
 }
 
 impl Store {
+    /// For the input of a large write. It is read once, and the write needs the memory.
+    pub(crate) fn of_write() -> Store {
+        Store { is_of_write: true, ..Store::default() }
+    }
+
     /// Appends rows.
     pub(crate) async fn push(&mut self, batch: Batch, state: &mut State) -> ExecResult<()> {
         if batch.rows == 0 {
@@ -26,7 +35,7 @@ impl Store {
         if self.file.is_none() {
             state.release(self.bytes);
             let bytes = self.bytes + batch.memory();
-            if !state.should_spill(bytes) {
+            if !(state.should_spill(bytes) || self.is_of_write && bytes > WRITE_BYTES_MAX) {
                 self.bytes = bytes;
                 self.held.push(batch);
                 return state.charge(bytes);

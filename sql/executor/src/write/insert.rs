@@ -148,7 +148,7 @@ impl InsertOp {
 
     /// Keeps the first rows and all others, in a file if need be.
     async fn store(&mut self, plan: &InsertNode, cx: &mut Cx<'_>) -> ExecResult<Box<Store>> {
-        let mut store = Box::<Store>::default();
+        let mut store = Box::new(Store::of_write());
         for batch in take(&mut self.batches) {
             store.push(batch, cx.state).await?;
         }

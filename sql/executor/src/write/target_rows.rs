@@ -150,7 +150,7 @@ impl<'a> TargetRows<'a> {
     /// Finds and locks all rows, in memory that does not grow with their number.
     async fn store_in_order(&mut self, cx: &mut Cx<'_>) -> ExecResult<Store> {
         let (mut store, mut held, mut has_changed) =
-            (Store::default(), HeldLocks::default(), false);
+            (Store::of_write(), HeldLocks::default(), false);
         while let Some(batch) = self.pull(cx).await? {
             if let Some(strength) = self.locks.strength {
                 let keys = keys_in(from_ref(&batch), self.locks.row_key);
@@ -177,7 +177,7 @@ impl<'a> TargetRows<'a> {
         }
 
         let mut sorted = sorter.finish(None, cx.state).await?;
-        let (mut store, mut last, mut has_changed) = (Store::default(), None, false);
+        let (mut store, mut last, mut has_changed) = (Store::of_write(), None, false);
         while let Some(batch) = sorted.next(types, cx.state).await? {
             // A join may find a row several times.
             let is_new = |row: &u32| {

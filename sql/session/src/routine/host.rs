@@ -100,7 +100,7 @@ impl Host for StatementContext {
                 // Only another trigger of the function names it.
                 Relation::Table(table) if super::language::Transition::is_table(table) => {
                     let message = format!("relation \"{}\" does not exist", table.name);
-                    Err(types::SqlError::new(types::sqlstate::UNDEFINED_TABLE, message))
+                    Err(SqlError::new(types::sqlstate::UNDEFINED_TABLE, message))
                 }
                 Relation::Table(table) => {
                     self.shared.engine.system_views.rows(self.shown(), table, wanted).await
