@@ -15,7 +15,7 @@ use types::SqlResult;
 #[derive(Debug, Default)]
 pub(crate) struct RequiredPrivileges {
     accesses: Vec<Access>,
-    functions: Vec<Oid>,
+    pub(crate) functions: Vec<Oid>,
     /// Some of it is looked at as the owner of a view: superusers are checked, too.
     has_views: bool,
 }

@@ -48,7 +48,7 @@ pub struct PlannedStatement {
     /// It calls functions that users have written, or those of large objects: they may write.
     pub runs_code: bool,
     /// What it needs privileges for.
-    pub(super) needs: RequiredPrivileges,
+    pub(crate) needs: RequiredPrivileges,
     /// Why publications do not let it run.
     pub(super) refusal: Option<SqlError>,
     /// What it rests on in the catalog.

@@ -308,8 +308,7 @@ impl ShadowSession {
 
         // These mean the time at which the gateway has prepared the statement.
         let sql = text_of(&step.sql)?;
-        let lower = sql.to_ascii_lowercase();
-        if ["'now", "'today", "'tomorrow", "'yesterday"].iter().any(|word| lower.contains(word)) {
+        if crate::prepare::text::names_the_present(&sql) {
             self.session.shared.require_gateway()?;
         }
         self.session.note_time();

@@ -40,13 +40,14 @@ type ViewKey = (u64, u64, u64, usize, Option<Timestamp>);
 impl Cache {
     /// The transaction ends. Returns what may serve the next one.
     pub(crate) fn take_lasting(&mut self) -> Cache {
+        if std::mem::take(&mut self.has_new_bodies) {
+            let view = self.view.as_ref().filter(|_| self.bodies.len() <= FUNCTIONS_MAX);
+            self.bodies
+                .retain(|_, body| view.is_some_and(|(_, view)| body.may_last(&view.catalog)));
+        }
         if !self.is_view_plain || self.programs.len() > FUNCTIONS_MAX {
             self.view = None;
             self.programs.clear();
-        }
-        if std::mem::take(&mut self.has_new_bodies) {
-            let has_room = self.bodies.len() <= FUNCTIONS_MAX;
-            self.bodies.retain(|_, body| has_room && body.may_last());
         }
         self.is_view_inherited = true;
         std::mem::take(self)

@@ -76,10 +76,18 @@ impl Cached {
     }
 
     /// True if it may be kept for the next transaction.
-    pub(super) fn may_last(&self) -> bool {
-        let is_small = |planned: &Arc<PlannedStatement>| !planned.plan.has_large_constant;
+    pub(super) fn may_last(&self, catalog: &catalog::CatalogSnapshot) -> bool {
+        // Functions that it calls may have become a part of its plans.
+        let is_timeless = |oid: &Oid| {
+            catalog
+                .function(*oid)
+                .is_none_or(|called| called.language != "sql" || !names_a_time(&called.body))
+        };
+        let may_last = |planned: &Arc<PlannedStatement>| {
+            !planned.plan.has_large_constant && planned.needs.functions.iter().all(is_timeless)
+        };
         self.is_lasting
-            && self.statements.iter().all(|(_, known)| known.lock().as_ref().is_none_or(is_small))
+            && self.statements.iter().all(|(_, known)| known.lock().as_ref().is_none_or(may_last))
     }
 
     /// A text that is no function's body.
