@@ -37,12 +37,12 @@ impl EntrySorter {
 }
 
 /// The entries of all runs.
-pub struct Merge(SortedRecords);
+pub(super) struct Merge(SortedRecords);
 
 impl Merge {
     /// Gives entries of an index to a load until that is full; false when none is left.
     #[inline(never)]
-    pub fn fill<'a>(
+    pub(super) fn fill<'a>(
         &'a mut self,
         load: &'a mut Load,
         index: u16,

@@ -16,7 +16,7 @@ const RUN_BYTES_MIN: usize = 1 << 20;
 
 /// Keeps back the keys that do not come in their order.
 #[derive(Default)]
-pub struct Sorters(Vec<(u16, Order)>);
+pub(super) struct Sorters(Vec<(u16, Order)>);
 
 enum Order {
     /// The keys have come in their order up to this one, and need no sort.
@@ -26,7 +26,7 @@ enum Order {
 
 impl Sorters {
     /// Takes a row, as an entry of the primary index, or an entry of another one.
-    pub fn put(&mut self, index: u16, entry: IndexEntry, load: &mut Load) {
+    pub(super) fn put(&mut self, index: u16, entry: IndexEntry, load: &mut Load) {
         let at = self.0.iter().position(|(id, _)| *id == index).unwrap_or_else(|| {
             self.0.push((index, Order::Ascending(Key::MIN)));
             self.0.len() - 1
@@ -65,7 +65,7 @@ impl Sorters {
 
     /// Moves keys out of memory if they are many. At the end it answers them, index by index.
     #[inline(never)]
-    pub fn next_due<'a>(
+    pub(super) fn next_due<'a>(
         &'a mut self,
         shared: &'a SessionState,
         is_end: bool,
