@@ -58,30 +58,31 @@ pub(super) async fn delete_of_a_spilled_parent(script: Script) -> Verdict {
     require(found == Ok(Some(1)), "DELETE has not waited for the lock of a foreign key")
 }
 
-async fn restart_leader(script: &Script) {
-    // Without a commit, the next leader would inherit the locks that were handed over.
-    script.lead(1, 1).await;
-    script.write(2, 0).await;
+/// Row 1 is a mutex. Its holder loses the lock and draws a commit timestamp. Then a reader gets the lock.
+async fn late_commit_of_a_lost_lock(script: &Script, is_lost_again: bool) -> Verdict {
+    let mut first = script.begin(2);
+    first.put_unconditional(key(0), number(1));
+    lock(&mut first, &[1], NoKeyExclusive).await.expect("a lock");
     script.cluster.crash(NodeId(1));
     script.cluster.restart(NodeId(1));
-}
-
-/// Row 1 is a mutex. Its holder has drawn a commit timestamp when it loses the lock, which a reader then gets.
-async fn late_commit_of_a_lost_lock(script: &Script, is_lost_again: bool) -> Verdict {
-    script.split(3).await;
-    let mut first = script.writer(0, 1);
-    lock(&mut first, &[1], NoKeyExclusive).await.expect("a lock");
+    script.lead(1, 3).await;
+    script.write(2, 0).await;
+    get(&mut script.begin(2), 2).await.expect("the new leader");
 
     let trap = script.trap(Step::OnePhase, Moment::Sending);
     let second = async {
         let catch = trap.await;
-        restart_leader(script).await;
         script.write(2, 1).await;
         let mut second = script.writer(3, 1);
         lock(&mut second, &[1], Shared).await.expect("a lock");
+
+        // By silence, since a new leader would move the first commit to a later timestamp.
         if is_lost_again {
-            restart_leader(script).await;
-            script.write(2, 2).await;
+            script.cut(PROXY, &[1, 2, 3]);
+            let mut third = script.begin(3);
+            lock(&mut third, &[1], NoKeyExclusive).await.expect("the lock of a silent node");
+            third.rollback().await;
+            script.cluster.heal();
         }
 
         drop(catch);
