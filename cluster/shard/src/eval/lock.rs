@@ -389,13 +389,11 @@ async fn is_empty(call: &Call, term: u64, key: &Key) -> KvResult<bool> {
 
     // What the answer would show as a row is not empty, or the request would claim the key again and again.
     let (view, env) = (call.pin(term).await?, &call.replica.env);
-    let is_committed = |intent: &mvcc::Intent| {
-        env.commits.commit_of(intent).is_some()
-            || intent.parts().any(|part| env.announced.commit_of(&part).is_some())
-    };
     if !view.is_free_of_intents
         && let Some(intent) = mvcc::intent(&view.snapshot, key)?
-        && (!intent.has_strength() || call.txn == Some(intent.anchor.txn) || is_committed(&intent))
+        && (!intent.has_strength()
+            || call.txn == Some(intent.anchor.txn)
+            || env.commits.commit_of(&intent).is_some())
     {
         return Ok(false);
     }

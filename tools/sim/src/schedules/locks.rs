@@ -142,3 +142,31 @@ pub(super) async fn many_share_large_intents(script: Script) -> Verdict {
     let found = script.begin(3).get(&parents).await.expect("a read");
     require(found.iter().all(|row| row.as_ref() == Some(&value)), "an update is lost")
 }
+
+/// A spilled insert is committed but not resolved, and another transaction has locked its row.
+pub(super) async fn wait_for_an_unresolved_row(script: Script) -> Verdict {
+    let mut large = script.writer(3, 1);
+    large.put_unconditional(key(4), number(1));
+    large.spill_buffer(&Key::MIN).await.expect("a spill");
+    large.settle_spilled().await.expect("intents");
+    let trap = script.trap(Step::Resolve, Moment::Sending);
+    large.commit().await.expect("a commit");
+    let _resolution = trap.await;
+
+    // The leader learns of the commit by the first row.
+    let (mut first, mut second) = (script.begin(2), script.begin(3));
+    for row in [3, 4] {
+        lock(&mut first, &[row], NoKeyExclusive).await.expect("a lock");
+    }
+    let disk = script.cluster.life(NodeId(1)).expect("the leader").node.disk.clone();
+    assert!(storage::mvcc::intent(&disk.snapshot(), &key(4)).expect("a read").is_some());
+
+    let release = async {
+        script.sleep(200).await;
+        first.rollback().await;
+    };
+    join(lock(&mut second, &[4], NoKeyExclusive), release)
+        .await
+        .0
+        .map_err(|error| error.to_string())
+}

@@ -189,6 +189,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         savepoints::locks_go_back_after_a_split_and_a_crash => None,
         savepoints::two_new_leaders_of_meta => Some(Bug::RunningTxnExpires),
         locks::ascending_order_beside_a_spill => Some(Bug::LocksAheadOfIntent),
+        locks::wait_for_an_unresolved_row => None,
         locks::ascending_order_across_ranges => None,
         locks::delete_of_a_spilled_parent => Some(Bug::OwnIntentIsAnyLock),
         locks::lost_lock_beside_a_sharer => None,
