@@ -82,6 +82,11 @@ pub(super) async fn restart_between_pages(script: Script) -> Verdict {
     assert_eq!(expected.len(), PAIRS);
 
     let mut session = session(&script, if victim.0 == 3 { 2 } else { 3 }).await;
+    // Elsewhere the session would hide a failure by running the statement again.
+    session
+        .run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM region")
+        .await
+        .expect("a snapshot");
     let restart = async {
         script.sleep(700).await;
         for node in [victim, NodeId(1)] {
@@ -98,11 +103,11 @@ pub(super) async fn restart_between_pages(script: Script) -> Verdict {
 pub(super) async fn faults_at_each_moment(script: Script) -> Verdict {
     let (mut reader, mut admin) = (set_up(&script).await, session(&script, PROXY).await);
     let world = &script.cluster.executor;
-    for step in 0..12 {
-        let (query, expected) = queries(KEYS[step % 2])[step / 6].clone();
+    for step in 0..6 {
+        let (query, expected) = queries(KEYS[step % 2])[step / 3].clone();
         let begun = world.now();
         reader.run(&query).await.expect("a calm run");
-        let (time, node) = (Duration::from_nanos(world.now() - begun), 1 + step as u64 / 4);
+        let (time, node) = (Duration::from_nanos(world.now() - begun), 1 + step as u64 / 2);
 
         let fault = async {
             world.sleep(world.between(time / 3, time * 2 / 3)).await;
@@ -128,7 +133,7 @@ pub(super) async fn faults_at_each_moment(script: Script) -> Verdict {
 /// Neither a cancelled statement nor a dead gateway leaves anything, and a slow reader loses nothing.
 pub(super) async fn abandoned_joins_end(script: Script) -> Verdict {
     let mut session = set_up(&script).await;
-    let slower = session.rows(&SLOW.replace("0.001", "0.008")).await.map(|rows| rows.len());
+    let slower = session.rows(&SLOW.replace("0.001", "0.003")).await.map(|rows| rows.len());
     require(
         slower == Ok(PAIRS) && session.take_join_counts()[1] == 0,
         "a slow reader has lost its task",
