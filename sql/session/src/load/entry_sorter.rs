@@ -28,7 +28,7 @@ impl EntrySorter {
 
     /// All entries in the order of their keys. A few keep their own: they go into the transaction's buffer, which
     /// then names the first duplicate in the table.
-    pub(crate) async fn merge(self, clock: &dyn Clock) -> SqlResult<Merge> {
+    pub(super) async fn merge(self, clock: &dyn Clock) -> SqlResult<Merge> {
         match self.write_bytes <= FEW_BYTES {
             true => self.sorter.unsorted().await.map(Merge),
             false => self.sorter.finish(clock).await.map(Merge),
