@@ -27,6 +27,12 @@ pub(crate) struct HeldLock {
 }
 
 impl HeldLock {
+    /// True if its condition takes the place of that of a write. An insert keeps its own: the lock may be needed for a
+    /// deletion that was rolled back, and then the row is still there.
+    pub(crate) fn overrides(&self, condition: WriteCondition) -> bool {
+        self.is_needed && condition != WriteCondition::Absent
+    }
+
     /// The condition that the key must fulfil at COMMIT.
     pub(crate) fn condition(&self) -> WriteCondition {
         match (self.is_needed, self.is_live) {
@@ -301,7 +307,9 @@ impl LockSet {
     pub(crate) fn add_checks(&self, mut writes: Vec<Write>) -> Vec<Write> {
         // COMMIT must also find out whether such a lock was lost.
         for write in &mut writes {
-            if let Some(held) = self.held.get(&write.key).filter(|held| held.is_needed) {
+            if let Some(held) =
+                self.held.get(&write.key).filter(|held| held.overrides(write.condition))
+            {
                 write.condition = held.condition();
             }
         }

@@ -63,7 +63,10 @@ impl Entry {
 
     pub(super) fn to_write(&self) -> Write {
         let op = self.writes.last().map_or(WriteOp::Check, |(_, op)| op.clone());
-        let lock = self.locks.last().filter(|(_, lock)| lock.is_needed || self.writes.is_empty());
+        let lock = self
+            .locks
+            .last()
+            .filter(|(_, lock)| lock.overrides(self.condition) || self.writes.is_empty());
         let condition = lock.map_or(self.condition, |(_, lock)| lock.condition());
         Write { key: self.key.clone(), op, condition }
     }
