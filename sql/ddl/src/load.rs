@@ -1,7 +1,7 @@
 //! Fills storage that the statement has made: through the writer of INSERT into a [`Sink`].
 
 use super::Ddl;
-use catalog::{Index, Table};
+use catalog::{Index, POSTGRES_ROLE, Table};
 use executor::{ExecError, FillWriter, RowOrigin};
 use sql::execute::pins::check_size;
 use sql::load::{LoadMode, Sink, Sorting};
@@ -26,7 +26,10 @@ pub(super) fn fill_writer(
     };
     let view = Arc::new(view.without_rules());
     let settings = Settings { reads_former_labels: true, ..view.shared.settings() };
-    let planned = plan_single(&view, &grammar::parse_statement(&sql)?, &sql, &[], &settings)?;
+
+    // Policies have no say in that plan. Its functions still run for the view's own role.
+    let unfiltered = Arc::new(view.of_role(POSTGRES_ROLE));
+    let planned = plan_single(&unfiltered, &grammar::parse_statement(&sql)?, &sql, &[], &settings)?;
     FillWriter::new((table, &is_filled), origin, &planned.plan, view.execution_context(settings))
 }
 
