@@ -45,7 +45,9 @@ def sample(launcher: Launcher, clients: int, seconds: int) -> list[str]:
         progress("sampling")
         data = folder / "perf.data"
         record = ("perf", "record", "--freq=499", "--call-graph=dwarf,16384", f"--pid={server.pid}", f"--output={data}")
-        run(*record, f"--delay=1000-{(seconds + 1) * 1000}", "--", *bench, f"--concurrency={clients}", f"--duration={seconds + 1}")
+        run(
+            *record, f"--delay=1000-{(seconds + 1) * 1000}", "--", *bench, f"--concurrency={clients}", f"--duration={seconds + 1}"
+        )
         text = run("perf", "script", f"--input={data}", "--fields=comm,ip,sym", "--no-inline")
     return [stack.strip() for stack in text.split("\n\n") if stack.strip()]
 
@@ -56,7 +58,9 @@ def measure(launcher: Launcher, clients: int, seconds: int) -> None:
         raise BenchmarkError("no sample shows an append to the log: the run is too short, or the binary has no symbols")
 
     per_node, per_range = shares(stacks, ONCE_PER_NODE), shares(stacks, ONCE_PER_RANGE)
-    rows = [[name, scope, f"{share:.1%}"] for scope, own in (("node", per_node), ("range", per_range)) for name, share in own.items()]
+    rows = [
+        [name, scope, f"{share:.1%}"] for scope, own in (("node", per_node), ("range", per_range)) for name, share in own.items()
+    ]
     print_table([f"of {len(stacks):,} samples", "exists once per", "share"], rows)
 
     # The parts run beside each other, so the largest one fills its core first. Amdahl's law takes them for one.
