@@ -140,6 +140,7 @@ fn show(names: &Names, response: &RangeResponse) -> String {
             format!("receipt {}", value(answer.as_deref()))
         }
         RangeResponse::Ticket(outcome, _) => format!("{outcome:?}").to_lowercase(),
+        RangeResponse::WriteScan(page, _) => format!("{} written", page.rows_written),
         RangeResponse::Done => "done".into(),
     }
 }
