@@ -27,11 +27,6 @@ impl RowFile {
         BlockFile::create(limits).await.map(RowFile)
     }
 
-    /// Bytes of all rows.
-    pub(crate) fn bytes(&self) -> u64 {
-        self.0.bytes()
-    }
-
     /// How many rows make a good block when so many rows take so many bytes.
     pub(crate) fn block_rows(rows: usize, bytes: usize) -> usize {
         let row_bytes = (bytes / rows.max(1)).max(1);
