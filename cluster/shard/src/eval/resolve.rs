@@ -312,8 +312,13 @@ fn add_intents(
                 commit(call, &mut plan.effects, key, intent, commit_ts);
                 plan.effects.remove_intent(key);
                 plan.intents_removed += 1;
-            } else if let Some(part) = plan.remove_part(key, &intent.to_intent(), txn) {
-                commit(call, &mut plan.effects, key, RawIntent::of(&part), commit_ts);
+            } else {
+                // What stays is written again, with its history.
+                let stored = intent.to_intent();
+                bytes += stored.value_bytes().saturating_sub(intent.value_len());
+                if let Some(part) = plan.remove_part(key, &stored, txn) {
+                    commit(call, &mut plan.effects, key, RawIntent::of(&part), commit_ts);
+                }
             }
         }
 
