@@ -9,14 +9,16 @@
 //!       customers                         the customer that it was joined with
 //! ```
 
+use super::join::Sides;
 use super::nearest::is_search;
 use super::{NeededColumns, PhysicalPlanner, place, with_read};
-use plan::expr::{ColId, Expr, ExprKind};
-use plan::logical::{Get, JoinKind, LogicalPlan, SetOp};
+use plan::expr::parts::replace;
+use plan::expr::{Callee, ColId, Expr, ExprKind};
+use plan::logical::{Cte, Get, JoinKind, LogicalPlan, SetOp};
 use plan::physical::RecheckedTable;
 use plan::volatility::is_pure;
 use plan::walk::deep;
-use types::SqlType;
+use types::{Datum, SqlType};
 
 /// The columns with the keys of locked rows, each with its place among the targets.
 type Keys = [(usize, ColId)];
@@ -79,6 +81,11 @@ impl RecheckPlanner<'_, '_> {
             }
             LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } => {
                 self.projection(input, exprs, is_project, keys, needed)
+            }
+            LogicalPlan::Join { kind: JoinKind::Semi, right, lateral: false, .. }
+                if !is_pure(right) =>
+            {
+                self.semi_join(rel, keys, needed)
             }
             LogicalPlan::Join { .. } => self.join(rel, keys, needed),
             LogicalPlan::SetOp(op) if op.is_union_all() => self.partitions(op, keys, needed),
@@ -159,6 +166,69 @@ impl RecheckPlanner<'_, '_> {
         Some(LogicalPlan::Join { kind: *kind, left, right, on: on.clone(), lateral: *lateral })
     }
 
+    /// `IN` over a subquery with effects, which must not run again. The row has to match the same row of it as before.
+    fn semi_join(
+        &mut self,
+        rel: &mut LogicalPlan,
+        keys: &Keys,
+        needed: &NeededColumns,
+    ) -> Option<LogicalPlan> {
+        let LogicalPlan::Join { left, right, on, .. } = rel else { return None };
+        let (sides, read) = (Sides::new(left, right), with_read(needed, [&*on]));
+
+        // A row that has matched by equalities has the values of its match.
+        let operand = |part: &Expr| {
+            let (op, a, b) = part.as_binary().filter(|_| sides.is_equality(part))?;
+            let (value, ty) = if sides.is_left(a) { (a, op.left) } else { (b, op.right) };
+            Some((functions::operator("=", ty, ty)?, value.clone()))
+        };
+        let operands: Option<Vec<_>> = on.and_parts().iter().map(operand).collect();
+        let (row, mut parts) = (self.plan(left, keys, &read)?, Vec::new());
+        let Some(operands) = operands else {
+            let (on, matched) = (on.clone(), self.plan(right, &[], &read)?);
+            *rel = self.with_first_match(left.take(), right.take(), on.clone());
+            return Some(LogicalPlan::plain_join(JoinKind::Semi, row, matched, on));
+        };
+
+        for (op, value) in operands {
+            let args = vec![self.at_snapshot(&value, left), value];
+            parts.push(Expr::new(ExprKind::Call(Callee::Operator(op), args), SqlType::BOOL));
+        }
+        Some(row.filter(Expr::and(parts)))
+    }
+
+    /// An expression over the row that `rel` gave before the lock.
+    fn at_snapshot(&mut self, expr: &Expr, rel: &LogicalPlan) -> Expr {
+        let mut old = expr.clone();
+        for &column in expr.columns().intersection(&rel.column_set()) {
+            let (value, outer) = self.outer_value(column);
+            self.copies.push((outer, column));
+            replace(&mut old, &|id| (id == column).then_some(&value));
+        }
+        old
+    }
+
+    /// A semi join that also gives the first right row that matches. The right side still runs once.
+    fn with_first_match(&mut self, left: LogicalPlan, right: LogicalPlan, on: Expr) -> LogicalPlan {
+        // The binder numbers WITH queries from zero.
+        let (cte, name) = (usize::MAX - self.planner.new_node_id(), "?matches?".to_owned());
+        let columns: Vec<ColId> = on.columns().intersection(&right.column_set()).copied().collect();
+        let places = columns.iter().copied().zip(0..).collect();
+        let matches = LogicalPlan::CteRef { cte, name: name.clone(), columns: places }.filter(on);
+
+        let limit = Some(Expr::constant(Datum::Int8(1), SqlType::INT8));
+        let first = LogicalPlan::Limit { input: Box::new(matches), limit, offset: None, ties: 0 };
+        let body = Box::new(LogicalPlan::Join {
+            kind: JoinKind::Inner,
+            left: Box::new(left),
+            right: Box::new(first),
+            on: Expr::bool(true),
+            lateral: true,
+        });
+        let ctes = vec![Cte { cte, name, rel: right, columns, is_materialized: true }];
+        LogicalPlan::With { ctes, body }
+    }
+
     fn partitions(
         &mut self,
         op: &mut SetOp,
@@ -196,15 +266,17 @@ impl RecheckPlanner<'_, '_> {
 
     /// One row of outer values, and their places.
     fn outer_row(&mut self, columns: Vec<ColId>) -> (LogicalPlan, Vec<usize>) {
-        let planner = &mut *self.planner;
-        let value = |column: &ColId| {
-            let ty = planner.ty(*column);
-            let (id, outer) = (planner.new_column("?recheck?", ty), planner.new_outer());
-            planner.outer.insert(id, outer);
-            (Expr::column(id, ty), outer)
-        };
-        let (row, outer): (Vec<_>, Vec<_>) = columns.iter().map(value).unzip();
+        let (row, outer): (Vec<_>, Vec<_>) =
+            columns.iter().map(|column| self.outer_value(*column)).unzip();
         (LogicalPlan::Values { columns, rows: vec![row] }, outer)
+    }
+
+    /// A new outer value with the type of a column, and its place.
+    fn outer_value(&mut self, column: ColId) -> (Expr, usize) {
+        let ty = self.planner.ty(column);
+        let (id, outer) = (self.planner.new_column("?recheck?", ty), self.planner.new_outer());
+        self.planner.outer.insert(id, outer);
+        (Expr::column(id, ty), outer)
     }
 }
 

@@ -43,11 +43,17 @@ impl PhysicalPlanner<'_> {
         }
 
         // One operator locks all tables: a row is checked again with the newest version of each.
-        let mut keys: Vec<_> = targets.into_iter().map(|(_, key)| (key, lock)).collect();
+        let mut keys: Vec<_> = targets.into_iter().map(|(table, key)| (table, key, lock)).collect();
         while let LogicalPlan::Lock { input: inner, targets, lock } = &mut input {
-            keys.splice(..0, targets.iter().map(|(_, key)| (*key, *lock)));
+            keys.splice(..0, targets.iter().map(|(table, key)| (table.clone(), *key, *lock)));
             input = inner.take();
         }
+
+        keys.retain(|(table, key, lock)| !lock_in_correlated_with(&mut input, table, *key, *lock));
+        if keys.is_empty() {
+            return self.rel(input, needed);
+        }
+        let keys: Vec<_> = keys.into_iter().map(|(_, key, lock)| (key, lock)).collect();
         self.lock_by_keys(input, &keys, needed, rows)
     }
 
@@ -112,6 +118,43 @@ fn has_output_effects(rel: &LogicalPlan) -> bool {
             exprs.iter().any(|(_, expr)| expr.waits() && expr.has_volatile())
                 || has_output_effects(input)
         }
+        _ => false,
+    }
+}
+
+/// Moves a lock into the subquery with a correlated WITH that its rows come from, if there is one. PostgreSQL locks there
+/// too, and a recheck still finds the rows of the WITH queries.
+fn lock_in_correlated_with(
+    rel: &mut LogicalPlan,
+    table: &Arc<Table>,
+    key: ColId,
+    lock: RowLock,
+) -> bool {
+    let below = |input: &mut LogicalPlan, key: ColId| {
+        input.columns().contains(&key)
+            && plan::walk::deep(|| lock_in_correlated_with(input, table, key, lock))
+    };
+
+    match rel {
+        LogicalPlan::With { ctes, body }
+            if ctes.iter().any(|cte| !cte.rel.free_columns().is_empty()) =>
+        {
+            let targets = vec![(table.clone(), key)];
+            **body = LogicalPlan::Lock { input: Box::new(body.take()), targets, lock };
+            true
+        }
+        LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } => {
+            let source = exprs.iter().find(|(id, _)| *id == key);
+            source
+                .map_or(Some(key), |(_, expr)| expr.as_column())
+                .is_some_and(|key| below(input, key))
+        }
+        LogicalPlan::Join { left, right, .. } => below(left, key) || below(right, key),
+        LogicalPlan::With { body: input, .. }
+        | LogicalPlan::Filter { input, .. }
+        | LogicalPlan::Sort { input, .. }
+        | LogicalPlan::Limit { input, .. }
+        | LogicalPlan::Barrier { input } => below(input, key),
         _ => false,
     }
 }
