@@ -12,7 +12,7 @@ use functions::vector::Vector;
 use plan::batch::{Batch, null_column};
 use plan::eval::{BatchRow, Env, eval_batch, eval_condition, eval_row, filter_batch};
 use plan::expr::{Callee, Expr, ExprKind};
-use plan::physical::Awaited;
+use plan::physical::{Awaited, Pace};
 use plan::volatility::sets_state;
 use std::sync::Arc;
 use types::SqlResult;
@@ -51,6 +51,10 @@ fn uses_settings(expr: &Expr) -> bool {
         }
         _ => false,
     })
+}
+
+fn sets_settings(expr: &Expr) -> bool {
+    expr.any(&|part| matches!(&part.kind, ExprKind::Call(Callee::Function(function), _) if sets_state(function)))
 }
 
 impl Cx<'_> {
@@ -93,7 +97,7 @@ impl Cx<'_> {
 
     /// Evaluates expressions for every row of a batch.
     pub async fn columns(&mut self, exprs: &[Expr], batch: &Batch) -> ExecResult<Vec<Arc<Vector>>> {
-        if exprs.iter().any(|expr| self.may_wait(expr)) {
+        if exprs.iter().any(|expr| self.may_wait(expr)) || self.may_set(exprs) {
             return Box::pin(self.awaited_columns(exprs, batch)).await;
         }
 
@@ -116,11 +120,12 @@ impl Cx<'_> {
     ) -> ExecResult<Vec<Arc<Vector>>> {
         let mut columns = self.state.pool.list();
         let mut by_row = Vec::new();
+        let may_set = self.may_set(exprs);
         let has_calls = exprs.iter().any(|expr| self.depends_on_row(expr));
         for (at, expr) in exprs.iter().enumerate() {
             // A column that waits for something in each row is filled below. Until then it has a
             // placeholder.
-            if self.depends_on_row(expr) || has_calls && uses_settings(expr) {
+            if may_set || self.depends_on_row(expr) || has_calls && uses_settings(expr) {
                 by_row.push((at, self.state.pool.vector(expr.ty)));
                 columns.push(null_column(0));
             } else {
@@ -136,6 +141,11 @@ impl Cx<'_> {
             for (at, values) in &mut by_row {
                 let here = BatchRow { batch, row };
                 values.push(self.evaluate(|env| eval_row(&exprs[*at], &here, env)).await?);
+                if may_set
+                    && let Some(changed) = self.state.host.changed_settings(&self.state.settings)
+                {
+                    self.state.settings = changed;
+                }
             }
         }
         for (at, values) in by_row {
@@ -200,6 +210,11 @@ impl Cx<'_> {
             }
         }
         Ok(batch)
+    }
+
+    /// True if one of them may change the time zone, for example, under which the next is computed.
+    fn may_set(&self, exprs: &[Expr]) -> bool {
+        self.state.plan.pace.contains(&Pace::Rows) && exprs.iter().any(sets_settings)
     }
 
     fn may_wait(&self, expr: &Expr) -> bool {

@@ -14,7 +14,7 @@ use schema::descriptor::{Index, Oid, Table, Timing, Trigger};
 use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, Record, RowType, SqlError, SqlResult};
+use types::{Datum, Record, RowType, Settings, SqlError, SqlResult};
 
 /// What a query reads of a relation whose rows the session makes up.
 pub struct WantedRows<'a> {
@@ -135,6 +135,10 @@ pub trait Host: Send + Sync {
     /// True when the statement should let others run first: `base::Clock::is_time_slice_over`.
     fn is_time_slice_over(&self) -> bool {
         false
+    }
+    /// The settings of a run with the session's present time zone and formats, if these differ.
+    fn changed_settings(&self, _known: &Settings) -> Option<Settings> {
+        None
     }
     /// Counts a use of a table.
     fn count(&self, _use: TableUse<'_>) {}

@@ -81,11 +81,9 @@ impl Pacer<'_> {
             // Their calls belong to the rows that they give.
             self.mark(node, demand.calls);
         } else if has_effect {
-            // Only a projection keeps several calls in order by itself.
-            let keeps_order = matches!(node.op, Op::Project { .. }) && !calls.sets_state;
-            let alternates = calls.effects + calls.readers > 1
-                && !keeps_order
-                && !matches!(node.op, Op::Values { .. });
+            // Only projections and VALUES keep several calls in order. A row is sent under the settings that it has made.
+            let keeps_order = matches!(node.op, Op::Project { .. } | Op::Values { .. });
+            let alternates = calls.sets_state || calls.effects + calls.readers > 1 && !keeps_order;
             self.mark(
                 inputs.first().copied().unwrap_or(node),
                 if alternates { Pace::Rows } else { demand.calls },
@@ -139,7 +137,7 @@ impl Pacer<'_> {
                 if !has_effect || !join.lateral {
                     return self.visit(&join.left, some) || has_effect;
                 }
-                self.mark(&join.left, demand.calls);
+                self.mark(&join.left, demand.calls.max(demand.locks));
                 self.visit(&join.left, Demand { calls: Pace::Rows, ..some });
                 return true;
             }

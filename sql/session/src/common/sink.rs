@@ -136,6 +136,24 @@ pub trait RowSink: Send {
     fn end_copy_out(&mut self);
 }
 
+/// Sends a row under other settings than those that its result has begun with.
+pub(crate) fn send_reformatted(
+    sink: &mut dyn RowSink,
+    mut row: Vec<Datum>,
+    fields: &[Field],
+    formats: &[Format],
+    settings: &Settings,
+) -> SqlResult<()> {
+    let _reserved = types::memory::reserve_output(&row)?;
+    for (at, (value, field)) in row.iter_mut().zip(fields).enumerate() {
+        let is_binary = formats.get(at).or(formats.first()) == Some(&Format::Binary);
+        if !is_binary && !matches!(value, Datum::Null | Datum::Text(_)) {
+            *value = Datum::Text(types::text::to_string(value, field.ty, settings).into());
+        }
+    }
+    sink.row(&row)
+}
+
 /// Implements [`RowSink`] for a type that sends nothing, with some methods written out.
 macro_rules! forward_sink {
     ($name:ident { $($methods:tt)* }) => {

@@ -56,6 +56,9 @@ pub(super) async fn copy_out(
     let mut run = Arc::new(planned).start(Arc::new([]), shared.settings())?;
     let mut count = 0;
     while let Some(rows) = query::next_rows(shared, tx, &mut run).await? {
+        if let Some(changed) = shared.changed_settings(&writer.settings) {
+            writer.settings = changed;
+        }
         let before = sink.mark();
         for row in &rows {
             if row.iter().any(is_large) {

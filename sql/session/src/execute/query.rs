@@ -5,7 +5,7 @@ use super::notices::sending_notices;
 use super::pins::{check_size, prepare_write};
 use super::read_ahead::read_ahead;
 use super::storage_checks::after_first_read;
-use crate::common::sink::RowSink;
+use crate::common::sink::{RowSink, send_reformatted};
 use crate::common::tag::CommandTag;
 use crate::prepare::planning::{CachedPlan, Run, field_of};
 use crate::state::errors;
@@ -31,6 +31,7 @@ pub(crate) async fn run_plan(
     prepare_write(shared, transaction, &run.planned).await?;
     run.may_read_ahead = true;
     let has_rows = run.planned.fields.is_some();
+    let may_set = run.planned.runs_code || !run.execution.plan().pace.is_empty();
 
     if let Some(fields) = &run.planned.fields {
         sink.begin_rows(fields, output.formats, &run.settings, output.announce);
@@ -39,9 +40,17 @@ pub(crate) async fn run_plan(
         let batch =
             sending_notices(shared, sink, pin!(next_batch(shared, transaction, run))).await?;
         let Some(batch) = batch else { break };
-        if has_rows {
+        if let Some(fields) = &run.planned.fields {
+            let changed =
+                if may_set { shared.changed_settings(&run.settings).map(Box::new) } else { None };
             for i in 0..batch.rows {
-                sink.row_of(&batch, i)?;
+                if let Some(settings) = &changed {
+                    // Only the gateway knows which columns its client wants as text.
+                    shared.require_gateway()?;
+                    send_reformatted(sink, batch.row(i), fields, output.formats, settings)?;
+                } else {
+                    sink.row_of(&batch, i)?;
+                }
                 // A few rows may be large.
                 sink.ready().await?;
             }

@@ -1,13 +1,14 @@
 //! Portals that are run piece by piece, and where their rows go.
 
 use super::Portal;
-use crate::common::sink::{RowKeeper, RowSink};
+use crate::common::sink::{Field, Format, RowKeeper, RowSink, send_reformatted};
 use crate::execute::reading::Reading;
 use crate::prepare::classify::{Class, command_name};
+use crate::state::session_state::SessionState;
 use base::BoxFuture;
 use executor::spill::CursorRows;
 use std::collections::VecDeque;
-use types::{Datum, SqlResult};
+use types::{Datum, Settings, SqlResult};
 
 /// How far a portal has come.
 pub(crate) enum Progress {
@@ -73,6 +74,7 @@ pub(crate) async fn advance<R: Advances, T: TakeRow>(
         Progress::Fresh => reader.begin(portal, limit - *sent).await?,
     };
 
+    taker.begin_batch()?;
     while *sent < limit {
         if let Some(row) = suspended.waiting.pop_front() {
             // WHERE CURRENT OF means the row that was taken last.
@@ -88,6 +90,7 @@ pub(crate) async fn advance<R: Advances, T: TakeRow>(
         let (reading, rows) = reader.read(reading, limit - *sent).await?;
         suspended.reading = (!rows.is_empty()).then_some(reading);
         suspended.waiting = rows;
+        taker.begin_batch()?;
     }
 
     // With all wanted rows sent, more may follow: the next Execute finds out, as in PostgreSQL.
@@ -134,6 +137,10 @@ fn with_count(tag: &str, rows: u64) -> String {
 
 /// Where rows of a portal go.
 pub(crate) trait TakeRow: Send {
+    /// The plan may have run since the last row.
+    fn begin_batch(&mut self) -> SqlResult<()> {
+        Ok(())
+    }
     fn take(&mut self, row: &[Datum]) -> SqlResult<()>;
     fn ready(&mut self) -> impl Future<Output = SqlResult<()>> + Send;
 }
@@ -143,11 +150,28 @@ pub(crate) struct Sender<'a> {
     pub sink: &'a mut dyn RowSink,
     /// How many columns it sees: more may follow.
     pub columns: usize,
+    pub shared: &'a SessionState,
+    pub fields: &'a [Field],
+    pub formats: &'a [Format],
+    /// Those that the sink has got.
+    pub settings: Settings,
+    /// What the statement has made of them.
+    pub changed: Option<Settings>,
 }
 
 impl TakeRow for Sender<'_> {
+    fn begin_batch(&mut self) -> SqlResult<()> {
+        self.changed = self.shared.changed_settings(&self.settings);
+        if self.changed.is_some() { self.shared.require_gateway() } else { Ok(()) }
+    }
     fn take(&mut self, row: &[Datum]) -> SqlResult<()> {
-        self.sink.row(&row[..self.columns.min(row.len())])
+        let row = &row[..self.columns.min(row.len())];
+        match &self.changed {
+            Some(settings) => {
+                send_reformatted(self.sink, row.to_vec(), self.fields, self.formats, settings)
+            }
+            None => self.sink.row(row),
+        }
     }
     fn ready(&mut self) -> impl Future<Output = SqlResult<()>> + Send {
         self.sink.ready()

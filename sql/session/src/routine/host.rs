@@ -16,11 +16,15 @@ use plan::catalog_view::{HostFunction, Relation};
 use plan::references::ChildKey;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, Record, SqlError, SqlResult};
+use types::{Datum, Record, Settings, SqlError, SqlResult};
 
 impl Host for StatementContext {
     fn count(&self, used: executor::TableUse<'_>) {
         self.shared.count_use(used);
+    }
+
+    fn changed_settings(&self, known: &Settings) -> Option<Settings> {
+        self.shared.changed_settings(known)
     }
 
     fn call<'a>(

@@ -134,8 +134,9 @@ impl Session {
                 is_first && can_pause(&*portal.statement.plan(&self.view(), &self.settings())?);
             let begun =
                 is_measured.then(|| self.begin_measuring(&portal.statement, &portal.params, false));
+            let settings =
+                if portal.fields.is_some() { self.output_settings() } else { self.settings() };
             if let Some(fields) = &portal.fields {
-                let settings = self.output_settings();
                 sink.begin_rows(fields, &portal.formats, &settings, false);
             }
 
@@ -143,7 +144,17 @@ impl Session {
             let limit = if max_rows == 0 { u64::MAX } else { max_rows };
             let mut sent = 0;
 
-            let mut sender = Sender { sink, columns: portal.columns() };
+            let (shared, fields, formats) =
+                (self.shared.clone(), portal.fields.clone(), portal.formats.clone());
+            let mut sender = Sender {
+                sink,
+                columns: portal.columns(),
+                shared: &shared,
+                fields: fields.as_deref().unwrap_or_default(),
+                formats: &formats,
+                settings,
+                changed: None,
+            };
             let mut costs = txn::Costs::default();
             let (tag, is_done) = costs
                 .measure(std::pin::pin!(advance(self, portal, limit, &mut sent, &mut sender)))

@@ -316,6 +316,28 @@ impl SessionState {
         self.guc.lock().derived().types.clone()
     }
 
+    /// The settings of a running statement with the present time zone and formats, if it has changed these.
+    pub(crate) fn changed_settings(&self, known: &Settings) -> Option<Settings> {
+        fn formats(of: &Settings) -> impl PartialEq + '_ {
+            let times = (&of.time_zone, &of.date_style, &of.date_order, &of.interval_style);
+            let locales = (&of.lc_monetary, &of.lc_numeric, &of.lc_time);
+            (times, locales, of.extra_float_digits, &of.bytea_output, of.xml_is_document)
+        }
+
+        let guc = self.guc.lock();
+        let now = &guc.derived().types;
+        if formats(now) == formats(known) {
+            return None;
+        }
+        Some(Settings {
+            transaction_timestamp: known.transaction_timestamp,
+            statement_timestamp: known.statement_timestamp,
+            names: known.names.clone(),
+            reads_former_labels: known.reads_former_labels,
+            ..now.clone()
+        })
+    }
+
     /// Who the session is, and as whom it acts.
     pub(crate) fn identity(&self) -> Identity {
         self.guc.lock().derived().identity
