@@ -48,7 +48,7 @@ async fn has_lists(client: &Client) -> bool {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_index_of_an_empty_table_gets_its_lists_by_itself() {
     let mut cluster = Cluster::plan(&[None; 3]);
-    let env = [("SHARDDB_ANALYZE_EVERY_S", "1"), ("SHARDDB_LOG", "info")];
+    let env = [("SHARDDB_ANALYZE_EVERY_S", "1")];
     cluster.nodes.iter_mut().for_each(|node| node.spawn_with(&env));
     let (client, other) = (cluster.client(0).await, cluster.client(1).await);
     run(&client, "CREATE EXTENSION vector; CREATE TABLE points (id int PRIMARY KEY, v vector(3))")
@@ -64,11 +64,12 @@ async fn an_index_of_an_empty_table_gets_its_lists_by_itself() {
     eventually("the index is built anew", async || {
         run(&other, &insert(next, next)).await;
         next += 1;
-        cluster.nodes[0].log().contains("has got more lists")
+        value(&other, "SELECT count(*) > 0 FROM sharddb.jobs WHERE state = 'succeeded'").await
+            == "t"
+            && value(&other, INDEXES).await == "points_pkey true, near true"
     })
     .await;
     assert!(has_lists(&other).await);
-    assert_eq!(value(&other, INDEXES).await, "points_pkey true, near true");
     assert_eq!(value(&other, "SELECT 'near'::regclass::oid").await, oid);
 
     cluster.kill(0);
