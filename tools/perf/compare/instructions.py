@@ -18,7 +18,9 @@ WARM_UP = 10
 QUIET = ("SHARDDB_ANALYZE_EVERY_S=0", "SHARDDB_PLACEMENT_EVERY_MS=0")
 ALLOCATOR = re.compile(r"(_rjem_)?(mallocx?|calloc|realloc|rallocx|posix_memalign|aligned_alloc)")
 # Frames that do not tell who allocates.
-LIBRARY = re.compile(r"<*&?(mut )?(alloc|core|std|hashbrown|__rustc)::|<[A-Z\[]\w*\]? as |operator new|.*memory::allocator|.*jemalloc|\d+$")
+LIBRARY = re.compile(
+    r"<*&?(mut )?(alloc|core|std|hashbrown|__rustc)::|<[A-Z\[]\w*\]? as |operator new|.*memory::allocator|.*jemalloc|\d+$"
+)
 # This thread works by the clock, which valgrind does not slow.
 MONITOR = "memory::system::"
 
@@ -83,7 +85,16 @@ def measure(launcher: Launcher, scripts: list[str], top: int) -> None:
     with launcher.folder() as folder:
         with node(launcher, folder) as server:
             server.reset_database()
-            run(launcher.binary, "bench", "--url", server.url(), "--workload=tpcc", "--shrink=100", "--concurrency=1", "--duration=1")
+            run(
+                launcher.binary,
+                "bench",
+                "--url",
+                server.url(),
+                "--workload=tpcc",
+                "--shrink=100",
+                "--concurrency=1",
+                "--duration=1",
+            )
             server.psql((FOLDER / "setup.sql").read_text())
 
         with node(replace(launcher, wrapper=("env", *QUIET, *callgrind)), folder) as server:
