@@ -12,7 +12,7 @@ use std::fmt::Write;
 use std::path::Path;
 
 /// Attempts to find a message with something new in it.
-const ATTEMPTS: usize = 20_000;
+const ATTEMPTS: usize = 40_000;
 /// The longest message that is looked for.
 const BYTES_MAX: usize = 160;
 
@@ -108,7 +108,7 @@ impl Corpus {
                 None => vec![heads[random.below(heads.len())]],
             };
             bytes.resize_with(BYTES_MAX, || {
-                let limit = [2, 2, 2, 4, 8, 32][random.below(6)];
+                let limit = [2, 2, 2, 4, 8, 48][random.below(6)];
                 random.below(limit) as u8
             });
 
