@@ -210,7 +210,8 @@ impl<'a> Read<'a> {
                 ..ReadView::new(call, &view, ts, &self.conflicts)
             };
             let (outcome, newer) = (evaluate(&read_view), read_view.newer());
-            if !self.must_pin && !(call.is_current(&view) && check_safe_point(call, ts).is_ok()) {
+            let is_valid = || call.is_current(&view) && check_safe_point(call, ts).is_ok();
+            if !self.must_pin && !is_valid() {
                 self.must_pin = true;
                 continue;
             }
