@@ -283,7 +283,10 @@ impl RecheckPlanner<'_, '_> {
 fn locks_inside_with(rel: &LogicalPlan) -> bool {
     let mut found = false;
     rel.visit(&mut |rel| {
-        if let LogicalPlan::With { body, .. } = rel {
+        // A body that locks by itself needs nothing of the lock above the sort.
+        if let LogicalPlan::With { body, .. } = rel
+            && !matches!(**body, LogicalPlan::Lock { .. })
+        {
             body.visit(&mut |rel| {
                 found |= matches!(rel, LogicalPlan::Get(get) if get.row_key.is_some())
             });
