@@ -273,7 +273,11 @@ impl PageReader {
     fn make_page(&mut self, key: &[u8]) {
         let caches = &self.iter.snapshot.caches;
         let stop = caches.pages.next_start(caches, self.iter.keyspace, key).unwrap_or_default();
-        let page = Box::new(Page::begin(key, caches.page_bytes));
+
+        // Most scans end early in their first page, and a large buffer bypasses the allocator's thread cache.
+        let is_first = matches!(self.place, Place::Store { steps: 1.. });
+        let bytes = if is_first { caches.page_bytes / KEPT_PART } else { caches.page_bytes };
+        let page = Box::new(Page::begin(key, bytes));
         self.place = Place::Making { page, stop };
     }
 
