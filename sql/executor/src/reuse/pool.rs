@@ -18,8 +18,8 @@ pub(crate) struct BatchPool {
     lists: Vec<Vec<Arc<Vector>>>,
     /// Nobody else refers to these.
     cells: Vec<Arc<Vector>>,
-    /// By [`form`].
-    vectors: [Vec<Vector>; 10],
+    /// By [`form`]. In a box, since each run moves its pool, and drops two empty ones.
+    vectors: Option<Box<[Vec<Vector>; 10]>>,
 }
 
 fn form(vector: &Vector) -> Option<usize> {
@@ -51,7 +51,7 @@ impl BatchPool {
     }
 
     fn like(&mut self, other: &Vector) -> Option<Vector> {
-        self.vectors[form(other)?].pop()
+        self.vectors.as_mut()?[form(other)?].pop()
     }
 
     /// Makes a vector a column.
@@ -79,11 +79,12 @@ impl BatchPool {
         while let Some(mut cell) = list.pop() {
             let Some(vector) = Arc::get_mut(&mut cell) else { continue };
             let mut vector = std::mem::replace(vector, Vector::Const(Datum::Null, 0));
+            let vectors = self.vectors.get_or_insert_default();
             if let Some(form) = form(&vector)
-                && self.vectors[form].len() < PARTS_MAX
+                && vectors[form].len() < PARTS_MAX
                 && vector.clear() <= BUFFER_BYTES_MAX
             {
-                self.vectors[form].push(vector);
+                vectors[form].push(vector);
             }
             if self.cells.len() < 4 * PARTS_MAX {
                 self.cells.push(cell);
