@@ -91,7 +91,10 @@ impl Txn {
         // A transaction that writes nothing is valid at its snapshot, so there is nothing to
         // check.
         if !has_spilled && !self.buffer.has_effect() {
-            self.rollback().await;
+            // Without an id it has no locks to wait for, and its drop does the rest.
+            if self.id.is_some() {
+                self.rollback().await;
+            }
             return Ok(None);
         }
 

@@ -22,14 +22,14 @@ pub fn next_transaction<'a>(
 
         // The statement may be cancelled while the old one ends. What that has notified is still to be sent.
         let pending = std::mem::take(&mut *shared.pending.lock());
-        let between = ending::begin_transaction(shared, shared.now_micros());
+        let between = *ending::begin_transaction(shared, shared.now_micros());
         *shared.pending.lock() = pending;
         let mut old = Box::new(std::mem::replace(transaction, between));
         let (calls, endings) = (std::mem::take(&mut old.calls), old.endings + 1);
         let result = complete(shared, old, commits).await;
 
         // The next one has times of its own.
-        *transaction = ending::begin_transaction(shared, shared.now_micros());
+        *transaction = *ending::begin_transaction(shared, shared.now_micros());
         (transaction.calls, transaction.can_end, transaction.endings) = (calls, true, endings);
         result
     })

@@ -26,7 +26,7 @@ use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// A transaction under the session's defaults. `started` is what `now()` gives in it.
-pub(crate) fn begin_transaction(shared: &Arc<SessionState>, started: i64) -> Transaction {
+pub(crate) fn begin_transaction(shared: &Arc<SessionState>, started: i64) -> Box<Transaction> {
     let mut guc = shared.guc.lock();
     let is_for_past = shared.is_in_past() && !guc.derived().is_read_only;
     let (isolation, is_read_only) =
@@ -46,7 +46,7 @@ pub(crate) fn begin_transaction(shared: &Arc<SessionState>, started: i64) -> Tra
     let statement = guc.derived().types.statement_timestamp;
     guc.set_times(started, statement);
     let txn = begin(shared, &guc, isolation);
-    let mut transaction = Transaction::new(shared, txn, isolation, is_read_only, started);
+    let mut transaction = Box::new(Transaction::new(shared, txn, isolation, is_read_only, started));
     transaction.is_read_only_for_past = is_for_past;
     *shared.transaction.id.lock() = transaction.id.clone();
     transaction
@@ -366,7 +366,9 @@ fn sweep(shared: &SessionState, has_garbage: bool) {
 }
 
 pub(super) async fn release_fences(mut fences: Fences) {
-    if let Err(error) = fences.release().await {
+    if !fences.is_empty()
+        && let Err(error) = fences.release().await
+    {
         // Tried once more in the background, when they are dropped.
         tracing::warn!(%error, "fences could not be released");
     }

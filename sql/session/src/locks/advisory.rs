@@ -244,7 +244,10 @@ pub(crate) async fn undo_since(shared: &Arc<SessionState>, mark: u64) -> SqlResu
 
 /// A transaction has ended: what was taken for it goes. Answers at once if that is nothing.
 pub(crate) async fn end_transaction(shared: &Arc<SessionState>) {
-    return_to(shared, &BTreeSet::new()).await;
+    let has_locks = !shared.transaction.advisory.lock().held.is_empty();
+    if has_locks {
+        return_to(shared, &BTreeSet::new()).await;
+    }
 }
 
 /// A transaction keeps only these, which it had at a savepoint.

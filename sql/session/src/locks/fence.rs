@@ -102,6 +102,9 @@ impl Fences {
 
     /// Those that [`Fences::release_with`] has removed are gone with the commit.
     pub(crate) fn forget_removed(&mut self) {
+        if self.is_empty() {
+            return;
+        }
         let removed: Vec<Oid> = self.tables().into_iter().filter(|t| self.has(*t)).collect();
         self.held.retain(|(table, _), is_taken| !*is_taken || !removed.contains(table));
         self.claims.retain(|table, _| !removed.contains(table));

@@ -25,7 +25,7 @@ use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Session {
     /// A transaction under the session's defaults.
-    pub(super) fn new_transaction(&mut self) -> Transaction {
+    pub(super) fn new_transaction(&mut self) -> Box<Transaction> {
         // It begins with its first statement, whose constants, such as `'now'::timestamp`, are known by now.
         let started = self.shared.guc.lock().derived().types.statement_timestamp;
         let mut transaction = ending::begin_transaction(&self.shared, started);
@@ -101,7 +101,7 @@ impl Session {
     fn begin_block(&mut self, modes: &[TransactionMode]) -> SqlResult<()> {
         match std::mem::take(&mut self.state) {
             State::Idle => {
-                self.state = State::Block(Box::new(self.new_transaction()));
+                self.state = State::Block(self.new_transaction());
                 let applied = self.set_transaction_modes(modes);
 
                 // A BEGIN that fails leaves no block open.
@@ -297,7 +297,7 @@ impl Session {
             next.txn = begin(&self.shared, &guc, isolation);
             *self.shared.modes.lock() = modes;
         }
-        self.state = State::Block(Box::new(next));
+        self.state = State::Block(next);
         Ok(())
     }
 }

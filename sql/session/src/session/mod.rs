@@ -365,7 +365,7 @@ impl Session {
         let name = self.shared().temp_schema_name();
         let Some(schema) = self.view().schema_named(&name).cloned() else { return Ok(()) };
         let shared = self.shared().clone();
-        let mut transaction = Box::new(self.new_transaction());
+        let mut transaction = self.new_transaction();
         let dropped = shared.engine.ddl.drop_schema(&shared, &mut transaction, schema.oid).await;
 
         // The client has not asked for this DROP.

@@ -98,7 +98,7 @@ impl Session {
 
                 // SET LOCAL counts up to Sync.
                 if is_idle && !sync_follows && matches!(statement.ast, Some(Ast::Set(_))) {
-                    self.state = State::Implicit(Box::new(self.new_transaction()));
+                    self.state = State::Implicit(self.new_transaction());
                 }
                 portal.progress = Progress::Done;
                 self.run(&statement, &portal.params, output, alone, sink).await

@@ -109,7 +109,7 @@ impl Session {
         let mut backoff = BACKOFF_MIN;
         let mut attempt = 1;
         loop {
-            let mut transaction = Box::new(self.new_transaction());
+            let mut transaction = self.new_transaction();
             transaction.txn.begin_statement(attempt == 1);
 
             // A procedure may end this transaction, since nothing else is in it.
@@ -172,7 +172,7 @@ impl Session {
     ) -> SqlResult<JobResult> {
         // The session gets the transaction back once the work is done.
         let (mut transaction, is_block) = match std::mem::take(&mut self.state) {
-            State::Idle => (Box::new(self.new_transaction()), false),
+            State::Idle => (self.new_transaction(), false),
             State::Implicit(open) => (open, false),
             State::Block(open) => (open, true),
             failed => {

@@ -264,7 +264,7 @@ impl ShadowSession {
 
         engine.sessions.lock().insert(shared.session_id, shared.info.clone());
         if let Some((started, modes)) = &request.block {
-            let mut open = Box::new(begin_transaction(&shared, *started));
+            let mut open = begin_transaction(&shared, *started);
             open.txn = begin(&shared, &shared.guc.lock(), Isolation::ReadCommitted);
             (open.isolation, open.is_read_only) =
                 (Isolation::ReadCommitted, modes.modes().is_read_only);

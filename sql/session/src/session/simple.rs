@@ -125,7 +125,7 @@ impl Session {
             // What SET LOCAL or SET TRANSACTION says is for the statements that follow, and an error in one of
             // them takes back what SET has set.
             if is_idle && !is_single && statement.class == Class::Session {
-                self.state = State::Implicit(Box::new(self.new_transaction()));
+                self.state = State::Implicit(self.new_transaction());
             }
             self.run(&statement, &none, Output::SIMPLE, is_idle && is_single, sink).await?;
             sink.ready().await?;
