@@ -74,6 +74,7 @@ impl Kind {
             Denied,
             Statement,
         ];
+
         kinds.into_iter().find(|kind| *kind as u8 == byte)
     }
 }

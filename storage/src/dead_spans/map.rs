@@ -94,6 +94,7 @@ impl SpanMap {
                 && kept.span.since <= reader.at
                 && kept.span.needs.is_valid_for(reader.contains)
         });
+
         match reverse {
             false => first_chain(usable, clock),
             true => first_chain(usable.rev(), clock),

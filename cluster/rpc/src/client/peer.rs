@@ -62,6 +62,7 @@ impl Peer {
             |watch| Arc::new(Channel::new(address, node, local.clone(), config.clone(), watch));
         let requests = (0..config.pool_size).map(|_| channel(None)).collect();
         let raft = channel(watch);
+
         Peer {
             address: address.into(),
             node,
@@ -134,6 +135,7 @@ impl Peer {
             };
             (0..self.config.pool_size).map(channel).map(Arc::new).collect()
         });
+
         call_on(channels, Kind::Statement, payload, timeout).await
     }
 

@@ -57,6 +57,7 @@ impl Load {
             }
             RangeOp::WriteScan(page) => self
                 .count(RequestKind::Scan, [&page.scan.span.start, &page.scan.span.end].into_iter()),
+
             RangeOp::Commit1Pc(commit) => write(RequestKind::Commit, &commit.writes),
             RangeOp::Prewrite(prewrite) => write(RequestKind::Prewrite, &prewrite.writes),
             RangeOp::Spill(spill) => write(RequestKind::Prewrite, &spill.writes),

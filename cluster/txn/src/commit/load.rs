@@ -116,6 +116,7 @@ impl TxnClient {
                 Ok(route) => job.one_phase(route, ts, is_retry).await,
                 Err(error) => Err(error),
             };
+
             match step {
                 Ok(Some(Step::Committed(_))) => return Ok(Vec::new()),
                 Ok(Some(Step::TooLate) | None) => return Ok(job.writes),

@@ -147,6 +147,7 @@ impl ScanOp {
             is_local_first: None,
             is_point_write: None,
             spare: Default::default(),
+
             plan: None,
             left: None,
             page_rows: None,

@@ -165,6 +165,7 @@ impl StatementContext {
             before: self.before.clone(),
             new_table: self.new_table.clone(),
             ignores_rules: self.ignores_rules,
+
             notes: None,
             constraint_plans: ConstraintPlans::default(),
         }

@@ -35,6 +35,7 @@ pub fn place_leaders(seed: u64) -> Result<(), String> {
         limits,
         (Scenario::Mixed, Theme::Placement),
     );
+
     let script = Script { cluster };
     let verdict = script.block_on(steps(script.clone()));
     script.cluster.end();

@@ -145,6 +145,7 @@ impl Rollback {
                 }
                 iter(all).buffer_unordered(SPANS_AT_ONCE).try_collect::<()>().await
             };
+
             Spawned::begin(&*core.env.clock, Box::pin(work))
         })
     }

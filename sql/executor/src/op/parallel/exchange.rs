@@ -152,6 +152,7 @@ impl<'a> ExchangeWriter<'a> {
             gathered: Vec::new(),
             gathered_rows: 0,
             gathered_bytes: 0,
+
             partitions: vec![Vec::new(); partitions],
             output: Output {
                 node: worker.client.node(),

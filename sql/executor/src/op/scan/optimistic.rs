@@ -102,6 +102,7 @@ impl ScanOp {
                 self.points(scan, cx).await?;
             }
         }
+
         let Some(work) = &self.plan else { return mismatch() };
         let most = if cx.state.is_paced(self.id) { 1 } else { BATCH_ROWS };
         Ok(work.spans.is_empty() && self.unlocked.len() <= most)

@@ -41,6 +41,7 @@ pub(super) async fn one(connection: &mut Connection) -> (&'static str, SqlResult
             counted(&format!("UPDATE shelf SET n = n + 1 WHERE id = {row}"), "n = n + c"),
         ),
         2 => ("row move", format!("UPDATE shelf SET id = id # 32 WHERE id % 32 = {row}")),
+
         3 => (
             "bulk delete",
             counted(&format!("DELETE FROM parcel WHERE id % 32 >= {row}"), "parcels = parcels - c"),

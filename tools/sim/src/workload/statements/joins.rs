@@ -67,6 +67,7 @@ pub(crate) fn queries(key: &str) -> [(String, Vec<Vec<i64>>); 4] {
             format!("SELECT sum(weight), max(abs(total - 3 * amount)) FROM {chain}"),
             vec![vec![3 * INVOICES, 0]],
         ),
+        // An anti join, and a top-N over an outer join.
         (format!("SELECT count(*) FROM invoice WHERE NOT EXISTS ({partner})"), vec![vec![0]]),
         (
             format!(

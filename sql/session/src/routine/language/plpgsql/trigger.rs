@@ -32,6 +32,7 @@ pub(crate) async fn run_trigger(
         function,
         firing.relation,
     )?;
+
     let row =
         returned_row(&mut Interpreter::new(shared, transaction, &mut own), firing, &view).await;
     own.give_back(&mut transaction.functions);
