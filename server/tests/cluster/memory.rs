@@ -17,6 +17,9 @@ async fn start(roles: &[Option<&'static str>]) -> Cluster {
     cluster
 }
 
+/// Keeps the rows of a transaction in memory.
+const NO_SPILLS: &str = "SET LOCAL sharddb.transaction_spill_bytes = '1GB'; SET LOCAL sharddb.transaction_bytes_max = '1GB'";
+
 async fn run(client: &Client, sql: &str) {
     client.batch_execute(sql).await.unwrap_or_else(|error| panic!("{sql:.200}: {error:?}"));
 }
@@ -59,7 +62,9 @@ async fn statements_beyond_the_budget_fail_and_their_session_goes_on() {
         "SELECT jsonb_array_length(('[' || repeat('0,', 12000000) || '0]')::jsonb)".into(),
         "DO $$ DECLARE t text := 'x'; BEGIN LOOP t := t || t; END LOOP; END $$".into(),
         gathering(1000, ""),
-        "INSERT INTO big SELECT g, repeat('x', 10000) FROM generate_series(1, 80000) g".into(),
+        format!(
+            "{NO_SPILLS}; INSERT INTO big SELECT g, repeat('x', 10000) FROM generate_series(1, 80000) g"
+        ),
         format!("SELECT 1 WHERE 5 IN ({}0)", "1,".repeat(3_000_000)),
         format!("SELECT 1 WHERE 5 IN ({}0)", "1,".repeat(700_000)),
         "SELECT 1;".repeat(200_000),
@@ -94,8 +99,7 @@ async fn an_idle_session_that_is_the_largest_taker_is_ended() {
     let (idle, other) = (cluster.client(0).await, cluster.client(0).await);
     run(&idle, "CREATE TABLE t (a int PRIMARY KEY, b text)").await;
 
-    // Under a savepoint the rows stay in memory.
-    run(&idle, "BEGIN; SAVEPOINT s").await;
+    run(&idle, &format!("BEGIN; {NO_SPILLS}")).await;
     for part in 0..25 {
         let rows = format!("{part} * 100 + g, repeat('x', 100000) FROM generate_series(1, 100) g");
         run(&idle, &format!("INSERT INTO t SELECT {rows}")).await;
