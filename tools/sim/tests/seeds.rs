@@ -30,7 +30,6 @@ const ZOO: &[(Bug, Scenario, usize)] = &[
     (Bug::AdvisoryLockNotChecked, Scenario::Locks, 120),
     (Bug::NoLockMark, Scenario::Locks, 100),
     (Bug::NoDrain, Scenario::Schema, 100),
-    (Bug::StalePlanReads, Scenario::Schema, 100),
     (Bug::ReadsNotRecorded, Scenario::Serializable, 30),
     (Bug::NoRefresh, Scenario::Serializable, 30),
     (Bug::PushNotRecorded, Scenario::Serializable, 30),

@@ -108,6 +108,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         joins::faults_at_each_moment => None,
         joins::abandoned_joins_end => None,
         leases::rewrite_during_a_draw => Some(Bug::SettledBeforeDraw),
+        leases::rewrite_during_a_draw => Some(Bug::StalePlanReads),
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
     ]
     Mixed: [
