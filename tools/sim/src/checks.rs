@@ -4,9 +4,11 @@ use crate::clients::Clients;
 use crate::cluster::Cluster;
 use crate::executor::Executor;
 use crate::history;
+use crate::mirror;
 use crate::workload::{bank, bulk, counter, ledger, lists, row_key, spill, statements, tags};
 use base::api::lock::{LockStrength, LockWait};
 use base::{BoxFuture, Key, KvResult, Span, SpanSet};
+use jobs::Order;
 use std::time::Duration;
 use storage::mvcc;
 use txn::{Isolation, TxnClient};
@@ -25,14 +27,17 @@ const CONVERGED_AFTER_MAX: u64 = 120;
 const INTENTS_MAX: Duration = Duration::from_secs(60);
 
 /// Runs all checks; findings go to the model.
-pub(crate) async fn run(clients: Clients) {
+pub(crate) async fn run(clients: Clients, mirror: Option<u64>) {
     match clients.cluster.scenario().has_sql() {
         true => statements::check_at_end(&clients, RECOVERY_MAX).await,
         false => check_keys(clients.clone()).await,
     }
 
     // These two look again for a while: replicas catch up, and garbage collection resolves intents.
+    // Followers apply in batches, so they are never level while the mirror writes.
+    mirror::insist(&clients, mirror, Order::Pause).await;
     check_replicas(&clients.cluster, &clients).await;
+    mirror::insist(&clients, mirror, Order::Resume).await;
     check_intents(&clients).await;
 }
 

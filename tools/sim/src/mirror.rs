@@ -147,6 +147,15 @@ async fn give(clients: &Clients, id: u64, order: Order) -> Option<bytes::Bytes> 
     ask(clients, give).await?.ok()
 }
 
+/// Gives an order until it is taken, in a calm cluster.
+pub(crate) async fn insist(clients: &Clients, id: Option<u64>, order: Order) {
+    while let Some(id) = id
+        && give(clients, id, order).await.is_none()
+    {
+        clients.world().sleep(Duration::from_millis(200)).await;
+    }
+}
+
 /// Pauses the job now and then, often for longer than history is kept.
 pub(crate) async fn disturb(clients: Clients, id: u64, end: u64) {
     let world = clients.world().clone();

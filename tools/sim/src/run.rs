@@ -138,7 +138,7 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
             silence(&executor, &cluster);
         }
         clients.is_over.store(true, Ordering::Relaxed);
-        finish(&clients, theme);
+        finish(&clients, theme, mirror);
         if theme.has_jobs() {
             let copies = std::mem::take(&mut *copies.lock());
             check_jobs(&clients, mirror, copies);
@@ -280,7 +280,7 @@ async fn fill(clients: &Clients) -> bool {
 }
 
 /// Lets the clients come to an end, then checks.
-fn finish(clients: &Clients, theme: Theme) {
+fn finish(clients: &Clients, theme: Theme, mirror: Option<u64>) {
     let waiting = clients.clone();
     let all_ended = until_done(clients, CLIENTS_MAX, async move {
         while waiting.running.load(Ordering::Relaxed) > 0 {
@@ -300,7 +300,7 @@ fn finish(clients: &Clients, theme: Theme) {
         step(clients, "the look at the groups", colocation::check_at_rest(clients.clone()));
     }
 
-    if !until_done(clients, CHECKS_MAX, checks::run(clients.clone())) {
+    if !until_done(clients, CHECKS_MAX, checks::run(clients.clone(), mirror)) {
         clients.model.violation("the final checks hang".into());
     }
 }
