@@ -2,6 +2,7 @@
 
 import re
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 from compare.instructions import node
@@ -45,9 +46,10 @@ def sample(launcher: Launcher, clients: int, seconds: int) -> list[str]:
         progress("sampling")
         data = folder / "perf.data"
         record = ("perf", "record", "--freq=499", "--call-graph=dwarf,16384", f"--pid={server.pid}", f"--output={data}")
-        run(
-            *record, f"--delay=1000-{(seconds + 1) * 1000}", "--", *bench, f"--concurrency={clients}", f"--duration={seconds + 1}"
-        )
+        with ThreadPoolExecutor() as pool:
+            load = pool.submit(run, *bench, f"--concurrency={clients}", f"--duration={seconds + 2}")
+            run(*record, "--delay=1000", "--", "sleep", seconds + 1)
+            load.result()
         text = run("perf", "script", f"--input={data}", "--fields=comm,ip,sym", "--no-inline")
     return [stack.strip() for stack in text.split("\n\n") if stack.strip()]
 
