@@ -63,7 +63,7 @@ def parse_arguments() -> argparse.Namespace:
     command.add_argument("--clients", type=count, default=16, help="connections")
 
     command = add("large", "pgbench with ten times more data than the memory budget", seconds=5)
-    command.add_argument("--megabytes", type=count, default=128, help="the budget, and PostgreSQL's shared buffers")
+    command.add_argument("--megabytes", type=count, default=256, help="the budget, and PostgreSQL's shared buffers")
 
     add("idle", "start time, and what an idle node uses", seconds=5)
 
