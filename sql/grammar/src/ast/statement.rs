@@ -1,0 +1,73 @@
+//! Whole statements.
+
+use super::{
+    CopyStatement, Delete, Explain, Expr, Function, Ident, Insert, Lock, Merge, Query,
+    SessionCommand, TransactionCommand, Update,
+};
+use crate::Utility;
+
+/// Any statement.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Statement {
+    Query(Box<Query>),
+    Insert(Box<Insert>),
+    Update(Box<Update>),
+    Delete(Box<Delete>),
+    Merge(Box<Merge>),
+    Call(Box<Function>),
+    /// RETURN in the body of an SQL function.
+    Return(Box<Expr>),
+    Explain(Explain),
+    Copy(Box<CopyStatement>),
+    Transaction(TransactionCommand),
+    Session(SessionCommand),
+    Lock(Lock),
+    Listen(Ident),
+    /// `None` stands for `*`.
+    Unlisten(Option<Ident>),
+    Notify {
+        channel: Ident,
+        payload: Option<String>,
+    },
+    /// DDL and maintenance.
+    Utility(Box<Utility>),
+}
+
+impl Statement {
+    /// The DDL or maintenance command, if it is one.
+    pub fn utility(&self) -> Option<&Utility> {
+        match self {
+            Statement::Utility(utility) => Some(utility),
+            _ => None,
+        }
+    }
+
+    /// The command tag, without a row count. Errors name the statement by it too.
+    pub fn tag(&self) -> String {
+        let tag = match self {
+            Statement::Query(_) => "SELECT",
+            Statement::Insert(_) => "INSERT",
+            Statement::Update(_) => "UPDATE",
+            Statement::Delete(_) => "DELETE",
+            Statement::Merge(_) => "MERGE",
+            Statement::Call(_) => "CALL",
+            Statement::Return(_) => "RETURN",
+            Statement::Explain(_) => "EXPLAIN",
+            Statement::Copy(_) => "COPY",
+            Statement::Transaction(command) => command.tag(),
+            Statement::Session(command) => command.tag(),
+            Statement::Lock(_) => "LOCK TABLE",
+            Statement::Listen(_) => "LISTEN",
+            Statement::Unlisten(_) => "UNLISTEN",
+            Statement::Notify { .. } => "NOTIFY",
+            Statement::Utility(utility) => return utility.tag(),
+        };
+
+        tag.to_owned()
+    }
+
+    /// The command's name if PostgreSQL refuses it inside a transaction block.
+    pub fn needs_no_block(&self) -> Option<&'static str> {
+        self.utility()?.needs_no_block()
+    }
+}
