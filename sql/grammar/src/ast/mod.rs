@@ -1,0 +1,29 @@
+//! The syntax tree, shaped after PostgreSQL's grammar.
+//!
+//! Equality ignores where nodes stand in the text. Expressions, types, queries and [`Dml`] print as SQL with
+//! `Display`, and that text is what the catalog stores.
+
+mod call;
+mod data_type;
+mod dml;
+mod expr;
+mod from;
+mod name;
+mod query;
+mod statement;
+mod value;
+pub(crate) mod visit;
+mod xml;
+
+pub use call::*;
+pub use data_type::*;
+pub use dml::*;
+pub use expr::*;
+pub use from::*;
+pub use name::*;
+pub use query::*;
+pub use sqlparser::tokenizer::{Location, Span};
+pub use statement::*;
+pub use value::*;
+pub use visit::{Node, Spanned, Visit, Walk, visit_expressions, visit_expressions_mut};
+pub use xml::*;
