@@ -1,8 +1,9 @@
 //! Whole statements.
 
+use super::visit::{visit_fields, visit_variants};
 use super::{
-    CopyStatement, Delete, Explain, Expr, Function, Ident, Insert, Lock, Merge, Query,
-    SessionCommand, TransactionCommand, Update,
+    CopySource, CopyStatement, CreateTableAs, CreateView, Declare, Dml, Execute, Explain, Expr,
+    Function, Ident, Lock, Query, SessionCommand, TableSource, TransactionCommand,
 };
 use crate::Utility;
 
@@ -10,10 +11,7 @@ use crate::Utility;
 #[derive(Clone, Debug, PartialEq)]
 pub enum Statement {
     Query(Box<Query>),
-    Insert(Box<Insert>),
-    Update(Box<Update>),
-    Delete(Box<Delete>),
-    Merge(Box<Merge>),
+    Dml(Box<Dml>),
     Call(Box<Function>),
     /// RETURN in the body of an SQL function.
     Return(Box<Expr>),
@@ -46,10 +44,12 @@ impl Statement {
     pub fn tag(&self) -> String {
         let tag = match self {
             Statement::Query(_) => "SELECT",
-            Statement::Insert(_) => "INSERT",
-            Statement::Update(_) => "UPDATE",
-            Statement::Delete(_) => "DELETE",
-            Statement::Merge(_) => "MERGE",
+            Statement::Dml(dml) => match **dml {
+                Dml::Insert(_) => "INSERT",
+                Dml::Update(_) => "UPDATE",
+                Dml::Delete(_) => "DELETE",
+                Dml::Merge(_) => "MERGE",
+            },
             Statement::Call(_) => "CALL",
             Statement::Return(_) => "RETURN",
             Statement::Explain(_) => "EXPLAIN",
@@ -71,3 +71,27 @@ impl Statement {
         self.utility()?.needs_no_block()
     }
 }
+
+// A walk reaches the queries and arguments that a statement runs, but not the expressions that DDL stores.
+visit_variants!(Statement:
+    Self::Query(query) => [query],
+    Self::Dml(dml) => [dml],
+    Self::Call(call) => [call],
+    Self::Return(value) => [value],
+    Self::Explain(Explain { statement, .. }) => [statement],
+    Self::Copy(copy) => [copy],
+    Self::Session(SessionCommand::Prepare { statement, .. }) => [statement],
+    Self::Session(SessionCommand::Execute(execute)) => [execute],
+    Self::Session(SessionCommand::Declare(Declare { query, .. })) => [query],
+    Self::Utility(utility) => [utility],
+    _ => []
+);
+visit_variants!(Utility:
+    Self::CreateTableAs(CreateTableAs { source, .. }) => [source],
+    Self::CreateView(CreateView { query, .. }) => [query],
+    _ => []
+);
+visit_variants!(TableSource: Self::Query(query) => [query], Self::Execute(execute) => [execute]);
+visit_variants!(CopySource: Self::Query(query) => [query], Self::Table { .. } => []);
+visit_fields!(CopyStatement: source, condition);
+visit_fields!(Execute: arguments);
