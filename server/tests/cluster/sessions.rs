@@ -227,3 +227,39 @@ async fn a_row_or_key_too_large_is_refused() {
     assert_eq!(failure(&client, grow).await, "54000");
     assert_eq!(value(&client, "SELECT sum(length(v)) FROM t").await, "33000000");
 }
+
+#[tokio::test]
+async fn a_transaction_timeout_ends_the_session() {
+    let cluster = crate::delegation::start().await;
+    let admin = cluster.client(0).await;
+    run(&admin, "CREATE TABLE t (id int PRIMARY KEY)").await;
+
+    let limit = "SET transaction_timeout = 300";
+    let sleep = "SELECT pg_sleep(3600)";
+    for delegation in ["off", "always"] {
+        for (setting, sql) in [
+            (limit, sleep),
+            (limit, "SET LOCAL transaction_timeout = '1d'; SELECT pg_sleep(3600)"),
+            (
+                limit,
+                "DO $$ BEGIN COMMIT; LOOP BEGIN PERFORM pg_sleep(3600); EXCEPTION WHEN OTHERS THEN END; END LOOP; END $$",
+            ),
+            ("", "SELECT set_config('transaction_timeout', '50', true), pg_sleep(3600)"),
+        ] {
+            let client = cluster.client(1).await;
+            run(&client, &format!("SET sharddb.delegation = {delegation}")).await;
+            run(&client, setting).await;
+            assert_eq!(failure(&client, sql).await, "25P04", "{delegation}: {sql}");
+            client.simple_query("SELECT 1").await.expect_err("the session is over");
+        }
+    }
+
+    // An idle transaction loses its locks, and a session outside of one stays.
+    let (outside, idle) = (cluster.client(0).await, cluster.client(0).await);
+    run(&outside, limit).await;
+    run(&idle, "BEGIN; INSERT INTO t VALUES (1)").await;
+    run(&idle, limit).await;
+    insert_soon(&admin, "INSERT INTO t VALUES (1)").await;
+    idle.simple_query("COMMIT").await.expect_err("the session is over");
+    run(&outside, "RESET transaction_timeout").await;
+}

@@ -47,7 +47,9 @@ pub use session::Session;
 pub use session::function_call::Returned;
 pub use session::gateway::DELEGATED_BYTES_MAX;
 pub use session::shadow::Shadows;
-pub use state::cancel::{CLIENT_CHECK_INTERVAL, CLIENT_GRACE_INTERVALS, CancelToken};
+pub use state::cancel::{
+    CLIENT_CHECK_INTERVAL, CLIENT_GRACE_INTERVALS, CancelToken, transaction_timed_out,
+};
 pub use state::changed_rows::StaleTable;
 pub use state::engine::{Engine, EngineEnv};
 pub use state::guc::TcpSettings;

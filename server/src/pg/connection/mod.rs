@@ -140,7 +140,7 @@ async fn pause(
         client.flush().await?;
     }
 
-    let idle = session.idle_timeout();
+    let (idle, left) = (session.idle_timeout(), session.transaction_time_left());
     tokio::select! {
         // Check for a stop first, even if the client sends without a pause. An open transaction may end before.
         biased;
@@ -152,6 +152,9 @@ async fn pause(
         () = watch.arrived.wait(), if session.status() == TxnStatus::Idle => {
             *is_owed = send_notifications(client, session);
             return Ok(true);
+        }
+        () = idle_too_long(left) => {
+            refuse(client, super::errors::fields(&sql::transaction_timed_out())).await?;
         }
         () = idle_too_long(idle) => idle_timeout(client, session.status()).await?,
     }
@@ -218,8 +221,11 @@ async fn measured(
     }
 
     // The statement's error has told the client that its session ends.
-    let is_fatal =
-        failure.is_some_and(|code| code == ADMIN_SHUTDOWN || watch.token.is_client_lost());
+    let is_fatal = failure.is_some_and(|code| {
+        code == ADMIN_SHUTDOWN
+            || watch.token.is_client_lost()
+            || watch.token.has_transaction_timed_out()
+    });
     if is_fatal { Next::Close } else { next }
 }
 

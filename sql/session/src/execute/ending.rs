@@ -45,6 +45,7 @@ pub(crate) fn begin_transaction(shared: &Arc<SessionState>, started: i64) -> Box
 
     let statement = guc.derived().types.statement_timestamp;
     guc.set_times(started, statement);
+    shared.time_transaction(&guc);
     let txn = begin(shared, &guc, isolation);
     let mut transaction = Box::new(Transaction::new(shared, txn, isolation, is_read_only, started));
     transaction.is_read_only_for_past = is_for_past;
@@ -176,7 +177,7 @@ pub(crate) fn commit<'a>(
                 id.into_iter().for_each(|id| id.end(outcome));
                 fences.forget_removed();
                 shared.count_in_database(Counter::Commits);
-                shared.guc.lock().commit();
+                shared.commit_settings();
 
                 // No fence has to wait for this transaction any more.
                 drop(pins);
@@ -223,7 +224,7 @@ async fn after_failure(
     };
     shared.count_in_database(Counter::Rollbacks);
     id.into_iter().for_each(|id| id.end(outcome));
-    shared.guc.lock().rollback();
+    shared.roll_back_settings();
     notify::after_rollback(shared);
 
     // The error may name a table that only this transaction knew.
@@ -350,7 +351,7 @@ pub(crate) fn roll_back(
         shared.count_in_database(Counter::Rollbacks);
         drop(id.lock().take());
         drop(pins);
-        shared.guc.lock().rollback();
+        shared.roll_back_settings();
         notify::after_rollback(shared);
         release_fences(fences).await;
         advisory::end_transaction(shared).await;

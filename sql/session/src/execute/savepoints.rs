@@ -45,6 +45,7 @@ impl Savepoint {
         *shared.constraints.lock() = self.constraints.clone();
         *shared.pending.lock() = self.pending.clone();
         shared.guc.lock().rollback_to(&self.guc);
+        shared.time_transaction(&shared.guc.lock());
         self.restore_modes(shared, transaction);
         transaction.changed();
         self.unlock(shared, transaction).await

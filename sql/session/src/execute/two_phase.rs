@@ -48,11 +48,11 @@ pub(crate) async fn prepare(
     let id = id.lock().take();
     let Err(error) = result else {
         id.into_iter().for_each(|id| id.end(Outcome::Unknown));
-        shared.guc.lock().commit();
+        shared.commit_settings();
         return Ok(());
     };
 
-    shared.guc.lock().rollback();
+    shared.roll_back_settings();
     let error = match prepared::end(&shared.engine, &entry, false).await {
         Ok((Some(TxnStatus::Aborted), _)) => KvError::TxnAborted { txn: entry.txn().anchor.txn },
         _ => error,

@@ -150,7 +150,7 @@ impl Session {
         if let Some(open) = open {
             Box::pin(self.roll_back(open)).await;
         }
-        self.shared.guc.lock().rollback();
+        self.shared.roll_back_settings();
     }
 
     /// In a failed block only its end is accepted.
@@ -215,7 +215,7 @@ impl Session {
             // COMMIT of a failed block rolls it back, and its tag says so.
             State::Failed(failed) => {
                 self.end_portals();
-                self.shared.guc.lock().rollback();
+                self.shared.roll_back_settings();
                 if let Some(transaction) = failed.into_transaction().await {
                     Box::pin(self.roll_back(transaction)).await;
                 }
@@ -317,7 +317,7 @@ impl Session {
         (self.gateway.observation, self.gateway.replay) = (None, None);
         Box::pin(async move {
             match std::mem::take(&mut self.state) {
-                State::Idle => self.shared.guc.lock().rollback(),
+                State::Idle => self.shared.roll_back_settings(),
                 State::Implicit(open) => {
                     self.end_portals();
                     Box::pin(self.roll_back(open)).await;

@@ -264,6 +264,7 @@ impl Session {
     fn begin_waiting(&mut self, script: &Script) {
         if self.is_idle() {
             self.shared.transaction.begin(self.now_micros());
+            self.shared.time_transaction(&self.shared.guc.lock());
         }
         let Some(timeout) = self.shared.guc.lock().derived().statement_timeout else { return };
         let statements = match script {

@@ -201,6 +201,23 @@ impl Session {
         }
     }
 
+    /// Between two messages: how long until the connection has to end the session for `transaction_timeout`.
+    pub fn transaction_time_left(&self) -> Option<Duration> {
+        if self.shared.cancel.has_transaction_timed_out() {
+            return Some(Duration::ZERO);
+        }
+
+        match self.state {
+            State::Idle => self.shared.cancel.set_transaction_deadline(None),
+            // RESET ALL or the return to a savepoint may have changed the setting.
+            State::Implicit(_) | State::Block(_) => {
+                self.shared.time_transaction(&self.shared.guc.lock())
+            }
+            State::Failed(_) => {}
+        }
+        self.shared.cancel.transaction_deadline().map(|deadline| deadline.since(self.clock().now()))
+    }
+
     /// The protocol failed between statements: an open block fails with it; outside of one, the
     /// portals go.
     pub async fn fail(&mut self) {
@@ -218,6 +235,9 @@ impl Session {
             self.shared.portals.retain(|_| false);
             self.roll_back_open().await;
             self.move_to(None);
+
+            // The clean-up has no time limit.
+            self.shared.guc.lock().store_initial("transaction_timeout".to_owned(), "0".to_owned());
             if let Err(error) = advisory::unlock_all(&self.shared).await {
                 // A session that wants them finds them abandoned once this one is gone.
                 tracing::warn!(%error, "advisory locks could not be given back");

@@ -110,6 +110,7 @@ impl Session {
         let mut attempt = 1;
         loop {
             let mut transaction = self.new_transaction();
+            let deadline = self.shared.cancel.transaction_deadline();
             transaction.txn.begin_statement(attempt == 1);
 
             // A procedure may end this transaction, since nothing else is in it.
@@ -155,6 +156,9 @@ impl Session {
             if !again {
                 return Err(error);
             }
+
+            // To the client, all attempts are one transaction.
+            self.shared.cancel.set_transaction_deadline(deadline);
 
             // The next attempt sends its notices again.
             self.shared.notices.lock().truncate(notices);

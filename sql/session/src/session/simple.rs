@@ -146,6 +146,7 @@ impl Session {
             self.check_settings()?;
         }
         self.start_statement();
+        self.shared.cancel.check_transaction(&**self.clock())?;
         if statement.is_empty() {
             sink.empty_query();
             return Ok(());
@@ -193,6 +194,9 @@ impl Session {
             }
         }
 
+        if !self.is_failed() {
+            self.shared.time_transaction(&guc);
+        }
         if let Some(timeout) = guc.derived().statement_timeout {
             let begun =
                 self.gateway.delegated_at.unwrap_or_else(|| self.shared.engine.clock().now());
@@ -245,7 +249,7 @@ impl Session {
             // Commands such as SET need no transaction, and what they have set stays.
             State::Idle => {
                 self.end_portals();
-                self.shared.guc.lock().commit();
+                self.shared.commit_settings();
                 Ok(())
             }
             // A block stays open until COMMIT or ROLLBACK.

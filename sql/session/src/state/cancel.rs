@@ -2,6 +2,7 @@
 //! by the memory budget, or because its client has disconnected.
 
 use super::errors::{cancelled_by_user, terminated_by_administrator};
+use super::guc::Guc;
 use super::session_state::SessionState;
 use base::{Clock, MonoTime};
 use functions::with_waiter;
@@ -12,12 +13,16 @@ use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
-use types::{Severity, SqlError, SqlResult, sqlstate};
+use types::{Severity, SqlError, SqlResult, SqlState, sqlstate};
 
 const RUNNING: u8 = 0;
 const CANCEL: u8 = 1;
 const TERMINATE: u8 = 2;
 const CLIENT_LOST: u8 = 3;
+const TRANSACTION_TIMED_OUT: u8 = 4;
+
+/// PostgreSQL has this code since version 17.
+const TRANSACTION_TIMEOUT: SqlState = SqlState("25P04");
 
 /// Interval of the checks whether the client of a running statement is still connected.
 pub const CLIENT_CHECK_INTERVAL: Duration = Duration::from_millis(10);
@@ -31,6 +36,8 @@ pub struct CancelToken {
     request: AtomicU8,
     /// Nanoseconds of [`MonoTime`] when the statement times out; 0 for never.
     deadline: AtomicU64,
+    /// The same for the transaction, whose timeout ends the session.
+    transaction_deadline: AtomicU64,
     waker: AtomicWaker,
     /// Tells whether the client has disconnected.
     is_client_gone: OnceLock<Box<dyn Fn() -> bool + Send + Sync>>,
@@ -127,6 +134,7 @@ impl CancelToken {
     /// The session is over. What has ended its last statement must not end its clean-up.
     pub(crate) fn begin_close(&self) {
         self.request.store(RUNNING, Ordering::Release);
+        self.set_transaction_deadline(None);
         self.clear_deadline();
     }
 
@@ -143,6 +151,27 @@ impl CancelToken {
         self.deadline.store(0, Ordering::Relaxed);
     }
 
+    pub(crate) fn transaction_deadline(&self) -> Option<MonoTime> {
+        Some(MonoTime(self.transaction_deadline.load(Ordering::Relaxed))).filter(|at| at.0 != 0)
+    }
+
+    pub(crate) fn set_transaction_deadline(&self, deadline: Option<MonoTime>) {
+        self.transaction_deadline.store(deadline.map_or(0, |at| at.0), Ordering::Relaxed);
+    }
+
+    /// True once a statement has met `transaction_timeout`: the connection should close.
+    pub fn has_transaction_timed_out(&self) -> bool {
+        self.request.load(Ordering::Acquire) == TRANSACTION_TIMED_OUT
+    }
+
+    /// Fails from the transaction's deadline on, for the rest of the session.
+    pub(crate) fn check_transaction(&self, clock: &dyn Clock) -> SqlResult<()> {
+        if self.transaction_deadline().is_some_and(|deadline| clock.now() >= deadline) {
+            self.request.store(TRANSACTION_TIMED_OUT, Ordering::Release);
+        }
+        if self.has_transaction_timed_out() { Err(transaction_timed_out()) } else { Ok(()) }
+    }
+
     /// Fails if a cancel request has come during this message, or the client was lost.
     pub(crate) fn check_cancelled(&self) -> SqlResult<()> {
         match self.request.load(Ordering::Acquire) {
@@ -154,6 +183,10 @@ impl CancelToken {
 
     /// The error to end with, once there is a reason.
     pub(crate) fn interrupted(&self, clock: &dyn Clock) -> Option<SqlError> {
+        if let Err(error) = self.check_transaction(clock) {
+            return Some(error);
+        }
+
         self.check_client(clock);
         match self.request.load(Ordering::Acquire) {
             CANCEL => return Some(cancelled_by_user()),
@@ -168,10 +201,36 @@ impl CancelToken {
     }
 
     fn left(&self, clock: &dyn Clock) -> Option<Duration> {
-        match self.deadline.load(Ordering::Relaxed) {
-            0 => None,
-            deadline => Some(MonoTime(deadline).since(clock.now())),
-        }
+        let statement =
+            Some(MonoTime(self.deadline.load(Ordering::Relaxed))).filter(|at| at.0 != 0);
+        let first = statement.into_iter().chain(self.transaction_deadline()).min();
+        first.map(|deadline| deadline.since(clock.now()))
+    }
+}
+
+impl SessionState {
+    /// Follows `transaction_timeout` in a transaction. As in PostgreSQL, a running timer is stopped by 0 and changed by no
+    /// other value. A shadow is timed by its gateway.
+    pub(crate) fn time_transaction(&self, guc: &Guc) {
+        let timeout = guc.derived().transaction_timeout.filter(|_| self.shadow.is_none());
+        let deadline = timeout.map(|timeout| {
+            self.cancel
+                .transaction_deadline()
+                .unwrap_or_else(|| self.engine.clock().now() + timeout)
+        });
+        self.cancel.set_transaction_deadline(deadline);
+    }
+
+    /// The transaction has committed: its timer stops, and SET LOCAL ends.
+    pub(crate) fn commit_settings(&self) {
+        self.cancel.set_transaction_deadline(None);
+        self.guc.lock().commit();
+    }
+
+    /// The transaction was rolled back: its timer stops, and what it has set is undone.
+    pub(crate) fn roll_back_settings(&self) {
+        self.cancel.set_transaction_deadline(None);
+        self.guc.lock().rollback();
     }
 }
 
@@ -212,6 +271,7 @@ async fn until_cancelled<T>(
     work: impl Future<Output = SqlResult<T>>,
 ) -> SqlResult<T> {
     let mut work = pin!(work);
+    let mut deadline = token.transaction_deadline();
     let mut timer = token.left(&**clock).map(|left| clock.sleep(left));
     poll_fn(|cx| {
         // The task is registered before the token is checked: a request that comes in between wakes
@@ -224,7 +284,15 @@ async fn until_cancelled<T>(
         if let Some(error) = token.interrupted(&**clock) {
             return Poll::Ready(Err(error));
         }
-        work.as_mut().poll(cx)
+        let polled = work.as_mut().poll(cx);
+
+        // A function may have set the timeout, and a procedure may have begun another transaction.
+        if polled.is_pending() && deadline != token.transaction_deadline() {
+            deadline = token.transaction_deadline();
+            timer = token.left(&**clock).map(|left| clock.sleep(left));
+            cx.waker().wake_by_ref();
+        }
+        polled
     })
     .await
 }
@@ -237,6 +305,12 @@ pub(crate) async fn interruption(token: &CancelToken, clock: &Arc<dyn Clock>) {
 
 fn client_lost() -> SqlError {
     SqlError::new(sqlstate::CONNECTION_FAILURE, "connection to client lost")
+        .with_severity(Severity::Fatal)
+}
+
+/// The error with which `transaction_timeout` ends a session.
+pub fn transaction_timed_out() -> SqlError {
+    SqlError::new(TRANSACTION_TIMEOUT, "terminating connection due to transaction timeout")
         .with_severity(Severity::Fatal)
 }
 

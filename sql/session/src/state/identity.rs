@@ -33,6 +33,11 @@ pub fn set_parameter(
     shared.guc.lock().set(name, value, is_local)?;
     warn_if_ignored(shared, name, value);
 
+    if parameter.is_some_and(|parameter| parameter.name == "transaction_timeout") {
+        shared.require_gateway()?;
+        shared.time_transaction(&shared.guc.lock());
+    }
+
     // `SET seed` does what `setseed()` does.
     if parameter.is_some_and(|parameter| parameter.name == "seed") {
         let seed = shared.guc.lock().get("seed").and_then(|seed| seed.parse::<f64>().ok());

@@ -135,7 +135,11 @@ impl CallerState {
             transaction.txn.leave_function(self.caller);
         }
         if let Some((before, own)) = self.settings {
-            shared.guc.lock().leave_function(&before, &own);
+            let mut guc = shared.guc.lock();
+            guc.leave_function(&before, &own);
+            if own.iter().any(|name| name.eq_ignore_ascii_case("transaction_timeout")) {
+                shared.time_transaction(&guc);
+            }
         }
         restore_mode(shared, self.was_read_only);
     }

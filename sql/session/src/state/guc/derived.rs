@@ -28,6 +28,8 @@ pub struct Derived {
     /// `None` for 0.
     pub(crate) lock_timeout: Option<Duration>,
     /// `None` for 0.
+    pub(crate) transaction_timeout: Option<Duration>,
+    /// `None` for 0.
     pub(crate) idle_in_transaction_timeout: Option<Duration>,
     /// `None` for 0.
     pub(crate) idle_session_timeout: Option<Duration>,
@@ -78,6 +80,7 @@ impl Default for Derived {
             identity: Identity::default(),
             statement_timeout: None,
             lock_timeout: None,
+            transaction_timeout: None,
             idle_in_transaction_timeout: None,
             idle_session_timeout: None,
             isolation: Isolation::ReadCommitted,
@@ -134,6 +137,7 @@ impl Derived {
             identity: Identity::of(guc),
             statement_timeout: timeout(text("statement_timeout")),
             lock_timeout: timeout(text("lock_timeout")),
+            transaction_timeout: timeout(text("transaction_timeout")),
             idle_in_transaction_timeout: timeout(text("idle_in_transaction_session_timeout")),
             idle_session_timeout: timeout(text("idle_session_timeout")),
             // READ UNCOMMITTED works as READ COMMITTED, but SHOW answers with the given name.

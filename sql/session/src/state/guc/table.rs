@@ -1,5 +1,5 @@
 //! The parameters, by name: type, who may change them, default, reported to the client or not,
-//! category and description. Names, ranges and defaults are PostgreSQL 15's.
+//! category and description. Names, ranges and defaults are PostgreSQL 15's; `transaction_timeout` is from 17.
 
 use super::parameter::Context::{Internal, Postmaster, Sighup, Superuser, User};
 use super::parameter::Kind::{Bool, Enum, Int, Real, Role, Span, Text};
@@ -303,6 +303,7 @@ pub(super) const TABLE: &[Parameter] = &[
     p("transaction_deferrable", Bool, User, "off", false, "Client Connection Defaults / Statement Behavior", "Whether to defer a read-only serializable transaction until it can be executed with no possible serialization failures."),
     p("transaction_isolation", Enum(&["serializable", "repeatable read", "read committed", "read uncommitted"]), User, "read committed", false, "Client Connection Defaults / Statement Behavior", "Sets the current transaction's isolation level."),
     p("transaction_read_only", Bool, User, "off", false, "Client Connection Defaults / Statement Behavior", "Sets the current transaction's read-only status."),
+    p("transaction_timeout", Int(0, 2147483647, "ms"), User, "0", false, "Client Connection Defaults / Statement Behavior", "Sets the maximum allowed duration of any transaction within a session (not a prepared transaction)."),
     p("transform_null_equals", Bool, User, "off", false, "Version and Platform Compatibility / Other Platforms and Clients", "Treats \"expr=NULL\" as \"expr IS NULL\"."),
     p("unix_socket_directories", Text, Postmaster, "", false, "Connections and Authentication / Connection Settings", "Sets the directories where Unix-domain sockets will be created."),
     p("update_process_title", Bool, Superuser, "on", false, "Reporting and Logging / Process Title", "Updates the process title to show the active SQL command."),
