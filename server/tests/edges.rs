@@ -13,7 +13,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("wire", &[]),
     ("spill", &["types", "base"]),
     ("testkit", &[]),
-    ("migrate", &[]),
+    ("migrate", &["grammar"]),
     ("rpc", &["base"]),
     ("storage", &["base"]),
     ("consensus", &["base"]),

@@ -2,8 +2,8 @@
 //! nowhere, so a query that would have to is refused.
 
 use crate::Binder;
+use grammar::ast::Span;
 use plan::TypeOrder;
-use sqlparser::tokenizer::Span;
 use std::fmt::Display;
 use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 

@@ -2,8 +2,8 @@
 
 use crate::Binder;
 use crate::coerce::{can_coerce, category, is_preferred};
+use grammar::ast::Span;
 use plan::expr::Expr;
-use sqlparser::tokenizer::Span;
 use types::cast::CastContext::Implicit;
 use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 

@@ -5,12 +5,12 @@
 use crate::query::{Clause, Level};
 use crate::scope::{Item, Scope, ScopeColumn};
 use crate::{BindContext, Binder, Stored, StoredPart};
+use grammar::ast;
 use plan::catalog_view::HostFunction;
 use plan::eval::{Env, eval_row};
 use plan::expr::{Expr, ExprKind};
 use plan::{CatalogView, Relation};
 use schema::Table;
-use sqlparser::ast;
 use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::{Arc, LazyLock, PoisonError, RwLock};

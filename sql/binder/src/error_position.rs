@@ -2,8 +2,8 @@
 
 use crate::Binder;
 use crate::expr::place_at;
+use grammar::ast::Span;
 use plan::expr::{Expr, ExprKind};
-use sqlparser::tokenizer::Span;
 use types::{Datum, SqlError, SqlState};
 
 impl Binder<'_> {

@@ -1,6 +1,6 @@
 //! Errors that several parts of the binder report, in PostgreSQL's words. The caller adds the position.
 
-use sqlparser::ast::{FunctionArg, ObjectName};
+use grammar::ast::ObjectName;
 use std::fmt::Display;
 use types::{SqlError, SqlType, sqlstate};
 
@@ -54,7 +54,7 @@ pub(crate) fn unsupported_operator(operator: impl Display) -> SqlError {
     SqlError::not_supported(format!("operator {operator} is not supported"))
 }
 
-pub(crate) fn unsupported_argument(argument: &FunctionArg) -> SqlError {
+pub(crate) fn unsupported_argument(argument: impl Display) -> SqlError {
     SqlError::not_supported(format!("argument is not supported: {argument}"))
 }
 

@@ -2,17 +2,15 @@
 
 use crate::Binder;
 use crate::errors::syntax_error;
+use grammar::Utility;
+use grammar::ast::{self, Statement};
 use plan::{BoundStatement, Command, ExplainOptions};
-use sqlparser::ast::{self, Statement};
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
-    pub(crate) fn explain(&mut self, statement: &Statement) -> SqlResult<BoundStatement> {
-        let Statement::Explain { analyze, verbose, statement, options, .. } = statement else {
-            return Err(SqlError::internal("not EXPLAIN"));
-        };
-        let options = options.as_deref().unwrap_or_default();
-        let explained = self.explain_options(*analyze, *verbose, options)?;
+    pub(crate) fn explain(&mut self, explain: &ast::Explain) -> SqlResult<BoundStatement> {
+        let ast::Explain { options, statement } = explain;
+        let explained = self.explain_options(options)?;
 
         // For CREATE TABLE AS the plan of the query is shown.
         let filling = filling_query(statement);
@@ -26,13 +24,14 @@ impl Binder<'_> {
         Ok(bound)
     }
 
-    fn explain_options(
-        &self,
-        analyze: bool,
-        verbose: bool,
-        options: &[ast::UtilityOption],
-    ) -> SqlResult<ExplainOptions> {
-        let mut out = ExplainOptions { analyze, verbose, costs: true, timing: true, json: false };
+    fn explain_options(&self, options: &[ast::ExplainOption]) -> SqlResult<ExplainOptions> {
+        let mut out = ExplainOptions {
+            analyze: false,
+            verbose: false,
+            costs: true,
+            timing: true,
+            json: false,
+        };
         let (mut times, mut counts_log) = (false, false);
         for option in options {
             let name = option.name.value.to_ascii_lowercase();
@@ -67,7 +66,7 @@ impl Binder<'_> {
         Ok(out)
     }
 
-    fn is_json(&self, option: &ast::UtilityOption) -> SqlResult<bool> {
+    fn is_json(&self, option: &ast::ExplainOption) -> SqlResult<bool> {
         match value(option).as_deref() {
             Some("json") => Ok(true),
             Some("text") => Ok(false),
@@ -86,13 +85,12 @@ impl Binder<'_> {
 }
 
 /// The value of an option in small letters.
-fn value(option: &ast::UtilityOption) -> Option<String> {
-    let text = option.arg.as_ref()?.to_string().to_ascii_lowercase();
-    Some(text.trim_matches('\'').to_owned())
+fn value(option: &ast::ExplainOption) -> Option<String> {
+    option.value.as_deref().map(str::to_ascii_lowercase)
 }
 
 /// An option without a value is switched on: `EXPLAIN (ANALYZE)`.
-fn switch(option: &ast::UtilityOption, name: &str) -> SqlResult<bool> {
+fn switch(option: &ast::ExplainOption, name: &str) -> SqlResult<bool> {
     match value(option).as_deref() {
         None | Some("true" | "on" | "1") => Ok(true),
         Some("false" | "off" | "0") => Ok(false),
@@ -103,11 +101,17 @@ fn switch(option: &ast::UtilityOption, name: &str) -> SqlResult<bool> {
 /// The query whose rows a statement puts into a new relation: that is what EXPLAIN shows.
 fn filling_query(statement: &Statement) -> Option<Statement> {
     match statement {
-        Statement::CreateTable(create) => create.query.clone().map(Statement::Query),
-        // A view that is not materialized runs no query when it is made.
-        Statement::CreateView(create) if create.materialized => {
-            Some(Statement::Query(create.query.clone()))
-        }
+        Statement::Utility(utility) => match &**utility {
+            Utility::CreateTableAs(ast::CreateTableAs {
+                source: ast::TableSource::Query(query),
+                ..
+            }) => Some(Statement::Query(query.clone())),
+            // A view that is not materialized runs no query when it is made.
+            Utility::CreateView(create) if create.materialized => {
+                Some(Statement::Query(create.query.clone()))
+            }
+            _ => None,
+        },
         Statement::Query(query) => {
             // `SELECT … INTO t` puts its rows into a new table too.
             let ast::SetExpr::Select(select) = query.body.as_ref() else { return None };

@@ -16,7 +16,6 @@ use plan::expr::ColId;
 use plan::logical::{Get, LogicalPlan, SetOp, SetOpKind};
 use plan::partition::Limits;
 use schema::descriptor::Table;
-use sqlparser::ast::TableInheritance;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType};
 
@@ -35,11 +34,6 @@ pub(crate) struct InheritanceSet {
 
 /// A part of a UNION ALL with the columns that it gives.
 type Branch = (LogicalPlan, Vec<ColId>);
-
-/// `ONLY t`: the rows of that table alone.
-pub(crate) fn is_only(inheritance: Option<&TableInheritance>) -> bool {
-    matches!(inheritance, Some(TableInheritance::Only { .. }))
-}
 
 impl Binder<'_> {
     /// The tables that hold the rows that a table stands for, itself first. A partitioned table has none.

@@ -3,9 +3,9 @@
 use crate::Binder;
 use crate::query::Clause;
 use crate::scope::{Item, Scope};
+use grammar::ast::{Select, SetExpr, Statement};
 use plan::expr::Expr;
 use schema::{Condition, Oid};
-use sqlparser::ast::{Select, SetExpr, Statement};
 use types::{SqlError, SqlResult};
 
 impl Binder<'_> {

@@ -74,12 +74,11 @@ pub use variables::{Variable, Variables, bind_in_code, bind_part};
 
 use facts::TableFacts;
 use grammar::Locator;
+use grammar::ast::{self, Span};
 use plan::ColumnMeta;
 use plan::expr::{ColId, Expr};
 use plan::partition::Partitions;
 use plan::statement::add_column;
-use sqlparser::ast;
-use sqlparser::tokenizer::Span;
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 use types::{Datum, Oid, RowType, SqlError, SqlResult, SqlType, oid, sqlstate};

@@ -1,8 +1,7 @@
 //! Names of output columns that have no alias, as PostgreSQL chooses them.
 
 use crate::scope::fold;
-use crate::syntax::last_name;
-use sqlparser::ast::{self, Expr, FunctionArguments, SelectItem, SetExpr};
+use grammar::ast::{self, Expr, SelectItem, SetExpr};
 
 /// The name of an output column; `?column?` when the expression suggests none.
 pub fn output_name(expr: &Expr) -> String {
@@ -18,20 +17,20 @@ fn name_of(expr: &Expr) -> Option<(String, u8)> {
         Expr::Identifier(ident) if grammar::referenced_object(&ident.value).is_some() => {
             grammar::plain_name(&ident.value).strip_suffix("::").map(|ty| (ty.to_owned(), 1))
         }
-        Expr::Identifier(ident) => Some((fold(ident), 2)),
+        Expr::Identifier(ident) | Expr::ValueFunction { name: ident, .. } => Some((fold(ident), 2)),
         Expr::CompoundIdentifier(idents) => idents.last().map(|i| (fold(i), 2)),
         // `(t).a[1]` is called `a`.
         Expr::CompoundFieldAccess { root, access_chain } => access_chain
             .iter()
             .rev()
             .find_map(|access| match access {
-                ast::AccessExpr::Dot(e) => name_of(e),
-                ast::AccessExpr::Subscript(_) => None,
+                ast::AccessExpr::Field(field) => Some((fold(field), 2)),
+                ast::AccessExpr::Star(_) | ast::AccessExpr::Subscript(_) => None,
             })
             .or_else(|| name_of(root)),
         Expr::Function(f) => {
             // `pg_catalog.now()` is called `now`.
-            let name = last_name(&f.name)?;
+            let name = fold(f.name.last());
             match name.strip_prefix("xml.") {
                 // What the grammar makes of XMLELEMENT and its kin.
                 Some("is_document") => None,
@@ -39,14 +38,15 @@ fn name_of(expr: &Expr) -> Option<(String, u8)> {
                 None => strong(grammar::plain_name(&name)),
             }
         }
+        Expr::Xml(xml) => name_of(&xml.to_call()),
         Expr::Nested(inner) | Expr::Collate { expr: inner, .. } => name_of(inner),
         // `a::text` is called `a`, and `'1'::text` is called `text`.
         Expr::Cast { expr, data_type, .. } => match name_of(expr) {
             Some((name, strength)) if strength > 1 => Some((name, strength)),
-            _ => type_name(data_type).map(|n| (n, 1)),
+            _ => Some((type_name(data_type), 1)),
         },
-        Expr::TypedString(typed) => type_name(&typed.data_type).map(|n| (n, 1)),
-        Expr::Interval(_) => Some(("interval".to_owned(), 1)),
+        Expr::TypedString(typed) => Some((type_name(&typed.data_type), 1)),
+        Expr::Interval { .. } => Some(("interval".to_owned(), 1)),
         // PostgreSQL names a CASE after its ELSE.
         Expr::Case { else_result, .. } => else_result
             .as_deref()
@@ -62,10 +62,7 @@ fn name_of(expr: &Expr) -> Option<(String, u8)> {
 fn keyword_name(expr: &Expr) -> Option<&'static str> {
     Some(match expr {
         Expr::Extract { .. } => "extract",
-        Expr::Ceil { .. } => "ceil",
-        Expr::Floor { .. } => "floor",
         Expr::Position { .. } => "position",
-        Expr::Substring { shorthand: true, .. } => "substr",
         Expr::Substring { .. } => "substring",
         Expr::Overlay { .. } => "overlay",
         Expr::AtTimeZone { .. } => "timezone",
@@ -77,8 +74,8 @@ fn keyword_name(expr: &Expr) -> Option<&'static str> {
         },
         Expr::Exists { negated: false, .. } => "exists",
         Expr::BinaryOp { op: ast::BinaryOperator::Overlaps, .. } => "overlaps",
-        Expr::Array(_) => "array",
-        Expr::Tuple(_) => "row",
+        Expr::Array(_) | Expr::ArraySubquery { .. } => "array",
+        Expr::Row { .. } => "row",
         _ => return None,
     })
 }
@@ -95,39 +92,15 @@ fn subquery_name(body: &SetExpr) -> Option<String> {
         SetExpr::SetOperation { left, .. } => subquery_name(left),
         // PostgreSQL names the columns of VALUES `column1`, `column2` and so on.
         SetExpr::Values(_) => Some("column1".to_owned()),
-        _ => None,
+        SetExpr::Dml(_) => None,
     }
 }
 
-fn type_name(ty: &ast::DataType) -> Option<String> {
-    match ty {
-        ast::DataType::Array(
-            ast::ArrayElemTypeDef::SquareBracket(element, _)
-            | ast::ArrayElemTypeDef::Qualified(element, _),
-        ) => type_name(element),
-        ast::DataType::Custom(name, _) => {
-            let name = last_name(name)?;
-            Some(grammar::plain_name(&name).to_owned())
-        }
+fn type_name(ty: &ast::DataType) -> String {
+    match &ty.name {
         // `SELECT 'a'::char(1)` has a column named `bpchar` in PostgreSQL.
-        ast::DataType::Character(_) | ast::DataType::Char(_) => Some("bpchar".to_owned()),
-        ast::DataType::Interval { .. } => Some("interval".to_owned()),
-        other => {
-            let bare = without_modifiers(other.to_string().to_ascii_lowercase());
-            types::type_by_name(&bare).map(|info| info.name.to_owned())
-        }
+        ast::TypeName::Keyword(keyword) => keyword.catalog_name().to_owned(),
+        ast::TypeName::Interval(_) => "interval".to_owned(),
+        ast::TypeName::Named(name) => grammar::plain_name(&fold(name.last())).to_owned(),
     }
-}
-
-fn without_modifiers(name: String) -> String {
-    // Modifiers stand in the middle of some names: `timestamp(3) with time zone`.
-    match (name.find('('), name.find(')')) {
-        (Some(from), Some(to)) => format!("{}{}", &name[..from], &name[to + 1..]),
-        _ => name,
-    }
-}
-
-/// True for a call without parentheses or arguments, as `current_date` is.
-pub(crate) fn is_bare_call(function: &ast::Function) -> bool {
-    matches!(function.args, FunctionArguments::None)
 }

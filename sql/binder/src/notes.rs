@@ -4,11 +4,9 @@
 use crate::Binder;
 use crate::columns::sorted_once;
 use crate::scope::fold;
-use crate::syntax::idents;
+use grammar::ast::{self, Span};
 use plan::expr::ColId;
 use schema::ViewSource;
-use sqlparser::ast;
-use sqlparser::tokenizer::Span;
 use std::cell::RefCell;
 use std::ops::Range;
 use types::{Datum, Oid, Settings, SqlType, oid};
@@ -176,29 +174,15 @@ impl Binder<'_> {
 
     /// Notes the types of users in the name of a type.
     pub(crate) fn note_type(&self, ty: &ast::DataType) {
-        if self.notes.is_none() {
-            return;
-        }
+        let (Some(_), ast::TypeName::Named(name)) = (&self.notes, &ty.name) else { return };
+        let element = ast::DataType { array_bounds: Vec::new(), ..ty.clone() };
 
-        match ty {
-            ast::DataType::Array(
-                ast::ArrayElemTypeDef::SquareBracket(element, _)
-                | ast::ArrayElemTypeDef::Qualified(element, _),
-            )
-            | ast::DataType::Collate(element, _) => self.note_type(element),
-            ast::DataType::Custom(name, _) => {
-                let Ok(found) = self.data_type_of(ty) else { return };
-                let idents: Vec<&ast::Ident> = idents(name).collect();
-
-                // Built-in types keep their names.
-                if let (Some(first), Some(last)) = (idents.first(), idents.last())
-                    && found.oid > types::BUILT_IN_MAX
-                {
-                    let name = grammar::plain_name(&fold(last)).to_owned();
-                    self.note(first.span, last.span, || Meaning::Type(found.oid, name));
-                }
-            }
-            _ => {}
+        // Built-in types keep their names.
+        if let Ok(found) = self.data_type_of(&element)
+            && found.oid > types::BUILT_IN_MAX
+        {
+            let shown = grammar::plain_name(&fold(name.last())).to_owned();
+            self.note(name.0[0].span, name.last().span, || Meaning::Type(found.oid, shown));
         }
     }
 

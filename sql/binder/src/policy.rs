@@ -15,11 +15,11 @@ use crate::dml::ResultRelation;
 use crate::errors::infinite_recursion;
 use crate::scope::Item;
 use crate::security_quals::SecurityQual;
+use grammar::ast::{self, SelectItem};
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{MergePolicies, PolicyCheck};
 use schema::acl::right;
 use schema::{Condition, Policy, PolicyCommand, Table};
-use sqlparser::ast::{self, SelectItem};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType};
 

@@ -9,10 +9,9 @@ use crate::expr::call::CallName;
 use crate::notes::Meaning;
 use crate::query::all_fields_of;
 use crate::scope::{Item, Scope, ScopeColumn};
-use crate::syntax::idents;
+use grammar::ast::{self, Spanned};
 use plan::expr::{Expr, ExprKind};
 use schema::{Oid, Table};
-use sqlparser::ast::{self, Spanned};
 use std::sync::Arc;
 use types::{Field, RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -51,39 +50,28 @@ impl Binder<'_> {
     }
 
     /// `ROW(…)`. `t.*` in it stands for all columns of `t`.
-    pub(crate) fn row(
-        &mut self,
-        items: &[ast::FunctionArgExpr],
-        scope: &Scope<'_>,
-    ) -> SqlResult<Expr> {
+    pub(crate) fn row(&mut self, items: &[ast::Expr], scope: &Scope<'_>) -> SqlResult<Expr> {
         let mut values = Vec::with_capacity(items.len());
         for item in items {
-            match item {
-                ast::FunctionArgExpr::Expr(item) => {
-                    // `ROW((record).*)` has all fields of the record.
-                    if let Some(record) = all_fields_of(item) {
-                        values.extend(self.field_values(&record, item.span(), scope)?);
-                        continue;
-                    }
-                    let value = self.expr(item, scope)?;
-                    values.push(self.decided(value)?);
+            if let ast::Expr::QualifiedWildcard(name, _) = item {
+                // In the body of a function, `name.*` may mean a variable that holds a row.
+                if let Some(row) = self.row_variable(name, scope)? {
+                    let fields = self.all_fields(row)?;
+                    values.extend(fields.into_iter().map(|(_, value)| value));
+                    continue;
                 }
-                ast::FunctionArgExpr::QualifiedWildcard(name) => {
-                    // In the body of a function, `name.*` may mean a variable that holds a row.
-                    if let Some(row) = self.row_variable(name, scope)? {
-                        let fields = self.all_fields(row)?;
-                        values.extend(fields.into_iter().map(|(_, value)| value));
-                        continue;
-                    }
 
-                    let item = self.wildcard_item(name, scope)?;
-                    self.note_read_row(item);
-                    values.extend(item.values());
-                }
-                other => return Err(SqlError::not_supported(format!("ROW({other})"))),
+                let item = self.wildcard_item(name, scope)?;
+                self.note_read_row(item);
+                values.extend(item.values());
+            } else if let Some(record) = all_fields_of(item) {
+                // `ROW((record).*)` has all fields of the record.
+                values.extend(self.field_values(&record, item.span(), scope)?);
+            } else {
+                let value = self.expr(item, scope)?;
+                values.push(self.decided(value)?);
             }
         }
-
         Ok(self.unnamed_record(values))
     }
 
@@ -93,9 +81,8 @@ impl Binder<'_> {
         name: &ast::ObjectName,
         scope: &'s Scope<'s>,
     ) -> SqlResult<&'s Item> {
-        let idents: Vec<ast::Ident> = idents(name).cloned().collect();
-        self.check_database(&idents, "*")?;
-        self.qualifier(&idents, scope)
+        self.check_database(&name.0, "*")?;
+        self.qualifier(&name.0, scope)
     }
 
     /// The variable in front of `.*` where no table has its name.
@@ -108,10 +95,9 @@ impl Binder<'_> {
         if self.wildcard_item(name, scope).is_ok() {
             return Ok(None);
         }
-        let idents: Vec<ast::Ident> = idents(name).cloned().collect();
-        match self.parameter_named(&idents) {
+        match self.parameter_named(&name.0) {
             Some(parameter) => Ok(Some(parameter)),
-            None => self.variable(&idents),
+            None => self.variable(&name.0),
         }
     }
 

@@ -3,9 +3,8 @@
 use crate::Binder;
 use crate::errors::{undefined_collation, undefined_schema};
 use crate::notes::Meaning;
-use crate::syntax::idents;
+use grammar::ast;
 use plan::expr::{Expr, ExprKind};
-use sqlparser::ast;
 use std::sync::Arc;
 use types::{Array, Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -164,12 +163,11 @@ impl Binder<'_> {
             && let Ok(Datum::Oid(object)) = resolve_reg_constant(self.context.catalog, ty.oid, text)
             && object > types::BUILT_IN_MAX
         {
-            if let ast::DataType::Custom(name, _) = &typed.data_type
-                && let Some(first) = idents(name).next()
+            if let Some(name) = typed.data_type.as_named()
                 && let Some(reference) =
                     self.reg_reference(object, written, |name| format!("{name}::"))
             {
-                self.note(first.span, typed.value.span, || reference);
+                self.note(name.0[0].span, typed.value.span, || reference);
             }
 
             self.note_names(text, &Datum::Oid(object), ty);

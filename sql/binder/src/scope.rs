@@ -4,10 +4,9 @@ use crate::errors::{ambiguous_column, invalid_reference, undefined_column};
 use crate::notes::Meaning;
 use crate::suggest::with_suggestion;
 use crate::{Binder, Stored};
+use grammar::ast::{Ident, Span};
 use plan::expr::{ColId, Expr, ExprKind};
 use schema::Table;
-use sqlparser::ast::Ident;
-use sqlparser::tokenizer::Span;
 use std::collections::BTreeSet;
 use types::{Oid, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -78,10 +77,7 @@ pub(crate) fn key_column(id: ColId, ty: SqlType) -> ScopeColumn {
 
 /// An identifier as PostgreSQL folds it.
 pub(crate) fn fold(ident: &Ident) -> String {
-    match ident.quote_style {
-        Some(_) => ident.value.clone(),
-        None => ident.value.to_ascii_lowercase(),
-    }
+    ident.folded()
 }
 
 impl<'a> Scope<'a> {

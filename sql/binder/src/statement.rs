@@ -1,12 +1,13 @@
 //! Binds a statement as a whole.
 
+use crate::dml::command_of;
 use crate::expr::Parameters;
 use crate::query::{BoundQuery, TopQuery};
 use crate::scope::Scope;
 use crate::{BindContext, Binder};
+use grammar::ast::Statement;
 use plan::{BoundStatement, Command};
 use schema::ViewSource;
-use sqlparser::ast::Statement;
 use types::{SqlError, SqlResult, oid, sqlstate};
 
 /// Binds a query, a data-modifying statement, or EXPLAIN of one.
@@ -48,8 +49,8 @@ impl<'a> Binder<'a> {
     pub(crate) fn statement(&mut self, statement: &Statement) -> SqlResult<BoundStatement> {
         // The query of a plain INSERT is one within it.
         self.depth = usize::from(!matches!(statement, Statement::Query(_)));
-        if matches!(statement, Statement::Explain { .. }) {
-            return self.explain(statement);
+        if let Statement::Explain(explain) = statement {
+            return self.explain(explain);
         }
         let TopQuery { mut rel, output, command } = self.plan_of(statement)?;
 
@@ -85,16 +86,15 @@ impl<'a> Binder<'a> {
         let scope = Scope::default();
         let (bound, command) = match statement {
             Statement::Query(query) => return self.top_query(query, &scope),
-            Statement::Insert(insert) => (self.insert(insert, &scope)?, Command::Insert),
-            Statement::Update(update) => (self.update(update, &scope)?, Command::Update),
-            Statement::Delete(delete) => (self.delete(delete, &scope)?, Command::Delete),
-            Statement::Merge(merge) => (self.merge(merge, &scope)?, Command::Merge),
+            Statement::Dml(dml) => (self.dml(dml, &scope)?, command_of(dml)),
             Statement::Call(call) => {
                 let (rel, output) = self.call_procedure(call, &scope)?;
                 (BoundQuery { rel, output }, Command::Call)
             }
             // The session runs all other statements without a plan.
-            other => return Err(has_no_plan(other)),
+            other => {
+                return Err(SqlError::not_supported(format!("{} cannot be planned", other.tag())));
+            }
         };
         Ok(TopQuery { rel: bound.rel, output: bound.output, command })
     }
@@ -107,10 +107,4 @@ impl<'a> Binder<'a> {
         let message = format!("could not determine data type of parameter ${}", at + 1);
         Err(SqlError::new(sqlstate::INDETERMINATE_DATATYPE, message))
     }
-}
-
-fn has_no_plan(statement: &Statement) -> SqlError {
-    let text = statement.to_string();
-    let word = text.split_whitespace().next().unwrap_or_default();
-    SqlError::not_supported(format!("{word} cannot be planned"))
 }

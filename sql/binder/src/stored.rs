@@ -7,11 +7,11 @@ use crate::scope::Scope;
 use crate::{BindContext, Binder};
 use functions::Volatility;
 use functions::postgres::{is_immutable_cast, is_immutable_function, is_immutable_operator};
+use grammar::ast;
 use plan::CatalogView;
 use plan::expr::{Callee, Expr, ExprKind};
 use schema::descriptor::Table;
 use schema::{Oid, View};
-use sqlparser::ast;
 use std::ops::Range;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 

@@ -2,7 +2,7 @@
 
 use crate::errors::invalid_reference;
 use crate::scope::{Item, Scope, fold};
-use sqlparser::ast;
+use grammar::ast;
 use types::SqlError;
 
 /// Names further away than this are not suggested.

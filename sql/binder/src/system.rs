@@ -8,9 +8,9 @@ use crate::query::Clause;
 use crate::scope::{Item, fold};
 use crate::stored::Stored;
 use functions::ROW_VERSION;
+use grammar::ast::Ident;
 use plan::expr::{ColId, Expr};
 use schema::descriptor::{TableKind, TriggerTiming};
-use sqlparser::ast::Ident;
 use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {

@@ -2,66 +2,36 @@
 
 use crate::errors::{qualified_name, syntax_error, undefined_schema};
 use crate::syntax::folded_parts;
-use plan::CatalogView;
-use sqlparser::ast::{
-    ArrayElemTypeDef, CharacterLength, DataType, ExactNumberInfo, IntervalFields, ObjectName,
-    TimezoneInfo, TypeModifier,
+use grammar::ast::{
+    DataType, IntervalField, IntervalFields, ObjectName, TypeKeyword, TypeModifier, TypeName,
 };
+use plan::CatalogView;
 use types::{SqlError, SqlResult, SqlType, array_of, oid, sqlstate, type_by_name};
 
 /// The type that a type name stands for.
 pub fn data_type(ty: &DataType, catalog: &dyn CatalogView) -> SqlResult<SqlType> {
-    Ok(match ty {
-        // `char` alone is `char(1)`, while `varchar` alone has no limit.
-        DataType::Character(len) | DataType::Char(len) => {
-            bpchar(length(len.as_ref())?.or(Some(1)))?
+    let element = match &ty.name {
+        TypeName::Keyword(keyword) => standard_type(*keyword, &modifier_values(&ty.modifiers)?)?,
+        TypeName::Interval(fields) => {
+            interval(*fields, modifier_values(&ty.modifiers)?.first().copied())
         }
-        DataType::CharacterVarying(len)
-        | DataType::CharVarying(len)
-        | DataType::Varchar(len)
-        | DataType::Nvarchar(len) => varchar(length(len.as_ref())?)?,
-        DataType::Uuid => SqlType::UUID,
-        DataType::Bool | DataType::Boolean => SqlType::BOOL,
-        DataType::Date => SqlType::DATE,
-        DataType::Time(p, zone) => timed(*p, zone, oid::TIME, oid::TIMETZ)?,
-        DataType::Timestamp(p, zone) => timed(*p, zone, oid::TIMESTAMP, oid::TIMESTAMPTZ)?,
-        DataType::Interval { fields, precision } => interval(fields.as_ref(), *precision)?,
-        DataType::JSON => SqlType::JSON,
-        DataType::JSONB => SqlType::JSONB,
-        DataType::Regclass => SqlType::new(oid::REGCLASS),
-        DataType::Text => SqlType::TEXT,
-        DataType::Bytea => SqlType::BYTEA,
-        DataType::Bit(length) => bits(oid::BIT, length.or(Some(1)))?,
-        DataType::BitVarying(length) | DataType::VarBit(length) => bits(oid::VARBIT, *length)?,
-        DataType::Array(def) => array(def, catalog)?,
-        DataType::Custom(name, modifiers) => custom(name, modifiers, catalog)?,
-        DataType::Collate(inner, _) => data_type(inner, catalog)?,
-        other => match number(other)? {
-            Some(number) => number,
-            // Names that mean something to other databases.
-            None => named(None, &other.to_string().to_ascii_lowercase(), catalog)?,
-        },
-    })
+        TypeName::Named(name) => custom(name, &ty.modifiers, catalog)?,
+    };
+    if ty.is_array() { array(element) } else { Ok(element) }
 }
 
-/// The type of numbers that a type name stands for; `None` for the names of other types.
-fn number(ty: &DataType) -> SqlResult<Option<SqlType>> {
-    Ok(Some(match ty {
-        DataType::Numeric(info) | DataType::Decimal(info) | DataType::Dec(info) => numeric(info)?,
-        // `float(24)` is `real`, and `float(25)` is `double precision`.
-        DataType::Float(ExactNumberInfo::Precision(p)) => float(*p)?,
-        DataType::Float(_) | DataType::Float8 | DataType::Double(_) => SqlType::FLOAT8,
-        DataType::DoublePrecision | DataType::Float64 => SqlType::FLOAT8,
-        DataType::Real | DataType::Float4 | DataType::Float32 => SqlType::FLOAT4,
-        DataType::SmallInt(None) | DataType::Int2(None) => SqlType::INT2,
-        DataType::Int(None) | DataType::Integer(None) | DataType::Int4(None) => SqlType::INT4,
-        DataType::BigInt(None) | DataType::Int8(None) => SqlType::INT8,
-        // Integers have no modifiers: `int4(3)` is an error.
-        DataType::Int2(Some(_)) | DataType::Int4(Some(_)) | DataType::Int8(Some(_)) => {
-            return Err(modifier_not_allowed(ty));
-        }
-        _ => return Ok(None),
-    }))
+/// A type that is written with keywords.
+fn standard_type(keyword: TypeKeyword, modifiers: &[i32]) -> SqlResult<SqlType> {
+    let modifiers = match (keyword, modifiers) {
+        (TypeKeyword::Float, [precision]) => return float(*precision),
+        // `char` alone is `char(1)`, while `varchar` alone has no limit.
+        (TypeKeyword::Bit | TypeKeyword::Char | TypeKeyword::Character, []) => &[1],
+        _ => modifiers,
+    };
+
+    let name = keyword.catalog_name();
+    let found = type_by_name(name).ok_or_else(|| missing(name))?.oid;
+    Ok(SqlType::with_typmod(found, types::typmod::encode(found, modifiers)?))
 }
 
 /// A type by its own name: a built-in one, or one that the catalog knows.
@@ -88,82 +58,14 @@ fn missing(name: &str) -> SqlError {
     SqlError::new(sqlstate::UNDEFINED_OBJECT, format!("type \"{name}\" does not exist"))
 }
 
-fn modifier_not_allowed(ty: &DataType) -> SqlError {
-    let name = ty.to_string().to_ascii_lowercase();
-    let name = name.split('(').next().unwrap_or_default();
-    syntax_error(format!("type modifier is not allowed for type \"{name}\""))
-}
-
 #[track_caller]
 fn bad_modifier(message: impl Into<String>) -> SqlError {
     SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }
 
-/// A length that is too large for a modifier stays too large for its type.
-fn saturated(length: u64) -> i32 {
-    i32::try_from(length).unwrap_or(i32::MAX)
-}
-
-fn length(len: Option<&CharacterLength>) -> SqlResult<Option<i32>> {
-    match len {
-        None | Some(CharacterLength::Max) => Ok(None),
-        Some(CharacterLength::IntegerLength { length, .. }) => Ok(Some(saturated(*length))),
-    }
-}
-
-/// Longest declared length of varchar and char, as in PostgreSQL.
-const LENGTH_MAX: i32 = 10_485_760;
-
-fn checked_length(name: &str, len: i32) -> SqlResult<i32> {
-    if len < 1 {
-        return Err(bad_modifier(format!("length for type {name} must be at least 1")));
-    }
-    if len > LENGTH_MAX {
-        return Err(bad_modifier(format!("length for type {name} cannot exceed {LENGTH_MAX}")));
-    }
-    Ok(len)
-}
-
-fn varchar(len: Option<i32>) -> SqlResult<SqlType> {
-    match len {
-        None => Ok(SqlType::VARCHAR),
-        Some(len) => Ok(SqlType::varchar(checked_length("varchar", len)?)),
-    }
-}
-
-fn bpchar(len: Option<i32>) -> SqlResult<SqlType> {
-    match len {
-        None => Ok(SqlType::BPCHAR),
-        Some(len) => Ok(SqlType::bpchar(checked_length("char", len)?)),
-    }
-}
-
-fn bits(type_oid: u32, length: Option<u64>) -> SqlResult<SqlType> {
-    let modifiers: Vec<i32> = length.map(saturated).into_iter().collect();
-    Ok(SqlType::with_typmod(type_oid, types::typmod::encode(type_oid, &modifiers)?))
-}
-
-fn numeric(info: &ExactNumberInfo) -> SqlResult<SqlType> {
-    let (precision, scale) = match info {
-        ExactNumberInfo::None => return Ok(SqlType::NUMERIC),
-        // `numeric(5)` has no digits behind the point.
-        ExactNumberInfo::Precision(p) => (*p as i64, 0),
-        ExactNumberInfo::PrecisionAndScale(p, s) => (*p as i64, *s),
-    };
-
-    if !(1..=1000).contains(&precision) {
-        let message = format!("NUMERIC precision {precision} must be between 1 and 1000");
-        return Err(bad_modifier(message));
-    }
-    if !(-1000..=1000).contains(&scale) {
-        return Err(bad_modifier(format!("NUMERIC scale {scale} must be between -1000 and 1000")));
-    }
-    Ok(SqlType::numeric(precision as i32, scale as i32))
-}
-
-fn float(precision: u64) -> SqlResult<SqlType> {
+fn float(precision: i32) -> SqlResult<SqlType> {
     match precision {
-        0 => Err(bad_modifier("precision for type float must be at least 1 bit")),
+        ..=0 => Err(bad_modifier("precision for type float must be at least 1 bit")),
         // `float(24)` is a real. More bits need a double precision.
         1..=24 => Ok(SqlType::FLOAT4),
         25..=53 => Ok(SqlType::FLOAT8),
@@ -171,69 +73,32 @@ fn float(precision: u64) -> SqlResult<SqlType> {
     }
 }
 
-fn timed(
-    precision: Option<u64>,
-    zone: &TimezoneInfo,
-    plain: u32,
-    zoned: u32,
-) -> SqlResult<SqlType> {
-    let base = match zone {
-        TimezoneInfo::None | TimezoneInfo::WithoutTimeZone => plain,
-        TimezoneInfo::WithTimeZone | TimezoneInfo::Tz => zoned,
-    };
-    Ok(match precision {
-        None => SqlType::new(base),
-        // More digits than 6 are cut to 6, as PostgreSQL does with a warning.
-        Some(p) => SqlType::with_typmod(base, p.min(6) as i32),
-    })
-}
+/// `interval day to second(2)`.
+fn interval(fields: Option<IntervalFields>, precision: Option<i32>) -> SqlType {
+    /// PostgreSQL's bits for the fields in the modifier.
+    const BITS: [(IntervalField, i32); 6] = [
+        (IntervalField::Year, 1 << 2),
+        (IntervalField::Month, 1 << 1),
+        (IntervalField::Day, 1 << 3),
+        (IntervalField::Hour, 1 << 10),
+        (IntervalField::Minute, 1 << 11),
+        (IntervalField::Second, 1 << 12),
+    ];
+    const ALL_FIELDS: i32 = 0x7fff;
+    const ALL_DIGITS: i32 = 0xffff;
 
-/// PostgreSQL's bit for a field in an interval's modifier.
-fn interval(fields: Option<&IntervalFields>, precision: Option<u64>) -> SqlResult<SqlType> {
-    const YEAR: i32 = 1 << 2;
-    const MONTH: i32 = 1 << 1;
-    const DAY: i32 = 1 << 3;
-    const HOUR: i32 = 1 << 10;
-    const MINUTE: i32 = 1 << 11;
-    const SECOND: i32 = 1 << 12;
-    const ALL: i32 = 0x7fff;
-
-    // Plain `interval` has no modifier.
     if fields.is_none() && precision.is_none() {
-        return Ok(SqlType::INTERVAL);
+        return SqlType::INTERVAL;
     }
 
-    let range = match fields {
-        None => ALL,
-        Some(IntervalFields::Year) => YEAR,
-        Some(IntervalFields::Month) => MONTH,
-        Some(IntervalFields::Day) => DAY,
-        Some(IntervalFields::Hour) => HOUR,
-        Some(IntervalFields::Minute) => MINUTE,
-        Some(IntervalFields::Second) => SECOND,
-        Some(IntervalFields::YearToMonth) => YEAR | MONTH,
-        Some(IntervalFields::DayToHour) => DAY | HOUR,
-        Some(IntervalFields::DayToMinute) => DAY | HOUR | MINUTE,
-        Some(IntervalFields::DayToSecond) => DAY | HOUR | MINUTE | SECOND,
-        Some(IntervalFields::HourToMinute) => HOUR | MINUTE,
-        Some(IntervalFields::HourToSecond) => HOUR | MINUTE | SECOND,
-        Some(IntervalFields::MinuteToSecond) => MINUTE | SECOND,
-    };
-
-    // In PostgreSQL's modifier, 0xffff stands for all digits.
-    let precision = precision.map_or(0xffff, |p| p.min(6) as i32);
-    Ok(SqlType::with_typmod(oid::INTERVAL, (range << 16) | precision))
+    let range = fields.map_or(ALL_FIELDS, |IntervalFields { first, last }| {
+        BITS.iter().filter(|(field, _)| (first..=last).contains(field)).map(|(_, bit)| bit).sum()
+    });
+    let precision = precision.map_or(ALL_DIGITS, |digits| digits.clamp(0, 6));
+    SqlType::with_typmod(oid::INTERVAL, (range << 16) | precision)
 }
 
-fn array(def: &ArrayElemTypeDef, catalog: &dyn CatalogView) -> SqlResult<SqlType> {
-    let element = match def {
-        ArrayElemTypeDef::SquareBracket(inner, _)
-        | ArrayElemTypeDef::AngleBracket(inner)
-        | ArrayElemTypeDef::Parenthesis(inner)
-        | ArrayElemTypeDef::ParenthesisNotNull(inner)
-        | ArrayElemTypeDef::Qualified(inner, _) => data_type(inner, catalog)?,
-        ArrayElemTypeDef::None => return Err(missing("array")),
-    };
+fn array(element: SqlType) -> SqlResult<SqlType> {
     // int[][] is int[]: dimensions are not part of the type.
     if types::element_of(element.oid).is_some() {
         return Ok(element);
@@ -260,17 +125,25 @@ fn custom(
     if let Some(oid) = grammar::referenced_object(base) {
         // The type of a relation's rows is known when it is first asked for.
         let oid = catalog.type_named(None, base).unwrap_or(oid);
-        let modifiers = modifiers.iter().map(modifier_value).collect::<Result<Vec<_>, _>>()?;
+        let modifiers = modifier_values(modifiers)?;
         return Ok(SqlType::with_typmod(oid, types::typmod::encode(oid, &modifiers)?));
     }
     // Serial types make sense only as columns, where CREATE TABLE takes them apart.
     let found = named(schema, base, catalog)?;
-    let modifiers = modifiers.iter().map(modifier_value).collect::<Result<Vec<_>, _>>()?;
+    if !modifiers.is_empty() && matches!(found.oid, oid::INT2 | oid::INT4 | oid::INT8) {
+        let name = qualified_name(schema, base);
+        return Err(syntax_error(format!("type modifier is not allowed for type \"{name}\"")));
+    }
+    let modifiers = modifier_values(modifiers)?;
     Ok(SqlType::with_typmod(found.oid, types::typmod::encode(found.oid, &modifiers)?))
 }
 
+fn modifier_values(modifiers: &[TypeModifier]) -> SqlResult<Vec<i32>> {
+    modifiers.iter().map(modifier_value).collect()
+}
+
 fn modifier_value(modifier: &TypeModifier) -> SqlResult<i32> {
-    let TypeModifier::Number(digits, _) = modifier else {
+    let TypeModifier::Number(digits) = modifier else {
         return Err(SqlError::invalid_text("integer", &modifier.to_string()));
     };
     digits.parse().map_err(|_| SqlError::text_out_of_range("integer", digits))

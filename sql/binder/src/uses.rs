@@ -3,11 +3,11 @@
 use crate::notes::{Meaning, Notes};
 use crate::scope::Scope;
 use crate::{BindContext, Binder, Parameters};
+use grammar::ast;
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::LogicalPlan;
 use schema::{Oid, ViewSource};
-use sqlparser::ast;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use types::SqlResult;

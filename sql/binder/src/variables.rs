@@ -8,11 +8,10 @@ use crate::expr::only_value;
 use crate::query::Clause;
 use crate::scope::{Scope, fold};
 use crate::{BindContext, Binder};
-use grammar::node;
+use grammar::ast::{self, Ident, Statement};
 use plan::expr::{Expr, ExprKind};
 use plan::logical::LogicalPlan;
 use plan::{Access, BoundStatement, Command, OutputColumn};
-use sqlparser::ast::{self, Ident, Statement};
 use std::sync::Arc;
 use types::{Oid, RowType, SqlError, SqlResult, SqlType, oid};
 
@@ -56,7 +55,7 @@ pub fn bind_in_code(
 /// `target` begins with its name; `value` is a query with one column.
 pub fn bind_part(
     names: &[String],
-    steps: &[ast::ObjectNamePart],
+    steps: &[ast::AccessExpr],
     value: &Statement,
     variables: &dyn Variables,
     context: &BindContext<'_>,
@@ -72,7 +71,10 @@ pub fn bind_part(
     };
     let before = binder.use_variable(before);
 
-    let whole = binder.assigned_part(before, steps, value, Ident::new(names.join(".")))?;
+    let name = Ident::new(names.join("."));
+    let whole = binder.in_level(Clause::Select, |b| {
+        b.with_part(before, steps, value, &name, &Scope::default())
+    })?;
 
     let ty = whole.ty;
     let column = binder.new_column("value", ty);
@@ -133,27 +135,6 @@ impl Binder<'_> {
         self.params = std::mem::take(&mut bound.params);
         let BoundStatement { rel, accesses, functions, .. } = bound;
         Ok(Assignment { rel, value, accesses, functions })
-    }
-
-    /// A variable with another part. `name`: what errors call it.
-    fn assigned_part(
-        &mut self,
-        before: Expr,
-        steps: &[ast::ObjectNamePart],
-        value: Expr,
-        name: Ident,
-    ) -> SqlResult<Expr> {
-        // The steps are those of a column's part in UPDATE: `SET a[1].x = …`.
-        let mut parts = vec![ast::ObjectNamePart::Identifier(name)];
-        parts.extend_from_slice(steps);
-        let target = ast::ObjectName(parts);
-        let Some((ident, steps)) = node::target(&target) else {
-            return Err(SqlError::internal("the target of an assignment has no steps"));
-        };
-
-        self.in_level(Clause::Select, |b| {
-            b.with_part(before, &steps, value, ident, &Scope::default())
-        })
     }
 
     /// A variable that names stand for, with the fields behind it.

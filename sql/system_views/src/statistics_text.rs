@@ -1,12 +1,12 @@
 //! CREATE STATISTICS written back as SQL.
 
 use catalog::{Oid, StatisticsExpression, StatisticsObject, Table};
+use grammar::ast::Expr;
 use sql::deparse::index_text::column_list;
 use sql::deparse::sql_names::with_schema;
 use sql::depend::describe::statistics_object;
 use sql::resolve::statement_context::StatementContext;
 use sql::resolve::stored::expression;
-use sqlparser::ast::Expr;
 
 /// The expressions of a statistics object.
 pub(super) fn statistics_expressions(
@@ -53,7 +53,7 @@ fn shown_expression(
 
     // All but calls of functions stand in parentheses.
     let parsed = grammar::parse_expression(&text);
-    if matches!(parsed, Ok(Expr::Function(_))) { text } else { format!("({text})") }
+    if matches!(parsed, Ok(Expr::Function(_) | Expr::Xml(_))) { text } else { format!("({text})") }
 }
 
 /// ` (ndistinct, mcv)`: the kinds of statistics that an object asks for.

@@ -6,9 +6,9 @@ use crate::query::Clause;
 use crate::scope::Scope;
 use crate::stored::parse_query;
 use crate::{BindContext, Binder};
+use grammar::ast;
 use plan::{BoundStatement, Command, OutputColumn};
 use schema::{Condition, Table, View, ViewSource};
-use sqlparser::ast;
 use types::{SqlError, SqlResult};
 
 /// A stored expression, which is the context's text. `table`: whose columns it may read.

@@ -4,18 +4,15 @@
 use super::Style;
 use super::tree::{Action, Conflict, ConflictTarget, InsertSource, Query};
 use crate::columns::column_numbers;
-use crate::dml::{RuleRows, has_row, rule_table, tables_beside};
+use crate::dml::{RuleRows, has_row, rule_table};
 use crate::query::is_write;
 use crate::scope::{Item, QualifiedName, fold};
-use crate::syntax::{deleted_from, last_name};
+use crate::syntax::from_item;
 use crate::{BindContext, Binder, Parameters};
-use grammar::node::arbiter_elements;
+use grammar::ast::{self, Dml, Expr, SelectItem, SetExpr, Statement, TableFactor, TableWithJoins};
 use plan::Relation;
 use plan::logical::LogicalPlan;
 use schema::{Condition, RuleEvent, Table, ViewSource};
-use sqlparser::ast::{
-    self, Expr, SelectItem, SetExpr, Statement, TableFactor, TableObject, TableWithJoins,
-};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType};
 
@@ -79,11 +76,20 @@ impl Binder<'_> {
                 self.given = Some(rows.clone());
                 Ok(Action::Query(self.written_query(query)?))
             }
-            Statement::Insert(insert) => self.written_insert(insert, rows),
-            Statement::Update(update) => self.written_update(update, rows),
-            Statement::Delete(delete) => self.written_delete(delete, rows),
-            // Only NOTIFY is left.
-            other => Ok(Action::Notify(other.to_string())),
+            Statement::Dml(dml) => match &**dml {
+                Dml::Insert(insert) => self.written_insert(insert, rows),
+                Dml::Update(update) => self.written_update(update, rows),
+                Dml::Delete(delete) => self.written_delete(delete, rows),
+                Dml::Merge(_) => Ok(Action::Notify(dml.to_string())),
+            },
+            Statement::Notify { channel, payload } => Ok(Action::Notify(match payload {
+                Some(payload) => {
+                    format!("NOTIFY {channel}, {}", ast::Value::String(payload.clone()))
+                }
+                None => format!("NOTIFY {channel}"),
+            })),
+            Statement::Call(call) => Ok(Action::Notify(format!("CALL {call}"))),
+            _ => Err(unprintable()),
         }
     }
 
@@ -112,9 +118,7 @@ impl Binder<'_> {
     }
 
     fn written_update(&mut self, update: &ast::Update, rows: &RuleRows) -> SqlResult<Action> {
-        let TableFactor::Table { name: target, .. } = &update.table.relation else {
-            return Err(unprintable());
-        };
+        let target = &update.table.name;
         let (found, _) = self.target_relation(target)?;
         let table = rule_table(&found).ok_or_else(unprintable)?;
 
@@ -122,10 +126,8 @@ impl Binder<'_> {
         let (assigned, values) = self.written_assignments(update, target, &table)?;
 
         // The target is printed as the first table of FROM.
-        let mut from = vec![update.table.clone()];
-        from.extend_from_slice(tables_beside(update));
-
-        let target = update.table.clone();
+        let target = from_item(update.table.clone());
+        let from = [std::slice::from_ref(&target), &update.from].concat();
         let query = self.parts_as_query(values, from, update.selection.clone(), rows)?;
         let returning = self.written_returning(update.returning.as_ref(), target, rows)?;
         Ok(Action::Update { assigned, query, returning })
@@ -149,10 +151,8 @@ impl Binder<'_> {
     }
 
     fn written_delete(&mut self, delete: &ast::Delete, rows: &RuleRows) -> SqlResult<Action> {
-        let from = deleted_from(delete);
-        let target = from.first().cloned().ok_or_else(unprintable)?;
-        let mut from = from.to_vec();
-        from.extend(delete.using.iter().flatten().cloned());
+        let target = from_item(delete.table.clone());
+        let from = [std::slice::from_ref(&target), &delete.using].concat();
         let query = self.parts_as_query(Vec::new(), from, delete.selection.clone(), rows)?;
         let returning = self.written_returning(delete.returning.as_ref(), target, rows)?;
         Ok(Action::Delete { query, returning })
@@ -189,60 +189,48 @@ impl Binder<'_> {
     /// `SELECT projection FROM from WHERE selection`.
     fn parts_as_query(
         &mut self,
-        projection: Vec<SelectItem>,
+        mut projection: Vec<SelectItem>,
         mut from: Vec<TableWithJoins>,
         selection: Option<Expr>,
         rows: &RuleRows,
     ) -> SqlResult<Query> {
-        // The parsed text provides all fields of a query.
-        let Statement::Query(mut query) = grammar::parse_statement("SELECT 1")? else {
-            return Err(unprintable());
-        };
-        let SetExpr::Select(select) = query.body.as_mut() else { return Err(unprintable()) };
-        if !projection.is_empty() {
-            select.projection = projection;
+        if projection.is_empty() {
+            projection
+                .push(SelectItem::UnnamedExpr(Expr::value(ast::Value::Number("1".to_owned()))));
         }
         // A target has no alias that names columns.
         for item in &mut from {
-            if let TableFactor::Table { alias: Some(alias), .. } = &mut item.relation {
+            if let TableFactor::Table { table: ast::TableRef { alias: Some(alias), .. }, .. } =
+                &mut item.relation
+            {
                 alias.columns.clear();
             }
         }
-        select.from = from;
-        select.selection = selection;
+        let query = ast::Select { projection, from, selection, ..Default::default() }.into();
         self.given = Some(rows.clone());
         self.written_query(&query)
     }
 }
 
 /// A table in FROM.
-fn table_reference(
-    name: &ast::ObjectName,
-    alias: Option<&ast::Ident>,
-) -> SqlResult<TableWithJoins> {
-    // The parsed text provides all fields of a table reference.
-    let alias = alias.map(|alias| format!(" AS {alias}")).unwrap_or_default();
-    let found = match grammar::parse_statement(&format!("SELECT 1 FROM {name}{alias}"))? {
-        Statement::Query(query) => match *query.body {
-            SetExpr::Select(select) => select.from.into_iter().next(),
-            _ => None,
-        },
-        _ => None,
-    };
-    found.ok_or_else(unprintable)
+fn table_reference(name: &ast::ObjectName, alias: Option<&ast::Ident>) -> TableWithJoins {
+    from_item(ast::TableRef {
+        name: name.clone(),
+        only: false,
+        alias: alias.cloned().map(Into::into),
+    })
 }
 
 /// A text or NULL without a type is one of the column's.
 fn typed_literal(value: Expr, ty: Option<SqlType>) -> Expr {
     let is_text = matches!(&value, Expr::Value(literal)
-        if matches!(literal.value, ast::Value::SingleQuotedString(_)
-            | ast::Value::EscapedStringLiteral(_) | ast::Value::Null));
+        if matches!(literal.value, ast::Value::String(_) | ast::Value::Null));
     let Some(ty) = ty.filter(|_| is_text) else { return value };
 
     // The parser makes the tree of a type from its name.
     match grammar::parse_expression(&format!("NULL::{}", types::sql_name(ty.oid))) {
-        Ok(Expr::Cast { kind, data_type, format, .. }) => {
-            Expr::Cast { kind, expr: Box::new(value), data_type, format }
+        Ok(Expr::Cast { kind, data_type, .. }) => {
+            Expr::Cast { kind, expr: Box::new(value), data_type }
         }
         _ => value,
     }
@@ -256,9 +244,13 @@ fn without_default(value: &Expr) -> (Expr, bool) {
     }
 }
 
-/// The name of a column or a constraint.
-fn printed_name(name: &ast::ObjectName) -> SqlResult<String> {
-    last_name(name).ok_or_else(unprintable)
+/// The name of a column that is written to.
+fn printed_name(target: &ast::ColumnTarget) -> SqlResult<String> {
+    match target.indirection.last() {
+        None => Ok(fold(&target.column)),
+        Some(ast::AccessExpr::Field(field)) => Ok(fold(field)),
+        Some(_) => Err(unprintable()),
+    }
 }
 
 /// The column of `SET column = …`.
@@ -277,7 +269,7 @@ fn unprintable() -> SqlError {
 
 impl Binder<'_> {
     fn written_insert(&mut self, insert: &ast::Insert, rows: &RuleRows) -> SqlResult<Action> {
-        let TableObject::TableName(name) = &insert.table else { return Err(unprintable()) };
+        let name = &insert.table;
         let (found, _) = self.target_relation(name)?;
         let table = rule_table(&found).ok_or_else(unprintable)?;
         let mut columns = Vec::with_capacity(insert.columns.len());
@@ -294,12 +286,12 @@ impl Binder<'_> {
         if columns.is_empty() {
             columns = table.visible_columns().take(width).map(|c| c.name.clone()).collect();
         }
-        let alias = insert.table_alias.as_ref().map(|alias| fold(&alias.alias));
+        let alias = insert.table_alias.as_ref().map(fold);
         let conflict = self.insert_conflict(insert, name, &table, rows)?;
         let returning = match &insert.returning {
             None => None,
             // RETURNING is bound as the select list of a query over the target.
-            some => self.written_returning(some.as_ref(), table_reference(name, None)?, rows)?,
+            some => self.written_returning(some.as_ref(), table_reference(name, None), rows)?,
         };
 
         let overriding = overriding_words(insert);
@@ -314,14 +306,8 @@ impl Binder<'_> {
         table: &Table,
         rows: &RuleRows,
     ) -> SqlResult<Option<Conflict>> {
-        Ok(match &insert.on {
-            None => None,
-            Some(ast::OnInsert::OnConflict(on)) => {
-                let target = (name, insert.table_alias.as_ref().map(|alias| &alias.alias));
-                Some(self.written_conflict(on, target, table, rows)?)
-            }
-            Some(_) => return Err(unprintable()),
-        })
+        let Some(on) = &insert.on_conflict else { return Ok(None) };
+        self.written_conflict(on, (name, insert.table_alias.as_ref()), table, rows).map(Some)
     }
 
     /// The rows of an INSERT, and how many columns they have.
@@ -395,7 +381,7 @@ impl Binder<'_> {
         table: &Table,
         rows: &RuleRows,
     ) -> SqlResult<Conflict> {
-        let own = table_reference(name, alias)?;
+        let own = table_reference(name, alias);
         let target = self.written_target(on, &own, rows)?;
 
         let ast::OnConflictAction::DoUpdate(update) = &on.action else {
@@ -411,7 +397,7 @@ impl Binder<'_> {
         }
 
         // The row that was to be inserted is one of the same table.
-        let excluded = table_reference(name, Some(&ast::Ident::new("excluded")))?;
+        let excluded = table_reference(name, Some(&ast::Ident::new("excluded")));
         let (from, selection) = (vec![own, excluded], update.selection.clone());
         let query = self.parts_as_query(values, from, selection, rows)?;
         Ok(Conflict { target, update: Some((assigned, query)) })
@@ -427,23 +413,18 @@ impl Binder<'_> {
         Ok(match &on.conflict_target {
             None => ConflictTarget::Nothing,
             Some(ast::ConflictTarget::OnConstraint(name)) => {
-                ConflictTarget::Constraint(printed_name(name)?)
+                ConflictTarget::Constraint(fold(name.last()))
             }
-            Some(ast::ConflictTarget::Columns { columns, predicate }) => {
-                // Where not all of them are columns, the elements come with the condition.
-                let (elements, predicate) = match arbiter_elements(predicate.as_ref()) {
-                    Some((elements, predicate)) => {
-                        let plain =
-                            elements.iter().map(|own| grammar::node::split_operator_class(own).0);
-                        (plain.cloned().collect::<Vec<_>>(), predicate.cloned())
+            Some(ast::ConflictTarget::Index { elements, predicate }) => {
+                let collated = |element: &ast::ConflictElement| match element.collation.clone() {
+                    Some(collation) => {
+                        Expr::Collate { expr: Box::new(element.expr.clone()), collation }
                     }
-                    None => {
-                        let columns = columns.iter().cloned().map(Expr::Identifier);
-                        (columns.collect(), predicate.clone())
-                    }
+                    None => element.expr.clone(),
                 };
-                let elements = elements.into_iter().map(SelectItem::UnnamedExpr).collect();
-                let own = vec![own.clone()];
+
+                let elements = elements.iter().map(collated).map(SelectItem::UnnamedExpr).collect();
+                let (own, predicate) = (vec![own.clone()], predicate.clone());
                 ConflictTarget::Index(self.parts_as_query(elements, own, predicate, rows)?)
             }
         })

@@ -2,7 +2,7 @@
 
 use super::Printer;
 use super::tree::FrameForm;
-use grammar::node::Exclusion;
+use grammar::ast::Exclusion;
 use plan::logical::{FrameBound, FrameUnit, SortKey, WindowCall};
 
 impl Printer<'_> {

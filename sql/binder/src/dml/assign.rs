@@ -4,12 +4,11 @@ use super::result_relation::ResultRelation;
 use super::{generated_only, identity_only, is_default, target};
 use crate::Binder;
 use crate::errors::syntax_error;
-use crate::expr::call::plain_args;
+use crate::expr::has_star;
 use crate::scope::Scope;
-use grammar::node::Step;
+use grammar::ast::{self, AccessExpr, ColumnTarget, Spanned};
 use plan::expr::{Expr, ExprKind};
 use schema::{Column, Identity};
-use sqlparser::ast::{self, Spanned};
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
@@ -37,7 +36,7 @@ impl Binder<'_> {
     /// `SET (a, b) = …`.
     fn assign_several(
         &mut self,
-        names: &[ast::ObjectName],
+        names: &[ColumnTarget],
         value: &ast::Expr,
         written: &ResultRelation,
         scope: &Scope<'_>,
@@ -50,8 +49,7 @@ impl Binder<'_> {
         }
 
         // `ROW(t.*)` has as many values as the table has columns.
-        if let ast::Expr::Function(call) = value
-            && plain_args(call).is_err()
+        if has_star(value)
             && let ExprKind::Row(_, values) = self.expr(value, scope)?.kind
         {
             return self.assign_row(names, values, written, scope, out);
@@ -73,8 +71,7 @@ impl Binder<'_> {
         count: usize,
     ) -> SqlResult<Vec<&'v ast::Expr>> {
         Ok(match value {
-            ast::Expr::Tuple(values) => values.iter().collect::<Vec<_>>(),
-            ast::Expr::Function(f) => plain_args(f)?,
+            ast::Expr::Row { items: values, .. } => values.iter().collect::<Vec<_>>(),
             // `(a, b) = (1)`: parentheses around one value do not make a row.
             ast::Expr::Nested(inner) if count > 1 => return Err(self.no_row_source(inner)),
             ast::Expr::Nested(inner) => vec![inner.as_ref()],
@@ -91,13 +88,13 @@ impl Binder<'_> {
     /// Assigns a value to a column or to a part of one.
     fn assign_one(
         &mut self,
-        name: &ast::ObjectName,
+        name: &ColumnTarget,
         value: &ast::Expr,
         written: &ResultRelation,
         scope: &Scope<'_>,
         out: &mut Vec<(usize, Expr)>,
     ) -> SqlResult<()> {
-        let (ident, steps) = target(name)?;
+        let ColumnTarget { column: ident, indirection: steps } = name;
         let position = self.assigned_column(written, ident)?;
         self.note_written(written, &[position], false);
         let column = &written.table.columns[position];
@@ -106,7 +103,7 @@ impl Binder<'_> {
         if !steps.is_empty() {
             check_updatable(column)?;
             let value = self.expr(value, scope).map_err(|e| self.place(e, value.span()))?;
-            return self.assign_part(out, (position, ident), &steps, value, scope);
+            return self.assign_part(out, (position, ident), steps, value, scope);
         }
 
         // Only parts of a column may be assigned to several times.
@@ -142,7 +139,7 @@ impl Binder<'_> {
     /// `(a, b) = (SELECT …)`, with the values of the row.
     fn assign_row(
         &mut self,
-        names: &[ast::ObjectName],
+        names: &[ColumnTarget],
         values: Vec<Expr>,
         written: &ResultRelation,
         scope: &Scope<'_>,
@@ -151,7 +148,7 @@ impl Binder<'_> {
         check_value_count(names.len(), values.len())?;
 
         for (name, value) in names.iter().zip(values) {
-            let (ident, steps) = target(name)?;
+            let ColumnTarget { column: ident, indirection: steps } = name;
             let position = self.assigned_column(written, ident)?;
 
             // The statement needs the UPDATE privilege for each column that gets a value.
@@ -159,7 +156,7 @@ impl Binder<'_> {
             let column = &written.table.columns[position];
             check_updatable(column)?;
             if !steps.is_empty() {
-                self.assign_part(out, (position, ident), &steps, value, scope)?;
+                self.assign_part(out, (position, ident), steps, value, scope)?;
                 continue;
             }
             check_assigned_once(out, position, column)?;
@@ -173,7 +170,7 @@ impl Binder<'_> {
         &mut self,
         out: &mut Vec<(usize, Expr)>,
         (position, ident): (usize, &ast::Ident),
-        steps: &[Step<'_>],
+        steps: &[AccessExpr],
         value: Expr,
         scope: &Scope<'_>,
     ) -> SqlResult<()> {

@@ -4,8 +4,8 @@ use super::rule_rows::{for_each_given, given_items};
 use crate::Binder;
 use crate::make::all_pairs;
 use crate::scope::{Item, Scope};
+use grammar::ast::TableWithJoins;
 use plan::logical::LogicalPlan;
-use sqlparser::ast::TableWithJoins;
 use types::SqlResult;
 
 impl Binder<'_> {

@@ -6,16 +6,17 @@ use crate::Binder;
 use crate::make::extended;
 use crate::query::Clause;
 use crate::scope::{Item, Scope, fold};
+use crate::syntax::from_item;
+use grammar::ast;
 use plan::expr::{ColId, Expr};
 use plan::logical::LogicalPlan;
-use sqlparser::ast::{self, TableFactor};
 use types::{SqlError, SqlResult};
 
 impl Binder<'_> {
     /// The rows of a relation below views, and what it calls their columns.
     fn rows_below(
         &mut self,
-        target: &ast::TableWithJoins,
+        target: &ast::TableRef,
         written: &ResultRelation,
         scope: &mut Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Item)> {
@@ -23,10 +24,8 @@ impl Binder<'_> {
             let message = "rules of a table with children do not act through views";
             return Err(SqlError::not_supported(message));
         }
-        let alias = match &target.relation {
-            TableFactor::Table { alias: Some(alias), .. } => fold(&alias.name),
-            _ => written.name.clone(),
-        };
+        let alias =
+            target.alias.as_ref().map_or_else(|| written.name.clone(), |alias| fold(&alias.name));
 
         // The statement sees the rows as the view shows them, the rule as the relation has them.
         let (rows, item, ..) = self.found_rows(written, &alias)?;
@@ -38,7 +37,7 @@ impl Binder<'_> {
     /// The rows that UPDATE and DELETE find.
     pub(super) fn changed_rows(
         &mut self,
-        (target, more): (Option<&ast::TableWithJoins>, &[ast::TableWithJoins]),
+        (target, more): (Option<&ast::TableRef>, &[ast::TableWithJoins]),
         (selection, assignments): (Option<&ast::Expr>, &[ast::Assignment]),
         written: &ResultRelation,
         outer: &Scope<'_>,
@@ -81,7 +80,7 @@ impl Binder<'_> {
     /// gets into `scope`.
     fn old_rows(
         &mut self,
-        target: Option<&ast::TableWithJoins>,
+        target: Option<&ast::TableRef>,
         written: &ResultRelation,
         scope: &mut Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Option<Item>)> {
@@ -91,7 +90,7 @@ impl Binder<'_> {
                 (rel, Some(old))
             }
             Some(target) => {
-                let rel = self.from(std::slice::from_ref(target), scope)?;
+                let rel = self.from(&[from_item(target.clone())], scope)?;
                 let old = scope.items.first().cloned();
 
                 // Rules read the rows as the owner of the relation.

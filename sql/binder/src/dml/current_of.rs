@@ -5,9 +5,8 @@ use crate::Binder;
 use crate::make::{function_call, oid_constant};
 use crate::scope::{Scope, fold};
 use functions::CURSOR_ROW;
-use grammar::node::Node;
+use grammar::ast;
 use plan::expr::{ColId, Expr};
-use sqlparser::ast;
 use types::{Datum, SqlError, SqlResult, SqlType, oid};
 
 impl Binder<'_> {
@@ -19,7 +18,7 @@ impl Binder<'_> {
         row_key: ColId,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let Some(Node::CurrentOf(cursor)) = Node::of(selection) else {
+        let ast::Expr::CurrentOf(cursor) = selection else {
             return self.condition(selection, "WHERE", scope);
         };
         if written.is_view() {

@@ -6,12 +6,11 @@ use crate::Binder;
 use crate::columns::with_places;
 use crate::query::{BoundQuery, Clause};
 use crate::scope::{Item, Scope, fold};
-use crate::syntax::deleted_from;
+use grammar::ast;
 use plan::expr::ColId;
 use plan::logical::{Delete, LogicalPlan};
 use schema::PolicyCommand;
-use sqlparser::ast::{self, TableFactor};
-use types::{SqlError, SqlResult};
+use types::SqlResult;
 
 impl Binder<'_> {
     pub fn delete(&mut self, delete: &ast::Delete, outer: &Scope<'_>) -> SqlResult<BoundQuery> {
@@ -28,15 +27,11 @@ impl Binder<'_> {
         outer: &Scope<'_>,
     ) -> SqlResult<BoundQuery> {
         let given = self.given.take();
-        let Some(TableFactor::Table { name, alias, inheritance, .. }) =
-            deleted_from(delete).first().map(|f| &f.relation)
-        else {
-            return Err(SqlError::not_supported("DELETE needs a table"));
-        };
+        let ast::TableRef { name, only, alias } = &delete.table;
         let written = self.written(name, CommandType::Delete)?;
 
         // Each table that holds rows has a plan of its own: columns and indexes differ.
-        let targets = self.targets(&written, inheritance.as_ref());
+        let targets = self.targets(&written, *only);
         let all = self.write_each(&targets, |binder, written| {
             // The binding of each table takes the rows of a rule, if there are any.
             binder.given.clone_from(&given);
@@ -92,8 +87,7 @@ impl Binder<'_> {
         outer: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
         let mut scope = self.level_scope(outer);
-        let using = delete.using.as_deref().unwrap_or_default();
-        let mut rel = self.beside_tables((found, item), using, &mut scope)?;
+        let mut rel = self.beside_tables((found, item), &delete.using, &mut scope)?;
         if let Some(selection) = &delete.selection {
             self.enter(Clause::Where);
             let predicate = self.rows_to_change(selection, written, row_key, &scope)?;

@@ -3,9 +3,9 @@
 use super::result_relation::{CommandType, Layer, ResultRelation};
 use super::simple_view::{reads_only, rows_of, simple_select};
 use crate::{Binder, VIEW_DEPTH_MAX};
+use grammar::ast;
 use plan::catalog_view::Relation;
 use schema::{Oid, Table, TableKind, View, ViewSource};
-use sqlparser::ast;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

@@ -13,19 +13,17 @@ use crate::query::{BoundQuery, Clause};
 use crate::scope::{Scope, fold};
 use crate::syntax::width_of;
 use functions::{ARRAY_ASSIGN, ARRAY_ASSIGN_SLICE, JSONB_ASSIGN, POINT_ASSIGN};
-use grammar::node::Step;
+use grammar::ast::{self, AccessExpr, ColumnTarget, Span, Spanned, Subscript};
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::LogicalPlan;
-use sqlparser::ast::{self, Spanned};
-use sqlparser::tokenizer::Span;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// The type of a part of a value.
-    pub(super) fn part_type(&self, ty: SqlType, steps: &[Step<'_>]) -> SqlType {
+    pub(super) fn part_type(&self, ty: SqlType, steps: &[AccessExpr]) -> SqlType {
         let ty = if steps.is_empty() { ty } else { types::base_type(ty) };
-        if let Some((Step::Field(field), rest)) = steps.split_first() {
+        if let Some((AccessExpr::Field(field), rest)) = steps.split_first() {
             let fields = self.row_type(ty);
             let found = fields.and_then(|f| Some(f.fields[f.position(&fold(field))?].ty));
             return found.map_or(ty, |found| self.part_type(found, rest));
@@ -54,7 +52,7 @@ impl Binder<'_> {
     pub(crate) fn with_part(
         &mut self,
         before: Expr,
-        steps: &[Step<'_>],
+        steps: &[AccessExpr],
         value: Expr,
         column: &ast::Ident,
         scope: &Scope<'_>,
@@ -65,7 +63,7 @@ impl Binder<'_> {
         if types::domain_of(ty.oid).is_some() {
             return self.with_part_in_domain(before, steps, value, column, scope);
         }
-        if let Step::Field(field) = first {
+        if let AccessExpr::Field(field) = first {
             return self.with_field(before, field, &steps[1..], value, column, scope);
         }
 
@@ -76,13 +74,17 @@ impl Binder<'_> {
         }
 
         // `pairs['key'] = value` for an `hstore`.
-        if let (oid::HSTORE, [Step::Index(key)]) = (types::code_of(ty.oid), subscripts) {
+        if let (oid::HSTORE, [AccessExpr::Subscript(Subscript::Index { index: key })]) =
+            (types::code_of(ty.oid), subscripts)
+        {
             let key = self.expr(key, scope)?;
             return self.with_key(before, key, value);
         }
 
         // A point has two parts, `p[0]` and `p[1]`.
-        if let (oid::POINT, [Step::Index(index)]) = (ty.oid, subscripts) {
+        if let (oid::POINT, [AccessExpr::Subscript(Subscript::Index { index })]) =
+            (ty.oid, subscripts)
+        {
             let number = self.assign(value, SqlType::FLOAT8, &name)?;
             let args = vec![before, number, self.array_bound(index, scope)?];
             return Ok(function_call(&POINT_ASSIGN, args, ty));
@@ -99,7 +101,7 @@ impl Binder<'_> {
     fn with_part_in_domain(
         &mut self,
         before: Expr,
-        steps: &[Step<'_>],
+        steps: &[AccessExpr],
         value: Expr,
         column: &ast::Ident,
         scope: &Scope<'_>,
@@ -121,7 +123,7 @@ impl Binder<'_> {
         &mut self,
         before: Expr,
         field: &ast::Ident,
-        rest: &[Step<'_>],
+        rest: &[AccessExpr],
         value: Expr,
         column: &ast::Ident,
         scope: &Scope<'_>,
@@ -168,13 +170,13 @@ impl Binder<'_> {
 }
 
 /// How many of the first steps are subscripts.
-fn count_subscripts(steps: &[Step<'_>]) -> usize {
+fn count_subscripts(steps: &[AccessExpr]) -> usize {
     // Subscripts in a row belong together: one for each dimension.
-    steps.iter().take_while(|step| !matches!(step, Step::Field(_))).count()
+    steps.iter().take_while(|step| !matches!(step, AccessExpr::Field(_))).count()
 }
 
-fn has_slice(subscripts: &[Step<'_>]) -> bool {
-    subscripts.iter().any(|step| matches!(step, Step::Slice(..)))
+fn has_slice(subscripts: &[AccessExpr]) -> bool {
+    subscripts.iter().any(|step| matches!(step, AccessExpr::Subscript(Subscript::Slice { .. })))
 }
 
 // Elements and slices of arrays: `SET a[1] = …`, `SET a[1:2] = …`.
@@ -185,7 +187,7 @@ impl Binder<'_> {
     fn with_element(
         &mut self,
         (before, element): (Expr, SqlType),
-        (subscripts, rest): (&[Step<'_>], &[Step<'_>]),
+        (subscripts, rest): (&[AccessExpr], &[AccessExpr]),
         value: Expr,
         column: &ast::Ident,
         scope: &Scope<'_>,
@@ -201,7 +203,7 @@ impl Binder<'_> {
                 // The element keeps its other fields.
                 let mut bounds = Vec::with_capacity(subscripts.len());
                 for step in subscripts {
-                    if let Step::Index(index) = step {
+                    if let AccessExpr::Subscript(Subscript::Index { index }) = step {
                         bounds.push(self.array_bound(index, scope)?);
                     }
                 }
@@ -220,7 +222,7 @@ impl Binder<'_> {
     fn with_elements(
         &mut self,
         before: Expr,
-        subscripts: &[Step<'_>],
+        subscripts: &[AccessExpr],
         value: Expr,
         is_slice: bool,
         scope: &Scope<'_>,
@@ -230,13 +232,15 @@ impl Binder<'_> {
         for step in subscripts {
             match step {
                 // As in PostgreSQL, `[n]` beside a slice means `[1:n]`.
-                Step::Index(index) if is_slice => {
+                AccessExpr::Subscript(Subscript::Index { index }) if is_slice => {
                     args.push(int4(1));
                     args.push(self.array_bound(index, scope)?);
                 }
-                Step::Index(index) => args.push(self.array_bound(index, scope)?),
-                Step::Slice(from, to) => {
-                    for bound in [from, to] {
+                AccessExpr::Subscript(Subscript::Index { index }) => {
+                    args.push(self.array_bound(index, scope)?)
+                }
+                AccessExpr::Subscript(Subscript::Slice { lower_bound, upper_bound }) => {
+                    for bound in [lower_bound, upper_bound] {
                         args.push(match bound {
                             Some(bound) => self.array_bound(bound, scope)?,
                             // `a[:3]`: false stands for the bound that is left out.
@@ -244,7 +248,7 @@ impl Binder<'_> {
                         });
                     }
                 }
-                Step::Field(_) => {}
+                AccessExpr::Field(_) | AccessExpr::Star(_) => {}
             }
         }
 
@@ -260,7 +264,7 @@ impl Binder<'_> {
     fn with_json_part(
         &mut self,
         before: Expr,
-        subscripts: &[Step<'_>],
+        subscripts: &[AccessExpr],
         value: Expr,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
@@ -289,12 +293,14 @@ impl Binder<'_> {
     /// The steps to a part of a document, each with whether it is a number.
     fn json_path(
         &mut self,
-        subscripts: &[Step<'_>],
+        subscripts: &[AccessExpr],
         scope: &Scope<'_>,
     ) -> SqlResult<Vec<(Expr, bool)>> {
         let mut path = Vec::with_capacity(subscripts.len());
         for step in subscripts {
-            let Step::Index(index) = step else { return Err(no_json_slices()) };
+            let AccessExpr::Subscript(Subscript::Index { index }) = step else {
+                return Err(no_json_slices());
+            };
             let step = self.expr(index, scope).map_err(|e| self.place(e, index.span()))?;
             let is_number = matches!(step.ty.oid, oid::INT2 | oid::INT4 | oid::INT8);
             path.push((self.explicit(step, SqlType::TEXT)?, is_number));
@@ -342,7 +348,8 @@ impl Binder<'_> {
     ) -> SqlResult<Vec<(usize, Expr)>> {
         let table = &written.table;
         let mut given = Vec::with_capacity(row.len());
-        for (value, (&position, (ident, steps))) in row.iter().zip(columns.iter().zip(targets)) {
+        for (value, (&position, target)) in row.iter().zip(columns.iter().zip(targets)) {
+            let ColumnTarget { column: ident, indirection: steps } = target;
             if steps.is_empty() {
                 let value = self.insert_value(overriding, value, written, position, scope)?;
                 given.push((position, value));
@@ -384,7 +391,9 @@ impl Binder<'_> {
         let inner = Scope { items: given_items(rows_given.as_ref()), ..*scope };
         let places = || columns.iter().zip(targets);
         let wanted: Vec<SqlType> = places()
-            .map(|(column, (_, steps))| self.part_type(written.table.columns[*column].ty, steps))
+            .map(|(column, target)| {
+                self.part_type(written.table.columns[*column].ty, &target.indirection)
+            })
             .collect();
 
         let mut rows = Vec::with_capacity(values.rows.len());
@@ -434,7 +443,8 @@ impl Binder<'_> {
     ) -> SqlResult<Vec<Expr>> {
         self.push_level(Clause::Values);
         let mut bound = Vec::with_capacity(row.len());
-        for (value, (column, (ident, steps))) in row.iter().zip(columns.iter().zip(targets)) {
+        for (value, (column, target)) in row.iter().zip(columns.iter().zip(targets)) {
+            let ColumnTarget { column: ident, indirection: steps } = target;
             // A whole column takes its value as in any INSERT, DEFAULT included.
             if steps.is_empty() {
                 let overriding = insert.overriding;
@@ -454,12 +464,12 @@ impl Binder<'_> {
 }
 
 /// A part has no default of its own.
-fn check_part_value(value: &ast::Expr, steps: &[Step<'_>]) -> SqlResult<()> {
+fn check_part_value(value: &ast::Expr, steps: &[AccessExpr]) -> SqlResult<()> {
     if !is_default(value) {
         return Ok(());
     }
     let part = match steps.last() {
-        Some(Step::Field(_)) => "a subfield",
+        Some(AccessExpr::Field(_)) => "a subfield",
         _ => "an array element",
     };
     Err(SqlError::not_supported(format!("cannot set {part} to DEFAULT")))

@@ -4,10 +4,10 @@ use super::result_relation::ResultRelation;
 use super::target;
 use crate::Binder;
 use crate::query::BoundQuery;
+use grammar::ast;
 use plan::logical::{InheritedWrite, LogicalPlan, Target};
 use plan::routes::PlaceInNamed;
 use schema::descriptor::{Table, Trigger};
-use sqlparser::ast;
 use types::SqlResult;
 
 impl Binder<'_> {
@@ -44,7 +44,7 @@ impl Binder<'_> {
             ast::AssignmentTarget::ColumnName(name) => std::slice::from_ref(name),
             ast::AssignmentTarget::Tuple(names) => names.as_slice(),
         });
-        names.map(|name| self.assigned_column(written, target(name)?.0)).collect()
+        names.map(|name| self.assigned_column(written, &name.column)).collect()
     }
 }
 

@@ -12,18 +12,15 @@ use crate::expr::call::{CallName, call_name};
 use crate::make::with_ctes;
 use crate::query::{BoundQuery, Clause, all_fields_of};
 use crate::scope::{Item, Scope, fold};
-use crate::stored::parse_query;
 use crate::syntax::width_of;
 use functions::Body;
-use grammar::node::Step;
+use grammar::ast::{self, ColumnTarget, SelectItem, SetExpr, Span, Spanned};
 use plan::expr::{ColId, Expr};
 use plan::logical::{Cte, Insert, LogicalPlan, Target};
 use plan::walk::deep;
 use schema::{Identity, Table};
-use sqlparser::ast::{self, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, Spanned};
-use sqlparser::tokenizer::Span;
 use std::ops::ControlFlow;
-use types::{SqlError, SqlResult, SqlType, sqlstate};
+use types::{SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
     pub fn insert(&mut self, insert: &ast::Insert, scope: &Scope<'_>) -> SqlResult<BoundQuery> {
@@ -41,13 +38,10 @@ impl Binder<'_> {
     ) -> SqlResult<BoundQuery> {
         // The rows that a rule runs the statement for are for its source alone.
         let given = self.given.take();
-        let ast::TableObject::TableName(name) = &insert.table else {
-            return Err(SqlError::not_supported("INSERT into a function is not supported"));
-        };
-        let written = self.written(name, CommandType::Insert)?;
+        let written = self.written(&insert.table, CommandType::Insert)?;
         let table = written.table.clone();
         let alias = match &insert.table_alias {
-            Some(alias) => fold(&alias.alias),
+            Some(alias) => fold(alias),
             None => written.name.clone(),
         };
 
@@ -133,7 +127,7 @@ impl Binder<'_> {
     /// Positions of the columns that values are given for.
     pub(super) fn insert_columns(
         &self,
-        columns: &[ast::ObjectName],
+        columns: &[ColumnTarget],
         written: &ResultRelation,
     ) -> SqlResult<Vec<usize>> {
         // `INSERT INTO t VALUES (…)`: the values go to the columns in their order.
@@ -142,8 +136,7 @@ impl Binder<'_> {
         }
 
         let mut out = Vec::with_capacity(columns.len());
-        for name in columns {
-            let (ident, steps) = target(name)?;
+        for ColumnTarget { column: ident, indirection: steps } in columns {
             let position = self.assigned_column(written, ident)?;
 
             // Parts may name a column again: `INSERT INTO t (a[1], a[2])`.
@@ -165,15 +158,14 @@ impl Binder<'_> {
 }
 
 /// How often a column list has this name.
-fn times_named(columns: &[ast::ObjectName], name: &ast::Ident) -> usize {
-    let named = columns.iter().filter_map(|other| target(other).ok());
-    named.filter(|(other, _)| fold(other) == fold(name)).count()
+fn times_named(columns: &[ColumnTarget], name: &ast::Ident) -> usize {
+    columns.iter().filter(|other| fold(&other.column) == fold(name)).count()
 }
 
 // Where the rows of an INSERT come from: VALUES, a query, or the defaults alone.
 
 /// The positions of the columns that values go to, and the targets as they are written: `a`, `a[1]`, `a.b`.
-pub(super) type Places<'t> = (&'t [usize], &'t [(&'t ast::Ident, Vec<Step<'t>>)]);
+pub(super) type Places<'t> = (&'t [usize], &'t [ColumnTarget]);
 
 impl Binder<'_> {
     /// The rows to insert and, over them, the value of every column of the table. In front stand the WITH
@@ -216,19 +208,18 @@ impl Binder<'_> {
 
         // VALUES with ORDER BY or LIMIT is a query like any other, and so is one whose width the fields of
         // a record decide.
-        let plain = source.order_by.is_none()
-            && source.limit_clause.is_none()
-            && source.fetch.is_none()
+        let plain = source.order_by.is_empty()
+            && source.limit.is_none()
+            && source.offset.is_none()
             && !has_all_fields(source);
-        let targets = insert.columns.iter().map(target).collect::<Result<Vec<_>, _>>()?;
 
         // A row with a function that returns a set, or with `name.*`, becomes a SELECT.
-        let as_select = self.single_row_query(source)?;
+        let as_select = self.single_row_query(source);
         let source = as_select.as_ref().unwrap_or(source);
         let inner = Scope { items: Vec::new(), ..*scope };
-        let places = (columns, targets.as_slice());
+        let places = (columns, insert.columns.as_slice());
         let rows = match source.body.as_ref() {
-            SetExpr::Values(values) if plain && !has_parts(&targets) => {
+            SetExpr::Values(values) if plain && !has_parts(&insert.columns) => {
                 return self.insert_values(insert, values, written, columns, scope);
             }
             SetExpr::Values(values) if plain => match values.rows.as_slice() {
@@ -267,7 +258,7 @@ impl Binder<'_> {
 
         // In `INSERT INTO t SELECT '1'` the literal takes the type of its column.
         let wanted = |(at, &column): (usize, &usize)| {
-            let steps = targets.get(at).map_or(&[][..], |(_, steps)| steps);
+            let steps = targets.get(at).map_or(&[][..], |target| &target.indirection);
             SqlType::new(self.part_type(table.columns[column].ty, steps).oid)
         };
         let types: Vec<SqlType> = columns.iter().enumerate().map(wanted).collect();
@@ -280,7 +271,9 @@ impl Binder<'_> {
             let expr = Expr::column(*id, output.ty);
 
             // Parts add to what earlier targets have given to the same column.
-            if let Some((ident, steps)) = targets.get(at).filter(|(_, steps)| !steps.is_empty()) {
+            if let Some(ColumnTarget { column: ident, indirection: steps }) = targets.get(at)
+                && !steps.is_empty()
+            {
                 let before = taken(&mut given, position, column.ty);
                 given.push((position, self.with_part(before, steps, expr, ident, scope)?));
                 continue;
@@ -313,7 +306,7 @@ impl Binder<'_> {
         &self,
         have: usize,
         want: usize,
-        named: &[ast::ObjectName],
+        named: &[ColumnTarget],
         at: impl Fn() -> Span,
     ) -> SqlResult<()> {
         // Without a column list there may be fewer values: the other columns get their defaults.
@@ -326,8 +319,8 @@ impl Binder<'_> {
         };
 
         // PostgreSQL points at the first column that lacks a value.
-        let span = match named.get(have).map(target) {
-            Some(Ok((ident, _))) if have < want => ident.span,
+        let span = match named.get(have) {
+            Some(target) if have < want => target.column.span,
             _ => at(),
         };
         Err(self.error_at(span, sqlstate::SYNTAX_ERROR, message))
@@ -435,25 +428,23 @@ impl Binder<'_> {
 
 impl Binder<'_> {
     /// The SELECT in the place of such a VALUES, if only a SELECT can stand for it.
-    fn single_row_query(&self, source: &ast::Query) -> SqlResult<Option<Box<ast::Query>>> {
-        let SetExpr::Values(values) = source.body.as_ref() else { return Ok(None) };
-        let [row] = values.rows.as_slice() else { return Ok(None) };
+    fn single_row_query(&self, source: &ast::Query) -> Option<ast::Query> {
+        let SetExpr::Values(values) = source.body.as_ref() else { return None };
+        let [row] = values.rows.as_slice() else { return None };
         let needs_select = |value: &ast::Expr| {
             matches!(value, ast::Expr::QualifiedWildcard(..))
                 || all_fields_of(value).is_some()
                 || self.calls_set(value)
         };
         if !row.content.iter().any(needs_select) {
-            return Ok(None);
+            return None;
         }
 
-        // The parsed text provides all fields of a SELECT; only its list is replaced.
-        let mut select = parse_query("SELECT 1", "a SELECT is a query")?;
-        if let SetExpr::Select(select) = select.body.as_mut() {
-            select.projection = row.content.iter().map(item).collect();
-        }
-        select.with.clone_from(&source.with);
-        Ok(Some(select))
+        let select = ast::Select {
+            projection: row.content.iter().map(item).collect(),
+            ..Default::default()
+        };
+        Some(ast::Query { with: source.with.clone(), ..select.into() })
     }
 
     /// Whether a function in an expression returns a set.
@@ -479,12 +470,7 @@ impl Binder<'_> {
 fn item(value: &ast::Expr) -> SelectItem {
     match value {
         ast::Expr::QualifiedWildcard(name, token) => {
-            let kind = SelectItemQualifiedWildcardKind::ObjectName(name.clone());
-            let options = ast::WildcardAdditionalOptions {
-                wildcard_token: token.clone(),
-                ..Default::default()
-            };
-            SelectItem::QualifiedWildcard(kind, options)
+            SelectItem::QualifiedWildcard(name.clone(), *token)
         }
         value => SelectItem::UnnamedExpr(value.clone()),
     }

@@ -6,27 +6,21 @@ use super::result_relation::{CommandType, ResultRelation};
 use super::{has_parts, target};
 use crate::Binder;
 use crate::errors::syntax_error;
-use crate::inherit::is_only;
 use crate::query::{BoundQuery, Clause};
 use crate::scope::{Item, Scope, fold};
 use crate::suggest::with_hidden;
-use grammar::node::merge_overriding;
+use grammar::ast::{self, MergeClauseKind, Spanned};
 use plan::expr::{ColId, Expr};
 use plan::logical::{
     Get, JoinKind, LogicalPlan, Merge, MergeAction, MergeHolders, MergeWhen, Target,
 };
 use schema::descriptor::Table;
-use sqlparser::ast::{
-    self, MergeClauseKind, MergeInsertExpr, MergeInsertKind, MergeUpdateKind, Spanned, TableFactor,
-};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     pub(crate) fn merge(&mut self, merge: &ast::Merge, outer: &Scope<'_>) -> SqlResult<BoundQuery> {
-        let TableFactor::Table { name, alias, inheritance, .. } = &merge.table else {
-            return Err(SqlError::not_supported("MERGE needs a table"));
-        };
+        let ast::TableRef { name, only, alias } = &merge.table;
         check_reachable(&merge.clauses)?;
         let written = self.written(name, CommandType::Update)?;
         check_target(&written)?;
@@ -35,7 +29,7 @@ impl Binder<'_> {
         self.note_merged(&written);
         let table = written.table.clone();
         let shown = alias.as_ref().map_or_else(|| written.name.clone(), |a| fold(&a.name));
-        let is_spread = !table.children.is_empty() && !is_only(inheritance.as_ref());
+        let is_spread = !table.children.is_empty() && !only;
 
         // If several tables hold the rows, each of them has columns of its own. Their rows are read
         // later, by key.
@@ -151,8 +145,7 @@ impl Binder<'_> {
     ) -> SqlResult<(LogicalPlan, Vec<MergeWhen>)> {
         // The scope of the source alone is kept: WHEN NOT MATCHED cannot see the target.
         let mut sources = self.level_scope(outer);
-        let source = ast::TableWithJoins { relation: merge.source.clone(), joins: Vec::new() };
-        let source = self.from(std::slice::from_ref(&source), &mut sources)?;
+        let source = self.from(std::slice::from_ref(&merge.source), &mut sources)?;
         if let Some(same) = sources.items.iter().find(|source| source.name == item.name) {
             return Err(named_twice(&same.name));
         }
@@ -222,23 +215,17 @@ impl Binder<'_> {
 
         self.enter(Clause::Set);
         let action = match &when.action {
-            ast::MergeAction::DoNothing { .. } => {
+            ast::MergeAction::DoNothing => {
                 self.note_skipped(written);
                 MergeAction::Nothing
             }
-            ast::MergeAction::Delete { .. } => {
+            ast::MergeAction::Delete => {
                 self.note_deleted(written);
                 MergeAction::Delete
             }
-            ast::MergeAction::Update(update) => match &update.kind {
-                MergeUpdateKind::Set(assignments) => {
-                    MergeAction::Update(self.assignments(assignments, written, scope)?)
-                }
-                // Other databases know this form, PostgreSQL does not.
-                MergeUpdateKind::Wildcard => {
-                    return Err(SqlError::not_supported("UPDATE * is not supported"));
-                }
-            },
+            ast::MergeAction::Update(assignments) => {
+                MergeAction::Update(self.assignments(assignments, written, scope)?)
+            }
             ast::MergeAction::Insert(insert) => {
                 MergeAction::Insert(self.merge_insert(insert, written, scope)?)
             }
@@ -250,11 +237,11 @@ impl Binder<'_> {
     /// The value of every column of the table in a new row.
     fn merge_insert(
         &mut self,
-        insert: &MergeInsertExpr,
+        insert: &ast::MergeInsert,
         written: &ResultRelation,
         scope: &Scope<'_>,
     ) -> SqlResult<Vec<Expr>> {
-        let overriding = merge_overriding(insert);
+        let overriding = insert.overriding;
         let columns = self.insert_columns(&insert.columns, written)?;
         self.note_written(written, &columns, true);
         // `INSERT DEFAULT VALUES`.
@@ -262,14 +249,12 @@ impl Binder<'_> {
             return self.row_values(overriding, written, &[], Vec::new());
         };
 
-        let place =
-            || values.get(columns.len()).map_or_else(|| insert.insert_token.0.span, |v| v.span());
+        let place = || values.get(columns.len()).map_or(insert.keyword.0, |v| v.span());
         self.check_width(values.len(), columns.len(), &insert.columns, place)?;
 
         // `INSERT (a[1], a[2]) VALUES (…)` puts both values into one array.
-        let targets = insert.columns.iter().map(target).collect::<Result<Vec<_>, _>>()?;
-        if has_parts(&targets) {
-            let places = (columns.as_slice(), targets.as_slice());
+        if has_parts(&insert.columns) {
+            let places = (columns.as_slice(), insert.columns.as_slice());
             let given = self.part_values(overriding, values, written, places, scope)?;
             let (positions, exprs): (Vec<usize>, Vec<Expr>) = given.into_iter().unzip();
             return self.row_values(overriding, written, &positions, exprs);
@@ -286,13 +271,11 @@ impl Binder<'_> {
 }
 
 /// The values of a new row; `None` where it has the defaults alone.
-fn merge_values(insert: &MergeInsertExpr) -> SqlResult<Option<&[ast::Expr]>> {
-    match &insert.kind {
-        MergeInsertKind::Values(values) => match values.rows.as_slice() {
-            [row] => Ok(Some(row.content.as_slice())),
-            _ => Err(syntax_error("MERGE inserts one row at a time")),
-        },
-        _ => Ok(None),
+fn merge_values(insert: &ast::MergeInsert) -> SqlResult<Option<&[ast::Expr]>> {
+    let Some(values) = &insert.values else { return Ok(None) };
+    match values.rows.as_slice() {
+        [row] => Ok(Some(row.content.as_slice())),
+        _ => Err(syntax_error("MERGE inserts one row at a time")),
     }
 }
 

@@ -32,18 +32,25 @@ pub(crate) use result_relation::ResultRelation;
 pub(crate) use rule::Exception;
 pub(crate) use rule_rows::{RuleRows, for_each_given, given_items, rule_table};
 pub use simple_view::{rows_of, shown_relation, updatable_columns};
-pub(crate) use update::tables_beside;
 
 use crate::Binder;
-use crate::errors::syntax_error;
-use crate::scope::fold;
-use crate::syntax::is_word;
-use grammar::node::Step;
+use crate::query::BoundQuery;
+use crate::scope::{Scope, fold};
+use grammar::ast::{self, ColumnTarget, Dml};
+use plan::Command;
 use schema::descriptor::Column;
-use sqlparser::ast;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
+    pub(crate) fn dml(&mut self, dml: &Dml, scope: &Scope<'_>) -> SqlResult<BoundQuery> {
+        match dml {
+            Dml::Insert(insert) => self.insert(insert, scope),
+            Dml::Update(update) => self.update(update, scope),
+            Dml::Delete(delete) => self.delete(delete, scope),
+            Dml::Merge(merge) => self.merge(merge, scope),
+        }
+    }
+
     /// Position in the table of a column that is assigned to.
     fn assigned_column(&self, written: &ResultRelation, ident: &ast::Ident) -> SqlResult<usize> {
         let name = fold(ident);
@@ -57,19 +64,14 @@ impl Binder<'_> {
     }
 }
 
-/// The column that a value goes to, and the steps to the part of it.
-fn target(name: &ast::ObjectName) -> SqlResult<(&ast::Ident, Vec<Step<'_>>)> {
-    grammar::node::target(name).ok_or_else(|| syntax_error("column name expected"))
-}
-
 /// Whether a value of INSERT goes to a part of a column.
-fn has_parts(targets: &[(&ast::Ident, Vec<Step<'_>>)]) -> bool {
-    targets.iter().any(|(_, steps)| !steps.is_empty())
+fn has_parts(targets: &[ColumnTarget]) -> bool {
+    targets.iter().any(|target| !target.indirection.is_empty())
 }
 
 /// The word DEFAULT in place of a value.
 pub(crate) fn is_default(expr: &ast::Expr) -> bool {
-    matches!(expr, ast::Expr::Identifier(ident) if is_word(ident, "default"))
+    matches!(expr, ast::Expr::Default(_))
 }
 
 pub(crate) fn generated_only(column: &Column, verb: &str) -> SqlError {
@@ -90,4 +92,13 @@ fn default_only(column: &Column, verb: &str) -> SqlError {
         _ => format!("cannot insert a non-DEFAULT value into column \"{}\"", column.name),
     };
     SqlError::new(sqlstate::GENERATED_ALWAYS, message)
+}
+
+pub(crate) fn command_of(dml: &Dml) -> Command {
+    match dml {
+        Dml::Insert(_) => Command::Insert,
+        Dml::Update(_) => Command::Update,
+        Dml::Delete(_) => Command::Delete,
+        Dml::Merge(_) => Command::Merge,
+    }
 }

@@ -5,11 +5,11 @@ use crate::columns::{numbered_in_table, source_columns};
 use crate::notes::Notes;
 use crate::scope::Item;
 use crate::{BindContext, Binder, Uses};
+use grammar::ast::Statement;
 use plan::catalog_view::Relation;
 use plan::logical::LogicalPlan;
 use plan::{Command, OutputColumn};
 use schema::{RuleEvent, Table, ViewSource};
-use sqlparser::ast::Statement;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -46,7 +46,7 @@ pub fn bind_rule(
     binder.given = Some(binder.rows_of_rule(&table, of)?);
 
     // What NOTIFY says is no matter of names.
-    if matches!(statement, Statement::NOTIFY { .. }) {
+    if matches!(statement, Statement::Notify { .. }) {
         let (uses, output, command) = (Uses::default(), Vec::new(), Command::Select);
         return Ok(BoundRule { uses, output, command, reads_old: false, reads_new: false });
     }

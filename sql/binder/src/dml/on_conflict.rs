@@ -9,14 +9,12 @@ use crate::errors::{syntax_error, undefined_column};
 use crate::query::Clause;
 use crate::scope::{Item, Scope, fold};
 use crate::stamps::Stamp;
-use crate::syntax::last_name;
-use grammar::node::{arbiter_elements, split_operator_class};
+use grammar::ast;
 use plan::expr::equal::same_expr;
 use plan::expr::{ColId, Expr};
 use plan::logical::{Conflict, ConflictUpdate, PolicyCheck, Target};
 use plan::simplify::{fold_expr, is_implied_by};
 use schema::descriptor::{ColumnId, Index, IndexColumn, Table};
-use sqlparser::ast;
 use types::{Oid, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
@@ -29,11 +27,7 @@ impl Binder<'_> {
         alias: &str,
         target: &Target,
     ) -> SqlResult<Option<Conflict>> {
-        let on = match &insert.on {
-            None => return Ok(None),
-            Some(ast::OnInsert::OnConflict(on)) => on,
-            Some(_) => return Err(SqlError::not_supported("ON DUPLICATE KEY is not supported")),
-        };
+        let Some(on) = &insert.on_conflict else { return Ok(None) };
         let indexes = self.arbiters(on, written, alias)?;
 
         // The columns of the conflict target are read, which needs the SELECT privilege.
@@ -160,11 +154,11 @@ impl Binder<'_> {
             // `ON CONFLICT DO NOTHING` needs no target: any conflict counts.
             None => Ok(table.indexes.iter().filter(|i| i.arbitrates()).map(|i| i.id).collect()),
             Some(ast::ConflictTarget::OnConstraint(name)) => {
-                Ok(with_replacements(table, constraint_named(table, &fold(target(name)?.0))?))
+                Ok(with_replacements(table, constraint_named(table, &fold(name.last()))?))
             }
-            Some(ast::ConflictTarget::Columns { columns, predicate }) => Ok(with_replacements(
+            Some(ast::ConflictTarget::Index { elements, predicate }) => Ok(with_replacements(
                 table,
-                self.arbiters_for(columns, predicate.as_ref(), written, alias)?,
+                self.arbiters_for(elements, predicate.as_ref(), written, alias)?,
             )),
         }
     }
@@ -173,10 +167,8 @@ impl Binder<'_> {
     fn check_arbiters(&self, on: &ast::OnConflict, table: &Table) -> SqlResult<()> {
         let is_meant = |index: &&Index| match &on.conflict_target {
             None => true,
-            Some(ast::ConflictTarget::OnConstraint(name)) => {
-                last_name(name).as_ref() == Some(&index.name)
-            }
-            Some(ast::ConflictTarget::Columns { .. }) => false,
+            Some(ast::ConflictTarget::OnConstraint(name)) => fold(name.last()) == index.name,
+            Some(ast::ConflictTarget::Index { .. }) => false,
         };
 
         // PostgreSQL knows no row that DO UPDATE could change: several may be in the way.
@@ -201,25 +193,15 @@ impl Binder<'_> {
     /// The unique indexes for `ON CONFLICT (a, b) WHERE …`.
     fn arbiters_for(
         &mut self,
-        columns: &[ast::Ident],
+        elements: &[ast::ConflictElement],
         predicate: Option<&ast::Expr>,
         written: &ResultRelation,
         alias: &str,
     ) -> SqlResult<Vec<u16>> {
         let table = &written.table;
 
-        // The parser's tree has no place for `ON CONFLICT (lower(a))`, so expressions come
-        // with the WHERE.
-        let (ConflictElements { wanted, collations, classes }, predicate) =
-            match arbiter_elements(predicate) {
-                Some((elements, predicate)) => {
-                    (self.conflict_elements(written, elements, alias)?, predicate)
-                }
-                None => {
-                    let wanted = self.conflict_columns(written, columns)?;
-                    (ConflictElements { wanted, ..ConflictElements::default() }, predicate)
-                }
-            };
+        let ConflictElements { wanted, collations, classes } =
+            self.conflict_elements(written, elements, alias)?;
 
         // PostgreSQL takes any unique index of these columns, in whatever order.
         let unique = table
@@ -265,23 +247,13 @@ impl Binder<'_> {
         self.declared_collation(key.collation, ty).unwrap_or(own.max(types::collation::DEFAULT))
     }
 
-    /// The columns of `ON CONFLICT (a, b)`, in the order of their ids.
-    fn conflict_columns(
-        &self,
-        written: &ResultRelation,
-        columns: &[ast::Ident],
-    ) -> SqlResult<Vec<ColumnId>> {
-        let mut wanted = Vec::with_capacity(columns.len());
-        for ident in columns {
-            // PostgreSQL points at the parenthesis in front of the columns.
-            let position = self
-                .assigned_column(written, ident)
-                .map_err(|_| self.parenthesis_before(undefined_column(&fold(ident)), ident.span))?;
-            wanted.push(written.table.columns[position].id);
-        }
-
-        // The order does not matter: `ON CONFLICT (b, a)` means an index on `(a, b)` too.
-        Ok(sorted_once(wanted))
+    /// A column of `ON CONFLICT (a, b)`.
+    fn conflict_column(&self, written: &ResultRelation, ident: &ast::Ident) -> SqlResult<ColumnId> {
+        // PostgreSQL points at the parenthesis in front of the columns.
+        let position = self
+            .assigned_column(written, ident)
+            .map_err(|_| self.parenthesis_before(undefined_column(&fold(ident)), ident.span))?;
+        Ok(written.table.columns[position].id)
     }
 
     /// The columns of `ON CONFLICT (a, lower(b))`, and the collations that it names for some. An expression has a column
@@ -289,7 +261,7 @@ impl Binder<'_> {
     fn conflict_elements(
         &mut self,
         written: &ResultRelation,
-        elements: &[ast::Expr],
+        elements: &[ast::ConflictElement],
         alias: &str,
     ) -> SqlResult<ConflictElements> {
         let table = &written.table;
@@ -297,16 +269,18 @@ impl Binder<'_> {
         let (mut wanted, mut collations, mut classes) = (Vec::new(), Vec::new(), Vec::new());
         let mut is_complete = true;
         for element in elements {
-            let (element, class) = split_operator_class(element);
-            let (element, collation) = match element {
-                ast::Expr::Collate { expr, collation } => {
-                    (&**expr, Some(self.collation_named(collation)?.oid))
-                }
-                plain => (plain, None),
+            let class = element.operator_class.as_ref().map(ast::ObjectName::last);
+            let (element, collation) = match (&element.expr, &element.collation) {
+                (ast::Expr::Collate { expr, collation }, None) => (&**expr, Some(collation)),
+                (expr, collation) => (expr, collation.as_ref()),
             };
+            let collation = collation
+                .map(|name| self.collation_named(name))
+                .transpose()?
+                .map(|found| found.oid);
             let found = match element {
                 ast::Expr::Identifier(name) => {
-                    self.conflict_columns(written, std::slice::from_ref(name))?
+                    vec![self.conflict_column(written, name)?]
                 }
                 _ => self.columns_for(element, table, &scope)?,
             };

@@ -5,10 +5,10 @@ use super::inherited_write::be_part;
 use crate::access::TargetAccess;
 use crate::columns::{column_numbers, visible_position};
 use crate::scope::{Item, ScopeColumn, key_column};
+use grammar::ast;
 use plan::logical::Target;
 use schema::acl::right;
 use schema::{RuleEvent, Table, Trigger, TriggerTiming, View, ViewSource};
-use sqlparser::ast;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

@@ -4,7 +4,6 @@ use super::inherited_write::be_part;
 use super::result_relation::{CommandType, ResultRelation};
 use crate::deparse::Style;
 use crate::expr::call::CallName;
-use crate::inherit::is_only;
 use crate::make::{int8, null_test};
 use crate::scope::{Item, Scope};
 use crate::{BindContext, Binder, print_expression};
@@ -15,7 +14,6 @@ use plan::logical::Conflict;
 use plan::partition::Partitions;
 use plan::routes::{Fork, Leaf, Membership, Next, PlaceInNamed, Routes};
 use schema::descriptor::{Oid, PartitionKey, PartitionKeyPart, Table, Trigger, TriggerTiming};
-use sqlparser::ast::TableInheritance;
 use std::sync::Arc;
 use types::{Settings, SqlError, SqlResult, SqlType};
 
@@ -24,16 +22,9 @@ type Row<'r> = (&'r Item, &'r [ColId]);
 
 impl Binder<'_> {
     /// The target once for each table that holds rows of it.
-    pub(super) fn targets(
-        &self,
-        written: &ResultRelation,
-        inheritance: Option<&TableInheritance>,
-    ) -> Vec<ResultRelation> {
+    pub(super) fn targets(&self, written: &ResultRelation, is_only: bool) -> Vec<ResultRelation> {
         // Which rows a view shows is the view's own affair.
-        let is_only = match written.is_view() {
-            true => written.is_only,
-            false => is_only(inheritance),
-        };
+        let is_only = if written.is_view() { written.is_only } else { is_only };
         if is_only || written.table.children.is_empty() {
             return vec![written.clone()];
         }

@@ -17,11 +17,11 @@ use crate::columns::{numbered_in_table, numbered_in_view};
 use crate::errors::infinite_recursion;
 use crate::query::{BoundQuery, with_columns};
 use crate::scope::{Item, Scope, ScopeColumn};
+use grammar::ast::{Dml, SelectItem, SetExpr, Statement};
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{LogicalPlan, RuleQuery};
 use plan::{OutputColumn, Relation};
 use schema::{Condition, Oid, Rule, RuleEvent};
-use sqlparser::ast::{self, SelectItem, SetExpr, Statement};
 use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
@@ -32,8 +32,10 @@ impl Binder<'_> {
         outer: &Scope<'_>,
     ) -> SqlResult<Option<BoundQuery>> {
         let verb = dml.verb();
-        let Some(name) = dml.target().filter(|_| !self.is_kept()) else { return Ok(None) };
-        let Ok((relation, name)) = self.target_relation(name) else { return Ok(None) };
+        if self.is_kept() {
+            return Ok(None);
+        }
+        let Ok((relation, name)) = self.target_relation(dml.target()) else { return Ok(None) };
 
         let levels = self.ruled_levels(dml, relation, name)?;
         if levels.is_empty() {
@@ -314,8 +316,7 @@ fn check_conflict(dml: DmlStatement<'_>, ruled: &RelationRules) -> SqlResult<()>
     };
     match dml {
         DmlStatement::Insert(insert)
-            if matches!(insert.on, Some(ast::OnInsert::OnConflict(_)))
-                && ruled.rules.iter().any(acts) =>
+            if insert.on_conflict.is_some() && ruled.rules.iter().any(acts) =>
         {
             Err(SqlError::not_supported(
                 "INSERT with ON CONFLICT clause cannot be used with table that has INSERT or \
@@ -332,7 +333,7 @@ fn check_in_with(levels: &[RelationRules]) -> SqlResult<()> {
     let actions: Vec<(&Rule, &Condition)> =
         rules().flat_map(|rule| rule.actions.iter().map(move |action| (rule, action))).collect();
     let is_notify = |action: &Condition| {
-        matches!(grammar::parse_statement(&action.query), Ok(Statement::NOTIFY { .. }))
+        matches!(grammar::parse_statement(&action.query), Ok(Statement::Notify { .. }))
     };
 
     // Without an unconditional INSTEAD rule the statement itself stays.
@@ -450,10 +451,8 @@ impl Binder<'_> {
         let scope = Scope::default();
         match statement {
             Statement::Query(query) => self.query(query, &scope),
-            Statement::Insert(insert) => self.insert(insert, &scope),
-            Statement::Update(update) => self.update(update, &scope),
-            Statement::Delete(delete) => self.delete(delete, &scope),
-            Statement::NOTIFY { channel, payload } => {
+            Statement::Dml(dml) => self.dml(dml, &scope),
+            Statement::Notify { channel, payload } => {
                 // It is done once, whatever the rows.
                 self.given = None;
 
@@ -477,32 +476,33 @@ fn reads_rows(text: &Condition) -> bool {
 
 /// The event that a statement is for others.
 fn event_of(statement: &Statement) -> Option<RuleEvent> {
-    match statement {
-        Statement::Insert(_) => Some(RuleEvent::Insert),
-        Statement::Update(_) => Some(RuleEvent::Update),
-        Statement::Delete(_) => Some(RuleEvent::Delete),
-        Statement::Query(query) => match &*query.body {
-            SetExpr::Insert(write) | SetExpr::Update(write) | SetExpr::Delete(write) => {
-                event_of(write)
-            }
-            _ => None,
-        },
-        _ => None,
+    let dml = match statement {
+        Statement::Dml(dml) => dml,
+        Statement::Query(query) if let SetExpr::Dml(dml) = &*query.body => dml,
+        _ => return None,
+    };
+    match **dml {
+        Dml::Insert(_) => Some(RuleEvent::Insert),
+        Dml::Update(_) => Some(RuleEvent::Update),
+        Dml::Delete(_) => Some(RuleEvent::Delete),
+        Dml::Merge(_) => None,
     }
 }
 
 fn returning_of(statement: &mut Statement) -> Option<&mut Option<Vec<SelectItem>>> {
-    match statement {
-        Statement::Insert(insert) => Some(&mut insert.returning),
-        Statement::Update(update) => Some(&mut update.returning),
-        Statement::Delete(delete) => Some(&mut delete.returning),
+    let dml = match statement {
+        Statement::Dml(dml) => dml,
         Statement::Query(query) => match &mut *query.body {
-            SetExpr::Insert(write) | SetExpr::Update(write) | SetExpr::Delete(write) => {
-                returning_of(write)
-            }
-            _ => None,
+            SetExpr::Dml(dml) => dml,
+            _ => return None,
         },
-        _ => None,
+        _ => return None,
+    };
+    match &mut **dml {
+        Dml::Insert(insert) => Some(&mut insert.returning),
+        Dml::Update(update) => Some(&mut update.returning),
+        Dml::Delete(delete) => Some(&mut delete.returning),
+        Dml::Merge(_) => None,
     }
 }
 

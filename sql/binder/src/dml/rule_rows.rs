@@ -5,17 +5,15 @@ use super::rule::RelationRules;
 use super::simple_view::rows_of;
 use super::statement::DmlStatement;
 use super::through::columns_then;
-use super::update::tables_beside;
 use crate::Binder;
 use crate::make::with_ctes;
 use crate::query::{cross, with_columns};
 use crate::scope::{Item, Scope};
-use crate::syntax::deleted_from;
+use grammar::ast;
 use plan::catalog_view::Relation;
 use plan::expr::ColId;
 use plan::logical::LogicalPlan;
 use schema::Table;
-use sqlparser::ast;
 use std::sync::Arc;
 use types::SqlResult;
 
@@ -87,14 +85,12 @@ impl Binder<'_> {
         match dml {
             DmlStatement::Insert(insert) => self.inserted_rows(insert, &written, outer),
             DmlStatement::Update(update) => {
-                let more = tables_beside(update);
-                let from = (needs_target.then_some(&update.table), more);
+                let from = (needs_target.then_some(&update.table), update.from.as_slice());
                 let parts = (update.selection.as_ref(), update.assignments.as_slice());
                 self.changed_rows(from, parts, &written, outer)
             }
             DmlStatement::Delete(delete) => {
-                let more = delete.using.as_deref().unwrap_or_default();
-                let from = (deleted_from(delete).first().filter(|_| needs_target), more);
+                let from = (needs_target.then_some(&delete.table), delete.using.as_slice());
                 self.changed_rows(from, (delete.selection.as_ref(), &[]), &written, outer)
             }
         }
@@ -106,9 +102,9 @@ impl Binder<'_> {
         dml: DmlStatement<'_>,
         ruled: &RelationRules,
     ) -> SqlResult<ResultRelation> {
-        match dml.target().filter(|_| ruled.is_below) {
-            Some(name) => self.written_to(name, dml.verb(), Some(ruled.oid)),
-            None => Ok(self.ruled(&ruled.relation, ruled.name.clone(), dml.verb())),
+        match ruled.is_below {
+            true => self.written_to(dml.target(), dml.verb(), Some(ruled.oid)),
+            false => Ok(self.ruled(&ruled.relation, ruled.name.clone(), dml.verb())),
         }
     }
 

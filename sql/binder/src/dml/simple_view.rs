@@ -3,14 +3,13 @@
 use super::result_relation::{CommandType, Layer, ResultRelation};
 use super::rule_rows::rule_table;
 use crate::columns::{column_numbers, view_numbers};
-use crate::inherit::is_only;
 use crate::scope::ScopeColumn;
 use crate::stored::view_query;
-use crate::syntax::has_group_by;
+use crate::syntax::first_table;
 use crate::{BindContext, Binder};
+use grammar::ast::{self, SetExpr, TableFactor};
 use plan::catalog_view::Relation;
 use schema::{Column, Oid, Table, TableKind, View};
-use sqlparser::ast::{self, SetExpr, TableFactor};
 use std::sync::Arc;
 use types::{SqlError, SqlResult};
 
@@ -65,7 +64,7 @@ impl Binder<'_> {
 
     /// The one relation that a view's query reads.
     pub(super) fn only_source(&self, select: &ast::Select) -> SqlResult<Relation> {
-        let Some(TableFactor::Table { name, .. }) = select.from.first().map(|f| &f.relation) else {
+        let Some(ast::TableRef { name, .. }) = first_table(select) else {
             return Err(SqlError::internal("a view without a table"));
         };
         let (schema, relation, span) = self.relation_name(name)?;
@@ -78,10 +77,7 @@ impl Binder<'_> {
 
 /// `FROM ONLY t`.
 pub(super) fn reads_only(select: &ast::Select) -> bool {
-    match select.from.first().map(|from| &from.relation) {
-        Some(TableFactor::Table { inheritance, .. }) => is_only(inheritance.as_ref()),
-        _ => false,
-    }
+    first_table(select).is_some_and(|table| table.only)
 }
 
 /// A table that stands for the rows of a view: nothing is stored in it.
@@ -102,7 +98,7 @@ const NOT_ONE_TABLE: &str = "that do not select from a single table or view";
 /// The SELECT of a view over one relation, or why the view is more than that.
 #[allow(clippy::type_complexity)]
 pub(super) fn simple_select(view: &View) -> SqlResult<Result<Box<ast::Select>, &'static str>> {
-    let ast::Query { with, body, limit_clause, fetch, .. } = *view_query(view)?;
+    let ast::Query { with, body, limit, offset, .. } = *view_query(view)?;
     let select = match *body {
         SetExpr::Select(select) => select,
         SetExpr::SetOperation { .. } => {
@@ -112,7 +108,7 @@ pub(super) fn simple_select(view: &View) -> SqlResult<Result<Box<ast::Select>, &
         _ => return Ok(Err(NOT_ONE_TABLE)),
     };
 
-    let is_limited = limit_clause.is_some() || fetch.is_some();
+    let is_limited = limit.is_some() || offset.is_some();
     Ok(match refusal(&select, with.is_some(), is_limited) {
         Some(reason) => Err(reason),
         None => Ok(select),
@@ -123,9 +119,7 @@ pub(super) fn simple_select(view: &View) -> SqlResult<Result<Box<ast::Select>, &
 fn refusal(select: &ast::Select, has_with: bool, is_limited: bool) -> Option<&'static str> {
     // Rows of a function cannot be written to.
     let is_one_table = match select.from.as_slice() {
-        [from] => {
-            matches!(from.relation, TableFactor::Table { args: None, .. }) && from.joins.is_empty()
-        }
+        [from] => matches!(from.relation, TableFactor::Table { .. }) && from.joins.is_empty(),
         _ => false,
     };
     let is_sampled = is_one_table
@@ -134,7 +128,7 @@ fn refusal(select: &ast::Select, has_with: bool, is_limited: bool) -> Option<&'s
     // As in PostgreSQL, the first reason that applies is told.
     let reasons = [
         (select.distinct.is_some(), "containing DISTINCT"),
-        (has_group_by(select), "containing GROUP BY"),
+        (!select.group_by.is_empty(), "containing GROUP BY"),
         (select.having.is_some(), "containing HAVING"),
         (has_with, "containing WITH"),
         (is_limited, "containing LIMIT or OFFSET"),

@@ -2,8 +2,7 @@
 
 use super::result_relation::CommandType;
 use crate::scope::fold;
-use crate::syntax::deleted_from;
-use sqlparser::ast::{self, SelectItem, TableFactor, TableObject};
+use grammar::ast::{self, SelectItem};
 use std::ops::ControlFlow;
 
 /// INSERT, UPDATE or DELETE.
@@ -23,21 +22,11 @@ impl<'a> DmlStatement<'a> {
         }
     }
 
-    pub(super) fn target(self) -> Option<&'a ast::ObjectName> {
-        if let DmlStatement::Insert(ast::Insert { table: TableObject::TableName(name), .. }) = self
-        {
-            return Some(name);
-        }
-        let TableFactor::Table { name, .. } = self.changed_table()? else { return None };
-        Some(name)
-    }
-
-    /// The target of UPDATE or DELETE, which is written like an item of FROM.
-    fn changed_table(self) -> Option<&'a TableFactor> {
+    pub(super) fn target(self) -> &'a ast::ObjectName {
         match self {
-            DmlStatement::Insert(_) => None,
-            DmlStatement::Update(update) => Some(&update.table.relation),
-            DmlStatement::Delete(delete) => Some(&deleted_from(delete).first()?.relation),
+            DmlStatement::Insert(insert) => &insert.table,
+            DmlStatement::Update(update) => &update.table.name,
+            DmlStatement::Delete(delete) => &delete.table.name,
         }
     }
 
@@ -51,11 +40,12 @@ impl<'a> DmlStatement<'a> {
 
     /// The name by which the statement refers to the target.
     pub(super) fn alias(self) -> Option<String> {
-        if let DmlStatement::Insert(insert) = self {
-            return insert.table_alias.as_ref().map(|alias| fold(&alias.alias));
-        }
-        let TableFactor::Table { alias, .. } = self.changed_table()? else { return None };
-        alias.as_ref().map(|alias| fold(&alias.name))
+        let table = match self {
+            DmlStatement::Insert(insert) => return insert.table_alias.as_ref().map(fold),
+            DmlStatement::Update(update) => &update.table,
+            DmlStatement::Delete(delete) => &delete.table,
+        };
+        table.alias.as_ref().map(|alias| fold(&alias.name))
     }
 
     /// Whether it decides by rows: `WHERE true` does not.
@@ -71,7 +61,10 @@ impl<'a> DmlStatement<'a> {
 /// Whether a text of a rule names columns of `old` or `new`.
 fn names_column(condition: Option<&ast::Expr>) -> bool {
     let look = |expr: &ast::Expr| match expr {
-        ast::Expr::Identifier(_) | ast::Expr::CompoundIdentifier(_) => ControlFlow::Break(()),
+        ast::Expr::Identifier(_)
+        | ast::Expr::CompoundIdentifier(_)
+        | ast::Expr::CurrentOf(_)
+        | ast::Expr::QualifiedWildcard(..) => ControlFlow::Break(()),
         _ => ControlFlow::Continue(()),
     };
     condition.is_some_and(|condition| ast::visit_expressions(condition, look).is_break())

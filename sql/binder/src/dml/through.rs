@@ -6,11 +6,12 @@ use crate::columns::{column_numbers, view_numbers};
 use crate::make::extended;
 use crate::query::{Clause, OutputExpr};
 use crate::scope::{Item, Scope, ScopeColumn, fold};
+use crate::syntax::first_table;
+use grammar::ast;
 use plan::expr::parts::{nodes_after, replace};
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{LogicalPlan, PolicyCheck};
 use schema::{CheckOption, View, ViewSource};
-use sqlparser::ast::{self, TableFactor};
 use types::{SqlError, SqlResult};
 
 /// Nodes of the largest expression that views may compute of each other.
@@ -220,8 +221,7 @@ impl Binder<'_> {
         below: &Item,
         numbers: &[u32],
     ) -> SqlResult<Item> {
-        let Some(TableFactor::Table { name, alias, .. }) = select.from.first().map(|f| &f.relation)
-        else {
+        let Some(ast::TableRef { name, alias, .. }) = first_table(select) else {
             return Err(SqlError::internal("a view without a table"));
         };
         let (schema, relation, _) = self.relation_name(name)?;

@@ -8,13 +8,13 @@ use crate::make::oid_constant;
 use crate::query::{BoundQuery, Clause};
 use crate::scope::{Item, Scope, fold};
 use crate::stamps::Stamp;
+use grammar::ast::{self, SelectItem};
 use plan::expr::{ColId, Expr};
 use plan::logical::{LogicalPlan, Target, Update};
 use plan::routes::Routes;
 use schema::PolicyCommand;
-use sqlparser::ast::{self, SelectItem, TableFactor};
 use std::sync::Arc;
-use types::{SqlError, SqlResult, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     pub fn update(&mut self, update: &ast::Update, outer: &Scope<'_>) -> SqlResult<BoundQuery> {
@@ -31,14 +31,12 @@ impl Binder<'_> {
         outer: &Scope<'_>,
     ) -> SqlResult<BoundQuery> {
         let given = self.given.take();
-        let TableFactor::Table { name, alias, inheritance, .. } = &update.table.relation else {
-            return Err(SqlError::not_supported("UPDATE needs a table"));
-        };
+        let ast::TableRef { name, only, alias } = &update.table;
         let written = self.written(name, CommandType::Update)?;
 
         // Each table that holds rows has a plan of its own: columns and indexes differ.
         let mut routes = None;
-        let targets = self.targets(&written, inheritance.as_ref());
+        let targets = self.targets(&written, *only);
         let all = self.write_each(&targets, |binder, written| {
             // The binding of each table takes the rows of a rule, if there are any.
             binder.given.clone_from(&given);
@@ -70,11 +68,9 @@ impl Binder<'_> {
         let found = with_places(&old);
         self.found_item = Some(item.clone());
         let (rows, item) = self.through(written, rows, item, true)?;
-        let from = tables_beside(update);
 
         let target = (written, row_key);
-        let parts =
-            |binder: &mut Self| binder.update_parts(update, from, rows, item, target, outer);
+        let parts = |binder: &mut Self| binder.update_parts(update, rows, item, target, outer);
         let (input, assignments, items) = self.in_level(Clause::From, parts)?;
         self.target = written.access;
         let returning = update.returning.as_deref();
@@ -138,14 +134,13 @@ impl Binder<'_> {
     fn update_parts(
         &mut self,
         update: &ast::Update,
-        from: &[ast::TableWithJoins],
         found: LogicalPlan,
         item: Item,
         (written, row_key): (&ResultRelation, ColId),
         outer: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Vec<(usize, Expr)>, Vec<Item>)> {
         let mut scope = self.level_scope(outer);
-        let mut rel = self.beside_tables((found, item), from, &mut scope)?;
+        let mut rel = self.beside_tables((found, item), &update.from, &mut scope)?;
         self.enter(Clause::Set);
         let assignments = self.assignments(&update.assignments, written, &scope)?;
         if let Some(selection) = &update.selection {
@@ -174,15 +169,5 @@ impl Binder<'_> {
                 None => self.new_column("?dropped?", table.columns[position].ty),
             })
             .collect()
-    }
-}
-
-/// The tables of `UPDATE … FROM`.
-pub(crate) fn tables_beside(update: &ast::Update) -> &[ast::TableWithJoins] {
-    match &update.from {
-        None => &[][..],
-        Some(
-            ast::UpdateTableFromKind::AfterSet(from) | ast::UpdateTableFromKind::BeforeSet(from),
-        ) => from.as_slice(),
     }
 }

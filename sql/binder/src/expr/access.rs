@@ -2,14 +2,13 @@
 
 use super::call::CallName;
 use super::in_list::unnest;
-use crate::errors::{no_json_slices, no_subscripts, syntax_error};
+use crate::errors::{no_json_slices, no_subscripts};
 use crate::make::{function_call, int4, text_array};
 use crate::scope::{Scope, find_item, fold};
 use crate::{Binder, can_coerce};
 use functions::{ARRAY_SLICE, NAME_ELEMENT};
+use grammar::ast::{self, AccessExpr, Span, Spanned, Subscript};
 use plan::expr::{Expr, ExprKind};
-use sqlparser::ast::{self, AccessExpr, Spanned, Subscript};
-use sqlparser::tokenizer::Span;
 use types::cast::CastContext;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -23,14 +22,13 @@ impl Binder<'_> {
         let (mut value, mut rest) = self.access_root(root, chain, scope)?;
         while let [access, tail @ ..] = rest {
             match access {
-                AccessExpr::Dot(ast::Expr::Identifier(name)) => {
+                AccessExpr::Field(name) => {
                     value = self.field(value, name)?;
                     rest = tail;
                 }
-                AccessExpr::Dot(other) => {
-                    return Err(SqlError::not_supported(format!(
-                        "access is not supported: {other}"
-                    )));
+                AccessExpr::Star(star) => {
+                    let message = "row expansion via \"*\" is not supported here";
+                    return Err(self.error_at(star.0, sqlstate::FEATURE_NOT_SUPPORTED, message));
                 }
                 AccessExpr::Subscript(_) => {
                     // Subscripts in a row belong together: one for each dimension.
@@ -43,44 +41,23 @@ impl Binder<'_> {
         Ok(value)
     }
 
-    /// The value in front, and what is left of the chain. `t.a[1]` arrives as the name t with the
-    /// accesses .a and [1]; `(t).a` is the column a, too, when t is a table.
+    /// The value in front, and what is left of the chain.
     fn access_root<'c>(
         &mut self,
         root: &ast::Expr,
         chain: &'c [AccessExpr],
         scope: &Scope<'_>,
     ) -> SqlResult<(Expr, &'c [AccessExpr])> {
-        // Names without subscripts in between may be `schema.table.column`.
-        let mut idents = Vec::new();
-        let mut rest = chain;
-        if let ast::Expr::Identifier(first) = root {
-            while let [AccessExpr::Dot(ast::Expr::Identifier(next)), tail @ ..] = rest {
-                if idents.is_empty() {
-                    idents.push(first.clone());
-                }
-                idents.push(next.clone());
-                rest = tail;
-            }
-        }
-
         // In `(t).a`, t is a column if there is one of that name, and else a table.
-        if let (
-            ast::Expr::Identifier(table),
-            [AccessExpr::Dot(ast::Expr::Identifier(next)), tail @ ..],
-        ) = (unnest(root), rest)
+        if let (ast::Expr::Identifier(table), [AccessExpr::Field(column), rest @ ..]) =
+            (unnest(root), chain)
             && self.find_column(table, scope)?.is_none()
             && find_item(scope, &fold(table)).is_some()
         {
-            idents = vec![table.clone(), next.clone()];
-            rest = tail;
+            return Ok((self.qualified_column(&[table.clone(), column.clone()], scope)?, rest));
         }
 
-        let value = match idents.as_slice() {
-            [] => self.expr(root, scope)?,
-            idents => self.qualified_column(idents, scope)?,
-        };
-        Ok((value, rest))
+        Ok((self.expr(root, scope)?, chain))
     }
 
     fn subscript(
@@ -205,7 +182,7 @@ impl Binder<'_> {
         for subscript in subscripts {
             let (lower, upper) = match subscript {
                 Subscript::Index { index } => (int4(1), self.array_bound(index, scope)?),
-                Subscript::Slice { lower_bound, upper_bound, stride: None } => {
+                Subscript::Slice { lower_bound, upper_bound } => {
                     let lower = lower_bound.as_ref().map(|e| self.array_bound(e, scope));
                     let upper = upper_bound.as_ref().map(|e| self.array_bound(e, scope));
                     let (lower, upper) = (lower.transpose()?, upper.transpose()?);
@@ -213,10 +190,6 @@ impl Binder<'_> {
                         lower.unwrap_or_else(|| int4(i32::MIN)),
                         upper.unwrap_or_else(|| int4(i32::MAX)),
                     )
-                }
-                // `a[1:9:2]`: the parser accepts a step, PostgreSQL does not.
-                other => {
-                    return Err(syntax_error(format!("syntax error at or near \"{other}\"")));
                 }
             };
             args.extend([lower, upper]);
@@ -252,7 +225,7 @@ fn too_many_dimensions(count: usize) -> SqlError {
 fn leading_subscripts(chain: &[AccessExpr]) -> Vec<Subscript> {
     let subscript = |access: &AccessExpr| match access {
         AccessExpr::Subscript(subscript) => Some(subscript.clone()),
-        AccessExpr::Dot(_) => None,
+        AccessExpr::Field(_) | AccessExpr::Star(_) => None,
     };
     chain.iter().map_while(subscript).collect()
 }

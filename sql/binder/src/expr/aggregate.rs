@@ -1,7 +1,8 @@
 //! Calls of aggregates.
 
+use super::SortOrder;
 use super::arguments::Args;
-use super::call::{CallName, is_window, no_function, plain_args, sort_key, spread_all};
+use super::call::{CallName, is_window, no_function, spread_all};
 use crate::Binder;
 use crate::deparse::tree::Form;
 use crate::make::{columns_read, int4, is_among, type_oids};
@@ -9,10 +10,10 @@ use crate::query::Clause;
 use crate::resolve::Choice;
 use crate::scope::Scope;
 use functions::Aggregate;
+use grammar::ast::{self, Spanned};
 use plan::HostFunction;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{AggregateCall, SortKey};
-use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments, Spanned};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Oid, SqlResult, SqlType, sqlstate};
@@ -54,7 +55,7 @@ impl Binder<'_> {
         is_written: bool,
         scope: &Scope<'_>,
     ) -> SqlResult<(AggregateCall, OverRows)> {
-        let (distinct, star, mut order_asts) = aggregate_modifiers(call);
+        let (distinct, star, mut order_asts) = (call.distinct, call.star, call.order_by.as_slice());
         self.check_within_group(call, name, order_asts)?;
 
         // The ORDER BY of an ordered-set aggregate stands in WITHIN GROUP.
@@ -114,9 +115,8 @@ impl Binder<'_> {
         name: &CallName,
         args: &[Expr],
     ) -> SqlResult<()> {
-        let places = plain_args(call).unwrap_or_default();
         for (at, arg) in args.iter().enumerate() {
-            let place = places.get(at).map_or(name.span, |arg| arg.span());
+            let place = call.args.get(at).map_or(name.span, |arg| arg.value.span());
             self.check_distinct(arg.ty, place)?;
         }
         Ok(())
@@ -134,7 +134,7 @@ impl Binder<'_> {
     pub fn sort_item(&mut self, item: &ast::OrderByExpr, scope: &Scope<'_>) -> SqlResult<SortKey> {
         let expr = self.expr(&item.expr, scope)?;
         self.check_order(expr.ty, item.expr.span())?;
-        Ok(sort_key(self.decided(expr)?, &item.options))
+        Ok(SortOrder::of(item).key(self.decided(expr)?))
     }
 
     /// Fails if an aggregate with DISTINCT orders by something else than its arguments.
@@ -154,21 +154,6 @@ impl Binder<'_> {
         }
         Ok(())
     }
-}
-
-/// DISTINCT, `*`, ORDER BY of a call.
-pub(super) fn aggregate_modifiers(call: &ast::Function) -> (bool, bool, &[ast::OrderByExpr]) {
-    let FunctionArguments::List(list) = &call.args else { return (false, false, &[]) };
-    let distinct = matches!(list.duplicate_treatment, Some(ast::DuplicateTreatment::Distinct));
-    let star = matches!(
-        list.args.as_slice(),
-        [FunctionArg::Unnamed(FunctionArgExpr::Wildcard | FunctionArgExpr::WildcardWithOptions(_))]
-    );
-    let order = list.clauses.iter().find_map(|clause| match clause {
-        ast::FunctionArgumentClause::OrderBy(order) => Some(order.as_slice()),
-        _ => None,
-    });
-    (distinct, star, order.unwrap_or_default())
 }
 
 // Which aggregate a call means.

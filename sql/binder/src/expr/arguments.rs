@@ -1,13 +1,13 @@
 //! The arguments of a call, and how they fit the parameters of a function: by position, by name,
 //! VARIADIC, with defaults for those that are left out.
 
-use super::call::{CallName, plain_arg};
+use super::call::CallName;
 use crate::Binder;
-use crate::errors::qualified_name;
+use crate::errors::{qualified_name, unsupported_argument};
 use crate::resolve::Signature;
 use crate::scope::{Scope, fold};
+use grammar::ast;
 use plan::expr::Expr;
-use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArgOperator, FunctionArguments};
 use types::{Oid, SqlResult, oid, sqlstate};
 
 /// The arguments of a call.
@@ -137,30 +137,6 @@ fn array_over(ty: Oid) -> Oid {
     }
 }
 
-/// An argument's name and value.
-fn named(arg: &FunctionArg) -> Option<(&ast::Ident, &ast::Expr)> {
-    use FunctionArgOperator::{Assignment, RightArrow};
-    match arg {
-        FunctionArg::Named { name, arg: FunctionArgExpr::Expr(value), operator }
-        | FunctionArg::ExprNamed {
-            name: ast::Expr::Identifier(name),
-            arg: FunctionArgExpr::Expr(value),
-            operator,
-        } if matches!(operator, RightArrow | Assignment) => Some((name, value)),
-        _ => None,
-    }
-}
-
-/// `VARIADIC array`.
-fn variadic(value: &ast::Expr) -> Option<&ast::Expr> {
-    match value {
-        ast::Expr::Prefixed { prefix, value } if prefix.value.eq_ignore_ascii_case("variadic") => {
-            Some(value)
-        }
-        _ => None,
-    }
-}
-
 impl Binder<'_> {
     /// Binds the arguments of a call.
     pub(crate) fn arguments(
@@ -169,47 +145,21 @@ impl Binder<'_> {
         name: &CallName,
         scope: &Scope<'_>,
     ) -> SqlResult<Args> {
-        let FunctionArguments::List(list) = &call.args else {
-            return Ok(self.call_args(call, scope)?.into());
-        };
-        self.argument_list(&list.args, name, scope)
-    }
+        if call.star {
+            return Err(unsupported_argument("*"));
+        }
 
-    /// The same of a list.
-    pub(crate) fn argument_list(
-        &mut self,
-        list: &[FunctionArg],
-        name: &CallName,
-        scope: &Scope<'_>,
-    ) -> SqlResult<Args> {
         let mut args = Args::default();
-        for arg in list {
-            let value = match (named(arg), arg) {
-                (Some((ident, value)), _) => {
-                    self.add_name(&mut args, ident)?;
-                    value
-                }
+        for arg in &call.args {
+            if let Some(ident) = &arg.name {
+                self.add_name(&mut args, ident)?;
+            } else if !args.names.is_empty() {
                 // For example `f(a => 1, 2)`.
-                (None, _) if !args.names.is_empty() => {
-                    return Err(self.error_at(
-                        name.span,
-                        sqlstate::SYNTAX_ERROR,
-                        "positional argument cannot follow named argument",
-                    ));
-                }
-                // `f(t.*)` is `f(t)`.
-                (None, FunctionArg::Unnamed(FunctionArgExpr::QualifiedWildcard(table))) => {
-                    let row = self.wildcard_row(table, scope)?;
-                    args.values.push(row);
-                    continue;
-                }
-                (None, arg) => plain_arg(arg)?,
-            };
-
-            // `VARIADIC array` arrives as one expression with a word in front of it.
-            let array = variadic(value);
-            args.variadic |= array.is_some();
-            args.values.push(self.expr(array.unwrap_or(value), scope)?);
+                let message = "positional argument cannot follow named argument";
+                return Err(self.error_at(name.span, sqlstate::SYNTAX_ERROR, message));
+            }
+            args.variadic |= arg.variadic;
+            args.values.push(self.expr(&arg.value, scope)?);
         }
         Ok(args)
     }

@@ -1,7 +1,6 @@
 //! Calls by name: scalar functions, aggregates, window functions, set-returning functions, functions
 //! of the session, and types used as functions.
 
-use super::aggregate::aggregate_modifiers;
 use super::arguments::Args;
 use super::resolve_call::{AnyFunction, Meaning, ResolvedCall};
 use crate::Binder;
@@ -12,12 +11,10 @@ use crate::make::{function_call, type_oids};
 use crate::polymorphic::{Polymorphic, check_known, polymorphic};
 use crate::resolve::{self, Choice, Signature};
 use crate::scope::{Scope, fold};
-use crate::syntax::idents;
 use functions::{Body, Function};
+use grammar::ast::{self, Span};
 use plan::expr::{Expr, ExprKind};
 use plan::logical::{FunctionSource, SortKey};
-use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments};
-use sqlparser::tokenizer::Span;
 use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
@@ -25,13 +22,6 @@ impl Binder<'_> {
         let name = call_name(&call.name)?;
         if let Some(over) = &call.over {
             return self.window_call(call, &name, over, scope);
-        }
-
-        // `current_date` and its kin are calls without parentheses.
-        if crate::names::is_bare_call(call)
-            && let Some(expr) = self.bare_word(&name.name)?
-        {
-            return Ok(expr);
         }
 
         // A stored text that names a function by its OID means one of a user, and no built-in one.
@@ -58,20 +48,13 @@ impl Binder<'_> {
 
     /// The positional arguments of a call.
     pub fn call_args(&mut self, call: &ast::Function, scope: &Scope<'_>) -> SqlResult<Vec<Expr>> {
-        let FunctionArguments::List(list) = &call.args else {
-            return self.exprs(&plain_args(call)?, scope);
-        };
-        let mut args = Vec::with_capacity(list.args.len());
-        for arg in &list.args {
-            args.push(match arg {
-                // `f(t.*)` is `f(t)`.
-                FunctionArg::Unnamed(FunctionArgExpr::QualifiedWildcard(name)) => {
-                    self.wildcard_row(name, scope)?
-                }
-                arg => self.expr(plain_arg(arg)?, scope)?,
-            });
+        if call.star {
+            return Err(unsupported_argument("*"));
         }
-        Ok(args)
+        if let Some(arg) = call.args.iter().find(|arg| arg.variadic) {
+            return Err(unsupported_argument(arg));
+        }
+        call.args.iter().map(|arg| self.expr(&arg.value, scope)).collect()
     }
 
     /// A call of a function by name from another construct (`LIKE … ESCAPE`, EXTRACT).
@@ -184,10 +167,22 @@ pub(super) fn spread_all<'f>(
     (signatures, declared)
 }
 
-/// A sort key with PostgreSQL's default for NULLs.
-pub(crate) fn sort_key(expr: Expr, options: &ast::OrderByOptions) -> SortKey {
-    let desc = matches!(options.sort, Some(ast::OrderBySort::Desc));
-    SortKey { expr, desc, nulls_first: options.nulls_first.unwrap_or(desc), rules: None }
+/// The direction of an item of ORDER BY, with PostgreSQL's default for NULLs.
+#[derive(Clone, Copy)]
+pub(crate) struct SortOrder {
+    desc: bool,
+    nulls_first: bool,
+}
+
+impl SortOrder {
+    pub(crate) fn of(item: &ast::OrderByExpr) -> SortOrder {
+        let desc = matches!(item.sort, Some(ast::OrderBySort::Desc));
+        SortOrder { desc, nulls_first: item.nulls_first.unwrap_or(desc) }
+    }
+
+    pub(crate) fn key(self, expr: Expr) -> SortKey {
+        SortKey { expr, desc: self.desc, nulls_first: self.nulls_first, rules: None }
+    }
 }
 
 // The name of a called function, and what it says by itself.
@@ -223,8 +218,7 @@ impl CallName {
 
 /// Takes a function's name apart.
 pub(crate) fn call_name(name: &ast::ObjectName) -> SqlResult<CallName> {
-    let idents: Vec<&ast::Ident> = idents(name).collect();
-    match idents.as_slice() {
+    match name.0.as_slice() {
         [ident] => {
             let name = fold(ident);
 
@@ -280,7 +274,7 @@ pub(super) fn is_window(name: &str) -> bool {
 impl Binder<'_> {
     /// What only aggregates have, in the call of a function that is none.
     fn check_plain_call(&self, call: &ast::Function, name: &CallName) -> SqlResult<()> {
-        let (distinct, star, order) = aggregate_modifiers(call);
+        let (distinct, star, order) = (call.distinct, call.star, &call.order_by);
 
         // The first of these is told.
         let what = match call {
@@ -311,25 +305,6 @@ impl Binder<'_> {
         };
         let message = format!("{what}, but {function} is not an aggregate function");
         Err(self.error_at(name.span, sqlstate::WRONG_OBJECT_TYPE, message))
-    }
-}
-
-/// The expressions of a call's arguments; named and starred ones are refused.
-pub(crate) fn plain_args(call: &ast::Function) -> SqlResult<Vec<&ast::Expr>> {
-    match &call.args {
-        FunctionArguments::None => Ok(Vec::new()),
-        FunctionArguments::Subquery(_) => {
-            Err(SqlError::not_supported("a subquery as the only argument needs more parentheses"))
-        }
-        FunctionArguments::List(list) => list.args.iter().map(plain_arg).collect(),
-    }
-}
-
-pub(super) fn plain_arg(arg: &FunctionArg) -> SqlResult<&ast::Expr> {
-    match arg {
-        FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => Ok(expr),
-        FunctionArg::Named { arg: FunctionArgExpr::Expr(expr), .. } => Ok(expr),
-        other => Err(unsupported_argument(other)),
     }
 }
 

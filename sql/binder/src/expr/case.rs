@@ -4,10 +4,9 @@ use crate::Binder;
 use crate::deparse::tree::Form;
 use crate::make::function_call;
 use crate::scope::Scope;
+use grammar::ast::{self, Span, Spanned};
 use plan::expr::case_operand::{BIND, OPERAND};
 use plan::expr::{Expr, ExprKind};
-use sqlparser::ast::{self, Spanned};
-use sqlparser::tokenizer::Span;
 use types::{SqlResult, SqlType};
 
 impl Binder<'_> {

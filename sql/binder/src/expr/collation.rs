@@ -8,11 +8,11 @@ use crate::errors::undefined_collation;
 use crate::make::{function_call, oid_constant};
 use crate::notes::Meaning;
 use crate::scope::Scope;
-use crate::syntax::{first_ident, folded_parts, idents};
+use crate::syntax::folded_parts;
 use functions::{COLLATED, quote_identifier};
+use grammar::ast::{self, Spanned};
 use plan::expr::Expr;
 use schema::descriptor::Collation;
-use sqlparser::ast::{self, Spanned};
 use std::sync::Arc;
 use types::{SqlResult, SqlType, oid};
 
@@ -65,16 +65,15 @@ impl Binder<'_> {
 
         // PostgreSQL points at the word COLLATE.
         let Some(found) = found else {
-            let position =
-                first_ident(name).and_then(|first| self.position_before(first.span, "collate"));
+            let position = self.position_before(name.0[0].span, "collate");
             return Err(place_at(undefined_collation(&parts.join(".")), position));
         };
 
         // Stored texts keep those of users as they keep types.
-        if let (Some(first), Some(last)) = (first_ident(name), idents(name).last())
-            && found.oid > types::BUILT_IN_MAX
-        {
-            self.note(first.span, last.span, || Meaning::Type(found.oid, found.name.clone()));
+        if found.oid > types::BUILT_IN_MAX {
+            self.note(name.0[0].span, name.last().span, || {
+                Meaning::Type(found.oid, found.name.clone())
+            });
         }
         Ok(found)
     }

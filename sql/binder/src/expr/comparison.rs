@@ -4,9 +4,8 @@ use super::operator::place_at;
 use crate::Binder;
 use crate::make::and_or;
 use crate::scope::Scope;
-use grammar::node::Node;
+use grammar::ast::{self, Spanned};
 use plan::expr::{Expr, ExprKind};
-use sqlparser::ast::{self, Spanned};
 use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
@@ -43,16 +42,16 @@ impl Binder<'_> {
     pub(super) fn between(
         &mut self,
         arg: &ast::Expr,
-        negated: bool,
+        (negated, symmetric): (bool, bool),
         low: &ast::Expr,
         high: &ast::Expr,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
         // SYMMETRIC: the bounds may come in either order.
-        if let Some(Node::Symmetric(low)) = Node::of(low) {
+        if symmetric {
             let parts = vec![
-                self.between(arg, negated, low, high, scope)?,
-                self.between(arg, negated, high, low, scope)?,
+                self.between(arg, (negated, false), low, high, scope)?,
+                self.between(arg, (negated, false), high, low, scope)?,
             ];
             return Ok(and_or(negated, parts));
         }

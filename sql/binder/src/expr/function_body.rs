@@ -5,15 +5,14 @@ use crate::Binder;
 use crate::make::int8;
 use crate::query::{BoundQuery, Clause};
 use crate::scope::Scope;
-use crate::syntax::has_group_by;
 use functions::Volatility;
-use grammar::{Parsed, ParsedStatement};
+use grammar::ParsedStatement;
+use grammar::ast::{self, SelectItem, SetExpr, Statement};
 use plan::expr::{Expr, ExprKind, Subquery, SubqueryKind};
 use plan::logical::LogicalPlan;
 use plan::volatility::is_pure;
 use plan::{CatalogView, HostFunction};
 use schema::ViewSource;
-use sqlparser::ast::{self, SelectItem, SetExpr, Statement};
 use types::{Oid, SqlResult};
 
 /// Longest text by which a query in place of a call is known.
@@ -116,9 +115,9 @@ impl Binder<'_> {
 }
 
 /// The query that a body consists of.
-pub(super) fn only_query(statements: &[Parsed]) -> Option<&ast::Query> {
+pub(super) fn only_query(statements: &[ParsedStatement]) -> Option<&ast::Query> {
     match statements {
-        [Parsed::Statement(ParsedStatement { ast: Statement::Query(query), .. })] => Some(query),
+        [ParsedStatement { ast: Statement::Query(query), .. }] => Some(query),
         _ => None,
     }
 }
@@ -134,14 +133,14 @@ pub(crate) fn only_value(query: &ast::Query) -> Option<&ast::Expr> {
 
     // Only without any clause is it certain that there is one row with this value.
     let is_bare = query.with.is_none()
-        && query.order_by.is_none()
-        && query.limit_clause.is_none()
-        && query.fetch.is_none()
+        && query.order_by.is_empty()
+        && query.limit.is_none()
+        && query.offset.is_none()
         && select.from.is_empty()
         && select.selection.is_none()
         && select.having.is_none()
         && select.distinct.is_none()
-        && !has_group_by(select);
+        && select.group_by.is_empty();
     is_bare.then_some(value)
 }
 

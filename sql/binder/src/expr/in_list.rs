@@ -7,14 +7,13 @@ use super::resolve_call::{AnyFunction, Meaning};
 use super::rows::is_written_row;
 use crate::common::common_type;
 use crate::deparse::tree::Form;
-use crate::errors::unsupported_operator;
 use crate::make::and_or;
 use crate::polymorphic::polymorphic;
 use crate::scope::Scope;
 use crate::{Binder, can_coerce};
+use grammar::ast::{self, BinaryOperator as B, Spanned};
 use plan::catalog_view::{HostFunction, Quantifier};
 use plan::expr::{Expr, ExprKind};
-use sqlparser::ast::{self, BinaryOperator as B, Spanned};
 use std::sync::Arc;
 use types::cast::CastContext;
 use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -32,7 +31,6 @@ impl Binder<'_> {
             ast::InTarget::Subquery(query) => {
                 return self.in_subquery(arg, query, negated, scope);
             }
-            _ => return Err(SqlError::not_supported("this form of IN is not supported")),
         };
 
         // `(a, b) IN ((1, 2), (3, 4))` compares fields, and not records.
@@ -198,11 +196,11 @@ impl Binder<'_> {
         all: bool,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let symbol = symbol(op).ok_or_else(|| unsupported_operator(op))?;
+        let symbol = symbol(op)?;
 
         // `1 = ANY (SELECT …)` compares with rows, `1 = ANY (array)` with elements.
         if let ast::Expr::Subquery(query) = unnest(right) {
-            return self.quantified(left, (schema_of(op), &symbol), query, all, scope);
+            return self.quantified(left, (schema_of(op), symbol), query, all, scope);
         }
 
         let position = self.operator_position(left.span());
@@ -212,19 +210,14 @@ impl Binder<'_> {
         let element = quantified_element(array.ty.oid).map_err(|e| place_at(e, position))?;
 
         // The pattern operators of `citext` are built-in ones under other symbols.
-        let function = self.user_operator(schema_of(op), &symbol, arg.ty.oid, element);
-        if let Some(function) = function.filter(|_| text_operator(&symbol, arg.ty.oid) == symbol) {
-            let test = self.quantify_user_operator(
-                (symbol.as_str(), function),
-                arg,
-                (array, element),
-                all,
-            );
+        let function = self.user_operator(schema_of(op), symbol, arg.ty.oid, element);
+        if let Some(function) = function.filter(|_| text_operator(symbol, arg.ty.oid) == symbol) {
+            let test = self.quantify_user_operator((symbol, function), arg, (array, element), all);
             return test.map_err(|e| place_at(e, position));
         }
 
         let is_own = self.is_stored || function.is_some();
-        let symbol = if is_own { text_operator(&symbol, arg.ty.oid) } else { symbol.as_str() };
+        let symbol = if is_own { text_operator(symbol, arg.ty.oid) } else { symbol };
         self.quantify(symbol, arg, (array, element), all).map_err(|e| place_at(e, position))
     }
 

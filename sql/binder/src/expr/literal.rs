@@ -1,13 +1,12 @@
 //! Literals, parameters, typed strings, intervals, arrays.
 
 use crate::coerce::is_vector;
-use crate::errors::{no_array_type, syntax_error};
+use crate::errors::no_array_type;
 use crate::make::{int4, int8};
 use crate::scope::Scope;
 use crate::{Binder, unknown_text};
+use grammar::ast::{self, Span, Value};
 use plan::expr::{Expr, ExprKind};
-use sqlparser::ast::{self, Value};
-use sqlparser::tokenizer::Span;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Highest number of a parameter, as the protocol counts them in 16 bits.
@@ -16,20 +15,14 @@ const PARAM_MAX: usize = 65_535;
 impl Binder<'_> {
     pub(super) fn value(&mut self, literal: &ast::ValueWithSpan) -> SqlResult<Expr> {
         match &literal.value {
-            Value::Number(text, _) => self.number(text),
-            Value::SingleQuotedString(s)
-            | Value::EscapedStringLiteral(s)
-            | Value::NationalStringLiteral(s) => Ok(self.text_literal(s, literal.span)),
+            Value::Number(text) => self.number(text),
+            Value::String(s) | Value::NationalString(s) => Ok(self.text_literal(s, literal.span)),
             // `B'101'` and `X'1F'`.
-            Value::SingleQuotedByteStringLiteral(digits) => self.bits('b', digits, literal.span),
-            Value::HexStringLiteral(digits) => self.bits('x', digits, literal.span),
+            Value::BitString(digits) => self.bits('b', digits, literal.span),
+            Value::HexString(digits) => self.bits('x', digits, literal.span),
             Value::Boolean(b) => Ok(Expr::bool(*b)),
             Value::Null => Ok(Expr::null(SqlType::UNKNOWN)),
             Value::Placeholder(text) => self.placeholder(text, literal.span),
-            other => Err(self.place(
-                SqlError::not_supported(format!("literal is not supported: {other}")),
-                literal.span,
-            )),
         }
     }
 
@@ -62,7 +55,7 @@ impl Binder<'_> {
         let number = text.strip_prefix('$').and_then(|n| n.parse::<usize>().ok());
         // In PL/pgSQL, `$1` is a variable like others.
         if self.variables.is_some() {
-            let ident = sqlparser::ast::Ident::with_span(span, text);
+            let ident = ast::Ident::with_span(span, text);
             if let Some(variable) = self.variable(&[ident])? {
                 return Ok(variable);
             }
@@ -97,20 +90,12 @@ impl Binder<'_> {
 
     pub(super) fn interval(
         &mut self,
-        interval: &ast::Interval,
+        value: &ast::Expr,
+        ty: &ast::DataType,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        // `second(2)`, `day to second(2)`: the digits of the seconds that stay.
-        const ALL_DIGITS: i32 = 0xffff;
-        let precision = interval.fractional_seconds_precision.or(interval.leading_precision);
-        let precision = precision.map_or(ALL_DIGITS, |digits| digits.min(6) as i32);
-        let to = match interval_words(interval) {
-            None => SqlType::INTERVAL,
-            Some(words) => interval_fields(&words)
-                .map(|range| SqlType::with_typmod(oid::INTERVAL, (range << 16) | precision))
-                .ok_or_else(|| syntax_error("syntax error in interval"))?,
-        };
-        let value = self.expr(&interval.value, scope)?;
+        let to = self.data_type(ty)?;
+        let value = self.expr(value, scope)?;
         self.explicit(value, to)
     }
 
@@ -183,40 +168,4 @@ impl Binder<'_> {
 fn empty_array() -> SqlError {
     SqlError::new(sqlstate::INDETERMINATE_DATATYPE, "cannot determine type of empty array")
         .with_hint("Explicitly cast to the desired type, for example ARRAY[]::integer[].")
-}
-
-/// The fields behind the text of an interval: `day`, `day to second`.
-fn interval_words(interval: &ast::Interval) -> Option<String> {
-    let first = field_word(interval.leading_field.as_ref()?);
-    match &interval.last_field {
-        None => Some(first),
-        Some(last) => Some(format!("{first} to {}", field_word(last))),
-    }
-}
-
-fn field_word(field: &ast::DateTimeField) -> String {
-    field.to_string().to_ascii_lowercase()
-}
-
-/// PostgreSQL's mask of an interval's fields.
-fn interval_fields(words: &str) -> Option<i32> {
-    const NAMES: [(&str, i32); 6] = [
-        ("year", 1 << 2),
-        ("month", 1 << 1),
-        ("day", 1 << 3),
-        ("hour", 1 << 10),
-        ("minute", 1 << 11),
-        ("second", 1 << 12),
-    ];
-
-    let place = |word: &str| NAMES.iter().position(|(name, _)| *name == word);
-    match words.split_once(" to ") {
-        None => place(words).map(|i| NAMES[i].1),
-        Some((first, last)) => {
-            let (from, to) = (place(first)?, place(last)?);
-
-            // `day to minute` includes the fields in between.
-            (from < to).then(|| NAMES[from..=to].iter().map(|(_, bit)| bit).sum())
-        }
-    }
 }

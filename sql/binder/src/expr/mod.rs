@@ -26,19 +26,20 @@ mod type_call;
 mod user_aggregate;
 
 pub(crate) use arguments::Args;
-pub(crate) use call::sort_key;
+pub(crate) use call::SortOrder;
 pub(crate) use function_body::only_value;
 pub(crate) use in_list::unnest;
 pub use inline::Parameters;
 pub(crate) use operator::place_at;
+pub(crate) use rows::has_star;
 
 use crate::Binder;
 use crate::coerce::is_vector;
+use crate::deparse::tree::Special;
 use crate::scope::{Scope, find_item};
-use grammar::node::Node;
+use grammar::ast::{self, Spanned};
 use plan::expr::Expr;
 use plan::walk::deep;
-use sqlparser::ast::{self, Spanned};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
@@ -61,18 +62,17 @@ impl Binder<'_> {
             A::Nested(inner) => self.expr(inner, scope),
             A::Value(value) => self.value(value),
             A::TypedString(typed) => self.typed_string(typed),
-            A::Interval(interval) => self.interval(interval, scope),
-            A::BinaryOp { left, op, right } => self.binary(ast, left, op, right, scope),
-            A::UnaryOp { op, expr } => self.unary(*op, expr, scope),
-            A::Cast { kind, expr, data_type, format, .. } => {
-                if let Some(modifier) = grammar::ignored_modifier(data_type) {
-                    self.context.catalog.warn(&format!("{modifier} has no effect"));
-                }
-                if format.is_some() {
-                    self.context.catalog.warn("FORMAT in a cast has no effect");
-                }
-                self.cast(kind, expr, data_type, scope)
+            A::Interval { value, data_type } => self.interval(value, data_type, scope),
+            // DEFAULT can only be the whole value of a column in INSERT and UPDATE.
+            A::Default(word) => {
+                let message = "DEFAULT is not allowed in this context";
+                Err(self.error_at(word.0, sqlstate::SYNTAX_ERROR, message))
             }
+            A::CurrentOf(_) => Err(self.unsupported(ast)),
+
+            A::BinaryOp { left, op, right } => self.binary(ast, left, op, right, scope),
+            A::UnaryOp { op, expr } => self.unary(op, expr, scope),
+            A::Cast { kind, expr, data_type } => self.cast(kind, expr, data_type, scope),
             A::Collate { expr, collation } => self.collate(expr, collation, scope),
             A::Function(function) => self.function(function, scope),
             A::Case { operand, conditions, else_result, .. } => {
@@ -80,25 +80,58 @@ impl Binder<'_> {
             }
             A::Exists { subquery, negated } => self.exists(subquery, *negated, scope),
             A::Subquery(query) => self.scalar_subquery(query, scope),
-            // `(a, b)` is short for `ROW(a, b)`.
-            A::Tuple(items) => {
-                let items: Vec<_> = items.iter().cloned().map(Into::into).collect();
-                self.row(&items, scope)
-            }
+            A::ArraySubquery { query, .. } => self.array_subquery(query, scope),
+            A::Row { items, .. } => self.row(items, scope),
             A::Array(array) => self.array(&array.elem, scope),
             // `(t.*)::text`: the whole row.
             A::QualifiedWildcard(name, _) => self.wildcard_row(name, scope),
             A::CompoundFieldAccess { root, access_chain } => {
                 self.field_access(root, access_chain, scope)
             }
-            // An operator in front of its operand that the parser has no name for.
-            A::Prefixed { .. } => match Node::of(ast) {
-                Some(Node::Operator(symbol, operand)) => {
-                    self.prefix_operator(symbol, operand, scope)
-                }
-                _ => Err(self.unsupported(ast)),
-            },
-            _ => self.predicate(ast, scope),
+
+            A::Is { expr, test, negated } => self.is_test(expr, *test, *negated, scope),
+            A::IsDistinctFrom { left, right, negated } => {
+                self.distinct_from(left, right, *negated, scope)
+            }
+            A::In { expr, target, negated } => self.is_in(expr, target, *negated, scope),
+            A::Between { expr, negated, symmetric, low, high } => {
+                self.between(expr, (*negated, *symmetric), low, high, scope)
+            }
+            A::Like { kind, negated, expr, pattern, escape_char } => {
+                self.pattern_match((*kind, *negated), expr, pattern, escape_char.as_deref(), scope)
+            }
+            A::AnyOp { left, compare_op, right } => {
+                self.any_all(left, compare_op, right, false, scope)
+            }
+            A::AllOp { left, compare_op, right } => {
+                self.any_all(left, compare_op, right, true, scope)
+            }
+
+            A::ValueFunction { name, precision: Some(digits) } => {
+                self.moment(&name.folded(), *digits)
+            }
+            A::ValueFunction { name, precision: None } => {
+                self.bare_word(&name.folded())?.ok_or_else(|| self.unsupported(ast))
+            }
+            A::AtTimeZone { timestamp, time_zone } => {
+                self.phrase(("timezone", Special::AtTimeZone), &[time_zone, timestamp], ast, scope)
+            }
+            A::Position { expr, r#in } => {
+                self.phrase(("position", Special::Position), &[r#in, expr], ast, scope)
+            }
+            A::Overlay { expr, overlay_what, overlay_from, overlay_for } => {
+                let mut args: Vec<&ast::Expr> = vec![expr, overlay_what, overlay_from];
+                args.extend(overlay_for.as_deref());
+                self.phrase(("overlay", Special::Overlay), &args, ast, scope)
+            }
+            A::Extract { field, expr } => self.extract(field, expr, scope),
+            A::Substring { expr, substring_from, substring_for } => {
+                self.substring(expr, substring_from.as_deref(), substring_for.as_deref(), scope)
+            }
+            A::Trim { trim_where, trim_what, expr, trim_characters } => {
+                self.trim(*trim_where, trim_what.as_deref(), expr, trim_characters, scope)
+            }
+            A::Xml(xml) => self.expr(&xml.to_call(), scope),
         }
     }
 
@@ -117,20 +150,6 @@ impl Binder<'_> {
         }
         if let Some(found) = self.find_column(ident, scope)? {
             return self.or_variable(found, std::slice::from_ref(ident));
-        }
-        // Words that are functions without parentheses come here when the grammar lets them pass.
-        if ident.quote_style.is_none() {
-            // DEFAULT can only be the whole value of a column in INSERT and UPDATE.
-            if ident.value.eq_ignore_ascii_case("default") {
-                return Err(self.error_at(
-                    ident.span,
-                    sqlstate::SYNTAX_ERROR,
-                    "DEFAULT is not allowed in this context",
-                ));
-            }
-            if let Some(expr) = self.bare_word(&ident.value.to_ascii_lowercase())? {
-                return Ok(expr);
-            }
         }
 
         // As in PostgreSQL, a column hides a parameter of the same name.

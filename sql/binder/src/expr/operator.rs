@@ -12,8 +12,8 @@ use crate::resolve::{self, Choice};
 use crate::scope::Scope;
 use crate::syntax::number_text;
 use functions::Operator;
+use grammar::ast::{self, BinaryOperator as B, Spanned, UnaryOperator as U};
 use plan::expr::{Callee, Expr, ExprKind};
-use sqlparser::ast::{self, BinaryOperator as B, Spanned, UnaryOperator as U};
 use types::{Oid, SqlError, SqlResult, SqlType, oid};
 
 /// The symbol of an operator, behind its schema if that is written.
@@ -31,8 +31,8 @@ impl Binder<'_> {
         if matches!(op, B::And | B::Or) {
             return self.logic(whole, op, scope);
         }
-        let symbol = symbol(op).ok_or_else(|| unsupported_operator(op))?;
-        self.compared(schema_of(op), left, &symbol, right, scope)
+        let symbol = symbol(op)?;
+        self.compared(schema_of(op), left, symbol, right, scope)
     }
 
     /// An operator between two expressions as they are written, which may be rows.
@@ -219,7 +219,7 @@ pub(crate) fn place_at(error: SqlError, position: Option<u32>) -> SqlError {
 // Operators in front of their operand.
 
 impl Binder<'_> {
-    pub(super) fn unary(&mut self, op: U, arg: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
+    pub(super) fn unary(&mut self, op: &U, arg: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
         let symbol = match op {
             U::Not => {
                 let arg = self.condition(arg, "NOT", scope)?;
@@ -233,18 +233,14 @@ impl Binder<'_> {
                 "-"
             }
             U::Plus => "+",
-            U::BitwiseNot => "~",
-            U::PGSquareRoot => "|/",
-            U::PGCubeRoot => "||/",
-            U::PGAbs => "@",
-            other => return Err(unsupported_operator(other)),
+            U::Custom(symbol) => symbol,
         };
 
         self.prefix_operator(symbol, arg, scope)
     }
 
     /// An operator in front of its operand.
-    pub(super) fn prefix_operator(
+    fn prefix_operator(
         &mut self,
         symbol: &str,
         arg: &ast::Expr,
@@ -293,53 +289,13 @@ impl Binder<'_> {
 
 /// The schema that an operator is written with; `None` for PostgreSQL's own, which are found anyway.
 pub(super) fn schema_of(op: &B) -> Option<&str> {
-    match op {
-        B::PGCustomBinaryOperator(parts) => match parts.as_slice() {
-            [schema, _] if schema != "pg_catalog" => Some(schema),
-            _ => None,
-        },
-        _ => None,
-    }
+    op.qualifiers().last().map(String::as_str).filter(|schema| *schema != "pg_catalog")
 }
 
-/// PostgreSQL's symbol of a binary operator.
-pub(super) fn symbol(op: &B) -> Option<String> {
-    Some(match op {
-        B::Plus
-        | B::Minus
-        | B::Multiply
-        | B::Divide
-        | B::Modulo
-        | B::StringConcat
-        | B::Gt
-        | B::Lt
-        | B::GtEq
-        | B::LtEq
-        | B::Eq => op.to_string(),
-        // `!=` is another spelling.
-        B::NotEq => "<>".to_owned(),
-        B::BitwiseOr => "|".to_owned(),
-        B::BitwiseAnd => "&".to_owned(),
-        B::PGBitwiseXor => "#".to_owned(),
-        B::BitwiseXor | B::PGExp => "^".to_owned(),
-        // `OPERATOR(pg_catalog.+)`.
-        B::PGCustomBinaryOperator(parts) => match parts.as_slice() {
-            [name] | [_, name] => name.clone(),
-            _ => return None,
-        },
-        B::Custom(name) => name.clone(),
-        // They are bound elsewhere, or PostgreSQL does not have them.
-        B::And
-        | B::Or
-        | B::Xor
-        | B::Regexp
-        | B::Glob
-        | B::Match
-        | B::Is
-        | B::IsNot
-        | B::Assignment
-        | B::DuckIntegerDivide
-        | B::MyIntegerDivide => return None,
-        other => other.to_string(),
-    })
+/// The name of an operator in `pg_operator`.
+pub(super) fn symbol(op: &B) -> SqlResult<&str> {
+    if matches!(op, B::And | B::Or) || op.qualifiers().len() > 1 {
+        return Err(unsupported_operator(op));
+    }
+    Ok(op.symbol())
 }

@@ -4,63 +4,30 @@ use crate::deparse::tree::Special;
 use crate::make::int4;
 use crate::scope::{Scope, fold};
 use crate::{Binder, unknown_text};
+use grammar::ast::{self, Spanned};
 use plan::expr::Expr;
-use sqlparser::ast::{self, Spanned};
 use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
-    pub(super) fn phrase(&mut self, ast: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
-        use ast::Expr as A;
-        match ast {
-            A::AtTimeZone { timestamp, time_zone } => {
-                // `t AT TIME ZONE zone` is `timezone(zone, t)`.
-                let call =
-                    self.named_call("timezone", &[time_zone, timestamp], ast.span(), scope)?;
-                Ok(self.special(call, Special::AtTimeZone))
-            }
-            A::Extract { field, expr, .. } => self.extract(field, expr, scope),
-            A::Ceil { expr, .. } => self.named_call("ceil", &[expr], ast.span(), scope),
-            A::Floor { expr, .. } => self.named_call("floor", &[expr], ast.span(), scope),
-            A::Position { expr, r#in } => {
-                // `position(part IN text)` is `position(text, part)`.
-                let call = self.named_call("position", &[r#in, expr], ast.span(), scope)?;
-                Ok(self.special(call, Special::Position))
-            }
-            A::Substring { expr, substring_from, substring_for, special, shorthand } => {
-                // `substring(a, 1)` is printed as a call, `substring(a FROM 1)` as it was written.
-                let (from, length) = (substring_from.as_deref(), substring_for.as_deref());
-                let call = self.substring(expr, from, length, *shorthand, scope)?;
-                Ok(if *special { call } else { self.special(call, Special::Substring) })
-            }
-            A::Trim { trim_where, trim_what, expr, trim_characters } => self.trim(
-                *trim_where,
-                trim_what.as_deref(),
-                expr,
-                trim_characters.as_deref(),
-                scope,
-            ),
-            A::Overlay { expr, overlay_what, overlay_from, overlay_for } => {
-                let mut args: Vec<&ast::Expr> = vec![expr, overlay_what, overlay_from];
-
-                // Without FOR, the function replaces as many characters as the new text has.
-                args.extend(overlay_for.as_deref());
-                let call = self.named_call("overlay", &args, ast.span(), scope)?;
-                Ok(self.special(call, Special::Overlay))
-            }
-            other => Err(self.unsupported(other)),
-        }
+    /// A construct that is a call of a function, and is printed as it was written.
+    pub(super) fn phrase(
+        &mut self,
+        (function, form): (&str, Special),
+        args: &[&ast::Expr],
+        whole: &ast::Expr,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Expr> {
+        let call = self.named_call(function, args, whole.span(), scope)?;
+        Ok(self.special(call, form))
     }
 
-    fn extract(
+    pub(super) fn extract(
         &mut self,
-        field: &ast::DateTimeField,
+        field: &ast::Ident,
         arg: &ast::Expr,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let word = match field {
-            ast::DateTimeField::Custom(ident) => fold(ident),
-            other => other.to_string().to_ascii_lowercase(),
-        };
+        let word = fold(field);
         let source = self.expr(arg, scope)?;
 
         // The field is a word of the syntax, but text for the function.
@@ -69,12 +36,11 @@ impl Binder<'_> {
         Ok(self.special(call, Special::Extract))
     }
 
-    fn substring(
+    pub(super) fn substring(
         &mut self,
         arg: &ast::Expr,
         from: Option<&ast::Expr>,
         length: Option<&ast::Expr>,
-        shorthand: bool,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
         let mut args = vec![self.expr(arg, scope)?];
@@ -90,15 +56,16 @@ impl Binder<'_> {
         if let Some(length) = length {
             args.push(self.expr(length, scope)?);
         }
-        self.call_named(if shorthand { "substr" } else { "substring" }, args, arg.span())
+        let call = self.call_named("substring", args, arg.span())?;
+        Ok(self.special(call, Special::Substring))
     }
 
-    fn trim(
+    pub(super) fn trim(
         &mut self,
         side: Option<ast::TrimWhereField>,
         what: Option<&ast::Expr>,
         arg: &ast::Expr,
-        characters: Option<&[ast::Expr]>,
+        characters: &[ast::Expr],
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
         let (name, word) = match side {
@@ -109,7 +76,7 @@ impl Binder<'_> {
 
         // The characters stand first in the syntax, and last in the arguments of the function.
         let mut args = vec![self.expr(arg, scope)?];
-        for extra in what.into_iter().chain(characters.unwrap_or_default()) {
+        for extra in what.into_iter().chain(characters) {
             args.push(self.expr(extra, scope)?);
         }
         let call = self.call_named(name, args, arg.span())?;

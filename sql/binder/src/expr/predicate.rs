@@ -4,50 +4,45 @@ use crate::Binder;
 use crate::deparse::tree::Form;
 use crate::make::null_test;
 use crate::scope::Scope;
+use grammar::ast::{self, IsTest, LikeKind};
 use plan::expr::{Expr, ExprKind};
-use sqlparser::ast;
 use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
-    /// A condition, or else a [`Binder::phrase`].
-    pub(super) fn predicate(&mut self, ast: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
-        use ast::Expr as A;
-        match ast {
-            A::IsNull(e) => self.is_null(e, false, scope),
-            A::IsNotNull(e) => self.is_null(e, true, scope),
-            A::IsTrue(e) => self.is_bool(e, true, false, "IS TRUE", scope),
-            A::IsNotTrue(e) => self.is_bool(e, true, true, "IS NOT TRUE", scope),
-            A::IsFalse(e) => self.is_bool(e, false, false, "IS FALSE", scope),
-            A::IsNotFalse(e) => self.is_bool(e, false, true, "IS NOT FALSE", scope),
-            A::IsUnknown(e) => self.is_unknown(e, false, "IS UNKNOWN", scope),
-            A::IsNotUnknown(e) => self.is_unknown(e, true, "IS NOT UNKNOWN", scope),
-            A::IsDistinctFrom(a, b) => self.distinct_from(a, b, false, scope),
-            A::IsNotDistinctFrom(a, b) => self.distinct_from(a, b, true, scope),
-            A::In { expr, target, negated, .. } => self.is_in(expr, target, *negated, scope),
-            A::Between { expr, negated, low, high } => {
-                self.between(expr, *negated, low, high, scope)
-            }
-            A::Like { negated, expr, pattern, escape_char, any: false } => {
-                // PostgreSQL's LIKE is the operator `~~`.
-                let op = if *negated { "!~~" } else { "~~" };
-                self.like(op, expr, pattern, escape_char.as_deref(), scope)
-            }
-            A::ILike { negated, expr, pattern, escape_char, any: false } => {
-                let op = if *negated { "!~~*" } else { "~~*" };
-                self.like(op, expr, pattern, escape_char.as_deref(), scope)
-            }
-            A::SimilarTo { negated, expr, pattern, escape_char } => {
-                self.similar(*negated, expr, pattern, escape_char.as_deref(), scope)
-            }
-            // `= SOME (…)` is another form of `= ANY (…)`.
-            A::AnyOp { left, compare_op, right, .. } => {
-                self.any_all(left, compare_op, right, false, scope)
-            }
-            A::AllOp { left, compare_op, right } => {
-                self.any_all(left, compare_op, right, true, scope)
-            }
-            _ => self.phrase(ast, scope),
+    /// `IS [NOT] NULL` and its kin.
+    pub(super) fn is_test(
+        &mut self,
+        arg: &ast::Expr,
+        test: IsTest,
+        negated: bool,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Expr> {
+        let what = |word: &str| format!("IS {}{word}", if negated { "NOT " } else { "" });
+        match test {
+            IsTest::Null => self.is_null(arg, negated, scope),
+            IsTest::True => self.is_bool(arg, true, negated, &what("TRUE"), scope),
+            IsTest::False => self.is_bool(arg, false, negated, &what("FALSE"), scope),
+            IsTest::Unknown => self.is_unknown(arg, negated, &what("UNKNOWN"), scope),
         }
+    }
+
+    /// LIKE, ILIKE and SIMILAR TO.
+    pub(super) fn pattern_match(
+        &mut self,
+        (kind, negated): (LikeKind, bool),
+        arg: &ast::Expr,
+        pattern: &ast::Expr,
+        escape: Option<&ast::Expr>,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Expr> {
+        let symbol = match (kind, negated) {
+            (LikeKind::Like, false) => "~~",
+            (LikeKind::Like, true) => "!~~",
+            (LikeKind::ILike, false) => "~~*",
+            (LikeKind::ILike, true) => "!~~*",
+            (LikeKind::SimilarTo, _) => return self.similar(negated, arg, pattern, escape, scope),
+        };
+        self.like(symbol, arg, pattern, escape, scope)
     }
 
     fn is_null(&mut self, arg: &ast::Expr, negated: bool, scope: &Scope<'_>) -> SqlResult<Expr> {

@@ -9,11 +9,10 @@ use crate::columns::column_ids;
 use crate::make::type_oids;
 use crate::query::Clause;
 use crate::scope::Scope;
+use grammar::ast::{self, Span};
 use plan::expr::{ColId, Expr};
 use plan::logical::{FunctionScan, FunctionSource, LogicalPlan};
 use plan::{HostFunction, OutputColumn};
-use sqlparser::ast;
-use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

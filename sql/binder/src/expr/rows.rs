@@ -1,6 +1,5 @@
 //! Comparisons of rows.
 
-use super::call::plain_args;
 use super::in_list::unnest;
 use super::operator::{OperatorName, place_at};
 use crate::Binder;
@@ -8,10 +7,9 @@ use crate::deparse::tree::Form;
 use crate::errors::{subquery_width, syntax_error};
 use crate::make::function_call;
 use crate::scope::Scope;
-use crate::syntax::is_word;
+use grammar::ast::{self, Spanned};
 use plan::expr::case_operand::{BIND, OPERAND};
 use plan::expr::{Expr, ExprKind};
-use sqlparser::ast::{self, Spanned};
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
@@ -216,15 +214,15 @@ impl Binder<'_> {
 /// The items of `(a, b)` or `ROW(a, b)`.
 pub(super) fn row_items(expr: &ast::Expr) -> Option<Vec<&ast::Expr>> {
     match unnest(expr) {
-        ast::Expr::Tuple(items) => Some(items.iter().collect()),
-        ast::Expr::Function(call) if is_row(call) => plain_args(call).ok(),
+        ast::Expr::Row { items, .. } if !has_star(expr) => Some(items.iter().collect()),
         _ => None,
     }
 }
 
 /// Whether an expression is `ROW(…)` with `t.*` in it.
-fn has_star(expr: &ast::Expr) -> bool {
-    matches!(unnest(expr), ast::Expr::Function(call) if is_row(call) && plain_args(call).is_err())
+pub(crate) fn has_star(expr: &ast::Expr) -> bool {
+    let ast::Expr::Row { items, .. } = unnest(expr) else { return false };
+    items.iter().any(|item| matches!(item, ast::Expr::QualifiedWildcard(..)))
 }
 
 /// Whether an expression is `ROW(…)::type`.
@@ -236,13 +234,7 @@ pub(super) fn is_row_with_type(expr: &ast::Expr) -> bool {
 }
 
 pub(super) fn is_written_row(expr: &ast::Expr) -> bool {
-    has_star(expr) || row_items(expr).is_some()
-}
-
-/// True for `ROW(…)`, which arrives as a call.
-fn is_row(call: &ast::Function) -> bool {
-    let [name] = call.name.0.as_slice() else { return false };
-    name.as_ident().is_some_and(|name| is_word(name, "row"))
+    matches!(unnest(expr), ast::Expr::Row { .. })
 }
 
 fn is_ordering(symbol: &str) -> bool {

@@ -1,16 +1,14 @@
 //! COALESCE and its kin, words like `current_date`.
 
-use super::call::{CallName, plain_args};
+use super::call::CallName;
 use super::comparison::two;
 use crate::Binder;
 use crate::coerce::is_polymorphic;
 use crate::deparse::tree::Form;
-use crate::errors::unsupported_argument;
 use crate::scope::Scope;
+use grammar::ast::{self, Span, Spanned};
 use plan::expr::{Expr, ExprKind};
-use sqlparser::ast::{self, Spanned};
-use sqlparser::tokenizer::Span;
-use types::{Datum, SqlResult, SqlType, oid, sqlstate};
+use types::{SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// COALESCE, NULLIF, GREATEST, LEAST and what else looks like a call but has rules of its own.
@@ -24,34 +22,13 @@ impl Binder<'_> {
             "coalesce" => self.coalesce(call, scope).map(Some),
             "greatest" | "least" => self.extreme(call, name.name == "greatest", scope).map(Some),
             "nullif" => self.null_if(call, name, scope).map(Some),
-            "current_time" | "current_timestamp" | "localtime" | "localtimestamp" => {
-                let args = self.call_args(call, scope)?;
-                match args.as_slice() {
-                    // `current_timestamp(3)` keeps three digits of the seconds.
-                    [Expr { kind: ExprKind::Const(Datum::Int4(digits)), .. }] => {
-                        self.moment(&name.name, *digits).map(Some)
-                    }
-                    _ => Ok(None),
-                }
-            }
             "grouping" => self.grouping_call(call, name, scope).map(Some),
-            "row" => {
-                let args = row_args(call)?;
-                self.row(&args, scope).map(Some)
-            }
-            // The parser takes `ARRAY(SELECT …)` for a call.
-            "array" => {
-                subquery_arg(call).map(|query| self.array_subquery(query, scope)).transpose()
-            }
-            "exists" => {
-                subquery_arg(call).map(|query| self.exists(query, false, scope)).transpose()
-            }
             _ => Ok(None),
         }
     }
 
     fn coalesce(&mut self, call: &ast::Function, scope: &Scope<'_>) -> SqlResult<Expr> {
-        let places = places(call)?;
+        let places = places(call);
         let args = self.call_args(call, scope)?;
         let (args, ty) = self.unify_placed(args, &places, "COALESCE")?;
         let value = Expr::new(ExprKind::Coalesce(args), ty);
@@ -68,7 +45,7 @@ impl Binder<'_> {
         greatest: bool,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let places = places(call)?;
+        let places = places(call);
         let args = self.call_args(call, scope)?;
         let word = if greatest { "GREATEST" } else { "LEAST" };
         let (args, ty) = self.unify_placed(args, &places, word)?;
@@ -100,7 +77,7 @@ impl Binder<'_> {
     }
 
     /// `current_time(2)`: the start of the transaction with so many digits of its seconds.
-    fn moment(&mut self, name: &str, digits: i32) -> SqlResult<Expr> {
+    pub(super) fn moment(&mut self, name: &str, digits: i32) -> SqlResult<Expr> {
         let type_oid = match name {
             "current_time" => oid::TIMETZ,
             "current_timestamp" => oid::TIMESTAMPTZ,
@@ -148,23 +125,7 @@ impl Binder<'_> {
     }
 }
 
-/// What stands in `ROW(…)`.
-pub(super) fn row_args(call: &ast::Function) -> SqlResult<Vec<ast::FunctionArgExpr>> {
-    let ast::FunctionArguments::List(list) = &call.args else { return Ok(Vec::new()) };
-    let unnamed = |arg: &ast::FunctionArg| match arg {
-        ast::FunctionArg::Unnamed(arg) => Ok(arg.clone()),
-        other => Err(unsupported_argument(other)),
-    };
-    list.args.iter().map(unnamed).collect()
-}
-
-/// The query of `ARRAY(SELECT …)` or `EXISTS(SELECT …)`.
-fn subquery_arg(call: &ast::Function) -> Option<&ast::Query> {
-    let ast::FunctionArguments::Subquery(query) = &call.args else { return None };
-    Some(query)
-}
-
 /// Where the arguments of a call stand.
-pub(super) fn places(call: &ast::Function) -> SqlResult<Vec<Span>> {
-    Ok(plain_args(call)?.into_iter().map(Spanned::span).collect())
+pub(super) fn places(call: &ast::Function) -> Vec<Span> {
+    call.args.iter().map(|arg| arg.value.span()).collect()
 }

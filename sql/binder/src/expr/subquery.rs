@@ -8,10 +8,10 @@ use crate::make::negation;
 use crate::query::BoundQuery;
 use crate::scope::Scope;
 use crate::{Binder, Stored};
+use grammar::ast::{self, Spanned};
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use plan::logical::LogicalPlan;
-use sqlparser::ast::{self, Spanned};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {

@@ -8,9 +8,9 @@ use super::host_call::{concrete, with_variadic_array};
 use super::resolve_call::{AnyFunction, Meaning};
 use crate::Binder;
 use crate::make::type_oids;
+use grammar::ast;
 use plan::HostFunction;
 use plan::expr::Expr;
-use sqlparser::ast;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 

@@ -6,12 +6,11 @@ use crate::columns::column_ids;
 use crate::deparse::tree::Source;
 use crate::scope::{Item, Scope, ScopeColumn, fold};
 use crate::suggest::with_later;
-use crate::syntax::{alias_columns, aliased};
+use crate::syntax::{alias_columns, aliased, is_merge};
+use grammar::ast::{self, SetExpr, Span};
 use plan::OutputColumn;
 use plan::expr::ColId;
 use plan::logical::{Cte, LogicalPlan};
-use sqlparser::ast::{self, SetExpr};
-use sqlparser::tokenizer::Span;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
@@ -81,8 +80,7 @@ impl Binder<'_> {
             accesses: first_access..self.accesses.get_mut().count(),
         });
         let ids = column_ids(&bound.output);
-        let is_materialized =
-            matches!(cte.materialized, Some(ast::CteAsMaterialized::Materialized));
+        let is_materialized = cte.materialized == Some(true);
         Ok(Cte { cte: number, name, rel: bound.rel, columns: ids, is_materialized })
     }
 
@@ -114,7 +112,7 @@ impl Binder<'_> {
             let parts = self.recursive_parts(cte, name)?;
             self.check_recursive(&cte.query)?;
             self.recursive_query(cte, name, number, parts, scope)?
-        } else if grammar::node::search_and_cycle(&cte.query) != (None, None) {
+        } else if cte.search.is_some() || cte.cycle.is_some() {
             // SEARCH and CYCLE look at the rounds of a recursive query.
             let message = "WITH query is not recursive";
             let place = cte.alias.name.span;
@@ -143,7 +141,7 @@ impl Binder<'_> {
     fn check_items(&self, with: &ast::With) -> SqlResult<()> {
         let mut names = BTreeSet::new();
         for cte in &with.cte_tables {
-            if matches!(*cte.query.body, SetExpr::Merge(_)) {
+            if is_merge(&cte.query) {
                 return Err(self.error_at(
                     cte.alias.name.span,
                     sqlstate::FEATURE_NOT_SUPPORTED,
@@ -224,10 +222,7 @@ pub(super) fn inner<'s>(scope: &'s Scope<'s>) -> Scope<'s> {
 }
 
 pub(crate) fn is_write(query: &ast::Query) -> bool {
-    matches!(
-        query.body.as_ref(),
-        SetExpr::Insert(_) | SetExpr::Update(_) | SetExpr::Delete(_) | SetExpr::Merge(_)
-    )
+    matches!(*query.body, SetExpr::Dml(_))
 }
 
 fn write_below_top() -> SqlError {

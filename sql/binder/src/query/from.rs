@@ -1,21 +1,16 @@
 //! The FROM clause: its items, and the names that they have.
 
-use super::from_function::CallArguments;
 use super::join::cross;
 use super::relation::too_many_names;
 use crate::Binder;
 use crate::errors::syntax_error;
-use crate::expr::call::CallName;
-use crate::inherit::is_only;
 use crate::scope::{Item, Scope, ScopeColumn, fold};
 use crate::suggest::with_hidden;
-use crate::syntax::{aliased, is_marked};
-use grammar::node::ROWS_FROM;
+use crate::syntax::aliased;
+use grammar::ast::{self, TableFactor};
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr};
 use plan::logical::LogicalPlan;
-use sqlparser::ast::{self, TableFactor};
-use sqlparser::tokenizer::Span;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
@@ -72,49 +67,29 @@ impl Binder<'_> {
         scope: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
         match factor {
-            TableFactor::Table { name, alias, args: None, sample, inheritance, .. } => {
-                let (alias, inheritance) = (alias.as_ref(), inheritance.as_ref());
-                self.relation_item(name, alias, inheritance, sample.as_ref(), scope)
+            TableFactor::Table { table, sample } => {
+                self.relation_item(table, sample.as_deref(), scope)
             }
-            TableFactor::Table { name, alias, args: Some(args), with_ordinality, .. } => {
-                self.function_item(name, &args.args, *with_ordinality, alias.as_ref(), scope)
-            }
-
-            // The grammar passes ROWS FROM on as a function with a name of its own.
-            TableFactor::Function { name, args, alias, with_ordinality, .. }
-                if is_marked(name, ROWS_FROM) =>
-            {
-                self.rows_from(args, *with_ordinality, alias.as_ref(), scope)
-            }
-            TableFactor::Function { name, args, alias, with_ordinality, .. } => {
-                self.function_item(name, args, *with_ordinality, alias.as_ref(), scope)
-            }
-            // The parser's tree has a node of its own for `unnest`.
-            TableFactor::UNNEST { alias, array_exprs, with_ordinality, .. } => {
-                self.unnested(array_exprs, *with_ordinality, alias.as_ref(), scope)
-            }
-            TableFactor::Derived { lateral, subquery, alias, .. } => {
+            TableFactor::Function(functions) => self.function_table(functions, scope),
+            TableFactor::XmlTable(table) => self.function_table(&table.to_call(), scope),
+            TableFactor::Derived { lateral, subquery, alias } => {
                 self.derived_table(*lateral, subquery, alias.as_ref(), scope)
             }
             TableFactor::NestedJoin { table_with_joins, alias } => {
                 self.nested_join(table_with_joins, alias.as_ref(), scope)
             }
-            other => Err(SqlError::not_supported(format!("FROM item is not supported: {other}"))),
         }
     }
 
     /// A relation by name, or some of its rows.
     fn relation_item(
         &mut self,
-        name: &ast::ObjectName,
-        alias: Option<&ast::TableAlias>,
-        inheritance: Option<&ast::TableInheritance>,
-        sample: Option<&ast::TableSampleKind>,
+        table: &ast::TableRef,
+        sample: Option<&ast::Sample>,
         scope: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
         // `FROM ONLY t` leaves out the tables that inherit from t.
-        let is_only = is_only(inheritance);
-        let (mut rel, item) = self.named_relation(name, alias, is_only)?;
+        let (mut rel, item) = self.named_relation(&table.name, table.alias.as_ref(), table.only)?;
         if let Some(sample) = sample {
             rel = self.sampled(rel, &item, sample, scope)?;
         }
@@ -133,18 +108,6 @@ impl Binder<'_> {
         let item = self.renamed_join(items, alias)?;
         self.record_join_alias(alias, &item);
         Ok((rel, vec![item]))
-    }
-
-    fn unnested(
-        &mut self,
-        arrays: &[ast::Expr],
-        ordinality: bool,
-        alias: Option<&ast::TableAlias>,
-        scope: &Scope<'_>,
-    ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
-        let name = CallName::plain("unnest", Span::empty());
-        let args: Vec<&ast::Expr> = arrays.iter().collect();
-        self.function_rows(&name, CallArguments::Values(&args), ordinality, alias, scope)
     }
 
     /// `(a JOIN b …) AS alias`: one item with all columns.

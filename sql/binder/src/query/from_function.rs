@@ -9,34 +9,41 @@ use crate::expr::call::{CallName, call_name};
 use crate::make::{ascending, sorted};
 use crate::names::output_name;
 use crate::scope::{Item, Scope, ScopeColumn, fold};
-use crate::syntax::{alias_columns, collate_clause, first_definition, is_marked};
+use crate::syntax::{alias_columns, first_definition};
 use functions::UNNEST_SEVERAL;
-use grammar::node::{CAST, RowSource, row_sources};
+use grammar::ast::{self, RowSource};
 use plan::HostFunction;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{FunctionScan, FunctionSource, JoinKind, LogicalPlan};
 use schema::Oid;
-use sqlparser::ast;
 use std::sync::Arc;
 use types::{Datum, Field, Record, RowType, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
-    pub(super) fn function_item(
+    pub(super) fn function_table(
         &mut self,
-        name: &ast::ObjectName,
-        args: &[ast::FunctionArg],
-        ordinality: bool,
-        alias: Option<&ast::TableAlias>,
+        table: &ast::FunctionTable,
         scope: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
-        let (name, args) = call_in_from(name, args)?;
-        self.function_rows(&name, args, ordinality, alias, scope)
+        match table.functions.as_slice() {
+            [source] if !table.rows_from => {
+                let name = name_in_from(source, table)?;
+                self.function_rows(
+                    &name,
+                    source,
+                    table.with_ordinality,
+                    table.alias.as_ref(),
+                    scope,
+                )
+            }
+            _ => self.rows_from(table, scope),
+        }
     }
 
-    pub(super) fn function_rows(
+    fn function_rows(
         &mut self,
         name: &CallName,
-        args: CallArguments<'_>,
+        source: &RowSource,
         ordinality: bool,
         alias: Option<&ast::TableAlias>,
         scope: &Scope<'_>,
@@ -44,7 +51,7 @@ impl Binder<'_> {
         // Without an alias, the rows go by the function's name.
         let shown = alias.map_or_else(|| name.name.clone(), |a| fold(&a.name));
         let aliases = alias_columns(alias);
-        let called = self.called(name, args, &shown, aliases, scope)?;
+        let called = self.called(name, source, &shown, aliases, scope)?;
 
         // The function may have lost columns since a view was made.
         let count = called.shape.len() + usize::from(ordinality);
@@ -54,7 +61,7 @@ impl Binder<'_> {
 
         // An SQL function gives way to the query of its body, which does not number its rows. A view reads
         // columns of the function's, whatever its body does.
-        let is_collated = aliases.iter().any(|alias| collate_clause(alias).is_some());
+        let is_collated = aliases.iter().any(|alias| alias.collation.is_some());
         let gives_way = !ordinality && self.notes.is_none() && !is_collated;
         if let (FunctionSource::Host(function), true) = (&called.source, gives_way)
             && let Some(query) = self.inlined_rows(function, &called.args)?
@@ -113,10 +120,11 @@ impl Binder<'_> {
         rows_of: Option<Oid>,
     ) -> SqlResult<()> {
         for (at, column) in columns.iter().enumerate() {
-            self.meta_mut(*column).collation = match aliases.get(at).and_then(collate_clause) {
-                Some(name) => Some(self.collation_for(name, self.meta(*column).ty)?.oid),
-                None => rows_of.and_then(|row| self.field_collation(row, at)),
-            };
+            self.meta_mut(*column).collation =
+                match aliases.get(at).and_then(|alias| alias.collation.as_ref()) {
+                    Some(name) => Some(self.collation_for(name, self.meta(*column).ty)?.oid),
+                    None => rows_of.and_then(|row| self.field_collation(row, at)),
+                };
         }
         Ok(())
     }
@@ -146,31 +154,11 @@ impl Binder<'_> {
 
 // The call of a function in FROM, with its arguments bound.
 
-/// The arguments of a call in FROM.
-#[derive(Clone, Copy)]
-pub(super) enum CallArguments<'a> {
-    /// As they stand in the call, with their names.
-    Call(&'a [ast::FunctionArg]),
-    /// Values alone.
-    Values(&'a [&'a ast::Expr]),
-    /// A construct that stands in FROM like a call, as CAST does.
-    Construct(&'a ast::Expr),
-}
-
-/// Takes a call in FROM apart. A construct has the name that its column would have elsewhere.
-fn call_in_from<'a>(
-    name: &ast::ObjectName,
-    args: &'a [ast::FunctionArg],
-) -> SqlResult<(CallName, CallArguments<'a>)> {
-    let called = call_name(name)?;
-    match args {
-        [ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(construct))]
-            if is_marked(name, CAST) =>
-        {
-            let name = CallName::plain(&output_name(construct), called.span);
-            Ok((name, CallArguments::Construct(construct)))
-        }
-        _ => Ok((called, CallArguments::Call(args))),
+/// The name of a function in FROM. A construct has the name that its column would have elsewhere.
+fn name_in_from(source: &RowSource, table: &ast::FunctionTable) -> SqlResult<CallName> {
+    match source.function() {
+        Some(call) => call_name(&call.name),
+        None => Ok(CallName::plain(&output_name(&source.call), table.start.0)),
     }
 }
 
@@ -178,7 +166,7 @@ impl Binder<'_> {
     fn called(
         &mut self,
         name: &CallName,
-        args: CallArguments<'_>,
+        source: &RowSource,
         shown: &str,
         aliases: &[ast::TableAliasColumnDef],
         scope: &Scope<'_>,
@@ -186,7 +174,7 @@ impl Binder<'_> {
         // Arguments may use what stands to the left: LATERAL is implied.
         let inner = Scope::inside(scope);
         self.push_level(Clause::CallInFrom);
-        let bound = self.given_args(name, args, &inner);
+        let bound = self.given_args(name, source, &inner);
 
         // Only in FROM may `unnest` take several arrays.
         let is_unnest = name.name == "unnest" && name.may_be_in_pg_catalog();
@@ -194,7 +182,7 @@ impl Binder<'_> {
             self.levels.pop();
             return self.unnest_several(name, bound?.values);
         }
-        let is_construct = matches!(args, CallArguments::Construct(_));
+        let is_construct = source.function().is_none();
         self.result_name = None;
         let bound = bound.and_then(|args| self.call_given(name, args, is_construct, aliases));
         let level = self.levels.pop().unwrap_or_default();
@@ -235,15 +223,12 @@ impl Binder<'_> {
     fn given_args(
         &mut self,
         name: &CallName,
-        args: CallArguments<'_>,
+        source: &RowSource,
         scope: &Scope<'_>,
     ) -> SqlResult<Args> {
-        match args {
-            CallArguments::Call(args) => self.argument_list(args, name, scope),
-            CallArguments::Values(args) => self.exprs(args, scope).map(Into::into),
-            CallArguments::Construct(value) => {
-                self.expr(value, scope).map(|value| vec![value].into())
-            }
+        match source.function() {
+            Some(call) => self.arguments(call, name, scope),
+            None => self.expr(&source.call, scope).map(|value| vec![value].into()),
         }
     }
 
@@ -511,25 +496,23 @@ fn check_defined(row_type: &RowType, fields: &[Field]) -> SqlResult<()> {
 // `ROWS FROM (f(…), g(…))`: functions side by side, as many rows as the longest one gives.
 
 impl Binder<'_> {
-    pub(super) fn rows_from(
+    fn rows_from(
         &mut self,
-        args: &[ast::FunctionArg],
-        ordinality: bool,
-        alias: Option<&ast::TableAlias>,
+        table: &ast::FunctionTable,
         scope: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
+        let (ordinality, alias) = (table.with_ordinality, table.alias.as_ref());
         let (mark, _) = self.recorded_marks();
         let mut joined: Option<(LogicalPlan, Expr)> = None;
         let mut columns = Vec::new();
         let mut shown = String::new();
-        for source in row_sources(args) {
-            // Stored texts name a function by its OID, too.
-            let name = ast::Ident::with_quote('"', call_in_from(source.name, source.args)?.0.name);
+        for source in &table.functions {
+            let name = name_in_from(source, table)?;
             if shown.is_empty() {
-                shown = fold(&name);
+                shown.clone_from(&name.name);
             }
 
-            let (rel, number, own) = self.numbered_rows(source, name, scope)?;
+            let (rel, number, own) = self.numbered_rows(source, &name, scope)?;
             columns.extend(own);
 
             // Rows are joined by their numbers, so that the shorter functions end in NULLs.
@@ -572,13 +555,15 @@ impl Binder<'_> {
     /// The rows of a function with their numbers, and its columns.
     fn numbered_rows(
         &mut self,
-        source: RowSource<'_>,
-        name: ast::Ident,
+        source: &RowSource,
+        name: &CallName,
         scope: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Expr, Vec<ScopeColumn>)> {
-        let defined = ast::TableAlias { explicit: true, name, columns: source.columns, at: None };
-        let (rel, mut items) =
-            self.function_item(source.name, source.args, true, Some(&defined), scope)?;
+        let defined = ast::TableAlias {
+            name: ast::Ident::with_quote('"', &name.name),
+            columns: source.columns.clone(),
+        };
+        let (rel, mut items) = self.function_rows(name, source, true, Some(&defined), scope)?;
 
         // Rows of the same number belong together.
         let number = items.first_mut().and_then(|item| item.columns.pop());

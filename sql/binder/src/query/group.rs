@@ -8,12 +8,11 @@ use crate::errors::qualified_name;
 use crate::expr::call::CallName;
 use crate::make::{columns_read, extended, sorted};
 use crate::scope::Scope;
-use grammar::node::is_distinct_sets;
+use grammar::ast::{self, GroupingElement, Spanned};
 use plan::OutputColumn;
 use plan::expr::equal::same_expr;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{AggregateCall, Aggregation, LogicalPlan, WindowCall};
-use sqlparser::ast::{self, GroupByExpr, Spanned};
 use std::collections::BTreeSet;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
@@ -57,22 +56,19 @@ impl Groups {
 impl Binder<'_> {
     pub(super) fn group_by(
         &mut self,
-        group_by: &GroupByExpr,
+        select: &ast::Select,
         outputs: &[OutputExpr],
         named: &[(ColId, OutputColumn)],
         scope: &Scope<'_>,
     ) -> SqlResult<Groups> {
-        let GroupByExpr::Expressions(items, modifiers) = group_by else {
-            return Err(SqlError::not_supported("GROUP BY ALL is not supported"));
-        };
-        let is_distinct = modifiers.iter().any(is_distinct_sets);
+        let (items, is_distinct) = (&select.group_by, select.group_distinct);
         let mut groups = Groups::default();
         let mut sets: Option<Vec<Vec<usize>>> = None;
         let mut plain = Vec::new();
         let has_sets = items.iter().any(is_sets);
 
-        for item in items {
-            if !is_sets(item) {
+        for item in items.iter().filter(|item| **item != GroupingElement::Empty) {
+            if let GroupingElement::Expr(item) = item {
                 for item in flat(item) {
                     let (expr, output) = self.group_item(item, outputs, named, scope)?;
                     self.check_equality(expr.ty, item.span())?;
@@ -109,7 +105,7 @@ impl Binder<'_> {
     /// The grouping sets of an item, whose groups are added to the others.
     fn listed_sets(
         &mut self,
-        item: &ast::Expr,
+        item: &GroupingElement,
         groups: &mut Groups,
         outputs: &[OutputExpr],
         named: &[(ColId, OutputColumn)],
@@ -172,15 +168,15 @@ impl Binder<'_> {
 /// The expressions within brackets, however many there are: `(a, (b, c))`.
 fn flat(item: &ast::Expr) -> Vec<&ast::Expr> {
     match item {
-        ast::Expr::Tuple(items) => items.iter().flat_map(flat).collect(),
+        ast::Expr::Row { keyword: None, items } => items.iter().flat_map(flat).collect(),
         ast::Expr::Nested(inner) => flat(inner),
         other => vec![other],
     }
 }
 
 /// GROUPING SETS, ROLLUP and CUBE.
-fn is_sets(item: &ast::Expr) -> bool {
-    matches!(item, ast::Expr::GroupingSets(_) | ast::Expr::Rollup(_) | ast::Expr::Cube(_))
+fn is_sets(item: &GroupingElement) -> bool {
+    !matches!(item, GroupingElement::Expr(_) | GroupingElement::Empty)
 }
 
 fn product(a: &[Vec<usize>], b: &[Vec<usize>]) -> Vec<Vec<usize>> {
@@ -193,24 +189,19 @@ fn product(a: &[Vec<usize>], b: &[Vec<usize>]) -> Vec<Vec<usize>> {
 }
 
 /// The grouping sets that an item stands for; those inside of GROUPING SETS come in its place.
-pub(crate) fn sets_of(item: &ast::Expr) -> SqlResult<Vec<Vec<ast::Expr>>> {
-    match item {
-        ast::Expr::Rollup(lists) => Ok(rollup(lists)),
-        ast::Expr::Cube(lists) => cube(lists),
-        ast::Expr::GroupingSets(lists) => {
-            let mut out = Vec::with_capacity(lists.len());
-            for list in lists {
-                match list.as_slice() {
-                    // `GROUPING SETS (ROLLUP (a, b), CUBE (c, d))`.
-                    [inner] if is_sets(inner) => out.extend(sets_of(inner)?),
-                    _ => out.push(list.clone()),
-                }
-            }
-            Ok(out)
+pub(crate) fn sets_of(item: &GroupingElement) -> SqlResult<Vec<Vec<ast::Expr>>> {
+    Ok(match item {
+        GroupingElement::Rollup(lists) => rollup(lists),
+        GroupingElement::Cube(lists) => cube(lists)?,
+        GroupingElement::Sets(items) => {
+            let sets = items.iter().map(|item| plan::walk::deep(|| sets_of(item)));
+            sets.collect::<SqlResult<Vec<_>>>()?.into_iter().flatten().collect()
         }
-        // `GROUP BY a` has the single set (a).
-        other => Ok(vec![vec![other.clone()]]),
-    }
+        GroupingElement::Empty => vec![Vec::new()],
+        GroupingElement::Expr(ast::Expr::Row { keyword: None, items }) => vec![items.clone()],
+        GroupingElement::Expr(ast::Expr::Nested(inner)) => vec![vec![(**inner).clone()]],
+        GroupingElement::Expr(expr) => vec![vec![expr.clone()]],
+    })
 }
 
 fn rollup(lists: &[Vec<ast::Expr>]) -> Vec<Vec<ast::Expr>> {

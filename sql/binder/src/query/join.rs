@@ -6,9 +6,9 @@ use crate::errors::invalid_reference;
 use crate::make::{all_pairs, extended};
 use crate::scope::{Item, Scope, ScopeColumn, fold};
 use crate::suggest::with_hidden;
+use grammar::ast::{self, JoinConstraint};
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{JoinKind, LogicalPlan};
-use sqlparser::ast::{self, JoinConstraint, JoinOperator};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
@@ -19,7 +19,7 @@ impl Binder<'_> {
         join: &ast::Join,
         scope: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
-        let (kind, constraint) = kind_and_constraint(&join.join_operator)?;
+        let (kind, constraint) = (kind_of(join.kind), &join.constraint);
         let (left, left_items) = left;
         let (right, right_items) = right;
         let mut items = left_items;
@@ -63,7 +63,7 @@ impl Binder<'_> {
         (item, computed): MergedColumns,
         constraint: &JoinConstraint,
     ) -> SqlResult<LogicalPlan> {
-        if let JoinConstraint::UsingAlias(_, alias) = constraint {
+        if let JoinConstraint::Using { alias: Some(alias), .. } = constraint {
             let named = named_columns(&item, alias);
             self.check_aliases(items, std::slice::from_ref(&named))?;
             items.push(named);
@@ -92,10 +92,8 @@ impl Binder<'_> {
                     self.in_level(Clause::JoinOn, |b| b.condition(condition, "JOIN/ON", &inner))?;
                 (on, None)
             }
-            JoinConstraint::Using(names) | JoinConstraint::UsingAlias(names, _) => {
-                let names: Vec<ast::Ident> =
-                    names.iter().filter_map(|n| n.0.last()?.as_ident().cloned()).collect();
-                let (on, merged) = self.using(&names, kind, items, split)?;
+            JoinConstraint::Using { columns, .. } => {
+                let (on, merged) = self.using(columns, kind, items, split)?;
                 (on, Some(merged))
             }
             // NATURAL joins by all names that both sides have.
@@ -108,15 +106,13 @@ impl Binder<'_> {
     }
 }
 
-fn kind_and_constraint(operator: &JoinOperator) -> SqlResult<(JoinKind, &JoinConstraint)> {
-    Ok(match operator {
-        JoinOperator::Join(c) | JoinOperator::Inner(c) => (JoinKind::Inner, c),
-        JoinOperator::CrossJoin(c) => (JoinKind::Inner, c),
-        JoinOperator::Left(c) | JoinOperator::LeftOuter(c) => (JoinKind::Left, c),
-        JoinOperator::Right(c) | JoinOperator::RightOuter(c) => (JoinKind::Right, c),
-        JoinOperator::FullOuter(c) => (JoinKind::Full, c),
-        _ => return Err(SqlError::not_supported("this kind of join is not supported")),
-    })
+fn kind_of(kind: ast::JoinKind) -> JoinKind {
+    match kind {
+        ast::JoinKind::Inner => JoinKind::Inner,
+        ast::JoinKind::Left => JoinKind::Left,
+        ast::JoinKind::Right => JoinKind::Right,
+        ast::JoinKind::Full => JoinKind::Full,
+    }
 }
 
 /// The merged columns of `JOIN … USING (…) AS alias`, where the alias stands in front of them.

@@ -3,9 +3,9 @@
 use super::clause::Clause;
 use crate::scope::{Item, Scope};
 use crate::{Binder, Stored};
+use grammar::ast;
 use plan::expr::{ColId, Expr};
 use plan::logical::{AggregateCall, FunctionSource, WindowCall};
-use sqlparser::ast;
 use std::collections::BTreeSet;
 
 /// What is collected while the expressions of one query level are bound.

@@ -1,12 +1,12 @@
 //! LIMIT, OFFSET and FETCH, and other clauses whose argument is a number.
 
-use super::{Clause, order_items};
+use super::Clause;
 use crate::Binder;
 use crate::errors::syntax_error;
 use crate::scope::Scope;
+use grammar::ast::{self, Spanned};
 use plan::expr::Expr;
 use plan::logical::LogicalPlan;
-use sqlparser::ast::{self, Spanned};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
@@ -17,24 +17,10 @@ impl Binder<'_> {
         query: &ast::Query,
         scope: &Scope<'_>,
     ) -> SqlResult<LogicalPlan> {
-        let (mut limit, offset) = match &query.limit_clause {
-            None => (None, None),
-            Some(ast::LimitClause::LimitOffset { limit, offset, .. }) => {
-                (limit.as_ref(), offset.as_ref().map(|o| &o.value))
-            }
-            Some(ast::LimitClause::OffsetCommaLimit { offset, limit }) => {
-                (Some(limit), Some(offset))
-            }
-        };
-
-        let mut with_ties = false;
-
-        // FETCH FIRST without a number means one row.
-        let one = ast::Expr::Value(ast::Value::Number("1".to_owned(), false).into());
-        if let Some(fetch) = &query.fetch {
-            with_ties = fetch.with_ties;
-            check_fetch(query, fetch)?;
-            limit = Some(fetch.quantity.as_ref().unwrap_or(&one));
+        let (limit, offset, with_ties) =
+            (query.limit.as_ref(), query.offset.as_ref(), query.with_ties);
+        if with_ties {
+            check_ties(query)?;
         }
 
         if limit.is_none() && offset.is_none() {
@@ -47,7 +33,7 @@ impl Binder<'_> {
             query.with_ties = with_ties;
         });
         // Rows are ties if they are equal in what ORDER BY names.
-        let ties = if with_ties { order_items(query)?.len() } else { 0 };
+        let ties = if with_ties { query.order_by.len() } else { 0 };
         Ok(LogicalPlan::Limit { input: Box::new(rel), limit, offset, ties })
     }
 
@@ -105,32 +91,21 @@ impl Binder<'_> {
     }
 }
 
-/// Fails if WITH TIES is not possible.
-fn check_fetch(query: &ast::Query, fetch: &ast::Fetch) -> SqlResult<()> {
-    check_ties(query, fetch.with_ties)?;
+/// Fails if WITH TIES is not possible. Ties are rows that ORDER BY does not tell apart.
+fn check_ties(query: &ast::Query) -> SqlResult<()> {
+    if query.order_by.is_empty() {
+        return Err(syntax_error("WITH TIES cannot be specified without ORDER BY clause"));
+    }
+    if query.locks.iter().any(|lock| lock.nonblock == Some(ast::NonBlock::SkipLocked)) {
+        return Err(syntax_error("SKIP LOCKED and WITH TIES options cannot be used together"));
+    }
 
     // Without ties, NULL means no limit.
-    let is_null = |quantity: &ast::Expr| quantity.to_string().eq_ignore_ascii_case("null");
-    if fetch.with_ties && fetch.quantity.as_ref().is_some_and(is_null) {
+    if query.limit == Some(ast::Expr::value(ast::Value::Null)) {
         return Err(SqlError::new(
             sqlstate::INVALID_ROW_COUNT_IN_LIMIT_CLAUSE,
             "row count cannot be null in FETCH FIRST ... WITH TIES clause",
         ));
     }
     Ok(())
-}
-
-/// Ties are rows that ORDER BY does not tell apart.
-fn check_ties(query: &ast::Query, with_ties: bool) -> SqlResult<()> {
-    let skips = |lock: &ast::LockClause| lock.nonblock == Some(ast::NonBlock::SkipLocked);
-    let message = match with_ties {
-        true if order_items(query)?.is_empty() => {
-            "WITH TIES cannot be specified without ORDER BY clause"
-        }
-        true if query.locks.iter().any(skips) => {
-            "SKIP LOCKED and WITH TIES options cannot be used together"
-        }
-        _ => return Ok(()),
-    };
-    Err(syntax_error(message))
 }

@@ -4,11 +4,10 @@ use crate::Binder;
 use crate::inherit::InheritanceSet;
 use crate::scope::{Item, Scope, fold};
 use base::api::lock::{LockStrength, LockWait};
-use grammar::row_lock::RowLock as Written;
+use grammar::ast::{self, RowLock as Written};
 use plan::expr::ColId;
 use plan::logical::{Get, LogicalPlan, RowLock};
 use schema::descriptor::Table;
-use sqlparser::ast;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -24,15 +23,17 @@ impl Binder<'_> {
 
         // Several clauses may lock several tables: `FOR UPDATE OF a FOR SHARE OF b`.
         for clause in query.map(|q| q.locks.as_slice()).unwrap_or_default() {
-            let (written, of) = Written::of(clause);
+            let written = clause.strength;
             let lock = lock_of(written, clause);
 
             // Without OF, all tables in FROM are locked.
-            let item = match of {
-                None => None,
-                Some(table) => Some(self.locked_item(table, written, scope)?),
-            };
-            self.lock_gets(rel, item, (written, lock), &mut out)?;
+            if clause.of.is_empty() {
+                self.lock_gets(rel, None, (written, lock), &mut out)?;
+            }
+            for table in &clause.of {
+                let item = self.locked_item(table.last(), written, scope)?;
+                self.lock_gets(rel, Some(item), (written, lock), &mut out)?;
+            }
         }
 
         Ok(out)
@@ -219,7 +220,7 @@ impl Binder<'_> {
             return Ok(());
         };
 
-        Err(not_allowed(Written::of(clause).0, with))
+        Err(not_allowed(clause.strength, with))
     }
 }
 

@@ -33,14 +33,15 @@ pub(crate) use level::Level;
 pub(crate) use select_list::{OutputExpr, all_fields_of};
 
 use crate::Binder;
+use crate::dml::command_of;
 use crate::errors::syntax_error;
 use crate::make::with_ctes;
 use crate::scope::Scope;
-use grammar::row_lock::RowLock;
+use crate::syntax::is_merge;
+use grammar::ast::{self, SetExpr};
 use plan::expr::ColId;
 use plan::logical::LogicalPlan;
 use plan::{Command, OutputColumn};
-use sqlparser::ast::{self, SetExpr};
 use types::{SqlError, SqlResult};
 
 /// A bound query: the plan and which of its columns are the result.
@@ -62,10 +63,7 @@ impl Binder<'_> {
     pub fn top_query(&mut self, query: &ast::Query, scope: &Scope<'_>) -> SqlResult<TopQuery> {
         // `WITH … INSERT` is parsed as a query, but its command tag is that of the write.
         let command = match query.body.as_ref() {
-            SetExpr::Insert(_) => Command::Insert,
-            SetExpr::Update(_) => Command::Update,
-            SetExpr::Delete(_) => Command::Delete,
-            SetExpr::Merge(_) => Command::Merge,
+            SetExpr::Dml(dml) => command_of(dml),
             _ => Command::Select,
         };
         let bound = self.query(query, scope)?;
@@ -82,7 +80,7 @@ impl Binder<'_> {
             // The rows that a rule runs the query for belong to its body, not to its WITH.
             let given = self.given.take();
             let ctes = match &query.with {
-                Some(with) if with.recursive && matches!(*query.body, SetExpr::Merge(_)) => {
+                Some(with) if with.recursive && is_merge(query) => {
                     let message = "WITH RECURSIVE is not supported for MERGE statement";
                     return Err(syntax_error(message));
                 }
@@ -108,7 +106,7 @@ impl Binder<'_> {
         query: &ast::Query,
         scope: &Scope<'_>,
     ) -> SqlResult<BoundQuery> {
-        let order = order_items(query)?;
+        let order = &query.order_by;
         // The ORDER BY of a SELECT may name columns that are no outputs, so it is bound with the
         // SELECT.
         if let SetExpr::Select(select) = query.body.as_ref() {
@@ -116,7 +114,7 @@ impl Binder<'_> {
         }
         let mut bound = self.set_expr(&query.body, scope)?;
         if let Some(clause) = query.locks.first() {
-            return Err(locks::not_allowed(RowLock::of(clause).0, "UNION/INTERSECT/EXCEPT"));
+            return Err(locks::not_allowed(clause.strength, "UNION/INTERSECT/EXCEPT"));
         }
 
         if !order.is_empty() {
@@ -139,24 +137,11 @@ impl Binder<'_> {
                     "conditional UNION/INTERSECT/EXCEPT statements are not implemented",
                 ))
             }
-            SetExpr::SetOperation { left, op, set_quantifier, right } => {
-                self.set_operation(left, *op, *set_quantifier, right, scope)
+            SetExpr::SetOperation { left, op, all, right } => {
+                self.set_operation(left, *op, *all, right, scope)
             }
             SetExpr::Values(values) => self.values(values, scope),
-            SetExpr::Insert(ast::Statement::Insert(insert)) => self.insert(insert, scope),
-            SetExpr::Update(ast::Statement::Update(update)) => self.update(update, scope),
-            SetExpr::Delete(ast::Statement::Delete(delete)) => self.delete(delete, scope),
-            SetExpr::Merge(ast::Statement::Merge(merge)) => self.merge(merge, scope),
-            other => Err(SqlError::not_supported(format!("query is not supported: {other}"))),
+            SetExpr::Dml(dml) => self.dml(dml, scope),
         })
-    }
-}
-
-/// The items of a query's ORDER BY.
-fn order_items(query: &ast::Query) -> SqlResult<&[ast::OrderByExpr]> {
-    match &query.order_by {
-        None => Ok(&[]),
-        Some(ast::OrderBy { kind: ast::OrderByKind::Expressions(items), .. }) => Ok(items),
-        Some(_) => Err(SqlError::not_supported("ORDER BY ALL is not supported")),
     }
 }

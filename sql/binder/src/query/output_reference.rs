@@ -3,15 +3,15 @@
 use super::select_list::OutputExpr;
 use crate::Binder;
 use crate::errors::undefined_column;
+use crate::expr::SortOrder;
 use crate::expr::unnest;
 use crate::scope::{Scope, fold};
 use crate::syntax::number_text;
+use grammar::ast::{self, Span, Spanned};
 use plan::OutputColumn;
 use plan::expr::equal::same_expr;
 use plan::expr::{ColId, Expr};
 use plan::logical::LogicalPlan;
-use sqlparser::ast::{self, Spanned};
-use sqlparser::tokenizer::Span;
 use std::fmt::Display;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
@@ -30,17 +30,17 @@ impl Binder<'_> {
         outputs: &[OutputExpr],
         named: &[(ColId, OutputColumn)],
         scope: &Scope<'_>,
-    ) -> SqlResult<Vec<(Place, ast::OrderByOptions)>> {
+    ) -> SqlResult<Vec<(Place, SortOrder)>> {
         let mut keys = Vec::with_capacity(order.len());
         for item in order {
-            if let Some(ast::OrderBySort::Using(operator)) = &item.options.sort {
-                return Err(no_ordering_operator(operator));
+            if let Some(ast::OrderBySort::Using(operator)) = &item.sort {
+                return Err(no_ordering_operator(operator.symbol()));
             }
 
             // A key is an output by name or number, or any expression over the input.
             let place = self.place_of(&item.expr, outputs, named, "ORDER BY", scope)?;
             self.check_order(self.type_at(&place), item.expr.span())?;
-            keys.push((place, item.options.clone()));
+            keys.push((place, SortOrder::of(item)));
         }
 
         Ok(keys)
@@ -214,7 +214,7 @@ impl Binder<'_> {
 
             // For example, values of the type json have no order.
             self.check_order(expr.ty, item.expr.span())?;
-            keys.push(crate::expr::sort_key(expr, &item.options));
+            keys.push(SortOrder::of(item).key(expr));
         }
 
         self.record_clause(|query| query.order.clone_from(&keys));
@@ -292,7 +292,7 @@ impl Binder<'_> {
     ) -> SqlResult<Option<ColId>> {
         match &value.value {
             // An output is named by its place, from 1.
-            ast::Value::Number(text, _) => {
+            ast::Value::Number(text) => {
                 let place = text.parse::<usize>().ok().and_then(|n| n.checked_sub(1));
                 match place.and_then(|i| output.get(i)) {
                     Some((id, _)) => Ok(Some(*id)),

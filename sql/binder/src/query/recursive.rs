@@ -9,11 +9,10 @@ use crate::columns::column_ids;
 use crate::errors::syntax_error;
 use crate::make::with_ctes;
 use crate::scope::{Scope, fold};
+use grammar::ast::{self, SetExpr, Span, Spanned};
 use plan::OutputColumn;
 use plan::expr::ExprKind;
 use plan::logical::{JoinKind, LogicalPlan, Recursive, SetOpKind};
-use sqlparser::ast::{self, SetExpr, Spanned};
-use sqlparser::tokenizer::Span;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
@@ -34,7 +33,7 @@ impl Binder<'_> {
             ));
         }
 
-        let SetExpr::SetOperation { left, op: ast::SetOperator::Union, set_quantifier, right } =
+        let SetExpr::SetOperation { left, op: ast::SetOperator::Union, all, right } =
             cte.query.body.as_ref()
         else {
             return invalid(format!(
@@ -50,7 +49,7 @@ impl Binder<'_> {
         if grammar::relations_read(left).contains(name) {
             return Err(misplaced_reference(name, "within its non-recursive term"));
         }
-        Ok((left, right, !matches!(set_quantifier, ast::SetQuantifier::All)))
+        Ok((left, right, !all))
     }
 
     /// What PostgreSQL has not implemented either.
@@ -60,21 +59,14 @@ impl Binder<'_> {
             Err(self.error_at(span, sqlstate::FEATURE_NOT_SUPPORTED, message))
         };
 
-        if let Some(item) = super::order_items(query)?.first() {
+        if let Some(item) = query.order_by.first() {
             return refused("ORDER BY", item.expr.span());
         }
-        if let Some(ast::LimitClause::LimitOffset { limit, offset, .. }) = &query.limit_clause {
-            if let Some(offset) = offset {
-                return refused("OFFSET", offset.value.span());
-            }
-            if let Some(limit) = limit {
-                return refused("LIMIT", limit.span());
-            }
+        if let Some(offset) = &query.offset {
+            return refused("OFFSET", offset.span());
         }
-
-        // PostgreSQL speaks of LIMIT here, too.
-        if let Some(fetch) = &query.fetch {
-            return refused("LIMIT", fetch.quantity.as_ref().map_or(Span::empty(), Spanned::span));
+        if let Some(limit) = &query.limit {
+            return refused("LIMIT", limit.span());
         }
         if !query.locks.is_empty() {
             return refused("FOR UPDATE/SHARE", Span::empty());
@@ -113,8 +105,8 @@ impl Binder<'_> {
     }
 
     /// SEARCH and CYCLE need two plain queries.
-    fn check_terms(&self, query: &ast::Query, base: &SetExpr, step: &SetExpr) -> SqlResult<()> {
-        if matches!(grammar::node::search_and_cycle(query), (None, None)) {
+    fn check_terms(&self, cte: &ast::Cte, base: &SetExpr, step: &SetExpr) -> SqlResult<()> {
+        if cte.search.is_none() && cte.cycle.is_none() {
             return Ok(());
         }
 
@@ -142,16 +134,16 @@ impl Binder<'_> {
     ) -> SqlResult<BoundQuery> {
         let mut first = self.set_expr(base, &inner(scope))?;
         let columns = self.cte_columns(cte, name, &first.output)?;
-        self.check_terms(&cte.query, base, step)?;
+        self.check_terms(cte, base, step)?;
 
         let growing = RecursiveQuery { cte: number, name, columns: &columns };
-        let mut next = self.step_rows(&cte.query, &growing, step, scope)?;
+        let mut next = self.step_rows(cte, &growing, step, scope)?;
         check_step(step, name, number, &first, &next)?;
 
         // The rows of a step are the input of the next one, so they take the types of the base.
         let types: Vec<SqlType> = first.output.iter().map(|(_, c)| c.ty).collect();
         next = self.coerce_output(next, &types)?;
-        self.carry_along(&cte.query, &growing, &mut first, &mut next)?;
+        self.carry_along(cte, &growing, &mut first, &mut next)?;
 
         // The result has columns of its own, like any UNION.
         let mut output = Vec::with_capacity(first.output.len());
@@ -177,13 +169,13 @@ impl Binder<'_> {
     /// The rows of the step, which reads those of the last round.
     fn step_rows(
         &mut self,
-        query: &ast::Query,
+        cte: &ast::Cte,
         growing: &RecursiveQuery<'_>,
         step: &SetExpr,
         scope: &Scope<'_>,
     ) -> SqlResult<BoundQuery> {
         // Only the step sees the query's own name, and with the columns of the base.
-        let carried = self.carried_columns(query)?;
+        let carried = self.carried_columns(cte)?;
         self.ctes.push(CteEntry {
             name: growing.name.to_owned(),
             cte: growing.cte,
@@ -317,8 +309,8 @@ fn reads_directly(step: &SetExpr, name: &str) -> bool {
     let joined = select.from.iter().flat_map(|item| item.joins.iter().map(|join| &join.relation));
     let mut items = select.from.iter().map(|item| &item.relation).chain(joined);
     items.any(|item| match item {
-        ast::TableFactor::Table { name: table, args: None, .. } => {
-            matches!(table.0.as_slice(), [part] if part.as_ident().map(fold).as_deref() == Some(name))
+        ast::TableFactor::Table { table, .. } => {
+            table.name.unqualified().is_some_and(|table| fold(table) == name)
         }
         _ => false,
     })

@@ -4,13 +4,12 @@ use crate::Binder;
 use crate::access::is_on;
 use crate::errors::{qualified_name, too_many_dots};
 use crate::scope::{Item, ScopeColumn, fold, key_column};
-use crate::syntax::{alias_columns, idents};
+use crate::syntax::alias_columns;
+use grammar::ast::{self, Span};
 use plan::catalog_view::Relation;
 use plan::expr::ColId;
 use plan::logical::{Get, HostRows, LogicalPlan};
 use schema::{Column, Sequence, Table, TableKind, View, ViewSource};
-use sqlparser::ast;
-use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
@@ -207,14 +206,13 @@ impl Binder<'_> {
         &self,
         name: &ast::ObjectName,
     ) -> SqlResult<(Option<String>, String, Span)> {
-        let idents: Vec<&ast::Ident> = idents(name).collect();
-        match idents.as_slice() {
+        match name.0.as_slice() {
             [table] => Ok((None, fold(table), table.span)),
             [schema, table] => Ok((Some(fold(schema)), fold(table), schema.span)),
             // The name of a database may stand in front if it is the session's own.
             [database, schema, table] => {
                 if !self.context.catalog.is_own_database(&fold(database)) {
-                    let names = [database, schema, table].map(|name| fold(name)).join(".");
+                    let names = [database, schema, table].map(fold).join(".");
                     return Err(self.error_at(
                         database.span,
                         sqlstate::FEATURE_NOT_SUPPORTED,

@@ -5,13 +5,12 @@ use crate::Binder;
 use crate::deparse::tree::Sample;
 use crate::make::function_call;
 use crate::scope::{Item, Scope};
-use crate::syntax::{first_ident, folded_parts};
+use crate::syntax::folded_parts;
 use functions::{Function, ROW_VERSION, SAMPLE_SEED, SAMPLE_SHARE};
+use grammar::ast::{self, ObjectName, Span, Spanned};
 use plan::eval::{Env, eval_scalar};
 use plan::expr::{Expr, ExprKind};
 use plan::logical::LogicalPlan;
-use sqlparser::ast::{self, ObjectName, TableSampleKind};
-use sqlparser::tokenizer::Span;
 use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
@@ -20,27 +19,24 @@ impl Binder<'_> {
         &mut self,
         rel: LogicalPlan,
         item: &Item,
-        sample: &TableSampleKind,
+        sample: &ast::Sample,
         scope: &Scope<'_>,
     ) -> SqlResult<LogicalPlan> {
         if !matches!(rel, LogicalPlan::Get(_)) && self.inherited_in(&rel).is_none() {
             let message = "TABLESAMPLE clause can only be applied to tables and materialized views";
             return Err(SqlError::not_supported(message));
         }
-        let Some(sample) = grammar::Sample::of(sample) else {
-            return Err(SqlError::internal("not TABLESAMPLE"));
-        };
-        let method = self.sample_method(sample.method)?;
-        let percent = self.only_argument(&sample, method)?;
+        let method = self.sample_method(&sample.method)?;
+        let percent = self.only_argument(sample, method)?;
         if method == "system_rows" {
-            return self.first_rows(rel, &sample, percent, scope);
+            return self.first_rows(rel, sample, percent, scope);
         }
 
         // The share may come from a table reference to the left, the seed from nowhere.
         let (shown, percent) =
             self.sample_argument("TABLESAMPLE", percent, SqlType::FLOAT4, scope)?;
         let nothing = Scope::default();
-        let seed = match sample.seed {
+        let seed = match &sample.seed {
             Some(seed) => {
                 Some(self.sample_argument("REPEATABLE", seed, SqlType::FLOAT8, &nothing)?)
             }
@@ -65,14 +61,14 @@ impl Binder<'_> {
     fn first_rows(
         &mut self,
         rel: LogicalPlan,
-        sample: &grammar::Sample<'_>,
+        sample: &ast::Sample,
         count: &ast::Expr,
         scope: &Scope<'_>,
     ) -> SqlResult<LogicalPlan> {
         if sample.seed.is_some() {
             let message = "tablesample method system_rows does not support REPEATABLE";
             return Err(self.error_at(
-                start(sample.method),
+                sample.method.span(),
                 sqlstate::FEATURE_NOT_SUPPORTED,
                 message,
             ));
@@ -101,15 +97,11 @@ impl Binder<'_> {
         Ok(LogicalPlan::Limit { input: Box::new(rel), limit: Some(count), offset: None, ties: 0 })
     }
 
-    fn only_argument<'s>(
-        &self,
-        sample: &grammar::Sample<'s>,
-        method: &str,
-    ) -> SqlResult<&'s ast::Expr> {
-        let [percent] = sample.arguments[..] else {
+    fn only_argument<'s>(&self, sample: &'s ast::Sample, method: &str) -> SqlResult<&'s ast::Expr> {
+        let [percent] = sample.arguments.as_slice() else {
             let count = sample.arguments.len();
             return Err(self.error_at(
-                start(sample.method),
+                sample.method.span(),
                 sqlstate::INVALID_TABLESAMPLE_ARGUMENT,
                 format!("tablesample method {method} requires 1 argument, not {count}"),
             ));
@@ -154,7 +146,7 @@ impl Binder<'_> {
                 Ok("system_rows")
             }
             _ => Err(self.error_at(
-                start(name),
+                name.span(),
                 sqlstate::UNDEFINED_OBJECT,
                 format!("tablesample method {} does not exist", names.join(".")),
             )),
@@ -193,9 +185,4 @@ impl Binder<'_> {
             false => Ok(call),
         }
     }
-}
-
-/// Where a name begins.
-fn start(name: &ObjectName) -> Span {
-    first_ident(name).map_or_else(Span::empty, |part| part.span)
 }

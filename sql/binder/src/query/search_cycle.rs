@@ -15,11 +15,9 @@ use crate::Binder;
 use crate::expr::find_operator::find_operator;
 use crate::make::{add_columns, int8};
 use crate::scope::{Scope, fold};
-use grammar::node::{Cycle, Search};
+use grammar::ast::{self, Cycle, Ident, Search, Span};
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{JoinKind, LogicalPlan};
-use sqlparser::ast::{self, Ident};
-use sqlparser::tokenizer::Span;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// A WITH query that is being bound.
@@ -43,12 +41,12 @@ impl Binder<'_> {
     /// Adds the columns that the clauses of a WITH query ask for to its base and its step.
     pub(super) fn carry_along(
         &mut self,
-        query: &ast::Query,
+        cte: &ast::Cte,
         growing: &RecursiveQuery<'_>,
         base: &mut BoundQuery,
         step: &mut BoundQuery,
     ) -> SqlResult<()> {
-        let (search, cycle) = grammar::node::search_and_cycle(query);
+        let ast::Cte { search, cycle, .. } = cte;
 
         // Both clauses add columns, which need different names.
         if let (Some(search), Some(cycle)) = (&search, &cycle) {
@@ -190,11 +188,8 @@ pub(super) enum CarriedKind {
 
 impl Binder<'_> {
     /// The columns that these clauses add, as the step may name them. `*` does not stand for them there.
-    pub(super) fn carried_columns(
-        &mut self,
-        query: &ast::Query,
-    ) -> SqlResult<Vec<(String, SqlType)>> {
-        let (search, cycle) = grammar::node::search_and_cycle(query);
+    pub(super) fn carried_columns(&mut self, cte: &ast::Cte) -> SqlResult<Vec<(String, SqlType)>> {
+        let ast::Cte { search, cycle, .. } = cte;
         let mut out = Vec::new();
         if let Some(search) = &search {
             // DEPTH FIRST carries the whole path, BREADTH FIRST only the depth and the last row.

@@ -13,13 +13,12 @@ use crate::deparse::record::query::SelectParts;
 use crate::deparse::tree::FromItem;
 use crate::dml::{for_each_given, given_items};
 use crate::errors::syntax_error;
-use crate::expr::sort_key;
 use crate::make::{ascending, sorted};
 use crate::scope::Scope;
+use grammar::ast::{self, Spanned};
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{LogicalPlan, SortKey};
-use sqlparser::ast::{self, Spanned};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// The clauses of a SELECT that compute something from its rows.
@@ -156,7 +155,7 @@ impl Binder<'_> {
         let named = self.output_columns(&outputs)?;
 
         self.enter(Clause::GroupBy);
-        let groups = self.group_by(&select.group_by, &outputs, &named, scope)?;
+        let groups = self.group_by(select, &outputs, &named, scope)?;
 
         self.enter(Clause::Having);
         let having = match &select.having {
@@ -309,7 +308,7 @@ impl Binder<'_> {
         let mut sort = Vec::with_capacity(keys.len());
         for (place, options) in keys {
             let id = self.placed(place, exprs)?;
-            sort.push(sort_key(self.column_expr(id), &options));
+            sort.push(options.key(self.column_expr(id)));
         }
         Ok(sort)
     }
@@ -326,8 +325,7 @@ impl Binder<'_> {
         // Equal outputs may come from rows with different values of a hidden sort key, and then no
         // order of the distinct rows is right.
         if let Some(at) = sort.iter().position(|k| !is_one_of(k, &visible)) {
-            let items = query.and_then(|q| super::order_items(q).ok());
-            let item = items.and_then(|items| items.get(at));
+            let item = query.and_then(|query| query.order_by.get(at));
             let span = item.map_or_else(|| select.span(), |item| item.expr.span());
             return Err(self.error_at(
                 span,

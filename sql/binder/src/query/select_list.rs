@@ -5,13 +5,11 @@ use crate::Binder;
 use crate::names::output_name;
 use crate::notes::Meaning;
 use crate::scope::{Item, Scope, ScopeColumn, fold};
-use crate::syntax::first_ident;
+use grammar::ast::{self, SelectItem, Span, Spanned};
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::LogicalPlan;
-use sqlparser::ast::{self, SelectItem, Spanned};
-use sqlparser::tokenizer::Span;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlResult, sqlstate};
 
 /// One output expression of a SELECT.
 pub struct OutputExpr {
@@ -44,19 +42,9 @@ impl Binder<'_> {
                     let expr = self.output_expr(expr, scope, keep_unknown)?;
                     out.push(OutputExpr { name: fold(alias), expr });
                 }
-                SelectItem::Wildcard(options) => out.extend(self.wildcard(options, scope)?),
-                SelectItem::QualifiedWildcard(kind, options) => {
-                    let ast::SelectItemQualifiedWildcardKind::ObjectName(name) = kind else {
-                        return Err(SqlError::not_supported(format!("{item} is not supported")));
-                    };
-
-                    let token = options.wildcard_token.0.span;
-                    out.extend(self.qualified_wildcard(name, token, scope)?);
-                }
-                other => {
-                    return Err(SqlError::not_supported(format!(
-                        "select item is not supported: {other}"
-                    )));
+                SelectItem::Wildcard(star) => out.extend(self.wildcard(star.0, scope)?),
+                SelectItem::QualifiedWildcard(name, star) => {
+                    out.extend(self.qualified_wildcard(name, star.0, scope)?);
                 }
             }
         }
@@ -89,14 +77,10 @@ impl Binder<'_> {
     }
 
     /// `*`: all columns of FROM.
-    fn wildcard(
-        &self,
-        options: &ast::WildcardAdditionalOptions,
-        scope: &Scope<'_>,
-    ) -> SqlResult<Vec<OutputExpr>> {
+    fn wildcard(&self, token: Span, scope: &Scope<'_>) -> SqlResult<Vec<OutputExpr>> {
         if scope.items.is_empty() {
             return Err(self.error_at(
-                options.wildcard_token.0.span,
+                token,
                 sqlstate::SYNTAX_ERROR,
                 "SELECT * with no tables specified is not valid",
             ));
@@ -108,7 +92,6 @@ impl Binder<'_> {
 
         // `SELECT *` needs the SELECT privilege for every column.
         items.iter().for_each(|item| self.note_read_row(item));
-        let token = options.wildcard_token.0.span;
         self.note_star(token, token, &items, false);
         Ok(out)
     }
@@ -130,8 +113,7 @@ impl Binder<'_> {
         // Unlike `*`, `t.*` includes columns that JOIN USING has merged.
         let out = star(item, true).collect();
         self.note_read_row(item);
-        let first = first_ident(name);
-        self.note_star(first.map_or(token, |i| i.span), token, &[item], true);
+        self.note_star(name.0[0].span, token, &[item], true);
         Ok(out)
     }
 
@@ -209,9 +191,7 @@ impl Binder<'_> {
 pub(crate) fn all_fields_of(expr: &ast::Expr) -> Option<ast::Expr> {
     let ast::Expr::CompoundFieldAccess { root, access_chain } = expr else { return None };
     match access_chain.as_slice() {
-        [chain @ .., ast::AccessExpr::Dot(ast::Expr::Identifier(last))]
-            if grammar::node::is_star(last) =>
-        {
+        [chain @ .., ast::AccessExpr::Star(_)] => {
             let (root, access_chain) = (root.clone(), chain.to_vec());
             Some(match chain {
                 [] => *root,

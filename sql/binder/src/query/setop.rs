@@ -4,24 +4,22 @@ use super::BoundQuery;
 use crate::Binder;
 use crate::columns::column_ids;
 use crate::scope::Scope;
+use grammar::ast::{self, SetExpr, Span, Spanned};
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{LogicalPlan, SetOp, SetOpKind};
-use sqlparser::ast::{self, SetExpr, Spanned};
-use sqlparser::tokenizer::Span;
-use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     pub(super) fn set_operation(
         &mut self,
         left: &SetExpr,
         op: ast::SetOperator,
-        quantifier: ast::SetQuantifier,
+        all: bool,
         right: &SetExpr,
         scope: &Scope<'_>,
     ) -> SqlResult<BoundQuery> {
         let (kind, word) = kind_of(op);
-        let all = keeps_all(quantifier)?;
 
         // A literal has no type before both sides are known: in `SELECT 1 UNION SELECT '2'` it is
         // an integer.
@@ -140,22 +138,12 @@ impl Binder<'_> {
     }
 }
 
-/// UNION ALL and its kin keep equal rows.
-fn keeps_all(quantifier: ast::SetQuantifier) -> SqlResult<bool> {
-    match quantifier {
-        ast::SetQuantifier::All => Ok(true),
-        ast::SetQuantifier::None | ast::SetQuantifier::Distinct => Ok(false),
-        // DuckDB and others match the columns of both sides by name. PostgreSQL does not.
-        _ => Err(SqlError::not_supported("UNION BY NAME is not supported")),
-    }
-}
-
 /// The kind of a set operation, and the word for it.
 fn kind_of(op: ast::SetOperator) -> (SetOpKind, &'static str) {
     match op {
         ast::SetOperator::Union => (SetOpKind::Union, "UNION"),
         ast::SetOperator::Intersect => (SetOpKind::Intersect, "INTERSECT"),
-        ast::SetOperator::Except | ast::SetOperator::Minus => (SetOpKind::Except, "EXCEPT"),
+        ast::SetOperator::Except => (SetOpKind::Except, "EXCEPT"),
     }
 }
 

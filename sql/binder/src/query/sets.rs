@@ -14,13 +14,12 @@ use super::output_reference::Place;
 use super::with_columns;
 use crate::Binder;
 use crate::errors::sets_not_allowed;
-use crate::expr::sort_key;
+use crate::expr::SortOrder;
 use crate::make::{columns_read, is_among};
 use functions::Volatility;
 use plan::expr::equal::same_expr;
 use plan::expr::{ColId, Expr};
 use plan::logical::{FunctionSource, LogicalPlan, SortKey, WindowCall};
-use sqlparser::ast;
 use std::collections::BTreeSet;
 use types::SqlResult;
 
@@ -80,7 +79,7 @@ pub(super) fn with_windows(
 }
 
 /// What a query sorts its rows by.
-pub(super) type SortItems = Vec<(Place, ast::OrderByOptions)>;
+pub(super) type SortItems = Vec<(Place, SortOrder)>;
 
 impl Binder<'_> {
     /// Sorts the rows before their sets run, and leaves one of each group of DISTINCT ON, where neither
@@ -137,7 +136,7 @@ impl Binder<'_> {
         for (expr, (place, options)) in by.into_iter().zip(keys.drain(..)) {
             let expr = self.decided(expr)?;
             let (id, ty) = (self.new_column("?sort?", expr.ty), expr.ty);
-            sort.push(sort_key(Expr::column(id, ty), &options));
+            sort.push(options.key(Expr::column(id, ty)));
             computed.push((id, expr));
 
             // A volatile output shows the value that was sorted by.

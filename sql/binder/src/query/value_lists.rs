@@ -2,8 +2,7 @@
 
 use crate::Binder;
 use crate::scope::{Item, Scope, find_item, fold};
-use crate::syntax::last_ident;
-use sqlparser::ast::{Expr, Ident, Values};
+use grammar::ast::{Expr, Ident, Values};
 use std::borrow::Cow;
 
 impl Binder<'_> {
@@ -25,14 +24,9 @@ impl Binder<'_> {
     }
 
     fn columns_of(&self, value: Expr, scope: &Scope<'_>) -> Vec<Expr> {
-        let named = match &value {
-            Expr::QualifiedWildcard(name, token) => {
-                last_ident(name).map(|last| (last, token.0.span))
-            }
-            _ => None,
-        };
         // A name that means nothing is refused where it is bound.
-        let Some((name, star)) = named else { return vec![value] };
+        let Expr::QualifiedWildcard(name, star) = &value else { return vec![value] };
+        let (name, star) = (name.last(), star.0);
         let Some(item) = find_item(scope, &fold(name)) else { return vec![value] };
 
         self.note_star(name.span, star, &[item], true);

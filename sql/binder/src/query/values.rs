@@ -9,11 +9,10 @@ use crate::deparse::tree::Body;
 use crate::dml::{for_each_given, given_items};
 use crate::errors::unequal_lists;
 use crate::scope::Scope;
+use grammar::ast::{self, Span, Spanned};
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr};
 use plan::logical::LogicalPlan;
-use sqlparser::ast::{self, Spanned};
-use sqlparser::tokenizer::Span;
 use types::{SqlResult, SqlType};
 
 impl Binder<'_> {

@@ -8,12 +8,12 @@ use crate::scope::{Item, Scope, ScopeColumn};
 use crate::stored::view_query;
 use crate::syntax::aliased;
 use crate::{BindContext, Binder, TEXT_WEIGHT, VIEW_DEPTH_MAX, access};
+use grammar::ast::{self, Spanned};
 use plan::OutputColumn;
 use plan::catalog_view::Relation;
 use plan::expr::ColId;
 use plan::logical::LogicalPlan;
 use schema::{Oid, Sequence, Table, TableKind, View, ViewSource};
-use sqlparser::ast::{self, Spanned};
 use types::{SqlError, SqlResult, sqlstate};
 
 impl<'a> Binder<'a> {

@@ -11,13 +11,12 @@ use crate::make::is_among;
 use crate::polymorphic::check_known;
 use crate::resolve::Choice;
 use crate::scope::{Scope, fold};
-use grammar::node::{Exclusion, partition_of};
+use grammar::ast::{self, Spanned, WindowFrameBound, WindowFrameUnits, WindowType};
 use plan::expr::Expr;
 use plan::expr::equal::same_expr;
 use plan::logical::{
     AggregateCall, Frame, FrameBound, FrameUnit, SortKey, WindowCall, WindowFunction,
 };
-use sqlparser::ast::{self, Spanned, WindowFrameBound, WindowFrameUnits, WindowType};
 use std::ops::RangeInclusive;
 use types::cast::CastContext;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -81,11 +80,10 @@ impl Binder<'_> {
         // Functions that return sets are allowed in PARTITION BY and ORDER BY, not in arguments.
         self.enter(Clause::WindowKeys);
         let spec = self.window_spec(over)?;
-        let (partition_by, exclude) = partition_of(&spec);
-        let partition = self.partition_keys(partition_by, scope)?;
+        let partition = self.partition_keys(&spec.partition_by, scope)?;
         let order = self.window_order(&spec.order_by, scope)?;
         self.enter(Clause::WindowArgument);
-        let frame = self.frame(spec.window_frame.as_ref(), exclude, &order, scope)?;
+        let frame = self.frame(spec.window_frame.as_ref(), &order, scope)?;
         let column = self.new_column(&name.name, ty);
         let call = WindowCall { column, function, args, filter, partition, order, frame, ty };
         Ok((call, over_rows))
@@ -248,7 +246,7 @@ impl Binder<'_> {
         };
 
         // A window may add to the one that it names, but not replace parts of it.
-        if !partition_of(spec).0.is_empty() {
+        if !spec.partition_by.is_empty() {
             return refuse(format!("cannot override PARTITION BY clause of window \"{name}\""));
         }
         if !spec.order_by.is_empty() && !base.order_by.is_empty() {
@@ -267,7 +265,7 @@ impl Binder<'_> {
 
         // The named window provides what is left.
         let mut spec = spec.clone();
-        spec.partition_by.splice(0..0, base.partition_by);
+        spec.partition_by = base.partition_by;
         if spec.order_by.is_empty() {
             spec.order_by = base.order_by;
         }
@@ -280,10 +278,9 @@ impl Binder<'_> {
         let windows = self.levels.last().map_or(&[][..], |level| &level.named_windows);
 
         // A window can refer only to those in front of it.
-        let at = windows[..count].iter().position(|window| fold(&window.0) == wanted);
-        match at.map(|at| (at, &windows[at].1)) {
-            Some((at, ast::NamedWindowExpr::WindowSpec(spec))) => self.on_base(spec, at, false),
-            Some((at, ast::NamedWindowExpr::NamedWindow(other))) => self.named_window(other, at),
+        let at = windows[..count].iter().position(|window| fold(&window.name) == wanted);
+        match at {
+            Some(at) => self.on_base(&windows[at].spec, at, false),
             None => Err(self.error_at(
                 name.span,
                 sqlstate::UNDEFINED_OBJECT,
@@ -295,10 +292,10 @@ impl Binder<'_> {
     /// Names of WINDOW are different.
     pub(super) fn check_named_windows(&self, select: &ast::Select) -> SqlResult<()> {
         for (at, window) in select.named_window.iter().enumerate() {
-            let name = fold(&window.0);
-            if select.named_window[..at].iter().any(|other| fold(&other.0) == name) {
+            let name = fold(&window.name);
+            if select.named_window[..at].iter().any(|other| fold(&other.name) == name) {
                 let message = format!("window \"{name}\" is already defined");
-                return Err(self.error_at(window.0.span, sqlstate::WINDOWING_ERROR, message));
+                return Err(self.error_at(window.name.span, sqlstate::WINDOWING_ERROR, message));
             }
         }
         Ok(())
@@ -427,7 +424,6 @@ impl Binder<'_> {
     fn frame(
         &mut self,
         frame: Option<&ast::WindowFrame>,
-        exclude: Option<Exclusion>,
         order: &[SortKey],
         scope: &Scope<'_>,
     ) -> SqlResult<Frame> {
@@ -455,7 +451,7 @@ impl Binder<'_> {
 
         // A frame must not end before it starts.
         let Some(problem) = misordered(&start, &end) else {
-            return Ok(Frame { unit, start, end, exclude });
+            return Ok(Frame { unit, start, end, exclude: frame.exclusion });
         };
         Err(SqlError::new(sqlstate::WINDOWING_ERROR, problem))
     }

@@ -17,8 +17,9 @@
 
 use super::Db;
 use super::memory::{index, table};
+use grammar::Utility;
+use grammar::ast::{self, ColumnOption, TableConstraint};
 use schema::{ColumnStatistics, IndexColumn, IndexMethod, Statistics, Table};
-use sqlparser::ast::{self, ColumnOption, Statement, TableConstraint};
 use std::path::Path;
 use std::sync::Arc;
 use types::{Datum, Direction, SqlType};
@@ -55,15 +56,15 @@ impl Db {
     }
 
     fn create(&mut self, sql: &str) {
-        match grammar::parse_statement(sql).expect(sql) {
-            Statement::CreateTable(create) => {
+        match grammar::parse_statement(sql).expect(sql).utility().expect(sql) {
+            Utility::CreateTable(create) => {
                 let oid = 100 * (self.catalog.tables.len() as u32 + 1);
-                self.catalog.tables.push(Arc::new(new_table(oid, &create, &self.catalog)));
+                self.catalog.tables.push(Arc::new(new_table(oid, create, &self.catalog)));
             }
-            Statement::CreateIndex(create) => {
-                let table = self.table_mut(&create.table_name.to_string());
+            Utility::CreateIndex(create) => {
+                let table = self.table_mut(&create.table.name.to_string());
                 let columns: Vec<IndexColumn> =
-                    create.columns.iter().map(|column| key_column(table, &column.column)).collect();
+                    create.columns.iter().map(|column| key_column(table, column)).collect();
                 let names: Vec<&str> = columns
                     .iter()
                     .filter_map(|key| table.column(key.column).map(|column| column.name.as_str()))
@@ -72,12 +73,12 @@ impl Db {
                 let id = table.indexes.len() as u16 + 1;
                 let mut index = index(id, &name, columns, create.unique);
                 index.predicate = create.predicate.as_ref().map(ToString::to_string);
-                if create.using == Some(ast::IndexType::GIN) {
+                if create.method.as_ref().is_some_and(|method| method.is_word("gin")) {
                     (index.method, index.has_search_keys) = (IndexMethod::Gin, true);
                 }
                 table.indexes.push(index);
             }
-            other => panic!("{other}"),
+            other => panic!("{other:?}"),
         }
     }
 
@@ -121,17 +122,20 @@ impl Db {
 
 /// A table whose primary key is made of its first columns.
 fn new_table(oid: u32, create: &ast::CreateTable, catalog: &super::MemoryCatalog) -> Table {
-    let is_key =
-        |option: &ast::ColumnOptionDef| matches!(option.option, ColumnOption::PrimaryKey(_));
-    let is_not_null =
-        |option: &ast::ColumnOptionDef| is_key(option) || option.option == ColumnOption::NotNull;
+    let is_not_null = |option: &ColumnOption| {
+        matches!(
+            option,
+            ColumnOption::NotNull | ColumnOption::Constraint(TableConstraint::PrimaryKey(_))
+        )
+    };
     let names: Vec<String> = create.columns.iter().map(|c| c.name.value.clone()).collect();
     let columns: Vec<(&str, SqlType, bool)> = create
         .columns
         .iter()
         .zip(&names)
         .map(|(column, name)| {
-            let ty = binder::data_type(&column.data_type, catalog).expect("a known type");
+            let ty = binder::data_type(column.data_type.as_ref().expect("a type"), catalog)
+                .expect("a known type");
             (name.as_str(), ty, column.options.iter().any(is_not_null))
         })
         .collect();
@@ -139,12 +143,12 @@ fn new_table(oid: u32, create: &ast::CreateTable, catalog: &super::MemoryCatalog
         TableConstraint::PrimaryKey(key) => Some(key.columns.len()),
         _ => None,
     });
-    table(oid, &create.name.to_string(), keys.unwrap_or(1), &columns)
+    table(oid, &create.table.name.to_string(), keys.unwrap_or(1), &columns)
 }
 
-fn key_column(table: &Table, item: &ast::OrderByExpr) -> IndexColumn {
+fn key_column(table: &Table, item: &ast::IndexElement) -> IndexColumn {
     let name = item.expr.to_string();
     let column = table.columns.iter().find(|column| column.name == name).expect("a column").id;
-    let is_desc = matches!(item.options.sort, Some(ast::OrderBySort::Desc));
+    let is_desc = item.descending == Some(true);
     IndexColumn::new(column, if is_desc { Direction::Desc } else { Direction::Asc })
 }

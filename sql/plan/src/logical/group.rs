@@ -3,7 +3,7 @@
 use super::{LogicalPlan, SortKey};
 use crate::expr::{ColId, Expr};
 use functions::Aggregate;
-use grammar::node::Exclusion;
+use grammar::ast::Exclusion;
 use types::SqlType;
 
 /// Groups and aggregates.

@@ -1,6 +1,6 @@
 //! Names in syntax trees.
 
-use sqlparser::ast::{Ident, ObjectName};
+use grammar::ast::{Ident, ObjectName};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Longest name in bytes; what is beyond is cut off.
@@ -8,10 +8,7 @@ pub const NAME_BYTES_MAX: usize = 63;
 
 /// An identifier as the catalog knows it: folded to lower case unless quoted, cut to 63 bytes.
 pub fn fold(ident: &Ident) -> String {
-    let mut name = match ident.quote_style {
-        Some(_) => ident.value.clone(),
-        None => ident.value.to_ascii_lowercase(),
-    };
+    let mut name = ident.folded();
 
     // PostgreSQL cuts longer names, and never inside of a character.
     name.truncate(name.floor_char_boundary(NAME_BYTES_MAX));
@@ -20,7 +17,7 @@ pub fn fold(ident: &Ident) -> String {
 
 /// The parts of a name.
 pub fn parts(name: &ObjectName) -> Vec<String> {
-    name.0.iter().map(|part| part.as_ident().map_or_else(|| part.to_string(), fold)).collect()
+    name.0.iter().map(fold).collect()
 }
 
 /// The last part of a name.

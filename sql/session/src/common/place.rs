@@ -1,9 +1,8 @@
 //! Where in the statement an error of DDL is. The grammar's tree keeps the places of names only, so
 //! types and constraints are looked for among the tokens around them.
 
-use grammar::Locator;
-use sqlparser::dialect::PostgreSqlDialect;
-use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Tokenizer};
+use grammar::ast::Span;
+use grammar::{Locator, Token, TokenWithSpan, raw_tokens};
 use types::SqlError;
 
 /// The tokens of a query string. Made when there is an error to be placed.
@@ -14,8 +13,7 @@ pub struct Places<'a> {
 
 impl Places<'_> {
     fn new(sql: &str) -> Places<'_> {
-        let dialect = PostgreSqlDialect {};
-        let mut tokens = Tokenizer::new(&dialect, sql).tokenize_with_location().unwrap_or_default();
+        let mut tokens = raw_tokens(sql).unwrap_or_default();
 
         // Comments count as whitespace: in `a /* key */ int` the type follows the name.
         tokens.retain(|token| !matches!(token.token, Token::Whitespace(_)));

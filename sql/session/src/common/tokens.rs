@@ -1,6 +1,6 @@
 //! Memory for the tokens of a long text. The tokenizer cannot be interrupted, so they are counted first.
 
-use sqlparser::tokenizer::TokenWithSpan;
+use grammar::TokenWithSpan;
 use types::SqlResult;
 use types::memory::reserve;
 
@@ -62,8 +62,6 @@ fn escaped_length(body: &[u8]) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sqlparser::dialect::PostgreSqlDialect;
-    use sqlparser::tokenizer::Tokenizer;
 
     #[test]
     fn the_count_is_that_of_the_tokenizer() {
@@ -73,7 +71,7 @@ mod tests {
             r"select E'a\', b '' \é c', 1, 2",
             "do $body$ select $$ 1, 2 $$ $body$; select $$ ' $$, 1",
         ] {
-            let tokens = Tokenizer::new(&PostgreSqlDialect {}, sql).tokenize().unwrap();
+            let tokens = grammar::raw_tokens(sql).unwrap();
             assert_eq!(count_tokens(sql), tokens.len(), "{sql}");
         }
     }

@@ -237,10 +237,10 @@ impl Rows {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sqlparser::ast::{CopyOption, Ident};
+    use grammar::ast::CopyOption;
 
     fn csv() -> CopyOptions {
-        let options = [CopyOption::Format(Ident::new("csv")), CopyOption::Escape('!')];
+        let options = [CopyOption::Format("csv".into()), CopyOption::Escape("!".into())];
         CopyOptions::of(&options, None).unwrap()
     }
 

@@ -18,8 +18,8 @@ use crate::transaction::Transaction;
 use crate::transaction::key_lines::KeyLines;
 use ::functions::Charset;
 use base::BoxFuture;
+use grammar::ast::{CopyOption, CopySource, CopyStatement, CopyTarget, Dml, SetExpr};
 use options::CopyOptions;
-use sqlparser::ast::{CopyOption, CopySource, CopyTarget, SetExpr, Statement};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -28,19 +28,17 @@ use types::{SqlError, SqlResult, sqlstate};
 pub(crate) fn run<'a>(
     shared: &'a Arc<SessionState>,
     tx: &'a mut Transaction,
-    statement: &'a Statement,
+    statement: &'a CopyStatement,
     sql: &'a str,
     sink: &'a mut dyn RowSink,
 ) -> BoxFuture<'a, SqlResult<String>> {
     Box::pin(async move {
-        let Statement::Copy { source, to, target, options, payload, .. } = statement else {
-            return Err(SqlError::internal("not COPY"));
-        };
+        let CopyStatement { source, to, target, options, condition } = statement;
 
         check_places(source, target)?;
 
-        // The parser has no other place for the condition of COPY FROM … WHERE.
-        let condition = grammar::copy_condition(payload);
+        let condition = condition.as_ref().map(ToString::to_string);
+        let condition = condition.as_deref();
         if *to && condition.is_some() {
             let message = "WHERE clause not allowed with COPY TO";
             return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
@@ -84,15 +82,15 @@ fn check_places(source: &CopySource, target: &CopyTarget) -> SqlResult<()> {
         if creates_table(&query.body) {
             return Err(SqlError::not_supported("COPY (SELECT INTO) is not supported"));
         }
-        if matches!(*query.body, SetExpr::Merge(_)) {
+        if matches!(&*query.body, SetExpr::Dml(dml) if matches!(**dml, Dml::Merge(_))) {
             return Err(SqlError::not_supported("MERGE not supported in COPY"));
         }
     }
 
     match target {
-        CopyTarget::Stdin | CopyTarget::Stdout => Ok(()),
+        CopyTarget::Client => Ok(()),
         // Each node has files of its own, so a path on the server means little.
-        CopyTarget::File { .. } | CopyTarget::Program { .. } => Err(SqlError::new(
+        CopyTarget::File(_) | CopyTarget::Program(_) => Err(SqlError::new(
             sqlstate::INSUFFICIENT_PRIVILEGE,
             "COPY with a file or program on the server is not supported",
         )

@@ -6,7 +6,7 @@ use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::session_state::SessionState;
 use catalog::{Column, Relation, Table, TableKind};
-use sqlparser::ast::{Ident, ObjectName};
+use grammar::ast::{Ident, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

@@ -5,7 +5,7 @@ use crate::common::names::fold;
 use crate::state::guc::encoding;
 use ::functions::Charset;
 use catalog::Table;
-use sqlparser::ast::{CopyOption, Ident};
+use grammar::ast::{CopyHeader, CopyOption, Ident};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// The form of the data.
@@ -38,12 +38,12 @@ pub(super) struct CopyOptions {
 #[derive(Default)]
 struct RawOptions {
     form: Option<CopyForm>,
-    delimiter: Option<char>,
+    delimiter: Option<String>,
     null: Option<String>,
     has_header: bool,
     match_header: bool,
-    quote: Option<char>,
-    escape: Option<char>,
+    quote: Option<String>,
+    escape: Option<String>,
     force_quote: Vec<String>,
     force_not_null: Vec<String>,
     force_null: Vec<String>,
@@ -140,16 +140,17 @@ fn check_null(null: &str, delimiter: u8, quote: Option<u8>) -> SqlResult<()> {
     Ok(())
 }
 
-fn single(given: Option<char>, default: char, what: &str) -> SqlResult<u8> {
-    let c = given.unwrap_or(default);
-    if c == '\n' || c == '\r' {
+fn single(given: Option<&str>, default: char, what: &str) -> SqlResult<u8> {
+    let Some(text) = given else { return Ok(default as u8) };
+    if matches!(text, "\n" | "\r") {
         return Err(invalid(format!("{what} cannot be newline or carriage return")));
     }
 
     // Rows are cut byte by byte, so the character has to be a single byte.
-    u8::try_from(c).ok().filter(u8::is_ascii).ok_or_else(|| {
-        SqlError::not_supported(format!("{what} must be a single one-byte character"))
-    })
+    match text.as_bytes() {
+        [byte] => Ok(*byte),
+        _ => Err(SqlError::not_supported(format!("{what} must be a single one-byte character"))),
+    }
 }
 
 // The options of COPY as the statement says them, one after the other.
@@ -157,21 +158,20 @@ fn single(given: Option<char>, default: char, what: &str) -> SqlResult<u8> {
 impl RawOptions {
     fn take(&mut self, option: &CopyOption) -> SqlResult<()> {
         match option {
-            // `HEADER MATCH` is not in the parser's list of options.
-            option if grammar::is_header_match(option) => {
-                (self.has_header, self.match_header) = (true, true);
-            }
-            CopyOption::Format(ident) => self.form = Some(form(&fold(ident))?),
+            CopyOption::Format(name) => self.form = Some(form(name)?),
             // Loaded rows are never frozen; the option only promises that they may be.
             CopyOption::Freeze(_) => {}
-            CopyOption::Delimiter(c) => self.delimiter = Some(*c),
+            CopyOption::Delimiter(c) => self.delimiter = Some(c.clone()),
             CopyOption::Null(text) => self.null = Some(text.clone()),
-            CopyOption::Header(on) => self.has_header = *on,
-            CopyOption::Quote(c) => self.quote = Some(*c),
-            CopyOption::Escape(c) => self.escape = Some(*c),
-            CopyOption::ForceQuote(columns) => self.force_quote = names(columns),
-            CopyOption::ForceNotNull(columns) => self.force_not_null = names(columns),
-            CopyOption::ForceNull(columns) => self.force_null = names(columns),
+            CopyOption::Header(header) => {
+                self.has_header = *header != CopyHeader::Off;
+                self.match_header = *header == CopyHeader::Match;
+            }
+            CopyOption::Quote(c) => self.quote = Some(c.clone()),
+            CopyOption::Escape(c) => self.escape = Some(c.clone()),
+            CopyOption::ForceQuote(columns) => self.force_quote = names(columns.as_deref()),
+            CopyOption::ForceNotNull(columns) => self.force_not_null = names(columns.as_deref()),
+            CopyOption::ForceNull(columns) => self.force_null = names(columns.as_deref()),
             CopyOption::Encoding(name) => self.encoding = Some(charset(name)?),
         }
         Ok(())
@@ -187,8 +187,8 @@ fn form(name: &str) -> SqlResult<CopyForm> {
     }
 }
 
-fn names(idents: &[Ident]) -> Vec<String> {
-    idents.iter().map(fold).collect()
+fn names(idents: Option<&[Ident]>) -> Vec<String> {
+    idents.map_or_else(|| vec!["*".to_owned()], |idents| idents.iter().map(fold).collect())
 }
 
 fn charset(name: &str) -> SqlResult<Charset> {
@@ -208,7 +208,8 @@ impl RawOptions {
             self.check_binary()?;
         }
 
-        let delimiter = single(self.delimiter, if is_csv { ',' } else { '\t' }, "COPY delimiter")?;
+        let delimiter =
+            single(self.delimiter.as_deref(), if is_csv { ',' } else { '\t' }, "COPY delimiter")?;
         if self.null.as_ref().is_some_and(|null| null.contains(['\n', '\r'])) {
             let message = "COPY null representation cannot use newline or carriage return";
             return Err(invalid(message));
@@ -218,10 +219,10 @@ impl RawOptions {
                 return Err(needs_csv(name));
             }
         }
-        let quote = single(self.quote, '"', "COPY quote")?;
+        let quote = single(self.quote.as_deref(), '"', "COPY quote")?;
 
         // Without ESCAPE, a quote in the data is written twice.
-        let escape = single(self.escape, quote as char, "COPY escape")?;
+        let escape = single(self.escape.as_deref(), quote as char, "COPY escape")?;
 
         let csv_only = [
             (&self.force_quote, "force quote"),

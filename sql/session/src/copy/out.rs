@@ -13,7 +13,7 @@ use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use catalog::{Relation, Table};
 use functions::{NoEnv, is_large, offload};
-use sqlparser::ast::{CopySource, Ident, ObjectName, Statement};
+use grammar::ast::{CopySource, Ident, ObjectName, Statement};
 use std::sync::Arc;
 use types::memory::reserve_output;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};

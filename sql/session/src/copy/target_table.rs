@@ -13,8 +13,8 @@ use crate::transaction::misplaced::read_only;
 use base::KvError;
 use catalog::Table;
 use executor::{CopyWriter, ExecError, ExecResult};
+use grammar::ast::{Ident, ObjectName};
 use plan::CatalogView;
-use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 

@@ -9,7 +9,7 @@ use binder::{BindContext, Parameters, print_body_statement};
 use catalog::{Function, FunctionKind, FunctionVolatility, Parallel, Setting};
 use functions::Volatility;
 use functions::postgres::{Proc, ProcKind, proc_by_oid};
-use grammar::{Parsed, body_parts};
+use grammar::body_parts;
 use plan::CatalogView;
 use plan::expr::{Expr, ExprKind};
 use std::sync::Arc;
@@ -394,10 +394,7 @@ fn printed(view: &StatementContext, function: &Function) -> SqlResult<String> {
         function.body.trim_start().get(..5).is_some_and(|word| word.eq_ignore_ascii_case("begin"));
 
     let mut lines = Vec::new();
-    for (parsed, is_return) in body_parts(&function.body)? {
-        let Parsed::Statement(statement) = parsed else {
-            return Err(SqlError::internal("a body with a statement that has no plan"));
-        };
+    for (statement, is_return) in body_parts(&function.body)? {
         let types = function.argument_types();
 
         // The body is bound with parameters in place of values, which are printed by their names.

@@ -6,13 +6,13 @@ use super::reading::Reading;
 use crate::common::sink::{Format, RowSink};
 use crate::common::tag::CommandTag;
 use crate::copy;
-use crate::prepare::classify::Class;
 use crate::prepare::planning::CachedPlan;
 use crate::prepare::prepared::Statement;
 use crate::resolve::statement_context::view_at;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::utility::Command;
+use grammar::ast;
 use plan::Plan;
 use plan::physical::Awaited;
 use std::collections::VecDeque;
@@ -155,7 +155,7 @@ async fn command(
     shared.check_read_at()?;
 
     match statement.command() {
-        Some(Command::Node(ast)) if statement.class == Class::Copy => {
+        Some(Command(ast::Statement::Copy(ast))) => {
             copy::run(shared, transaction, ast, &statement.sql, sink).await
         }
         Some(command) => {

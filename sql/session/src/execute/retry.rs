@@ -3,6 +3,7 @@
 use super::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Job, JobResult, work};
 use crate::common::sink::RowSink;
 use crate::locks::advisory;
+use crate::prepare::named;
 use crate::resolve::statement_context::statement_view;
 use crate::state::cancel::run_statement;
 use crate::state::errors::{self, is_catalog_changed};
@@ -23,6 +24,7 @@ pub(crate) struct RetryPoint {
     guc: GucMark,
     advisory: u64,
     sequences: usize,
+    statements: usize,
     is_read_only: bool,
 }
 
@@ -34,6 +36,7 @@ impl RetryPoint {
         let guc = shared.guc.lock().mark();
         let advisory = shared.transaction.advisory.lock().mark();
         let sequences = shared.sequences.lock().mark();
+        let statements = shared.former_statements.lock().len();
         RetryPoint {
             deferred: transaction.deferred.len(),
             pending,
@@ -41,6 +44,7 @@ impl RetryPoint {
             guc,
             advisory,
             sequences,
+            statements,
             is_read_only: shared.modes.lock().is_read_only,
         }
     }
@@ -72,6 +76,7 @@ impl RetryPoint {
 
         // The store has forgotten the attempt, and so must everything else.
         transaction.deferred.truncate(self.deferred);
+        named::undo_since(shared, self.statements);
         shared.pending.lock().truncate(self.pending);
         shared.notices.lock().truncate(self.notices);
         let mut guc = shared.guc.lock();

@@ -17,10 +17,9 @@ use super::cursors;
 use crate::common::names::{fold, qualified};
 use crate::resolve::statement_context::StatementContext;
 use catalog::{Oid, Relation};
-use grammar::row_lock::RowLock;
+use grammar::ast::{self, Expr, Ident, ObjectName, SelectItem, SetExpr, TableFactor};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
-use sqlparser::ast::{self, Expr, Ident, ObjectName, SelectItem, SetExpr, TableFactor};
 use std::sync::{Arc, Weak};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -196,7 +195,9 @@ pub(crate) fn with_row_keys(
 /// Whether FOR UPDATE or FOR SHARE locks the rows of the table with this alias.
 fn is_locked(locks: &[ast::LockClause], alias: &Ident) -> bool {
     // FOR UPDATE without OF locks the rows of all tables.
-    locks.iter().any(|lock| RowLock::of(lock).1.is_none_or(|of| fold(of) == fold(alias)))
+    locks
+        .iter()
+        .any(|lock| lock.of.is_empty() || lock.of.iter().any(|of| fold(of.last()) == fold(alias)))
 }
 
 /// A table, and those that inherit from it or are its partitions.
@@ -216,13 +217,10 @@ fn with_tables_below(table: Oid, view: &StatementContext) -> Vec<Oid> {
 /// The tables that an item of FROM names, and the names that the query has for them.
 fn table_names(factor: &TableFactor) -> Vec<(ObjectName, Ident)> {
     match factor {
-        // With arguments this would be a call of a function.
-        TableFactor::Table { name, alias, args: None, .. } => {
-            let own = name.0.last().and_then(|part| part.as_ident());
-
+        TableFactor::Table { table: ast::TableRef { name, alias, .. }, .. } => {
             // An alias hides the name of the table, so the hidden columns are asked of the alias.
-            let shown = alias.as_ref().map(|alias| &alias.name).or(own);
-            shown.map(|shown| (name.clone(), shown.clone())).into_iter().collect()
+            let shown = alias.as_ref().map_or(name.last(), |alias| &alias.name);
+            vec![(name.clone(), shown.clone())]
         }
         // An alias of the whole join would hide the names of its tables.
         TableFactor::NestedJoin { table_with_joins, alias: None } => {

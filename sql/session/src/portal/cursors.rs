@@ -11,7 +11,7 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use executor::spill::CursorRows;
 use executor::{Execution, ScanDirection};
-use sqlparser::ast::{CloseCursor, FetchDirection};
+use grammar::ast::{FetchDirection, Ident};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -61,7 +61,7 @@ pub(crate) async fn fetched<R: Advances>(
     direction: &FetchDirection,
     is_move: bool,
 ) -> SqlResult<Fetched> {
-    let movement = Movement::of(direction)?;
+    let movement = Movement::of(*direction);
 
     // The portal is taken out while it runs, because its query uses the session.
     let Some(mut portal) = shared.portals.take(name) else { return Err(missing(name)) };
@@ -81,18 +81,18 @@ pub(crate) async fn fetched<R: Advances>(
     Ok(Fetched { moved: moved?, fields, formats, columns })
 }
 
-/// CLOSE; the command tag.
-pub(crate) fn close(shared: &SessionState, cursor: &CloseCursor) -> SqlResult<String> {
+/// CLOSE; `None` is ALL.
+pub(crate) fn close(shared: &SessionState, cursor: Option<&Ident>) -> SqlResult<()> {
     match cursor {
-        CloseCursor::All => {
+        None => {
             // Portals that the client has bound by the protocol are not listed, and stay open.
             shared.portals.retain(|portal| portal.listing.is_none());
-            Ok("CLOSE CURSOR ALL".to_owned())
+            Ok(())
         }
-        CloseCursor::Specific { name } => {
+        Some(name) => {
             let name = names::fold(name);
             let found = shared.portals.take(&name).ok_or_else(|| missing(&name));
-            found.map(|_| "CLOSE CURSOR".to_owned())
+            found.map(drop)
         }
     }
 }

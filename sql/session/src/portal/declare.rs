@@ -15,7 +15,7 @@ use crate::state::listed_cursors::ListedCursor;
 use crate::state::session_state::SessionState;
 use crate::transaction::misplaced;
 use executor::spill::CursorRows;
-use sqlparser::ast::{self, SetExpr};
+use grammar::ast::{self, SetExpr};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
@@ -39,19 +39,13 @@ impl DeclareContext<'_> {
     pub(crate) fn declared(
         &self,
         outer: &Statement,
-        declarations: &[ast::Declare],
+        declare: &ast::Declare,
         params: &Arc<[Datum]>,
     ) -> SqlResult<Declared> {
-        let [declare] = declarations else {
-            return Err(SqlError::not_supported("DECLARE of several cursors"));
-        };
-        let (Some(ident), Some(query)) = (declare.names.first(), &declare.for_query) else {
-            return Err(SqlError::not_supported("DECLARE without a query"));
-        };
-        let name = names::fold(ident);
+        let name = names::fold(&declare.name);
 
         // As in PostgreSQL, the errors of the query come before those of DECLARE.
-        let (statement, planned, current) = self.plan(outer, query)?;
+        let (statement, planned, current) = self.plan(outer, &declare.query)?;
         check_kind(&planned, declare)?;
         self.check(&name, declare, &planned)?;
 
@@ -61,7 +55,7 @@ impl DeclareContext<'_> {
 
     /// What speaks against the cursor, besides its query.
     fn check(&self, name: &str, declare: &ast::Declare, planned: &CachedPlan) -> SqlResult<()> {
-        let wants_hold = declare.hold == Some(true);
+        let wants_hold = declare.hold;
 
         // Without a block any cursor without HOLD would end at once.
         if !self.has_block && !wants_hold {
@@ -91,12 +85,12 @@ impl DeclareContext<'_> {
         (statement, current): (Statement, CursorRow),
         params: &Arc<[Datum]>,
     ) -> Portal {
-        let wants_hold = declare.hold == Some(true);
+        let wants_hold = declare.hold;
 
         // Rows are kept for those that move back, and the first ones for those that might.
         let can_go_back = !planned.has_locks() && planned.plan.root.runs_backward();
         let can_scroll = declare.scroll.unwrap_or(can_go_back);
-        let (number, is_binary) = (self.shared.portals.next(), declare.binary == Some(true));
+        let (number, is_binary) = (self.shared.portals.next(), declare.binary);
 
         let listed = self.listed(outer, declare, name, can_scroll);
 
@@ -138,8 +132,8 @@ impl DeclareContext<'_> {
         ListedCursor {
             name: name.to_owned(),
             statement: outer.text.trim_end_matches(';').trim_end().into(),
-            is_holdable: declare.hold == Some(true),
-            is_binary: declare.binary == Some(true),
+            is_holdable: declare.hold,
+            is_binary: declare.binary,
             is_scrollable,
             created: self.shared.now_micros(),
         }
@@ -193,8 +187,8 @@ fn check_kind(planned: &CachedPlan, declare: &ast::Declare) -> SqlResult<()> {
 
     // The rows of such a cursor are locked as they are read. So it neither goes back nor outlives
     // its transaction.
-    let (message, kind, code) = match declare.for_query.as_deref().is_some_and(locks_rows) {
-        true if declare.hold == Some(true) => (
+    let (message, kind, code) = match locks_rows(&declare.query) {
+        true if declare.hold => (
             "DECLARE CURSOR WITH HOLD ... FOR UPDATE is not supported",
             "Holdable",
             sqlstate::FEATURE_NOT_SUPPORTED,
@@ -204,7 +198,7 @@ fn check_kind(planned: &CachedPlan, declare: &ast::Declare) -> SqlResult<()> {
             "Scrollable",
             sqlstate::FEATURE_NOT_SUPPORTED,
         ),
-        true if declare.sensitive == Some(false) => (
+        true if declare.insensitive => (
             "DECLARE INSENSITIVE CURSOR ... FOR UPDATE is not valid",
             "Insensitive",
             sqlstate::INVALID_CURSOR_DEFINITION,

@@ -7,7 +7,7 @@ use super::Portal;
 use super::scroll::scroll;
 use super::suspended::{Advances, Keeper, Skipper, advance};
 use executor::spill::CursorRows;
-use sqlparser::ast::{FetchDirection, ValueWithSpan};
+use grammar::ast::FetchDirection;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Where a cursor goes.
@@ -40,30 +40,16 @@ impl Movement {
         }
     }
 
-    pub(crate) fn of(direction: &FetchDirection) -> SqlResult<Movement> {
-        let signed = Movement::by;
-        let count = |limit: &Option<ValueWithSpan>| limit.as_ref().map_or(Ok(1), number);
-        Ok(match direction {
-            FetchDirection::Count { limit } => signed(number(limit)?),
-            FetchDirection::Next => Movement::Forward(1),
-            FetchDirection::Forward { limit } => signed(count(limit)?),
-            FetchDirection::All | FetchDirection::ForwardAll => Movement::Forward(u64::MAX),
-            FetchDirection::Prior => Movement::Backward(1),
-            FetchDirection::Backward { limit } => signed(count(limit)?.saturating_neg()),
+    pub(crate) fn of(direction: FetchDirection) -> Movement {
+        match direction {
+            FetchDirection::Forward(count) => Movement::by(count),
+            FetchDirection::Backward(count) => Movement::by(count.saturating_neg()),
+            FetchDirection::ForwardAll => Movement::Forward(u64::MAX),
             FetchDirection::BackwardAll => Movement::Backward(u64::MAX),
-            FetchDirection::First => Movement::Absolute(1),
-            // Negative places count from the end.
-            FetchDirection::Last => Movement::Absolute(-1),
-            FetchDirection::Absolute { limit } => Movement::Absolute(number(limit)?),
-            FetchDirection::Relative { limit } => Movement::Relative(number(limit)?),
-        })
+            FetchDirection::Absolute(place) => Movement::Absolute(place),
+            FetchDirection::Relative(count) => Movement::Relative(count),
+        }
     }
-}
-
-fn number(value: &ValueWithSpan) -> SqlResult<i64> {
-    value.to_string().parse::<i64>().map_err(|_| {
-        SqlError::new(sqlstate::SYNTAX_ERROR, format!("syntax error at or near \"{value}\""))
-    })
 }
 
 // Cursors that can only go forward.

@@ -3,10 +3,11 @@
 use super::Portal;
 use crate::common::sink::{Field, Format, RowKeeper, RowSink, send_reformatted};
 use crate::execute::reading::Reading;
-use crate::prepare::classify::{Class, command_name};
+use crate::prepare::classify::Class;
 use crate::state::session_state::SessionState;
 use base::BoxFuture;
 use executor::spill::CursorRows;
+use grammar::ast;
 use std::collections::VecDeque;
 use types::{Datum, Settings, SqlResult};
 
@@ -118,10 +119,11 @@ impl Portal {
     /// The tag of an Execute that finds the portal at its end.
     fn empty_tag(&self) -> String {
         match &self.statement.ast {
-            Some(ast) if self.statement.class != Class::Plan => with_count(&command_name(ast), 0),
-            Some(sqlparser::ast::Statement::Insert(_)) => "INSERT 0 0".to_owned(),
-            Some(sqlparser::ast::Statement::Update(_)) => "UPDATE 0".to_owned(),
-            Some(sqlparser::ast::Statement::Delete(_)) => "DELETE 0".to_owned(),
+            Some(ast) if self.statement.class != Class::Plan => ast.tag(),
+            Some(ast::Statement::Dml(dml)) if matches!(**dml, ast::Dml::Insert(_)) => {
+                "INSERT 0 0".to_owned()
+            }
+            Some(write @ ast::Statement::Dml(_)) => format!("{} 0", write.tag()),
             _ => "SELECT 0".to_owned(),
         }
     }

@@ -1,10 +1,14 @@
 //! EXECUTE inside of another statement: CREATE TABLE AS EXECUTE, EXPLAIN EXECUTE.
 
 use super::planning::plan_single;
+use super::prepared::Statement as Prepared;
 use crate::common::names::fold;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
-use sqlparser::ast::{Expr, Ident, Statement, Value, visit_expressions_mut};
+use grammar::ast::{
+    self, Execute, Expr, Ident, Select, SelectItem, SessionCommand, Statement, Value,
+    visit_expressions_mut,
+};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
@@ -13,25 +17,23 @@ use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
 pub fn executed(
     view: &Arc<StatementContext>,
     name: &Ident,
-    arguments: &[&Expr],
+    arguments: &[Expr],
 ) -> SqlResult<Statement> {
     let (statement, _, values) = with_arguments(view, name, arguments)?;
-    Ok(with_values(&statement, &values))
+    Ok(with_values(tree_of(&statement)?, &values))
 }
 
 /// A prepared statement, the types of its parameters, and the arguments of EXECUTE as values of these types.
-fn with_arguments(
+pub(crate) fn with_arguments(
     view: &Arc<StatementContext>,
     name: &Ident,
-    arguments: &[&Expr],
-) -> SqlResult<(Statement, Vec<SqlType>, Vec<Expr>)> {
+    arguments: &[Expr],
+) -> SqlResult<(Arc<Prepared>, Vec<SqlType>, Vec<Expr>)> {
     view.shared.require_gateway()?;
     let name = fold(name);
     let known = view.shared.statements.lock().get(&name).cloned();
     let prepared = known.ok_or_else(|| errors::no_statement(&name))?;
-    let Some(statement) = &prepared.ast else {
-        return Err(SqlError::not_supported("the prepared statement has no plan"));
-    };
+    tree_of(&prepared)?;
 
     // The types come from the plan: PREPARE need not name them.
     let types = prepared.plan(view, &view.shared.settings())?.param_types.to_vec();
@@ -41,7 +43,26 @@ fn with_arguments(
     let values: SqlResult<Vec<Expr>> =
         types.iter().zip(arguments).map(|(ty, argument)| value_of(*ty, argument)).collect();
     let values = values?;
-    Ok((statement.clone(), types, values))
+    Ok((prepared, types, values))
+}
+
+fn tree_of(prepared: &Prepared) -> SqlResult<&Statement> {
+    prepared
+        .ast
+        .as_ref()
+        .ok_or_else(|| SqlError::not_supported("the prepared statement has no plan"))
+}
+
+/// The statement, if it is EXECUTE.
+pub(crate) fn as_execute(statement: &Statement) -> Option<&Execute> {
+    let Statement::Session(SessionCommand::Execute(execute)) = statement else { return None };
+    Some(execute)
+}
+
+/// `SELECT values`
+pub(crate) fn select_of(values: &[Expr]) -> Statement {
+    let projection = values.iter().cloned().map(SelectItem::UnnamedExpr).collect();
+    Statement::Query(Box::new(Select { projection, ..Select::default() }.into()))
 }
 
 /// The statement becomes a part of another one (EXPLAIN, CREATE TABLE AS), which has no parameters.
@@ -66,19 +87,12 @@ fn parameter_index(expr: &Expr) -> Option<usize> {
 
 /// An argument as a value of its parameter's type.
 fn value_of(ty: SqlType, argument: &Expr) -> SqlResult<Expr> {
-    let cast =
-        grammar::parse_expression(&format!("NULL::{}", types::format_type(ty.oid, ty.typmod)))?;
-    let Expr::Cast { kind, data_type, format, .. } = cast else {
-        return Err(SqlError::internal("a type without a name"));
-    };
-    let expr = Box::new(Expr::Nested(Box::new(argument.clone())));
-    Ok(Expr::Nested(Box::new(Expr::Cast { kind, expr, data_type, format })))
+    Ok(argument.clone().cast(grammar::parse_data_type(&types::format_type(ty.oid, ty.typmod))?))
 }
 
 /// True for EXPLAIN EXECUTE: what it means depends on the statements of the session.
 pub(crate) fn explains_execute(statement: &Statement) -> bool {
-    matches!(statement, Statement::Explain { statement, .. }
-        if matches!(**statement, Statement::Execute { .. }))
+    matches!(statement, Statement::Explain(explain) if as_execute(&explain.statement).is_some())
 }
 
 /// EXPLAIN of a prepared statement.
@@ -97,17 +111,16 @@ pub(crate) fn explained(
     settings: &Settings,
 ) -> SqlResult<Option<Explained>> {
     let mut explain = statement.clone();
-    let Statement::Explain { statement: inner, .. } = &mut explain else { return Ok(None) };
-    let Statement::Execute { name: Some(name), parameters, .. } = &**inner else {
+    let Statement::Explain(ast::Explain { statement: inner, .. }) = &mut explain else {
         return Ok(None);
     };
-    let name = name.0.last().and_then(|part| part.as_ident()).cloned();
-    let Some(name) = name else { return Ok(None) };
-    let arguments: Vec<&Expr> = parameters.iter().collect();
-    let (prepared, types, values) = with_arguments(view, &name, &arguments)?;
+    let Some(execute) = as_execute(inner) else { return Ok(None) };
+
+    let (prepared, types, values) = with_arguments(view, &execute.name, &execute.arguments)?;
+    let prepared = tree_of(&prepared)?;
 
     let arguments = computed(view, &values, settings);
-    **inner = if arguments.is_some() { prepared } else { with_values(&prepared, &values) };
+    **inner = if arguments.is_some() { prepared.clone() } else { with_values(prepared, &values) };
     let params = types.iter().filter(|_| arguments.is_some()).map(|ty| ty.oid).collect();
     Ok(Some(Explained { statement: explain, params, arguments }))
 }
@@ -118,9 +131,7 @@ fn computed(
     arguments: &[Expr],
     settings: &Settings,
 ) -> Option<Arc<[Datum]>> {
-    let numbers: Vec<String> = (1..=arguments.len()).map(|number| format!("${number}")).collect();
-    let query = grammar::parse_statement(&format!("SELECT {}", numbers.join(", "))).ok()?;
-    let planned = plan_single(view, &with_values(&query, arguments), "", &[], settings).ok()?;
+    let planned = plan_single(view, &select_of(arguments), "", &[], settings).ok()?;
 
     let is_simple =
         executor::is_simple(&planned.plan) && planned.params.is_empty() && planned.check().is_ok();

@@ -12,9 +12,9 @@ use binder::{BindContext, Parameters, TextIndex};
 use catalog::layout::{index_span, row_span};
 use catalog::{Oid, TableKind, ViewSource};
 use functions::with_waiter;
+use grammar::ast;
 use plan::logical::LogicalPlan;
 use plan::{BoundStatement, Command};
-use sqlparser::ast;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use types::{Settings, SqlResult, SqlType};
@@ -115,7 +115,7 @@ pub(crate) fn plan_in_code(
 /// Binds and plans the value of a variable of which a part changes: see [`binder::bind_part`].
 pub(crate) fn plan_part(
     view: &Arc<StatementContext>,
-    (names, steps): (&[String], &[ast::ObjectNamePart]),
+    (names, steps): (&[String], &[ast::AccessExpr]),
     value: &ast::Statement,
     variables: &dyn binder::Variables,
     settings: &Settings,

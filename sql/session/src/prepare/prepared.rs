@@ -11,9 +11,9 @@ use crate::state::offload::{self, LONG_TEXT_BYTES};
 use crate::utility::Command;
 use binder::TextIndex;
 use bytestring::ByteString;
-use grammar::{Parsed, ParsedStatement, Utility};
+use grammar::ParsedStatement;
+use grammar::ast::{self, SessionCommand};
 use parking_lot::{Mutex, RwLock};
-use sqlparser::ast;
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 use types::{Oid, Settings, SqlError, SqlResult};
@@ -26,10 +26,8 @@ pub struct SharedStatement {
     index: Option<Arc<TextIndex>>,
     /// Itself as the client wrote it.
     text: ByteString,
-    /// `None` for an empty query, and for a statement without a node in that tree.
+    /// `None` for an empty query.
     pub ast: Option<ast::Statement>,
-    /// Such a statement.
-    pub(crate) utility: Option<Utility>,
     pub(crate) class: Class,
     /// Types of parameters that the client declared; 0 is undeclared.
     params: Vec<Oid>,
@@ -41,15 +39,13 @@ pub struct SharedStatement {
 }
 
 impl SharedStatement {
-    /// A statement of a query string, of either kind.
-    pub(crate) fn new(sql: ByteString, parsed: Parsed, params: Vec<Oid>) -> SharedStatement {
-        let (ast, utility, class, text) = match parsed {
-            Parsed::Statement(parsed) => {
-                let class = classify(&parsed.ast);
-                (Some(parsed.ast), None, class, parsed.text)
-            }
-            Parsed::Utility(utility, text) => (None, Some(utility), Class::Maintenance, text),
-        };
+    /// A statement of a query string.
+    pub(crate) fn new(
+        sql: ByteString,
+        parsed: ParsedStatement,
+        params: Vec<Oid>,
+    ) -> SharedStatement {
+        let (class, ast, text) = (classify(&parsed.ast), Some(parsed.ast), parsed.text);
 
         let text = sql.get(text).map(|text| sql.slice_ref(text)).unwrap_or_default();
         SharedStatement {
@@ -57,7 +53,6 @@ impl SharedStatement {
             index: None,
             text,
             ast,
-            utility,
             class,
             params,
             is_cursor: false,
@@ -77,8 +72,7 @@ impl SharedStatement {
 
     /// Itself as something to run without a plan; `None` for an empty query.
     pub(crate) fn command(&self) -> Option<Command<'_>> {
-        let utility = self.utility.as_ref().map(Command::Utility);
-        utility.or_else(|| self.ast.as_ref().map(Command::Node))
+        self.ast.as_ref().map(Command)
     }
 
     /// The plan for this view of the catalog: the one made before if it still fits.
@@ -164,11 +158,6 @@ impl Deref for Statement {
 impl Statement {
     /// A statement of a query string.
     pub(crate) fn new(sql: ByteString, parsed: ParsedStatement, declared: Vec<Oid>) -> Statement {
-        Statement::parsed(sql, Parsed::Statement(parsed), declared)
-    }
-
-    /// A statement of a query string, of either kind.
-    pub(crate) fn parsed(sql: ByteString, parsed: Parsed, declared: Vec<Oid>) -> Statement {
         Statement::of(Arc::new(SharedStatement::new(sql, parsed, declared)))
     }
 
@@ -176,7 +165,7 @@ impl Statement {
     pub(crate) fn simple(
         sql: ByteString,
         index: Option<Arc<TextIndex>>,
-        parsed: Parsed,
+        parsed: ParsedStatement,
     ) -> Statement {
         let shared = SharedStatement { index, ..SharedStatement::new(sql, parsed, Vec::new()) };
         Statement::of(Arc::new(shared))
@@ -200,8 +189,9 @@ impl Statement {
     /// The statement inside of PREPARE or DECLARE. It has the text of the whole command.
     pub(crate) fn inner(&self, ast: ast::Statement, declared: Vec<Oid>) -> Statement {
         let parsed = ParsedStatement { ast, text: 0..self.sql.len() };
-        let is_cursor = matches!(self.ast, Some(ast::Statement::Declare { .. }));
-        let shared = SharedStatement::new(self.sql.clone(), Parsed::Statement(parsed), declared);
+        let is_cursor =
+            matches!(self.ast, Some(ast::Statement::Session(SessionCommand::Declare(_))));
+        let shared = SharedStatement::new(self.sql.clone(), parsed, declared);
         Statement {
             text: self.text.clone(),
             ..Statement::of(Arc::new(SharedStatement { is_cursor, ..shared }))
@@ -220,7 +210,6 @@ impl Statement {
             index: None,
             text: "".into(),
             ast: None,
-            utility: None,
             class: Class::Session,
             params: Vec::new(),
             is_cursor: false,
@@ -237,7 +226,7 @@ impl Statement {
 
     /// True for a query string without any statement.
     pub(crate) fn is_empty(&self) -> bool {
-        self.ast.is_none() && self.utility.is_none()
+        self.ast.is_none()
     }
 
     /// The plan of its last use, if that fits this view of the catalog.
@@ -286,6 +275,8 @@ fn result_type_changed() -> SqlError {
 
 /// The query of DECLARE CURSOR.
 pub(crate) fn declared_query(statement: &Statement) -> Option<ast::Statement> {
-    let Some(ast::Statement::Declare { stmts, .. }) = &statement.ast else { return None };
-    stmts.first()?.for_query.clone().map(ast::Statement::Query)
+    let Some(ast::Statement::Session(SessionCommand::Declare(declare))) = &statement.ast else {
+        return None;
+    };
+    Some(ast::Statement::Query(declare.query.clone()))
 }

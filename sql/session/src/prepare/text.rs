@@ -8,13 +8,16 @@ use crate::state::session_state::SessionState;
 use crate::transaction::misplaced::warning;
 use bytestring::ByteString;
 use futures::channel::oneshot;
-use grammar::{Parsed, function_body, parse, with_warnings};
-use sqlparser::ast;
+use grammar::ast;
+use grammar::{ParsedStatement, function_body, parse, with_warnings};
 use std::ops::ControlFlow;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Cuts a text that a running statement has made into statements, as for EXECUTE in PL/pgSQL.
-pub(crate) async fn parse_dynamic(shared: &SessionState, sql: &str) -> SqlResult<Vec<Parsed>> {
+pub(crate) async fn parse_dynamic(
+    shared: &SessionState,
+    sql: &str,
+) -> SqlResult<Vec<ParsedStatement>> {
     if sql.len() < LONG_TEXT_BYTES {
         return reported(shared, with_warnings(|| parse(sql)));
     }
@@ -22,7 +25,10 @@ pub(crate) async fn parse_dynamic(shared: &SessionState, sql: &str) -> SqlResult
 }
 
 /// Cuts the body of a function in SQL into statements.
-pub(crate) async fn parse_body(shared: &SessionState, body: &str) -> SqlResult<Vec<Parsed>> {
+pub(crate) async fn parse_body(
+    shared: &SessionState,
+    body: &str,
+) -> SqlResult<Vec<ParsedStatement>> {
     if body.len() < LONG_TEXT_BYTES {
         return reported(shared, with_warnings(|| function_body(body)));
     }
@@ -32,8 +38,8 @@ pub(crate) async fn parse_body(shared: &SessionState, body: &str) -> SqlResult<V
 pub(crate) async fn parse_long(
     shared: &SessionState,
     sql: ByteString,
-    parse: fn(&str) -> SqlResult<Vec<Parsed>>,
-) -> SqlResult<Vec<Parsed>> {
+    parse: fn(&str) -> SqlResult<Vec<ParsedStatement>>,
+) -> SqlResult<Vec<ParsedStatement>> {
     let clock = shared.engine.clock();
     let (sender, receiver) = oneshot::channel();
     clock.compute(Box::new(move || {
@@ -63,7 +69,9 @@ pub(crate) fn missing_parameter(
     count: usize,
 ) -> Option<SqlError> {
     // The statement in PREPARE has parameters of its own.
-    let has_own = |statement: &&ast::Statement| matches!(statement, ast::Statement::Prepare { .. });
+    let has_own = |statement: &&ast::Statement| {
+        matches!(statement, ast::Statement::Session(ast::SessionCommand::Prepare { .. }))
+    };
     let statement = statement.filter(|statement| sql.contains('$') && !has_own(statement))?;
 
     let is_missing = |value: &ast::Value| match value {

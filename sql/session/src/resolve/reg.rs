@@ -6,7 +6,7 @@ use crate::deparse::routine;
 use catalog::{Descriptor, Oid, PG_CATALOG, TypeBody};
 use functions::all_operators;
 use functions::postgres::{Proc, proc_by_oid, procs};
-use sqlparser::ast::Expr;
+use grammar::ast::Expr;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 use types::{SqlError, oid, sqlstate};

@@ -5,19 +5,17 @@ use crate::common::names;
 use crate::common::sink::RowSink;
 use crate::execute::ending::{self, commit_within_budget};
 use crate::execute::two_phase;
-use crate::prepare::classify::Class;
 use crate::prepare::prepared::Statement;
 use crate::state::guc::isolation;
 use crate::state::session_state::{Modes, SessionState};
 use crate::transaction::failed::Failed;
 use crate::transaction::misplaced::{NO_TRANSACTION, failed_block, outside_block, warning};
 use crate::transaction::{Savepoint, State, Transaction, begin};
-use crate::utility::Command;
 use base::BoxFuture;
 use futures::channel::oneshot;
 use futures::future::{Either, select};
 use grammar::Utility;
-use sqlparser::ast::{self, TransactionMode, TransactionModifier};
+use grammar::ast::{self, TransactionCommand, TransactionMode};
 use std::sync::Arc;
 use std::time::Duration;
 use txn::Isolation;
@@ -53,43 +51,30 @@ impl Session {
     #[inline(never)]
     pub(super) fn run_transaction_command<'a>(
         &'a mut self,
-        statement: &'a ast::Statement,
+        command: &'a TransactionCommand,
         sink: &'a mut dyn RowSink,
     ) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {
-            let tag = match statement {
-                ast::Statement::StartTransaction { modes, begin, modifier, .. } => {
-                    refuse_modifier(modifier.as_ref())?;
-                    self.begin_block(modes)?;
-                    if *begin { "BEGIN" } else { "START TRANSACTION" }
+            // A block that has failed ends with the tag ROLLBACK, whatever the command.
+            let mut tag = command.tag();
+            match command {
+                TransactionCommand::Begin { modes, .. } => self.begin_block(modes)?,
+                TransactionCommand::Prepare(identifier) => {
+                    tag = self.prepare_block(identifier).await?
                 }
-                _ if let Some(identifier) = grammar::node::first_phase_in(statement) => {
-                    self.prepare_block(identifier).await?
-                }
-                ast::Statement::Commit { chain, modifier, .. } => {
-                    refuse_modifier(modifier.as_ref())?;
+                TransactionCommand::Commit { chain } => {
                     self.shared.note_last_tag("COMMIT");
-                    self.commit_block(*chain).await?
+                    tag = self.commit_block(*chain).await?;
                 }
-                ast::Statement::Rollback { chain, savepoint: None } => {
-                    self.roll_back_block(*chain).await?
+                TransactionCommand::Rollback { chain } => {
+                    tag = self.roll_back_block(*chain).await?
                 }
-                ast::Statement::Rollback { savepoint: Some(name), .. } => {
-                    self.roll_back_to(&names::fold(name)).await?;
-                    "ROLLBACK"
+                TransactionCommand::RollbackTo(name) => {
+                    self.roll_back_to(&names::fold(name)).await?
                 }
-                ast::Statement::Savepoint { name } => {
-                    self.set_savepoint(names::fold(name))?;
-                    "SAVEPOINT"
-                }
-                ast::Statement::ReleaseSavepoint { name } => {
-                    self.release_savepoint(&names::fold(name))?;
-                    "RELEASE"
-                }
-                other => {
-                    return Err(SqlError::internal(format!("not a transaction command: {other}")));
-                }
-            };
+                TransactionCommand::Savepoint(name) => self.set_savepoint(names::fold(name))?,
+                TransactionCommand::Release(name) => self.release_savepoint(&names::fold(name))?,
+            }
 
             // The client hears of changed parameters before the command is complete.
             self.send_reports(sink);
@@ -155,12 +140,13 @@ impl Session {
 
     /// In a failed block only its end is accepted.
     pub(super) fn check_not_failed(&self, statement: &Statement) -> SqlResult<()> {
-        let is_end = statement.is_empty()
-            || (statement.class == Class::Transaction
-                && matches!(
-                    statement.ast,
-                    Some(ast::Statement::Commit { .. } | ast::Statement::Rollback { .. })
-                ));
+        use TransactionCommand::{Commit, Prepare, Rollback, RollbackTo};
+        let is_end = matches!(
+            statement.ast,
+            None | Some(ast::Statement::Transaction(
+                Commit { .. } | Prepare(_) | Rollback { .. } | RollbackTo(_)
+            ))
+        );
         if self.is_failed() && !is_end { Err(failed_block()) } else { Ok(()) }
     }
 
@@ -171,13 +157,6 @@ impl Session {
     /// The transaction ends: portals end with it, held cursors stay.
     pub(super) fn end_portals(&mut self) {
         self.shared.portals.retain(|portal| portal.is_held);
-    }
-}
-
-fn refuse_modifier(modifier: Option<&TransactionModifier>) -> SqlResult<()> {
-    match modifier {
-        None => Ok(()),
-        Some(_) => Err(SqlError::new(sqlstate::SYNTAX_ERROR, "syntax error in BEGIN or COMMIT")),
     }
 }
 
@@ -384,7 +363,7 @@ impl Session {
         alone: bool,
     ) -> SqlResult<()> {
         // Commands such as VACUUM commit what they do, and ROLLBACK could not take it back.
-        if let Some(command) = statement.command().and_then(Command::needs_no_block)
+        if let Some(command) = statement.ast.as_ref().and_then(ast::Statement::needs_no_block)
             && !alone
         {
             // Without BEGIN, earlier messages up to the last Sync are the reason.
@@ -405,7 +384,8 @@ impl Session {
         }
 
         // So would the modes of constraints. PostgreSQL only warns of that.
-        if alone && matches!(statement.utility, Some(Utility::SetConstraints { .. })) {
+        let utility = statement.ast.as_ref().and_then(ast::Statement::utility);
+        if alone && matches!(utility, Some(Utility::SetConstraints { .. })) {
             self.warn_outside_block("SET CONSTRAINTS");
         }
         Ok(())

@@ -6,12 +6,14 @@ use crate::common::sink::{RowKeeper, RowSink};
 use crate::execute::job::Output;
 use crate::locks::advisory;
 use crate::portal::cursors;
+use crate::prepare::named;
 use crate::prepare::prepared::Statement;
 use crate::state::{notify, past};
+use crate::utility::set::setting_value;
 use base::BoxFuture;
 use bytestring::ByteString;
-use grammar::{ParsedStatement, is_move};
-use sqlparser::ast::{self, DiscardObject, Set};
+use grammar::ParsedStatement;
+use grammar::ast::{self, Discard, SessionCommand};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -21,56 +23,54 @@ impl Session {
     pub(super) fn run_session_command<'a>(
         &'a mut self,
         statement: &'a Statement,
-        ast: &'a ast::Statement,
+        command: &'a SessionCommand,
         params: &'a Arc<[Datum]>,
         output: Output<'a>,
         alone: bool,
         sink: &'a mut dyn RowSink,
     ) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {
-            let tag = match ast {
-                ast::Statement::Set(Set::SetTransaction { snapshot: Some(snapshot), .. }) => {
-                    let identifier = snapshot.value.clone().into_string().unwrap_or_default();
-                    self.import_snapshot(&identifier).await?;
-                    "SET".to_owned()
+            match command {
+                SessionCommand::Set { name, values, is_local } => {
+                    let value = setting_value(name, values)?;
+                    self.set_and_follow(name, value.as_deref(), *is_local).await?;
                 }
-                ast::Statement::Set(set) => self.set_and_follow(set).await?,
-                ast::Statement::Reset(reset) => self.reset(&reset.reset)?,
-                ast::Statement::ShowVariable { variable } => {
-                    let name = variable.iter().map(names::fold).collect::<Vec<_>>();
-                    self.show(&name, output, sink)?
-                }
-                ast::Statement::Discard { object_type } => self.discard(object_type).await?,
-                ast::Statement::Prepare { name, data_types, statement: inner } => {
-                    self.prepare_command(statement, name, data_types, inner)?
+                SessionCommand::SetTransaction(modes) => self.set_transaction(modes, false)?,
+                SessionCommand::SetCharacteristics(modes) => self.set_transaction(modes, true)?,
+                SessionCommand::SetSnapshot(identifier) => self.import_snapshot(identifier).await?,
+                SessionCommand::Reset(Some(name)) => self.set_parameter(name, None, false)?,
+                SessionCommand::Reset(None) => self.reset_parameters(),
+                SessionCommand::Show(name) => self.show(name.as_deref(), output, sink)?,
+                SessionCommand::Discard(what) => self.discard(*what).await?,
+
+                SessionCommand::Prepare { name, data_types, statement: inner } => {
+                    named::prepare(&self.view(), statement, name, data_types, inner)?
                 }
                 // The prepared statement sends its own tag.
-                ast::Statement::Execute { name: Some(name), parameters, .. } => {
-                    let name = names::simple(name);
-                    let sql = &statement.sql;
-                    return self.execute_command(&name, parameters, sql, output, alone, sink).await;
+                SessionCommand::Execute(ast::Execute { name, arguments }) => {
+                    let (name, sql) = (names::fold(name), &statement.sql);
+                    return self.execute_command(&name, arguments, sql, output, alone, sink).await;
                 }
-                ast::Statement::Deallocate { name, .. } => self.deallocate(name)?,
-                ast::Statement::Declare { stmts, .. } => {
-                    self.declare(statement, stmts, params).await?
+                SessionCommand::Deallocate(name) => named::deallocate(&self.shared, name.as_ref())?,
+
+                SessionCommand::Declare(declare) => {
+                    self.declare(statement, declare, params).await?
                 }
-                ast::Statement::Fetch { name, direction, position, .. } => {
-                    let is_move = is_move(position);
-                    return self.fetch(&names::fold(name), direction, is_move, output, sink).await;
+                SessionCommand::Fetch { name, direction, is_move } => {
+                    return self.fetch(&names::fold(name), direction, *is_move, output, sink).await;
                 }
-                ast::Statement::Close { cursor } => cursors::close(&self.shared, cursor)?,
-                other => return Err(SqlError::not_supported(format!("{other} is not supported"))),
-            };
+                SessionCommand::Close(cursor) => cursors::close(&self.shared, cursor.as_ref())?,
+            }
 
             self.send_reports(sink);
-            sink.complete(&tag);
+            sink.complete(command.tag());
             Ok(())
         })
     }
 
-    async fn discard(&mut self, what: &DiscardObject) -> SqlResult<String> {
+    async fn discard(&mut self, what: Discard) -> SqlResult<()> {
         match what {
-            DiscardObject::ALL => {
+            Discard::All => {
                 if !self.is_idle() {
                     return Err(SqlError::new(
                         sqlstate::ACTIVE_SQL_TRANSACTION,
@@ -88,23 +88,17 @@ impl Session {
                 self.move_to(None);
                 notify::unlisten_all(&self.shared);
                 advisory::unlock_all(&self.shared).await?;
-                self.drop_temporary_schema().await?;
-                Ok("DISCARD ALL".to_owned())
+                self.drop_temporary_schema().await
             }
             // A plan is made again when something has changed that it uses, so there is nothing to
             // do.
-            DiscardObject::PLANS => Ok("DISCARD PLANS".to_owned()),
-            DiscardObject::SEQUENCES => {
+            Discard::Plans => Ok(()),
+            Discard::Sequences => {
                 *self.shared.sequences.lock() = Default::default();
-                Ok("DISCARD SEQUENCES".to_owned())
+                Ok(())
             }
-            DiscardObject::TEMP if self.shared.is_in_past() => {
-                Err(past::unchangeable("DISCARD TEMP"))
-            }
-            DiscardObject::TEMP => {
-                self.drop_temporary_schema().await?;
-                Ok("DISCARD TEMP".to_owned())
-            }
+            Discard::Temp if self.shared.is_in_past() => Err(past::unchangeable("DISCARD TEMP")),
+            Discard::Temp => self.drop_temporary_schema().await,
         }
     }
 

@@ -12,7 +12,7 @@ use crate::state::guc::{LogStatement, Logging};
 use crate::state::session_state::SessionState;
 use base::MonoTime;
 use futures::future::{Either, select};
-use sqlparser::ast::Statement as Ast;
+use grammar::ast::{self, Statement as Ast};
 use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
@@ -98,19 +98,14 @@ impl Session {
                 .is_ok_and(|planned| planned.is_write()),
 
             _ => match &statement.ast {
-                Some(Ast::Execute { name: Some(name), .. }) => {
-                    let name = name
-                        .0
-                        .last()
-                        .and_then(|part| part.as_ident())
-                        .map(crate::common::names::fold);
-                    let prepared =
-                        name.and_then(|name| self.shared.statements.lock().get(&name).cloned());
+                Some(Ast::Session(ast::SessionCommand::Execute(execute))) => {
+                    let name = crate::common::names::fold(&execute.name);
+                    let prepared = self.shared.statements.lock().get(&name).cloned();
                     prepared.is_some_and(|prepared| {
                         prepared.class == Class::Plan && self.modifies(&prepared)
                     })
                 }
-                other => matches!(other, Some(Ast::Copy { to: false, .. } | Ast::Truncate(_))),
+                other => matches!(other, Some(Ast::Copy(copy)) if !copy.to),
             },
         }
     }

@@ -10,8 +10,7 @@ use crate::state::errors;
 use crate::state::offload::Trees;
 use crate::utility::show::utility_fields;
 use bytestring::ByteString;
-use grammar::is_move;
-use sqlparser::ast;
+use grammar::ast::{self, SessionCommand};
 use std::sync::Arc;
 use types::{Oid, SqlError, SqlResult, sqlstate};
 
@@ -66,7 +65,7 @@ impl Session {
             ));
         }
         let statement = match parsed.pop() {
-            Some(parsed) => Statement::parsed(sql.clone(), parsed, params.to_vec()),
+            Some(parsed) => Statement::new(sql.clone(), parsed, params.to_vec()),
             None => Statement::empty(sql.clone()),
         };
 
@@ -177,12 +176,11 @@ impl Session {
         &mut self,
         statement: &Statement,
     ) -> SqlResult<Option<Arc<[Field]>>> {
-        let Some(ast) = &statement.ast else { return Ok(None) };
-
-        match ast {
+        let Some(ast::Statement::Session(command)) = &statement.ast else { return Ok(None) };
+        match command {
             // EXECUTE has the columns of the statement that it runs.
-            ast::Statement::Execute { name: Some(name), .. } => {
-                let name = crate::common::names::simple(name);
+            SessionCommand::Execute(execute) => {
+                let name = crate::common::names::fold(&execute.name);
                 let prepared = self.statement(&name)?;
                 match prepared.class {
                     Class::Plan => Ok(self.current_plan(&prepared)?.fields.clone()),
@@ -190,13 +188,13 @@ impl Session {
                 }
             }
             // MOVE has no rows.
-            ast::Statement::Fetch { position, .. } if is_move(position) => Ok(None),
+            SessionCommand::Fetch { is_move: true, .. } => Ok(None),
             // FETCH has the columns of the cursor's query.
-            ast::Statement::Fetch { name, .. } => {
+            SessionCommand::Fetch { name, .. } => {
                 let name = crate::common::names::fold(name);
                 Ok(self.shared.portals.fields(&name))
             }
-            other => Ok(utility_fields(Some(other))),
+            _ => Ok(utility_fields(statement.ast.as_ref())),
         }
     }
 }

@@ -1,7 +1,6 @@
 //! SET, RESET and SHOW as statements of a client, and the modes of its transaction.
 
 use super::Session;
-use crate::common::names;
 use crate::common::sink::RowSink;
 use crate::execute::job::Output;
 use crate::state::errors;
@@ -11,27 +10,15 @@ use crate::state::identity::set_parameter;
 use crate::transaction::State;
 use crate::transaction::modes::{NamedMode, set_modes};
 use crate::transaction::shared_snapshot::may_import;
-use crate::utility::set::{assignment_of, characteristic};
-use crate::utility::show::{fields_of_all, show_name, text, text_fields, title};
+use crate::utility::set::characteristic;
+use crate::utility::show::{fields_of_all, text, text_fields, title};
 use base::Timestamp;
 use base::meta_api::{MetaRequest, MetaResponse};
-use sqlparser::ast::{self, Set, TransactionMode};
+use grammar::ast::TransactionMode;
 use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Session {
-    pub(super) fn set_command(&mut self, set: &Set) -> SqlResult<String> {
-        if let Set::SetTransaction { modes, session, .. } = set {
-            self.set_transaction(modes, *session)?;
-            return Ok("SET".to_owned());
-        }
-        let Some((name, value, is_local)) = assignment_of(set)? else {
-            return Err(SqlError::not_supported(format!("{set} is not supported")));
-        };
-        self.set_parameter(&name, value.as_deref(), is_local)?;
-        Ok("SET".to_owned())
-    }
-
     pub(super) fn set_parameter(
         &mut self,
         name: &str,
@@ -61,20 +48,6 @@ impl Session {
         Ok(())
     }
 
-    pub(super) fn reset(&mut self, reset: &ast::Reset) -> SqlResult<String> {
-        match reset {
-            ast::Reset::ALL => self.reset_parameters(),
-            ast::Reset::SessionAuthorization => {
-                self.set_parameter("session_authorization", None, false)?;
-            }
-            ast::Reset::ConfigurationParameter(name) => {
-                let name = names::parts(name).join(".");
-                self.set_parameter(&name, None, false)?;
-            }
-        }
-        Ok("RESET".to_owned())
-    }
-
     pub(super) fn reset_parameters(&self) {
         let mut guc = self.shared.guc.lock();
         guc.reset_all();
@@ -85,11 +58,15 @@ impl Session {
 }
 
 impl Session {
-    fn set_transaction(&mut self, modes: &[TransactionMode], session: bool) -> SqlResult<()> {
+    pub(super) fn set_transaction(
+        &mut self,
+        modes: &[TransactionMode],
+        session: bool,
+    ) -> SqlResult<()> {
         // SESSION CHARACTERISTICS are the defaults of later transactions.
         if session {
             for mode in modes {
-                let (name, value) = characteristic(mode, modes);
+                let (name, value) = characteristic(*mode);
                 self.set_parameter(name, Some(&value), false)?;
             }
             return Ok(());
@@ -172,12 +149,12 @@ fn timestamp(identifier: &str) -> Option<Timestamp> {
 impl Session {
     pub(super) fn show(
         &mut self,
-        words: &[String],
+        name: Option<&str>,
         output: Output<'_>,
         sink: &mut dyn RowSink,
-    ) -> SqlResult<String> {
+    ) -> SqlResult<()> {
         let settings = self.settings();
-        if words == ["all"] {
+        let Some(name) = name else {
             let fields = fields_of_all();
             sink.begin_rows(&fields, output.formats, &settings, output.announce);
             let guc = self.shared.guc.lock();
@@ -187,15 +164,14 @@ impl Session {
                 let value = guc.show(parameter.name)?;
                 sink.row(&[text(parameter.name), text(&value), text(parameter.description)])?;
             }
-            return Ok("SHOW".to_owned());
-        }
+            return Ok(());
+        };
 
-        let name = show_name(words);
-        let value = self.shown_value(&name)?;
+        let value = self.shown_value(name)?;
 
-        sink.begin_rows(&text_fields(&[title(&name)]), output.formats, &settings, output.announce);
+        sink.begin_rows(&text_fields(&[title(name)]), output.formats, &settings, output.announce);
         sink.row(&[text(&value)])?;
-        Ok("SHOW".to_owned())
+        Ok(())
     }
 
     /// What SHOW prints for a parameter; those of the transaction come from the open one.

@@ -9,7 +9,7 @@ use crate::prepare::text::{names_a_time, parse_long, reported};
 use crate::state::offload::LONG_TEXT_BYTES;
 use bytestring::ByteString;
 use catalog::Oid;
-use grammar::{Parsed, cut_names, parse, standard_strings};
+use grammar::{ParsedStatement, cut_names, parse, standard_strings};
 use rustc_hash::FxHasher;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -26,7 +26,7 @@ impl Session {
     }
 
     /// Cuts a query string into statements.
-    pub(super) async fn parse_text(&mut self, sql: &ByteString) -> SqlResult<Vec<Parsed>> {
+    pub(super) async fn parse_text(&mut self, sql: &ByteString) -> SqlResult<Vec<ParsedStatement>> {
         if sql.len() < LONG_TEXT_BYTES {
             let parsed = reported(&self.shared, grammar::with_warnings(|| parse(sql)))?;
             for (written, cut) in cut_names(sql) {

@@ -15,7 +15,7 @@ use crate::prepare::prepared::Statement;
 use crate::state::errors;
 use crate::transaction::State;
 use base::BoxFuture;
-use sqlparser::ast::{self, FetchDirection, Statement as Ast};
+use grammar::ast::{self, FetchDirection, Statement as Ast};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -97,7 +97,10 @@ impl Session {
                 let alone = sync_follows && is_idle;
 
                 // SET LOCAL counts up to Sync.
-                if is_idle && !sync_follows && matches!(statement.ast, Some(Ast::Set(_))) {
+                if is_idle
+                    && !sync_follows
+                    && matches!(&statement.ast, Some(Ast::Session(command)) if command.tag() == "SET")
+                {
                     self.state = State::Implicit(self.new_transaction());
                 }
                 portal.progress = Progress::Done;
@@ -234,15 +237,14 @@ impl Session {
     pub(super) async fn declare(
         &mut self,
         outer: &Statement,
-        declarations: &[ast::Declare],
+        declare: &ast::Declare,
         params: &Arc<[Datum]>,
-    ) -> SqlResult<String> {
+    ) -> SqlResult<()> {
         let (shared, view, settings) = (self.shared.clone(), self.view(), self.settings());
         let has_block = !self.is_idle();
         let declaring =
             DeclareContext { shared: &shared, view: &view, settings: &settings, has_block };
-        let Declared { name, mut portal, planned } =
-            declaring.declared(outer, declarations, params)?;
+        let Declared { name, mut portal, planned } = declaring.declared(outer, declare, params)?;
 
         // The snapshot is taken now, whenever the rows are read.
         if planned.is_query() {
@@ -256,7 +258,7 @@ impl Session {
             portal.open(reading);
         }
         self.shared.portals.put(&name, portal);
-        Ok("DECLARE CURSOR".to_owned())
+        Ok(())
     }
 
     /// FETCH; MOVE when the rows are not wanted.

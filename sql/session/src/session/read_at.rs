@@ -5,9 +5,7 @@ use super::Session;
 use crate::state::cancel::interruptible;
 use crate::state::past::{Past, READ_AT, too_late};
 use crate::transaction::{State, begin};
-use crate::utility::set::assignment_of;
 use base::Timestamp;
-use sqlparser::ast::Set;
 use std::sync::Arc;
 use types::SqlResult;
 
@@ -42,23 +40,25 @@ impl Session {
     }
 
     /// Runs SET. One of `sharddb.read_at` fails at once for a time that cannot be read, and counts an interval anew.
-    pub(super) async fn set_and_follow(&mut self, set: &Set) -> SqlResult<String> {
-        let text = match assignment_of(set)? {
-            Some((name, Some(text), _))
-                if name.eq_ignore_ascii_case(READ_AT) && !text.is_empty() =>
-            {
-                text
-            }
-            _ => return self.set_command(set),
+    pub(super) async fn set_and_follow(
+        &mut self,
+        name: &str,
+        value: Option<&str>,
+        is_local: bool,
+    ) -> SqlResult<()> {
+        let Some(text) =
+            value.filter(|text| name.eq_ignore_ascii_case(READ_AT) && !text.is_empty())
+        else {
+            return self.set_parameter(name, value, is_local);
         };
         if !self.may_move() {
             return Err(too_late());
         }
 
-        let past = Box::pin(self.find_past(&text)).await?;
-        let tag = self.set_command(set)?;
+        let past = Box::pin(self.find_past(text)).await?;
+        self.set_parameter(name, value, is_local)?;
         self.move_to(Some(past));
-        Ok(tag)
+        Ok(())
     }
 
     /// In the past, an imported snapshot brings its catalog: all connections of `pg_dump --jobs` read one moment.

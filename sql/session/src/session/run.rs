@@ -6,6 +6,7 @@ use crate::execute::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Job, JobResult
 use crate::execute::retry::run_with_retries;
 use crate::locks::advisory;
 use crate::prepare::classify::Class;
+use crate::prepare::named;
 use crate::prepare::prepared::Statement;
 use crate::routine::functions::sequence;
 use crate::state::cancel::{interruptible, run_statement};
@@ -163,6 +164,7 @@ impl Session {
             // The next attempt sends its notices again.
             self.shared.notices.lock().truncate(notices);
             self.shared.sequences.lock().forget_unused();
+            named::undo_since(&self.shared, 0);
             self.clock().sleep(backoff).await;
             backoff = (backoff * 2).min(BACKOFF_MAX);
             attempt += 1;

@@ -22,9 +22,9 @@ use base::codec::{Blob, from_message};
 use base::{BoxFuture, Key, RangeId};
 use bytestring::ByteString;
 use catalog::Oid;
+use grammar::ast::{SessionCommand, Statement as Ast, TransactionCommand};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
-use sqlparser::ast::{Set, Statement as Ast};
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
@@ -391,17 +391,19 @@ impl Session {
         let (count, mut has_plan, mut is_open) = (statements.len(), false, false);
         for (at, statement) in statements.enumerate() {
             match statement {
-                Some(
-                    Ast::Explain { .. } | Ast::Set(Set::SetTransaction { snapshot: Some(_), .. }),
-                ) => return self.shared.require_gateway(),
-                Some(Ast::StartTransaction { .. }) => is_open = true,
-                Some(
-                    end @ (Ast::Commit { chain: false, .. }
-                    | Ast::Rollback { chain: false, savepoint: None }),
-                ) if at + 1 == count && grammar::node::first_phase_in(end).is_none() => {
-                    is_open = false
+                Some(Ast::Explain(_) | Ast::Session(SessionCommand::SetSnapshot(_))) => {
+                    return self.shared.require_gateway();
                 }
-                Some(Ast::Set(_)) => {}
+                Some(Ast::Transaction(TransactionCommand::Begin { .. })) => is_open = true,
+                Some(Ast::Transaction(
+                    TransactionCommand::Commit { chain: false }
+                    | TransactionCommand::Rollback { chain: false },
+                )) if at + 1 == count => is_open = false,
+                Some(Ast::Session(
+                    SessionCommand::Set { .. }
+                    | SessionCommand::SetTransaction(_)
+                    | SessionCommand::SetCharacteristics(_),
+                )) => {}
                 Some(other) if classify(other) == Class::Plan => has_plan = true,
                 _ => return self.shared.require_gateway(),
             }

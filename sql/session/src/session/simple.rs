@@ -11,7 +11,8 @@ use crate::state::offload::Trees;
 use crate::transaction::State;
 use binder::TextIndex;
 use bytestring::ByteString;
-use grammar::Parsed;
+use grammar::ParsedStatement;
+use grammar::ast;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -82,10 +83,7 @@ impl Session {
             return Ok(());
         }
 
-        self.check_script(parsed.iter().map(|parsed| match parsed {
-            Parsed::Statement(statement) => Some(&statement.ast),
-            Parsed::Utility(..) => None,
-        }))?;
+        self.check_script(parsed.iter().map(|parsed| Some(&parsed.ast)))?;
         self.run_all(&sql, parsed, sink).await
     }
 
@@ -94,7 +92,7 @@ impl Session {
     async fn run_all(
         &mut self,
         sql: &ByteString,
-        parsed: Vec<Parsed>,
+        parsed: Vec<ParsedStatement>,
         sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
         let is_single = parsed.len() == 1;
@@ -152,12 +150,14 @@ impl Session {
             return Ok(());
         }
 
-        match (statement.class, &statement.ast) {
+        match &statement.ast {
             // The futures of these commands are large, so they do not lie inside of that of every
             // query.
-            (Class::Transaction, Some(ast)) => self.run_transaction_command(ast, sink).await,
-            (Class::Session, Some(ast)) => {
-                self.run_session_command(statement, ast, params, output, alone, sink).await
+            Some(ast::Statement::Transaction(command)) => {
+                self.run_transaction_command(command, sink).await
+            }
+            Some(ast::Statement::Session(command)) => {
+                self.run_session_command(statement, command, params, output, alone, sink).await
             }
             _ => self.run_in_transaction(statement, params, output, alone, sink).await,
         }
@@ -202,6 +202,7 @@ impl Session {
                 self.gateway.delegated_at.unwrap_or_else(|| self.shared.engine.clock().now());
             self.shared.cancel.begin_timeout(begun + timeout);
         }
+        self.shared.former_statements.lock().clear();
         self.shared.trigger_depth.store(0, Ordering::Relaxed);
     }
 

@@ -6,8 +6,7 @@ use crate::transaction::Transaction;
 use base::codec::Blob;
 use base::{BoxFuture, NodeId};
 use catalog::{Oid, Table};
-use grammar::Utility;
-use sqlparser::ast::{Lock, Statement};
+use grammar::ast::{Lock, Statement};
 use std::sync::Arc;
 use types::SqlResult;
 
@@ -27,15 +26,6 @@ pub trait DdlRunner: Sync {
         statement: &'a Statement,
         sql: &'a str,
     ) -> BoxFuture<'a, SqlResult<String>>;
-
-    /// Runs a DDL statement without a node in `sqlparser`'s tree.
-    fn run_utility<'a>(
-        &self,
-        shared: &'a Arc<SessionState>,
-        tx: &'a mut Transaction,
-        utility: &'a Utility,
-        sql: &'a str,
-    ) -> BoxFuture<'a, SqlResult<()>>;
 
     /// Makes a job that rebuilds an index concurrently, unless there is one.
     fn queue_reindex<'a>(

@@ -19,8 +19,8 @@ use crate::transaction::Transaction;
 use catalog::notifications::{self, Batch, Notification};
 use catalog::{CatalogError, Oid};
 use futures::task::AtomicWaker;
+use grammar::ast::Statement;
 use parking_lot::Mutex;
-use sqlparser::ast::Statement;
 use std::collections::{BTreeMap, VecDeque};
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -84,19 +84,14 @@ impl Pending {
 /// Carries out LISTEN, UNLISTEN or NOTIFY; the command tag. `None` for other statements.
 pub(crate) fn run(shared: &SessionState, statement: &Statement) -> Option<SqlResult<String>> {
     let (change, tag) = match statement {
-        Statement::LISTEN { channel } => {
+        Statement::Listen(channel) => {
             (Change::Listen(crate::common::names::fold(channel)), "LISTEN")
         }
-        // `UNLISTEN "*"` is about a channel with this name.
-        Statement::UNLISTEN { channel }
-            if channel.value == "*" && channel.quote_style.is_none() =>
-        {
-            (Change::UnlistenAll, "UNLISTEN")
-        }
-        Statement::UNLISTEN { channel } => {
+        Statement::Unlisten(None) => (Change::UnlistenAll, "UNLISTEN"),
+        Statement::Unlisten(Some(channel)) => {
             (Change::Unlisten(crate::common::names::fold(channel)), "UNLISTEN")
         }
-        Statement::NOTIFY { channel, payload } => {
+        Statement::Notify { channel, payload } => {
             let payload = payload.as_deref().unwrap_or_default();
             let sent = send(shared, &crate::common::names::fold(channel), payload);
             return Some(sent.map(|()| "NOTIFY".to_owned()));

@@ -50,6 +50,8 @@ pub struct SessionState {
     pub notices: Mutex<Vec<SqlError>>,
     /// Prepared statements by name.
     pub statements: Mutex<FxHashMap<String, Arc<Statement>>>,
+    /// What names stood for before PREPARE and DEALLOCATE in the running statement, which may be retried.
+    pub(crate) former_statements: Mutex<Vec<(String, Option<Arc<Statement>>)>>,
     /// Cursors, for `pg_cursors`.
     pub cursors: Arc<ListedCursors>,
     /// For `random()`.
@@ -258,6 +260,7 @@ impl SessionState {
             notices: Mutex::new(Vec::new()),
             random: Mutex::new(Random::new(seed, sequence)),
             statements: Mutex::default(),
+            former_statements: Mutex::default(),
             cursors: Arc::default(),
             happened: Mutex::default(),
             modes: Mutex::default(),

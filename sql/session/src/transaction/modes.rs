@@ -1,11 +1,10 @@
 //! SET TRANSACTION, and the modes of BEGIN.
 
 use super::{Transaction, begin};
-use crate::state::guc::{self, Guc, isolation_name, on_off};
+use crate::state::guc::{self, Guc, on_off};
 use crate::state::past;
 use crate::state::session_state::SessionState;
-use grammar::node::deferrable;
-use sqlparser::ast::{TransactionAccessMode, TransactionIsolationLevel, TransactionMode};
+use grammar::ast::{IsolationLevel, TransactionMode};
 use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -14,51 +13,39 @@ const LATE_DEFERRABLE: &str = "SET TRANSACTION [NOT] DEFERRABLE must be called b
 const LATE_ISOLATION: &str = "SET TRANSACTION ISOLATION LEVEL must be called before any query";
 
 /// A mode that is set by the name of its parameter.
-pub(crate) enum NamedMode {
-    Isolation(TransactionIsolationLevel),
-    ReadOnly(bool),
-    Deferrable(bool),
-}
+pub(crate) struct NamedMode(TransactionMode);
 
 impl NamedMode {
     /// `None` for a parameter of the session.
     pub(crate) fn parse(name: &str, value: Option<&str>) -> SqlResult<Option<NamedMode>> {
-        Ok(Some(match name.to_ascii_lowercase().as_str() {
+        Ok(Some(NamedMode(match name.to_ascii_lowercase().as_str() {
             "transaction_isolation" => {
-                NamedMode::Isolation(level_named(value.unwrap_or("read committed"))?)
+                TransactionMode::Isolation(level_named(value.unwrap_or("read committed"))?)
             }
-            "transaction_read_only" => NamedMode::ReadOnly(is_on(name, value)?),
-            "transaction_deferrable" => NamedMode::Deferrable(is_on(name, value)?),
+            "transaction_read_only" => TransactionMode::ReadOnly(is_on(name, value)?),
+            "transaction_deferrable" => TransactionMode::Deferrable(is_on(name, value)?),
             _ => return Ok(None),
-        }))
+        })))
     }
 
     pub(crate) fn set(self, shared: &SessionState, open: &mut Transaction) -> SqlResult<()> {
-        let mode = match self {
-            NamedMode::Isolation(level) => TransactionMode::IsolationLevel(level),
-            NamedMode::ReadOnly(true) => {
-                TransactionMode::AccessMode(TransactionAccessMode::ReadOnly)
-            }
-            NamedMode::ReadOnly(false) => {
-                TransactionMode::AccessMode(TransactionAccessMode::ReadWrite)
-            }
-            NamedMode::Deferrable(on) => return set_deferrable(shared, open, on),
-        };
-        set_modes(shared, open, &[mode])
+        set_modes(shared, open, &[self.0])
     }
 
     /// `set_config`: a query is running, so the transaction can only become read-only. Returns the new value.
     pub(crate) fn set_in_query(self, shared: &SessionState) -> SqlResult<String> {
         shared.require_gateway_in_block()?;
         let mut modes = shared.modes.lock();
-        match self {
-            NamedMode::Isolation(level) if name_of(&level) == modes.isolation => {
+        match self.0 {
+            TransactionMode::Isolation(level) if level.name() == modes.isolation => {
                 Ok(modes.isolation.to_owned())
             }
-            NamedMode::Isolation(_) => Err(too_late(LATE_ISOLATION)),
-            NamedMode::Deferrable(_) => Err(too_late(LATE_DEFERRABLE)),
-            NamedMode::ReadOnly(false) if modes.is_read_only => Err(too_late(LATE_READ_WRITE)),
-            NamedMode::ReadOnly(on) => {
+            TransactionMode::Isolation(_) => Err(too_late(LATE_ISOLATION)),
+            TransactionMode::Deferrable(_) => Err(too_late(LATE_DEFERRABLE)),
+            TransactionMode::ReadOnly(false) if modes.is_read_only => {
+                Err(too_late(LATE_READ_WRITE))
+            }
+            TransactionMode::ReadOnly(on) => {
                 modes.is_read_only = on;
                 Ok(on_off(on))
             }
@@ -73,17 +60,10 @@ impl Transaction {
     }
 }
 
-fn level_named(value: &str) -> SqlResult<TransactionIsolationLevel> {
-    use TransactionIsolationLevel as Level;
-    let level = match value.to_ascii_lowercase().as_str() {
-        "serializable" => Level::Serializable,
-        "repeatable read" => Level::RepeatableRead,
-        "read committed" => Level::ReadCommitted,
-        "read uncommitted" => Level::ReadUncommitted,
-        _ => return Err(unknown_isolation(value)),
-    };
-
-    Ok(level)
+fn level_named(value: &str) -> SqlResult<IsolationLevel> {
+    let found =
+        IsolationLevel::ALL.into_iter().find(|level| level.name().eq_ignore_ascii_case(value));
+    found.ok_or_else(|| unknown_isolation(value))
 }
 
 fn unknown_isolation(value: &str) -> SqlError {
@@ -106,13 +86,13 @@ pub(crate) fn set_modes(
     let guc = shared.guc.lock();
     for mode in modes {
         match mode {
-            TransactionMode::AccessMode(TransactionAccessMode::ReadOnly) => {
+            TransactionMode::ReadOnly(true) => {
                 (open.is_read_only, open.is_read_only_for_past) = (true, false);
                 shared.modes.lock().is_read_only = true;
             }
             // A transaction can become read-only at any time, but read-write only before its
             // first query.
-            TransactionMode::AccessMode(TransactionAccessMode::ReadWrite) => {
+            TransactionMode::ReadOnly(false) => {
                 if shared.is_in_past() {
                     return Err(past::unchangeable("a read-write transaction"));
                 }
@@ -120,10 +100,8 @@ pub(crate) fn set_modes(
                 open.is_read_only = false;
                 shared.modes.lock().is_read_only = false;
             }
-            TransactionMode::IsolationLevel(level) => match deferrable(mode, modes) {
-                Some(is_deferrable) => set_deferrable(shared, open, is_deferrable)?,
-                None => set_isolation(shared, &guc, open, level)?,
-            },
+            TransactionMode::Isolation(level) => set_isolation(shared, &guc, open, *level)?,
+            TransactionMode::Deferrable(on) => set_deferrable(shared, open, *on)?,
         }
     }
     Ok(())
@@ -161,13 +139,13 @@ fn set_isolation(
     shared: &SessionState,
     guc: &Guc,
     open: &mut Transaction,
-    level: &TransactionIsolationLevel,
+    level: IsolationLevel,
 ) -> SqlResult<()> {
     let isolation = isolation_of(level);
 
     // The level that the transaction has can be named at any time.
     if isolation == open.isolation {
-        shared.modes.lock().isolation = name_of(level);
+        shared.modes.lock().isolation = level.name();
         return Ok(());
     }
 
@@ -184,7 +162,7 @@ fn set_isolation(
     // nothing yet, so another one takes its place.
     open.isolation = isolation;
     open.txn = begin(shared, guc, isolation);
-    shared.modes.lock().isolation = name_of(level);
+    shared.modes.lock().isolation = level.name();
     Ok(())
 }
 
@@ -193,22 +171,10 @@ fn too_late(message: &str) -> SqlError {
     SqlError::new(sqlstate::ACTIVE_SQL_TRANSACTION, message)
 }
 
-fn isolation_of(level: &TransactionIsolationLevel) -> Isolation {
+fn isolation_of(level: IsolationLevel) -> Isolation {
     match level {
-        TransactionIsolationLevel::Serializable => Isolation::Serializable,
-        TransactionIsolationLevel::RepeatableRead | TransactionIsolationLevel::Snapshot => {
-            Isolation::RepeatableRead
-        }
-        TransactionIsolationLevel::ReadCommitted | TransactionIsolationLevel::ReadUncommitted => {
-            Isolation::ReadCommitted
-        }
-    }
-}
-
-/// The level as SHOW names it.
-fn name_of(level: &TransactionIsolationLevel) -> &'static str {
-    match level {
-        TransactionIsolationLevel::ReadUncommitted => "read uncommitted",
-        other => isolation_name(isolation_of(other)),
+        IsolationLevel::Serializable => Isolation::Serializable,
+        IsolationLevel::RepeatableRead => Isolation::RepeatableRead,
+        IsolationLevel::ReadCommitted | IsolationLevel::ReadUncommitted => Isolation::ReadCommitted,
     }
 }

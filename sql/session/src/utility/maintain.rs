@@ -1,5 +1,4 @@
-//! LOCK TABLE, and the statements without a node in `sqlparser`'s tree. LISTEN and NOTIFY are
-//! passed on.
+//! LOCK TABLE, and the utility statements that are not DDL. LISTEN and NOTIFY are passed on.
 
 use super::vacuum::run_vacuum;
 use crate::access::refused;
@@ -12,7 +11,7 @@ use crate::state::session_state::SessionState;
 use crate::transaction::{Transaction, referential};
 use catalog::PG_CHECKPOINT;
 use grammar::Utility;
-use sqlparser::ast::Statement;
+use grammar::ast::Statement;
 use std::sync::Arc;
 use types::{Severity, SqlError, SqlResult, sqlstate};
 
@@ -21,19 +20,20 @@ pub(crate) async fn maintain(
     shared: &Arc<SessionState>,
     tx: &mut Transaction,
     statement: &Statement,
+    sql: &str,
 ) -> SqlResult<String> {
+    let tag = statement.tag();
     match statement {
         Statement::Lock(lock) => {
-            shared.engine.ddl.lock_tables(shared, tx, lock).await?;
-            Ok("LOCK TABLE".to_owned())
+            shared.engine.ddl.lock_tables(shared, tx, lock).await.map(|()| tag)
         }
+        Statement::Utility(utility) => run(shared, tx, utility, sql).await.map(|()| tag),
         other => notify::run(shared, other)
-            .unwrap_or_else(|| Err(SqlError::not_supported(format!("{other} is not supported")))),
+            .unwrap_or_else(|| Err(SqlError::not_supported(format!("{tag} is not supported")))),
     }
 }
 
-/// Runs a statement without a node in `sqlparser`'s tree.
-pub(crate) async fn run(
+async fn run(
     shared: &Arc<SessionState>,
     tx: &mut Transaction,
     utility: &Utility,
@@ -69,7 +69,7 @@ pub(crate) async fn run(
         Utility::SetConstraints { names, deferred } => {
             referential::set_constraints(shared, tx, names, *deferred).await
         }
-        other => shared.engine.ddl.run_utility(shared, tx, other, sql).await,
+        other => Err(SqlError::internal(format!("{} is not a maintenance command", other.tag()))),
     }
 }
 

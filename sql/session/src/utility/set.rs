@@ -2,60 +2,9 @@
 
 use crate::common::{names, quote};
 use crate::state::guc::on_off;
-use grammar::node::deferrable;
+use grammar::ast::{SetValue, TransactionMode};
 use grammar::utility::function::has_names;
-use sqlparser::ast::{self, Set, SetSessionAuthorizationParamKind, TransactionMode};
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
-
-/// The parameter that a statement sets, its value (`None`: the default), and whether it holds for the
-/// transaction only; `None` for statements that do something else.
-pub(crate) fn setting_of(
-    statement: &ast::Statement,
-) -> SqlResult<Option<(String, Option<String>, bool)>> {
-    match statement {
-        ast::Statement::Set(set) => assignment_of(set),
-        ast::Statement::Reset(ast::ResetStatement {
-            reset: ast::Reset::ConfigurationParameter(name),
-        }) => Ok(Some((names::parts(name).join("."), None, false))),
-        _ => Ok(None),
-    }
-}
-
-pub(crate) fn assignment_of(set: &Set) -> SqlResult<Option<(String, Option<String>, bool)>> {
-    Ok(match set {
-        Set::SingleAssignment { scope, variable, values, .. } => {
-            // Parameters of extensions have two parts, as in `SET myapp.user = 'x'`.
-            let name = names::parts(variable).join(".");
-            let is_local = matches!(scope, Some(ast::ContextModifier::Local));
-            let value = setting_value(&name, values)?;
-            Some((name, value, is_local))
-        }
-        Set::SetTimeZone { local, value } => {
-            let value = setting_value("timezone", std::slice::from_ref(value))?;
-            Some(("TimeZone".to_owned(), value, *local))
-        }
-        Set::SetNames { charset_name, .. } => {
-            Some(("client_encoding".to_owned(), Some(charset_name.value.clone()), false))
-        }
-        // `None` as the value stands for DEFAULT.
-        Set::SetNamesDefault {} => Some(("client_encoding".to_owned(), None, false)),
-        Set::SetRole { context_modifier, role_name } => {
-            // SET ROLE NONE returns to the role of the session.
-            let name = role_name.as_ref().map_or_else(|| "none".to_owned(), names::fold);
-            let is_local = matches!(context_modifier, Some(ast::ContextModifier::Local));
-            Some(("role".to_owned(), Some(name), is_local))
-        }
-        Set::SetSessionAuthorization(set) => {
-            let name = match &set.kind {
-                SetSessionAuthorizationParamKind::Default => None,
-                SetSessionAuthorizationParamKind::User(name) => Some(names::fold(name)),
-            };
-            let is_local = matches!(set.scope, ast::ContextModifier::Local);
-            Some(("session_authorization".to_owned(), name, is_local))
-        }
-        _ => None,
-    })
-}
 
 // The values of SET as texts.
 
@@ -93,7 +42,12 @@ fn interval_zone(text: &str) -> SqlResult<String> {
 }
 
 /// The value of SET: words, numbers and strings, a list of them for list parameters.
-fn setting_value(name: &str, values: &[ast::Expr]) -> SqlResult<Option<String>> {
+pub(crate) fn setting_value(name: &str, values: &[SetValue]) -> SqlResult<Option<String>> {
+    // `SET x = DEFAULT` is the same as `RESET x`.
+    if values.is_empty() {
+        return Ok(None);
+    }
+
     let is_path = name.eq_ignore_ascii_case("search_path");
     let is_list = has_names(name) || name.eq_ignore_ascii_case("datestyle");
 
@@ -105,19 +59,10 @@ fn setting_value(name: &str, values: &[ast::Expr]) -> SqlResult<Option<String>> 
     let mut parts = Vec::with_capacity(values.len());
     for value in values {
         let (text, is_quoted) = match value {
-            ast::Expr::Value(value) => match value.value.clone().into_string() {
-                Some(text) => (text, true),
-                None => (value.to_string(), is_path),
-            },
-            // `SET x = DEFAULT` is the same as `RESET x`.
-            ast::Expr::Identifier(ident) if ident.value.eq_ignore_ascii_case("default") => {
-                return Ok(None);
-            }
-            ast::Expr::Identifier(ident) => (names::fold(ident), ident.quote_style.is_some()),
-            ast::Expr::Interval(interval) => {
-                (interval_zone(&interval.value.to_string().replace('\'', ""))?, false)
-            }
-            other => (other.to_string(), false),
+            SetValue::Text(text) => (text.clone(), true),
+            SetValue::Number(digits) => (digits.clone(), is_path),
+            SetValue::Word(ident) => (names::fold(ident), ident.quote_style.is_some()),
+            SetValue::Interval(text) => (interval_zone(text)?, false),
         };
 
         // Several names are kept as a list, in which quotes tell where a name ends. A lone name of a
@@ -131,21 +76,13 @@ fn setting_value(name: &str, values: &[ast::Expr]) -> SqlResult<Option<String>> 
 
 // SET TRANSACTION, and the parameters that belong to the open transaction.
 
-/// The parameter that gives later transactions one mode of a list, and its value.
-pub(crate) fn characteristic(
-    mode: &TransactionMode,
-    modes: &[TransactionMode],
-) -> (&'static str, String) {
-    if let Some(is_deferrable) = deferrable(mode, modes) {
-        return ("default_transaction_deferrable", on_off(is_deferrable));
-    }
+/// The parameter that gives later transactions a mode, and its value.
+pub(crate) fn characteristic(mode: TransactionMode) -> (&'static str, String) {
     match mode {
-        TransactionMode::IsolationLevel(level) => {
-            ("default_transaction_isolation", level.to_string().to_ascii_lowercase())
+        TransactionMode::Isolation(level) => {
+            ("default_transaction_isolation", level.name().to_owned())
         }
-        TransactionMode::AccessMode(mode) => {
-            let is_read_only = *mode == ast::TransactionAccessMode::ReadOnly;
-            ("default_transaction_read_only", on_off(is_read_only))
-        }
+        TransactionMode::ReadOnly(on) => ("default_transaction_read_only", on_off(on)),
+        TransactionMode::Deferrable(on) => ("default_transaction_deferrable", on_off(on)),
     }
 }

@@ -13,7 +13,7 @@ use base::layout;
 use base::meta_api::{MetaRequest, MetaResponse};
 use catalog::layout::{index_span, row_span};
 use catalog::{Relation, Table, TableKind};
-use sqlparser::ast::{Ident, ObjectName};
+use grammar::ast::{Ident, ObjectName};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use txn::{Isolation, TxnClient, TxnScan};

@@ -2,8 +2,7 @@
 
 use crate::catalog::{Catalog, Name, Oid};
 use crate::oids::FIRST_USER_OID;
-use sqlparser::dialect::PostgreSqlDialect;
-use sqlparser::tokenizer::{Token, Tokenizer};
+use grammar::{Locator, Token, raw_tokens};
 
 /// Format 1 had its own OIDs for these.
 const BUILT_IN_SCHEMAS: [(Oid, &str); 2] = [(13_000, "information_schema"), (13_001, "sharddb")];
@@ -60,22 +59,23 @@ impl Catalog {
     /// Stored SQL with names for the OIDs in it, as in the default of a `serial` column:
     /// `nextval('16385'::regclass)`.
     pub(super) fn with_names(&self, sql: &str) -> String {
-        let tokens = Tokenizer::new(&PostgreSqlDialect {}, sql).with_unescape(false).tokenize();
-        let tokens = tokens.unwrap_or_default();
-        let mut texts: Vec<String> = tokens.iter().map(Token::to_string).collect();
-        let mut has_changed = false;
-        for (at, window) in tokens.windows(3).enumerate() {
-            if let [Token::SingleQuotedString(text), Token::DoubleColon, Token::Word(ty)] = window
+        let (tokens, locator) = (raw_tokens(sql).unwrap_or_default(), Locator::new(sql));
+        let (mut out, mut done) = (String::new(), 0);
+        for window in tokens.windows(3) {
+            if let (Token::SingleQuotedString(text), Token::DoubleColon, Token::Word(ty)) =
+                (&window[0].token, &window[1].token, &window[2].token)
                 && ty.value.eq_ignore_ascii_case("regclass")
                 && let Ok(oid @ FIRST_USER_OID..) = text.parse()
             {
                 // The number of a dropped relation could be that of another one now.
                 let found = self.relations().find(|it| it.0 == oid);
                 let dropped = || identifier(&format!("dropped relation {oid}"));
-                texts[at] = literal(&found.map_or_else(dropped, |it| self.in_schema(it.1, it.2)));
-                has_changed = true;
+                out += &sql[done..locator.byte(window[0].span.start)];
+                out += &literal(&found.map_or_else(dropped, |it| self.in_schema(it.1, it.2)));
+                done = locator.byte(window[0].span.end);
             }
         }
-        if has_changed { texts.concat() } else { sql.to_owned() }
+
+        out + &sql[done..]
     }
 }

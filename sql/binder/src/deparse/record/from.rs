@@ -8,11 +8,10 @@ use crate::deparse::tree::{
 };
 use crate::scope::{Item, fold};
 use crate::syntax::alias_columns;
-use crate::syntax::collate_clause;
+use grammar::ast::{self, JoinConstraint};
 use plan::expr::{ColId, Expr};
 use plan::logical::JoinKind;
 use schema::{Sequence, Table, View};
-use sqlparser::ast::{self, JoinConstraint};
 use types::SqlResult;
 
 impl Binder<'_> {
@@ -228,7 +227,7 @@ impl Binder<'_> {
         for column in alias_columns(alias) {
             if let Some(ty) = &column.data_type {
                 let (ty, mut shown) = (self.data_type(ty)?, None);
-                if let Some(name) = collate_clause(column) {
+                if let Some(name) = &column.collation {
                     let collation = self.collation_named(name)?;
                     shown = Some(collation);
                 }
@@ -271,7 +270,7 @@ impl Binder<'_> {
             // USING has marked the columns of both sides that it puts together.
             Some((merged, computed)) => {
                 let alias = match constraint {
-                    JoinConstraint::UsingAlias(_, alias) => Some(fold(alias)),
+                    JoinConstraint::Using { alias, .. } => alias.as_ref().map(fold),
                     _ => None,
                 };
                 (None, self.using_columns(items, merged, computed), alias)

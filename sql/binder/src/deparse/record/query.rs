@@ -3,15 +3,14 @@
 use crate::Binder;
 use crate::deparse::GROUPING_SETS;
 use crate::deparse::tree::{Body, Cte, CtePart, Distinct, Form, FromItem, Group, Select};
-use crate::expr::sort_key;
+use crate::expr::SortOrder;
 use crate::query::OutputExpr;
 use crate::query::output_reference::Place;
 use crate::scope::{Scope, fold};
 use functions::quote_identifier as quoted;
-use grammar::row_lock::RowLock;
+use grammar::ast::{self, GroupingElement};
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr, ExprKind};
-use sqlparser::ast;
 use types::{Datum, SqlResult};
 
 /// A SELECT while it is bound.
@@ -44,7 +43,7 @@ impl Binder<'_> {
         from: Vec<FromItem>,
         filter: Option<Expr>,
         having: Option<Expr>,
-        keys: &[(Place, ast::OrderByOptions)],
+        keys: &[(Place, SortOrder)],
         distinct_on: Option<&[Place]>,
     ) -> SqlResult<()> {
         let distinct = match (&parts.select.distinct, distinct_on) {
@@ -64,14 +63,14 @@ impl Binder<'_> {
             from,
             filter,
             groups,
-            has_distinct_sets: matches!(&parts.select.group_by, ast::GroupByExpr::Expressions(_, modifiers) if modifiers.iter().any(grammar::node::is_distinct_sets)),
+            has_distinct_sets: parts.select.group_distinct,
             having,
             windows: self.named_windows(parts.select),
         };
         self.record_body(|| Body::Select(Box::new(select)));
 
         // `ORDER BY 1` is printed with the expression that it means.
-        let key = |(place, options): &(Place, _)| sort_key(parts.expr_at(place), options);
+        let key = |(place, order): &(Place, SortOrder)| order.key(parts.expr_at(place));
         self.record_clause(|query| {
             query.order = keys.iter().map(key).collect();
             query.locks = locks;
@@ -81,25 +80,23 @@ impl Binder<'_> {
 
     /// GROUP BY as it was written, ROLLUP and CUBE included.
     fn written_groups(&mut self, parts: &SelectParts<'_>) -> SqlResult<Vec<Group>> {
-        let ast::GroupByExpr::Expressions(items, _) = &parts.select.group_by else {
-            return Ok(Vec::new());
-        };
+        let items = &parts.select.group_by;
 
         let mut groups = Vec::with_capacity(items.len());
         for item in items {
             // The printer needs the words. The plan has only the sets that they stand for.
             let (words, sets) = match item {
-                ast::Expr::GroupingSets(_) => (GROUPING_SETS, crate::query::group::sets_of(item)?),
-                ast::Expr::Rollup(sets) => ("ROLLUP(", sets.clone()),
-                ast::Expr::Cube(sets) => ("CUBE(", sets.clone()),
-                ast::Expr::Tuple(items) if items.is_empty() => ("(", Vec::new()),
+                GroupingElement::Sets(_) => (GROUPING_SETS, crate::query::group::sets_of(item)?),
+                GroupingElement::Rollup(sets) => ("ROLLUP(", sets.clone()),
+                GroupingElement::Cube(sets) => ("CUBE(", sets.clone()),
+                GroupingElement::Empty => ("(", Vec::new()),
                 // `GROUP BY (a, b)` means the same as `GROUP BY a, b`.
-                ast::Expr::Tuple(items) => {
+                GroupingElement::Expr(ast::Expr::Row { keyword: None, items }) => {
                     let items = self.written_group(items, parts)?;
                     groups.extend(items.into_iter().map(Group::One));
                     continue;
                 }
-                item => {
+                GroupingElement::Expr(item) => {
                     let items = self.written_group(std::slice::from_ref(item), parts)?;
                     groups.extend(items.into_iter().map(Group::One));
                     continue;
@@ -135,7 +132,7 @@ impl Binder<'_> {
                     Some(Form::Window { window: Some(window), .. }) if window == wanted)
             })
         };
-        let names = select.named_window.iter().map(|window| fold(&window.0));
+        let names = select.named_window.iter().map(|window| fold(&window.name));
         names.filter_map(|name| call_over(&name).map(|call| (name, call))).collect()
     }
 }
@@ -153,8 +150,7 @@ fn locks(query: Option<&ast::Query>, from: &[FromItem]) -> Vec<String> {
     // PostgreSQL prints one clause for each table.
     let mut out = Vec::new();
     for clause in query.map(|query| query.locks.as_slice()).unwrap_or_default() {
-        let (strength, of) = RowLock::of(clause);
-        let of = of.map(fold);
+        let of: Vec<String> = clause.of.iter().map(|name| fold(name.last())).collect();
         let wait = match clause.nonblock {
             None => "",
             Some(ast::NonBlock::Nowait) => " NOWAIT",
@@ -162,9 +158,10 @@ fn locks(query: Option<&ast::Query>, from: &[FromItem]) -> Vec<String> {
         };
 
         // `FOR UPDATE OF a` locks only the rows of a.
-        for name in names.iter().filter(|name| of.as_deref().is_none_or(|of| of == **name)) {
+        let named = of.iter().map(String::as_str).filter(|name| names.contains(name));
+        for name in if of.is_empty() { names.clone() } else { named.collect() } {
             let name = functions::quote_identifier(name);
-            out.push(format!("{} OF {name}{wait}", strength.name()));
+            out.push(format!("{} OF {name}{wait}", clause.strength.name()));
         }
     }
     out
@@ -180,12 +177,9 @@ impl Binder<'_> {
         recorder.ctes.push(Cte {
             name: fold(&cte.alias.name),
             columns: cte.alias.columns.iter().map(|column| fold(&column.name)).collect(),
-            is_materialized: cte
-                .materialized
-                .as_ref()
-                .map(|how| matches!(how, ast::CteAsMaterialized::Materialized)),
+            is_materialized: cte.materialized,
             query,
-            behind: behind(&cte.query, recorder.cycle_values.take()),
+            behind: behind(cte, recorder.cycle_values.take()),
         });
     }
 
@@ -207,8 +201,8 @@ impl Binder<'_> {
 }
 
 /// SEARCH and CYCLE of a WITH query.
-fn behind(query: &ast::Query, values: Option<(Expr, Expr)>) -> Vec<CtePart> {
-    let (search, cycle) = grammar::node::search_and_cycle(query);
+fn behind(cte: &ast::Cte, values: Option<(Expr, Expr)>) -> Vec<CtePart> {
+    let ast::Cte { search, cycle, .. } = cte;
     let name = |ident: &ast::Ident| quoted(&fold(ident));
     let names = |idents: &[ast::Ident]| idents.iter().map(name).collect::<Vec<_>>().join(", ");
     let mut out = Vec::new();

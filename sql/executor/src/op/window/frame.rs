@@ -1,7 +1,7 @@
 //! Where the frame of a row begins and ends.
 
 use super::Partition;
-use grammar::node::Exclusion;
+use grammar::ast::Exclusion;
 use plan::eval::{Env, eval_row};
 use plan::logical::{FrameBound, FrameUnit};
 use std::cmp::Ordering;

@@ -2,10 +2,10 @@
 
 use super::super::options::CopyOptions;
 use super::*;
-use sqlparser::ast::{CopyOption, Ident};
+use grammar::ast::CopyOption;
 
 fn split(row: &[u8], csv: bool) -> SqlResult<Fields> {
-    let format = [CopyOption::Format(Ident::new(if csv { "csv" } else { "text" }))];
+    let format = [CopyOption::Format(String::from(if csv { "csv" } else { "text" }))];
     let options = CopyOptions::of(&format, None)?;
     // What is left of another row does no harm.
     let mut fields = Fields { text: "old".into(), ..Fields::default() };

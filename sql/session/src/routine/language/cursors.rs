@@ -14,8 +14,8 @@ use crate::prepare::prepared::Statement;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::BoxFuture;
-use grammar::{Parsed, is_move};
-use sqlparser::ast;
+use grammar::ParsedStatement;
+use grammar::ast::{self, SessionCommand};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use types::{Datum, Oid, SqlError, SqlResult};
@@ -27,32 +27,34 @@ pub(crate) struct NestedReader<'a> {
 }
 
 /// True for the statements that this file runs.
-pub(super) fn is_about_cursor(parsed: &Parsed) -> bool {
-    use ast::Statement::{Close, Declare, Fetch};
-    matches!(parsed.node(), Some(Declare { .. } | Fetch { .. } | Close { .. }))
+pub(super) fn is_about_cursor(parsed: &ParsedStatement) -> bool {
+    use SessionCommand::{Close, Declare, Fetch};
+    matches!(parsed.ast, ast::Statement::Session(Declare(_) | Fetch { .. } | Close(_)))
 }
 
 impl NestedReader<'_> {
     /// Runs one of them; what FETCH and MOVE have met. `types` and `params`: parameters of the text.
     pub(super) async fn run(
         &mut self,
-        parsed: &Parsed,
+        parsed: &ParsedStatement,
         text: &str,
         types: &[Oid],
         params: &Arc<[Datum]>,
     ) -> SqlResult<Option<Fetched>> {
-        match parsed.node() {
-            Some(ast::Statement::Declare { stmts, .. }) => {
-                let mut outer = Statement::parsed(text.into(), parsed.clone(), types.to_vec());
+        match &parsed.ast {
+            ast::Statement::Session(SessionCommand::Declare(declare)) => {
+                let mut outer = Statement::new(text.into(), parsed.clone(), types.to_vec());
                 outer.text = text.into();
-                self.declare(&outer, stmts, params).await?;
+                self.declare(&outer, declare, params).await?;
             }
-            Some(ast::Statement::Fetch { name, direction, position, .. }) => {
+            ast::Statement::Session(SessionCommand::Fetch { name, direction, is_move }) => {
                 let (shared, name) = (self.shared.clone(), names::fold(name));
-                let done = fetched(self, &shared, &name, direction, is_move(position)).await;
+                let done = fetched(self, &shared, &name, direction, *is_move).await;
                 return done.map(Some);
             }
-            Some(ast::Statement::Close { cursor }) => drop(cursors::close(self.shared, cursor)?),
+            ast::Statement::Session(SessionCommand::Close(cursor)) => {
+                cursors::close(self.shared, cursor.as_ref())?
+            }
             _ => return Err(SqlError::internal("the statement is not about a cursor")),
         }
         Ok(None)
@@ -61,7 +63,7 @@ impl NestedReader<'_> {
     async fn declare(
         &mut self,
         outer: &Statement,
-        declarations: &[ast::Declare],
+        declare: &ast::Declare,
         params: &Arc<[Datum]>,
     ) -> SqlResult<()> {
         let view = current_view(self.shared, self.transaction);
@@ -74,8 +76,7 @@ impl NestedReader<'_> {
             settings: &settings,
             has_block: true,
         };
-        let Declared { name, mut portal, planned } =
-            declaring.declared(outer, declarations, params)?;
+        let Declared { name, mut portal, planned } = declaring.declared(outer, declare, params)?;
         if planned.is_query() {
             portal.open(Reading::open(self.shared, self.transaction, &planned, params).await?);
         }

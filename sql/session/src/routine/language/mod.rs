@@ -11,6 +11,7 @@ mod connect_by;
 mod cursors;
 mod enter;
 mod plpgsql;
+mod prepared;
 mod retry;
 mod sql;
 mod statement;

@@ -14,15 +14,14 @@ use crate::resolve::statement_context::StatementContext;
 use crate::routine::functions::host_function;
 use crate::state::errors::with_context_line;
 use crate::state::offload::{self, Trees};
-use crate::utility::Command;
 use binder::notes::Meaning;
 use binder::{BindContext, TextIndex, Uses, can_coerce, uses_of_statement};
 use catalog::{Dependency, Function, Oid};
 use executor::host::PausedCall;
+use grammar::ast::Statement;
 use grammar::plpgsql::is_row;
-use grammar::{Parsed, function_body, text_of_body};
+use grammar::{ParsedStatement, function_body, text_of_body};
 use plan::{CatalogView, HostFunction};
-use sqlparser::ast::Statement;
 use std::sync::Arc;
 use types::cast::{self, CastContext};
 use types::{Datum, Record, RowType, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -135,7 +134,10 @@ pub fn needs_of_body(function: &Function, uses: &[Uses]) -> Vec<Dependency> {
 }
 
 /// The statements of such a body.
-pub fn read_body(view: &StatementContext, function: &Function) -> SqlResult<Trees<Vec<Parsed>>> {
+pub fn read_body(
+    view: &StatementContext,
+    function: &Function,
+) -> SqlResult<Trees<Vec<ParsedStatement>>> {
     let statements = offload::read(&view.shared, &function.body, function_body)?;
     Ok(Trees::new(&view.shared, function.body.len(), statements))
 }
@@ -145,7 +147,7 @@ pub fn uses_of_body(
     view: &StatementContext,
     catalog: &dyn CatalogView,
     function: &Function,
-    statements: &[Parsed],
+    statements: &[ParsedStatement],
     settings: &Settings,
 ) -> SqlResult<Vec<Uses>> {
     let declared = as_declared(view, function);
@@ -163,7 +165,7 @@ pub fn uses_of_body(
     for parsed in statements {
         view.interrupted().map_or(Ok(()), Err)?;
         let Some(statement) = planned_node(parsed) else {
-            let command = Command::from(parsed).name();
+            let command = parsed.ast.tag();
             let message = format!("{command} is not yet supported in unquoted SQL function body");
             return Err(SqlError::not_supported(message));
         };
@@ -324,7 +326,7 @@ pub(super) async fn check(
 fn check_code(
     view: &Arc<StatementContext>,
     function: &Function,
-    statements: &[Parsed],
+    statements: &[ParsedStatement],
 ) -> SqlResult<()> {
     // Dumps turn this off: they make functions before the tables that their bodies name.
     let is_on = !view.shared.is_off("check_function_bodies");
@@ -353,7 +355,7 @@ fn check_statements(
     view: &Arc<StatementContext>,
     function: &Function,
     declared: &HostFunction,
-    statements: &[Parsed],
+    statements: &[ParsedStatement],
 ) -> SqlResult<Option<Arc<[Field]>>> {
     let args = function.argument_types();
     let index = TextIndex::new(&function.body);

@@ -3,6 +3,7 @@
 use super::Call;
 use super::cache::current_view;
 use super::cursors::{NestedReader, is_about_cursor};
+use super::prepared::is_about_prepared;
 use super::retry::{NestedRun, with_current_plan};
 use crate::execute::reading::Reading;
 use crate::prepare::classify::{Class, classify};
@@ -10,12 +11,12 @@ use crate::prepare::planning::{CachedPlan, PlannedStatement, Text, plan_in_funct
 use crate::prepare::text::{names_a_time, parse_body};
 use crate::utility::{Code, Command, Language};
 use binder::{Parameters, TextIndex};
-use grammar::{Parsed, function_body};
+use grammar::ast::Statement;
+use grammar::{ParsedStatement, function_body};
 use parking_lot::Mutex;
 use plan::HostFunction;
 use plan::expr::{Expr, ExprKind};
 use rustc_hash::FxBuildHasher;
-use sqlparser::ast::Statement;
 use std::hash::BuildHasher;
 use std::sync::Arc;
 use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
@@ -27,7 +28,7 @@ const LASTING_BYTES_MAX: usize = 8 << 10;
 pub(super) struct Cached {
     text: String,
     index: TextIndex,
-    statements: Vec<(Parsed, Mutex<Option<Arc<PlannedStatement>>>)>,
+    statements: Vec<(ParsedStatement, Mutex<Option<Arc<PlannedStatement>>>)>,
     /// The committed catalog and the definition that it was read for, and the types of the arguments.
     catalog: u64,
     function: Option<Arc<catalog::Function>>,
@@ -100,7 +101,7 @@ impl Cached {
     }
 
     /// The statements of a text, still without plans.
-    fn new(text: &str, statements: Vec<Parsed>) -> Cached {
+    fn new(text: &str, statements: Vec<ParsedStatement>) -> Cached {
         let statements = statements.into_iter().map(|parsed| (parsed, Mutex::new(None)));
         Cached {
             text: text.to_owned(),
@@ -144,13 +145,18 @@ pub(super) async fn run_statement(
     // Commands such as CREATE TABLE have no plan.
     let code = Code { language: Language::Sql, is_volatile: is_fresh };
     let (shared, transaction) = (call.shared, &mut *call.transaction);
+    if is_about_prepared(parsed) {
+        Command(&parsed.ast).check_allowed(code)?;
+        NestedReader { shared, transaction }.run_prepared(parsed, &cached.text).await?;
+        return Ok(Rows::default());
+    }
     if is_about_cursor(parsed) {
-        Command::from(parsed).check_allowed(code)?;
+        Command(&parsed.ast).check_allowed(code)?;
         let mut cursors = NestedReader { shared, transaction };
         Box::pin(cursors.run(parsed, &cached.text, &call.function.args, &call.args)).await?;
         return Ok(Rows::default());
     }
-    Command::from(parsed).run_in_function(shared, transaction, &cached.text, code).await?;
+    Command(&parsed.ast).run_in_function(shared, transaction, &cached.text, code).await?;
     Ok(Rows::default())
 }
 
@@ -176,8 +182,8 @@ pub(super) async fn open_statement(
 }
 
 /// A statement that has a plan.
-pub(super) fn planned_node(parsed: &Parsed) -> Option<&Statement> {
-    parsed.node().filter(|statement| classify(statement) == Class::Plan)
+pub(super) fn planned_node(parsed: &ParsedStatement) -> Option<&Statement> {
+    Some(&parsed.ast).filter(|statement| classify(statement) == Class::Plan)
 }
 
 /// The plan made before, if it still fits.

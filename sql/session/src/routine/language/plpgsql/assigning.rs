@@ -3,8 +3,8 @@
 use super::Interpreter;
 use super::context::{added, placed_in};
 use super::run::kind_of;
+use grammar::ast::{Expr, SelectItem, SetExpr, Statement, Value};
 use grammar::plpgsql::{Sql, SqlKind};
-use sqlparser::ast::{Expr, SelectItem, SetExpr, Statement, Value};
 use types::{SqlError, sqlstate};
 
 impl Interpreter<'_> {
@@ -41,11 +41,11 @@ impl Interpreter<'_> {
 /// Where the value begins in `x := 'a'`; `None` if it is more than a literal.
 fn literal_place(sql: &Sql) -> Option<u32> {
     let SqlKind::Assignment(start) = sql.kind else { return None };
-    let Some(Statement::Query(query)) = sql.parsed.node() else { return None };
+    let Statement::Query(query) = &sql.parsed.ast else { return None };
     let SetExpr::Select(select) = query.body.as_ref() else { return None };
     let [SelectItem::UnnamedExpr(Expr::Value(literal))] = select.projection.as_slice() else {
         return None;
     };
     let before = sql.text.get(..start)?.chars().count() as u32;
-    matches!(literal.value, Value::SingleQuotedString(_)).then_some(before + 1)
+    matches!(literal.value, Value::String(_)).then_some(before + 1)
 }

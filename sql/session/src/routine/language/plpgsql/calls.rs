@@ -2,28 +2,23 @@
 
 use super::Interpreter;
 use crate::prepare::planning::CachedPlan;
-use grammar::Parsed;
+use grammar::ast::{Expr, FunctionArg, Ident, Statement};
 use grammar::plpgsql::{Place, Sql};
 use plan::logical::FunctionSource;
 use plan::physical::{Op, PhysicalPlan};
-use sqlparser::ast::{
-    Expr, FunctionArg, FunctionArgExpr, FunctionArgumentList, FunctionArguments, Ident, Statement,
-};
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Interpreter<'_> {
     /// CALL: what the procedure writes to goes to the variables that are its arguments.
     pub(super) async fn call(&mut self, sql: &Sql) -> SqlResult<()> {
         // DO has no arguments to write to.
-        let Parsed::Statement(statement) = &*sql.parsed else {
+        let Statement::Call(call) = &sql.parsed.ast else {
             return self.run_sql(sql, usize::MAX).await.map(drop);
         };
         let (prepared, params, planned) = self.prepared(sql)?;
-        let places = match &statement.ast {
-            Statement::Call(call) if planned.fields.is_some() => {
-                self.written(sql, &call.args, &planned)?
-            }
-            _ => Vec::new(),
+        let places = match planned.fields {
+            Some(_) => self.written(sql, &call.args, &planned)?,
+            None => Vec::new(),
         };
 
         let answer = self.run_planned(&prepared, &planned, params, usize::MAX).await?;
@@ -41,14 +36,13 @@ impl Interpreter<'_> {
     fn written(
         &self,
         sql: &Sql,
-        arguments: &FunctionArguments,
+        arguments: &[FunctionArg],
         planned: &CachedPlan,
     ) -> SqlResult<Vec<Option<Place>>> {
         // The plan tells which of the procedures with this name is meant.
         let function = called(&planned.plan.root);
         let function = function.and_then(|oid| planned.view.catalog.function(oid));
         let Some(function) = function else { return Ok(Vec::new()) };
-        let FunctionArguments::List(list) = arguments else { return Ok(Vec::new()) };
 
         let mut places = Vec::new();
         for (at, parameter) in function.parameters.iter().enumerate() {
@@ -56,16 +50,13 @@ impl Interpreter<'_> {
                 continue;
             }
 
-            let Some(given) = argument_of(list, at, &parameter.name) else {
+            let Some(given) = argument_of(arguments, at, &parameter.name) else {
                 places.push(None);
                 continue;
             };
 
-            let place = match given {
-                // Only a variable, or a field of one, can take the output.
-                FunctionArgExpr::Expr(expr) => self.place_of(sql, expr),
-                _ => None,
-            };
+            // Only a variable, or a field of one, can take the output.
+            let place = self.place_of(sql, given);
 
             places.push(Some(place.ok_or_else(|| not_writable(at, &parameter.name))?));
         }
@@ -91,19 +82,10 @@ impl Interpreter<'_> {
 }
 
 /// Arguments may have names, in any order: `CALL p(b => x, a => y)`.
-fn argument_of<'a>(
-    list: &'a FunctionArgumentList,
-    at: usize,
-    parameter: &str,
-) -> Option<&'a FunctionArgExpr> {
-    let named = list.args.iter().find_map(|arg| match arg {
-        FunctionArg::Named { name, arg, .. } if folded(name) == parameter => Some(arg),
-        _ => None,
-    });
-    named.or_else(|| match list.args.get(at) {
-        Some(FunctionArg::Unnamed(arg)) => Some(arg),
-        _ => None,
-    })
+fn argument_of<'a>(args: &'a [FunctionArg], at: usize, parameter: &str) -> Option<&'a Expr> {
+    let named =
+        args.iter().find(|arg| arg.name.as_ref().is_some_and(|name| folded(name) == parameter));
+    named.or_else(|| args.get(at).filter(|arg| arg.name.is_none())).map(|arg| &arg.value)
 }
 
 /// PostgreSQL names the parameter by its place if it has no name.

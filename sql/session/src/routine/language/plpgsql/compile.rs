@@ -7,7 +7,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::routine::language::is_pseudo;
 use crate::state::offload::{self, Trees};
 use catalog::{Function, FunctionKind, Oid};
-use grammar::Parsed;
+use grammar::ParsedStatement;
 use grammar::plpgsql::{self, Given, Header, Host, Misread, Returning};
 use plan::{CatalogView, HostFunction};
 use std::sync::Arc;
@@ -84,7 +84,7 @@ impl Host for CatalogHost<'_> {
         self.0.interrupted()
     }
 
-    fn parse(&self, sql: &str) -> SqlResult<Vec<Parsed>> {
+    fn parse(&self, sql: &str) -> SqlResult<Vec<ParsedStatement>> {
         let read = offload::read(&self.0.shared, sql, |sql| {
             Ok(grammar::with_warnings(|| grammar::parse(sql)))
         })?;

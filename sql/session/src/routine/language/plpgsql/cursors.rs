@@ -10,10 +10,9 @@ use crate::portal::movement::{Movement, move_cursor};
 use crate::portal::suspended::{Progress, Suspended};
 use crate::prepare::prepared::Statement;
 use crate::routine::language::columns;
-use crate::routine::language::retry::with_current_plan;
 use crate::state::listed_cursors::ListedCursor;
 use executor::spill::CursorRows;
-use grammar::Parsed;
+use grammar::ParsedStatement;
 use grammar::plpgsql::{Direction, Opened, Place, Query, Sql, Step, Target};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
@@ -65,7 +64,7 @@ impl Interpreter<'_> {
         cursor: usize,
         opened: &Opened,
         scroll: Option<bool>,
-    ) -> SqlResult<(Parsed, Rows, Option<bool>)> {
+    ) -> SqlResult<(ParsedStatement, Rows, Option<bool>)> {
         let program = self.program.clone();
         Ok(match opened {
             Opened::Query(Query::Static(sql)) => {
@@ -73,12 +72,9 @@ impl Interpreter<'_> {
             }
             Opened::Query(Query::Dynamic { text, using }) => {
                 let (text, types, params) = self.dynamic(text, using).await?;
-                with_current_plan!(self, {
-                    let (parsed, planned) = self.planned_text(&text, &types).await?;
-                    let rows =
-                        Box::pin(self.start(&planned, params.clone(), Consumer::Cursor)).await;
-                    (planned, rows.map(|rows| (parsed, rows, scroll)))
-                })?
+                let (parsed, rows) =
+                    self.start_text(&text, &types, params, Consumer::Cursor).await?;
+                (parsed, rows, scroll)
             }
             Opened::Declared(arguments) => {
                 let declared = program.cursor(cursor)?;
@@ -92,7 +88,13 @@ impl Interpreter<'_> {
     }
 
     /// Keeps an open cursor as a portal of the session.
-    fn put_cursor(&mut self, name: &str, parsed: Parsed, rows: Rows, scroll: Option<bool>) {
+    fn put_cursor(
+        &mut self,
+        name: &str,
+        parsed: ParsedStatement,
+        rows: Rows,
+        scroll: Option<bool>,
+    ) {
         let fields = rows.columns.iter().enumerate().map(|(at, (name, ty))| Field {
             collation: rows.columns.collations.of(at),
             ..Field::computed(name, *ty)
@@ -123,7 +125,7 @@ impl Interpreter<'_> {
         };
 
         let portal = Portal {
-            statement: Arc::new(Statement::parsed("".into(), parsed, Vec::new())),
+            statement: Arc::new(Statement::new("".into(), parsed, Vec::new())),
             params: Arc::new([]),
             formats: Arc::new([]),
             fields: Some(fields),

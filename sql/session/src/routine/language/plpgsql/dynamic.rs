@@ -9,9 +9,9 @@ use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::{plan_part, plan_single};
 use crate::prepare::text::{missing_parameter, parse_dynamic};
 use crate::routine::language::retry::with_current_plan;
-use grammar::Parsed;
+use grammar::ParsedStatement;
+use grammar::ast::{AccessExpr, Statement};
 use grammar::plpgsql::{Into, Place, Sql};
-use sqlparser::ast::{ObjectNamePart, Statement};
 use std::sync::Arc;
 use types::{Datum, Oid, SqlError, SqlResult, SqlType};
 
@@ -89,11 +89,11 @@ impl Interpreter<'_> {
         // EXECUTE answers with the last statement of its text.
         let mut answer = StatementResult::default();
         for parsed in parse_dynamic(self.shared, text).await? {
-            if let Some(error) = missing_parameter(parsed.node(), text, types.len()) {
+            if let Some(error) = missing_parameter(Some(&parsed.ast), text, types.len()) {
                 return Err(error);
             }
             answer = match &parsed {
-                Parsed::Statement(statement) if classify(&statement.ast) == Class::Plan => {
+                statement if classify(&statement.ast) == Class::Plan => {
                     with_current_plan!(self, {
                         // Each statement may use what the ones before it have made.
                         let view = current_view(self.shared, self.transaction);
@@ -121,31 +121,29 @@ impl Interpreter<'_> {
     pub(super) fn prepared_part(
         &mut self,
         place: &Place,
-        steps: &[ObjectNamePart],
+        steps: &[AccessExpr],
         value: &Sql,
     ) -> SqlResult<Runnable> {
         // The plan computes all of the array or row, with the new value in its place.
         self.prepared_by(value, Some(place), |interpreter, view| {
-            let Parsed::Statement(statement) = &*value.parsed else {
-                return Err(SqlError::internal("a value without a plan"));
-            };
             let in_sight = interpreter.in_sight(value);
             let settings = &interpreter.settings;
             let target = in_sight.path_of(place);
-            let planned = plan_part(view, (&target, steps), &statement.ast, &in_sight, settings)?;
+            let planned =
+                plan_part(view, (&target, steps), &value.parsed.ast, &in_sight, settings)?;
             Ok((planned, in_sight.used()))
         })
     }
 }
 
 /// Fails for what EXECUTE leaves to other statements.
-fn check_dynamic(parsed: &Parsed) -> SqlResult<()> {
-    match parsed.node() {
-        Some(statement) if classify(statement) == Class::Transaction => {
+fn check_dynamic(parsed: &ParsedStatement) -> SqlResult<()> {
+    match parsed.ast {
+        Statement::Transaction(_) => {
             Err(SqlError::not_supported("EXECUTE of transaction commands is not implemented"))
         }
         // `SELECT … INTO t` would make a table, where most authors mean a variable.
-        Some(Statement::Query(_)) => {
+        Statement::Query(_) => {
             let hint =
                 "You might want to use EXECUTE ... INTO or EXECUTE CREATE TABLE ... AS instead.";
             let message = "EXECUTE of SELECT ... INTO is not implemented";

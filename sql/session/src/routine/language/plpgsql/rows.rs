@@ -8,15 +8,16 @@ use super::run::{columns_of, kind_of, statement_line};
 use crate::execute::query;
 use crate::execute::reading::{Access, Reading};
 use crate::portal::current_row::{CursorRow, with_row_keys};
+use crate::prepare::executed::as_execute;
 use crate::prepare::planning::{CachedPlan, plan_in_code, plan_single};
 use crate::prepare::text::parse_dynamic;
 use crate::routine::language::NestedReader;
 use crate::routine::language::columns::Columns;
 use crate::routine::language::retry::with_current_plan;
 use crate::state::errors;
-use grammar::Parsed;
+use grammar::ParsedStatement;
+use grammar::ast;
 use grammar::plpgsql::Sql;
-use sqlparser::ast;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
@@ -64,10 +65,10 @@ impl Rows {
 impl Interpreter<'_> {
     /// The rows of a query in the code.
     pub(super) async fn start_rows(&mut self, sql: &Sql, consumer: Consumer) -> SqlResult<Rows> {
-        if let Parsed::Utility(..) = &*sql.parsed {
+        if sql.parsed.ast.utility().is_some() {
             return Err(not_a_query(sql));
         }
-        if let Some(ast::Statement::ShowVariable { .. }) = sql.parsed.node() {
+        if let ast::Statement::Session(ast::SessionCommand::Show(_)) = sql.parsed.ast {
             let answer = self.run_sql(sql, usize::MAX).await?;
             let rows = Rows::known(answer.columns.unwrap_or_default(), answer.rows);
             return Ok(Rows { writes: true, ..rows });
@@ -94,35 +95,46 @@ impl Interpreter<'_> {
         let line = statement_line(&text);
         self.note_place(Some(line.as_str().into()));
 
-        let rows = async {
-            with_current_plan!(self, {
-                let (_, planned) = self.planned_text(&text, &types).await?;
-                let rows = Box::pin(self.start(&planned, params.clone(), Consumer::Loop)).await;
-                (planned, rows)
-            })
-        };
-        rows.await.map_err(|error| in_sql(error, &text, &line))
+        let rows = self.start_text(&text, &types, params, Consumer::Loop).await;
+        rows.map(|(_, rows)| rows).map_err(|error| in_sql(error, &text, &line))
     }
 
-    pub(super) async fn planned_text(
+    /// Begins to read the statement of a text.
+    pub(super) async fn start_text(
         &mut self,
         text: &str,
         types: &[types::Oid],
-    ) -> SqlResult<(Parsed, Arc<CachedPlan>)> {
+        params: Vec<Datum>,
+        consumer: Consumer,
+    ) -> SqlResult<(ParsedStatement, Rows)> {
         let mut parsed = parse_dynamic(self.shared, text).await?;
         let (Some(parsed), None) = (parsed.pop(), parsed.pop()) else {
             let message = "cannot open multi-query plan as cursor";
             return Err(SqlError::new(sqlstate::INVALID_CURSOR_DEFINITION, message));
         };
-        let Parsed::Statement(statement) = &parsed else {
+        if parsed.ast.utility().is_some() {
             let message = "cannot open a cursor for a command without rows";
             return Err(SqlError::new(sqlstate::INVALID_CURSOR_DEFINITION, message));
-        };
+        }
 
-        // The code may have made the tables of the query just before.
-        let view = super::current_view(self.shared, self.transaction);
-        let planned = plan_single(&view, &statement.ast, text, types, &self.settings)?;
-        Ok((parsed, Arc::new(planned)))
+        // As in PostgreSQL, a prepared statement runs to its end.
+        if as_execute(&parsed.ast).is_some() {
+            let answer = Box::pin(self.command(&parsed, text, types, &params.into())).await?;
+            let Some(columns) = answer.columns else {
+                let message = "cannot open EXECUTE query as cursor";
+                return Err(SqlError::new(sqlstate::INVALID_CURSOR_DEFINITION, message));
+            };
+            return Ok((parsed, Rows { writes: true, ..Rows::known(columns, answer.rows) }));
+        }
+
+        let rows = with_current_plan!(self, {
+            // The code may have made the tables of the query just before.
+            let view = super::current_view(self.shared, self.transaction);
+            let planned = Arc::new(plan_single(&view, &parsed.ast, text, types, &self.settings)?);
+            let rows = Box::pin(self.start(&planned, params.clone(), consumer)).await;
+            (planned, rows)
+        })?;
+        Ok((parsed, rows))
     }
 
     /// Begins to read a plan. A long result is read on beside the transaction, from the snapshot
@@ -240,8 +252,7 @@ impl Interpreter<'_> {
         &mut self,
         sql: &Sql,
     ) -> Option<(Prepared, Arc<CachedPlan>, Vec<Datum>, CursorRow)> {
-        let Parsed::Statement(statement) = &*sql.parsed else { return None };
-        let ast::Statement::Query(query) = &statement.ast else { return None };
+        let ast::Statement::Query(query) = &sql.parsed.ast else { return None };
         let view = super::current_view(self.shared, self.transaction);
         let (query, current) = with_row_keys(query, &view, &self.shared.database_name)?;
 

@@ -3,19 +3,20 @@
 use super::context::{in_prepared, in_sql};
 use super::program::Prepared;
 use super::{Interpreter, current_view, settings_of};
-use crate::common::names::fold;
 use crate::portal::cursors::Fetched;
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::CachedPlan;
 use crate::routine::language::columns::{self, Columns};
 use crate::routine::language::cursors::is_about_cursor;
+use crate::routine::language::prepared::is_about_prepared;
 use crate::routine::language::retry::{NestedRun, with_current_plan};
 use crate::utility::show::show_in_code;
 use crate::utility::{Code, Command, Language};
 use executor::simple_row;
-use grammar::Parsed;
+use grammar::ParsedStatement;
+use grammar::Utility;
+use grammar::ast::{SessionCommand, Statement};
 use grammar::plpgsql::{Sql, SqlKind};
-use sqlparser::ast::Statement;
 use std::sync::Arc;
 use types::{Datum, Oid, SqlResult, SqlType};
 
@@ -34,7 +35,7 @@ impl Interpreter<'_> {
     /// Runs a statement of the code. `limit`: of a query only so many rows are wanted.
     pub(super) async fn run_sql(&mut self, sql: &Sql, limit: usize) -> SqlResult<StatementResult> {
         match &*sql.parsed {
-            Parsed::Statement(statement) if classify(&statement.ast) == Class::Plan => {
+            statement if classify(&statement.ast) == Class::Plan => {
                 with_current_plan!(self, {
                     let (prepared, params, planned) = self.prepared(sql)?;
                     let answer = self.run_prepared(&prepared, &planned, params, limit).await;
@@ -128,7 +129,7 @@ impl Interpreter<'_> {
     /// Runs a statement that has no plan.
     pub(super) async fn command(
         &mut self,
-        parsed: &Parsed,
+        parsed: &ParsedStatement,
         text: &str,
         types: &[Oid],
         params: &Arc<[Datum]>,
@@ -136,23 +137,30 @@ impl Interpreter<'_> {
         self.check_interrupted()?;
         self.transaction.txn.next_in_function(self.is_fresh);
         let code = Code { language: Language::PlPgSql, is_volatile: self.is_fresh };
-        if let Some(Statement::ShowVariable { variable }) = parsed.node() {
-            Command::from(parsed).check_allowed(code)?;
-            let words: Vec<_> = variable.iter().map(fold).collect();
+        if let Statement::Session(SessionCommand::Show(name)) = &parsed.ast {
+            Command(&parsed.ast).check_allowed(code)?;
             let view = current_view(self.shared, self.transaction);
-            let (names, rows) = show_in_code(&view, &words)?;
+            let (names, rows) = show_in_code(&view, name.as_deref())?;
             let columns = names.into_iter().map(|name| (name, SqlType::TEXT)).collect();
             let count = Some(rows.len() as u64);
             return Ok(StatementResult { columns: Some(columns), rows, count, is_select: false });
         }
+        if is_about_prepared(parsed) {
+            Command(&parsed.ast).check_allowed(code)?;
+            let result = self.in_code().run_prepared(parsed, text).await?;
+            self.settings = settings_of(self.shared, self.transaction);
+            return Ok(result.map_or_else(StatementResult::default, |(columns, rows)| {
+                StatementResult::of_query(Some(columns), rows)
+            }));
+        }
         if is_about_cursor(parsed) {
-            Command::from(parsed).check_allowed(code)?;
+            Command(&parsed.ast).check_allowed(code)?;
             let fetched = self.in_code().run(parsed, text, types, params).await?;
             return Ok(fetched.map_or_else(StatementResult::default, StatementResult::of_cursor));
         }
 
         let (shared, transaction) = (self.shared, &mut *self.transaction);
-        let tag = Command::from(parsed).run_in_function(shared, transaction, text, code).await?;
+        let tag = Command(&parsed.ast).run_in_function(shared, transaction, text, code).await?;
         self.settings = settings_of(self.shared, self.transaction);
         Ok(StatementResult { count: created_rows(parsed, &tag), ..StatementResult::default() })
     }
@@ -191,9 +199,9 @@ pub(super) fn columns_of(planned: &CachedPlan) -> Option<Columns> {
 }
 
 /// How many rows CREATE TABLE … AS has written.
-fn created_rows(parsed: &Parsed, tag: &str) -> Option<u64> {
-    match parsed.node()? {
-        Statement::CreateTable(create) if create.query.is_some() => count_in(tag),
+fn created_rows(parsed: &ParsedStatement, tag: &str) -> Option<u64> {
+    match parsed.ast.utility()? {
+        Utility::CreateTableAs(_) => count_in(tag),
         _ => None,
     }
 }

@@ -13,7 +13,6 @@ use crate::resolve::statement_context::StatementContext;
 use crate::routine::language::cache::borrow_view;
 use crate::routine::language::retry::with_current_plan;
 use executor::{is_calculated, is_simple, simple_value};
-use grammar::Parsed;
 use grammar::plpgsql::{Conflict, Place, Sql, SqlKind};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, cast, sqlstate};
@@ -118,12 +117,9 @@ impl Interpreter<'_> {
     /// The same for SQL whose value may be for a place: it has to go through [`Interpreter::change_array`].
     pub(super) fn prepared_for(&mut self, sql: &Sql, place: Option<&Place>) -> SqlResult<Runnable> {
         self.prepared_by(sql, place, |interpreter, view| {
-            let Parsed::Statement(statement) = &*sql.parsed else {
-                return Err(SqlError::internal("a statement without a plan"));
-            };
             let in_sight = interpreter.in_sight(sql);
             let settings = &interpreter.settings;
-            let planned = plan_in_code(view, &statement.ast, &sql.query(), &in_sight, settings);
+            let planned = plan_in_code(view, &sql.parsed.ast, &sql.query(), &in_sight, settings);
 
             // The text that was planned is a query around the expression, so its places are others.
             let planned = planned.map_err(|mut error| {
