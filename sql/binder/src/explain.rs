@@ -99,7 +99,7 @@ fn switch(option: &ast::ExplainOption, name: &str) -> SqlResult<bool> {
 }
 
 /// The query whose rows a statement puts into a new relation: that is what EXPLAIN shows.
-fn filling_query(statement: &Statement) -> Option<Statement> {
+pub fn filling_query(statement: &Statement) -> Option<Statement> {
     match statement {
         Statement::Utility(utility) => match &**utility {
             Utility::CreateTableAs(ast::CreateTableAs {
@@ -114,13 +114,16 @@ fn filling_query(statement: &Statement) -> Option<Statement> {
         },
         Statement::Query(query) => {
             // `SELECT … INTO t` puts its rows into a new table too.
-            let ast::SetExpr::Select(select) = query.body.as_ref() else { return None };
-            select.into.as_ref()?;
-
             let mut query = query.clone();
-            if let ast::SetExpr::Select(select) = &mut *query.body {
-                select.into = None;
-            }
+            let mut first = &mut *query.body;
+            loop {
+                first = match first {
+                    ast::SetExpr::Select(select) => break select.into.take(),
+                    ast::SetExpr::SetOperation { left, .. } => left,
+                    ast::SetExpr::Query(inner) => &mut inner.body,
+                    ast::SetExpr::Values(_) | ast::SetExpr::Dml(_) => break None,
+                };
+            }?;
             Some(Statement::Query(query))
         }
         _ => None,

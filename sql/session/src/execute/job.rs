@@ -9,6 +9,7 @@ use crate::copy;
 use crate::prepare::planning::CachedPlan;
 use crate::prepare::prepared::Statement;
 use crate::resolve::statement_context::view_at;
+use crate::state::inputs::Inputs;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::utility::Command;
@@ -59,7 +60,7 @@ pub(crate) enum Job<'a> {
     /// Read on, one batch.
     Part { reading: Option<Box<Reading>>, wanted: u64 },
     /// Everything else that needs a transaction.
-    Command { statement: &'a Statement },
+    Command { statement: &'a Statement, params: &'a [Datum] },
 }
 
 /// What a job came to.
@@ -124,8 +125,8 @@ pub(crate) async fn work(
             let rows = reading.next(transaction, *wanted).await?;
             Ok(JobResult::Batch { reading, rows })
         }
-        Job::Command { statement } => {
-            let tag = Box::pin(command(shared, transaction, statement, sink)).await?;
+        Job::Command { statement, params } => {
+            let tag = Box::pin(command(shared, transaction, statement, params, sink)).await?;
             Ok(JobResult::Tag(CommandTag::Text(tag)))
         }
     }
@@ -150,6 +151,7 @@ async fn command(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     statement: &Statement,
+    params: &[Datum],
     sink: &mut dyn RowSink,
 ) -> SqlResult<String> {
     shared.check_read_at()?;
@@ -159,10 +161,11 @@ async fn command(
             copy::run(shared, transaction, ast, &statement.sql, sink).await
         }
         Some(command) => {
+            let inputs = Inputs::Parameters(&statement.declared, params);
             sending_notices(
                 shared,
                 sink,
-                Box::pin(command.run(shared, transaction, &statement.sql)).as_mut(),
+                Box::pin(command.run(shared, transaction, &statement.sql, inputs)).as_mut(),
             )
             .await
         }

@@ -7,6 +7,7 @@ use super::executed::{explained, explains_execute};
 use crate::access::RequiredPrivileges;
 use crate::common::sink::Field;
 use crate::resolve::statement_context::StatementContext;
+use crate::state::inputs::Inputs;
 use base::Span;
 use binder::{BindContext, Parameters, TextIndex};
 use catalog::layout::{index_span, row_span};
@@ -17,7 +18,7 @@ use plan::logical::LogicalPlan;
 use plan::{BoundStatement, Command};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use types::{Settings, SqlResult, SqlType};
+use types::{Datum, Settings, SqlResult, SqlType};
 
 impl StatementContext {
     /// What the binder needs for a text without parameters.
@@ -125,6 +126,31 @@ pub(crate) fn plan_part(
     let context = noting.bind_context("", settings);
     let bound = binder::bind_part(names, steps, value, variables, &context)?;
     plan_bound(bound, &noting, view, settings)
+}
+
+/// The query that fills a new table.
+pub struct FillingPlan {
+    pub planned: CachedPlan,
+    pub params: Arc<[Datum]>,
+    /// Those of its columns; 0 where none could be derived.
+    pub collations: Vec<Option<Oid>>,
+}
+
+/// Binds and plans the query of CREATE TABLE AS or SELECT INTO.
+pub fn plan_filling(
+    view: &Arc<StatementContext>,
+    query: &ast::Statement,
+    sql: &str,
+    inputs: Inputs<'_>,
+    settings: &Settings,
+) -> SqlResult<FillingPlan> {
+    let settings = &naming(view, settings);
+    let noting = view.noting();
+    let (bound, params) = inputs.bind(query, noting.bind_context(sql, settings))?;
+
+    let collations =
+        bound.output.iter().map(|(id, _)| bound.columns[id.0 as usize].collation).collect();
+    Ok(FillingPlan { planned: plan_bound(bound, &noting, view, settings)?, params, collations })
 }
 
 /// Plans the query of a view, which need not be in the catalog.

@@ -4,6 +4,7 @@
 use super::classify::{Class, classify};
 use super::executed::explains_execute;
 use super::planning::{CachedPlan, PlannedStatement, plan_statement};
+use super::text::missing_parameter;
 use crate::common::sink::Field;
 use crate::monitor::Fingerprint;
 use crate::resolve::statement_context::StatementContext;
@@ -273,10 +274,18 @@ fn result_type_changed() -> SqlError {
         .with_routine("RevalidateCachedQuery")
 }
 
-/// The query of DECLARE CURSOR.
-pub(crate) fn declared_query(statement: &Statement) -> Option<ast::Statement> {
-    let Some(ast::Statement::Session(SessionCommand::Declare(declare))) = &statement.ast else {
-        return None;
-    };
-    Some(ast::Statement::Query(declare.query.clone()))
+/// The query inside a command that takes its parameters from it: DECLARE CURSOR, CREATE TABLE AS and their kin.
+pub(crate) fn inner_query(statement: &Statement) -> Option<ast::Statement> {
+    match statement.ast.as_ref()? {
+        ast::Statement::Session(SessionCommand::Declare(declare)) => {
+            Some(ast::Statement::Query(declare.query.clone()))
+        }
+        other
+            if statement.class == Class::Ddl
+                && missing_parameter(Some(other), &statement.sql, 0).is_some() =>
+        {
+            binder::filling_query(other)
+        }
+        _ => None,
+    }
 }

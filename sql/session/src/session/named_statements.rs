@@ -5,7 +5,7 @@ use crate::common::api::StatementDescription;
 use crate::common::sink::Field;
 use crate::prepare::classify::Class;
 use crate::prepare::planning::{CachedPlan, plan_single};
-use crate::prepare::prepared::{Statement, declared_query};
+use crate::prepare::prepared::{Statement, inner_query};
 use crate::state::errors;
 use crate::state::offload::Trees;
 use crate::utility::show::utility_fields;
@@ -110,8 +110,8 @@ impl Session {
             self.current_plan(statement)?;
             self.keep_text(sql, params, statement);
         }
-        if let Some(query) = declared_query(statement) {
-            // The parameters of a cursor are those of its query.
+        if let Some(query) = inner_query(statement) {
+            // The parameters of the command are those of its query.
             let (view, settings) = (self.view(), self.settings());
             let planned = plan_single(&view, &query, sql, params, &settings)?;
             statement.declared = planned.params.to_vec();

@@ -46,7 +46,7 @@ impl Session {
                 let planned = statement.plan(&self.view(), &self.settings())?;
                 Job::Plan { statement, planned: Some(planned), params, output }
             }
-            _ => Job::Command { statement },
+            _ => Job::Command { statement, params },
         };
 
         if let JobResult::Tag(tag) = self.run_job(job, alone, sink).await? {

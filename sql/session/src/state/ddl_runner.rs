@@ -1,6 +1,7 @@
 //! What sessions ask of the crate `ddl`, which depends on this one.
 
 use super::engine::Engine;
+use super::inputs::Inputs;
 use super::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::codec::Blob;
@@ -25,6 +26,7 @@ pub trait DdlRunner: Sync {
         tx: &'a mut Transaction,
         statement: &'a Statement,
         sql: &'a str,
+        inputs: Inputs<'a>,
     ) -> BoxFuture<'a, SqlResult<String>>;
 
     /// Makes a job that rebuilds an index concurrently, unless there is one.

@@ -8,6 +8,7 @@ pub(crate) mod engine;
 pub mod errors;
 pub mod guc;
 pub mod identity;
+pub mod inputs;
 pub mod listed_cursors;
 pub mod listed_session;
 pub(crate) mod notify;

@@ -7,6 +7,7 @@ use crate::prepare::classify::{Class, classify};
 use crate::resolve::statement_context::make_view;
 use crate::routine::events;
 use crate::state::identity::set_parameter;
+use crate::state::inputs::Inputs;
 use crate::state::past;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
@@ -61,6 +62,7 @@ impl Command<'_> {
         shared: &'f Arc<SessionState>,
         tx: &'f mut Transaction,
         sql: &'f str,
+        inputs: Inputs<'f>,
     ) -> BoxFuture<'f, SqlResult<String>>
     where
         Self: 'f,
@@ -87,7 +89,7 @@ impl Command<'_> {
             };
             let watch = events::begin(shared, tx, &tag).await?;
             let done = match classify(self.0) {
-                Class::Ddl => shared.engine.ddl.run(shared, tx, self.0, sql).await?,
+                Class::Ddl => shared.engine.ddl.run(shared, tx, self.0, sql, inputs).await?,
                 _ => maintain::maintain(shared, tx, self.0, sql).await?,
             };
 
@@ -105,6 +107,7 @@ impl Command<'_> {
         shared: &Arc<SessionState>,
         tx: &mut Transaction,
         sql: &str,
+        inputs: Inputs<'_>,
         code: Code,
     ) -> SqlResult<String> {
         self.check_allowed(code)?;
@@ -113,7 +116,7 @@ impl Command<'_> {
             Statement::Session(command) => {
                 set_in_function(shared, tx, command).map(|()| self.0.tag())
             }
-            _ => self.run(shared, tx, sql).await,
+            _ => self.run(shared, tx, sql, inputs).await,
         }
     }
 

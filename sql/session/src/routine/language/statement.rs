@@ -9,6 +9,7 @@ use crate::execute::reading::Reading;
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::{CachedPlan, PlannedStatement, Text, plan_in_function};
 use crate::prepare::text::{names_a_time, parse_body};
+use crate::state::inputs::Inputs;
 use crate::utility::{Code, Command, Language};
 use binder::{Parameters, TextIndex};
 use grammar::ast::Statement;
@@ -156,7 +157,10 @@ pub(super) async fn run_statement(
         Box::pin(cursors.run(parsed, &cached.text, &call.function.args, &call.args)).await?;
         return Ok(Rows::default());
     }
-    Command(&parsed.ast).run_in_function(shared, transaction, &cached.text, code).await?;
+
+    let parameters = parameters(call.function, &call.function.args);
+    let inputs = Inputs::Arguments(&parameters, &call.function.args, &call.args);
+    Command(&parsed.ast).run_in_function(shared, transaction, &cached.text, inputs, code).await?;
     Ok(Rows::default())
 }
 

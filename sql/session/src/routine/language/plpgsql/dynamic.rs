@@ -109,7 +109,7 @@ impl Interpreter<'_> {
                 }
                 parsed => {
                     check_dynamic(parsed)?;
-                    self.command(parsed, text, types, &params).await?
+                    self.command(parsed, text, None, types, &params).await?
                 }
             };
         }

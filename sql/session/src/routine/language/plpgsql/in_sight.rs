@@ -2,10 +2,11 @@
 
 use super::frame::{Frame, no_field, not_assigned};
 use super::program::VariableUse;
+use crate::state::inputs::VariableValues;
 use binder::{Variable, Variables};
 use grammar::plpgsql::{Code, Conflict, Names, Place, is_row};
 use parking_lot::Mutex;
-use types::{SqlResult, oid};
+use types::{Datum, SqlResult, oid};
 
 /// In front of a variable's number; no name begins like this.
 const PLACE: &str = "\u{1}";
@@ -111,5 +112,11 @@ impl Variables for VariableScope<'_> {
             Conflict::Variable => Some(true),
             Conflict::Column => Some(false),
         }
+    }
+}
+
+impl VariableValues for VariableScope<'_> {
+    fn values(&self) -> Vec<Datum> {
+        self.used.lock().iter().map_while(|used| self.frame.parameter(used)).collect()
     }
 }

@@ -119,7 +119,7 @@ impl Interpreter<'_> {
 
         // As in PostgreSQL, a prepared statement runs to its end.
         if as_execute(&parsed.ast).is_some() {
-            let answer = Box::pin(self.command(&parsed, text, types, &params.into())).await?;
+            let answer = Box::pin(self.command(&parsed, text, None, types, &params.into())).await?;
             let Some(columns) = answer.columns else {
                 let message = "cannot open EXECUTE query as cursor";
                 return Err(SqlError::new(sqlstate::INVALID_CURSOR_DEFINITION, message));

@@ -1,6 +1,7 @@
 //! Statements of SQL, in the transaction of the statement that calls the code.
 
 use super::context::{in_prepared, in_sql};
+use super::in_sight::VariableScope;
 use super::program::Prepared;
 use super::{Interpreter, current_view, settings_of};
 use crate::portal::cursors::Fetched;
@@ -10,13 +11,14 @@ use crate::routine::language::columns::{self, Columns};
 use crate::routine::language::cursors::is_about_cursor;
 use crate::routine::language::prepared::is_about_prepared;
 use crate::routine::language::retry::{NestedRun, with_current_plan};
+use crate::state::inputs::Inputs;
 use crate::utility::show::show_in_code;
 use crate::utility::{Code, Command, Language};
 use executor::simple_row;
 use grammar::ParsedStatement;
 use grammar::Utility;
 use grammar::ast::{SessionCommand, Statement};
-use grammar::plpgsql::{Sql, SqlKind};
+use grammar::plpgsql::{Names, Sql, SqlKind};
 use std::sync::Arc;
 use types::{Datum, Oid, SqlResult, SqlType};
 
@@ -49,7 +51,8 @@ impl Interpreter<'_> {
                 self.note_place(Some(context.as_str().into()));
                 let notices = self.shared.notices.lock().len();
                 let params: Arc<[Datum]> = Arc::new([]);
-                let done = Box::pin(self.command(parsed, &sql.text, &[], &params)).await;
+                let done =
+                    Box::pin(self.command(parsed, &sql.text, Some(&sql.names), &[], &params)).await;
                 self.place_notices(notices);
                 done.map_err(|error| in_sql(error, &sql.text, &context))
             }
@@ -126,11 +129,12 @@ impl Interpreter<'_> {
         })
     }
 
-    /// Runs a statement that has no plan.
+    /// Runs a statement that has no plan. `names`: the variables in sight, unless the code has made its text.
     pub(super) async fn command(
         &mut self,
         parsed: &ParsedStatement,
         text: &str,
+        names: Option<&Names>,
         types: &[Oid],
         params: &Arc<[Datum]>,
     ) -> SqlResult<StatementResult> {
@@ -159,8 +163,16 @@ impl Interpreter<'_> {
             return Ok(fetched.map_or_else(StatementResult::default, StatementResult::of_cursor));
         }
 
+        let on_conflict = self.on_conflict();
+        let variables = names
+            .map(|names| VariableScope::new(&self.program.code, names, &self.frame, on_conflict));
+        let inputs = match &variables {
+            Some(variables) => Inputs::Variables(variables),
+            None => Inputs::Parameters(types, params),
+        };
         let (shared, transaction) = (self.shared, &mut *self.transaction);
-        let tag = Command(&parsed.ast).run_in_function(shared, transaction, text, code).await?;
+        let tag =
+            Command(&parsed.ast).run_in_function(shared, transaction, text, inputs, code).await?;
         self.settings = settings_of(self.shared, self.transaction);
         Ok(StatementResult { count: created_rows(parsed, &tag), ..StatementResult::default() })
     }
