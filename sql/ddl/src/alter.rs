@@ -8,41 +8,27 @@ use super::writers::{lets_others_lock_rows, lets_others_write};
 use super::{Ddl, typed, view_options};
 use catalog::acl::right;
 use catalog::{Descriptor, NameKind, Oid, Relation, Table, TableKind, TableLock};
-use grammar::utility::trigger::Firing;
-use grammar::utility::{SourceChange, TableChange};
-use grammar::{StorageChange, storage_change};
+use grammar::ast::{AlterTable, ObjectType, SourceChange, StorageChange};
 use sql::common::missing::missing_relation;
-use sql::common::names::{fold, simple};
+use sql::common::names::fold;
 use sql::locks::fence_wait;
 use sql::resolve::statement_context::StatementContext;
 use sql::state::errors::name_taken;
-use sqlparser::ast::{
-    AlterColumnOperation, AlterTable, AlterTableOperation, DropBehavior, RenameTableNameKind,
-};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn alter_table(&mut self, alter: &AlterTable) -> SqlResult<String> {
-        let changes: Vec<_> = alter.operations.iter().cloned().map(TableChange::Plain).collect();
-        self.change_table(alter, &changes).await?;
-        Ok("ALTER TABLE".to_owned())
-    }
-
-    /// Carries out these actions on the table that `alter` names.
-    pub(super) async fn change_table(
-        &mut self,
-        alter: &AlterTable,
-        changes: &[TableChange],
-    ) -> SqlResult<()> {
+    /// ALTER TABLE, VIEW and MATERIALIZED VIEW.
+    pub(super) async fn alter_table(&mut self, alter: &AlterTable) -> SqlResult<()> {
         if !self.is_there(&alter.name, alter.if_exists)? {
             return Ok(());
         }
-        let found = self.find(&alter.name)?;
 
-        // PostgreSQL asks for the owner before it looks at the kind of the relation.
-        self.view().need_owner(found.oid())?;
-        let table = match found {
+        // PostgreSQL renames the columns of a relation of any kind.
+        let changes = alter.operations.as_slice();
+        let renames_column = matches!(changes, [AlterTableOperation::RenameColumn { .. }]);
+        let kind = if renames_column { ObjectType::Table } else { alter.kind };
+        let table = match self.find_to_alter(kind, &alter.name)? {
             // For example `ALTER TABLE pg_class …`.
             catalog::Relation::Table(table) if table.kind == TableKind::Virtual => {
                 return Err(system_catalog(&table.name));
@@ -51,27 +37,21 @@ impl Ddl<'_> {
             // PostgreSQL lets ALTER TABLE rename other relations and their columns, too.
             other => {
                 for change in changes {
-                    match change {
-                        TableChange::Plain(AlterTableOperation::OwnerTo { new_owner }) => {
-                            self.set_table_owner(&alter.name, new_owner).await?;
-                        }
-                        // An earlier action may have changed the relation.
-                        TableChange::Plain(operation) => {
-                            let now = self.view().catalog.relation_by_oid(other.oid());
-                            self.alter_other(now.as_ref().unwrap_or(&other), operation).await?;
-                        }
-                        _ => return Err(no_table(&other, change)),
-                    }
+                    // An earlier action may have changed the relation.
+                    let now = self.view().catalog.relation_by_oid(other.oid());
+                    self.alter_other(now.as_ref().unwrap_or(&other), change).await?;
                 }
                 return Ok(());
             }
         };
 
-        self.check_family_settled(&table, alter.only)?;
+        // These take their own locks, and leave tables alone that merely inherit.
+        let all = |holds: fn(&AlterTableOperation) -> bool| changes.iter().all(holds);
+        if all(|change| matches!(change, AlterTableOperation::FireTrigger(..))) {
+            return self.run_steps(alter, table.oid).await;
+        }
 
-        let all = |holds: fn(&AlterTableOperation) -> bool| {
-            changes.iter().all(|change| matches!(change, TableChange::Plain(plain) if holds(plain)))
-        };
+        self.check_family_settled(&table, alter.only)?;
         let lock = match all(lets_others_lock_rows) {
             true => TableLock::ShareRowExclusive,
             false => TableLock::Definition,
@@ -79,9 +59,7 @@ impl Ddl<'_> {
 
         let mut tables = vec![table.oid];
         for change in changes {
-            if let TableChange::Plain(AlterTableOperation::AddConstraint { constraint, .. }) =
-                change
-            {
+            if let AlterTableOperation::AddConstraint { constraint, .. } = change {
                 tables.extend(self.referenced_by(&table, constraint));
             }
         }
@@ -101,34 +79,32 @@ impl Ddl<'_> {
             false => self.keep_writers_out_below(&table, lock).await?,
         }
 
-        self.run_steps(alter, changes, table.oid).await
+        self.run_steps(alter, table.oid).await
     }
 
     /// Carries the actions out in their order.
-    async fn run_steps(
-        &mut self,
-        alter: &AlterTable,
-        changes: &[TableChange],
-        table: Oid,
-    ) -> SqlResult<()> {
+    async fn run_steps(&mut self, alter: &AlterTable, table: Oid) -> SqlResult<()> {
+        use AlterTableOperation as Op;
+
         // Changes of types are one step: each USING reads the row as it was before all of them.
-        for step in steps(changes) {
+        for step in steps(&alter.operations) {
             match step {
-                Step::One(TableChange::Plain(AlterTableOperation::OwnerTo { new_owner })) => {
-                    self.set_table_owner(&alter.name, new_owner).await?;
+                Step::One(Op::OwnerTo(to)) => {
+                    let found = self.find(&alter.name)?;
+                    self.set_table_owner(&found, to).await?
                 }
-                Step::One(TableChange::Plain(operation)) => {
-                    self.alter_family(table, operation, alter.only).await?;
+                Step::One(Op::Source { column_name, change }) => {
+                    self.change_source(table, column_name, change, alter.only).await?
                 }
-                Step::One(TableChange::Source { column, change }) => {
-                    self.change_source(table, column, change, alter.only).await?;
+                Step::One(Op::AlterConstraint { name, deferral }) => {
+                    let modes = (deferral.is_deferrable, deferral.initially_deferred);
+                    self.alter_constraint(table, &fold(name), modes).await?
                 }
-                Step::One(TableChange::Constraint { name, modes }) => {
-                    self.alter_constraint(table, &fold(name), *modes).await?;
+                Step::One(Op::RowType(of)) => self.set_row_type(table, of.as_ref()).await?,
+                Step::One(Op::FireTrigger(firing, choice)) => {
+                    self.fire_chosen(table, *firing, choice, alter.only).await?
                 }
-                Step::One(TableChange::RowType(of)) => {
-                    self.set_row_type(table, of.as_ref()).await?
-                }
+                Step::One(operation) => self.alter_family(table, operation, alter.only).await?,
                 Step::Types(types) => self.alter_types(table, &types, alter.only).await?,
             }
         }
@@ -253,126 +229,64 @@ impl Ddl<'_> {
             typed::check_change(table, operation)?;
         }
         match operation {
-            Op::AddColumn { if_not_exists, column_def, .. } => {
+            Op::AddColumn { if_not_exists, column_def } => {
                 self.add_column(oid, column_def, *if_not_exists).await
             }
-            Op::DropColumn { column_names, if_exists, drop_behavior, .. } => {
-                let cascade = matches!(drop_behavior, Some(DropBehavior::Cascade));
-                for name in column_names {
-                    self.drop_column(oid, &fold(name), *if_exists, cascade, is_only).await?;
-                }
-                Ok(())
+            Op::DropColumn { column_name, if_exists, cascade } => {
+                self.drop_column(oid, &fold(column_name), *if_exists, *cascade, is_only).await
             }
             Op::AlterColumn { column_name, op } => {
                 self.alter_column(oid, &fold(column_name), op).await
             }
-            Op::RenameColumn { old_column_name, new_column_name } => {
-                self.rename_column(oid, &fold(old_column_name), fold(new_column_name)).await
-            }
-            Op::DisableTrigger { name } => {
-                self.fire_named(oid, Firing::Disable, name, is_only).await
-            }
-            Op::EnableTrigger { name } => self.fire_named(oid, Firing::Enable, name, is_only).await,
-            Op::EnableReplicaTrigger { name } => {
-                self.fire_named(oid, Firing::Replica, name, is_only).await
-            }
-            Op::EnableAlwaysTrigger { name } => {
-                self.fire_named(oid, Firing::Always, name, is_only).await
-            }
-            other => self.alter_constraints(oid, other).await,
-        }
-    }
+            Op::RenameColumn { from, to } => self.rename_column(oid, &fold(from), fold(to)).await,
 
-    /// Operations on constraints, and those that [`Ddl::alter_whole`] knows.
-    async fn alter_constraints(
-        &mut self,
-        oid: catalog::Oid,
-        operation: &AlterTableOperation,
-    ) -> SqlResult<()> {
-        use AlterTableOperation as Op;
-        match operation {
             Op::AddConstraint { constraint, not_valid } => {
                 self.add_constraint_to(oid, constraint, *not_valid).await
             }
-            Op::DropConstraint { if_exists, name, drop_behavior } => {
-                let cascade = matches!(drop_behavior, Some(DropBehavior::Cascade));
-                self.drop_constraint(oid, &fold(name), *if_exists, cascade).await
+            Op::DropConstraint { name, if_exists, cascade } => {
+                self.drop_constraint(oid, &fold(name), *if_exists, *cascade).await
             }
-            Op::RenameConstraint { old_name, new_name } => {
-                self.rename_constraint(oid, &fold(old_name), fold(new_name)).await
+            Op::RenameConstraint { from, to } => {
+                self.rename_constraint(oid, &fold(from), fold(to)).await
             }
-            Op::ValidateConstraint { name } => self.validate_constraint(oid, &fold(name)).await,
-            other => self.alter_whole(oid, other).await,
-        }
-    }
+            Op::ValidateConstraint(name) => self.validate_constraint(oid, &fold(name)).await,
 
-    /// Operations on the table as a whole: its name, its family, how it is stored.
-    async fn alter_whole(
-        &mut self,
-        oid: catalog::Oid,
-        operation: &AlterTableOperation,
-    ) -> SqlResult<()> {
-        use AlterTableOperation as Op;
-        match operation {
-            Op::RenameTable { table_name } => {
-                let (RenameTableNameKind::As(name) | RenameTableNameKind::To(name)) = table_name;
+            Op::Rename(name) => {
                 let table = self.lock_table(oid).await?;
-                self.rename_relation(&catalog::Relation::Table(table), simple(name)).await
+                self.rename_relation(&Relation::Table(table), fold(name)).await
             }
-            Op::AttachPartitionOf { partition, for_values } => {
+            Op::AttachPartition { partition, for_values } => {
                 self.attach_partition(oid, partition, for_values).await
             }
-            Op::DetachPartitionOf { partition, mode } => {
+            Op::DetachPartition { partition, mode } => {
                 self.detach_partition(oid, partition, mode.as_ref()).await
             }
-            Op::Inherit { parent } => self.inherit(oid, parent).await,
-            Op::NoInherit { parent } => self.disinherit(oid, parent).await,
-            Op::SetLogged => self.set_unlogged(oid, false).await,
-            Op::SetUnlogged => self.set_unlogged(oid, true).await,
-            Op::ReplicaIdentity { identity } => self.set_replica_identity(oid, identity).await,
-            // CLUSTER ON, SET STATISTICS, SET STORAGE and SET COMPRESSION arrive in this form.
-            Op::SetTblProperties { table_properties } => {
-                match grammar::storage_change(table_properties) {
-                    Some(change) => self.change_storage(oid, &change).await,
-                    None => Ok(()),
-                }
-            }
-            Op::SetOptionsParens { options } => self.set_storage_options(oid, options).await,
-            Op::ResetOptions { options } => self.reset_storage_options(oid, options).await,
-            other => self.alter_effects(oid, other).await,
-        }
-    }
+            Op::Inherit(parent) => self.inherit(oid, parent).await,
+            Op::NoInherit(parent) => self.disinherit(oid, parent).await,
 
-    /// Operations that say when policies and rules of a table have effect.
-    async fn alter_effects(
-        &mut self,
-        oid: catalog::Oid,
-        operation: &AlterTableOperation,
-    ) -> SqlResult<()> {
-        use AlterTableOperation as Op;
-        match operation {
+            Op::SetLogged(is_logged) => self.set_unlogged(oid, !is_logged).await,
+            Op::ReplicaIdentity(identity) => self.set_replica_identity(oid, identity).await,
+            Op::Storage(change) => self.change_storage(oid, change).await,
+            Op::SetOptions(options) => self.set_storage_options(oid, options).await,
+            Op::ResetOptions(options) => self.reset_storage_options(oid, options).await,
+            Op::Nothing(_) => Ok(()),
+
             // ENABLE makes policies count for all roles but the owner, FORCE for the owner too.
-            Op::EnableRowLevelSecurity => {
-                self.set_row_security(oid, |t| t.row_security = true).await
+            Op::RowSecurity(on) => self.set_row_security(oid, |t| t.row_security = *on).await,
+            Op::ForceRowSecurity(on) => {
+                self.set_row_security(oid, |t| t.force_row_security = *on).await
             }
-            Op::DisableRowLevelSecurity => {
-                self.set_row_security(oid, |t| t.row_security = false).await
-            }
-            Op::ForceRowLevelSecurity => {
-                self.set_row_security(oid, |t| t.force_row_security = true).await
-            }
-            Op::NoForceRowLevelSecurity => {
-                self.set_row_security(oid, |t| t.force_row_security = false).await
-            }
-            // Views have rules too, so these take a relation of any kind.
-            Op::EnableRule { .. }
-            | Op::DisableRule { .. }
-            | Op::EnableAlwaysRule { .. }
-            | Op::EnableReplicaRule { .. } => match self.view().catalog.relation_by_oid(oid) {
-                Some(relation) => self.fire_rule(&relation, operation).await,
+            Op::FireRule(firing, name) => match self.view().catalog.relation_by_oid(oid) {
+                Some(relation) => self.fire_rule(&relation, *firing, name).await,
                 None => Ok(()),
             },
-            other => Err(SqlError::not_supported(format!("ALTER TABLE {other} is not supported"))),
+
+            Op::SetType(_)
+            | Op::Source { .. }
+            | Op::AlterConstraint { .. }
+            | Op::OwnerTo(_)
+            | Op::RowType(_)
+            | Op::FireTrigger(..) => Err(SqlError::internal("an action that is a step of its own")),
         }
     }
 }
@@ -383,85 +297,51 @@ impl Ddl<'_> {
     /// An operation on a relation that is no table.
     async fn alter_other(
         &mut self,
-        relation: &catalog::Relation,
+        relation: &Relation,
         operation: &AlterTableOperation,
     ) -> SqlResult<()> {
-        match operation {
-            AlterTableOperation::RenameTable { table_name } => {
-                let (RenameTableNameKind::As(name) | RenameTableNameKind::To(name)) = table_name;
-                self.rename_relation(relation, simple(name)).await?;
-            }
+        use AlterColumnOperation::{DropDefault, SetDefault};
+        use AlterTableOperation as Op;
+        match (operation, relation) {
+            (Op::Rename(name), _) => self.rename_relation(relation, fold(name)).await,
+            (Op::OwnerTo(to), _) => self.set_table_owner(relation, to).await,
+            // A view can have other rules besides its query.
+            (Op::FireRule(firing, name), _) => self.fire_rule(relation, *firing, name).await,
 
             // A materialized view is stored as a table.
-            AlterTableOperation::RenameColumn { old_column_name, new_column_name }
-                if let catalog::Relation::Table(table) = relation =>
-            {
-                let (from, to) = (fold(old_column_name), fold(new_column_name));
-                self.rename_column(table.oid, &from, to).await?;
-            }
+            (
+                Op::RenameColumn { .. }
+                | Op::Storage(_)
+                | Op::SetOptions(_)
+                | Op::ResetOptions(_)
+                | Op::Nothing(_),
+                Relation::Table(table),
+            ) => self.alter_operation(table.oid, operation, true).await,
 
-            // A view can have other rules besides its query.
-            AlterTableOperation::EnableRule { .. } | AlterTableOperation::DisableRule { .. } => {
-                self.fire_rule(relation, operation).await?;
+            (Op::RenameColumn { from, to }, Relation::View(view)) => {
+                self.rename_view_column(view, &fold(from), fold(to)).await
             }
-            _ => match relation {
-                catalog::Relation::View(view) if changes_view(operation) => {
-                    self.alter_as_view(view, operation).await?;
-                }
-                other => return Err(no_table(other, &TableChange::Plain(operation.clone()))),
-            },
+            (Op::AlterColumn { column_name, op: SetDefault(value) }, Relation::View(view)) => {
+                self.set_view_default(view, &fold(column_name), Some(value)).await
+            }
+            (Op::AlterColumn { column_name, op: DropDefault }, Relation::View(view)) => {
+                self.set_view_default(view, &fold(column_name), None).await
+            }
+            (Op::SetOptions(options), Relation::View(view)) => {
+                self.change_options(view, |new| view_options::set(new, options)).await
+            }
+            (Op::ResetOptions(options), Relation::View(view)) => {
+                self.change_options(view, |new| view_options::reset(new, options)).await
+            }
+            _ => Err(no_table(relation, operation)),
         }
-        Ok(())
-    }
-
-    /// What ALTER TABLE changes of a view alone.
-    async fn alter_as_view(
-        &mut self,
-        view: &catalog::View,
-        operation: &AlterTableOperation,
-    ) -> SqlResult<()> {
-        match operation {
-            AlterTableOperation::RenameColumn { old_column_name, new_column_name } => {
-                let (from, to) = (fold(old_column_name), fold(new_column_name));
-                self.rename_view_column(view, &from, to).await?;
-            }
-            AlterTableOperation::AlterColumn { column_name, op } => {
-                self.alter_view_column(view, &fold(column_name), op).await?;
-            }
-            AlterTableOperation::SetOptionsParens { options } => {
-                self.change_options(view, |new| view_options::set(new, options)).await?;
-            }
-            AlterTableOperation::ResetOptions { options } => {
-                let names = options.iter().filter_map(|name| name.0.last()?.as_ident());
-                let names: Vec<_> = names.cloned().collect();
-                self.change_options(view, |new| view_options::reset(new, &names)).await?;
-            }
-            other => return Err(SqlError::internal(format!("{other} changes no view"))),
-        }
-        Ok(())
-    }
-}
-
-/// True for what [`Ddl::alter_as_view`] carries out.
-fn changes_view(operation: &AlterTableOperation) -> bool {
-    use AlterColumnOperation::{DropDefault, SetDefault};
-    match operation {
-        AlterTableOperation::AlterColumn { op, .. } => {
-            matches!(op, SetDefault { .. } | DropDefault)
-        }
-        other => matches!(
-            other,
-            AlterTableOperation::RenameColumn { .. }
-                | AlterTableOperation::SetOptionsParens { .. }
-                | AlterTableOperation::ResetOptions { .. }
-        ),
     }
 }
 
 // The errors of ALTER TABLE for relations that are no tables.
 
 /// `ALTER action ADD COLUMN cannot be performed on relation "v"`.
-fn no_table(relation: &Relation, change: &TableChange) -> SqlError {
+fn no_table(relation: &Relation, change: &AlterTableOperation) -> SqlError {
     let name = relation.name();
     let Some(action) = action(change) else {
         return not_of_kind(name, "a table");
@@ -478,43 +358,40 @@ fn no_table(relation: &Relation, change: &TableChange) -> SqlError {
 }
 
 /// What PostgreSQL calls an action.
-fn action(change: &TableChange) -> Option<&'static str> {
-    Some(match change {
-        TableChange::Plain(operation) => return of_operation(operation),
-        TableChange::Source { change, .. } => match change {
+fn action(operation: &AlterTableOperation) -> Option<&'static str> {
+    use AlterTableOperation as Op;
+    Some(match operation {
+        Op::Source { change, .. } => match change {
             SourceChange::DropExpression { .. } => "ALTER COLUMN ... DROP EXPRESSION",
             SourceChange::DropIdentity { .. } => "ALTER COLUMN ... DROP IDENTITY",
             SourceChange::AlterIdentity { .. } => "ALTER COLUMN ... SET",
         },
-        TableChange::Constraint { .. } => "ALTER CONSTRAINT",
-        TableChange::RowType(Some(_)) => "OF",
-        TableChange::RowType(None) => "NOT OF",
-    })
-}
+        Op::AlterConstraint { .. } => "ALTER CONSTRAINT",
+        Op::RowType(Some(_)) => "OF",
+        Op::RowType(None) => "NOT OF",
 
-fn of_operation(operation: &AlterTableOperation) -> Option<&'static str> {
-    use AlterTableOperation as Op;
-    Some(match operation {
         Op::AddColumn { .. } => "ADD COLUMN",
         Op::DropColumn { .. } => "DROP COLUMN",
-        Op::AlterColumn { op, .. } => return of_column(op),
+        Op::AlterColumn { op, .. } => of_column(op),
+        Op::SetType(_) => "ALTER COLUMN ... SET DATA TYPE",
         Op::AddConstraint { .. } => "ADD CONSTRAINT",
         Op::DropConstraint { .. } => "DROP CONSTRAINT",
-        Op::ValidateConstraint { .. } => "VALIDATE CONSTRAINT",
-        Op::AttachPartitionOf { .. } => "ATTACH PARTITION",
-        Op::DetachPartitionOf { .. } => "DETACH PARTITION",
-        Op::Inherit { .. } => "INHERIT",
-        Op::NoInherit { .. } => "NO INHERIT",
-        Op::SetLogged => "SET LOGGED",
-        Op::SetUnlogged => "SET UNLOGGED",
-        Op::ReplicaIdentity { .. } => "REPLICA IDENTITY",
-        Op::EnableRowLevelSecurity => "ENABLE ROW SECURITY",
-        Op::DisableRowLevelSecurity => "DISABLE ROW SECURITY",
-        Op::ForceRowLevelSecurity => "FORCE ROW SECURITY",
-        Op::NoForceRowLevelSecurity => "NO FORCE ROW SECURITY",
-        Op::SetOptionsParens { .. } => "SET",
-        Op::ResetOptions { .. } => "RESET",
-        Op::SetTblProperties { table_properties } => match storage_change(table_properties)? {
+        Op::ValidateConstraint(_) => "VALIDATE CONSTRAINT",
+        Op::AttachPartition { .. } => "ATTACH PARTITION",
+        Op::DetachPartition { .. } => "DETACH PARTITION",
+        Op::Inherit(_) => "INHERIT",
+        Op::NoInherit(_) => "NO INHERIT",
+        Op::SetLogged(true) => "SET LOGGED",
+        Op::SetLogged(false) => "SET UNLOGGED",
+        Op::ReplicaIdentity(_) => "REPLICA IDENTITY",
+        Op::RowSecurity(true) => "ENABLE ROW SECURITY",
+        Op::RowSecurity(false) => "DISABLE ROW SECURITY",
+        Op::ForceRowSecurity(true) => "FORCE ROW SECURITY",
+        Op::ForceRowSecurity(false) => "NO FORCE ROW SECURITY",
+        Op::SetOptions(_) => "SET",
+        Op::ResetOptions(_) => "RESET",
+        Op::Nothing(name) => name,
+        Op::Storage(change) => match change {
             StorageChange::Cluster(Some(_)) => "CLUSTER ON",
             StorageChange::Cluster(None) => "SET WITHOUT CLUSTER",
             StorageChange::Statistics(..) => "ALTER COLUMN ... SET STATISTICS",
@@ -527,17 +404,15 @@ fn of_operation(operation: &AlterTableOperation) -> Option<&'static str> {
     })
 }
 
-fn of_column(operation: &AlterColumnOperation) -> Option<&'static str> {
-    Some(match operation {
+fn of_column(operation: &AlterColumnOperation) -> &'static str {
+    match operation {
         AlterColumnOperation::SetNotNull => "ALTER COLUMN ... SET NOT NULL",
         AlterColumnOperation::DropNotNull => "ALTER COLUMN ... DROP NOT NULL",
-        AlterColumnOperation::SetDefault { .. } | AlterColumnOperation::DropDefault => {
+        AlterColumnOperation::SetDefault(_) | AlterColumnOperation::DropDefault => {
             "ALTER COLUMN ... SET DEFAULT"
         }
-        AlterColumnOperation::SetDataType { .. } => "ALTER COLUMN ... SET DATA TYPE",
-        AlterColumnOperation::AddGenerated { .. } => "ALTER COLUMN ... ADD IDENTITY",
-        _ => return None,
-    })
+        AlterColumnOperation::AddIdentity(_) => "ALTER COLUMN ... ADD IDENTITY",
+    }
 }
 
 // Relations with another name.

@@ -11,13 +11,13 @@ use super::table_facts::{has_no_nulls, is_computed_from, is_in_primary_key};
 use super::type_kinds::default_of_domain;
 use catalog::{ColumnId, Descriptor, Identity, Index, Oid, Sequence, StatisticsObject, Table};
 use executor::{Kv, RowExpr};
+use grammar::ast::{AlterColumnOperation, ColumnDef, IdentityDef};
 use sql::common::names::fold;
 use sql::common::place::unplaced;
 use sql::common::quote;
 use sql::depend::Address;
 use sql::execute::internal;
 use sql::resolve::stored::{self, expression_text, is_volatile, next_value_of};
-use sqlparser::ast::{AlterColumnOperation, ColumnDef, GeneratedAs, SequenceOptions};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
@@ -37,7 +37,7 @@ impl Ddl<'_> {
         match operation {
             AlterColumnOperation::SetNotNull => self.set_not_null(oid, position).await,
             AlterColumnOperation::DropNotNull => self.drop_not_null(&old, position).await,
-            AlterColumnOperation::SetDefault { value } => {
+            AlterColumnOperation::SetDefault(value) => {
                 let mut table = (*old).clone();
                 self.check_defaults(&mut table, position, Some(value), None).map_err(unplaced)?;
                 self.replace_table(&old, table).await.map(|_| ())
@@ -48,11 +48,9 @@ impl Ddl<'_> {
                 table.columns[position].default = None;
                 self.replace_table(&old, table).await.map(|_| ())
             }
-            AlterColumnOperation::AddGenerated { generated_as, sequence_options } => {
-                let options = sequence_options.as_deref().unwrap_or_default();
-                self.add_identity(&old, position, generated_as.as_ref(), options).await
+            AlterColumnOperation::AddIdentity(identity) => {
+                self.add_identity(&old, position, identity).await
             }
-            other => Err(SqlError::not_supported(format!("ALTER COLUMN {other} is not supported"))),
         }
     }
 
@@ -73,18 +71,16 @@ impl Ddl<'_> {
         &mut self,
         old: &Arc<Table>,
         position: usize,
-        generated_as: Option<&GeneratedAs>,
-        options: &[SequenceOptions],
+        identity: &IdentityDef,
     ) -> SqlResult<()> {
         let mut table = (**old).clone();
-        table.columns[position].identity = Some(match generated_as {
-            Some(GeneratedAs::ByDefault) => Identity::ByDefault,
-            _ => Identity::Always,
-        });
+        table.columns[position].identity =
+            Some(if identity.always { Identity::Always } else { Identity::ByDefault });
 
         // An identity column counts with a sequence of its own.
         let mut taken = BTreeSet::new();
-        let sequence = self.plan_sequence(&mut table, position, options, &mut taken).await?;
+        let sequence =
+            self.plan_sequence(&mut table, position, &identity.options, &mut taken).await?;
         self.replace_table(old, table).await?;
         self.create(Descriptor::Sequence(Arc::new(sequence))).await
     }

@@ -2,9 +2,9 @@
 
 use super::Ddl;
 use catalog::{Descriptor, Oid, Relation, Rule, Trigger};
+use grammar::ast::{Ident, ObjectName};
 use sql::common::names::{fold, parts};
 use sql::depend::Address;
-use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

@@ -8,7 +8,6 @@ use catalog::{ColumnId, Index, Oid, Table};
 use sql::common::place::unplaced;
 use sql::common::quote;
 use sql::deparse::index_text::index_definition;
-use sqlparser::ast::Statement;
 use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
@@ -45,14 +44,8 @@ impl Ddl<'_> {
     /// Makes them again.
     pub(super) async fn restore_indexes(&mut self, statements: &[String]) -> SqlResult<()> {
         for sql in statements {
-            let done = match &grammar::parse_statement(sql)? {
-                Statement::CreateIndex(create) => self.create_index(create).await,
-                Statement::Comment { object_type, object_name, comment, .. } => {
-                    self.comment(object_type, object_name, comment.as_deref()).await
-                }
-                other => Err(SqlError::internal(format!("{other} makes no index"))),
-            };
-            done.map_err(unplaced)?;
+            let statement = grammar::parse_statement(sql)?;
+            Box::pin(self.statement(&statement)).await.map_err(unplaced)?;
         }
         Ok(())
     }

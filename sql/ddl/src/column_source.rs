@@ -1,14 +1,13 @@
 //! Where the values of a column come from: ALTER COLUMN … DROP IDENTITY, DROP EXPRESSION and SET
-//! GENERATED, which the grammar lacks.
+//! GENERATED.
 
 use super::Ddl;
 use super::alter::missing_column;
 use super::messages::needs_integer_type;
 use super::related::has_children;
 use catalog::{Column, Identity, Oid, Table};
-use grammar::utility::SourceChange;
+use grammar::ast::{AlterColumnOperation, Ident, SequenceOption, SourceChange};
 use sql::common::names::fold;
-use sqlparser::ast::{AlterColumnOperation, Ident, SequenceOptions};
 use types::{SqlError, SqlResult, SqlState, SqlType, sqlstate};
 
 impl Ddl<'_> {
@@ -69,7 +68,7 @@ impl Ddl<'_> {
     async fn alter_identity(
         &mut self,
         sequence: Option<Oid>,
-        options: &[SequenceOptions],
+        options: &[SequenceOption],
         restart: Option<Option<i64>>,
     ) -> SqlResult<()> {
         check_identity_options(options)?;
@@ -138,10 +137,10 @@ fn set_source(column: &mut Column, change: &SourceChange) {
 }
 
 /// The type of an identity column's sequence and its owner are the column's.
-fn check_identity_options(options: &[SequenceOptions]) -> SqlResult<()> {
+fn check_identity_options(options: &[SequenceOption]) -> SqlResult<()> {
     let refused = options.iter().find_map(|option| match option {
-        SequenceOptions::DataType(_) => Some("as"),
-        SequenceOptions::OwnedBy(_) => Some("owned_by"),
+        SequenceOption::DataType(_) => Some("as"),
+        SequenceOption::OwnedBy(_) => Some("owned_by"),
         _ => None,
     });
     match refused {
@@ -164,12 +163,12 @@ pub(super) fn check_alterable(
     use AlterColumnOperation as Op;
 
     match operation {
-        Op::SetDefault { .. } | Op::DropDefault => check_takes_default(table, column, operation),
+        Op::SetDefault(_) | Op::DropDefault => check_takes_default(table, column, operation),
         // An identity column always has a value.
         Op::DropNotNull if column.identity.is_some() => {
             Err(not_alterable(table, column, sqlstate::SYNTAX_ERROR, "is an identity column"))
         }
-        Op::AddGenerated { .. } => check_takes_identity(table, column),
+        Op::AddIdentity(_) => check_takes_identity(table, column),
         _ => Ok(()),
     }
 }

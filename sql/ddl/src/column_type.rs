@@ -2,7 +2,6 @@
 
 use super::alter::missing_column;
 use super::alter_column::type_text;
-use super::column_source::check_alterable;
 use super::columns::check_not_inside;
 use super::constraints::check_key_types;
 use super::related::tables_needing;
@@ -12,7 +11,7 @@ use super::{Ddl, typed};
 use binder::Stored;
 use catalog::{Column, Oid, Table};
 use executor::{Kv, RowExpr};
-use grammar::node;
+use grammar::ast::{AlterTableOperation, ColumnType, DataType, Expr, ObjectName, SequenceOption};
 use sql::common::names::fold;
 use sql::common::place::unplaced;
 use sql::common::quote;
@@ -22,9 +21,6 @@ use sql::depend::{
 use sql::resolve::operator_class::operator_class_name;
 use sql::resolve::statement_context::StatementContext;
 use sql::resolve::stored;
-use sqlparser::ast::{
-    AlterColumnOperation, AlterTableOperation, DataType, Expr, ObjectName, SequenceOptions,
-};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -50,21 +46,20 @@ impl Ddl<'_> {
         let (mut usings, mut indexes) = (Vec::new(), Vec::new());
 
         for operation in operations {
-            let AlterTableOperation::AlterColumn { column_name, op } = operation else { continue };
-            let AlterColumnOperation::SetDataType { data_type, using, .. } = op else { continue };
+            let AlterTableOperation::SetType(change) = operation else { continue };
+            let ColumnType { column_name, data_type, collation, using } = change;
             self.check_inherited(&before, operation)?;
             typed::check_change(&before, operation)?;
 
             let name = fold(column_name);
             let column =
                 before.column_named(&name).ok_or_else(|| missing_column(&name, &before.name))?;
-            check_alterable(&before, column, op)?;
             if types.iter().any(|new| before.columns[new.position].id == column.id) {
                 let message = format!("cannot alter type of column \"{name}\" twice");
                 return Err(SqlError::not_supported(message));
             }
 
-            let (using, collation) = node::type_collation(using.as_ref());
+            let (using, collation) = (using.as_ref(), collation.as_ref());
             let (ty, collation) = self.wanted_type(&before, column, data_type, collation).await?;
 
             // Indexes on expressions with the column are made again with its new type.
@@ -88,16 +83,16 @@ impl Ddl<'_> {
         before: &Table,
         column: &Column,
         data_type: &DataType,
-        collation: Option<ObjectName>,
+        collation: Option<&ObjectName>,
     ) -> SqlResult<(SqlType, Oid)> {
         let ty = self.part_type(data_type)?;
 
         // With `ALTER a TYPE t`, rows of the table `t` would hold rows of the table `t`.
         check_not_inside(&before.name, before.row_type, ty)?;
-        let collation = collation.map_or(Ok(0), |collation| self.collation_of(&collation, ty))?;
+        let collation = collation.map_or(Ok(0), |collation| self.collation_of(collation, ty))?;
         if let Some(sequence) = column.identity.and(column.sequence) {
             // It gives values of the column's type.
-            let options = [SequenceOptions::DataType(data_type.clone())];
+            let options = [SequenceOption::DataType(data_type.clone())];
             self.change_sequence(sequence, &options, None).await?;
         }
         Ok((ty, collation))

@@ -8,14 +8,13 @@ use super::table_facts::constraints_of;
 use super::type_kinds::is_integer_type;
 use catalog::acl::right;
 use catalog::{Column, Identity, Oid, OwnedBy, Sequence, Table};
+use grammar::ast::{
+    ColumnDef, ColumnOption, DataType, Expr, Ident, IdentityDef, SequenceOption, Span,
+    TableConstraint,
+};
 use sql::common::names::fold;
 use sql::common::place::placed;
 use sql::resolve::stored::next_value_of;
-use sqlparser::ast::{
-    CheckConstraint, ColumnDef, ColumnOption, DataType, Expr, ForeignKeyConstraint, GeneratedAs,
-    Ident, PrimaryKeyConstraint, SequenceOptions, TableConstraint, UniqueConstraint,
-};
-use sqlparser::tokenizer::Span;
 use std::collections::BTreeSet;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
@@ -23,14 +22,14 @@ use types::{SqlError, SqlResult, SqlType, sqlstate};
 pub(super) struct ColumnPlan {
     pub(super) column: Column,
     /// A sequence to make and own: its options.
-    pub(super) sequence: Option<Vec<SequenceOptions>>,
+    pub(super) sequence: Option<Vec<SequenceOption>>,
     /// SERIAL has a default already.
     is_serial: bool,
     /// Constraints beside the column, as constraints of the table.
     pub(super) constraints: Vec<TableConstraint>,
     /// Expressions to be checked once all columns are known.
-    pub(super) default: Option<sqlparser::ast::Expr>,
-    pub(super) generated: Option<sqlparser::ast::Expr>,
+    pub(super) default: Option<Expr>,
+    pub(super) generated: Option<Expr>,
     /// Where the definition begins: its name.
     span: Span,
 }
@@ -61,11 +60,16 @@ impl Ddl<'_> {
         let name = fold(&def.name);
         check_column_name(&name)?;
 
+        let Some(data_type) = &def.data_type else {
+            return Err(SqlError::internal("a column without a type"));
+        };
+
         // SERIAL is no type: it stands for an integer with a sequence.
-        let serial = serial_type(&def.data_type);
+        let serial = serial_type(data_type);
         let ty = match serial {
             Some(ty) => ty,
-            None => self.written_type(def)?,
+            None => binder::data_type(data_type, &*self.view())
+                .map_err(|e| placed(e, self.sql, |places| places.after(def.name.span)))?,
         };
         check_column_type(&name, ty)?;
         let mut plan = ColumnPlan {
@@ -79,13 +83,13 @@ impl Ddl<'_> {
         plan.column.is_not_null = serial.is_some();
         let mut nullable = false;
         for option in &def.options {
-            if matches!(option.option, ColumnOption::Null) {
+            if matches!(option, ColumnOption::Null) {
                 nullable = true;
             }
-            self.column_option(table, &mut plan, option.name.as_ref(), &option.option)?;
+            self.column_option(table, &mut plan, option)?;
 
             // Checked after each option, since the error points to the one that is too many.
-            self.check_one_source(table, &plan, &option.option)?;
+            self.check_one_source(table, &plan, option)?;
         }
 
         // `a serial NULL` contradicts itself, since SERIAL implies NOT NULL.
@@ -94,11 +98,6 @@ impl Ddl<'_> {
             return Err(placed(error, self.sql, |places| places.word(def.name.span, "NULL", 1)));
         }
         Ok(plan)
-    }
-
-    fn written_type(&mut self, def: &ColumnDef) -> SqlResult<SqlType> {
-        binder::data_type(&def.data_type, &*self.view())
-            .map_err(|e| placed(e, self.sql, |places| places.after(def.name.span)))
     }
 }
 
@@ -110,67 +109,6 @@ fn null_and_not_null(name: &str, table: &str) -> SqlError {
             "conflicting NULL/NOT NULL declarations for column \"{name}\" of table \"{table}\""
         ),
     )
-}
-
-// Constraints that stand beside their column.
-
-fn is_not_enforced(option: &ColumnOption) -> bool {
-    let marks = match option {
-        ColumnOption::Check(check) => return check.enforced == Some(false),
-        ColumnOption::PrimaryKey(key) => key.characteristics,
-        ColumnOption::Unique(key) => key.characteristics,
-        ColumnOption::ForeignKey(key) => key.characteristics,
-        _ => None,
-    };
-    marks.is_some_and(|marks| marks.enforced == Some(false))
-}
-
-/// A constraint that stands beside its column, as one of the table.
-fn beside_column(
-    plan: &ColumnPlan,
-    constraint_name: Option<&Ident>,
-    option: &ColumnOption,
-) -> SqlResult<TableConstraint> {
-    // With the span, errors about the constraint point to the column.
-    let own_name = || Ident { span: plan.span, ..Ident::with_quote('"', &plan.column.name) };
-    let own = || vec![index_column(own_name())];
-    Ok(match option {
-        // `a int PRIMARY KEY` says the same as `PRIMARY KEY (a)` at the end.
-        ColumnOption::PrimaryKey(key) => TableConstraint::PrimaryKey(PrimaryKeyConstraint {
-            name: constraint_name.cloned(),
-            columns: own(),
-            ..key.clone()
-        }),
-        ColumnOption::Unique(unique) => TableConstraint::Unique(UniqueConstraint {
-            name: constraint_name.cloned(),
-            columns: own(),
-            ..unique.clone()
-        }),
-        ColumnOption::ForeignKey(key) => TableConstraint::ForeignKey(ForeignKeyConstraint {
-            name: constraint_name.cloned(),
-            columns: vec![own_name()],
-            ..key.clone()
-        }),
-        // The check of a column may read other columns too, so it belongs to the table.
-        ColumnOption::Check(check) => TableConstraint::Check(CheckConstraint {
-            name: constraint_name.cloned(),
-            ..check.clone()
-        }),
-        other => {
-            return Err(SqlError::not_supported(format!("column option {other} is not supported")));
-        }
-    })
-}
-
-fn index_column(name: Ident) -> sqlparser::ast::IndexColumn {
-    sqlparser::ast::IndexColumn {
-        column: sqlparser::ast::OrderByExpr {
-            expr: sqlparser::ast::Expr::Identifier(name),
-            options: sqlparser::ast::OrderByOptions { sort: None, nulls_first: None },
-            with_fill: None,
-        },
-        operator_class: None,
-    }
 }
 
 // Names of columns and constraints that a table has already.
@@ -195,7 +133,7 @@ pub(super) fn check_column_name(name: &str) -> SqlResult<()> {
 /// A constraint's name: the given one, or one that PostgreSQL would choose.
 pub(super) fn constraint_name(
     table: &Table,
-    given: Option<&sqlparser::ast::Ident>,
+    given: Option<&Ident>,
     (column, label): (&str, &str),
 ) -> SqlResult<String> {
     let is_taken = |name: &str| has_constraint(table, name);
@@ -230,7 +168,6 @@ impl Ddl<'_> {
         &mut self,
         table: &str,
         plan: &mut ColumnPlan,
-        constraint_name: Option<&sqlparser::ast::Ident>,
         option: &ColumnOption,
     ) -> SqlResult<()> {
         match option {
@@ -239,46 +176,35 @@ impl Ddl<'_> {
             ColumnOption::Default(expr) => {
                 self.default_option(table, plan, expr)?;
             }
-            ColumnOption::Generated { generated_as, sequence_options, generation_expr, .. } => {
-                self.check_generated_once(table, plan, generation_expr.is_some())?;
-                self.generated(plan, generated_as, sequence_options, generation_expr.as_ref())?;
+            ColumnOption::Generated(expr) => {
+                self.check_generated_once(table, plan, true)?;
+
+                // Until its text is known, the column is marked as generated.
+                plan.column.generated = Some(expr.to_string());
+                plan.generated = Some(expr.clone());
+            }
+            ColumnOption::Identity(identity) => {
+                self.check_generated_once(table, plan, false)?;
+                self.identity_option(plan, identity)?;
             }
 
             ColumnOption::Collation(name) => {
                 plan.column.collation = self.collation_of(name, plan.column.ty)?;
             }
-            ColumnOption::CharacterSet(name) => {
-                self.warn(sqlstate::WARNING, format!("CHARACTER SET {name} has no effect"));
-            }
             ColumnOption::Comment(text) => plan.column.comment = Some(text.clone()),
-            other => {
-                if is_not_enforced(other) {
-                    self.warn(
-                        sqlstate::WARNING,
-                        "NOT ENFORCED is not supported, so the constraint is enforced".into(),
-                    );
-                }
-                plan.constraints.push(beside_column(plan, constraint_name, other)?);
-            }
+            ColumnOption::Constraint(constraint) => plan.constraints.push(constraint.clone()),
         }
         Ok(())
     }
 
-    /// DEFAULT, with the collation that may stand behind it.
+    /// DEFAULT.
     fn default_option(&mut self, table: &str, plan: &mut ColumnPlan, expr: &Expr) -> SqlResult<()> {
         if plan.has_default() {
             let error = column_error("multiple default values specified", table, plan);
             // SERIAL's own default stands nowhere.
             return Err(placed(error, self.sql, |p| p.word(plan.span, "DEFAULT", 1)));
         }
-        // What follows the default is the column's collation.
-        plan.default = Some(match expr {
-            Expr::Collate { expr, collation } => {
-                plan.column.collation = self.collation_of(collation, plan.column.ty)?;
-                (**expr).clone()
-            }
-            other => other.clone(),
-        });
+        plan.default = Some(expr.clone());
         Ok(())
     }
 
@@ -322,32 +248,17 @@ impl Ddl<'_> {
         Err(placed(error, self.sql, |places| places.word(plan.span, word, 0)))
     }
 
-    fn generated(
-        &self,
-        plan: &mut ColumnPlan,
-        generated_as: &GeneratedAs,
-        options: &Option<Vec<SequenceOptions>>,
-        expr: Option<&sqlparser::ast::Expr>,
-    ) -> SqlResult<()> {
-        if let Some(expr) = expr {
-            // Until its text is known, the column is marked as generated.
-            plan.column.generated = Some(expr.to_string());
-            plan.generated = Some(expr.clone());
-            return Ok(());
-        }
-
+    fn identity_option(&self, plan: &mut ColumnPlan, identity: &IdentityDef) -> SqlResult<()> {
         if !is_integer_type(plan.column.ty.oid) {
             return Err(needs_integer_type("identity column"));
         }
 
-        plan.column.identity = Some(match generated_as {
-            GeneratedAs::Always => Identity::Always,
-            GeneratedAs::ByDefault | GeneratedAs::ExpStored => Identity::ByDefault,
-        });
+        plan.column.identity =
+            Some(if identity.always { Identity::Always } else { Identity::ByDefault });
 
         // The sequence gives a value to each row.
         plan.column.is_not_null = true;
-        plan.sequence = Some(options.clone().unwrap_or_default());
+        plan.sequence = Some(identity.options.clone());
         Ok(())
     }
 }
@@ -404,7 +315,7 @@ impl Ddl<'_> {
         &mut self,
         table: &mut Table,
         position: usize,
-        options: &[SequenceOptions],
+        options: &[SequenceOption],
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<Sequence> {
         let view = self.view();
@@ -413,7 +324,11 @@ impl Ddl<'_> {
         let parts = (table.name.as_str(), column.name.as_str(), "seq");
 
         // Dumps name the sequence of an identity column.
-        let name = match grammar::node::sequence_name(options) {
+        let given = options.iter().find_map(|option| match option {
+            SequenceOption::Name(name) => Some(name.last()),
+            _ => None,
+        });
+        let name = match given {
             Some(name) => fold(name),
             None => free_relation_name(&view.catalog, table.schema, taken, parts),
         };
@@ -445,8 +360,7 @@ impl Ddl<'_> {
 // The types that a column can have.
 
 fn serial_type(ty: &DataType) -> Option<SqlType> {
-    let DataType::Custom(name, _) = ty else { return None };
-    match name.to_string().to_ascii_lowercase().as_str() {
+    match fold(ty.as_named()?.unqualified()?).as_str() {
         "serial" | "serial4" => Some(SqlType::INT4),
         "bigserial" | "serial8" => Some(SqlType::INT8),
         "smallserial" | "serial2" => Some(SqlType::INT2),

@@ -1,59 +1,59 @@
 //! COMMENT ON.
 
+use super::Ddl;
 use super::alter::missing_column;
 use super::data_type::TypeLookup;
 use super::drop::plain_name;
 use super::messages::{no_database, no_part_of_table, not_of_kind, unsupported_for, with_article};
 use super::names::exact_name;
+use super::schema::existing_schema;
 use super::schema::no_schema;
 use super::table_facts::{constraints_of, is_materialized_view};
-use super::{Ddl, object_word};
 use catalog::{Descriptor, Oid, PartComment, Relation, Role, Table, TypeBody, View};
+use grammar::ast::{Ident, ObjectName, ObjectType};
 use grammar::utility::Commented;
 use sql::access::refused;
 use sql::common::missing::no_object;
 use sql::common::names::{fold, parts};
-use sqlparser::ast::{CommentObject, Ident, ObjectName, ObjectType};
 use std::sync::Arc;
 use types::{Severity, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn comment(
+    async fn comment(
         &mut self,
-        kind: &CommentObject,
+        kind: ObjectType,
         name: &ObjectName,
-        text: Option<&str>,
+        text: Option<String>,
     ) -> SqlResult<()> {
-        // PostgreSQL removes the comment when the new text is empty.
-        let text = text.filter(|text| !text.is_empty()).map(str::to_owned);
         match kind {
-            CommentObject::Table => self.comment_on(ObjectType::Table, name, text).await,
-            CommentObject::View => self.comment_on(ObjectType::View, name, text).await,
-            CommentObject::Sequence => self.comment_on(ObjectType::Sequence, name, text).await,
-            CommentObject::Index => self.comment_on(ObjectType::Index, name, text).await,
-            CommentObject::Column => self.comment_on_column(name, text).await,
-            CommentObject::Schema
-            | CommentObject::Database
-            | CommentObject::Role
-            | CommentObject::User => self.comment_on_space(kind, &plain_name(name), text).await,
-            CommentObject::Type | CommentObject::Domain => match self.find_type(name)? {
+            ObjectType::Table
+            | ObjectType::View
+            | ObjectType::MaterializedView
+            | ObjectType::Sequence
+            | ObjectType::Index => self.comment_on(kind, name, text).await,
+            ObjectType::Schema => {
+                let schema = existing_schema(&self.view(), &plain_name(name))?;
+                self.set_comment(schema.oid, text).await
+            }
+            ObjectType::Database => self.comment_on_database(&plain_name(name), text).await,
+
+            ObjectType::Type => match self.find_type(name)? {
                 TypeLookup::Type(ty) => self.set_comment(ty.oid, text).await,
                 // Only a type with a descriptor of its own can keep a comment.
                 TypeLookup::Other(_) => Err(refused(format!("must be owner of type {name}"))),
             },
             // It is built in: there is nothing to keep a comment with.
-            CommentObject::Extension if plain_name(name) == "plpgsql" => {
+            ObjectType::Extension if plain_name(name) == "plpgsql" => {
                 match self.view().is_superuser {
                     true => Ok(()),
                     false => Err(refused("must be owner of extension plpgsql")),
                 }
             }
-            CommentObject::Extension => self.comment_on_extension(&plain_name(name), text).await,
-            other => Err(SqlError::not_supported(format!("COMMENT ON {other} is not supported"))),
+            ObjectType::Extension => self.comment_on_extension(&plain_name(name), text).await,
         }
     }
 
-    /// COMMENT ON for what is found by more than a name.
+    /// COMMENT ON.
     pub(super) async fn comment_on_object(
         &mut self,
         object: &Commented,
@@ -63,13 +63,14 @@ impl Ddl<'_> {
         let text = text.filter(|text| !text.is_empty()).map(str::to_owned);
 
         match object {
-            Commented::MaterializedView(name) => {
-                let found = self.find(name)?;
-
-                if !is_materialized_view(&found) {
-                    return Err(not_of_kind(found.name(), "a materialized view"));
-                }
-                self.set_comment(found.oid(), text).await
+            Commented::Object(kind, name) => self.comment(*kind, name, text).await,
+            Commented::Column(name) => self.comment_on_column(name, text).await,
+            // Roles have no owner: PostgreSQL asks for CREATEROLE instead.
+            Commented::Role(name) => {
+                let (view, name) = (self.view(), fold(name));
+                let role =
+                    view.catalog.role_named(&name).ok_or_else(|| no_object("role", &name))?;
+                self.comment_on_role(role, text).await
             }
             Commented::Statistics(name) => self.comment_on_statistics(name, text).await,
             Commented::LargeObject(oid) => self.comment_on_large_object(*oid, text).await,
@@ -105,7 +106,7 @@ impl Ddl<'_> {
 
         // `COMMENT ON TABLE v` is an error for a view, though `ALTER TABLE v RENAME` is none.
         if actual != kind {
-            return Err(not_of_kind(found.name(), &with_article(object_word(kind))));
+            return Err(not_of_kind(found.name(), &with_article(kind.word())));
         }
 
         match &found {
@@ -313,36 +314,16 @@ impl Ddl<'_> {
         self.set_comment(found.oid, text).await
     }
 
-    /// COMMENT ON SCHEMA, DATABASE, ROLE.
-    async fn comment_on_space(
-        &mut self,
-        kind: &CommentObject,
-        name: &str,
-        text: Option<String>,
-    ) -> SqlResult<()> {
-        let view = self.view();
-        let found = match kind {
-            CommentObject::Schema => {
-                let schema = view.schema_named(name).ok_or_else(|| no_schema(name))?;
-                schema.oid
+    /// COMMENT ON DATABASE.
+    async fn comment_on_database(&mut self, name: &str, text: Option<String>) -> SqlResult<()> {
+        match self.view().catalog.database_named(name) {
+            Some(database) => self.set_comment(database.oid, text).await,
+            // A dump may name the database by its old name. A warning lets the restore go on, as in PostgreSQL.
+            None => {
+                self.tell(Severity::Warning, no_database(name));
+                Ok(())
             }
-            CommentObject::Database => match view.catalog.database_named(name) {
-                Some(database) => database.oid,
-                None => {
-                    // A dump may name the database by its old name. A warning lets the restore go
-                    // on, as in PostgreSQL.
-                    self.tell(Severity::Warning, no_database(name));
-                    return Ok(());
-                }
-            },
-            // Roles have no owner: PostgreSQL asks for CREATEROLE instead.
-            _ => {
-                let role = view.catalog.role_named(name).ok_or_else(|| no_object("role", name))?;
-                return self.comment_on_role(role, text).await;
-            }
-        };
-
-        self.set_comment(found, text).await
+        }
     }
 
     async fn comment_on_role(&mut self, role: &Role, text: Option<String>) -> SqlResult<()> {

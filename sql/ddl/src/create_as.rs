@@ -6,52 +6,48 @@ use super::table::table_options;
 use super::type_kinds::column_type_for;
 use catalog::{Column, Descriptor, Table};
 use executor::{RowExpr, RowOrigin};
+use grammar::ast::{
+    CreateTableAs, Execute, Ident, Query, SelectInto, SetExpr, Statement, TableSource,
+};
 use sql::common::names::fold;
 use sql::execute::internal;
 use sql::prepare::executed::executed;
 use sql::prepare::planning::{CachedPlan, plan_single};
 use sql::resolve::statement_context::statement_view;
-use sqlparser::ast::{CreateTable, Expr, Ident, ObjectName, Query, SelectInto, SetExpr, Statement};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn create_table_as(&mut self, create: &CreateTable) -> SqlResult<String> {
-        let Some(query) = &create.query else {
-            return Err(SqlError::internal("CREATE TABLE AS without a query"));
-        };
+    pub(super) async fn create_table_as(&mut self, statement: &CreateTableAs) -> SqlResult<String> {
+        let CreateTableAs { table: create, columns, source, with_data } = statement;
 
         // `CREATE TABLE t AS EXECUTE q (1)` takes the query of a prepared statement.
-        let executed = match grammar::node::executed(query) {
-            Some((name, arguments)) => Some(self.prepared_query(name, &arguments)?),
-            None => None,
+        let query = match source {
+            TableSource::Query(query) => query,
+            TableSource::Execute(execute) => &self.prepared_query(execute)?,
         };
-        let query = executed.as_ref().unwrap_or(query);
         let (schema, name) = self.schema_for(&create.name, create.temporary).await?;
         if self.exists_already(schema.oid, &name, create.if_not_exists)? {
             return Ok("CREATE TABLE AS".to_owned());
         }
 
-        // `CREATE TABLE t (a, b) AS …` gives the columns of the query other names.
-        let names: Vec<&Ident> = create.columns.iter().map(|column| &column.name).collect();
         let mut empty = self.empty_table(schema.oid, name, create.temporary).await?;
         empty.is_unlogged = create.unlogged;
-        empty.options = table_options(&create.table_options)?;
+        empty.options = table_options(&create.options)?;
         empty.on_commit = self.on_commit(create)?;
 
-        let with_data = create.with_data.as_ref().is_none_or(|with| with.data);
-        let count = self.fill_from_query(empty, query, &names, with_data).await?;
+        let count = self.fill_from_query(empty, query, columns, *with_data).await?;
         // EXECUTE runs a query, if only to skip its rows.
-        Ok(match with_data || executed.is_some() {
+        Ok(match *with_data || matches!(source, TableSource::Execute(_)) {
             true => format!("SELECT {count}"),
             false => "CREATE TABLE AS".to_owned(),
         })
     }
 
     /// The query of a prepared statement with the arguments of EXECUTE in it.
-    fn prepared_query(&mut self, name: &Ident, arguments: &[&Expr]) -> SqlResult<Box<Query>> {
+    fn prepared_query(&mut self, execute: &Execute) -> SqlResult<Box<Query>> {
         let view = Arc::new(statement_view(self.shared, Some(self.tx)));
-        match executed(&view, name, arguments)? {
+        match executed(&view, &execute.name, &execute.arguments)? {
             Statement::Query(query) => Ok(query),
             _ => {
                 let message = "prepared statement is not a SELECT";
@@ -65,9 +61,10 @@ impl Ddl<'_> {
         let Some(into) = take_into(&mut query.body) else {
             return Err(SqlError::internal("SELECT INTO without INTO"));
         };
-        let (schema, name) = self.schema_for(&into_name(&into)?, into.temporary).await?;
+        let (schema, name) = self.schema_for(&into.name, into.temporary).await?;
         self.exists_already(schema.oid, &name, false)?;
-        let empty = self.empty_table(schema.oid, name, into.temporary).await?;
+        let mut empty = self.empty_table(schema.oid, name, into.temporary).await?;
+        empty.is_unlogged = into.unlogged;
         let count = self.fill_from_query(empty, &query, &[], true).await?;
         Ok(format!("SELECT {count}"))
     }
@@ -76,7 +73,7 @@ impl Ddl<'_> {
         &mut self,
         mut table: Table,
         query: &Query,
-        names: &[&Ident],
+        names: &[Ident],
         with_data: bool,
     ) -> SqlResult<u64> {
         let statement = Statement::Query(Box::new(query.clone()));
@@ -99,7 +96,7 @@ impl Ddl<'_> {
         let collations: Vec<_> = collations.collect();
 
         for (at, field) in fields.iter().enumerate() {
-            let name = names.get(at).map_or_else(|| field.name.clone(), |ident| fold(ident));
+            let name = names.get(at).map_or_else(|| field.name.clone(), fold);
             let ty = column_type_for(field.ty);
             let column = self.with_collation(
                 Column::new(0, 0, &name, ty),
@@ -161,15 +158,6 @@ impl Ddl<'_> {
             }
         }
         Ok(out)
-    }
-}
-
-/// The table that INTO names.
-fn into_name(into: &SelectInto) -> SqlResult<ObjectName> {
-    match into.targets.as_slice() {
-        [Expr::Identifier(ident)] => Ok(ObjectName::from(vec![ident.clone()])),
-        [Expr::CompoundIdentifier(idents)] => Ok(ObjectName::from(idents.clone())),
-        _ => Err(SqlError::not_supported("INTO of anything but one table is not supported")),
     }
 }
 

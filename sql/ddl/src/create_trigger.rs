@@ -8,11 +8,11 @@ use binder::BindContext;
 use catalog::acl::right;
 use catalog::{Oid, Relation, Table, Trigger, TriggerTiming};
 use functions::postgres::{Proc, procs};
+use grammar::ast::{Ident, ObjectName};
 use grammar::utility::function::{FunctionName, RoutineKind};
 use grammar::utility::trigger::{CreateTrigger, Event, Timing, TransitionTable};
 use sql::common::names::{fold, parts};
 use sql::routine::language;
-use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, oid, sqlstate};
 

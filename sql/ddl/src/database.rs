@@ -4,13 +4,13 @@ use super::Ddl;
 use super::drop::plain_name;
 use super::messages::{conflicting_options, invalid_connection_limit, no_database};
 use catalog::{Database, Descriptor, Header, Locale, NameKind, Oid, public_schema};
+use grammar::ast::ObjectName;
 use grammar::utility::DatabaseOption;
 use sql::access::refused;
 use sql::common::missing::no_object;
 use sql::state::errors::{self, name_taken};
 use sql::state::guc;
 use sql::transaction::prepared;
-use sqlparser::ast::ObjectName;
 use std::sync::Arc;
 use std::time::Duration;
 use types::{SqlError, SqlResult, sqlstate};
@@ -19,7 +19,6 @@ impl Ddl<'_> {
     pub(super) async fn create_database(
         &mut self,
         name: &ObjectName,
-        if_not_exists: bool,
         options: &[DatabaseOption],
     ) -> SqlResult<()> {
         let name = plain_name(name);
@@ -30,7 +29,7 @@ impl Ddl<'_> {
         self.view().need_membership(owner)?;
 
         if self.view().catalog.database_named(&name).is_some() {
-            return self.skip_if_not_exists(name_taken(NameKind::Database, &name), if_not_exists);
+            return Err(name_taken(NameKind::Database, &name));
         }
 
         let template = self.template_of(options)?;

@@ -4,12 +4,12 @@
 use super::Ddl;
 use super::schema::split_schema;
 use catalog::{Oid, Table};
+use grammar::ast::{Expr, Function, ObjectName, UnaryOperator, Value};
 use grammar::type_reference;
 use plan::CatalogView;
 use sql::common::names::parts;
 use sql::resolve::statement_context::StatementContext;
 use sql::resolve::stored::columns_in;
-use sqlparser::ast::{Expr, Function, FunctionArguments, ObjectName, UnaryOperator, Value};
 use std::sync::Arc;
 use types::{Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -20,8 +20,8 @@ impl Ddl<'_> {
         &mut self,
         table: &mut Table,
         position: usize,
-        default: Option<&sqlparser::ast::Expr>,
-        generated: Option<&sqlparser::ast::Expr>,
+        default: Option<&Expr>,
+        generated: Option<&Expr>,
     ) -> SqlResult<()> {
         let (name, ty) = (table.columns[position].name.clone(), table.columns[position].ty);
 
@@ -86,19 +86,21 @@ fn constant(
 ) -> SqlResult<Option<Constant>> {
     match expr {
         Expr::Nested(inner) => constant(inner, column, view),
-        Expr::Function(call) => constant_call(call, view),
+        Expr::Function(call) => Ok(constant_call(call, view)),
+        // CURRENT_DATE and its kin.
+        Expr::ValueFunction { name, precision: None } => {
+            Ok(Some(Constant::Text(name.value.to_uppercase())))
+        }
         Expr::Value(value) => match &value.value {
             Value::Null => Ok(Some(Constant::Null)),
-            Value::Number(text, _) => Ok(Some(number(text))),
-            Value::SingleQuotedString(text) | Value::EscapedStringLiteral(text) => {
-                literal(text, SqlType::new(column.oid), view)
-            }
+            Value::Number(text) => Ok(Some(number(text))),
+            Value::String(text) => literal(text, SqlType::new(column.oid), view),
             _ => Ok(None),
         },
         // The parser reads `-1` as a minus sign before a number.
         Expr::UnaryOp { op: UnaryOperator::Minus, expr } => match &**expr {
             Expr::Value(value) => match &value.value {
-                Value::Number(text, _) => Ok(Some(number(&format!("-{text}")))),
+                Value::Number(text) => Ok(Some(number(&format!("-{text}")))),
                 _ => Ok(None),
             },
             _ => Ok(None),
@@ -106,9 +108,7 @@ fn constant(
         // For example `'a'::varchar`. A cast of anything else is kept as an expression.
         Expr::Cast { expr, data_type, .. } => match &**expr {
             Expr::Value(value) => match &value.value {
-                Value::SingleQuotedString(text) | Value::EscapedStringLiteral(text) => {
-                    literal(text, binder::data_type(data_type, &**view)?, view)
-                }
+                Value::String(text) => literal(text, binder::data_type(data_type, &**view)?, view),
                 _ => Ok(None),
             },
             _ => Ok(None),
@@ -135,22 +135,13 @@ fn literal(text: &str, ty: SqlType, view: &Arc<StatementContext>) -> SqlResult<O
     Ok(Some(Constant::Text(labelled(&shown, ty))))
 }
 
-/// A call without arguments.
-fn constant_call(call: &Function, view: &Arc<StatementContext>) -> SqlResult<Option<Constant>> {
-    match &call.args {
-        // For example `now()`, which is computed for each new row.
-        FunctionArguments::List(list) if list.args.is_empty() => {
-            let text = call.to_string();
+/// A call without arguments, such as `now()`, which is computed for each new row.
+fn constant_call(call: &Function, view: &StatementContext) -> Option<Constant> {
+    let text = call.args.is_empty().then(|| call.to_string())?;
 
-            // A function of a user is kept by its OID instead: renaming it changes nothing
-            // then.
-            let is_plain = !text.contains('"') && !is_written(&call.name, view);
-            Ok(is_plain.then(|| Constant::Text(text.to_ascii_lowercase())))
-        }
-        // CURRENT_DATE and its kin.
-        FunctionArguments::None => Ok(Some(Constant::Text(call.to_string().to_uppercase()))),
-        _ => Ok(None),
-    }
+    // A function of a user is kept by its OID instead: renaming it changes nothing then.
+    let is_plain = !text.contains('"') && !is_written(&call.name, view);
+    is_plain.then(|| Constant::Text(text.to_ascii_lowercase()))
 }
 
 /// The type of a number as it is written.

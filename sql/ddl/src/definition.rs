@@ -4,6 +4,7 @@ use super::Ddl;
 use super::messages::required_by_system;
 use base::Version;
 use catalog::{Collation, Header, Oid};
+use grammar::ast::{Ident, ObjectName};
 use grammar::utility::aggregate::AggregateValue;
 use grammar::utility::definition::{DefinedKind, Definition, DefinitionAction};
 use sql::access::refused;
@@ -12,7 +13,6 @@ use sql::common::names::{fold, parts};
 use sql::depend::Address;
 use sql::resolve::defined::namespace;
 use sql::state::errors::name_taken;
-use sqlparser::ast::ObjectName;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
@@ -157,6 +157,6 @@ pub(super) fn option_text(name: &str, value: &AggregateValue) -> SqlResult<Strin
 pub(super) fn option_name(name: &str, value: &AggregateValue) -> SqlResult<ObjectName> {
     match &value.name {
         Some(name) => Ok(name.clone()),
-        None => Ok(vec![sqlparser::ast::Ident::with_quote('"', option_text(name, value)?)].into()),
+        None => Ok(vec![Ident::with_quote('"', option_text(name, value)?)].into()),
     }
 }

@@ -3,23 +3,19 @@
 use super::messages::{not_of_kind, system_catalog, with_article};
 use super::related::owned_sequences;
 use super::schema::check_schema_exists;
-use super::{Ddl, is_missing, object_word};
+use super::{Ddl, is_missing};
 use base::layout::PRIMARY_INDEX;
 use catalog::{ColumnId, Oid, Relation, TableKind};
-use grammar::node::is_concurrent_drop;
-use sql::common::missing::no_object;
+use grammar::ast::{DropObjects, ObjectName, ObjectType};
 use sql::common::names::{parts, simple};
 use sql::depend::{Address, RELATION};
-use sqlparser::ast::{ObjectName, ObjectType, Statement};
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn drop_statement(&mut self, statement: &Statement) -> SqlResult<String> {
-        let Statement::Drop { object_type, if_exists, names, cascade, .. } = statement else {
-            return Err(SqlError::internal("not DROP"));
-        };
-        let word = object_word(*object_type);
-        match object_type {
+    pub(super) async fn drop_statement(&mut self, drop: &DropObjects) -> SqlResult<()> {
+        let DropObjects { kind, concurrently, if_exists, names, cascade } = drop;
+
+        match kind {
             ObjectType::Schema => self.drop_schemas(names, *if_exists, *cascade).await?,
             ObjectType::Database => self.drop_database(names, *if_exists, false).await?,
             ObjectType::Table
@@ -27,14 +23,13 @@ impl Ddl<'_> {
             | ObjectType::MaterializedView
             | ObjectType::Index
             | ObjectType::Sequence => {
-                let is_concurrent = is_concurrent_drop(statement);
-                if is_concurrent {
+                if *concurrently {
                     self.check_concurrent_drop(names, *cascade)?;
                 }
-                let found = self.find_all_to_drop(*object_type, names, *if_exists)?;
+                let found = self.find_all_to_drop(*kind, names, *if_exists)?;
                 match &found[..] {
                     [Relation::Index(table, index)]
-                        if is_concurrent && self.can_work_concurrently(table) =>
+                        if *concurrently && self.can_work_concurrently(table) =>
                     {
                         Box::pin(self.drop_concurrently(table.oid, *index)).await?;
                     }
@@ -42,14 +37,9 @@ impl Ddl<'_> {
                 }
             }
             ObjectType::Type => self.drop_types(names, *if_exists, *cascade, false).await?,
-            _ => {
-                // There are no objects of other kinds.
-                let name = names.first().map(ToString::to_string).unwrap_or_default();
-                return Err(no_object(word, &name));
-            }
+            ObjectType::Extension => self.drop_extensions(drop).await?,
         }
-
-        Ok(format!("DROP {}", word.to_uppercase()))
+        Ok(())
     }
 
     /// PostgreSQL waits for the users of one index at a time.
@@ -183,7 +173,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         if_exists: bool,
     ) -> SqlResult<Option<Relation>> {
-        let word = object_word(kind);
+        let word = kind.word();
         let (schema, relation) = self.qualified(name)?;
 
         let found = match self.find(name) {
@@ -238,7 +228,7 @@ fn kind_of(found: &Relation) -> SqlResult<ObjectType> {
 
 /// The error for a relation of another kind than the statement says.
 fn wrong_kind(relation: &str, kind: ObjectType, actual: ObjectType) -> SqlError {
-    let actual = object_word(actual);
+    let actual = actual.word();
     let hint = format!("Use DROP {} to remove {}.", actual.to_uppercase(), with_article(actual));
-    not_of_kind(relation, &with_article(object_word(kind))).with_hint(hint)
+    not_of_kind(relation, &with_article(kind.word())).with_hint(hint)
 }

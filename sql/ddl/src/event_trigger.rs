@@ -3,6 +3,7 @@
 use super::Ddl;
 use super::trigger::firing_of;
 use catalog::{DdlEvent, Descriptor, EventTrigger, Header, NameKind, Oid};
+use grammar::ast::{Ident, ObjectName};
 use grammar::utility::event_trigger::EventTriggerCommand;
 use grammar::utility::role::RoleName;
 use sql::access::refused;
@@ -11,7 +12,6 @@ use sql::common::names::fold;
 use sql::depend::{Address, EVENT_TRIGGER};
 use sql::routine::events::{is_command, is_told};
 use sql::state::errors::name_taken;
-use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, oid, sqlstate};
 

@@ -1,17 +1,17 @@
 //! EXCLUDE constraints.
 
-use super::Ddl;
 use super::alter::shown_values;
-use super::constraints::{IndexPlan, column_names, include_columns, modes, named_in_key};
+use super::constraints::{IndexPlan, column_names, include_columns, named_in_key};
 use super::index::method_lacks;
 use super::table_facts::joined_names;
+use super::{Ddl, storage_options};
 use binder::Stored;
 use catalog::{ColumnId, Index, IndexMethod, Table};
+use grammar::ast::{Deferral, ExcludeConstraint, Expr, IndexElement};
 use sql::common::names::fold;
 use sql::execute::violations::conflicting_rows;
 use sql::resolve::operator_class::named_method;
 use sql::transaction::exclusion;
-use sqlparser::ast::{ExcludeConstraint, ExcludeConstraintOperator, Expr, IndexColumn};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -39,12 +39,14 @@ impl Ddl<'_> {
         let exclusion = self.exclusion_operators(table, constraint, &columns, method)?;
 
         // `EXCLUDE … WHERE (is_active)`: other rows conflict with none.
-        let predicate = self.stored_predicate(table, constraint.where_clause.as_deref())?;
+        let predicate = self.stored_predicate(table, constraint.predicate.as_ref())?;
 
         // Without a name, the constraint is called after its columns: `t_during_excl`.
         let include = include_columns(table, &constraint.include)?;
         let names = column_names(table, &columns, &include);
-        let (is_deferrable, initially_deferred) = modes(constraint.characteristics.as_ref());
+        let Deferral { is_deferrable, initially_deferred } = constraint.deferral;
+        let mut options = Vec::new();
+        storage_options::set_of_index(&mut options, &constraint.options, method)?;
         let plan = IndexPlan {
             name: self.index_name(table, constraint.name.as_ref(), &names, "excl", taken)?,
             columns,
@@ -56,6 +58,7 @@ impl Ddl<'_> {
             is_deferrable,
             initially_deferred,
             exclusion,
+            options,
             ..IndexPlan::default()
         };
         self.add_index(table, plan).await.map(|_| ())
@@ -70,10 +73,15 @@ impl Ddl<'_> {
         method: IndexMethod,
     ) -> SqlResult<Vec<String>> {
         let mut exclusion = Vec::with_capacity(columns.len());
-        for (element, column) in constraint.elements.iter().zip(columns) {
+        for ((element, operator), column) in constraint.elements.iter().zip(columns) {
             let ty = table.column(column.column).map_or(SqlType::TEXT, |column| column.ty);
-            let operator = symbol(&element.operator);
-            self.check_operator(table, method, (&element.column.column.expr, ty), operator)?;
+
+            // The type of the column finds the operator again, so its schema is not kept.
+            let operator = match operator.last().value.as_str() {
+                "!=" => "<>",
+                symbol => symbol,
+            };
+            self.check_operator(table, method, (&element.expr, ty), operator)?;
             exclusion.push(operator.to_owned());
         }
         Ok(exclusion)
@@ -106,12 +114,12 @@ impl Ddl<'_> {
     }
 }
 
-fn exclusion_keys(table: &Table, constraint: &ExcludeConstraint) -> SqlResult<Vec<IndexColumn>> {
-    let keys: Vec<IndexColumn> =
-        constraint.elements.iter().map(|element| element.column.clone()).collect();
+fn exclusion_keys(table: &Table, constraint: &ExcludeConstraint) -> SqlResult<Vec<IndexElement>> {
+    let keys: Vec<IndexElement> =
+        constraint.elements.iter().map(|(element, _)| element.clone()).collect();
     // PostgreSQL's error for a missing column is that of keys here, not that of expressions.
     for key in &keys {
-        if let Expr::Identifier(name) = &key.column.expr {
+        if let Expr::Identifier(name) = &key.expr {
             named_in_key(table, name)?;
         }
     }
@@ -120,7 +128,7 @@ fn exclusion_keys(table: &Table, constraint: &ExcludeConstraint) -> SqlResult<Ve
 
 /// The access method of the constraint's index.
 fn exclusion_method(constraint: &ExcludeConstraint) -> SqlResult<IndexMethod> {
-    let method = match &constraint.index_method {
+    let method = match &constraint.method {
         Some(name) => named_method(&fold(name))?,
         None => IndexMethod::Btree,
     };
@@ -130,14 +138,6 @@ fn exclusion_method(constraint: &ExcludeConstraint) -> SqlResult<IndexMethod> {
         return Err(method_lacks(method, "exclusion constraints"));
     }
     Ok(method)
-}
-
-/// The operator without its schema: the type of the column finds it again.
-fn symbol(operator: &ExcludeConstraintOperator) -> &str {
-    match operator {
-        ExcludeConstraintOperator::Token(token) => token,
-        ExcludeConstraintOperator::PGOperator(parts) => parts.last().map_or("", String::as_str),
-    }
 }
 
 /// The operator family that compares values of a type.

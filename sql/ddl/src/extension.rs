@@ -6,17 +6,15 @@ use catalog::acl::right;
 use catalog::{
     CodedBody, Dependency, DependencyKind, Descriptor, Extension, Header, NameKind, Oid, TypeBody,
 };
+use grammar::Utility;
+use grammar::ast::{CreateExtension, DropObjects, Ident, ObjectName, TypeDefinition};
 use grammar::utility::ExtensionChange;
-use grammar::{Parsed, ParsedStatement, Utility};
 use sql::access::refused;
 use sql::common::missing::no_object;
 use sql::common::names::fold;
 use sql::depend::{Address, EXTENSION};
 use sql::extensions::{AVAILABLE, Available, PLPGSQL, available_named};
 use sql::state::errors::name_taken;
-use sqlparser::ast::{
-    CreateExtension, DropExtension, Ident, ObjectName, ReferentialAction, Statement,
-};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -24,12 +22,11 @@ use types::{SqlError, SqlResult, sqlstate};
 fn check_release(available: &Available, create: &CreateExtension) -> SqlResult<()> {
     let name = available.name;
     if let Some(version) = &create.version
-        && version.value != available.release
+        && version != available.release
     {
         let message = format!(
             "extension \"{name}\" has no installation script nor update path for version \
-             \"{}\"",
-            version.value
+             \"{version}\""
         );
         return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     }
@@ -126,29 +123,12 @@ impl Ddl<'_> {
         inner.view_version = u64::MAX;
 
         for parsed in grammar::parse(script)? {
-            match parsed {
-                Parsed::Utility(Utility::CreateFunction(create), _) => {
-                    inner.create_function(&create).await?;
+            match parsed.ast.utility() {
+                // `CREATE TYPE hstore` without a form: the code of the type is a part of this program.
+                Some(Utility::CreateType { name, definition: TypeDefinition::Shell }) => {
+                    inner.create_coded_type(name).await?
                 }
-                Parsed::Statement(ParsedStatement {
-                    ast: Statement::CreateOperator(create),
-                    ..
-                }) => {
-                    inner.create_operator(&create).await?;
-                }
-                Parsed::Utility(Utility::CreateCast { types, method, applies }, _) => {
-                    inner.create_cast(&types, &method, applies).await?;
-                }
-                Parsed::Statement(ParsedStatement {
-                    ast: Statement::CreateType { name, representation },
-                    ..
-                }) => match representation {
-                    // `CREATE TYPE hstore` without a form: the code of the type is a part of this program.
-                    None => inner.create_coded_type(&name).await?,
-                    shape => inner.create_type(&name, shape.as_ref()).await?,
-                },
-                Parsed::Statement(other) => _ = Box::pin(inner.statement(&other.ast)).await?,
-                Parsed::Utility(other, _) => Box::pin(inner.utility(&other)).await?,
+                _ => _ = Box::pin(inner.statement(&parsed.ast)).await?,
             }
         }
         Ok(())
@@ -172,9 +152,9 @@ impl Ddl<'_> {
         descriptor.header_mut().dependencies.push(Dependency { kind, ..dependency });
     }
 
-    pub(super) async fn drop_extensions(&mut self, drop: &DropExtension) -> SqlResult<()> {
+    pub(super) async fn drop_extensions(&mut self, drop: &DropObjects) -> SqlResult<()> {
         let mut named = Vec::new();
-        for name in drop.names.iter().map(fold) {
+        for name in drop.names.iter().map(|name| fold(name.last())) {
             // This language is a part of the server, so each database has it.
             if name == PLPGSQL.name {
                 let message = "cannot drop extension plpgsql because other objects depend on it";
@@ -189,8 +169,7 @@ impl Ddl<'_> {
             }
         }
 
-        let cascade = matches!(drop.cascade_or_restrict, Some(ReferentialAction::Cascade));
-        self.drop_with_dependents(&named, cascade).await
+        self.drop_with_dependents(&named, drop.cascade).await
     }
 }
 

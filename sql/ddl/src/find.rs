@@ -3,11 +3,12 @@
 use super::Ddl;
 use super::messages::{not_of_kind, system_catalog};
 use super::schema::check_schema_exists;
+use super::table_facts::is_materialized_view;
 use catalog::{Table, TableKind};
+use grammar::ast::{ObjectName, ObjectType};
 use plan::CatalogView;
 use sql::common::missing::missing_relation;
 use sql::common::names::simple;
-use sqlparser::ast::{ObjectName, ObjectType};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -35,6 +36,25 @@ impl Ddl<'_> {
         let found = self.find(name)?;
         self.view().need_owner(found.oid())?;
         Ok(found)
+    }
+
+    /// The same for ALTER of this kind. ALTER TABLE may name a relation of any kind.
+    pub(super) fn find_to_alter(
+        &mut self,
+        kind: ObjectType,
+        name: &ObjectName,
+    ) -> SqlResult<catalog::Relation> {
+        if kind == ObjectType::Sequence {
+            return self.find_owned_sequence(name);
+        }
+
+        let found = self.find_owned(name)?;
+        let fits = match kind {
+            ObjectType::View => matches!(found, catalog::Relation::View(_)),
+            ObjectType::MaterializedView => is_materialized_view(&found),
+            _ => true,
+        };
+        if fits { Ok(found) } else { Err(not_of_kind(found.name(), &format!("a {}", kind.word()))) }
     }
 
     /// False, with a notice, for a missing relation that the statement names with IF EXISTS. Other errors are left to
@@ -94,21 +114,4 @@ pub(crate) fn is_missing(error: &SqlError) -> bool {
         sqlstate::UNDEFINED_FUNCTION,
     ];
     codes.contains(&error.code)
-}
-
-/// The word for a kind of object in messages.
-pub(crate) fn object_word(kind: ObjectType) -> &'static str {
-    match kind {
-        ObjectType::Table | ObjectType::ForeignTable => "table",
-        ObjectType::View => "view",
-        ObjectType::MaterializedView => "materialized view",
-        ObjectType::Index => "index",
-        ObjectType::Schema => "schema",
-        ObjectType::Database => "database",
-        ObjectType::Role | ObjectType::User | ObjectType::Group => "role",
-        ObjectType::Sequence => "sequence",
-        ObjectType::Type => "type",
-        ObjectType::Collation => "collation",
-        ObjectType::Stage | ObjectType::Stream | ObjectType::Warehouse => "object",
-    }
 }

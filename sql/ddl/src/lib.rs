@@ -77,20 +77,20 @@ mod type_kinds;
 mod typed;
 mod user_opclass;
 mod using_index;
-mod utility;
 mod view;
 mod view_options;
 mod widening;
 mod write;
 mod writers;
 
-pub(crate) use find::{is_missing, object_word};
+pub(crate) use find::is_missing;
 pub use index::job_worker::register_jobs;
 pub use index::parallel::SortService;
 pub use runner::Runner;
 
 use binder::{BindContext, Stored};
 use catalog::{Oid, Table};
+use grammar::ast::Expr;
 use sql::resolve::statement_context::{StatementContext, make_view};
 use sql::state::session_state::SessionState;
 use sql::transaction::Transaction;
@@ -163,7 +163,7 @@ impl Ddl<'_> {
     /// Checks an expression that is to be stored: a default, a check constraint. Answers its type.
     pub(crate) fn check_expression(
         &mut self,
-        expr: &sqlparser::ast::Expr,
+        expr: &Expr,
         table: Option<&Table>,
         stored: Stored,
         target: SqlType,

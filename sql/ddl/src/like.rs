@@ -12,8 +12,8 @@ use catalog::{
     Check, Column, ColumnId, Index, IndexColumn, PartComment, Relation, Sequence, StatisticsObject,
     Table,
 };
+use grammar::ast::ObjectName;
 use sql::resolve::stored::expression_text;
-use sqlparser::ast::ObjectName;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType, sqlstate};

@@ -8,12 +8,12 @@ use super::messages::unsupported_for;
 use catalog::acl::right;
 use catalog::{Fence, Relation, Table, TableKind, TableLock};
 use futures::future::{Either, select};
+use grammar::ast::{Lock, LockMode};
 use plan::CatalogView;
 use sql::execute::pins;
 use sql::resolve::statement_context::StatementContext;
 use sql::state::session_state::SessionState;
 use sql::transaction::Transaction;
-use sqlparser::ast::{Lock, LockTableMode};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,7 +28,7 @@ pub(crate) async fn lock_tables(
     tx: &mut Transaction,
     lock: &Lock,
 ) -> SqlResult<()> {
-    let mode = mode_of(lock.lock_mode.as_ref());
+    let mode = mode_of(lock.mode);
     let needed = rights_for(mode);
 
     let mut ddl = Ddl::new(shared, tx, "");
@@ -57,16 +57,16 @@ fn rights_for(mode: TableLock) -> u32 {
     }
 }
 
-fn mode_of(mode: Option<&LockTableMode>) -> TableLock {
+fn mode_of(mode: LockMode) -> TableLock {
     match mode {
-        Some(LockTableMode::AccessShare) => TableLock::AccessShare,
-        Some(LockTableMode::RowShare) => TableLock::RowShare,
-        Some(LockTableMode::RowExclusive) => TableLock::RowExclusive,
-        Some(LockTableMode::ShareUpdateExclusive) => TableLock::ShareUpdateExclusive,
-        Some(LockTableMode::Share) => TableLock::Share,
-        Some(LockTableMode::ShareRowExclusive) => TableLock::ShareRowExclusive,
-        Some(LockTableMode::Exclusive) => TableLock::Exclusive,
-        Some(LockTableMode::AccessExclusive) | None => TableLock::AccessExclusive,
+        LockMode::AccessShare => TableLock::AccessShare,
+        LockMode::RowShare => TableLock::RowShare,
+        LockMode::RowExclusive => TableLock::RowExclusive,
+        LockMode::ShareUpdateExclusive => TableLock::ShareUpdateExclusive,
+        LockMode::Share => TableLock::Share,
+        LockMode::ShareRowExclusive => TableLock::ShareRowExclusive,
+        LockMode::Exclusive => TableLock::Exclusive,
+        LockMode::AccessExclusive => TableLock::AccessExclusive,
     }
 }
 

@@ -3,13 +3,12 @@
 use super::Ddl;
 use super::view::columns_of;
 use catalog::{Column, Index, IndexColumn, Materialized, Oid, Relation, Table, View};
-use sql::common::names::{fold, simple};
+use grammar::ast::{CreateView, ObjectName};
 use sql::execute::internal;
 use sql::prepare::planning::plan_view;
 use sql::resolve::statement_context::statement_view;
 use sql::resolve::stored::defining_view;
 use sql::state::guc::GucMark;
-use sqlparser::ast::{AlterViewOperation, CreateTableOptions, CreateView, ObjectName, SqlOption};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -35,7 +34,7 @@ impl Ddl<'_> {
 
         // Without a primary key the rows are stored by a hidden number.
         table.add_row_id();
-        let is_populated = has_data(create);
+        let is_populated = create.with_data;
         table.materialized = Some(Materialized {
             query,
             // Names in the query mean the same with every REFRESH.
@@ -57,37 +56,6 @@ impl Ddl<'_> {
         };
         let count = self.fill(&table).await?;
         Ok(format!("SELECT {count}"))
-    }
-
-    /// ALTER MATERIALIZED VIEW.
-    pub(super) async fn alter_materialized_view(
-        &mut self,
-        found: &Relation,
-        operation: &AlterViewOperation,
-    ) -> SqlResult<()> {
-        match operation {
-            AlterViewOperation::RenameTo { new_name } => {
-                self.rename_relation(found, simple(new_name)).await
-            }
-            AlterViewOperation::RenameColumn { old_column_name, new_column_name } => {
-                let (from, to) = (fold(old_column_name), fold(new_column_name));
-                self.rename_column(found.oid(), &from, to).await
-            }
-            AlterViewOperation::SetSchema { schema_name } => {
-                self.move_to_schema(found, &simple(schema_name)).await
-            }
-
-            AlterViewOperation::SetOptions { options } => {
-                self.set_storage_options(found.oid(), options).await
-            }
-            AlterViewOperation::ResetOptions { options } => {
-                let names = options.iter().map(|name| ObjectName::from(vec![name.clone()]));
-                self.reset_storage_options(found.oid(), &names.collect::<Vec<_>>()).await
-            }
-            other => Err(SqlError::not_supported(format!(
-                "ALTER MATERIALIZED VIEW {other} is not supported"
-            ))),
-        }
     }
 
     /// REFRESH MATERIALIZED VIEW: the query's rows of now, in new storage. Readers go on with the rows
@@ -228,13 +196,4 @@ fn duplicate_rows(name: &str, error: SqlError) -> SqlError {
         "new data for materialized view \"{name}\" contains duplicate rows without any null columns"
     );
     SqlError::new(sqlstate::CARDINALITY_VIOLATION, message)
-}
-
-/// True unless the statement says WITH NO DATA, which arrives as an option.
-fn has_data(create: &CreateView) -> bool {
-    let CreateTableOptions::With(options) = &create.options else { return true };
-    !options.iter().any(|option| {
-        matches!(option, SqlOption::KeyValue { key, value }
-            if simple(key) == "with_data" && value.to_string().eq_ignore_ascii_case("false"))
-    })
 }

@@ -1,7 +1,7 @@
 //! Names that PostgreSQL chooses when the user does not.
 
 use catalog::{CatalogSnapshot, Oid};
-use sqlparser::ast::{Ident, ObjectName};
+use grammar::ast::{Ident, ObjectName};
 use std::collections::BTreeSet;
 
 /// Longest name in bytes.

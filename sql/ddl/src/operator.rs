@@ -7,11 +7,9 @@ use super::{Ddl, is_missing};
 use catalog::acl::right;
 use catalog::{Descriptor, Header, Oid, Operator};
 use functions::postgres::{Proc, procs};
+use grammar::ast::{CreateOperator, DataType, DropOperator, ObjectName, OperatorOption};
 use sql::common::names::parts;
 use sql::depend::{Address, OPERATOR};
-use sqlparser::ast::{
-    CreateOperator, DataType, DropBehavior, DropOperator, ObjectName, OperatorOption,
-};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, oid, sqlstate};
 
@@ -22,9 +20,10 @@ impl Ddl<'_> {
     pub(super) async fn create_operator(&mut self, create: &CreateOperator) -> SqlResult<()> {
         let (schema, name) = self.schema_for(&create.name, false).await?;
         check_symbol(&name)?;
-        if create.function.0.is_empty() {
-            return Err(invalid("operator function must be specified"));
-        }
+        let function = create
+            .function
+            .as_ref()
+            .ok_or_else(|| invalid("operator function must be specified"))?;
         let (left, right) = self.operands(create)?;
 
         if self.find_operator(schema.oid, &name, (left, right)).is_some() {
@@ -38,7 +37,7 @@ impl Ddl<'_> {
         // USAGE is asked for the types, and EXECUTE for the function once that is found.
         let needed = right::USAGE | right::EXECUTE;
         arguments.iter().try_for_each(|ty| self.view().need_of(*ty, needed))?;
-        let (function, returns) = self.function_of(&create.function, &arguments)?;
+        let (function, returns) = self.function_of(function, &arguments)?;
         [function, returns].iter().try_for_each(|used| self.view().need_of(*used, needed))?;
         let mut operator = Operator {
             header: Header::new(self.new_oid().await?, schema.oid, name),
@@ -116,12 +115,10 @@ impl Ddl<'_> {
 
     pub(super) async fn drop_operators(&mut self, drop: &DropOperator) -> SqlResult<()> {
         let mut named = Vec::new();
-        for signature in &drop.operators {
-            let operands = self
-                .operand(signature.left_type.as_ref())
-                .and_then(|left| Ok((left, self.operand(Some(&signature.right_type))?)));
-            let found =
-                operands.and_then(|operands| self.operator_named(&signature.name, operands));
+        for (name, left, right) in &drop.operators {
+            let operands =
+                self.operand(left.as_ref()).and_then(|left| Ok((left, self.operand(Some(right))?)));
+            let found = operands.and_then(|operands| self.operator_named(name, operands));
             match found {
                 Ok(found) => {
                     self.view().need_owner_to_drop(found.oid)?;
@@ -129,7 +126,7 @@ impl Ddl<'_> {
                 }
                 // The notice names the operator without its operands.
                 Err(error) if drop.if_exists && error.code == sqlstate::UNDEFINED_FUNCTION => {
-                    let written = parts(&signature.name).join(".");
+                    let written = parts(name).join(".");
                     self.skip(&format!("operator {written} does not exist"));
                 }
                 Err(error) if drop.if_exists && is_missing(&error) => self.skip(&error.message),
@@ -141,8 +138,7 @@ impl Ddl<'_> {
         for address in &named {
             self.forget_counterpart(address.oid).await?;
         }
-        let cascade = matches!(drop.drop_behavior, Some(DropBehavior::Cascade));
-        self.drop_with_dependents(&named, cascade).await
+        self.drop_with_dependents(&named, drop.cascade).await
     }
 
     /// An existing operator of a user.

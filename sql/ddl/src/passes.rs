@@ -1,20 +1,21 @@
 //! In which order the changes of one ALTER TABLE are made: what goes first, then new types, new columns and new
 //! constraints, as in PostgreSQL.
 
-use grammar::utility::{SourceChange, TableChange};
-use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, Expr, visit_expressions};
+use grammar::ast::{
+    AlterColumnOperation, AlterTableOperation, Expr, SourceChange, visit_expressions,
+};
 use std::ops::ControlFlow;
 
 /// Changes that are made together.
 pub(super) enum Step<'a> {
-    One(&'a TableChange),
+    One(&'a AlterTableOperation),
     /// ALTER COLUMN … TYPE, of any number of columns.
     Types(Vec<&'a AlterTableOperation>),
 }
 
 /// The changes in the order in which they are made.
-pub(super) fn steps(changes: &[TableChange]) -> Vec<Step<'_>> {
-    let mut ordered: Vec<&TableChange> = changes.iter().collect();
+pub(super) fn steps(changes: &[AlterTableOperation]) -> Vec<Step<'_>> {
+    let mut ordered: Vec<&AlterTableOperation> = changes.iter().collect();
 
     // The sort is stable: changes of one pass stay in the order of the statement.
     ordered.sort_by_key(|change| pass(change, changes));
@@ -22,47 +23,31 @@ pub(super) fn steps(changes: &[TableChange]) -> Vec<Step<'_>> {
     let mut steps = Vec::with_capacity(ordered.len());
     for change in ordered {
         match (change, steps.last_mut()) {
-            (TableChange::Plain(operation), Some(Step::Types(types))) if is_type(operation) => {
-                types.push(operation);
-            }
-            (TableChange::Plain(operation), _) if is_type(operation) => {
-                steps.push(Step::Types(vec![operation]));
-            }
+            (AlterTableOperation::SetType(_), Some(Step::Types(types))) => types.push(change),
+            (AlterTableOperation::SetType(_), _) => steps.push(Step::Types(vec![change])),
             _ => steps.push(Step::One(change)),
         }
     }
     steps
 }
 
-fn is_type(operation: &AlterTableOperation) -> bool {
-    matches!(
-        operation,
-        AlterTableOperation::AlterColumn { op: AlterColumnOperation::SetDataType { .. }, .. }
-    )
-}
-
-fn pass(change: &TableChange, all: &[TableChange]) -> u8 {
-    use SourceChange::{DropExpression, DropIdentity};
-    match change {
-        TableChange::Plain(operation) => pass_of_operation(operation, all),
-        TableChange::Source { change: DropExpression { .. } | DropIdentity { .. }, .. } => 0,
-        _ => 7,
-    }
-}
-
-fn pass_of_operation(operation: &AlterTableOperation, all: &[TableChange]) -> u8 {
+fn pass(operation: &AlterTableOperation, all: &[AlterTableOperation]) -> u8 {
     use AlterColumnOperation as Change;
     use AlterTableOperation as Op;
     match operation {
         // A USING of the same statement may still read the column.
-        Op::DropColumn { column_names, .. } => {
-            let is_read = |name: &str| usings(all).any(|using| reads_column(using, name));
-            if column_names.iter().any(|column| is_read(&column.value)) { 2 } else { 0 }
+        Op::DropColumn { column_name, .. }
+            if usings(all).any(|using| reads_column(using, &column_name.value)) =>
+        {
+            2
         }
+        Op::DropColumn { .. } => 0,
+        Op::Source { change: SourceChange::AlterIdentity { .. }, .. } => 7,
+        Op::Source { .. } => 0,
+        Op::SetType(_) => 1,
         Op::DropConstraint { .. } => 0,
         Op::AlterColumn { op, .. } => match op {
             Change::DropDefault | Change::DropNotNull => 0,
-            Change::SetDataType { .. } => 1,
             // `ALTER a SET NOT NULL, ADD COLUMN a int` works, since new columns come first.
             Change::SetNotNull => 4,
             _ => 6,
@@ -75,12 +60,9 @@ fn pass_of_operation(operation: &AlterTableOperation, all: &[TableChange]) -> u8
 }
 
 /// The expressions of USING.
-fn usings(changes: &[TableChange]) -> impl Iterator<Item = &Expr> {
+fn usings(changes: &[AlterTableOperation]) -> impl Iterator<Item = &Expr> {
     changes.iter().filter_map(|change| match change {
-        TableChange::Plain(AlterTableOperation::AlterColumn {
-            op: AlterColumnOperation::SetDataType { using, .. },
-            ..
-        }) => using.as_ref(),
+        AlterTableOperation::SetType(change) => change.using.as_ref(),
         _ => None,
     })
 }

@@ -6,10 +6,9 @@ use super::data_type::storage_letter;
 use super::messages::{no_part_of_table, not_of_kind};
 use super::{Ddl, storage_options};
 use catalog::{Column, Oid, Relation, Table, TableLock};
-use grammar::StorageChange;
+use grammar::ast::{Ident, ObjectName, ReplicaIdentity, StorageChange};
 use sql::common::names::fold;
 use sql::locks::fence_wait;
-use sqlparser::ast::{Ident, ObjectName, ReplicaIdentity};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Largest target of SET STATISTICS.
@@ -19,13 +18,13 @@ impl Ddl<'_> {
     pub(super) async fn change_storage(
         &mut self,
         oid: Oid,
-        change: &StorageChange<'_>,
+        change: &StorageChange,
     ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let mut new = (*old).clone();
 
         match change {
-            StorageChange::Cluster(index) => self.mark_clustered(&mut new, *index)?,
+            StorageChange::Cluster(index) => self.mark_clustered(&mut new, index.as_ref())?,
             StorageChange::Statistics(column, target) => {
                 let column = column_named(&mut new, column)?;
                 let target = self.target(*target)?;
@@ -80,7 +79,9 @@ impl Ddl<'_> {
         match index {
             // Partitions have indexes of their own.
             Some(index) if table.is_partitioned() => self.index_of(&table, index).map(|_| ()),
-            Some(_) => self.change_storage(table.oid, &StorageChange::Cluster(index)).await,
+            Some(_) => {
+                self.change_storage(table.oid, &StorageChange::Cluster(index.cloned())).await
+            }
             // Without a name, CLUSTER takes the index of the last time.
             None if table.indexes.iter().any(|index| index.is_clustered) => Ok(()),
             None => {

@@ -5,11 +5,11 @@ use super::messages::no_part_of_table;
 use binder::{BoundView, Stored};
 use catalog::acl::EVERYBODY;
 use catalog::{Condition, Oid, Policy, PolicyCommand as Command, Table, UnknownFields};
+use grammar::ast::{Expr, Ident, ObjectName, Statement};
 use grammar::utility::policy::{PolicyCommand, PolicyParts};
 use grammar::utility::role::RoleName;
 use sql::common::names::{self, fold};
 use sql::common::place::{placed, unplaced};
-use sqlparser::ast::{Expr, Ident, ObjectName, Statement};
 use std::sync::Arc;
 use types::{Severity, SqlError, SqlResult, SqlType, sqlstate};
 

@@ -3,18 +3,19 @@
 use super::Ddl;
 use super::attached::{attached_named, taken};
 use super::messages::unsupported_for;
+use super::trigger::firing_of;
 use super::view::kept_as;
 use binder::notes::spliced;
 use binder::{BindContext, BoundRule, RuleOf};
 use catalog::{Condition, Oid, Relation, Rule, RuleEvent, TriggerFiring, UnknownFields};
 use grammar::Locator;
+use grammar::ast::{Dml, Expr, Firing, Ident, ObjectName, Statement};
 use grammar::utility::rule::{CreateRule, Event, RuleAction, RuleCommand};
 use plan::{CatalogView, OutputColumn};
 use sql::common::missing::missing_relation;
 use sql::common::names::fold;
 use sql::common::place::unplaced;
 use sql::depend::{Address, RULE};
-use sqlparser::ast::{AlterTableOperation, Expr, Ident, ObjectName, Statement};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// The name of the rule that is the query of a view.
@@ -135,18 +136,11 @@ impl Ddl<'_> {
     pub(super) async fn fire_rule(
         &mut self,
         relation: &Relation,
-        operation: &AlterTableOperation,
+        firing: Firing,
+        name: &Ident,
     ) -> SqlResult<()> {
-        let (name, firing) = match operation {
-            AlterTableOperation::EnableRule { name } => (name, TriggerFiring::Origin),
-            AlterTableOperation::DisableRule { name } => (name, TriggerFiring::Disabled),
-            AlterTableOperation::EnableAlwaysRule { name } => (name, TriggerFiring::Always),
-            AlterTableOperation::EnableReplicaRule { name } => (name, TriggerFiring::Replica),
-            other => return Err(SqlError::internal(format!("{other} is about no rule"))),
-        };
-
         let oid = existing_rule(relation, &fold(name))?;
-        self.change_rule(relation.oid(), oid, |rule| rule.firing = firing).await
+        self.change_rule(relation.oid(), oid, |rule| rule.firing = firing_of(firing)).await
     }
 
     async fn change_rule(
@@ -189,11 +183,12 @@ fn check_relation(relation: &Relation) -> SqlResult<()> {
 }
 
 fn returns(statement: &Statement) -> bool {
-    match statement {
-        Statement::Insert(insert) => insert.returning.is_some(),
-        Statement::Update(update) => update.returning.is_some(),
-        Statement::Delete(delete) => delete.returning.is_some(),
-        _ => false,
+    let Statement::Dml(dml) = statement else { return false };
+    match &**dml {
+        Dml::Insert(insert) => insert.returning.is_some(),
+        Dml::Update(update) => update.returning.is_some(),
+        Dml::Delete(delete) => delete.returning.is_some(),
+        Dml::Merge(_) => false,
     }
 }
 
@@ -279,7 +274,7 @@ impl Ddl<'_> {
         let mut has_returning = false;
         for action in &create.actions {
             // It is done once, so it could not depend on rows.
-            if create.condition.is_some() && matches!(action.statement, Statement::NOTIFY { .. }) {
+            if create.condition.is_some() && matches!(action.statement, Statement::Notify { .. }) {
                 let message = "rules with WHERE conditions can only have SELECT, INSERT, UPDATE, or \
                                DELETE actions";
                 return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));

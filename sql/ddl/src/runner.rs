@@ -7,12 +7,11 @@ use super::replication::mark_rewritten_changes;
 use super::temporary::end_temporary;
 use base::BoxFuture;
 use catalog::{Oid, Table};
-use grammar::Utility;
+use grammar::ast::{Lock, Statement};
 use sql::depend::{Address, SCHEMA};
 use sql::state::ddl_runner::DdlRunner;
 use sql::state::session_state::SessionState;
 use sql::transaction::Transaction;
-use sqlparser::ast::{Lock, Statement};
 use std::sync::Arc;
 use types::SqlResult;
 
@@ -28,16 +27,6 @@ impl DdlRunner for Runner {
         sql: &'a str,
     ) -> BoxFuture<'a, SqlResult<String>> {
         Box::pin(async move { Ddl::new(shared, tx, sql).statement(statement).await })
-    }
-
-    fn run_utility<'a>(
-        &self,
-        shared: &'a Arc<SessionState>,
-        tx: &'a mut Transaction,
-        utility: &'a Utility,
-        sql: &'a str,
-    ) -> BoxFuture<'a, SqlResult<()>> {
-        Box::pin(async move { Ddl::new(shared, tx, sql).utility(utility).await })
     }
 
     fn queue_reindex<'a>(

@@ -7,29 +7,18 @@ use super::related::{linked_to_table, owned_sequences};
 use catalog::acl::right;
 use catalog::{Descriptor, Header, NameKind, Oid, Relation, Schema};
 use grammar::Utility;
-use grammar::utility::SchemaElement;
+use grammar::ast::{Ident, ObjectName};
 use grammar::utility::role::RoleName;
 use sql::access::denied;
 use sql::common::names::fold;
 use sql::depend::{Address, SCHEMA};
 use sql::resolve::statement_context::StatementContext;
 use sql::state::errors::name_taken;
-use sqlparser::ast::{AlterSchema, AlterSchemaOperation, Ident, ObjectName, SchemaName, Statement};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(super) async fn create_schema(
-        &mut self,
-        name: &SchemaName,
-        if_not_exists: bool,
-    ) -> SqlResult<()> {
-        let name = match name {
-            SchemaName::Simple(name) | SchemaName::NamedAuthorization(name, _) => plain_name(name),
-            // `CREATE SCHEMA AUTHORIZATION joe` makes the schema `joe`.
-            SchemaName::UnnamedAuthorization(role) => fold(role),
-        };
-
+    async fn create_schema(&mut self, name: String, if_not_exists: bool) -> SqlResult<()> {
         // PostgreSQL asks for the privilege before it looks for the schema.
         self.view().need_of(self.shared.database, right::CREATE)?;
         check_not_reserved(&name)?;
@@ -51,27 +40,10 @@ impl Ddl<'_> {
         Ok(schema)
     }
 
-    pub(super) async fn alter_schema(&mut self, alter: &AlterSchema) -> SqlResult<()> {
-        let schema = existing_schema(&self.view(), &plain_name(&alter.name))?;
-        self.view().need_owner(schema.oid)?;
-
-        for operation in &alter.operations {
-            match operation {
-                AlterSchemaOperation::Rename { name } => {
-                    self.rename_schema(&schema, plain_name(name)).await?;
-                }
-                other => {
-                    return Err(SqlError::not_supported(format!(
-                        "ALTER SCHEMA {other} is not supported"
-                    )));
-                }
-            }
-        }
-        Ok(())
-    }
-
-    async fn rename_schema(&mut self, schema: &Schema, to: String) -> SqlResult<()> {
+    pub(super) async fn rename_schema(&mut self, name: &str, to: String) -> SqlResult<()> {
         let view = self.view();
+        let schema = existing_schema(&view, name)?;
+        view.need_owner(schema.oid)?;
         if view.schema_named(&to).is_some() {
             return Err(name_taken(NameKind::Schema, &to));
         }
@@ -134,7 +106,7 @@ impl Ddl<'_> {
         &mut self,
         (name, owner): (Option<&Ident>, Option<&RoleName>),
         if_not_exists: bool,
-        elements: &[SchemaElement],
+        elements: &[Utility],
     ) -> SqlResult<()> {
         let owner = owner.map(|owner| self.role_named(owner)).transpose()?;
 
@@ -154,8 +126,7 @@ impl Ddl<'_> {
             ));
         }
 
-        let ident = Ident::with_quote('"', &name);
-        self.create_schema(&SchemaName::Simple(vec![ident].into()), if_not_exists).await?;
+        self.create_schema(name.clone(), if_not_exists).await?;
 
         // Without AUTHORIZATION, the session's role makes the elements.
         let Some(owner) = owner else { return self.fill_schema(name, elements).await };
@@ -170,12 +141,7 @@ impl Ddl<'_> {
     }
 
     /// The elements are made in the name of the owner.
-    async fn fill_as(
-        &mut self,
-        owner: Oid,
-        name: String,
-        elements: &[SchemaElement],
-    ) -> SqlResult<()> {
+    async fn fill_as(&mut self, owner: Oid, name: String, elements: &[Utility]) -> SqlResult<()> {
         // The role of before returns even after an error.
         let before = self.shared.guc.lock().mark();
         self.shared.guc.lock().act_for(owner);
@@ -185,41 +151,30 @@ impl Ddl<'_> {
         filled
     }
 
-    async fn fill_schema(&mut self, name: String, elements: &[SchemaElement]) -> SqlResult<()> {
+    async fn fill_schema(&mut self, name: String, elements: &[Utility]) -> SqlResult<()> {
         // The elements find names without a schema in the new one first.
         self.first_schema = Some(name);
 
         // Each finds what it needs, in whatever order they are written.
-        let mut elements: Vec<&SchemaElement> = elements.iter().collect();
+        let mut elements: Vec<&Utility> = elements.iter().collect();
         elements.sort_by_key(|element| turn(element));
 
         for element in elements {
-            match element {
-                SchemaElement::Statement(statement) => {
-                    self.statement(statement).await?;
-                }
-                SchemaElement::Utility(utility) => {
-                    Box::pin(self.utility(utility)).await?;
-                }
-            }
+            Box::pin(self.utility(element)).await?;
         }
         Ok(())
     }
 }
 
 /// When an element of CREATE SCHEMA is made: sequences, tables, views, indexes, others, privileges.
-fn turn(element: &SchemaElement) -> u8 {
+fn turn(element: &Utility) -> u8 {
     match element {
-        SchemaElement::Statement(statement) => match &**statement {
-            Statement::CreateSequence { .. } => 0,
-            Statement::CreateTable(_) => 1,
-            Statement::CreateView(_) => 2,
-            _ => 3,
-        },
-        SchemaElement::Utility(utility) => match &**utility {
-            Utility::Grant(_) => 5,
-            _ => 4,
-        },
+        Utility::CreateSequence { .. } => 0,
+        Utility::CreateTable(_) | Utility::CreateTableAs(_) => 1,
+        Utility::CreateView(_) => 2,
+        Utility::CreateIndex(_) => 3,
+        Utility::Grant(_) => 5,
+        _ => 4,
     }
 }
 

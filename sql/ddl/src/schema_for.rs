@@ -4,10 +4,10 @@ use super::Ddl;
 use super::schema::{default_schema, existing_schema};
 use catalog::acl::right;
 use catalog::{Schema, Table};
+use grammar::ast::ObjectName;
 use sql::access::refused;
 use sql::common::names::qualified;
 use sql::common::quote;
-use sqlparser::ast::ObjectName;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

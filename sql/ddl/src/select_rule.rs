@@ -3,11 +3,11 @@
 use super::Ddl;
 use super::rule::{OF_VIEW, check_list, columns_of};
 use catalog::{Relation, Table};
+use grammar::ast::{CreateView, Ident, Query, Statement};
 use grammar::utility::rule::CreateRule;
 use sql::common::names::fold;
 use sql::depend::{Address, RELATION};
 use sql::execute::internal;
-use sqlparser::ast::{CreateView, Ident, Query, Statement, ViewColumnDef};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
@@ -43,7 +43,7 @@ impl Ddl<'_> {
         }
 
         // The rest is the work of CREATE OR REPLACE VIEW, so such a statement is made.
-        let view = equal_view(create, query, &columns)?;
+        let view = equal_view(create, query, &columns);
         self.create_view(&view).await
     }
 
@@ -106,25 +106,17 @@ fn selected_query(create: &CreateRule) -> SqlResult<&Query> {
 }
 
 /// CREATE OR REPLACE VIEW for a rule ON SELECT.
-fn equal_view(
-    create: &CreateRule,
-    query: &Query,
-    columns: &[(String, SqlType)],
-) -> SqlResult<CreateView> {
-    let Statement::CreateView(mut view) = grammar::parse_statement("CREATE VIEW v AS SELECT 1")?
-    else {
-        return Err(SqlError::internal("CREATE VIEW is another statement"));
-    };
-
+fn equal_view(create: &CreateRule, query: &Query, columns: &[(String, SqlType)]) -> CreateView {
     // The table becomes a view of the same name, with the same columns.
-    view.or_replace = true;
-    view.name.clone_from(&create.table);
-    *view.query = query.clone();
-    let named = |(name, _): &(String, SqlType)| ViewColumnDef {
-        name: Ident::with_quote('"', name),
-        data_type: None,
-        options: None,
-    };
-    view.columns = columns.iter().map(named).collect();
-    Ok(view)
+    CreateView {
+        or_replace: true,
+        temporary: false,
+        materialized: false,
+        if_not_exists: false,
+        name: create.table.clone(),
+        columns: columns.iter().map(|(name, _)| Ident::with_quote('"', name)).collect(),
+        options: Vec::new(),
+        query: Box::new(query.clone()),
+        with_data: true,
+    }
 }

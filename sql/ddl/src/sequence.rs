@@ -2,15 +2,15 @@
 
 use super::Ddl;
 use super::alter::missing_column;
-use super::messages::{needs_integer_type, not_of_kind, syntax_error_near};
+use super::messages::{needs_integer_type, not_of_kind};
 use super::names::exact_name;
 use super::related::linked_to_table;
 use super::type_kinds::is_integer_type;
 use catalog::{Descriptor, Header, Oid, OwnedBy, Relation, Sequence, UnknownFields};
+use grammar::ast::{ObjectName, SequenceOption, Spanned};
 use sql::common::names::parts;
 use sql::common::place::placed;
 use sql::routine::functions::sequence::state;
-use sqlparser::ast::{Expr, ObjectName, SequenceOptions, Spanned, UnaryOperator};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -20,7 +20,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         is_temporary: bool,
         if_not_exists: bool,
-        options: &[SequenceOptions],
+        options: &[SequenceOption],
     ) -> SqlResult<()> {
         let span = name.span();
         let (schema, name) = self.schema_for(name, is_temporary).await?;
@@ -46,7 +46,7 @@ impl Ddl<'_> {
         &mut self,
         name: &ObjectName,
         if_exists: bool,
-        options: &[SequenceOptions],
+        options: &[SequenceOption],
         restart: Option<Option<i64>>,
     ) -> SqlResult<()> {
         if !self.is_there(name, if_exists)? {
@@ -70,7 +70,7 @@ impl Ddl<'_> {
     pub(super) async fn change_sequence(
         &mut self,
         oid: Oid,
-        options: &[SequenceOptions],
+        options: &[SequenceOption],
         restart: Option<Option<i64>>,
     ) -> SqlResult<()> {
         let old = self.lock(oid).await?;
@@ -142,10 +142,10 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn type_option(&mut self, options: &[SequenceOptions]) -> SqlResult<Option<SqlType>> {
+    fn type_option(&mut self, options: &[SequenceOption]) -> SqlResult<Option<SqlType>> {
         let view = self.view();
         let ty = options.iter().find_map(|option| match option {
-            SequenceOptions::DataType(ty) => Some(binder::data_type(ty, &*view)),
+            SequenceOption::DataType(ty) => Some(binder::data_type(ty, &*view)),
             _ => None,
         });
         ty.transpose()
@@ -274,26 +274,21 @@ pub(super) fn new_sequence(oid: Oid, schema: Oid, name: &str, ty: SqlType) -> Se
 /// Applies options and checks that they fit together. `is_new`: unset ones take their defaults.
 pub(super) fn apply_options(
     sequence: &mut Sequence,
-    options: &[SequenceOptions],
+    options: &[SequenceOption],
     is_new: bool,
 ) -> SqlResult<()> {
     check_type(sequence)?;
     let (mut min, mut max, mut start) = (None, None, None);
     for option in options {
         match option {
-            SequenceOptions::IncrementBy(expr, _) => sequence.increment = integer(expr)?,
-            SequenceOptions::MinValue(value) => {
-                min = Some(value.as_ref().map(integer).transpose()?)
-            }
-            SequenceOptions::MaxValue(value) => {
-                max = Some(value.as_ref().map(integer).transpose()?)
-            }
-            SequenceOptions::StartWith(expr, _) => start = Some(integer(expr)?),
-            SequenceOptions::Cache(expr) => sequence.cache = integer(expr)?,
-            // The parser gives `true` for NO CYCLE.
-            SequenceOptions::Cycle(no) => sequence.cycle = !*no,
+            SequenceOption::Increment(value) => sequence.increment = *value,
+            SequenceOption::MinValue(value) => min = Some(*value),
+            SequenceOption::MaxValue(value) => max = Some(*value),
+            SequenceOption::Start(value) => start = Some(*value),
+            SequenceOption::Cache(value) => sequence.cache = *value,
+            SequenceOption::Cycle(cycles) => sequence.cycle = *cycles,
             // The callers read these, since they need the catalog.
-            SequenceOptions::DataType(_) | SequenceOptions::OwnedBy(_) => {}
+            SequenceOption::DataType(_) | SequenceOption::OwnedBy(_) | SequenceOption::Name(_) => {}
         }
     }
 
@@ -336,17 +331,6 @@ fn check_values(sequence: &Sequence) -> SqlResult<()> {
     Ok(())
 }
 
-fn integer(expr: &Expr) -> SqlResult<i64> {
-    // The parser reads `-1` as a minus sign before a number.
-    let (negative, expr) = match expr {
-        Expr::UnaryOp { op: UnaryOperator::Minus, expr } => (true, &**expr),
-        Expr::UnaryOp { op: UnaryOperator::Plus, expr } => (false, &**expr),
-        other => (false, other),
-    };
-    let text = if negative { format!("-{expr}") } else { expr.to_string() };
-    text.parse().map_err(|_| syntax_error_near(&text))
-}
-
 // The column that a sequence belongs to: OWNED BY.
 
 impl Ddl<'_> {
@@ -379,12 +363,12 @@ impl Ddl<'_> {
         Err(SqlError::not_supported(message).with_detail(detail))
     }
 
-    fn owner_option(&mut self, options: &[SequenceOptions]) -> SqlResult<Option<Option<OwnedBy>>> {
+    fn owner_option(&mut self, options: &[SequenceOption]) -> SqlResult<Option<Option<OwnedBy>>> {
         // `Some(None)` stands for OWNED BY NONE, `None` for a statement without OWNED BY.
         for option in options {
             match option {
-                SequenceOptions::OwnedBy(None) => return Ok(Some(None)),
-                SequenceOptions::OwnedBy(Some(name)) => return self.owning_column(name).map(Some),
+                SequenceOption::OwnedBy(None) => return Ok(Some(None)),
+                SequenceOption::OwnedBy(Some(name)) => return self.owning_column(name).map(Some),
                 _ => {}
             }
         }

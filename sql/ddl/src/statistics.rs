@@ -7,12 +7,12 @@ use super::{Ddl, is_missing};
 use binder::Stored;
 use catalog::acl::right;
 use catalog::{ColumnId, NameKind, Oid, StatisticsExpression, StatisticsObject, Table};
+use grammar::ast::{Expr, Ident, ObjectName};
 use grammar::utility::{CreateStatistics, StatisticsChange};
 use plan::CatalogView;
 use sql::access::not_owner;
 use sql::common::missing::no_object;
 use sql::common::names::fold;
-use sqlparser::ast::{Expr, Ident, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 

@@ -5,9 +5,9 @@ use super::Ddl;
 use super::messages::{invalid_option_value, unknown_parameter};
 use Kind::{Bool, Int, Real, Word};
 use catalog::{IndexMethod, Oid};
+use grammar::ast::{ObjectName, StorageParameter};
 use sql::common::names::{parts, simple};
 use sql::state::guc::parse_bool;
-use sqlparser::ast::{Expr, ObjectName, SqlOption, Value};
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
@@ -15,7 +15,7 @@ impl Ddl<'_> {
     pub(super) async fn set_storage_options(
         &mut self,
         oid: Oid,
-        changes: &[SqlOption],
+        changes: &[StorageParameter],
     ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let mut new = (*old).clone();
@@ -30,26 +30,29 @@ impl Ddl<'_> {
     pub(super) async fn reset_storage_options(
         &mut self,
         oid: Oid,
-        names: &[ObjectName],
+        names: &[StorageParameter],
     ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let mut new = (*old).clone();
 
         // `toast.fillfactor` is not a parameter of the table itself.
-        let own = names.iter().map(parts).filter(|parts| parts.len() == 1);
+        let own =
+            names.iter().map(|parameter| parts(&parameter.name)).filter(|parts| parts.len() == 1);
         reset(&mut new.options, &own.flatten().collect::<Vec<_>>());
         self.replace_table(&old, new).await.map(|_| ())
     }
 }
 
 /// Sets parameters of a table.
-pub(super) fn set_of_table(options: &mut Vec<String>, changes: &[SqlOption]) -> SqlResult<()> {
+pub(super) fn set_of_table(
+    options: &mut Vec<String>,
+    changes: &[StorageParameter],
+) -> SqlResult<()> {
     let mut others = changes.to_vec();
     others.retain(|change| !is_oids(change));
     for change in changes.iter().filter(|change| is_oids(change)) {
         // Tables without OIDs are what there is: migration tools say so.
-        let SqlOption::KeyValue { value, .. } = change else { continue };
-        if parse_bool(&text_of(value)) != Some(false) {
+        if parse_bool(change.text()) != Some(false) {
             let message = "tables declared WITH OIDS are not supported";
             return Err(SqlError::not_supported(message));
         }
@@ -57,14 +60,14 @@ pub(super) fn set_of_table(options: &mut Vec<String>, changes: &[SqlOption]) -> 
     set(options, &others, TABLE)
 }
 
-fn is_oids(change: &SqlOption) -> bool {
-    matches!(change, SqlOption::KeyValue { key, .. } if parts(key) == ["oids"])
+fn is_oids(change: &StorageParameter) -> bool {
+    parts(&change.name) == ["oids"]
 }
 
 /// Sets parameters of an index.
 pub(super) fn set_of_index(
     options: &mut Vec<String>,
-    changes: &[SqlOption],
+    changes: &[StorageParameter],
     method: IndexMethod,
 ) -> SqlResult<()> {
     set(options, changes, of_index(method))
@@ -76,17 +79,16 @@ pub(super) fn buckets(options: &[String]) -> u8 {
 }
 
 /// Sets parameters of a column.
-pub(super) fn set_of_column(options: &mut Vec<String>, changes: &[SqlOption]) -> SqlResult<()> {
+pub(super) fn set_of_column(
+    options: &mut Vec<String>,
+    changes: &[StorageParameter],
+) -> SqlResult<()> {
     set(options, changes, COLUMN)
 }
 
-/// The names in RESET (…), which the grammar reads like SET.
-pub(super) fn names(options: &[SqlOption]) -> Vec<String> {
-    let name = |option: &SqlOption| match option {
-        SqlOption::KeyValue { key, .. } => Some(simple(key)),
-        _ => None,
-    };
-    options.iter().filter_map(name).collect()
+/// The names in RESET (…).
+pub(super) fn names(options: &[StorageParameter]) -> Vec<String> {
+    options.iter().map(|option| simple(&option.name)).collect()
 }
 
 /// RESET (…).
@@ -94,15 +96,14 @@ pub(super) fn reset(options: &mut Vec<String>, names: &[String]) {
     options.retain(|option| !names.iter().any(|name| option.split('=').next() == Some(name)));
 }
 
-fn set(options: &mut Vec<String>, changes: &[SqlOption], known: Parameters) -> SqlResult<()> {
+fn set(
+    options: &mut Vec<String>,
+    changes: &[StorageParameter],
+    known: Parameters,
+) -> SqlResult<()> {
     let mut names: Vec<String> = Vec::with_capacity(changes.len());
     for change in changes {
-        let (key, value) = match change {
-            SqlOption::KeyValue { key, value } => (key, text_of(value)),
-            // An option without a value is switched on.
-            SqlOption::Ident(key) => (key, "true".to_owned()),
-            _ => return Err(SqlError::not_supported(format!("option {change} is not supported"))),
-        };
+        let (key, value) = (&change.name, change.text());
 
         // Parameters of `toast` are accepted and not kept.
         let Some(name) = name_of(key)? else { continue };
@@ -112,7 +113,7 @@ fn set(options: &mut Vec<String>, changes: &[SqlOption], known: Parameters) -> S
         let Some((_, kind)) = known.iter().find(|(known, _)| *known == name) else {
             return Err(unknown_parameter(&name));
         };
-        check(&name, &value, *kind)?;
+        check(&name, value, *kind)?;
 
         // A parameter that is set again moves to the end of the list, as in PostgreSQL.
         reset(options, std::slice::from_ref(&name));
@@ -237,19 +238,6 @@ fn of_index(method: IndexMethod) -> Parameters {
 }
 
 // The values of storage parameters.
-
-fn text_of(value: &Expr) -> String {
-    match value {
-        Expr::Value(value) => match &value.value {
-            // `fillfactor = '70'` says the same as `fillfactor = 70`.
-            Value::SingleQuotedString(text) => text.clone(),
-            other => other.to_string(),
-        },
-        // `autovacuum_enabled = off` has a word as its value.
-        Expr::Identifier(word) => word.value.to_ascii_lowercase(),
-        other => other.to_string(),
-    }
-}
 
 fn check(name: &str, value: &str, kind: Kind) -> SqlResult<()> {
     let wrong = |kind| invalid_option_value(kind, name, value);

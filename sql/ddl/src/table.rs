@@ -5,11 +5,12 @@ use super::messages::column_named_twice;
 use super::typed::own_columns;
 use super::{Ddl, storage_options};
 use catalog::{Descriptor, Header, NameKind, OnCommit, Schema, Sequence, Table, TableKind};
-use grammar::node::Like;
+use grammar::ast::{
+    ColumnDef, CreateTable, Ident, NewTable, Spanned, StorageParameter, TableConstraint, TableLike,
+};
 use sql::common::names::fold;
 use sql::common::place::placed;
 use sql::state::errors::name_taken;
-use sqlparser::ast::{ColumnDef, CreateTable, CreateTableOptions, Spanned, TableConstraint};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -17,12 +18,12 @@ use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn create_table(&mut self, create: &CreateTable) -> SqlResult<()> {
-        let (schema, name) = self.schema_of_table(create).await?;
-        if self.exists_already(schema.oid, &name, create.if_not_exists)? {
+        let (schema, name) = self.schema_of_table(&create.table).await?;
+        if self.exists_already(schema.oid, &name, create.table.if_not_exists)? {
             return Ok(());
         }
 
-        let mut table = self.new_table(create, &schema, name).await?;
+        let mut table = self.new_table(&create.table, &schema, name).await?;
 
         // INHERITS and PARTITION OF: the columns of the parents come first.
         let ancestry = self.ancestry(create, &table.name).await?;
@@ -35,8 +36,8 @@ impl Ddl<'_> {
         check_named_once(&create.columns)?;
 
         // `CREATE TABLE t OF ty` has the fields of the type as its columns.
-        let row_type = grammar::node::row_type(create);
-        if let Some(name) = &row_type {
+        let row_type = create.row_type.as_ref();
+        if let Some(name) = row_type {
             self.typed_columns(&mut table, name)?;
         }
 
@@ -97,9 +98,9 @@ impl Ddl<'_> {
     fn like_sources<'c>(
         &mut self,
         create: &'c CreateTable,
-    ) -> SqlResult<Vec<(Arc<Table>, Like<'c>)>> {
+    ) -> SqlResult<Vec<(Arc<Table>, &'c TableLike)>> {
         let mut likes = Vec::new();
-        for like in grammar::node::likes(create) {
+        for like in &create.likes {
             likes.push((self.like_source(&like.source)?, like));
         }
         Ok(likes)
@@ -112,7 +113,7 @@ impl Ddl<'_> {
         table: &mut Table,
         create: &CreateTable,
         parents: &[Arc<Table>],
-        likes: &[(Arc<Table>, Like<'_>)],
+        likes: &[(Arc<Table>, &TableLike)],
         fixed: Option<&str>,
     ) -> SqlResult<(Vec<(usize, ColumnPlan)>, Vec<TableConstraint>)> {
         let mut constraints: Vec<TableConstraint> = Vec::new();
@@ -152,7 +153,7 @@ impl Ddl<'_> {
         table: &mut Table,
         constraints: Vec<TableConstraint>,
         parents: &[Arc<Table>],
-        likes: &[(Arc<Table>, Like<'_>)],
+        likes: &[(Arc<Table>, &TableLike)],
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<Vec<Sequence>> {
         let mut sequences = Vec::new();
@@ -216,7 +217,7 @@ fn check_named_once(columns: &[ColumnDef]) -> SqlResult<()> {
 }
 
 /// Names of columns in a list.
-pub(super) fn fold_all(idents: &[sqlparser::ast::Ident]) -> Vec<String> {
+pub(super) fn fold_all(idents: &[Ident]) -> Vec<String> {
     idents.iter().map(fold).collect()
 }
 
@@ -230,7 +231,7 @@ fn stands_at_name(error: &SqlError) -> bool {
 
 impl Ddl<'_> {
     /// The schema and the name of the new table.
-    async fn schema_of_table(&mut self, create: &CreateTable) -> SqlResult<(Arc<Schema>, String)> {
+    async fn schema_of_table(&mut self, create: &NewTable) -> SqlResult<(Arc<Schema>, String)> {
         let found = self.schema_for(&create.name, create.temporary).await;
         found.map_err(|error| match stands_at_name(&error) {
             true => placed(error, self.sql, |places| places.at(create.name.span())),
@@ -241,7 +242,7 @@ impl Ddl<'_> {
     /// The table without columns, with what the statement says of it as a whole.
     async fn new_table(
         &mut self,
-        create: &CreateTable,
+        create: &NewTable,
         schema: &Schema,
         name: String,
     ) -> SqlResult<Table> {
@@ -253,14 +254,14 @@ impl Ddl<'_> {
             let message = "only temporary relations may be created in temporary schemas";
             return Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
         }
-        table.options = table_options(&create.table_options)?;
+        table.options = table_options(&create.options)?;
         table.on_commit = self.on_commit(create)?;
         Ok(table)
     }
 
     /// What commits do to the new table. The session remembers that there is such a table.
-    pub(super) fn on_commit(&self, create: &CreateTable) -> SqlResult<OnCommit> {
-        use sqlparser::ast::OnCommit as Said;
+    pub(super) fn on_commit(&self, create: &NewTable) -> SqlResult<OnCommit> {
+        use grammar::ast::OnCommit as Said;
         let Some(said) = &create.on_commit else { return Ok(OnCommit::PreserveRows) };
         if !create.temporary {
             let message = "ON COMMIT can only be used on temporary tables";
@@ -308,13 +309,8 @@ impl Ddl<'_> {
 }
 
 /// WITH (…) as `pg_class.reloptions` shows it.
-pub(super) fn table_options(options: &CreateTableOptions) -> SqlResult<Vec<String>> {
+pub(super) fn table_options(options: &[StorageParameter]) -> SqlResult<Vec<String>> {
     let mut out = Vec::new();
-    if let CreateTableOptions::With(options)
-    | CreateTableOptions::Options(options)
-    | CreateTableOptions::Plain(options) = options
-    {
-        storage_options::set_of_table(&mut out, options)?;
-    }
+    storage_options::set_of_table(&mut out, options)?;
     Ok(out)
 }

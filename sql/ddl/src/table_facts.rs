@@ -1,8 +1,8 @@
 //! Questions about the descriptor of one table that statements of several kinds ask.
 
 use catalog::{Check, Column, ColumnId, Oid, Relation, Table};
+use grammar::ast::{BinaryOperator, Expr, IsTest};
 use sql::resolve::stored::columns_in;
-use sqlparser::ast::{BinaryOperator, Expr};
 
 /// True for any primary key, also for a deferrable one, by which rows are not stored.
 pub(super) fn has_primary_key(table: &Table) -> bool {
@@ -29,7 +29,7 @@ fn refuses_null(condition: &Expr, attnum: i16) -> bool {
             Expr::BinaryOp { left, op: BinaryOperator::And, right } => {
                 parts.extend([&**left, right])
             }
-            Expr::IsNotNull(tested)
+            Expr::Is { expr: tested, test: IsTest::Null, negated: true }
                 if let Expr::Identifier(name) = &**tested
                     && grammar::referenced_column(name) == Some(attnum) =>
             {

@@ -4,11 +4,11 @@ use super::Ddl;
 use super::definition::{option_name, option_text};
 use catalog::{Descriptor, Header, Mapping, Oid, SearchConfiguration, SearchDictionary};
 use functions::{Dictionary, TOKEN_KINDS};
+use grammar::ast::{Ident, ObjectName};
 use grammar::utility::definition::{DefinedKind, DefinitionAction, MappingChange, Options};
 use sha2::{Digest, Sha256};
 use sql::common::missing::no_object;
 use sql::common::names::{fold, simple};
-use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
 use types::textsearch::config::{
     ISPELL_TEMPLATE, SIMPLE_TEMPLATE, SNOWBALL_TEMPLATE, SYNONYM_TEMPLATE, THESAURUS_TEMPLATE,

@@ -7,13 +7,12 @@ use catalog::{
     Column, Descriptor, Oid, PartComment, Relation, Table, Trigger, TriggerFiring, TriggerTiming,
 };
 use executor::{TransitionTables, TriggerEvent};
-use grammar::utility::trigger::{Firing, TriggerChoice};
+use grammar::ast::{Firing, Ident, ObjectName, TriggerChoice};
 use sql::common::names::fold;
 use sql::deparse::partition_text::ancestors;
 use sql::depend::{Address, TRIGGER};
 use sql::execute::internal;
 use sql::routine::language;
-use sqlparser::ast::{Ident, ObjectName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use types::{Datum, Field, RowType, SqlError, SqlResult, sqlstate};
@@ -178,37 +177,7 @@ fn required_by_trigger_above(name: &str, table: &str, above: &str) -> SqlError {
 
 impl Ddl<'_> {
     /// ALTER TABLE … ENABLE TRIGGER and DISABLE TRIGGER.
-    pub(super) async fn fire_triggers(
-        &mut self,
-        table: &ObjectName,
-        changes: &[(Firing, TriggerChoice)],
-        is_only: bool,
-    ) -> SqlResult<()> {
-        let table = self.find_owned_table(table)?;
-        for (firing, choice) in changes {
-            self.fire_chosen(table.oid, *firing, choice, is_only).await?;
-        }
-        Ok(())
-    }
-
-    /// The same among other operations of ALTER TABLE. The name can be one of the words ALL and USER.
-    pub(super) async fn fire_named(
-        &mut self,
-        table: Oid,
-        firing: Firing,
-        name: &Ident,
-        is_only: bool,
-    ) -> SqlResult<()> {
-        // `ENABLE TRIGGER "all"` is about one trigger, which has this name.
-        let choice = match (name.quote_style, fold(name).as_str()) {
-            (None, "all") => TriggerChoice::All,
-            (None, "user") => TriggerChoice::User,
-            _ => TriggerChoice::Named(name.clone()),
-        };
-        self.fire_chosen(table, firing, &choice, is_only).await
-    }
-
-    async fn fire_chosen(
+    pub(super) async fn fire_chosen(
         &mut self,
         table: Oid,
         firing: Firing,

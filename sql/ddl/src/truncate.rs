@@ -6,25 +6,18 @@ use super::table_facts::refers_to;
 use base::change_log::LogEntry;
 use catalog::acl::right;
 use catalog::{Descriptor, Oid, Statistics, Table, TableLock, TriggerTiming, statistics};
+use grammar::ast::Truncate;
 use plan::CatalogView;
-use sqlparser::ast::{CascadeOption, Truncate, TruncateIdentityOption};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn truncate(&mut self, truncate: &Truncate) -> SqlResult<()> {
-        // The clause of other databases would empty the whole table.
-        if truncate.partitions.is_some() {
-            return Err(SqlError::new(
-                sqlstate::SYNTAX_ERROR,
-                "syntax error at or near \"PARTITION\"",
-            ));
-        }
         let mut tables = self.named_tables(truncate)?;
 
         // `TRUNCATE a, b` may name a table and what refers to it, so this waits for the whole list.
-        let cascade = matches!(truncate.cascade, Some(CascadeOption::Cascade));
+        let cascade = truncate.cascade;
         self.add_referencing(&mut tables, cascade)?;
         let mut seen = BTreeSet::new();
         tables.retain(|table| seen.insert(table.oid));
@@ -45,7 +38,7 @@ impl Ddl<'_> {
 
         // All BEFORE triggers run while the tables still have their rows.
         self.fire_truncate(&tables, TriggerTiming::Before).await?;
-        let restart = matches!(truncate.identity, Some(TruncateIdentityOption::Restart));
+        let restart = truncate.restart_identity;
         for table in &tables {
             self.truncate_table(table.oid, restart).await?;
         }
@@ -69,7 +62,7 @@ impl Ddl<'_> {
     /// The tables that the statement names, with those below them.
     fn named_tables(&mut self, truncate: &Truncate) -> SqlResult<Vec<Arc<Table>>> {
         let mut tables: Vec<Arc<Table>> = Vec::new();
-        for target in &truncate.table_names {
+        for target in &truncate.tables {
             match self.find_table(&target.name) {
                 Ok(table) => {
                     self.view().need_of(table.oid, right::TRUNCATE)?;

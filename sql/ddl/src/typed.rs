@@ -4,7 +4,7 @@ use super::Ddl;
 use super::data_type::TypeLookup;
 use super::messages::not_of_kind;
 use catalog::{Attribute, Column, Oid, Table, Type, TypeBody};
-use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ObjectName};
+use grammar::ast::{AlterTableOperation, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -76,11 +76,9 @@ pub(super) fn check_change(table: &Table, operation: &AlterTableOperation) -> Sq
         AlterTableOperation::AddColumn { .. } => "cannot add column to typed table",
         AlterTableOperation::DropColumn { .. } => "cannot drop column from typed table",
         AlterTableOperation::RenameColumn { .. } => "cannot rename column of typed table",
-        AlterTableOperation::AlterColumn {
-            op: AlterColumnOperation::SetDataType { .. }, ..
-        } => "cannot alter column type of typed table",
+        AlterTableOperation::SetType(_) => "cannot alter column type of typed table",
         // The columns come from the type, so they cannot come from a parent.
-        AlterTableOperation::Inherit { .. } | AlterTableOperation::NoInherit { .. } => {
+        AlterTableOperation::Inherit(_) | AlterTableOperation::NoInherit(_) => {
             "cannot change inheritance of typed table"
         }
         // All other properties, such as constraints and defaults, are the table's own.

@@ -4,15 +4,14 @@
 use super::Ddl;
 use super::schema::{searched_schemas, split_schema};
 use catalog::{CatalogSnapshot, Header, IndexMethod, NameKind, Object, Oid, OperatorClass};
+use grammar::ast::{
+    CreateOperatorClass, DataType, DropOperatorClass, Ident, ObjectName, OperatorClassItem,
+};
 use sql::access::refused;
 use sql::common::names::{fold, parts};
 use sql::depend::{Address, OPERATOR_CLASS};
 use sql::resolve::operator_class::{builtin_default, named_method, no_class};
 use sql::resolve::statement_context::StatementContext;
-use sqlparser::ast::{
-    CreateOperatorClass, DataType, DropBehavior, DropOperatorClass, Ident, ObjectName,
-    OperatorClassItem,
-};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, oid, sqlstate};
 
@@ -67,8 +66,7 @@ impl Ddl<'_> {
             }
         }
 
-        let cascade = matches!(drop.drop_behavior, Some(DropBehavior::Cascade));
-        self.drop_with_dependents(&named, cascade).await
+        self.drop_with_dependents(&named, drop.cascade).await
     }
 
     pub(super) fn existing_class(&mut self, name: &ObjectName, method: &Ident) -> SqlResult<Oid> {

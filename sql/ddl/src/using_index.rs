@@ -1,15 +1,15 @@
 //! ALTER TABLE … ADD CONSTRAINT … USING INDEX: an index becomes a constraint.
 
 use super::Ddl;
-use super::constraints::{IndexPlan, modes, second_key};
+use super::constraints::{IndexPlan, second_key};
 use super::related::tables_needing;
 use super::rewrite::NoChange;
 use super::table_facts::has_primary_key;
 use base::codec::Direction;
 use catalog::{ForeignKey, Index, IndexColumn, Oid, Relation, Table};
+use grammar::ast::{ConstraintUsingIndex, Deferral};
 use sql::common::missing::no_object;
 use sql::common::names::fold;
-use sqlparser::ast::ConstraintUsingIndex;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -18,8 +18,8 @@ impl Ddl<'_> {
         &mut self,
         oid: Oid,
         using: &ConstraintUsingIndex,
-        is_primary: bool,
     ) -> SqlResult<()> {
+        let is_primary = using.is_primary;
         let old = self.lock_table(oid).await?;
         if old.is_partitioned() {
             let message =
@@ -43,7 +43,7 @@ impl Ddl<'_> {
         }
 
         // A transaction that has written all rows already can afford to put them in the order of their key.
-        let (is_deferrable, initially_deferred) = modes(using.characteristics.as_ref());
+        let Deferral { is_deferrable, initially_deferred } = using.deferral;
         if is_primary && !is_deferrable && self.tx.new_storages.contains(&old.storage_id) {
             return self.store_by(&old, (*old).clone(), name, index).await;
         }

@@ -2,24 +2,20 @@
 
 use super::messages::{column_named_twice, not_of_kind};
 use super::stored::relation_constant;
-use super::table_facts::is_materialized_view;
 use super::type_kinds::column_type_for;
 use super::{Ddl, alter, rename, view_options};
 use binder::notes::{Meaning, spliced};
 use binder::{BindContext, BoundView, Stored};
 use catalog::{Descriptor, Header, NameKind, Oid, View, ViewColumn};
+use grammar::ast::{CreateView, Expr, Query, Statement};
 use plan::Command;
 use sql::common::missing::missing_relation;
-use sql::common::names::{fold, simple};
+use sql::common::names::fold;
 use sql::common::place::unplaced;
 use sql::common::quote;
 use sql::copy::creates_table;
 use sql::depend::{Address, Graph, RELATION};
 use sql::state::errors::name_taken;
-use sqlparser::ast::{
-    AlterColumnOperation, AlterView, AlterViewOperation, CreateTableOptions, CreateView, Query,
-    Statement,
-};
 use std::ops::Range;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -49,9 +45,7 @@ impl Ddl<'_> {
             ..View::default()
         };
 
-        if let CreateTableOptions::With(options) = &create.options {
-            view_options::set(&mut view, options)?;
-        }
+        view_options::set(&mut view, &create.options)?;
 
         let check_option = view.check_option;
         self.put_view(create, existing, view).await?;
@@ -77,11 +71,6 @@ impl Ddl<'_> {
         match existing {
             Some(catalog::Relation::View(found)) if create.or_replace => {
                 self.replace_view(&found, view).await
-            }
-            Some(catalog::Relation::View(_)) if create.if_not_exists => {
-                let message = format!("relation \"{name}\" already exists, skipping");
-                self.notice(sqlstate::DUPLICATE_TABLE, message);
-                Ok(())
             }
             Some(_) if create.or_replace => Err(not_of_kind(&name, "a view")),
             Some(_) => Err(name_taken(NameKind::Relation, &name)),
@@ -114,7 +103,7 @@ pub(super) fn columns_of(create: &CreateView, bound: &BoundView) -> SqlResult<Ve
 
     // With fewer names than columns, the other columns keep the names of the query.
     for (column, named) in columns.iter_mut().zip(&create.columns) {
-        column.name = fold(&named.name);
+        column.name = fold(named);
     }
 
     check_names_differ(&columns)?;
@@ -134,78 +123,24 @@ fn check_names_differ(columns: &[ViewColumn]) -> SqlResult<()> {
 // ALTER VIEW.
 
 impl Ddl<'_> {
-    pub(super) async fn alter_view(&mut self, alter: &AlterView) -> SqlResult<()> {
-        if !self.is_there(&alter.name, alter.if_exists)? {
-            return Ok(());
-        }
-        let found = self.find_owned(&alter.name)?;
-        let is_materialized = is_materialized_view(&found);
-
-        // PostgreSQL renames columns of views of the other kind, too.
-        let is_any_kind = matches!(alter.operation, AlterViewOperation::RenameColumn { .. });
-        let kind = if alter.materialized { "a materialized view" } else { "a view" };
-        let wrong_kind = || not_of_kind(found.name(), kind);
-        if is_materialized != alter.materialized && !is_any_kind {
-            return Err(wrong_kind());
-        }
-        if is_materialized {
-            return self.alter_materialized_view(&found, &alter.operation).await;
-        }
-        let catalog::Relation::View(view) = &found else { return Err(wrong_kind()) };
-
-        self.change_view(&found, view, &alter.operation).await
-    }
-
-    /// Carries ALTER VIEW out. `relation` is the view.
-    async fn change_view(
-        &mut self,
-        relation: &catalog::Relation,
-        view: &View,
-        operation: &AlterViewOperation,
-    ) -> SqlResult<()> {
-        match operation {
-            AlterViewOperation::RenameTo { new_name } => {
-                self.rename_relation(relation, simple(new_name)).await
-            }
-            AlterViewOperation::RenameColumn { old_column_name, new_column_name } => {
-                let (from, to) = (fold(old_column_name), fold(new_column_name));
-                self.rename_view_column(view, &from, to).await
-            }
-            AlterViewOperation::SetSchema { schema_name } => {
-                self.move_to_schema(relation, &simple(schema_name)).await
-            }
-            AlterViewOperation::SetOptions { options } => {
-                self.change_options(view, |new| view_options::set(new, options)).await
-            }
-            AlterViewOperation::ResetOptions { options } => {
-                self.change_options(view, |new| view_options::reset(new, options)).await
-            }
-            AlterViewOperation::AlterColumn { column_name, op } => {
-                self.alter_view_column(view, &fold(column_name), op).await
-            }
-            other => Err(SqlError::not_supported(format!("ALTER VIEW {other} is not supported"))),
-        }
-    }
-
     /// The default that INSERT through a view gives a column.
-    pub(super) async fn alter_view_column(
+    pub(super) async fn set_view_default(
         &mut self,
         view: &View,
         name: &str,
-        operation: &AlterColumnOperation,
+        value: Option<&Expr>,
     ) -> SqlResult<()> {
         let Some(at) = view.columns.iter().position(|column| column.name == name) else {
             return Err(alter::missing_column(name, &view.name));
         };
 
-        let default = match operation {
-            AlterColumnOperation::SetDefault { value } => {
+        let default = match value {
+            Some(value) => {
                 let ty = view.columns[at].ty;
                 self.check_expression(value, None, Stored::Default, ty).map_err(unplaced)?;
                 self.default_text(value, ty)?
             }
-            AlterColumnOperation::DropDefault => None,
-            _ => return Err(not_of_kind(&view.name, "a table")),
+            None => None,
         };
 
         let set = |new: &mut View| {
@@ -358,26 +293,15 @@ impl Ddl<'_> {
         }
 
         // As it is kept.
-        let text = readable_text(self.sql, query);
-        let Ok(Statement::Query(query)) = grammar::parse_statement(&text) else {
-            return Err(cannot_be_kept());
+        let text = query.to_string();
+        let Statement::Query(query) = grammar::parse_statement(&text).map_err(unplaced)? else {
+            return Err(SqlError::internal("a query is printed as another statement"));
         };
         let context = BindContext::new(&text, &*view, &settings);
-        let bound = binder::bind_view(&query, &[], &context).map_err(|_| cannot_be_kept())?;
+        let bound = binder::bind_view(&query, &[], &context).map_err(unplaced)?;
         let edits: Vec<_> =
             bound.places.iter().filter_map(|(place, what)| kept_as(&text, place, what)).collect();
         Ok((grammar::with_operators(spliced(&text, &edits), &bound.operators), bound))
-    }
-}
-
-/// The text of a query from which the parser reads the same query again.
-fn readable_text(sql: &str, query: &Query) -> String {
-    let text = query.to_string();
-
-    // Some forms are read from the user's own text alone.
-    match is_read_as(&text, query) {
-        true => text,
-        false => grammar::defining_query(sql, query).unwrap_or(text),
     }
 }
 
@@ -402,20 +326,10 @@ pub(super) fn kept_as(
     Some((place.clone(), kept))
 }
 
-/// The query has been bound as it was written; its printed form, which is stored, says less.
-fn cannot_be_kept() -> SqlError {
-    SqlError::not_supported("this form of query is not supported in views")
-}
-
 /// A column as a query names it: behind its table, if that has a name.
 fn column_text((table, column): &(String, String)) -> String {
     match table.as_str() {
         "" => quote::identifier(column),
         table => format!("{}.{}", quote::identifier(table), quote::identifier(column)),
     }
-}
-
-/// True when the parser makes this query of the text.
-fn is_read_as(text: &str, query: &Query) -> bool {
-    matches!(grammar::parse_statement(text), Ok(Statement::Query(read)) if *read == *query)
 }

@@ -2,31 +2,18 @@
 
 use super::messages::{invalid_option_value, unknown_parameter};
 use catalog::{CheckOption, View};
-use sql::common::names::{fold, simple};
-use sqlparser::ast::{Ident, SqlOption};
-use types::{Settings, SqlError, SqlResult, SqlType};
+use grammar::ast::StorageParameter;
+use sql::common::names::simple;
+use types::{Settings, SqlResult, SqlType};
 
 /// Options that are true or false: whether conditions from outside may see rows that the view leaves out,
 /// and whether its tables are read as the role that runs the statement.
 const FLAGS: [&str; 2] = ["security_barrier", "security_invoker"];
 
 /// Sets options of a view.
-pub(super) fn set(view: &mut View, options: &[SqlOption]) -> SqlResult<()> {
+pub(super) fn set(view: &mut View, options: &[StorageParameter]) -> SqlResult<()> {
     for option in options {
-        let (name, value) = match option {
-            SqlOption::KeyValue { key, value } => (simple(key), value.to_string()),
-            SqlOption::Ident(name) => (simple(name), "true".to_owned()),
-            other => {
-                return Err(SqlError::not_supported(format!("option {other} is not supported")));
-            }
-        };
-
-        // Quotes make no difference: `'local'` means the same as `local`.
-        let value = value.trim_matches('\'').to_ascii_lowercase();
-        if name == "with_data" {
-            // WITH NO DATA of a materialised view arrives as an option.
-            continue;
-        }
+        let (name, value) = (simple(&option.name), option.text().to_ascii_lowercase());
         if name == "check_option" {
             view.check_option = Some(check_option(&value)?);
             continue;
@@ -49,8 +36,8 @@ pub(super) fn set(view: &mut View, options: &[SqlOption]) -> SqlResult<()> {
 }
 
 /// Takes options of a view back.
-pub(super) fn reset(view: &mut View, options: &[Ident]) -> SqlResult<()> {
-    for name in options.iter().map(fold) {
+pub(super) fn reset(view: &mut View, options: &[StorageParameter]) -> SqlResult<()> {
+    for name in options.iter().map(|option| simple(&option.name)) {
         match name.as_str() {
             "check_option" => view.check_option = None,
             name => take(view, name),

@@ -7,9 +7,9 @@ use super::Ddl;
 use super::column_type::NewType;
 use super::table_facts::is_computed_from;
 use catalog::{Column, Index, Table};
+use grammar::ast::Expr;
 use sql::common::names::fold;
 use sql::resolve::stored::columns_in;
-use sqlparser::ast::{CastKind, Expr};
 use types::typmod::numeric_parts;
 use types::{Oid, SqlType, oid};
 
@@ -38,12 +38,7 @@ impl Ddl<'_> {
             rest = match expr {
                 Expr::Identifier(name) if fold(name) == column.name => None,
                 Expr::Nested(inner) => Some(inner),
-                Expr::Cast {
-                    kind: CastKind::Cast | CastKind::DoubleColon,
-                    expr,
-                    data_type,
-                    ..
-                } => {
+                Expr::Cast { expr, data_type, .. } => {
                     let Ok(from) = self.part_type(data_type) else { return Conversion::Rewritten };
                     (to, found) = (from, found.max(between(from, to)));
                     Some(expr)

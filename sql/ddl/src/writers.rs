@@ -6,8 +6,8 @@
 use super::Ddl;
 use catalog::acl::right;
 use catalog::{Oid, Table, TableKind, TableLock};
+use grammar::ast::{AlterTableOperation, TableConstraint};
 use sql::state::errors::catalog_changed;
-use sqlparser::ast::{AlterTableOperation, TableConstraint};
 use types::SqlResult;
 
 impl Ddl<'_> {
@@ -82,11 +82,7 @@ pub(super) fn lets_others_lock_rows(operation: &AlterTableOperation) -> bool {
     use AlterTableOperation as Op;
     matches!(
         operation,
-        Op::AddConstraint { constraint: TableConstraint::ForeignKey(_), .. }
-            | Op::DisableTrigger { .. }
-            | Op::EnableTrigger { .. }
-            | Op::EnableAlwaysTrigger { .. }
-            | Op::EnableReplicaTrigger { .. }
+        Op::AddConstraint { constraint: TableConstraint::ForeignKey(_), .. } | Op::FireTrigger(..)
     ) || lets_others_write(operation)
 }
 
@@ -96,13 +92,14 @@ pub(super) fn lets_others_write(operation: &AlterTableOperation) -> bool {
     matches!(
         operation,
         // New rows are held to the constraint already.
-        Op::ValidateConstraint { .. }
+        Op::ValidateConstraint(_)
             // The partition itself is locked when its part of the work begins.
-            | Op::AttachPartitionOf { .. }
-            | Op::DetachPartitionOf { .. }
+            | Op::AttachPartition { .. }
+            | Op::DetachPartition { .. }
             // SET STATISTICS, CLUSTER ON and the like.
-            | Op::SetTblProperties { .. }
-            | Op::SetOptionsParens { .. }
-            | Op::ResetOptions { .. }
+            | Op::Storage(_)
+            | Op::Nothing(_)
+            | Op::SetOptions(_)
+            | Op::ResetOptions(_)
     )
 }

@@ -4,8 +4,8 @@ use crate::Ddl;
 use crate::rewrite::NoChange;
 use catalog::acl::right;
 use catalog::{Index, Table};
+use grammar::ast::TableConstraint;
 use sql::common::place::unplaced;
-use sqlparser::ast::TableConstraint;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::SqlResult;
@@ -33,14 +33,8 @@ impl Ddl<'_> {
         }
 
         // `ADD PRIMARY KEY USING INDEX i` makes an index that is there already the constraint's.
-        match constraint {
-            TableConstraint::PrimaryKeyUsingIndex(using) => {
-                return self.adopt_index(oid, using, true).await;
-            }
-            TableConstraint::UniqueUsingIndex(using) => {
-                return self.adopt_index(oid, using, false).await;
-            }
-            _ => {}
+        if let TableConstraint::UsingIndex(using) = constraint {
+            return self.adopt_index(oid, using).await;
         }
 
         self.add_constraint(&mut table, constraint, &mut taken).await.map_err(unplaced)?;

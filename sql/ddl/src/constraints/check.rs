@@ -5,9 +5,9 @@ use crate::columns::constraint_name;
 use crate::passes::reads_column;
 use binder::Stored;
 use catalog::{Check, Table};
+use grammar::ast::CheckConstraint;
 use sql::common::names::fold;
 use sql::resolve::stored;
-use sqlparser::ast::CheckConstraint;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
@@ -50,7 +50,9 @@ impl Ddl<'_> {
     fn merge_check(&self, table: &mut Table, check: &CheckConstraint, expr: &str) -> bool {
         let given = check.name.as_ref().map(fold);
         let is_same = |known: &&mut Check| {
-            known.is_inherited && Some(&known.name) == given.as_ref() && known.expr == *expr
+            known.is_inherited
+                && Some(&known.name) == given.as_ref()
+                && grammar::same_expression(&known.expr, expr)
         };
         if let Some(known) = table.checks.iter_mut().find(is_same) {
             known.is_inherited = false;

@@ -1,6 +1,5 @@
 //! FOREIGN KEY.
 
-use super::modes;
 use crate::Ddl;
 use crate::alter::shown_values;
 use crate::columns::{constraint_name, is_system_column};
@@ -8,12 +7,11 @@ use crate::table::fold_all;
 use crate::table_facts::joined_names;
 use catalog::acl::right;
 use catalog::{Column, ForeignKey, ForeignKeyAction, Index, Table, TableKind};
-use grammar::node::{columns_set_on_delete, sets_on_update};
+use grammar::ast::{
+    Deferral, ForeignKeyConstraint, Ident, KeyMatch, ObjectName, ReferentialAction,
+};
 use sql::common::names::{fold, simple};
 use sql::execute::violations::{mixed_nulls, orphan_rows};
-use sqlparser::ast::{
-    ConstraintReferenceMatchKind, ForeignKeyConstraint, Ident, ObjectName, ReferentialAction,
-};
 use std::sync::Arc;
 use types::cast::CastContext;
 use types::{Datum, Oid, SqlError, SqlResult, SqlState, SqlType, sqlstate};
@@ -48,10 +46,10 @@ impl Ddl<'_> {
 
         // Each column has to be comparable with the one that it refers to.
         check_key_types(&name, &own, &parent, &referenced)?;
-        let (is_deferrable, initially_deferred) = modes(key.characteristics.as_ref());
+        let Deferral { is_deferrable, initially_deferred } = key.deferral;
         let on_delete_columns = set_columns(key, &own, table)?;
         check_generated(key, &own)?;
-        if matches!(key.match_kind, Some(ConstraintReferenceMatchKind::Partial)) {
+        if key.match_kind == KeyMatch::Partial {
             self.warn(
                 sqlstate::WARNING,
                 "MATCH PARTIAL is not supported, so MATCH SIMPLE is used".into(),
@@ -65,10 +63,10 @@ impl Ddl<'_> {
             columns: own.iter().map(|c| c.id).collect(),
             references: parent.oid,
             referenced_columns: referenced,
-            on_delete: action(key.on_delete.as_ref()),
+            on_delete: action(key.on_delete),
             on_delete_columns,
-            on_update: action(key.on_update.as_ref()),
-            match_full: matches!(key.match_kind, Some(ConstraintReferenceMatchKind::Full)),
+            on_update: action(key.on_update),
+            match_full: key.match_kind == KeyMatch::Full,
             is_deferrable,
             initially_deferred,
             ..ForeignKey::default()
@@ -145,12 +143,8 @@ fn set_columns(
     own: &[Column],
     table: &Table,
 ) -> SqlResult<Vec<catalog::ColumnId>> {
-    if sets_on_update(key) {
-        return Err(no_list_on_update(key));
-    }
-
     let mut out = Vec::new();
-    for name in columns_set_on_delete(key) {
+    for name in &fold_all(&key.on_delete_columns) {
         let column = foreign_key_column(table, name)?;
         if !own.iter().any(|own| own.id == column.id) {
             let message = format!(
@@ -165,23 +159,13 @@ fn set_columns(
     Ok(out)
 }
 
-/// The error for `ON UPDATE SET NULL (a)`.
-fn no_list_on_update(key: &ForeignKeyConstraint) -> SqlError {
-    let action = match key.on_update {
-        Some(ReferentialAction::SetDefault) => "SET DEFAULT",
-        _ => "SET NULL",
-    };
-    let message = format!("a column list with {action} is only supported for ON DELETE actions");
-    SqlError::not_supported(message)
-}
-
-fn action(action: Option<&ReferentialAction>) -> ForeignKeyAction {
+fn action(action: ReferentialAction) -> ForeignKeyAction {
     match action {
-        None | Some(ReferentialAction::NoAction) => ForeignKeyAction::NoAction,
-        Some(ReferentialAction::Restrict) => ForeignKeyAction::Restrict,
-        Some(ReferentialAction::Cascade) => ForeignKeyAction::Cascade,
-        Some(ReferentialAction::SetNull) => ForeignKeyAction::SetNull,
-        Some(ReferentialAction::SetDefault) => ForeignKeyAction::SetDefault,
+        ReferentialAction::NoAction => ForeignKeyAction::NoAction,
+        ReferentialAction::Restrict => ForeignKeyAction::Restrict,
+        ReferentialAction::Cascade => ForeignKeyAction::Cascade,
+        ReferentialAction::SetNull => ForeignKeyAction::SetNull,
+        ReferentialAction::SetDefault => ForeignKeyAction::SetDefault,
     }
 }
 
@@ -199,7 +183,7 @@ fn missing_key_column_fk(name: &str) -> SqlError {
 fn check_generated(key: &ForeignKeyConstraint, own: &[Column]) -> SqlResult<()> {
     use ForeignKeyAction::{Cascade, SetDefault, SetNull};
 
-    let event = match (action(key.on_update.as_ref()), action(key.on_delete.as_ref())) {
+    let event = match (action(key.on_update), action(key.on_delete)) {
         _ if own.iter().all(|column| column.generated.is_none()) => return Ok(()),
         (Cascade | SetNull | SetDefault, _) => "ON UPDATE",
         (_, SetNull | SetDefault) => "ON DELETE",

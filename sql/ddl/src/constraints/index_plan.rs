@@ -6,10 +6,10 @@ use crate::columns::{constraint_exists, has_constraint};
 use crate::names::free_relation_name;
 use base::layout::PRIMARY_INDEX;
 use catalog::{ColumnId, Index, IndexColumn, IndexMethod, NameKind, Table};
+use grammar::ast::Ident;
 use sql::common::names::fold;
 use sql::deparse::index_text::index_column_names;
 use sql::state::errors::name_taken;
-use sqlparser::ast::Ident;
 use std::collections::BTreeSet;
 use types::{SqlError, SqlResult, sqlstate};
 

@@ -1,19 +1,15 @@
 //! PRIMARY KEY and UNIQUE.
 
 use super::index_plan::{IndexPlan, column_names};
-use super::modes;
 use crate::columns::is_system_column;
-use crate::index::direction_of;
 use crate::inherit::check_covers_partition_key;
 use crate::table_facts::has_primary_key;
 use crate::{Ddl, storage_options};
+use base::codec::Direction;
 use catalog::{Column, ColumnId, IndexColumn, IndexMethod, Table};
-use grammar::node;
+use grammar::ast::{Deferral, Ident, KeyConstraint, StorageParameter};
 use sql::common::names::fold;
 use sql::common::place::placed;
-use sqlparser::ast::{
-    Expr, Ident, IndexOption, NullsDistinctOption, PrimaryKeyConstraint, UniqueConstraint,
-};
 use std::collections::BTreeSet;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -22,7 +18,7 @@ impl Ddl<'_> {
     pub(super) async fn add_primary(
         &mut self,
         table: &mut Table,
-        key: &PrimaryKeyConstraint,
+        key: &KeyConstraint,
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<()> {
         let place = |e| self.place_constraint(e, &key.columns, "PRIMARY");
@@ -33,13 +29,13 @@ impl Ddl<'_> {
 
         // The index of a partition finds duplicates in this partition only.
         check_covers_partition_key(table, &columns, "PRIMARY KEY")?;
-        let given = key.name.as_ref().or(key.index_name.as_ref());
+        let given = key.name.as_ref();
 
         // The name of a primary key has no columns in it: `t_pkey`.
         let name = self.index_name(table, given, &[], "pkey", taken)?;
         let include = include_columns(table, &key.include)?;
-        let (is_deferrable, initially_deferred) = modes(key.characteristics.as_ref());
-        let options = index_parameters(&key.index_options)?;
+        let Deferral { is_deferrable, initially_deferred } = key.deferral;
+        let options = index_parameters(&key.options)?;
         if !is_deferrable {
             return self.add_primary_key(table, name, columns, include, options).await;
         }
@@ -64,16 +60,16 @@ impl Ddl<'_> {
     pub(super) async fn add_unique(
         &mut self,
         table: &mut Table,
-        unique: &UniqueConstraint,
+        unique: &KeyConstraint,
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<()> {
         let place = |e| self.place_constraint(e, &unique.columns, "UNIQUE");
         let columns = self.key_columns(table, &unique.columns, KeyKind::Unique).map_err(place)?;
         check_covers_partition_key(table, &columns, "UNIQUE")?;
-        let given = unique.name.as_ref().or(unique.index_name.as_ref());
+        let given = unique.name.as_ref();
         let include = include_columns(table, &unique.include)?;
         let names = column_names(table, &columns, &include);
-        let (is_deferrable, initially_deferred) = modes(unique.characteristics.as_ref());
+        let Deferral { is_deferrable, initially_deferred } = unique.deferral;
         let plan = IndexPlan {
             name: self.index_name(table, given, &names, "key", taken)?,
             columns,
@@ -83,21 +79,16 @@ impl Ddl<'_> {
             is_constraint: true,
             is_deferrable,
             initially_deferred,
-            nulls_not_distinct: unique.nulls_distinct == NullsDistinctOption::NotDistinct,
-            options: index_parameters(&unique.index_options)?,
+            nulls_not_distinct: unique.nulls_not_distinct,
+            options: index_parameters(&unique.options)?,
             ..IndexPlan::default()
         };
         self.add_index(table, plan).await.map(|_| ())
     }
 
     /// Adds the place of a PRIMARY KEY or UNIQUE to an error about it.
-    fn place_constraint(
-        &self,
-        error: SqlError,
-        columns: &[sqlparser::ast::IndexColumn],
-        word: &str,
-    ) -> SqlError {
-        let Some(Expr::Identifier(first)) = columns.first().map(|c| &c.column.expr) else {
+    fn place_constraint(&self, error: SqlError, columns: &[Ident], word: &str) -> SqlError {
+        let Some(first) = columns.first() else {
             return error;
         };
 
@@ -117,9 +108,9 @@ pub(crate) fn second_key(table: &Table) -> SqlError {
 }
 
 /// `WITH (fillfactor = 70)` behind PRIMARY KEY and UNIQUE.
-fn index_parameters(given: &[IndexOption]) -> SqlResult<Vec<String>> {
-    let (given, mut options) = (node::storage_options_of_key(given), Vec::new());
-    storage_options::set_of_index(&mut options, &given, IndexMethod::Btree)?;
+fn index_parameters(given: &[StorageParameter]) -> SqlResult<Vec<String>> {
+    let mut options = Vec::new();
+    storage_options::set_of_index(&mut options, given, IndexMethod::Btree)?;
     Ok(options)
 }
 
@@ -152,7 +143,7 @@ impl Ddl<'_> {
     fn key_columns(
         &self,
         table: &Table,
-        columns: &[sqlparser::ast::IndexColumn],
+        columns: &[Ident],
         kind: KeyKind,
     ) -> SqlResult<Vec<IndexColumn>> {
         if columns.len() > KEY_COLUMNS_MAX {
@@ -160,10 +151,7 @@ impl Ddl<'_> {
         }
 
         let mut out: Vec<IndexColumn> = Vec::with_capacity(columns.len());
-        for column in columns {
-            let Expr::Identifier(ident) = &column.column.expr else {
-                return Err(SqlError::not_supported("indexes on expressions are not supported"));
-            };
+        for ident in columns {
             let found = named_in_key(table, ident)?;
 
             if out.iter().any(|c| c.column == found.id) {
@@ -174,7 +162,7 @@ impl Ddl<'_> {
             self.class_of(IndexMethod::Btree, found.ty, None)?;
             out.push(IndexColumn {
                 collation: found.collation,
-                ..IndexColumn::new(found.id, direction_of(column))
+                ..IndexColumn::new(found.id, Direction::Asc)
             });
         }
         self.check_unique_order(table, &out)?;

@@ -26,9 +26,9 @@ pub(super) use key::{
 
 use super::Ddl;
 use catalog::Table;
-use sqlparser::ast::{ConstraintCharacteristics, DeferrableInitial, TableConstraint};
+use grammar::ast::TableConstraint;
 use std::collections::BTreeSet;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     /// Adds constraints to a table that is not in use yet; checks no rows.
@@ -58,44 +58,15 @@ impl Ddl<'_> {
         constraint: &TableConstraint,
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<()> {
-        check_modes(constraint)?;
         match constraint {
             TableConstraint::PrimaryKey(key) => self.add_primary(table, key, taken).await,
             TableConstraint::Unique(unique) => self.add_unique(table, unique, taken).await,
             TableConstraint::Check(check) => self.add_check(table, check).await,
             TableConstraint::ForeignKey(key) => self.add_foreign_key(table, key).await,
             TableConstraint::Exclude(exclude) => self.add_exclusion(table, exclude, taken).await,
-            other => Err(SqlError::not_supported(format!("{other} is not supported"))),
+            TableConstraint::UsingIndex(_) => {
+                Err(SqlError::not_supported("cannot use an existing index in CREATE TABLE"))
+            }
         }
-    }
-}
-
-/// DEFERRABLE and INITIALLY DEFERRED, which says the first one too.
-pub(super) fn modes(characteristics: Option<&ConstraintCharacteristics>) -> (bool, bool) {
-    let Some(said) = characteristics else { return (false, false) };
-    let is_deferred = matches!(said.initially, Some(DeferrableInitial::Deferred));
-    (said.deferrable.unwrap_or(is_deferred), is_deferred)
-}
-
-/// A constraint that is checked later has to be DEFERRABLE.
-fn check_modes(constraint: &TableConstraint) -> SqlResult<()> {
-    let characteristics = match constraint {
-        TableConstraint::PrimaryKey(key) => key.characteristics.as_ref(),
-        TableConstraint::Unique(key) => key.characteristics.as_ref(),
-        TableConstraint::ForeignKey(key) => key.characteristics.as_ref(),
-        TableConstraint::Exclude(key) => key.characteristics.as_ref(),
-        _ => None,
-    };
-
-    match characteristics {
-        Some(ConstraintCharacteristics {
-            deferrable: Some(false),
-            initially: Some(DeferrableInitial::Deferred),
-            ..
-        }) => {
-            let message = "constraint declared INITIALLY DEFERRED must be DEFERRABLE";
-            Err(SqlError::new(sqlstate::SYNTAX_ERROR, message))
-        }
-        _ => Ok(()),
     }
 }

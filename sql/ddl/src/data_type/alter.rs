@@ -4,42 +4,36 @@ use super::super::Ddl;
 use super::find::TypeLookup;
 use super::labels;
 use catalog::{Descriptor, Type, TypeBody};
+use grammar::ast::{NewLabel, ObjectName};
 use sql::access::refused;
 use sql::common::names::fold;
-use sqlparser::ast::{AlterType, AlterTypeAddValue, AlterTypeOperation, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    pub(crate) async fn alter_type(&mut self, alter: &AlterType) -> SqlResult<()> {
-        match &alter.operation {
-            AlterTypeOperation::Rename(rename) => {
-                let ty = self.own_type(&alter.name)?;
-                self.rename_type(&ty, fold(&rename.new_name)).await
-            }
-            AlterTypeOperation::AddValue(add) => self.add_value(&alter.name, add).await,
-            AlterTypeOperation::RenameValue(rename) => {
-                let ty = self.enum_type(&alter.name)?;
-                self.free_label(&ty, &rename.to.value).await?;
+    pub(crate) async fn rename_label(
+        &mut self,
+        name: &ObjectName,
+        from: &str,
+        to: &str,
+    ) -> SqlResult<()> {
+        let ty = self.enum_type(name)?;
+        self.free_label(&ty, to).await?;
 
-                // Rows hold the key of a label, not its name, so they stay as they are.
-                self.change_type(&ty, |ty| match &mut ty.body {
-                    TypeBody::Enum(body) => {
-                        labels::rename(body, &rename.from.value, &rename.to.value)
-                    }
-                    _ => Ok(()),
-                })
-                .await
-            }
-        }
+        // Rows hold the key of a label, not its name, so they stay as they are.
+        self.change_type(&ty, |ty| match &mut ty.body {
+            TypeBody::Enum(body) => labels::rename(body, from, to),
+            _ => Ok(()),
+        })
+        .await
     }
 
-    async fn add_value(&mut self, name: &ObjectName, add: &AlterTypeAddValue) -> SqlResult<()> {
+    pub(crate) async fn add_value(&mut self, name: &ObjectName, add: &NewLabel) -> SqlResult<()> {
         let ty = self.enum_type(name)?;
 
         // All nodes have to know the label before a value can have it.
         self.announce_label(&ty, add).await?;
-        let label = add.value.value.clone();
+        let label = add.label.clone();
         self.free_label(&ty, &label).await?;
 
         let mut is_new = false;

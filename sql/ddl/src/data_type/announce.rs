@@ -9,19 +9,15 @@
 use super::super::Ddl;
 use super::labels;
 use catalog::{CatalogChanges, Descriptor, Type, TypeBody, changes, store};
+use grammar::ast::NewLabel;
 use sql::state::errors;
-use sqlparser::ast::AlterTypeAddValue;
 use txn::Isolation;
 use types::SqlResult;
 
 impl Ddl<'_> {
     /// Announces a label. A transaction that has changed the type before holds its lock, and one with a
     /// snapshot could not change it afterwards: there the label is announced with the commit.
-    pub(super) async fn announce_label(
-        &mut self,
-        ty: &Type,
-        add: &AlterTypeAddValue,
-    ) -> SqlResult<()> {
+    pub(super) async fn announce_label(&mut self, ty: &Type, add: &NewLabel) -> SqlResult<()> {
         let has_snapshot = self.tx.txn.isolation() != Isolation::ReadCommitted;
         if has_snapshot || self.tx.changes.has_changed(ty.oid) {
             return Ok(());

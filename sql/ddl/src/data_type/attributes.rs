@@ -6,11 +6,11 @@ use crate::Ddl;
 use crate::messages::{not_of_kind, type_in_use};
 use crate::rename::column_exists;
 use catalog::{CompositeBody, Descriptor, Type, TypeBody};
+use grammar::ast::{AttributeDef, DataType, Ident, ObjectName};
 use grammar::utility::TypeChange;
 use sql::common::missing::missing_relation;
 use sql::common::names::fold;
 use sql::depend::{Address, TYPE};
-use sqlparser::ast::{DataType, Ident, ObjectName};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
@@ -76,16 +76,15 @@ impl Ddl<'_> {
             return Err(not_of_kind(&ty.name, "a composite type"));
         };
 
-        if let TypeChange::AddAttribute { name, data_type }
-        | TypeChange::AlterAttribute { name, data_type } = change
-            && let DataType::Collate(_, collation) = data_type
+        if let TypeChange::AddAttribute(attribute) | TypeChange::AlterAttribute(attribute) = change
+            && let Some(collation) = &attribute.collation
         {
-            self.warn_of_collation(name, collation);
+            self.warn_of_collation(&attribute.name, collation);
         }
 
         let mut body = body.clone();
         match change {
-            TypeChange::AddAttribute { name, data_type } => {
+            TypeChange::AddAttribute(AttributeDef { name, data_type, .. }) => {
                 self.add_new_attribute(ty, &mut body, name, data_type)?;
             }
             TypeChange::DropAttribute { name, if_exists } => {
@@ -93,7 +92,7 @@ impl Ddl<'_> {
                     return Ok(());
                 }
             }
-            TypeChange::AlterAttribute { name, data_type } => {
+            TypeChange::AlterAttribute(AttributeDef { name, data_type, .. }) => {
                 let name = fold(name);
                 let at = position(&body, &name).ok_or_else(|| missing(&name, Some(&ty.name)))?;
                 // Stored values would keep the old type of the field.

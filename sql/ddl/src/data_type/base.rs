@@ -7,11 +7,11 @@ use super::layout::set_layout;
 use crate::function::is_switched_on;
 use crate::messages::conflicting_options;
 use catalog::{BaseBody, Descriptor, Oid, Type, TypeBody};
+use grammar::ast::{Ident, ObjectName};
 use grammar::utility::aggregate::AggregateValue;
 use sql::access::refused;
 use sql::common::names::fold;
 use sql::routine::language::internal_function;
-use sqlparser::ast::{Ident, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, TypeInfo, oid, sqlstate};
 

@@ -4,37 +4,33 @@ use super::super::Ddl;
 use super::labels;
 use crate::messages::column_named_twice;
 use catalog::{Attribute, BaseBody, CompositeBody, Header, NameKind, Oid, Type, TypeBody};
+use grammar::ast::{AttributeDef, DataType, Ident, ObjectName, TypeDefinition};
 use sql::common::names::{NAME_BYTES_MAX, fold};
 use sql::state::errors::name_taken;
-use sqlparser::ast::{
-    Ident, ObjectName, UserDefinedTypeCompositeAttributeDef, UserDefinedTypeRepresentation,
-};
 use types::SqlResult;
 
 impl Ddl<'_> {
     pub(crate) async fn create_type(
         &mut self,
         name: &ObjectName,
-        representation: Option<&UserDefinedTypeRepresentation>,
+        definition: &TypeDefinition,
     ) -> SqlResult<()> {
         let (schema, name) = self.schema_for(name, false).await?;
         self.check_type_is_new(schema.oid, &name)?;
 
-        let body = match representation {
-            Some(UserDefinedTypeRepresentation::Enum { labels }) => {
+        let body = match definition {
+            TypeDefinition::Enum(labels) => {
                 TypeBody::Enum(self.with_hash_oids(labels::new_body(labels)?)?)
             }
-            Some(UserDefinedTypeRepresentation::Composite { attributes }) => {
+            TypeDefinition::Composite(attributes) => {
                 TypeBody::Composite(self.composite_body(attributes)?)
             }
             // A range type comes with a second one, for sets of ranges.
-            Some(UserDefinedTypeRepresentation::Range { options }) => {
+            TypeDefinition::Range(options) => {
                 return self.create_range_type(schema.oid, &name, options).await;
             }
             // Functions can name the type before it has any.
-            Some(UserDefinedTypeRepresentation::SqlDefinition { .. }) | None => {
-                TypeBody::Base(shell())
-            }
+            TypeDefinition::Shell => TypeBody::Base(shell()),
         };
         self.new_type(schema.oid, &name, body).await.map(|_| ())
     }
@@ -84,10 +80,7 @@ impl Ddl<'_> {
         }
     }
 
-    fn composite_body(
-        &mut self,
-        attributes: &[UserDefinedTypeCompositeAttributeDef],
-    ) -> SqlResult<CompositeBody> {
+    fn composite_body(&mut self, attributes: &[AttributeDef]) -> SqlResult<CompositeBody> {
         let mut body = CompositeBody::default();
         for attribute in attributes {
             self.add_attribute(&mut body, &attribute.name, &attribute.data_type)?;
@@ -101,10 +94,9 @@ impl Ddl<'_> {
 
     /// Attributes have the collation of their type.
     pub(super) fn warn_of_collation(&mut self, attribute: &Ident, collation: &ObjectName) {
-        let is_same = match collation.0.last().and_then(|part| part.as_ident()).map(fold).as_deref()
-        {
-            Some("default") => true,
-            Some("C" | "POSIX") => !plan::CatalogView::has_locale(&*self.view()),
+        let is_same = match fold(collation.last()).as_str() {
+            "default" => true,
+            "C" | "POSIX" => !plan::CatalogView::has_locale(&*self.view()),
             _ => false,
         };
         if !is_same {
@@ -119,7 +111,7 @@ impl Ddl<'_> {
         &mut self,
         body: &mut CompositeBody,
         name: &Ident,
-        data_type: &sqlparser::ast::DataType,
+        data_type: &DataType,
     ) -> SqlResult<()> {
         let name = fold(name);
         if body.attributes.iter().any(|known| known.name == name) {

@@ -4,10 +4,10 @@ use super::super::{Ddl, is_missing};
 use crate::messages::{not_of_kind, required_by_system};
 use crate::schema::{check_schema_exists, reaches_built_in};
 use catalog::{Oid, Type, TypeBody};
+use grammar::ast::{DataType, ObjectName};
 use plan::CatalogView;
 use sql::common::missing::no_object;
 use sql::depend::{Address, TYPE};
-use sqlparser::ast::{DataType, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType};
 

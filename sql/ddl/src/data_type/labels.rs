@@ -3,19 +3,19 @@
 use super::texts::{texts_of, users_of};
 use crate::Ddl;
 use catalog::{BoundKind, Descriptor, EnumBody, Label, Table, Type, TypeBody};
+use grammar::ast::{LabelPosition, NewLabel};
 use sql::common::names::NAME_BYTES_MAX;
 use sql::depend::{Address, TYPE};
 use sql::resolve::statement_context::StatementContext;
-use sqlparser::ast::{AlterTypeAddValue, AlterTypeAddValuePosition, Ident};
 use std::sync::Arc;
 use types::{Settings, SqlError, SqlResult, SqlType, first_keys, key_between, sqlstate, text};
 
 /// The labels of a new type.
-pub(super) fn new_body(labels: &[Ident]) -> SqlResult<EnumBody> {
+pub(super) fn new_body(labels: &[String]) -> SqlResult<EnumBody> {
     let mut body = EnumBody::default();
     for (label, key) in labels.iter().zip(first_keys(labels.len())) {
-        check_label(&label.value)?;
-        if position(&body, &label.value).is_some() {
+        check_label(label)?;
+        if position(&body, label).is_some() {
             let message =
                 "duplicate key value violates unique constraint \"pg_enum_typid_label_index\"";
             return Err(SqlError::new(sqlstate::UNIQUE_VIOLATION, message));
@@ -23,7 +23,7 @@ pub(super) fn new_body(labels: &[Ident]) -> SqlResult<EnumBody> {
 
         // `pg_enum` shows the order of the labels as numbers from 1 on.
         let order = Some((body.labels.len() as f32 + 1.0).to_bits());
-        body.labels.push(Label { name: label.value.clone(), key, order, ..Label::default() });
+        body.labels.push(Label { name: label.clone(), key, order, ..Label::default() });
     }
     Ok(body)
 }
@@ -51,9 +51,9 @@ impl Ddl<'_> {
 }
 
 /// Adds a label that no value can have yet; false when it cannot be added.
-pub(super) fn add_pending(body: &mut EnumBody, wanted: &AlterTypeAddValue) -> bool {
+pub(super) fn add_pending(body: &mut EnumBody, wanted: &NewLabel) -> bool {
     // One that an earlier statement has left behind may stand at another place.
-    let name = &wanted.value.value;
+    let name = &wanted.label;
     body.labels.retain(|label| !(label.is_pending && label.name == *name));
     let is_added = matches!(add(body, wanted), Ok(true));
     for label in body.labels.iter_mut().filter(|label| is_added && label.name == *name) {
@@ -63,17 +63,17 @@ pub(super) fn add_pending(body: &mut EnumBody, wanted: &AlterTypeAddValue) -> bo
 }
 
 /// Adds a label at its place; false when it is there already and that does not matter.
-pub(super) fn add(body: &mut EnumBody, add: &AlterTypeAddValue) -> SqlResult<bool> {
-    let name = &add.value.value;
+pub(super) fn add(body: &mut EnumBody, add: &NewLabel) -> SqlResult<bool> {
+    let name = &add.label;
     check_label(name)?;
     if position(body, name).is_some() {
         return if add.if_not_exists { Ok(false) } else { Err(exists(name)) };
     }
 
     let at = match &add.position {
-        None => body.labels.len(),
-        Some(AlterTypeAddValuePosition::Before(label)) => existing(body, &label.value)?,
-        Some(AlterTypeAddValuePosition::After(label)) => existing(body, &label.value)? + 1,
+        LabelPosition::Last => body.labels.len(),
+        LabelPosition::Before(label) => existing(body, label)?,
+        LabelPosition::After(label) => existing(body, label)? + 1,
     };
 
     // An announced label is known to all nodes already. From now on values can have it.

@@ -2,7 +2,7 @@
 
 use super::super::Ddl;
 use catalog::{Header, Oid, RangeBody, Type, TypeBody};
-use sqlparser::ast::{ObjectName, UserDefinedTypeRangeOption};
+use grammar::ast::{ObjectName, RangeOption};
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// What CREATE TYPE … AS RANGE says.
@@ -15,30 +15,27 @@ struct RangeOptions {
 }
 
 impl Ddl<'_> {
-    async fn range_options(
-        &mut self,
-        options: &[UserDefinedTypeRangeOption],
-    ) -> SqlResult<RangeOptions> {
+    async fn range_options(&mut self, options: &[RangeOption]) -> SqlResult<RangeOptions> {
         let mut subtype = None;
         let mut multirange = None;
         let mut difference = None;
         let mut collation = None;
         for option in options {
             match option {
-                UserDefinedTypeRangeOption::Subtype(ty) => {
+                RangeOption::Subtype(ty) => {
                     subtype = Some(binder::data_type(ty, &*self.view())?.oid);
                 }
-                UserDefinedTypeRangeOption::MultirangeTypeName(name) => {
+                RangeOption::MultirangeTypeName(name) => {
                     let (schema, name) = self.schema_for(name, false).await?;
                     multirange = Some((schema.oid, name));
                 }
-                UserDefinedTypeRangeOption::SubtypeDiff(name) => difference = Some(name),
-                UserDefinedTypeRangeOption::Collation(name) => collation = Some(name),
+                RangeOption::SubtypeDiff(name) => difference = Some(name),
+                RangeOption::Collation(name) => collation = Some(name),
                 // Values have one order each.
-                UserDefinedTypeRangeOption::SubtypeOpClass(class) => {
+                RangeOption::SubtypeOpClass(class) => {
                     self.warn(sqlstate::WARNING, format!("subtype_opclass {class} has no effect"));
                 }
-                UserDefinedTypeRangeOption::Canonical(_) => {
+                RangeOption::Canonical(_) => {
                     return Err(SqlError::not_supported(
                         "canonical functions of range types are not supported",
                     ));
@@ -68,7 +65,7 @@ impl Ddl<'_> {
         &mut self,
         schema: Oid,
         name: &str,
-        options: &[UserDefinedTypeRangeOption],
+        options: &[RangeOption],
     ) -> SqlResult<()> {
         let RangeOptions { subtype, multirange: named, difference, collation } =
             self.range_options(options).await?;

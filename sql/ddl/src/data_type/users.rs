@@ -2,8 +2,8 @@
 
 use super::super::Ddl;
 use catalog::{Object, Oid, Table, Type};
+use grammar::ast::{AlterTableOperation, AttributeDef, ColumnDef, ColumnType};
 use grammar::utility::TypeChange;
-use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ColumnDef, DataType, Ident};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -42,7 +42,7 @@ impl Ddl<'_> {
             let operation = on_column(change);
             match &operation {
                 // As in ALTER TABLE, a change of types is a step of its own.
-                Some(new_type @ AlterTableOperation::AlterColumn { .. }) => {
+                Some(new_type @ AlterTableOperation::SetType(_)) => {
                     Box::pin(self.alter_types(table.oid, &[new_type], false)).await?;
                 }
                 Some(other) => Box::pin(self.alter_family(table.oid, other, false)).await?,
@@ -59,37 +59,25 @@ impl Ddl<'_> {
 
 /// What a change of a field is for the column of a typed table.
 fn on_column(change: &TypeChange) -> Option<AlterTableOperation> {
-    let column_def = |name: &Ident, data_type: &DataType| ColumnDef {
-        name: name.clone(),
-        data_type: data_type.clone(),
-        options: Vec::new(),
-    };
-    Some(match change {
-        TypeChange::AddAttribute { name, data_type } => AlterTableOperation::AddColumn {
-            column_keyword: true,
-            if_not_exists: false,
-            column_def: column_def(name, data_type),
-            column_position: None,
-        },
-        TypeChange::DropAttribute { name, .. } => AlterTableOperation::DropColumn {
-            has_column_keyword: true,
-            column_names: vec![name.clone()],
-            if_exists: true,
-            // The command on the type has said CASCADE: without it no typed table changes.
-            drop_behavior: Some(sqlparser::ast::DropBehavior::Cascade),
-        },
-        TypeChange::AlterAttribute { name, data_type } => AlterTableOperation::AlterColumn {
-            column_name: name.clone(),
-            op: AlterColumnOperation::SetDataType {
-                data_type: data_type.clone(),
+    Some(match change.clone() {
+        TypeChange::AddAttribute(AttributeDef { name, data_type, .. }) => {
+            let column_def = ColumnDef { name, data_type: Some(data_type), options: Vec::new() };
+            AlterTableOperation::AddColumn { column_def, if_not_exists: false }
+        }
+
+        // The command on the type has said CASCADE: without it no typed table changes.
+        TypeChange::DropAttribute { name, .. } => {
+            AlterTableOperation::DropColumn { column_name: name, if_exists: true, cascade: true }
+        }
+        TypeChange::AlterAttribute(AttributeDef { name, data_type, .. }) => {
+            AlterTableOperation::SetType(ColumnType {
+                column_name: name,
+                data_type,
+                collation: None,
                 using: None,
-                had_set: false,
-            },
-        },
-        TypeChange::RenameAttribute { from, to } => AlterTableOperation::RenameColumn {
-            old_column_name: from.clone(),
-            new_column_name: to.clone(),
-        },
+            })
+        }
+        TypeChange::RenameAttribute { from, to } => AlterTableOperation::RenameColumn { from, to },
         TypeChange::SetSchema(_) => return None,
     })
 }

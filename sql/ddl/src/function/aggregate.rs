@@ -10,12 +10,12 @@ use catalog::{
     Parallel, Parameter, ParameterMode,
 };
 use functions::postgres::procs;
+use grammar::ast::{DataType, Ident, ObjectName};
 use grammar::function_reference;
 use grammar::utility::aggregate::{AggregateValue, CreateAggregate};
 use grammar::utility::function::{self, Mode};
 use sql::common::missing::no_object;
 use sql::depend::FUNCTION;
-use sqlparser::ast::{DataType, Ident, ObjectName};
 use std::sync::Arc;
 use types::cast::CastContext;
 use types::{BUILT_IN_MAX, SqlError, SqlResult, SqlType, TypeKind, oid, sqlstate};
@@ -115,7 +115,7 @@ impl Ddl<'_> {
                 _ => Ok(vec![Parameter {
                     name: String::new(),
                     mode: ParameterMode::In,
-                    ty: self.type_named(type_of(base)?)?,
+                    ty: self.type_or_shell(type_of(base)?)?,
                     default: None,
                     unknown: Default::default(),
                 }]),
@@ -437,7 +437,7 @@ impl Ddl<'_> {
         let (Some(state), Some(step)) = (said.state, said.step) else {
             return Err(SqlError::internal("an aggregate without a state"));
         };
-        let state = self.type_named(type_of(state)?)?.oid;
+        let state = self.type_or_shell(type_of(state)?)?.oid;
         check_state(state, inputs, "transition")?;
 
         // PostgreSQL asks for USAGE on the types of the state and of the arguments.
@@ -475,7 +475,7 @@ impl Ddl<'_> {
         else {
             return Ok(());
         };
-        let state = self.type_named(type_of(state)?)?.oid;
+        let state = self.type_or_shell(type_of(state)?)?.oid;
         check_state(state, inputs, "moving-aggregate transition")?;
         let arguments = step_arguments(state, inputs);
 

@@ -7,12 +7,12 @@ use crate::view::kept_as;
 use binder::Uses;
 use binder::notes::spliced;
 use catalog::{Function, Oid, ViewSource};
+use grammar::ast::{Dml, Statement};
 use grammar::utility::function::{Body, CreateFunction};
-use grammar::{Locator, Parsed};
+use grammar::{Locator, ParsedStatement};
 use sql::access::{built_in, refused};
 use sql::common::missing::no_object;
 use sql::routine::language::{EXTENSION, INTERNAL, internal_function, is_language};
-use sqlparser::ast::Statement;
 use types::{SqlError, SqlResult, oid, sqlstate};
 
 impl Ddl<'_> {
@@ -102,7 +102,7 @@ pub(super) fn check_not_polymorphic(function: &Function) -> SqlResult<()> {
 }
 
 /// The body goes on to mean the same when anything that it names gets another name. `uses`: what it names, by statement.
-pub(super) fn keep_names(function: &mut Function, statements: &[Parsed], uses: Vec<Uses>) {
+pub(super) fn keep_names(function: &mut Function, statements: &[ParsedStatement], uses: Vec<Uses>) {
     // Only these statements are printed from what they mean. Others show their text, which has to read well.
     let printed = statements.iter().zip(&uses).filter(|(parsed, _)| is_printed(parsed));
 
@@ -124,7 +124,9 @@ pub(super) fn keep_names(function: &mut Function, statements: &[Parsed], uses: V
 }
 
 /// True for a statement of a body that is printed from what it means.
-fn is_printed(parsed: &Parsed) -> bool {
-    use Statement::{Delete, Insert, Query, Update};
-    matches!(parsed.node(), Some(Query(_) | Insert(_) | Update(_) | Delete(_)))
+fn is_printed(parsed: &ParsedStatement) -> bool {
+    match &parsed.ast {
+        Statement::Dml(dml) => !matches!(**dml, Dml::Merge(_)),
+        other => matches!(other, Statement::Query(_)),
+    }
 }

@@ -5,8 +5,8 @@ use crate::messages::with_article;
 use crate::schema::{check_schema_exists, searched_schemas};
 use crate::type_kinds::type_list;
 use catalog::{Function, FunctionKind, Oid};
+use grammar::ast::ObjectName;
 use grammar::utility::function::{FunctionName, Mode, RoutineKind};
-use sqlparser::ast::ObjectName;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

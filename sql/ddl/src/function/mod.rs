@@ -15,13 +15,12 @@ pub(super) use aggregate::is_switched_on;
 use super::Ddl;
 use body::{check_not_polymorphic, keep_names};
 use catalog::{Descriptor, Function, FunctionKind, Header, Oid, Parameter, ParameterMode};
-use grammar::utility::function::{CreateFunction, column_of};
+use grammar::utility::function::{CreateFunction, ParameterType};
 use sql::common::missing::missing_relation;
 use sql::common::names::parts;
 use sql::resolve::statement_context::{StatementContext, make_view};
 use sql::routine::language::{check_body, needs_of_body, read_body, type_of_column, uses_of_body};
 use sql::state::identity::set_parameter;
-use sqlparser::ast::DataType;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -111,11 +110,14 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn type_named(&mut self, ty: &DataType) -> SqlResult<SqlType> {
+    fn type_named(&mut self, ty: &ParameterType) -> SqlResult<SqlType> {
         let view = self.view();
 
         // `t.a%TYPE` stands for the type of a column.
-        let Some(column) = column_of(ty) else { return self.type_or_shell(ty) };
+        let column = match ty {
+            ParameterType::Type(ty) => return self.type_or_shell(ty),
+            ParameterType::OfColumn(column) => column,
+        };
         let (path, shown) = (parts(column), column.to_string());
         let Some(found) = type_of_column(&view, &path)? else {
             let table = path.split_last().map_or_else(String::new, |(_, path)| path.join("."));

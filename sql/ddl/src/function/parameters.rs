@@ -4,10 +4,10 @@ use super::super::alter_column::type_text;
 use super::{Ddl, invalid};
 use crate::type_kinds::is_pseudo_type;
 use catalog::{Parameter, ParameterMode, UnknownFields};
+use grammar::ast::Expr;
 use grammar::utility::function;
 use grammar::utility::function::Mode;
 use sql::common::names::fold;
-use sqlparser::ast::Expr;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// PostgreSQL's limit.

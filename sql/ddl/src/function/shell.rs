@@ -5,17 +5,17 @@ use super::{Ddl, invalid};
 use crate::data_type::TypeLookup;
 use binder::data_type;
 use catalog::Function;
-use grammar::utility::function::{CreateFunction, FunctionOption};
+use grammar::ast::{DataType, TypeDefinition};
+use grammar::utility::function::{CreateFunction, FunctionOption, ParameterType};
 use sql::common::names::fold;
 use sql::routine::language::INTERNAL;
-use sqlparser::ast::DataType;
 use types::{Severity, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     /// The type of a parameter or a result.
     pub(super) fn type_or_shell(&mut self, ty: &DataType) -> SqlResult<SqlType> {
-        if let DataType::Custom(name, modifiers) = ty
-            && modifiers.is_empty()
+        if let Some(name) = ty.as_named()
+            && ty.modifiers.is_empty()
             && let Ok(TypeLookup::Type(found)) = self.find_type(name)
             && is_shell(SqlType::new(found.oid))
         {
@@ -27,15 +27,16 @@ impl Ddl<'_> {
     /// An input function may come before the type that it makes: then there is a shell of that from now on.
     pub(super) async fn make_shell_of_result(&mut self, create: &CreateFunction) -> SqlResult<()> {
         let Some(returns) = create.returns.as_ref() else { return Ok(()) };
-        let DataType::Custom(name, modifiers) = &returns.ty else { return Ok(()) };
+        let ParameterType::Type(ty) = &returns.ty else { return Ok(()) };
+        let Some(name) = ty.as_named() else { return Ok(()) };
 
         // Only functions in the language `internal` can read the values of a new type.
-        if !modifiers.is_empty() || !create.options.iter().any(is_language_internal) {
+        if !ty.modifiers.is_empty() || !create.options.iter().any(is_language_internal) {
             return Ok(());
         }
 
         // Any other error is reported later, when the result is looked up again.
-        match self.type_or_shell(&returns.ty) {
+        match self.type_or_shell(ty) {
             Err(error) if error.code == sqlstate::UNDEFINED_OBJECT => {}
             _ => return Ok(()),
         }
@@ -43,7 +44,7 @@ impl Ddl<'_> {
         let notice = SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
             .with_detail("Creating a shell type definition.");
         self.tell(Severity::Notice, notice);
-        self.create_type(name, None).await
+        self.create_type(name, &TypeDefinition::Shell).await
     }
 
     /// Only functions that read and write values can do with the name of a type alone.

@@ -6,11 +6,11 @@ use super::{invalid, wanted};
 use crate::schema::existing_schema;
 use catalog::acl::AclKind;
 use catalog::{AclItem, DefaultAcl, Descriptor, Oid, Role, UnknownFields};
+use grammar::ast::Ident;
 use grammar::utility::grant::{Grant, GrantKind};
 use grammar::utility::role::RoleName;
 use sql::access::acl_kind;
 use sql::common::names::fold;
-use sqlparser::ast::Ident;
 use types::SqlResult;
 
 impl Ddl<'_> {

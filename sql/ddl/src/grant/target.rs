@@ -7,12 +7,12 @@ use crate::messages::not_of_kind;
 use crate::schema::existing_schema;
 use catalog::{Descriptor, Function, FunctionKind, Oid, Relation, TypeBody};
 use functions::postgres::{Proc, procs};
+use grammar::ast::{Ident, ObjectName};
 use grammar::utility::function::{FunctionName, RoutineKind};
 use grammar::utility::grant::{GrantKind, GrantTarget};
 use sql::access::built_in::{FUNCTIONS, LANGUAGES, TYPES, language};
 use sql::common::missing::no_object;
 use sql::common::names::fold;
-use sqlparser::ast::{Ident, ObjectName};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// An object whose privileges change.

@@ -21,12 +21,12 @@ use catalog::{
 };
 use futures::channel::oneshot;
 use futures::future::select;
+use grammar::ast::CreateIndex;
 use sql::deparse::partition_text::ancestors;
 use sql::depend::{Address, RELATION};
 use sql::state::errors::{self, catalog_changed};
 use sql::transaction::{Transaction, begin};
 use sql::utility::check::is_about_data;
-use sqlparser::ast::CreateIndex;
 use std::collections::BTreeSet;
 use std::mem::swap;
 use std::pin::pin;

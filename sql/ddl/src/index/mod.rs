@@ -24,21 +24,20 @@ use binder::Stored;
 use catalog::acl::right;
 use catalog::{ColumnId, Index, IndexColumn, IndexMethod, Oid, Table};
 use executor::{Kv, RowExpr};
-use grammar::node;
+use grammar::ast::{CreateIndex, Expr, Ident, IndexElement, ObjectName};
 use grammar::utility::IndexChange;
 use plan::TypeOrder;
 use sql::common::missing::no_object;
 use sql::common::names::{fold, simple};
 use sql::resolve::operator_class::{named_method, no_default, operator_class};
 use sql::resolve::stored::expression_text;
-use sqlparser::ast::{self, CreateIndex, Expr, Ident, IndexType, OrderBySort};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn create_index(&mut self, create: &CreateIndex) -> SqlResult<()> {
-        let method = method(create.using.as_ref())?;
+        let method = method(create.method.as_ref())?;
         if let Some((_, extension)) =
             IndexMethod::OF_EXTENSIONS.iter().find(|(own, _)| *own == method)
             && self.installed_extension(extension).is_none()
@@ -46,7 +45,7 @@ impl Ddl<'_> {
             return Err(no_object("access method", method.name()));
         }
         check_abilities(method, create)?;
-        let found = self.find_owned_stored(&create.table_name)?;
+        let found = self.find_owned_stored(&create.table.name)?;
         self.view().need_of(found.schema, right::CREATE)?;
         if create.concurrently && found.is_partitioned() {
             let message =
@@ -64,14 +63,16 @@ impl Ddl<'_> {
         }
 
         // Rows that are written during the build would be missing in the index. An expression rewrites the table.
-        let is_plain =
-            create.columns.iter().all(|key| matches!(key.column.expr, Expr::Identifier(_)));
+        let is_plain = create
+            .columns
+            .iter()
+            .all(|key| key.collation.is_none() && matches!(key.expr, Expr::Identifier(_)));
         let lock = if is_plain {
             catalog::TableLock::ShareRowExclusive
         } else {
             catalog::TableLock::Definition
         };
-        match found.is_partitioned() && !node::is_on_only(create) {
+        match found.is_partitioned() && !create.table.only {
             true => self.fence_all_below(found.oid, lock).await?,
             false => self.fence_as(found.oid, lock).await?,
         }
@@ -82,7 +83,7 @@ impl Ddl<'_> {
 
         match old.is_partitioned() {
             // With ON ONLY each partition gets its index later, by ATTACH PARTITION.
-            true if node::is_on_only(create) => self.leave_partitions_out(&old, old.oid).await,
+            true if create.table.only => self.leave_partitions_out(&old, old.oid).await,
             true => {
                 let before = self.lend_to(old.owner);
                 let followed = self.follow(old, &[]).await;
@@ -106,7 +107,7 @@ impl Ddl<'_> {
     async fn declare_index(&mut self, table: &mut Table, create: &CreateIndex) -> SqlResult<u16> {
         let given = create.name.as_ref().map(|name| Ident::with_quote('"', simple(name)));
         let plan =
-            self.index_plan(table, create, method(create.using.as_ref())?, given.as_ref())?;
+            self.index_plan(table, create, method(create.method.as_ref())?, given.as_ref())?;
         self.add_index(table, plan).await
     }
 
@@ -125,7 +126,7 @@ impl Ddl<'_> {
         let names = column_names(table, &columns, &include);
 
         let mut options = Vec::new();
-        storage_options::set_of_index(&mut options, &node::storage_options(create), method)?;
+        storage_options::set_of_index(&mut options, &create.options, method)?;
         let mut taken = BTreeSet::new();
 
         let plan = IndexPlan {
@@ -133,7 +134,7 @@ impl Ddl<'_> {
             columns,
             include,
             is_unique: create.unique,
-            nulls_not_distinct: create.nulls_distinct == Some(false),
+            nulls_not_distinct: create.nulls_not_distinct,
             predicate,
             method,
             classes,
@@ -277,14 +278,19 @@ impl Ddl<'_> {
         let text = self.stored_text(expr, Some(table), ty)?;
 
         // Indexes on the same expression share its column, unless `choose_columns` finds a reason against it.
-        let known = table.filled_columns().find(|c| c.generated.as_ref() == Some(&text));
+        let is_same = |known: &str| grammar::same_expression(known, &text);
+        let known = table.filled_columns().find(|c| c.generated.as_deref().is_some_and(is_same));
         if let Some(known) = known {
             return Ok(known.id);
         }
 
         // The name tells definitions whether the expression needs parentheses.
         let shown = expression_text(&self.view(), &text, Some(table), false)?;
-        let shown = if matches!(expr, Expr::Function(_)) { shown } else { format!("({shown})") };
+        let shown = if matches!(expr, Expr::Function(_) | Expr::Xml(_)) {
+            shown
+        } else {
+            format!("({shown})")
+        };
         Ok(table.add_computed(&shown, ty, text))
     }
 
@@ -350,21 +356,13 @@ impl Ddl<'_> {
     pub(super) fn index_columns(
         &mut self,
         table: &mut Table,
-        elements: &[ast::IndexColumn],
+        elements: &[IndexElement],
         method: IndexMethod,
     ) -> SqlResult<(Vec<IndexColumn>, Vec<Oid>)> {
         let mut out = Vec::with_capacity(elements.len());
         let mut classes = Vec::with_capacity(elements.len());
         for element in elements {
-            // `CREATE INDEX ON t (a COLLATE "C")`: the parser makes the collation a part of the expression.
-            let plain = match &element.column.expr {
-                Expr::Nested(inner) if matches!(**inner, Expr::Collate { .. }) => inner,
-                other => other,
-            };
-            let (expr, collation) = match plain {
-                Expr::Collate { expr, collation } => (expr.as_ref(), Some(collation)),
-                expr => (expr, None),
-            };
+            let (expr, collation) = collated(element);
 
             let id = self.indexed_column(table, expr)?;
             let ty = table.column(id).map_or(SqlType::TEXT, |column| column.ty);
@@ -463,38 +461,42 @@ impl Ddl<'_> {
     }
 }
 
-/// Ascending or descending.
-pub(super) fn direction_of(element: &ast::IndexColumn) -> Direction {
-    match element.column.options.sort {
-        Some(OrderBySort::Desc) => Direction::Desc,
-        _ => Direction::Asc,
+/// The expression of an element and its collation, which may also stand inside the parentheses.
+pub(super) fn collated(element: &IndexElement) -> (&Expr, Option<&ObjectName>) {
+    let (mut expr, mut outermost) = (&element.expr, element.collation.as_ref());
+    loop {
+        expr = match expr {
+            Expr::Nested(inner) => inner,
+            Expr::Collate { expr, collation } => {
+                outermost.get_or_insert(collation);
+                expr
+            }
+            _ => return (expr, outermost),
+        };
     }
 }
 
+/// Ascending or descending.
+fn direction_of(element: &IndexElement) -> Direction {
+    if element.descending == Some(true) { Direction::Desc } else { Direction::Asc }
+}
+
 /// NULLS FIRST or NULLS LAST where the direction alone would say the opposite.
-fn has_nulls_apart(element: &ast::IndexColumn) -> bool {
+fn has_nulls_apart(element: &IndexElement) -> bool {
     let usual = direction_of(element) == Direction::Desc;
-    element.column.options.nulls_first.is_some_and(|first| first != usual)
+    element.nulls_first.is_some_and(|first| first != usual)
 }
 
 // Access methods and what they can do.
 
-fn method(using: Option<&IndexType>) -> SqlResult<IndexMethod> {
-    Ok(match using {
-        None | Some(IndexType::BTree) => IndexMethod::Btree,
-        Some(IndexType::Hash) => IndexMethod::Hash,
-        Some(IndexType::GIN) => IndexMethod::Gin,
-        Some(IndexType::GiST) => IndexMethod::Gist,
-        Some(IndexType::SPGiST) => IndexMethod::Spgist,
-        Some(IndexType::BRIN) => IndexMethod::Brin,
-        Some(other) => return named_method(&other.to_string().to_ascii_lowercase()),
-    })
+fn method(name: Option<&Ident>) -> SqlResult<IndexMethod> {
+    name.map_or(Ok(IndexMethod::Btree), |name| named_method(&name.value.to_ascii_lowercase()))
 }
 
 /// What a method cannot do is refused, as in PostgreSQL.
 fn check_abilities(method: IndexMethod, create: &CreateIndex) -> SqlResult<()> {
     use IndexMethod::{Btree, Gist, Hash, Spgist};
-    let options = || create.columns.iter().map(|element| &element.column.options);
+    let options = || create.columns.iter();
     let lacks = [
         (create.unique && method != Btree, "unique indexes"),
         (
@@ -505,7 +507,7 @@ fn check_abilities(method: IndexMethod, create: &CreateIndex) -> SqlResult<()> {
             create.columns.len() > 1 && (matches!(method, Hash | Spgist) || method.is_of_vectors()),
             "multicolumn indexes",
         ),
-        (method != Btree && options().any(|o| o.sort.is_some()), "ASC/DESC options"),
+        (method != Btree && options().any(|o| o.descending.is_some()), "ASC/DESC options"),
         (method != Btree && options().any(|o| o.nulls_first.is_some()), "NULLS FIRST/LAST options"),
     ];
 

@@ -3,7 +3,7 @@
 use super::errors::{cannot_inherit_from, inherited_twice};
 use crate::Ddl;
 use catalog::{PartitionBound, Table, TableKind};
-use sqlparser::ast::CreateTable;
+use grammar::ast::CreateTable;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -27,7 +27,7 @@ fn check_may_inherit(create: &CreateTable, found: &Table, parents: &[Arc<Table>]
     if parents.iter().any(|known| known.oid == found.oid) {
         return Err(inherited_twice(found));
     }
-    check_persistence(create.temporary, found)
+    check_persistence(create.table.temporary, found)
 }
 
 impl Ddl<'_> {
@@ -38,12 +38,12 @@ impl Ddl<'_> {
         name: &str,
     ) -> SqlResult<Ancestry> {
         let mut ancestry = Ancestry::default();
-        if create.partition_by.is_some() && create.inherits.is_some() {
+        if create.partition_by.is_some() && !create.inherits.is_empty() {
             let message = "cannot create partitioned table as inheritance child";
             return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
         }
 
-        for parent in create.inherits.iter().flatten() {
+        for parent in &create.inherits {
             let found = self.find_table(parent)?;
             check_may_inherit(create, &found, &ancestry.parents)?;
             self.view().need_owner(found.oid)?;
@@ -52,7 +52,7 @@ impl Ddl<'_> {
             ancestry.parents.push(self.lock_table(found.oid).await?);
         }
 
-        if let (Some(parent), Some(values)) = (&create.partition_of, &create.for_values) {
+        if let Some((parent, values)) = &create.partition_of {
             let found = self.find_table(parent)?;
             self.check_may_divide(create, &found)?;
             self.view().need_owner(found.oid)?;
@@ -74,8 +74,8 @@ impl Ddl<'_> {
 
         // A running INSERT of this session has read the list of partitions already.
         self.check_settled("CREATE TABLE .. PARTITION OF", found)?;
-        check_persistence(create.temporary, found)?;
-        if create.temporary && found.kind != TableKind::Temporary {
+        check_persistence(create.table.temporary, found)?;
+        if create.table.temporary && found.kind != TableKind::Temporary {
             return Err(other_persistence("temporary", "permanent", found));
         }
         Ok(())

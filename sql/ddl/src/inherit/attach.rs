@@ -6,9 +6,9 @@ use crate::messages::action_refused;
 use crate::related::{children_of, has_children, parents_of};
 use crate::table_facts::{is_default_partition, refers_to};
 use catalog::{Oid, Relation, Table, TableKind, Trigger};
+use grammar::ast::{DetachPartitionMode, ForValues, ObjectName};
 use sql::deparse::partition_text::checked_condition;
 use sql::resolve::stored::expression;
-use sqlparser::ast::{DetachPartitionMode, ForValues, ObjectName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

@@ -6,7 +6,7 @@ use crate::messages::{action_refused, unsupported_for};
 use crate::related::children_of;
 use base::BoxFuture;
 use catalog::{Index, Oid, Relation, Table};
-use sqlparser::ast::ObjectName;
+use grammar::ast::ObjectName;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlState, sqlstate};
 

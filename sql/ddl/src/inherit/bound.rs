@@ -8,12 +8,12 @@ use binder::Stored;
 use catalog::{
     BoundKind, BoundValue, PartitionBound, PartitionKey, PartitionKeyPart, PartitionStrategy, Table,
 };
+use grammar::ast::{Expr, ForValues, PartitionBoundValue, Spanned, Value};
 use plan::partition::Bound;
 use sql::common::place::placed;
 use sql::deparse::partition_text::condition_in;
 use sql::execute::internal;
 use sql::resolve::stored::expression;
-use sqlparser::ast::{Expr, ForValues, PartitionBoundValue, Spanned, Value};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
 

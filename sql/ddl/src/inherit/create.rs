@@ -7,9 +7,9 @@ use crate::constraints::sort_checks;
 use crate::rename::missing_column;
 use crate::table_facts::inheritable_checks;
 use catalog::{Check, Descriptor, Oid, Table};
-use grammar::renumbered;
+use grammar::ast::ColumnDef;
+use grammar::{renumbered, same_expression};
 use sql::common::names::fold;
-use sqlparser::ast::{ColumnDef, DataType, Expr};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -28,7 +28,7 @@ impl Ddl<'_> {
 
             // The default of the first parent counts, and the others have to agree with it.
             let first = known.entry(&column.name).or_insert(default);
-            if *first == default.as_str() || own.contains(&column.name.as_str()) {
+            if same_expression(first, default) || own.contains(&column.name.as_str()) {
                 continue;
             }
             return Err(conflicting_defaults(&column.name));
@@ -40,18 +40,15 @@ impl Ddl<'_> {
     /// without one.
     pub(crate) fn with_type(&self, def: &ColumnDef, table: &Table) -> SqlResult<ColumnDef> {
         // Only partitions and typed tables have columns without a type in their definition.
-        if def.data_type != DataType::Unspecified {
+        if def.data_type.is_some() {
             return Ok(def.clone());
         }
         let name = fold(&def.name);
         let column = table.column_named(&name).ok_or_else(|| missing_column(&name))?;
 
         // The parser makes the form in which a definition names this type.
-        let cast = grammar::parse_expression(&format!("NULL::{}", type_text(column.ty)))?;
-        match cast {
-            Expr::Cast { data_type, .. } => Ok(ColumnDef { data_type, ..def.clone() }),
-            _ => Err(SqlError::internal("a type without a name")),
-        }
+        let data_type = Some(grammar::parse_data_type(&type_text(column.ty))?);
+        Ok(ColumnDef { data_type, ..def.clone() })
     }
 
     /// Gives a new table the checks of a parent.
@@ -134,7 +131,7 @@ fn join_check(
     known.is_inherited |= is_partition;
 
     // Checks of the same name become one, so they must say the same.
-    if known.expr != expr {
+    if !same_expression(&known.expr, expr) {
         let message = format!(
             "check constraint name \"{}\" appears multiple times but with different \
              expressions",

@@ -6,7 +6,7 @@ use crate::Ddl;
 use crate::column_type::NewType;
 use crate::table_facts::is_in_primary_key;
 use catalog::{Column, ColumnId, Oid, Table};
-use sqlparser::ast::Expr;
+use grammar::ast::Expr;
 use types::{SqlResult, sqlstate};
 
 impl Ddl<'_> {

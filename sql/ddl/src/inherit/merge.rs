@@ -39,7 +39,7 @@ fn inherit_expressions(table: &mut Table, parent: &Table) -> SqlResult<()> {
         let text = in_child(stored, parent, table)?;
         let copy = table.columns.iter_mut().find(|copy| copy.name == column.name);
         let Some(copy) = copy else { continue };
-        if copy.generated.as_ref().is_some_and(|known| *known != text) {
+        if copy.generated.as_ref().is_some_and(|known| !grammar::same_expression(known, &text)) {
             let message =
                 format!("column \"{}\" inherits conflicting generation expressions", column.name);
             return Err(SqlError::new(sqlstate::INVALID_COLUMN_DEFINITION, message));

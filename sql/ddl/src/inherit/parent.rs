@@ -8,7 +8,7 @@ use crate::Ddl;
 use crate::related::parents_of;
 use crate::table_facts::inheritable_checks;
 use catalog::{Check, Column, Oid, Table, TableKind};
-use sqlparser::ast::ObjectName;
+use grammar::ast::ObjectName;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

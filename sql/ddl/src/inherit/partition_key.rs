@@ -3,33 +3,27 @@
 use crate::Ddl;
 use crate::alter_column::type_text;
 use crate::columns::is_system_column;
+use crate::index::collated;
 use binder::Stored;
 use catalog::{
     IndexMethod, PartitionKey, PartitionKeyPart, PartitionStrategy, Table, UnknownFields,
 };
+use grammar::ast::{Expr, Ident, IndexElement, ObjectName, PartitionBy};
 use sql::common::names::fold;
 use sql::resolve::operator_class::default_class;
-use sqlparser::ast::{Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, ObjectName};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// Most parts of a partition key.
 const PARTS_MAX: usize = 32;
 
 impl Ddl<'_> {
-    /// `RANGE (a, lower(b))` behind PARTITION BY, which the parser reads as a call.
+    /// `RANGE (a, lower(b))` behind PARTITION BY.
     pub(crate) fn partition_key_of(
         &mut self,
         table: &Table,
-        written: &Expr,
+        written: &PartitionBy,
     ) -> SqlResult<PartitionKey> {
-        // To the parser, `RANGE (a, b)` is the call of a function.
-        let Expr::Function(call) = written else {
-            return Err(SqlError::new(sqlstate::SYNTAX_ERROR, "PARTITION BY needs a strategy"));
-        };
-
-        let strategy = strategy_of(call)?;
-
-        let elements = elements(call);
+        let (strategy, elements) = (strategy_of(&written.strategy)?, &written.elements);
         if elements.len() > PARTS_MAX {
             let message = format!("cannot partition using more than {PARTS_MAX} columns");
             return Err(SqlError::new(sqlstate::TOO_MANY_COLUMNS, message));
@@ -41,10 +35,9 @@ impl Ddl<'_> {
         }
 
         let mut parts = Vec::with_capacity(elements.len());
-        for (at, element) in elements.into_iter().enumerate() {
-            let (element, class) = grammar::node::class_of(element);
+        for (at, element) in elements.iter().enumerate() {
             let mut part = self.key_part(table, element)?;
-            check_pseudo_type(&part, element, at + 1)?;
+            check_pseudo_type(&part, &element.expr, at + 1)?;
 
             // Only ranges need an order. Texts with equal sort keys would have to get one hash.
             let is_deterministic = types::collation::Rules::of(part.order)
@@ -66,7 +59,7 @@ impl Ddl<'_> {
                 PartitionStrategy::Hash => IndexMethod::Hash,
                 _ => IndexMethod::Btree,
             };
-            self.set_class(&mut part, method, class)?;
+            self.set_class(&mut part, method, element.operator_class.as_ref())?;
 
             parts.push(part);
         }
@@ -79,16 +72,16 @@ impl Ddl<'_> {
         &mut self,
         part: &mut PartitionKeyPart,
         method: IndexMethod,
-        class: Option<ObjectName>,
+        class: Option<&ObjectName>,
     ) -> SqlResult<()> {
         if let Some(name) = class {
-            match self.written_class(method, &name)? {
+            match self.written_class(method, name)? {
                 Some(written) => part.hash = written.hash,
                 None => {
                     self.class_of(
                         method,
                         part.ty,
-                        sql::common::names::parts(&name).last().map(String::as_str),
+                        sql::common::names::parts(name).last().map(String::as_str),
                     )?;
                 }
             }
@@ -104,12 +97,8 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn key_part(&mut self, table: &Table, element: &Expr) -> SqlResult<PartitionKeyPart> {
-        let (element, named) = match element {
-            Expr::Nested(inner) => (inner.as_ref(), None),
-            Expr::Collate { expr, collation } => (expr.as_ref(), Some(collation)),
-            other => (other, None),
-        };
+    fn key_part(&mut self, table: &Table, element: &IndexElement) -> SqlResult<PartitionKeyPart> {
+        let (element, named) = collated(element);
         let part = self.key_value(table, element)?;
 
         let collation = named.map(|name| self.collation_of(name, part.ty)).transpose()?;
@@ -152,8 +141,8 @@ impl Ddl<'_> {
     }
 }
 
-fn strategy_of(call: &Function) -> SqlResult<PartitionStrategy> {
-    let name = call.name.to_string().to_ascii_lowercase();
+fn strategy_of(name: &Ident) -> SqlResult<PartitionStrategy> {
+    let name = name.value.to_ascii_lowercase();
     match name.as_str() {
         "range" => Ok(PartitionStrategy::Range),
         "list" => Ok(PartitionStrategy::List),
@@ -209,16 +198,6 @@ fn key_column(table: &Table, name: &str) -> SqlResult<PartitionKeyPart> {
 
 fn names_no_column(part: &PartitionKeyPart) -> bool {
     part.expression.as_ref().is_some_and(|stored| grammar::referenced_columns(stored).is_empty())
-}
-
-/// The columns and expressions between the parentheses.
-fn elements(call: &Function) -> Vec<&Expr> {
-    let FunctionArguments::List(list) = &call.args else { return Vec::new() };
-    let element = |arg| match arg {
-        &FunctionArg::Unnamed(FunctionArgExpr::Expr(ref expr)) => Some(expr),
-        _ => None,
-    };
-    list.args.iter().filter_map(element).collect()
 }
 
 fn no_operator_class(ty: SqlType, method: &str) -> SqlError {

@@ -11,8 +11,8 @@ use crate::Ddl;
 use crate::related::children_of;
 use base::BoxFuture;
 use catalog::{CatalogSnapshot, ForeignKey, Oid, Table};
+use grammar::ast::{AlterTableOperation, TableConstraint};
 use plan::partition::Partitions;
-use sqlparser::ast::{AlterTableOperation, TableConstraint};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

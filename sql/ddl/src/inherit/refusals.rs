@@ -6,8 +6,8 @@ use crate::columns::is_system_column;
 use crate::related::{children_of, has_children, parents_of};
 use crate::table_facts::{inheritable_checks, is_in_primary_key};
 use catalog::{Check, Column, Table};
+use grammar::ast::{AlterColumnOperation, AlterTableOperation, ColumnOption, ColumnType};
 use sql::common::names::fold;
-use sqlparser::ast::{AlterColumnOperation, AlterTableOperation, ColumnOption, ColumnOptionDef};
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
@@ -26,17 +26,17 @@ impl Ddl<'_> {
         let is_inherited = |ddl: &mut Self, name: &str| ddl.is_in_a_parent(table, name);
 
         let message = match operation {
-            Op::DropColumn { column_names, .. } => {
-                let names = column_names.iter().map(fold);
-                let found = names.into_iter().find(|name| is_inherited(self, name));
-                found.map(|name| format!("cannot drop inherited column \"{name}\""))
+            Op::DropColumn { column_name, .. } => {
+                let name = fold(column_name);
+                is_inherited(self, &name)
+                    .then(|| format!("cannot drop inherited column \"{name}\""))
             }
-            Op::RenameColumn { old_column_name, .. } => {
-                let name = fold(old_column_name);
+            Op::RenameColumn { from, .. } => {
+                let name = fold(from);
                 is_inherited(self, &name)
                     .then(|| format!("cannot rename inherited column \"{name}\""))
             }
-            Op::AlterColumn { column_name, op: AlterColumnOperation::SetDataType { .. } } => {
+            Op::SetType(ColumnType { column_name, .. }) => {
                 let name = fold(column_name);
                 is_inherited(self, &name)
                     .then(|| format!("cannot alter inherited column \"{name}\""))
@@ -45,7 +45,7 @@ impl Ddl<'_> {
                 self.needs_not_null(table, &fold(column_name))
             }
             Op::DropConstraint { name, .. } => self.needs_constraint(table, &fold(name)),
-            Op::RenameConstraint { old_name, .. } => self.needs_name(table, &fold(old_name)),
+            Op::RenameConstraint { from, .. } => self.needs_name(table, &fold(from)),
             _ => None,
         };
 
@@ -120,14 +120,9 @@ impl Ddl<'_> {
         table: &Table,
         operation: &AlterTableOperation,
     ) -> SqlResult<()> {
-        let (verb, names): (&str, Vec<String>) = match operation {
-            AlterTableOperation::DropColumn { column_names, .. } => {
-                ("drop", column_names.iter().map(fold).collect())
-            }
-            AlterTableOperation::AlterColumn {
-                column_name,
-                op: AlterColumnOperation::SetDataType { .. },
-            } => ("alter", vec![fold(column_name)]),
+        let (verb, name) = match operation {
+            AlterTableOperation::DropColumn { column_name, .. } => ("drop", column_name),
+            AlterTableOperation::SetType(change) => ("alter", &change.column_name),
             _ => return Ok(()),
         };
 
@@ -136,7 +131,7 @@ impl Ddl<'_> {
         for child in children_of(&view.catalog, table) {
             self.check_partition_key(child, operation)?;
         }
-        if let Some(column) = key_column(table, &names) {
+        if let Some(column) = key_column(table, &fold(name)) {
             let message = format!(
                 "cannot {verb} column \"{}\" because it is part of the partition key of relation \"{}\"",
                 column.name, table.name
@@ -147,8 +142,8 @@ impl Ddl<'_> {
     }
 }
 
-/// A column of the partition key that is among these.
-fn key_column<'t>(table: &'t Table, names: &[String]) -> Option<&'t Column> {
+/// A column of the partition key with this name.
+fn key_column<'t>(table: &'t Table, name: &str) -> Option<&'t Column> {
     table.partition_key.iter().flat_map(|key| &key.parts).find_map(|part| {
         // An expression of the key can read several columns.
         let numbers = match &part.expression {
@@ -156,27 +151,22 @@ fn key_column<'t>(table: &'t Table, names: &[String]) -> Option<&'t Column> {
             None => table.column(part.column).map(|c| c.attnum).into_iter().collect(),
         };
         let mut columns = table.columns.iter().filter(|c| numbers.contains(&c.attnum));
-        columns.find(|column| names.contains(&column.name))
+        columns.find(|column| column.name == name)
     })
 }
 
 /// The columns that every table has stay as they are.
 fn check_system_columns(operation: &AlterTableOperation) -> SqlResult<()> {
-    let (verb, names) = match operation {
-        AlterTableOperation::DropColumn { column_names, .. } => ("drop", column_names.as_slice()),
-        AlterTableOperation::RenameColumn { old_column_name, .. } => {
-            ("rename", std::slice::from_ref(old_column_name))
-        }
-        AlterTableOperation::AlterColumn { column_name, .. } => {
-            ("alter", std::slice::from_ref(column_name))
-        }
+    let (verb, name) = match operation {
+        AlterTableOperation::DropColumn { column_name, .. } => ("drop", fold(column_name)),
+        AlterTableOperation::RenameColumn { from, .. } => ("rename", fold(from)),
+        AlterTableOperation::AlterColumn { column_name, .. } => ("alter", fold(column_name)),
+        AlterTableOperation::SetType(change) => ("alter", fold(&change.column_name)),
         _ => return Ok(()),
     };
-    match names.iter().map(fold).find(|name| is_system_column(name)) {
-        Some(name) => {
-            Err(SqlError::not_supported(format!("cannot {verb} system column \"{name}\"")))
-        }
-        None => Ok(()),
+    match is_system_column(&name) {
+        true => Err(SqlError::not_supported(format!("cannot {verb} system column \"{name}\""))),
+        false => Ok(()),
     }
 }
 
@@ -201,6 +191,6 @@ pub(super) fn check_mergeable(
 }
 
 /// True for GENERATED … AS IDENTITY.
-fn is_identity(option: &ColumnOptionDef) -> bool {
-    matches!(option.option, ColumnOption::Generated { generation_expr: None, .. })
+fn is_identity(option: &ColumnOption) -> bool {
+    matches!(option, ColumnOption::Identity(_))
 }

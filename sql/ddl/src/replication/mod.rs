@@ -10,6 +10,7 @@ use super::messages::conflicting_options;
 use base::Version;
 use catalog::acl::right;
 use catalog::{Descriptor, NameKind, Role, Table};
+use grammar::ast::Ident;
 use grammar::utility::replication::{Options, ReplicationCommand, Side};
 use replication::publication::{is_publishable, schema_entries};
 use sql::access::refused;
@@ -19,7 +20,6 @@ use sql::depend::Address;
 use sql::state::errors::{self, name_taken};
 use sql::state::session_state::SessionState;
 use sql::transaction::Transaction;
-use sqlparser::ast::Ident;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

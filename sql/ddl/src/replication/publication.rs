@@ -5,11 +5,11 @@ use super::{folded, required};
 use crate::Ddl;
 use catalog::acl::right;
 use catalog::{Actions, Descriptor, Header, Publication};
+use grammar::ast::Ident;
 use grammar::utility::replication::{Options, Published, Side};
 use replication::publication::table_entries;
 use sql::access::refused;
 use sql::state::guc::{boolean_option, split_names};
-use sqlparser::ast::Ident;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {

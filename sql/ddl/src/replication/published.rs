@@ -8,12 +8,12 @@ use catalog::{
     Schema, Table, TableKind,
 };
 use grammar::References;
+use grammar::ast::{Expr, Ident};
 use grammar::utility::replication::{ListChange, Published, Side};
 use replication::publication::{entry, schema_entries, table_entries};
 use sql::access::refused;
 use sql::common::missing::missing_column;
 use sql::common::names::fold;
-use sqlparser::ast::{Expr, Ident};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 

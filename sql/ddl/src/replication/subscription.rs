@@ -6,6 +6,7 @@ use crate::Ddl;
 use crate::schema::existing_schema;
 use catalog::wire::Wire;
 use catalog::{Descriptor, Header, Oid, Relation, Subscription};
+use grammar::ast::Ident;
 use grammar::utility::replication::{ListChange, Options, Side, SubscriptionChange};
 use jobs::{Job, JobState, Order, rows};
 use replication::subscription::{JOB, Progress, literal, quoted, tables_query};
@@ -13,7 +14,6 @@ use sql::access::refused;
 use sql::common::missing::missing_relation;
 use sql::common::names::fold;
 use sql::state::errors::from_job;
-use sqlparser::ast::Ident;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

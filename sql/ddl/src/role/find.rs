@@ -3,10 +3,10 @@
 use super::super::Ddl;
 use super::reserved;
 use catalog::Role;
+use grammar::ast::Ident;
 use grammar::utility::role::RoleName;
 use sql::common::names::fold;
 use sql::common::place::placed;
-use sqlparser::ast::Ident;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 

@@ -1,14 +1,14 @@
 //! ALTER … OWNER TO.
 
-use super::super::{Ddl, object_word};
+use super::super::Ddl;
 use crate::drop::plain_name;
 use crate::related::{linked_to_table, owned_sequences};
 use crate::schema::existing_schema;
 use catalog::acl::{right, with_owner};
 use catalog::{AclItem, Descriptor, Oid, Relation, Role};
+use grammar::ast::ObjectType;
 use grammar::utility::role::{Owned, RoleName};
 use sql::access::refused;
-use sqlparser::ast::{ObjectName, ObjectType};
 use std::sync::Arc;
 use types::{Severity, SqlError, SqlResult, sqlstate};
 
@@ -51,7 +51,7 @@ impl Ddl<'_> {
         to: &Role,
     ) -> SqlResult<()> {
         if !may_name(kind, relation) {
-            let message = format!("\"{}\" is not a {}", relation.name(), object_word(kind));
+            let message = format!("\"{}\" is not a {}", relation.name(), kind.word());
             return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
         }
 
@@ -166,17 +166,11 @@ impl Ddl<'_> {
     /// OWNER TO among other operations of ALTER TABLE.
     pub(crate) async fn set_table_owner(
         &mut self,
-        name: &ObjectName,
-        to: &sqlparser::ast::Owner,
+        relation: &Relation,
+        to: &RoleName,
     ) -> SqlResult<()> {
-        use sqlparser::ast::Owner;
-        let to = match to {
-            Owner::Ident(name) => RoleName::Named(name.clone()),
-            Owner::CurrentRole | Owner::CurrentUser => RoleName::Current,
-            Owner::SessionUser => RoleName::Session,
-        };
-        let (found, to) = (self.find(name)?, self.role_named(&to)?);
-        self.set_relation_owner(ObjectType::Table, &found, &to).await
+        let to = self.role_named(to)?;
+        self.set_relation_owner(ObjectType::Table, relation, &to).await
     }
 }
 

@@ -4,6 +4,7 @@ use super::super::Ddl;
 use super::for_superusers;
 use crate::preset::kept_name;
 use catalog::{Oid, Role, RoleSetting};
+use grammar::ast::Ident;
 use grammar::utility::PresetOf;
 use grammar::utility::function::FunctionOption;
 use grammar::utility::role::RoleName;
@@ -11,7 +12,6 @@ use sql::access::refused;
 use sql::common::names::{fold, parts};
 use sql::state::guc;
 use sql::state::identity::check_may_set;
-use sqlparser::ast::Ident;
 use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {

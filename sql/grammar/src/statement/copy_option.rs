@@ -1,56 +1,17 @@
 //! Options of COPY, in the new spelling and the old.
 
+use crate::ast::{CopyHeader, CopyOption, Ident};
 use crate::lookahead::Lookahead;
-use crate::parts::folded;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{CopyOption, Ident};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
-use std::mem::{Discriminant, discriminant};
-
-pub(super) fn text(parser: &mut Parser<'_>) -> Parsed<String> {
-    parser.string()
-}
-
-/// The only character of a text. The tree has no place for more or less than one: instead of such a
-/// text it gets a character that no option accepts, so that the message is that for wrong characters.
-pub(super) fn character(text: &str) -> char {
-    let mut chars = text.chars();
-    match (chars.next(), chars.next()) {
-        (Some(c), None) => c,
-        _ => char::REPLACEMENT_CHARACTER,
-    }
-}
-
-/// Adds the option that begins at this token. Each may be given once.
-pub(super) fn add(
-    parser: &Parser<'_>,
-    options: &mut Vec<CopyOption>,
-    option: CopyOption,
-    at: usize,
-) -> Parsed<()> {
-    if options.iter().any(|other| kind(other) == kind(&option)) {
-        return parser.refuse(at, "conflicting or redundant options");
-    }
-    options.push(option);
-    Ok(())
-}
-
-/// Which option it is, whatever its value.
-fn kind(option: &CopyOption) -> Discriminant<CopyOption> {
-    match is_header_match(option) {
-        // The tree keeps HEADER MATCH as a format, but it conflicts with HEADER.
-        true => discriminant(&CopyOption::Header(true)),
-        false => discriminant(option),
-    }
-}
 
 /// `HEADER`, `FORMAT csv`, `FORCE_QUOTE (a, b)`.
 pub(super) fn option(parser: &mut Parser<'_>) -> Parsed<CopyOption> {
     let at = parser.index();
     if parser.take("format") {
-        return Ok(CopyOption::Format(Ident::with_quote('"', argument(parser)?)));
+        return argument(parser).map(CopyOption::Format);
     }
     if parser.take("encoding") {
         return argument(parser).map(CopyOption::Encoding);
@@ -59,11 +20,11 @@ pub(super) fn option(parser: &mut Parser<'_>) -> Parsed<CopyOption> {
         return switch(parser).map(CopyOption::Freeze);
     }
     if parser.take("header") {
-        // With MATCH the first line must have the names of the columns.
-        return match parser.take("match") {
-            true => Ok(header_match()),
-            false => switch(parser).map(CopyOption::Header),
-        };
+        return Ok(CopyOption::Header(match parser.take("match") {
+            true => CopyHeader::Match,
+            false if switch(parser)? => CopyHeader::On,
+            false => CopyHeader::Off,
+        }));
     }
 
     if parser.take("force_quote") {
@@ -79,30 +40,17 @@ pub(super) fn option(parser: &mut Parser<'_>) -> Parsed<CopyOption> {
     if let Some(option) = text_option(parser, argument)? {
         return Ok(option);
     }
-    let name = folded(&parser.label()?);
+    let name = parser.label()?.folded();
     parser.refuse(at, &format!("option \"{name}\" not recognized"))
 }
 
 /// The value of an option: `FORMAT csv` and `FORMAT 'csv'` mean the same.
 fn argument(parser: &mut Parser<'_>) -> Parsed<String> {
     match parser.ahead(0) {
-        Token::Word(_) => parser.label().map(|word| folded(&word)),
+        Token::Word(_) => parser.label().map(|word| word.folded()),
         Token::Number(..) => parser.digits_behind(""),
-        _ => text(parser),
+        _ => parser.string(),
     }
-}
-
-/// HEADER MATCH: the header has to name the columns. The tree has no place for it but a format that
-/// does not exist.
-fn header_match() -> CopyOption {
-    CopyOption::Format(Ident::with_quote('"', HEADER_MATCH))
-}
-
-const HEADER_MATCH: &str = "header match";
-
-/// Whether an option of COPY is HEADER MATCH.
-pub fn is_header_match(option: &CopyOption) -> bool {
-    matches!(option, CopyOption::Format(format) if format.value == HEADER_MATCH)
 }
 
 /// An option whose value is a text, which `value` reads.
@@ -111,13 +59,13 @@ fn text_option(
     value: fn(&mut Parser<'_>) -> Parsed<String>,
 ) -> Parsed<Option<CopyOption>> {
     let option = if parser.take("delimiter") {
-        CopyOption::Delimiter(character(&value(parser)?))
+        CopyOption::Delimiter(value(parser)?)
     } else if parser.take("null") {
         CopyOption::Null(value(parser)?)
     } else if parser.take("quote") {
-        CopyOption::Quote(character(&value(parser)?))
+        CopyOption::Quote(value(parser)?)
     } else if parser.take("escape") {
-        CopyOption::Escape(character(&value(parser)?))
+        CopyOption::Escape(value(parser)?)
     } else {
         return Ok(None);
     };
@@ -152,23 +100,23 @@ fn of_word(word: &str) -> Option<bool> {
 }
 
 /// `(a, b)`, or `*` for all columns.
-fn columns(parser: &mut Parser<'_>) -> Parsed<Vec<Ident>> {
+fn columns(parser: &mut Parser<'_>) -> Parsed<Option<Vec<Ident>>> {
     match parser.consume_token(&Token::Mul) {
-        true => Ok(vec![Ident::new("*")]),
-        false => parser.name_list(),
+        true => Ok(None),
+        false => parser.name_list().map(Some),
     }
 }
 
 /// `CSV HEADER FORCE QUOTE a, b`.
 pub(super) fn old_option(parser: &mut Parser<'_>) -> Parsed<Option<CopyOption>> {
     let option = if parser.take("binary") {
-        CopyOption::Format(Ident::new("binary"))
+        CopyOption::Format("binary".to_owned())
     } else if parser.take("csv") {
-        CopyOption::Format(Ident::new("csv"))
+        CopyOption::Format("csv".to_owned())
     } else if parser.take("freeze") {
         CopyOption::Freeze(true)
     } else if parser.take("header") {
-        CopyOption::Header(true)
+        CopyOption::Header(CopyHeader::On)
     } else if parser.take("force quote") {
         CopyOption::ForceQuote(bare_columns(parser)?)
     } else if parser.take("force not null") {
@@ -176,22 +124,22 @@ pub(super) fn old_option(parser: &mut Parser<'_>) -> Parsed<Option<CopyOption>> 
     } else if parser.take("force null") {
         CopyOption::ForceNull(bare_columns(parser)?)
     } else if parser.take("encoding") {
-        CopyOption::Encoding(text(parser)?)
+        CopyOption::Encoding(parser.string()?)
     } else {
         // `DELIMITER AS ','`: AS changes nothing.
         return text_option(parser, |parser| {
             parser.take("as");
-            text(parser)
+            parser.string()
         });
     };
     Ok(Some(option))
 }
 
 /// `a, b`, or `*` for all columns.
-fn bare_columns(parser: &mut Parser<'_>) -> Parsed<Vec<Ident>> {
+fn bare_columns(parser: &mut Parser<'_>) -> Parsed<Option<Vec<Ident>>> {
     // The older spelling has no parentheses around the columns.
     match parser.consume_token(&Token::Mul) {
-        true => Ok(vec![Ident::new("*")]),
-        false => parser.list(Words::name),
+        true => Ok(None),
+        false => parser.list(Words::name).map(Some),
     }
 }

@@ -1,42 +1,46 @@
 //! EXPLAIN with its options.
 
-use crate::expr::option_value;
+use crate::ast::{Explain, ExplainOption, Statement};
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
+use crate::query;
+use crate::utility::option_text;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{DescribeAlias, Statement, UtilityOption};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
+
+/// The first words of the statements that have a plan.
+const EXPLAINED: &[&str] = &[
+    "select", "with", "values", "table", "insert", "update", "delete", "merge", "declare",
+    "execute", "create", "refresh",
+];
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     if !parser.take("explain") {
         return Ok(None);
     }
-    // The parenthesis may also belong to the query that is explained.
-    let has_options = *parser.ahead(0) == Token::LParen && !crate::query::is_next(parser);
-    let options = match has_options {
-        true => Some(parser.parenthesized_list(option)?),
-        false => None,
-    };
 
-    // Without parentheses these two come in this order alone.
-    let analyze = !has_options && parser.take_any(&["analyze", "analyse"]);
-    let verbose = !has_options && parser.take("verbose");
-    Ok(Some(Statement::Explain {
-        describe_alias: DescribeAlias::Explain,
-        analyze,
-        verbose,
-        query_plan: false,
-        estimate: false,
-        statement: Box::new(parser.parse_statement()?),
-        format: None,
-        options,
-    }))
+    // The parenthesis may also belong to the query that is explained.
+    let mut options = Vec::new();
+    if *parser.ahead(0) == Token::LParen && !query::is_next(parser) {
+        options = parser.parenthesized_list(option)?;
+    } else {
+        for words in [&["analyze", "analyse"][..], &["verbose"]] {
+            if parser.is_any_ahead(0, words) {
+                options.push(ExplainOption { name: parser.label()?, value: None });
+            }
+        }
+    }
+
+    if *parser.ahead(0) != Token::LParen && !parser.is_any_ahead(0, EXPLAINED) {
+        return parser.unexpected();
+    }
+    Ok(Some(Statement::Explain(Explain { options, statement: Box::new(super::read(parser)?) })))
 }
 
 /// `ANALYZE`, `COSTS off`, `FORMAT json`.
-fn option(parser: &mut Parser<'_>) -> Parsed<UtilityOption> {
+fn option(parser: &mut Parser<'_>) -> Parsed<ExplainOption> {
     let name = parser.label()?;
-    let arg = if parser.is_end_of_item() { None } else { Some(option_value(parser)?) };
-    Ok(UtilityOption { name, arg })
+    let value = if parser.is_end_of_item() { None } else { Some(option_text(parser)?) };
+    Ok(ExplainOption { name, value })
 }

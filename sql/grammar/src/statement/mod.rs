@@ -1,36 +1,22 @@
-//! Statements for which `sqlparser` has a node and not PostgreSQL's whole syntax.
+//! Which statement is next, and the readers of those about transactions and sessions.
 
-mod alter_table;
-mod constraint;
 mod copy;
 mod copy_option;
-mod create_as;
-mod create_table;
 mod cursor;
 mod explain;
-mod foreign_key;
-mod index;
-mod operator;
+mod lock;
+mod prepare;
 mod set;
-mod table_element;
 mod transaction;
-mod view;
 
-pub(crate) use alter_table::{head as alter_table_head, operation as alter_table_operation};
-pub(crate) use constraint::marks;
-pub use copy::copy_condition;
-pub use copy_option::is_header_match;
-pub use cursor::is_move;
-pub(crate) use operator::qualified as qualified_operator;
-pub(crate) use table_element::column_option;
-pub(crate) use view::options;
+pub(crate) use prepare::execute;
 
+use crate::ast::{Ident, Statement};
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use crate::{query, write};
-use sqlparser::ast::Statement;
-use sqlparser::parser::Parser;
+use crate::{expr, query, utility, write};
 use sqlparser::tokenizer::Token;
 
 type Reader = fn(&mut Parser<'_>) -> Parsed<Option<Statement>>;
@@ -41,71 +27,69 @@ const READERS: &[Reader] = &[
     explain::read,
     cursor::read,
     copy::read,
-    view::read,
-    create_as::read,
-    create_table::read,
-    alter_table::read,
-    index::read,
-    operator::read,
-    unlogged_sequence,
-    notify,
-    prepare,
+    prepare::read,
+    lock::read,
+    notification,
+    routine,
 ];
 
-/// `NOTIFY channel, 'payload'`
-fn notify(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
-    if !parser.take("notify") {
-        return Ok(None);
-    }
-    let channel = parser.name()?;
-    let payload = match parser.consume_token(&Token::Comma) {
-        true => Some(copy_option::text(parser)?),
-        false => None,
-    };
-    Ok(Some(Statement::NOTIFY { channel, payload }))
-}
-
-/// `PREPARE name (int, text) AS statement`
-fn prepare(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
-    if !parser.take("prepare") {
-        return Ok(None);
-    }
-    let name = parser.name()?;
-    let data_types = parser.optional_list(Parser::parse_data_type)?;
-    parser.need("as")?;
-
-    // Only queries and statements that write have parameters.
-    let statement = match write::read(parser)? {
-        Some(statement) => statement,
-        None => Statement::Query(query::read_or_write(parser)?),
-    };
-    Ok(Some(Statement::Prepare { name, data_types, statement: Box::new(statement) }))
-}
-
-/// Every sequence is kept in the same way, so that UNLOGGED changes nothing.
-fn unlogged_sequence(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
-    match parser.take("create unlogged sequence") {
-        true => Ok(Some(parser.parse_create_sequence(false)?)),
-        false => Ok(None),
-    }
-}
-
-/// Reads a statement; `None` leaves it to `sqlparser`.
-pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
-    if let Some(statement) = write::read(parser)? {
-        return Ok(Some(statement));
+/// Reads any statement.
+pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Statement> {
+    if let Some(dml) = write::read(parser)? {
+        return Ok(Statement::Dml(dml));
     }
 
     // `(SELECT 1) UNION (SELECT 2)` begins with a parenthesis.
     let begins_query = ["select", "with", "values", "table"];
     if *parser.ahead(0) == Token::LParen || parser.is_any_ahead(0, &begins_query) {
-        return query::read_or_write(parser).map(|query| Some(Statement::Query(query)));
+        return query::read_or_write(parser).map(Statement::Query);
     }
 
+    // These come first for COMMIT PREPARED and SET CONSTRAINTS.
+    if let Some(utility) = utility::read(parser)? {
+        return Ok(Statement::Utility(Box::new(utility)));
+    }
     for reader in READERS {
         if let Some(statement) = reader(parser)? {
-            return Ok(Some(statement));
+            return Ok(statement);
         }
     }
-    Ok(None)
+    parser.unexpected()
+}
+
+/// LISTEN, UNLISTEN and NOTIFY.
+fn notification(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
+    Ok(Some(if parser.take("listen") {
+        Statement::Listen(parser.name()?)
+    } else if parser.take("unlisten") {
+        let is_all = parser.consume_token(&Token::Mul);
+        Statement::Unlisten(if is_all { None } else { Some(parser.name()?) })
+    } else if parser.take("notify") {
+        let channel = parser.name()?;
+        let payload = parser.consume_token(&Token::Comma).then(|| parser.string()).transpose()?;
+        Statement::Notify { channel, payload }
+    } else {
+        return Ok(None);
+    }))
+}
+
+/// CALL and RETURN.
+fn routine(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
+    if let Some(name) = parser.clause("call", Words::function_name)? {
+        return Ok(Some(Statement::Call(Box::new(expr::call(parser, name)?))));
+    }
+    let value = parser.clause("return", Parser::parse_expr)?;
+    Ok(value.map(|value| Statement::Return(Box::new(value))))
+}
+
+/// A name, or `None` for ALL.
+fn name_or_all(parser: &mut Parser<'_>) -> Parsed<Option<Ident>> {
+    if parser.take("all") { Ok(None) } else { parser.name().map(Some) }
+}
+
+/// Takes an optional keyword in front of the last name. By itself the word is that name: `RELEASE savepoint`.
+fn skip_before_name(parser: &mut Parser<'_>, word: &str) {
+    if !parser.is_end_ahead(1) {
+        parser.take(word);
+    }
 }

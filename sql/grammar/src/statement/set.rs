@@ -1,130 +1,135 @@
-//! SET and RESET of settings.
+//! SET, RESET, SHOW and DISCARD.
 
+use super::transaction::modes;
+use crate::ast::{Discard, Expr, Ident, SessionCommand, SetValue, Statement, Value};
 use crate::lookahead::Lookahead;
-use crate::parts::{name_of_word, value_expr, word_expr};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{
-    ContextModifier, Expr, Ident, Reset, ResetStatement, Set, SetSessionAuthorizationParam,
-    SetSessionAuthorizationParamKind, Statement, Value,
-};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
+/// Longest part of a name in bytes.
+const NAME_BYTES_MAX: usize = 63;
+
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
-    if parser.take("reset time zone") {
-        // TIME ZONE is another way to write the setting `timezone`.
-        let reset = Reset::ConfigurationParameter(name_of_word("timezone"));
-        return Ok(Some(Statement::Reset(ResetStatement { reset })));
-    }
-    if !parser.take("set") {
+    let command = if parser.take("set") {
+        set(parser)?
+    } else if parser.take("reset") {
+        SessionCommand::Reset(parameter_or_all(parser)?)
+    } else if parser.take("show") {
+        SessionCommand::Show(parameter_or_all(parser)?)
+    } else if parser.take("discard") {
+        SessionCommand::Discard(parser.need_one(&[
+            ("all", Discard::All),
+            ("plans", Discard::Plans),
+            ("sequences", Discard::Sequences),
+            ("temp", Discard::Temp),
+            ("temporary", Discard::Temp),
+        ])?)
+    } else {
         return Ok(None);
-    }
-    // SESSION AUTHORIZATION is a setting, SESSION in front of a setting its scope.
-    let scope = match parser.is_ahead(1, "authorization") {
-        true => None,
-        false => parser
-            .take_one(&[("session", ContextModifier::Session), ("local", ContextModifier::Local)]),
     };
-    setting(parser, scope).map(|set| Some(Statement::Set(set)))
+
+    Ok(Some(Statement::Session(command)))
 }
 
-fn setting(parser: &mut Parser<'_>, scope: Option<ContextModifier>) -> Parsed<Set> {
-    let local = matches!(scope, Some(ContextModifier::Local));
-    if parser.take("time zone") {
-        // LOCAL goes back to the default.
-        let value = match parser.take("local") {
-            true => word_expr("default"),
-            false => time_zone(parser)?,
-        };
-        return Ok(Set::SetTimeZone { local, value });
+fn parameter_or_all(parser: &mut Parser<'_>) -> Parsed<Option<String>> {
+    let phrases = [
+        ("all", None),
+        ("time zone", Some("TimeZone")),
+        ("transaction isolation level", Some("transaction_isolation")),
+        ("session authorization", Some("session_authorization")),
+    ];
+    match parser.take_one(&phrases) {
+        Some(name) => Ok(name.map(str::to_owned)),
+        None => parameter(parser).map(Some),
     }
+}
 
-    // `SET NAMES 'UTF8'` sets the encoding of the client.
-    if parser.take("names") {
-        if parser.is_end_ahead(0) || parser.take("default") {
-            return Ok(Set::SetNamesDefault {});
+/// Parameters of extensions have a period in their name: `my.color`.
+fn parameter(parser: &mut Parser<'_>) -> Parsed<String> {
+    let mut parts: Vec<_> = parser.qualified_name()?.0.iter().map(Ident::folded).collect();
+    parts.iter_mut().for_each(|part| part.truncate(part.floor_char_boundary(NAME_BYTES_MAX)));
+    Ok(parts.join("."))
+}
+
+/// Whether the next word begins the name of a parameter, whatever else it may mean: `SET role = a`.
+fn is_assignment(parser: &Parser<'_>) -> bool {
+    matches!(parser.ahead(1), Token::Eq | Token::Period) || parser.is_ahead(1, "to")
+}
+
+fn set(parser: &mut Parser<'_>) -> Parsed<SessionCommand> {
+    // In front of these words SESSION is no scope.
+    let is_phrase = parser.is_any_ahead(1, &["authorization", "characteristics"]);
+    let is_local = !is_phrase
+        && !is_assignment(parser)
+        && parser.take_one(&[("session", false), ("local", true)]) == Some(true);
+
+    if !is_assignment(parser) {
+        if parser.take("transaction snapshot") {
+            return parser.string().map(SessionCommand::SetSnapshot);
         }
-        return Ok(Set::SetNames { charset_name: word_or_text(parser)?, collation_name: None });
+        if parser.take("transaction") {
+            return modes(parser).map(SessionCommand::SetTransaction);
+        }
+        if parser.take("session characteristics as transaction") {
+            return modes(parser).map(SessionCommand::SetCharacteristics);
+        }
+        if let Some((name, values)) = phrase(parser)? {
+            return Ok(SessionCommand::Set { name: name.to_owned(), values, is_local });
+        }
     }
 
-    // With `=` or TO it is a setting like others.
-    let is_setting = matches!(parser.ahead(1), Token::Eq) || parser.is_ahead(1, "to");
-    if parser.is_ahead(0, "role") && !is_setting {
-        parser.advance_token();
-        let role_name = match parser.take("none") {
-            true => None,
-            false => Some(word_or_text(parser)?),
-        };
-        return Ok(Set::SetRole { context_modifier: scope, role_name });
-    }
-
-    if parser.take("session authorization") {
-        let kind = match parser.take("default") {
-            true => SetSessionAuthorizationParamKind::Default,
-            false => SetSessionAuthorizationParamKind::User(word_or_text(parser)?),
-        };
-        let scope = scope.unwrap_or(ContextModifier::Session);
-        return Ok(Set::SetSessionAuthorization(SetSessionAuthorizationParam { scope, kind }));
-    }
-
-    if parser.take("xml option") {
-        let (variable, values) = (name_of_word("xmloption"), vec![value(parser)?]);
-        return Ok(Set::SingleAssignment { scope, hivevar: false, variable, values });
-    }
-
-    // `SET SCHEMA 'a'` sets a search path of one schema.
-    if parser.take("schema") {
-        let variable = name_of_word("search_path");
-        let values = vec![value(parser)?];
-        return Ok(Set::SingleAssignment { scope, hivevar: false, variable, values });
-    }
-
-    assignment(parser, scope)
-}
-
-/// `a = 1`, `a TO 1`.
-fn assignment(parser: &mut Parser<'_>, scope: Option<ContextModifier>) -> Parsed<Set> {
-    // Settings of extensions have a period in their name: `SET my.color = red`.
-    let variable = parser.qualified_name()?;
+    let name = parameter(parser)?;
     if !parser.consume_token(&Token::Eq) {
         parser.need("to")?;
     }
-    let values = match parser.is_ahead(0, "default") {
-        true => vec![Expr::Identifier(parser.label()?)],
-        false => parser.list(value)?,
+    let values = if parser.take("default") { Vec::new() } else { parser.list(value)? };
+    Ok(SessionCommand::Set { name, values, is_local })
+}
+
+/// The forms of the standard, as the parameter that they set and its value: `TIME ZONE 'UTC'`.
+fn phrase(parser: &mut Parser<'_>) -> Parsed<Option<(&'static str, Vec<SetValue>)>> {
+    let phrases = [
+        ("time zone", "TimeZone"),
+        ("names", "client_encoding"),
+        ("role", "role"),
+        ("session authorization", "session_authorization"),
+        ("xml option", "xmloption"),
+        ("schema", "search_path"),
+    ];
+    let Some(name) = parser.take_one(&phrases) else { return Ok(None) };
+
+    let values = match name {
+        "TimeZone" if parser.take("local") => Vec::new(),
+        "TimeZone" if parser.is_ahead(0, "interval") => vec![interval(parser)?],
+        "client_encoding" if parser.is_end_ahead(0) => Vec::new(),
+        "role" if parser.is_ahead(0, "default") => return parser.unexpected(),
+        _ if parser.take("default") => Vec::new(),
+        _ => vec![value(parser)?],
     };
-    Ok(Set::SingleAssignment { scope, hivevar: false, variable, values })
+    Ok(Some((name, values)))
 }
 
-/// A word, a string or a number with its sign.
-fn value(parser: &mut Parser<'_>) -> Parsed<Expr> {
-    if let Token::Word(_) = parser.ahead(0) {
-        // A word needs no quotes: `SET a TO on`.
-        return parser.label().map(Expr::Identifier);
-    }
-    let sign = parser.take_sign();
-
+/// A word, a string, or a number with its sign.
+fn value(parser: &mut Parser<'_>) -> Parsed<SetValue> {
     match parser.ahead(0) {
-        Token::Number(..) => Ok(value_expr(Value::Number(parser.digits_behind(sign)?, false))),
-        // Only a number can have a sign.
-        Token::SingleQuotedString(_) if sign.is_empty() => parser.parse_value().map(Expr::Value),
-        _ => parser.unexpected(),
+        Token::Word(_) if !parser.is_ahead(0, "default") => parser.label().map(SetValue::Word),
+        Token::SingleQuotedString(_) => parser.string().map(SetValue::Text),
+        _ => {
+            let sign = parser.take_sign();
+            parser.digits_behind(sign).map(SetValue::Number)
+        }
     }
 }
 
-/// A zone by name, as a number of hours, or as an interval.
-fn time_zone(parser: &mut Parser<'_>) -> Parsed<Expr> {
-    match parser.is_ahead(0, "interval") {
-        true => parser.parse_prefix(),
-        false => value(parser),
+/// `INTERVAL '-08:00' HOUR TO MINUTE`
+fn interval(parser: &mut Parser<'_>) -> Parsed<SetValue> {
+    if let Expr::Interval { value, .. } = parser.parse_prefix()?
+        && let Expr::Value(constant) = *value
+        && let Value::String(text) = constant.value
+    {
+        return Ok(SetValue::Interval(text));
     }
-}
-
-fn word_or_text(parser: &mut Parser<'_>) -> Parsed<Ident> {
-    let span = parser.next_span();
-    match parser.take_quoted() {
-        Some(text) => Ok(Ident::with_quote_and_span('"', span, text)),
-        None => parser.label(),
-    }
+    parser.unexpected()
 }

@@ -1,93 +1,84 @@
-//! BEGIN, START TRANSACTION and SET TRANSACTION with their modes.
+//! BEGIN, COMMIT, ROLLBACK, savepoints, and the modes of transactions.
 
+use super::skip_before_name;
+use crate::ast::{Ident, IsolationLevel, Statement, TransactionCommand, TransactionMode};
 use crate::lookahead::Lookahead;
-use crate::node;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{
-    BeginTransactionKind, Set, Statement, TransactionAccessMode, TransactionIsolationLevel,
-    TransactionMode,
-};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
-    if parser.take("begin") {
-        // `BEGIN`, `BEGIN WORK` and `BEGIN TRANSACTION` mean the same.
-        parser.take_any(&["work", "transaction"]);
-        return start(parser, true).map(Some);
-    }
-    if parser.take("start transaction") {
-        return start(parser, false).map(Some);
-    }
     // `PREPARE transaction AS …` names a statement.
-    if !parser.is_ahead(2, "as") && parser.take("prepare transaction") {
-        return Ok(Some(node::first_phase(parser.parse_literal_string()?)));
-    }
+    let is_named = parser.is_ahead(2, "as") || *parser.ahead(2) == Token::LParen;
 
-    if parser.take("set transaction snapshot") {
-        let snapshot = Some(parser.parse_value()?);
-        let set = Set::SetTransaction { modes: Vec::new(), snapshot, session: false };
-        return Ok(Some(Statement::Set(set)));
-    }
-
-    // SESSION CHARACTERISTICS are for later transactions, the others for the current one.
-    let is_session = parser.take("set session characteristics as transaction");
-    let is_local = !is_session && parser.take_any(&["set transaction", "set local transaction"]);
-    if is_session || is_local {
-        let modes = modes(parser)?;
-        let set = Set::SetTransaction { modes, snapshot: None, session: is_session };
-        return Ok(Some(Statement::Set(set)));
-    }
-    Ok(None)
-}
-
-fn start(parser: &mut Parser<'_>, begin: bool) -> Parsed<Statement> {
-    let modes = match parser.ahead(0) {
-        // `BEGIN` alone takes the defaults of the session.
-        Token::EOF | Token::SemiColon => Vec::new(),
-        _ => modes(parser)?,
+    let command = if take_verb(parser, "begin") {
+        begin(parser, false)?
+    } else if parser.take("start transaction") {
+        begin(parser, true)?
+    } else if take_verb(parser, "commit") || take_verb(parser, "end") {
+        TransactionCommand::Commit { chain: chain(parser) }
+    } else if take_verb(parser, "abort") {
+        TransactionCommand::Rollback { chain: chain(parser) }
+    } else if take_verb(parser, "rollback") {
+        match parser.clause("to", savepoint)? {
+            Some(name) => TransactionCommand::RollbackTo(name),
+            None => TransactionCommand::Rollback { chain: chain(parser) },
+        }
+    } else if parser.take("savepoint") {
+        TransactionCommand::Savepoint(parser.name()?)
+    } else if parser.take("release") {
+        TransactionCommand::Release(savepoint(parser)?)
+    } else if !is_named && parser.take("prepare transaction") {
+        TransactionCommand::Prepare(parser.string()?)
+    } else {
+        return Ok(None);
     };
-    Ok(Statement::StartTransaction {
-        modes,
-        begin,
-        transaction: Some(BeginTransactionKind::Transaction),
-        modifier: None,
-        statements: Vec::new(),
-        exception: None,
-        has_end_keyword: false,
-    })
+    Ok(Some(Statement::Transaction(command)))
 }
 
-/// Modes with commas between them or not. DEFERRABLE lets a transaction wait for a snapshot that
-/// spares it serialization failures; transactions that only read have none here.
-fn modes(parser: &mut Parser<'_>) -> Parsed<Vec<TransactionMode>> {
-    let mut modes = Vec::new();
-
-    loop {
-        if parser.take("isolation level") {
-            // PostgreSQL has these four names, but treats READ UNCOMMITTED like READ COMMITTED.
-            let level = parser.need_one(&[
-                ("read uncommitted", TransactionIsolationLevel::ReadUncommitted),
-                ("read committed", TransactionIsolationLevel::ReadCommitted),
-                ("repeatable read", TransactionIsolationLevel::RepeatableRead),
-                ("serializable", TransactionIsolationLevel::Serializable),
-            ])?;
-            modes.push(TransactionMode::IsolationLevel(level));
-        } else if parser.take("read only") {
-            modes.push(TransactionMode::AccessMode(TransactionAccessMode::ReadOnly));
-        } else if parser.take("read write") {
-            modes.push(TransactionMode::AccessMode(TransactionAccessMode::ReadWrite));
-        } else if parser.take("deferrable") {
-            node::set_deferrable(&mut modes, true);
-        } else if parser.take("not deferrable") {
-            node::set_deferrable(&mut modes, false);
-        } else {
-            return parser.unexpected();
-        }
-        let _ = parser.consume_token(&Token::Comma);
-        if parser.is_end_ahead(0) {
-            return Ok(modes);
-        }
+/// `BEGIN`, `BEGIN WORK` and `BEGIN TRANSACTION` mean the same.
+fn take_verb(parser: &mut Parser<'_>, verb: &str) -> bool {
+    let is_next = parser.take(verb);
+    if is_next {
+        parser.take_any(&["work", "transaction"]);
     }
+    is_next
+}
+
+fn chain(parser: &mut Parser<'_>) -> bool {
+    parser.take_one(&[("and chain", true), ("and no chain", false)]).unwrap_or(false)
+}
+
+fn savepoint(parser: &mut Parser<'_>) -> Parsed<Ident> {
+    skip_before_name(parser, "savepoint");
+    parser.name()
+}
+
+fn begin(parser: &mut Parser<'_>, is_start: bool) -> Parsed<TransactionCommand> {
+    let modes = if parser.is_end_ahead(0) { Vec::new() } else { modes(parser)? };
+    Ok(TransactionCommand::Begin { modes, is_start })
+}
+
+/// Modes, with commas between them or not.
+pub(super) fn modes(parser: &mut Parser<'_>) -> Parsed<Vec<TransactionMode>> {
+    let mut modes = vec![mode(parser)?];
+    while !parser.is_end_ahead(0) {
+        parser.consume_token(&Token::Comma);
+        modes.push(mode(parser)?);
+    }
+    Ok(modes)
+}
+
+fn mode(parser: &mut Parser<'_>) -> Parsed<TransactionMode> {
+    if parser.take("isolation level") {
+        let levels = IsolationLevel::ALL.map(|level| (level.name(), level));
+        return parser.need_one(&levels).map(TransactionMode::Isolation);
+    }
+    parser.need_one(&[
+        ("read only", TransactionMode::ReadOnly(true)),
+        ("read write", TransactionMode::ReadOnly(false)),
+        ("deferrable", TransactionMode::Deferrable(true)),
+        ("not deferrable", TransactionMode::Deferrable(false)),
+    ])
 }

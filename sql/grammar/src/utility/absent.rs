@@ -3,8 +3,8 @@
 
 use super::Utility;
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::words::{Parsed, Words};
-use sqlparser::parser::Parser;
 
 /// Kinds of objects in DROP, longer names first.
 const KINDS: &[&str] = &[

@@ -2,10 +2,10 @@
 
 use super::Utility;
 use super::function::{Parameter, parameter};
+use crate::ast::{DataType, Ident, ObjectName};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{DataType, Ident, ObjectName};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// `CREATE [OR REPLACE] AGGREGATE name (arguments) (options)`.
@@ -36,7 +36,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     if !or_replace && !parser.take("create aggregate") {
         return Ok(None);
     }
-    let name = parser.qualified_name()?;
+    let name = parser.function_name()?;
 
     // The old form begins with an option: `(sfunc = f, …)`.
     let is_old = *parser.ahead(0) == Token::LParen && *parser.ahead(2) == Token::Eq;
@@ -72,7 +72,7 @@ pub(super) fn option(parser: &mut Parser<'_>) -> Parsed<(Ident, AggregateValue)>
     // Functions and types look alike, so the value is read as both.
     let mut value = AggregateValue {
         ty: ahead(parser, |parser| parser.parse_data_type())?,
-        name: ahead(parser, |parser| parser.qualified_name())?,
+        name: ahead(parser, |parser| parser.function_name())?,
         ..AggregateValue::default()
     };
 

@@ -2,9 +2,9 @@
 
 use super::Utility;
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::parser::Parser;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     if !parser.take("do") {

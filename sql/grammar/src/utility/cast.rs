@@ -3,9 +3,9 @@
 use super::Utility;
 use super::domain::cascade;
 use super::function::{FunctionName, function_name};
+use crate::ast::DataType;
+use crate::parser::Parser;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::DataType;
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// `(source AS target)`.

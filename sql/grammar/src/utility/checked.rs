@@ -1,7 +1,9 @@
 //! When a constraint is checked: DEFERRABLE and INITIALLY DEFERRED with their opposites, in any order.
 
+use crate::ast::Deferral;
+use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::words::{Parsed, Words};
-use sqlparser::parser::Parser;
 
 /// What was said of it so far.
 #[derive(Default)]
@@ -37,8 +39,20 @@ impl Checked {
     }
 
     /// DEFERRABLE and INITIALLY DEFERRED. The second alone means both.
-    pub(crate) fn settled(&self) -> (bool, bool) {
+    pub(crate) fn settled(&self) -> Deferral {
         let deferred = self.deferred.unwrap_or(false);
-        (self.deferrable.unwrap_or(deferred), deferred)
+        Deferral {
+            is_deferrable: self.deferrable.unwrap_or(deferred),
+            initially_deferred: deferred,
+        }
+    }
+
+    /// The pair of clauses that the next one belongs to, if one of the pair was said before.
+    pub(super) fn repeated(&self, parser: &Parser<'_>) -> Option<&'static str> {
+        if parser.is_ahead(0, "initially") {
+            return self.deferred.map(|_| "INITIALLY IMMEDIATE/DEFERRED");
+        }
+        let is_next = parser.is_ahead(0, "deferrable") || parser.are_ahead(0, "not deferrable");
+        self.deferrable.filter(|_| is_next).map(|_| "DEFERRABLE/NOT DEFERRABLE")
     }
 }

@@ -1,20 +1,24 @@
-//! COMMENT ON for what is found by more than a name.
+//! COMMENT ON.
 
 use super::Utility;
 use super::cast::{CastTypes, cast_types};
+use super::drop::{object_name, object_type};
 use super::function::{RoutineKind, function_name};
 use super::grant_target::large_object;
+use super::operator;
+use crate::ast::{DataType, Ident, ObjectName, ObjectType};
+use crate::ignored;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
-use crate::statement::qualified_operator;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{DataType, Ident, ObjectName};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// What a comment is about.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Commented {
-    MaterializedView(ObjectName),
+    Object(ObjectType, ObjectName),
+    Column(ObjectName),
+    Role(Ident),
     Statistics(ObjectName),
     Cast(CastTypes),
     /// With its left and right operand; a prefix operator has no left one.
@@ -57,10 +61,26 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     Ok(Some(Utility::CommentOnConstraint { constraint, table, text }))
 }
 
-fn commented(parser: &mut Parser<'_>) -> Parsed<Option<Commented>> {
-    if parser.take("comment on materialized view") {
-        return Ok(Some(Commented::MaterializedView(parser.qualified_name()?)));
+/// COMMENT ON what a name identifies. It is the last reader of COMMENT, so an unknown kind is an error.
+pub(super) fn read_named(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
+    if !parser.take("comment") {
+        return Ok(None);
     }
+    ignored::take(parser, &["IF EXISTS"]);
+    parser.need("on")?;
+
+    let object = if parser.take("column") {
+        Commented::Column(parser.qualified_name()?)
+    } else if parser.take_any(&["role", "user"]) {
+        Commented::Role(parser.name()?)
+    } else {
+        let kind = if parser.take("domain") { ObjectType::Type } else { object_type(parser)? };
+        Commented::Object(kind, object_name(parser, kind)?)
+    };
+    Ok(Some(Utility::CommentOn { object, text: text(parser)? }))
+}
+
+fn commented(parser: &mut Parser<'_>) -> Parsed<Option<Commented>> {
     if parser.take("comment on statistics") {
         return Ok(Some(Commented::Statistics(parser.qualified_name()?)));
     }
@@ -84,7 +104,7 @@ fn commented(parser: &mut Parser<'_>) -> Parsed<Option<Commented>> {
 pub(crate) fn operator_with_operands(
     parser: &mut Parser<'_>,
 ) -> Parsed<(ObjectName, Option<DataType>, DataType)> {
-    let name = qualified_operator(parser)?;
+    let name = operator::qualified(parser)?;
     parser.expect_token(&Token::LParen)?;
 
     // A prefix operator has no left operand: `- (NONE, integer)`.

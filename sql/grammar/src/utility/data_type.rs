@@ -1,40 +1,37 @@
-//! CREATE TYPE of base types, ALTER TYPE of composite types, and what all types have in common. Changes of
-//! enums and RENAME TO have nodes in `sqlparser`'s tree.
+//! CREATE TYPE and ALTER TYPE.
 
 use super::domain::cascade;
+use super::pieces::{NOWHERE, add_once, possibly_empty_list, renaming};
 use super::{Utility, aggregate};
-use crate::lookahead::Lookahead;
+use crate::ast::{AttributeDef, Ident, LabelPosition, NewLabel, RangeOption, TypeDefinition};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{DataType, Ident};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// A change of a type.
 #[derive(Clone, Debug, PartialEq)]
 pub enum TypeChange {
-    AddAttribute { name: Ident, data_type: DataType },
+    AddAttribute(AttributeDef),
     DropAttribute { name: Ident, if_exists: bool },
-    AlterAttribute { name: Ident, data_type: DataType },
+    AlterAttribute(AttributeDef),
     RenameAttribute { from: Ident, to: Ident },
     SetSchema(Ident),
 }
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
-    // Behind the name stand the options of a base type.
-    let behind = behind_type_name(parser);
-    let is_base = parser.are_ahead(0, "create type");
-    if is_base && *parser.ahead(behind) == Token::LParen {
-        parser.need("create type")?;
-        let name = parser.qualified_name()?;
-        let options = parser.parenthesized_list(aggregate::option)?;
-        return Ok(Some(Utility::CreateBaseType { name, options }));
+    let Some(name) = parser.clause("alter type", Words::qualified_name)? else { return Ok(None) };
+    if parser.take("rename to") {
+        return Ok(Some(Utility::RenameType { name, to: parser.name()? }));
     }
-    if !is_next(parser) {
-        return Ok(None);
+    if parser.take("add value") {
+        return Ok(Some(Utility::AddLabel { name, label: new_label(parser)? }));
     }
-    parser.need("alter type")?;
-    let name = parser.qualified_name()?;
+    if let Some(from) = parser.clause("rename value", Phrases::string)? {
+        parser.need("to")?;
+        return Ok(Some(Utility::RenameLabel { name, from, to: parser.string()? }));
+    }
+
     let mut is_cascade = false;
     let changes = parser.list(|parser| {
         let change = change(parser)?;
@@ -46,23 +43,21 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     Ok(Some(Utility::AlterType { name, changes, cascade: is_cascade }))
 }
 
-fn is_next(parser: &Parser<'_>) -> bool {
-    if !parser.are_ahead(0, "alter type") {
-        return false;
-    }
-    let behind = behind_type_name(parser);
-    parser.is_ahead(behind + 1, "attribute") || parser.is_ahead(behind, "set")
-}
-
-/// The place behind `CREATE TYPE name` or `ALTER TYPE name`.
-fn behind_type_name(parser: &Parser<'_>) -> usize {
-    // The name may have a schema.
-    if *parser.ahead(3) == Token::Period { 5 } else { 3 }
+/// `IF NOT EXISTS 'b' AFTER 'a'`
+fn new_label(parser: &mut Parser<'_>) -> Parsed<NewLabel> {
+    let (if_not_exists, label) = (parser.take("if not exists"), parser.string()?);
+    let position = match parser.take_one(&[("before", true), ("after", false)]) {
+        Some(true) => LabelPosition::Before(parser.string()?),
+        Some(false) => LabelPosition::After(parser.string()?),
+        None => LabelPosition::Last,
+    };
+    Ok(NewLabel { if_not_exists, label, position })
 }
 
 fn change(parser: &mut Parser<'_>) -> Parsed<TypeChange> {
     let change = if parser.take("add attribute") {
-        TypeChange::AddAttribute { name: parser.name()?, data_type: data_type(parser)? }
+        let name = parser.name()?;
+        TypeChange::AddAttribute(changed_attribute(parser, name)?)
     } else if parser.take("drop attribute") {
         let if_exists = parser.take("if exists");
         TypeChange::DropAttribute { name: parser.name()?, if_exists }
@@ -72,11 +67,10 @@ fn change(parser: &mut Parser<'_>) -> Parsed<TypeChange> {
         // `ALTER ATTRIBUTE a TYPE text` means the same.
         parser.take("set data");
         parser.need("type")?;
-        TypeChange::AlterAttribute { name, data_type: data_type(parser)? }
+        TypeChange::AlterAttribute(changed_attribute(parser, name)?)
     } else if parser.take("rename attribute") {
-        let from = parser.name()?;
-        parser.need("to")?;
-        TypeChange::RenameAttribute { from, to: parser.name()? }
+        let (from, to) = renaming(parser)?;
+        TypeChange::RenameAttribute { from, to }
     } else {
         parser.need("set schema")?;
         return parser.name().map(TypeChange::SetSchema);
@@ -84,13 +78,64 @@ fn change(parser: &mut Parser<'_>) -> Parsed<TypeChange> {
     Ok(change)
 }
 
-fn data_type(parser: &mut Parser<'_>) -> Parsed<DataType> {
-    let data_type = parser.parse_data_type()?;
-    let Some(name) = parser.clause("collate", Words::qualified_name)? else { return Ok(data_type) };
-    if !crate::parts::last_ident(&name)
-        .is_some_and(|name| ["C", "POSIX", "default"].contains(&name.value.as_str()))
-    {
-        return parser.not_supported("collations of attributes of a type are not supported");
+fn changed_attribute(parser: &mut Parser<'_>, name: Ident) -> Parsed<AttributeDef> {
+    let attribute = attribute(parser, name)?;
+    match attribute.collation.as_ref().map(|name| name.last().value.as_str()) {
+        None | Some("C" | "POSIX" | "default") => Ok(attribute),
+        Some(_) => parser.not_supported("collations of attributes of a type are not supported"),
     }
-    Ok(DataType::Collate(Box::new(data_type), name))
+}
+
+/// `text COLLATE "C"`
+fn attribute(parser: &mut Parser<'_>, name: Ident) -> Parsed<AttributeDef> {
+    let data_type = parser.parse_data_type()?;
+    Ok(AttributeDef {
+        name,
+        data_type,
+        collation: parser.clause("collate", Words::qualified_name)?,
+    })
+}
+
+/// Reads CREATE TYPE from behind TYPE on.
+pub(super) fn create(parser: &mut Parser<'_>) -> Parsed<Utility> {
+    let name = parser.qualified_name()?;
+    if *parser.ahead(0) == Token::LParen {
+        let options = parser.parenthesized_list(aggregate::option)?;
+        return Ok(Utility::CreateBaseType { name, options });
+    }
+
+    let definition = if !parser.take("as") {
+        TypeDefinition::Shell
+    } else if parser.take("enum") {
+        TypeDefinition::Enum(possibly_empty_list(parser, Phrases::string)?)
+    } else if parser.take("range") {
+        let mut options = Vec::new();
+        parser.parenthesized_list(|parser| {
+            let (at, option) = (parser.index(), range_option(parser)?);
+            add_once(parser, &mut options, option, at)
+        })?;
+        TypeDefinition::Range(options)
+    } else {
+        TypeDefinition::Composite(possibly_empty_list(parser, |parser| {
+            let name = parser.name()?;
+            attribute(parser, name)
+        })?)
+    };
+    Ok(Utility::CreateType { name, definition })
+}
+
+/// `subtype = float8`
+fn range_option(parser: &mut Parser<'_>) -> Parsed<RangeOption> {
+    let name = parser.label()?.folded();
+    parser.expect_token(&Token::Eq)?;
+    let option = match name.as_str() {
+        "subtype" => return parser.parse_data_type().map(RangeOption::Subtype),
+        "subtype_opclass" => RangeOption::SubtypeOpClass,
+        "subtype_diff" => RangeOption::SubtypeDiff,
+        "collation" => RangeOption::Collation,
+        "canonical" => RangeOption::Canonical,
+        "multirange_type_name" => RangeOption::MultirangeTypeName,
+        _ => return parser.refuse(NOWHERE, &format!("type attribute \"{name}\" not recognized")),
+    };
+    parser.parse_object_name().map(option)
 }

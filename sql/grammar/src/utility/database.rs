@@ -1,10 +1,9 @@
 //! CREATE, ALTER and DROP DATABASE.
 
 use super::Utility;
-use crate::parts::folded;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// An option of CREATE DATABASE: its name in lower case and its value; `None` for DEFAULT.
@@ -64,7 +63,7 @@ fn value(parser: &mut Parser<'_>) -> Parsed<Option<String>> {
     let value = match parser.ahead(0) {
         Token::SingleQuotedString(text) => text.clone(),
         Token::Number(text, _) => format!("{sign}{text}"),
-        _ => return parser.label().map(|word| Some(folded(&word))),
+        _ => return parser.label().map(|word| Some(word.folded())),
     };
     parser.advance_token();
     Ok(Some(value))

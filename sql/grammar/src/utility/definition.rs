@@ -4,11 +4,11 @@
 use super::Utility;
 use super::aggregate::{AggregateValue, option};
 use super::role::{RoleName, role_name};
+use crate::ast::{Ident, ObjectName};
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Ident, ObjectName};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

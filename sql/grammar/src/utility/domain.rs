@@ -1,11 +1,11 @@
 //! CREATE, ALTER and DROP DOMAIN.
 
+use super::table::constraint::marks;
 use super::{Checked, Utility};
+use crate::ast::{DataType, Expr, Ident, ObjectName};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
-use crate::statement::marks;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{DataType, Expr, Ident, ObjectName};
-use sqlparser::parser::Parser;
 
 /// What is done with domains.
 #[derive(Clone, Debug, PartialEq)]
@@ -114,9 +114,7 @@ const OF_TABLES: &[(&str, &str)] = &[
 /// A constraint that a domain cannot have. So the rest of it does not matter.
 fn of_tables(parser: &mut Parser<'_>) -> Option<&'static str> {
     let what = parser.take_one(OF_TABLES)?;
-    while *parser.ahead(0) != sqlparser::tokenizer::Token::EOF {
-        parser.advance_token();
-    }
+    parser.skip_to_end();
     Some(what)
 }
 

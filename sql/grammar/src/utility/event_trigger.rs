@@ -2,13 +2,12 @@
 
 use super::Utility;
 use super::domain::cascade;
-use super::firing::Firing;
 use super::pieces::executed_function;
 use super::role::{RoleName, role_name};
+use crate::ast::{Firing, Ident, ObjectName};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Ident, ObjectName, Value};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// A command about event triggers.
@@ -102,14 +101,7 @@ fn create(parser: &mut Parser<'_>) -> Parsed<EventTriggerCommand> {
 fn filter(parser: &mut Parser<'_>) -> Parsed<(Ident, Vec<String>)> {
     let variable = parser.name()?;
     parser.need("in")?;
-    Ok((variable, parser.parenthesized_list(tag)?))
-}
-
-fn tag(parser: &mut Parser<'_>) -> Parsed<String> {
-    match parser.parse_value()?.value {
-        Value::SingleQuotedString(text) => Ok(text),
-        _ => parser.unexpected(),
-    }
+    Ok((variable, parser.parenthesized_list(Phrases::string)?))
 }
 
 fn alter(parser: &mut Parser<'_>) -> Parsed<EventTriggerCommand> {

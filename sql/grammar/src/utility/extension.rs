@@ -1,10 +1,10 @@
-//! ALTER EXTENSION.
+//! CREATE EXTENSION and ALTER EXTENSION.
 
 use super::Utility;
+use crate::ast::{CreateExtension, Ident};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::Ident;
-use sqlparser::parser::Parser;
 
 /// What ALTER EXTENSION changes.
 #[derive(Clone, Debug, PartialEq)]
@@ -37,5 +37,29 @@ fn release(parser: &mut Parser<'_>) -> Parsed<String> {
     match parser.take_quoted() {
         Some(text) => Ok(text),
         None => parser.name().map(|word| word.value),
+    }
+}
+
+/// Reads CREATE EXTENSION from behind EXTENSION on.
+pub(super) fn create(parser: &mut Parser<'_>) -> Parsed<CreateExtension> {
+    let if_not_exists = parser.take("if not exists");
+    let name = parser.name()?;
+    parser.take("with");
+
+    let (mut schema, mut version, mut cascade) = (None, None, false);
+    loop {
+        let at = parser.index();
+        let is_repeated = if parser.take("schema") {
+            schema.replace(parser.name()?).is_some()
+        } else if parser.take("version") {
+            version.replace(release(parser)?).is_some()
+        } else if parser.take("cascade") {
+            std::mem::replace(&mut cascade, true)
+        } else {
+            return Ok(CreateExtension { if_not_exists, name, schema, version, cascade });
+        };
+        if is_repeated {
+            return parser.refuse(at, "conflicting or redundant options");
+        }
     }
 }

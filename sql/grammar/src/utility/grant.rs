@@ -5,10 +5,10 @@ use super::domain::cascade;
 use super::function::RoutineKind;
 use super::grant_target::{MANY, rest, target};
 use super::role::{RoleCommand, RoleName, role_name};
+use crate::ast::Ident;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::Ident;
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 pub use super::grant_target::{GrantKind, GrantTarget};

@@ -4,10 +4,10 @@ use super::domain::cascade;
 use super::function::{FunctionName, function_name};
 use super::grant::{Grant, Privileges, granted_by};
 use super::role::{RoleName, role_name};
+use crate::ast::{Ident, ObjectName};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Ident, ObjectName};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// Kinds of objects that privileges are for.

@@ -1,13 +1,16 @@
-//! ALTER INDEX.
+//! CREATE INDEX and ALTER INDEX.
 
 use super::Utility;
+use super::parameter::{parameters, reset_parameters, with_parameters};
+use super::pieces::relation_name;
+use crate::ast::{CreateIndex, Ident, IndexElement, StorageParameter};
+use crate::expr::{indexed, take_nulls_first};
 use crate::ignored;
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
-use crate::statement::options;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Ident, SqlOption};
-use sqlparser::parser::Parser;
+use sqlparser::tokenizer::Token;
 
 /// What ALTER INDEX does.
 #[derive(Clone, Debug, PartialEq)]
@@ -19,9 +22,9 @@ pub enum IndexChange {
         target: i64,
     },
     /// SET (fillfactor = 50).
-    Set(Vec<SqlOption>),
+    Set(Vec<StorageParameter>),
     /// RESET (fillfactor).
-    Reset(Vec<SqlOption>),
+    Reset(Vec<StorageParameter>),
     /// SET TABLESPACE: there is one place only.
     Place,
 }
@@ -66,8 +69,67 @@ fn setting(parser: &mut Parser<'_>) -> Parsed<IndexChange> {
     }
 
     if parser.take("reset") {
-        return options(parser).map(IndexChange::Reset);
+        return reset_parameters(parser).map(IndexChange::Reset);
     }
     parser.need("set")?;
-    options(parser).map(IndexChange::Set)
+    parameters(parser).map(IndexChange::Set)
+}
+
+/// Reads CREATE INDEX from behind INDEX on.
+pub(super) fn create(parser: &mut Parser<'_>, unique: bool) -> Parsed<CreateIndex> {
+    let concurrently = parser.take("concurrently");
+    let if_not_exists = parser.take("if not exists");
+
+    // Without a name the index gets one that is free. There can be no other one with it.
+    let is_named = if_not_exists || !parser.is_ahead(0, "on");
+    let name = is_named.then(|| parser.qualified_name()).transpose()?;
+    parser.need("on")?;
+
+    let mut create = CreateIndex {
+        unique,
+        concurrently,
+        if_not_exists,
+        name,
+        table: relation_name(parser)?,
+        method: parser.clause("using", Words::name)?,
+        columns: parser.parenthesized_list(element)?,
+        include: include(parser)?,
+        nulls_not_distinct: nulls_not_distinct(parser),
+        options: with_parameters(parser)?,
+        predicate: None,
+    };
+    parser.clause("tablespace", ignored::tablespace)?;
+    create.predicate = parser.clause("where", Parser::parse_expr)?;
+    Ok(create)
+}
+
+/// The columns of INCLUDE, if that is next.
+pub(super) fn include(parser: &mut Parser<'_>) -> Parsed<Vec<Ident>> {
+    Ok(parser.clause("include", Words::name_list)?.unwrap_or_default())
+}
+
+pub(super) fn nulls_not_distinct(parser: &mut Parser<'_>) -> bool {
+    parser.take_one(&[("nulls not distinct", true), ("nulls distinct", false)]) == Some(true)
+}
+
+/// A column, a call, or an expression in parentheses, with collation, operator class and order.
+pub(super) fn element(parser: &mut Parser<'_>) -> Parsed<IndexElement> {
+    let element = unordered_element(parser)?;
+
+    // Options of an operator class are read over: `gist_trgm_ops (siglen = 32)`.
+    if element.operator_class.is_some() && *parser.ahead(0) == Token::LParen {
+        parameters(parser)?;
+    }
+    let descending = parser.take_one(&[("asc", false), ("desc", true)]);
+    Ok(IndexElement { descending, nulls_first: take_nulls_first(parser), ..element })
+}
+
+/// The same without an order, as a partition key has it.
+pub(super) fn unordered_element(parser: &mut Parser<'_>) -> Parsed<IndexElement> {
+    let expr = indexed(parser)?;
+    let collation = parser.clause("collate", Words::qualified_name)?;
+    let has_class = matches!(parser.ahead(0), Token::Word(_))
+        && !parser.is_any_ahead(0, &["asc", "desc", "nulls", "with"]);
+    let operator_class = has_class.then(|| parser.qualified_name()).transpose()?;
+    Ok(IndexElement { expr, collation, operator_class, descending: None, nulls_first: None })
 }

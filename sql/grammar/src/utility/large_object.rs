@@ -3,8 +3,8 @@
 use super::Utility;
 use super::grant_target::large_object;
 use super::role::role_name;
+use crate::parser::Parser;
 use crate::words::{Parsed, Words};
-use sqlparser::parser::Parser;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     if !parser.take("alter large object") {

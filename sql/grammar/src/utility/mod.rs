@@ -1,25 +1,23 @@
-//! Statements of PostgreSQL that `sqlparser` has no node for.
+//! DDL and maintenance statements.
 //!
 //! Each has a file with its reader. A reader looks at the first words, answers `None` if the
 //! statement is another one, and leaves the parser where it was then.
 
 mod absent;
 pub mod aggregate;
-mod alter_table;
 mod block;
 mod cast;
 mod checked;
-mod column_source;
 mod comment;
 mod constraints;
-mod create_schema;
+mod create;
 mod data_type;
 mod database;
 pub mod definition;
 mod domain;
+mod drop;
 pub mod event_trigger;
 mod extension;
-mod firing;
 pub mod function;
 pub mod grant;
 mod grant_target;
@@ -27,6 +25,9 @@ mod index;
 mod large_object;
 mod maintain;
 mod nothing;
+mod operator;
+mod operator_class;
+mod parameter;
 mod pieces;
 pub mod policy;
 mod prepared;
@@ -39,42 +40,85 @@ pub mod rule;
 mod schema;
 mod sequence;
 mod statistics;
+mod table;
 mod tag;
 pub mod trigger;
 mod unsupported;
+mod view;
 
-pub use alter_table::TableChange;
 pub use cast::{CastMethod, CastTypes, CastUse};
 pub(crate) use checked::Checked;
-pub use column_source::SourceChange;
 pub use comment::Commented;
-pub(crate) use comment::operator_with_operands;
-pub use create_schema::SchemaElement;
 pub use data_type::TypeChange;
 pub use database::DatabaseOption;
 pub use domain::{DomainChange, DomainCommand, DomainCondition, DomainPart};
 pub use extension::ExtensionChange;
 pub use index::IndexChange;
+pub(crate) use parameter::option_text;
+pub(crate) use pieces::{add_once, relation_name};
 pub use preset::PresetOf;
 pub use reindex::{Reindex, ReindexOf};
-pub(crate) use sequence::{option as sequence_option, restart};
+pub(crate) use sequence::integer;
 pub use statistics::{CreateStatistics, StatisticsChange};
 
+use crate::ast::{
+    AlterTable, AlterTableOperation, CreateExtension, CreateIndex, CreateOperator,
+    CreateOperatorClass, CreateTable, CreateTableAs, CreateView, DetachPartitionMode, DropObjects,
+    DropOperator, DropOperatorClass, Ident, NewLabel, ObjectName, ObjectType, SequenceOption,
+    Truncate, TypeDefinition,
+};
+use crate::parser::Parser;
 use crate::words::Parsed;
 use aggregate::{AggregateValue, CreateAggregate};
-use firing::{Firing, TriggerChoice};
 use function::{CreateFunction, FunctionChange, FunctionName, FunctionOption, RoutineKind};
 use grant::Grant;
 use policy::PolicyCommand;
 use role::{RoleCommand, RoleName};
 use rule::RuleCommand;
-use sqlparser::ast::{AlterTable, Ident, ObjectName, SequenceOptions};
-use sqlparser::parser::Parser;
 use trigger::CreateTrigger;
 
-/// A statement without a node in `sqlparser`'s tree.
+/// A DDL or maintenance statement.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Utility {
+    /// CREATE TABLE.
+    CreateTable(CreateTable),
+    /// CREATE TABLE AS.
+    CreateTableAs(CreateTableAs),
+    /// CREATE INDEX.
+    CreateIndex(CreateIndex),
+    /// CREATE VIEW and CREATE MATERIALIZED VIEW.
+    CreateView(CreateView),
+    /// CREATE SEQUENCE.
+    CreateSequence {
+        name: ObjectName,
+        temporary: bool,
+        if_not_exists: bool,
+        options: Vec<SequenceOption>,
+    },
+    /// DROP of relations, schemas, types and extensions.
+    Drop(DropObjects),
+    /// TRUNCATE.
+    Truncate(Truncate),
+    /// ALTER SCHEMA … RENAME TO.
+    RenameSchema { name: Ident, to: Ident },
+    /// CREATE TYPE of all but base types.
+    CreateType { name: ObjectName, definition: TypeDefinition },
+    /// ALTER TYPE … RENAME TO.
+    RenameType { name: ObjectName, to: Ident },
+    /// ALTER TYPE … ADD VALUE.
+    AddLabel { name: ObjectName, label: NewLabel },
+    /// ALTER TYPE … RENAME VALUE.
+    RenameLabel { name: ObjectName, from: String, to: String },
+    /// CREATE EXTENSION.
+    CreateExtension(CreateExtension),
+    /// CREATE OPERATOR.
+    CreateOperator(CreateOperator),
+    /// DROP OPERATOR.
+    DropOperator(DropOperator),
+    /// CREATE OPERATOR CLASS.
+    CreateOperatorClass(CreateOperatorClass),
+    /// DROP OPERATOR CLASS.
+    DropOperatorClass(DropOperatorClass),
     /// VACUUM and ANALYZE; no tables means all.
     Vacuum {
         vacuum: bool,
@@ -87,7 +131,7 @@ pub enum Utility {
     AlterSequence {
         name: ObjectName,
         if_exists: bool,
-        options: Vec<SequenceOptions>,
+        options: Vec<SequenceOption>,
         restart: Option<Option<i64>>,
     },
     /// ALTER SEQUENCE … RENAME TO.
@@ -110,13 +154,12 @@ pub enum Utility {
     Refresh { name: ObjectName, is_concurrent: bool, with_data: bool },
     /// REINDEX.
     Reindex(Reindex),
-    /// CREATE SCHEMA with an owner, or with objects in it. Without a name it is called like its
-    /// owner.
+    /// CREATE SCHEMA. Without a name it is called like its owner.
     CreateSchema {
         name: Option<Ident>,
         owner: Option<RoleName>,
         if_not_exists: bool,
-        elements: Vec<SchemaElement>,
+        elements: Vec<Utility>,
     },
     /// Roles, and who owns what.
     Role(RoleCommand),
@@ -136,10 +179,10 @@ pub enum Utility {
     CommentOnConstraint { constraint: Ident, table: ObjectName, text: Option<String> },
     /// COMMENT ON FUNCTION, PROCEDURE and ROUTINE.
     CommentOnFunction { kind: RoutineKind, function: FunctionName, text: Option<String> },
-    /// ALTER TABLE with an action that `sqlparser` does not know. The table stands without the actions.
-    AlterTable { table: Box<AlterTable>, changes: Vec<TableChange> },
-    /// ALTER TABLE and ALTER SEQUENCE … SET SCHEMA.
-    SetSchema { tag: &'static str, name: ObjectName, if_exists: bool, schema: Ident },
+    /// ALTER TABLE, VIEW and MATERIALIZED VIEW.
+    AlterTable(AlterTable),
+    /// SET SCHEMA of a relation.
+    SetSchema { kind: ObjectType, name: ObjectName, if_exists: bool, schema: Ident },
     /// ALTER INDEX.
     AlterIndex { name: ObjectName, if_exists: bool, change: IndexChange },
     /// ALTER INDEX … ATTACH PARTITION.
@@ -170,13 +213,6 @@ pub enum Utility {
     RenameTrigger { name: Ident, table: ObjectName, to: Ident },
     /// COMMENT ON TRIGGER.
     CommentOnTrigger { name: Ident, table: ObjectName, text: Option<String> },
-    /// ALTER TABLE … ENABLE TRIGGER and DISABLE TRIGGER.
-    FireTriggers {
-        table: ObjectName,
-        if_exists: bool,
-        is_only: bool,
-        changes: Vec<(Firing, TriggerChoice)>,
-    },
     /// CREATE CAST.
     CreateCast { types: CastTypes, method: CastMethod, applies: CastUse },
     /// DROP CAST.
@@ -212,8 +248,30 @@ impl Utility {
             Utility::EndPrepared { commits: true, .. } => Some("COMMIT PREPARED"),
             Utility::EndPrepared { .. } => Some("ROLLBACK PREPARED"),
             Utility::Preset { tag, of, .. } if of.is_system => Some(*tag),
+
+            Utility::CreateIndex(create) if create.concurrently => {
+                Some("CREATE INDEX CONCURRENTLY")
+            }
+            Utility::Drop(drop) if drop.concurrently => Some("DROP INDEX CONCURRENTLY"),
+            Utility::AlterTable(alter) if alter.operations.iter().any(is_concurrent_detach) => {
+                Some("ALTER TABLE ... DETACH CONCURRENTLY")
+            }
             _ => None,
         }
+    }
+
+    /// False for what leaves the catalog alone.
+    pub fn is_ddl(&self) -> bool {
+        !matches!(
+            self,
+            Utility::Vacuum { .. }
+                | Utility::SetConstraints { .. }
+                | Utility::Do { .. }
+                | Utility::DropAbsent { .. }
+                | Utility::Unsupported(_)
+                | Utility::EndPrepared { .. }
+                | Utility::Nothing(_)
+        )
     }
 
     /// True for what read-only transactions may do.
@@ -231,6 +289,13 @@ impl Utility {
                 | Utility::Nothing(_)
         )
     }
+}
+
+fn is_concurrent_detach(operation: &AlterTableOperation) -> bool {
+    matches!(
+        operation,
+        AlterTableOperation::DetachPartition { mode: Some(DetachPartitionMode::Concurrently), .. }
+    )
 }
 
 type Reader = fn(&mut Parser<'_>) -> Parsed<Option<Utility>>;
@@ -256,12 +321,12 @@ const READERS: &[Reader] = &[
     event_trigger::read,
     extension::read,
     trigger::read,
-    alter_table::read,
+    operator::read,
+    operator_class::read,
     schema::read,
     index::read,
     refresh::read,
     reindex::read,
-    create_schema::read,
     nothing::read,
     block::read,
     cast::read,
@@ -269,6 +334,11 @@ const READERS: &[Reader] = &[
     large_object::read,
     absent::read,
     unsupported::read,
+    // These take all that begins with their first words.
+    table::alter::read,
+    create::read,
+    drop::read,
+    comment::read_named,
 ];
 
 /// Reads such a statement if one is next.

@@ -2,10 +2,9 @@
 
 use super::Utility;
 use crate::lookahead::Lookahead;
-use crate::parts::last_ident;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
@@ -31,7 +30,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         Some(true) => (first, Some(parser.name()?)),
         // The old form has the index in front.
         Some(false) => {
-            let index = last_ident(&first).cloned();
+            let index = Some(first.last().clone());
             (parser.qualified_name()?, index)
         }
         None => (first, None),

@@ -1,11 +1,14 @@
 //! Pieces that several of these statements have.
 
-use crate::lookahead::Lookahead;
+use crate::ast::{Expr, Ident, ObjectName, RelationName};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Expr, ObjectName};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
+use std::mem::discriminant;
+
+/// The index of no token, for errors that have no position in PostgreSQL.
+pub(super) const NOWHERE: usize = usize::MAX;
 
 /// `[IF EXISTS] [ONLY] name` of what ALTER changes: whether IF EXISTS stands there, and the name.
 pub(super) fn altered_object(parser: &mut Parser<'_>) -> Parsed<(bool, ObjectName)> {
@@ -14,12 +17,40 @@ pub(super) fn altered_object(parser: &mut Parser<'_>) -> Parsed<(bool, ObjectNam
     Ok((if_exists, parser.qualified_name()?))
 }
 
-/// Whether ALTER TABLE is next and goes on with these words, at the place `from` or later. Only
-/// words and periods may stand in front of them.
-pub(super) fn alters_table_with(parser: &Parser<'_>, from: usize, words: &str) -> bool {
-    let is_name = |places: &usize| matches!(parser.ahead(*places), Token::Word(_) | Token::Period);
-    parser.are_ahead(0, "alter table")
-        && (from..).take_while(is_name).any(|places| parser.are_ahead(places, words))
+/// `t`, `t *`, `ONLY t` or `ONLY (t)`.
+pub(crate) fn relation_name(parser: &mut Parser<'_>) -> Parsed<RelationName> {
+    let only = parser.take("only");
+    let name = match parser.ahead(0) {
+        Token::LParen if only => parser.parenthesized(Words::qualified_name)?,
+        _ => parser.qualified_name()?,
+    };
+
+    // The star says what is so anyway.
+    if !only {
+        parser.consume_token(&Token::Mul);
+    }
+    Ok(RelationName { name, only })
+}
+
+/// `a TO b` behind RENAME.
+pub(super) fn renaming(parser: &mut Parser<'_>) -> Parsed<(Ident, Ident)> {
+    let from = parser.name()?;
+    parser.need("to")?;
+    Ok((from, parser.name()?))
+}
+
+/// Adds the option that begins at this token to those that may each be given once.
+pub(crate) fn add_once<T>(
+    parser: &Parser<'_>,
+    options: &mut Vec<T>,
+    option: T,
+    at: usize,
+) -> Parsed<()> {
+    if options.iter().any(|other| discriminant(other) == discriminant(&option)) {
+        return parser.refuse(at, "conflicting or redundant options");
+    }
+    options.push(option);
+    Ok(())
 }
 
 /// `EXECUTE FUNCTION f` of a trigger, up to its arguments.
@@ -27,10 +58,21 @@ pub(super) fn executed_function(parser: &mut Parser<'_>) -> Parsed<ObjectName> {
     parser.need("execute")?;
     // PROCEDURE is the older word.
     parser.need_any(&["function", "procedure"])?;
-    parser.qualified_name()
+    parser.function_name()
 }
 
 /// The condition in parentheses behind these words, if they are next.
 pub(super) fn condition_behind(parser: &mut Parser<'_>, words: &str) -> Parsed<Option<Expr>> {
     parser.clause(words, |parser| parser.parenthesized(Parser::parse_expr))
+}
+
+/// Items between commas in parentheses, or `()`.
+pub(super) fn possibly_empty_list<'t, T>(
+    parser: &mut Parser<'t>,
+    item: impl FnMut(&mut Parser<'t>) -> Parsed<T>,
+) -> Parsed<Vec<T>> {
+    parser.parenthesized(|parser| match parser.ahead(0) {
+        Token::RParen => Ok(Vec::new()),
+        _ => parser.list(item),
+    })
 }

@@ -4,10 +4,10 @@ use super::Utility;
 use super::domain::cascade;
 use super::pieces::condition_behind;
 use super::role::{RoleName, role_name};
+use crate::ast::{Expr, Ident, ObjectName};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Expr, Ident, ObjectName};
-use sqlparser::parser::Parser;
 
 /// What is done with a policy.
 #[derive(Clone, Debug, PartialEq)]

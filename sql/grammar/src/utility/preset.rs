@@ -3,9 +3,9 @@
 
 use super::Utility;
 use super::function::setting;
+use crate::ast::Ident;
+use crate::parser::Parser;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::Ident;
-use sqlparser::parser::Parser;
 
 /// Whose sessions a setting is for.
 #[derive(Clone, Debug, PartialEq)]

@@ -1,9 +1,9 @@
 //! REFRESH MATERIALIZED VIEW.
 
 use super::Utility;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::parser::Parser;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     if !parser.take("refresh materialized view") {

@@ -1,11 +1,11 @@
 //! REINDEX.
 
 use super::Utility;
+use crate::ast::{Ident, ObjectName};
 use crate::ignored;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Ident, ObjectName};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// REINDEX.

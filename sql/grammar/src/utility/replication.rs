@@ -3,11 +3,11 @@
 use super::Utility;
 use super::domain::cascade;
 use super::role::{RoleName, role_name};
+use crate::ast::{Expr, Ident, ObjectName};
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Expr, Ident, ObjectName};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// `(name = value, name, …)`.

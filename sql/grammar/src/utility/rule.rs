@@ -2,12 +2,12 @@
 
 use super::Utility;
 use super::domain::cascade;
+use crate::ast::{Expr, Ident, Location, ObjectName, Statement};
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Expr, Ident, ObjectName, Statement};
-use sqlparser::parser::Parser;
-use sqlparser::tokenizer::{Location, Token};
+use sqlparser::tokenizer::Token;
 
 /// What is done with a rule.
 #[derive(Clone, Debug, PartialEq)]
@@ -151,7 +151,7 @@ fn action(parser: &mut Parser<'_>) -> Parsed<RuleAction> {
 
     // The catalog keeps the text of the action, so its ends are needed.
     let from = parser.next_span().start;
-    let statement = parser.parse_statement()?;
+    let statement = crate::statement::read(parser)?;
     let to = parser.token_at(parser.index().saturating_sub(1)).span.end;
     Ok(RuleAction { statement, from, to })
 }

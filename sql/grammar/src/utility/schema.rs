@@ -1,19 +1,43 @@
-//! ALTER TABLE … SET SCHEMA.
+//! CREATE SCHEMA and ALTER SCHEMA.
 
 use super::Utility;
-use super::pieces::{altered_object, alters_table_with};
+use super::role::role_name;
+use crate::ignored;
+use crate::lookahead::Lookahead;
+use crate::parser::Parser;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::parser::Parser;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
-    // Only the table's name stands between ALTER TABLE and SET SCHEMA.
-    if !alters_table_with(parser, 2, "set schema") {
-        return Ok(None);
-    }
+    parser.clause("alter schema", |parser| {
+        let name = parser.name()?;
+        parser.need("rename to")?;
+        Ok(Utility::RenameSchema { name, to: parser.name()? })
+    })
+}
 
-    parser.need("alter table")?;
-    let (if_exists, name) = altered_object(parser)?;
-    parser.need("set schema")?;
-    let schema = parser.name()?;
-    Ok(Some(Utility::SetSchema { tag: "ALTER TABLE", name, if_exists, schema }))
+/// Reads CREATE SCHEMA from behind SCHEMA on.
+pub(super) fn create(parser: &mut Parser<'_>) -> Parsed<Utility> {
+    let if_not_exists = parser.take("if not exists");
+
+    // Without a name the schema is called like its owner.
+    let name = if parser.is_ahead(0, "authorization") { None } else { Some(parser.name()?) };
+    let owner = parser.clause("authorization", role_name)?;
+    ignored::source(parser)?;
+
+    // No semicolons stand between the statements.
+    let mut elements = Vec::new();
+    while parser.is_any_ahead(0, &["create", "grant"]) {
+        let start = parser.index();
+        let is_schema = parser.is_ahead(1, "schema");
+        let element = if is_schema { None } else { parser.nested(super::read)? };
+        match element {
+            Some(Utility::CreateSchema { .. }) | None => {
+                parser.rewind(start + 1);
+                return parser.unexpected();
+            }
+            Some(element) => elements.push(element),
+        }
+    }
+    Ok(Utility::CreateSchema { name, owner, if_not_exists, elements })
 }

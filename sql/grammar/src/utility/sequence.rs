@@ -1,12 +1,12 @@
-//! ALTER SEQUENCE.
+//! CREATE SEQUENCE and ALTER SEQUENCE.
 
 use super::Utility;
+use super::pieces::add_once;
+use crate::ast::{ObjectType, SequenceOption};
 use crate::lookahead::Lookahead;
-use crate::parts::value_expr;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Expr, SequenceOptions, Value};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
@@ -21,8 +21,8 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         return Ok(Some(Utility::RenameSequence { name, if_exists, to }));
     }
     if parser.take("set schema") {
-        let (tag, schema) = ("ALTER SEQUENCE", parser.name()?);
-        return Ok(Some(Utility::SetSchema { tag, name, if_exists, schema }));
+        let (kind, schema) = (ObjectType::Sequence, parser.name()?);
+        return Ok(Some(Utility::SetSchema { kind, name, if_exists, schema }));
     }
     // All sequences are kept alike.
     if parser.take_any(&["set logged", "set unlogged"]) {
@@ -40,6 +40,20 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     Ok(Some(Utility::AlterSequence { name, if_exists, options, restart }))
 }
 
+/// Reads CREATE SEQUENCE from behind SEQUENCE on.
+pub(super) fn create(parser: &mut Parser<'_>, temporary: bool) -> Parsed<Utility> {
+    let if_not_exists = parser.take("if not exists");
+    let name = parser.qualified_name()?;
+
+    // In CREATE SCHEMA the next element follows without a semicolon.
+    let mut options = Vec::new();
+    while !parser.is_end_ahead(0) && !parser.is_any_ahead(0, &["create", "grant"]) {
+        let (at, option) = (parser.index(), option(parser)?);
+        add_once(parser, &mut options, option, at)?;
+    }
+    Ok(Utility::CreateSequence { name, temporary, if_not_exists, options })
+}
+
 /// `RESTART WITH 5` if it is next; the value is not always there.
 pub(crate) fn restart(parser: &mut Parser<'_>) -> Parsed<Option<Option<i64>>> {
     parser.clause("restart", |parser| {
@@ -49,55 +63,47 @@ pub(crate) fn restart(parser: &mut Parser<'_>) -> Parsed<Option<Option<i64>>> {
 }
 
 /// An option that CREATE SEQUENCE has, too.
-pub(crate) fn option(parser: &mut Parser<'_>) -> Parsed<SequenceOptions> {
+pub(crate) fn option(parser: &mut Parser<'_>) -> Parsed<SequenceOption> {
     if parser.take("as") {
-        return parser.parse_data_type().map(SequenceOptions::DataType);
+        return parser.parse_data_type().map(SequenceOption::DataType);
     }
     if parser.take("increment") {
-        let by = parser.take("by");
-        return Ok(SequenceOptions::IncrementBy(number(parser)?, by));
+        parser.take("by");
+        return Ok(SequenceOption::Increment(integer(parser)?));
     }
     if parser.take("start") {
-        let with = parser.take("with");
-        return Ok(SequenceOptions::StartWith(number(parser)?, with));
+        parser.take("with");
+        return Ok(SequenceOption::Start(integer(parser)?));
     }
     if parser.take("minvalue") {
-        return Ok(SequenceOptions::MinValue(Some(number(parser)?)));
+        return Ok(SequenceOption::MinValue(Some(integer(parser)?)));
     }
     if parser.take("maxvalue") {
-        return Ok(SequenceOptions::MaxValue(Some(number(parser)?)));
+        return Ok(SequenceOption::MaxValue(Some(integer(parser)?)));
     }
     if parser.take("no minvalue") {
         // Without a limit the type of the sequence sets it.
-        return Ok(SequenceOptions::MinValue(None));
+        return Ok(SequenceOption::MinValue(None));
     }
     if parser.take("no maxvalue") {
-        return Ok(SequenceOptions::MaxValue(None));
+        return Ok(SequenceOption::MaxValue(None));
     }
     if parser.take("cache") {
-        return Ok(SequenceOptions::Cache(number(parser)?));
+        return Ok(SequenceOption::Cache(integer(parser)?));
     }
-    // The tree's flag says NO.
-    if parser.take("no cycle") {
-        return Ok(SequenceOptions::Cycle(true));
-    }
-    if parser.take("cycle") {
-        return Ok(SequenceOptions::Cycle(false));
+    if let Some(cycles) = parser.take_one(&[("cycle", true), ("no cycle", false)]) {
+        return Ok(SequenceOption::Cycle(cycles));
     }
     if parser.take("owned by") {
         // The sequence is dropped together with the column that owns it.
         let owner = if parser.take("none") { None } else { Some(parser.qualified_name()?) };
-        return Ok(SequenceOptions::OwnedBy(owner));
+        return Ok(SequenceOption::OwnedBy(owner));
     }
     parser.unexpected()
 }
 
-fn number(parser: &mut Parser<'_>) -> Parsed<Expr> {
-    let text = integer(parser)?.to_string();
-    Ok(value_expr(Value::Number(text, false)))
-}
-
-fn integer(parser: &mut Parser<'_>) -> Parsed<i64> {
+/// An integer with its sign.
+pub(crate) fn integer(parser: &mut Parser<'_>) -> Parsed<i64> {
     let sign = parser.take_sign();
     let Token::Number(digits, _) = parser.ahead(0) else { return parser.unexpected() };
     let Ok(number) = format!("{sign}{digits}").parse() else { return parser.unexpected() };

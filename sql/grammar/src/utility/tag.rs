@@ -1,6 +1,7 @@
 //! The command tags of [`Utility`]. Errors name the statements by them too.
 
 use super::Utility;
+use crate::ast::AlterTable;
 
 impl Utility {
     /// The command tag.
@@ -28,10 +29,29 @@ impl Utility {
             | Utility::CommentOnConstraint { .. }
             | Utility::CommentOnFunction { .. }
             | Utility::CommentOnTrigger { .. } => "COMMENT",
-            Utility::AlterTable { .. } | Utility::FireTriggers { .. } => "ALTER TABLE",
+            Utility::AlterTable(AlterTable { kind, .. }) | Utility::SetSchema { kind, .. } => {
+                return format!("ALTER {}", kind.word().to_uppercase());
+            }
+            Utility::Drop(drop) => return format!("DROP {}", drop.kind.word().to_uppercase()),
+            Utility::CreateView(create) if create.materialized => "CREATE MATERIALIZED VIEW",
+            Utility::CreateView(_) => "CREATE VIEW",
+            Utility::CreateTable(_) => "CREATE TABLE",
+            Utility::CreateTableAs(_) => "CREATE TABLE AS",
+            Utility::CreateIndex(_) => "CREATE INDEX",
+            Utility::CreateExtension(_) => "CREATE EXTENSION",
+            Utility::CreateOperator(_) => "CREATE OPERATOR",
+            Utility::DropOperator(_) => "DROP OPERATOR",
+            Utility::CreateOperatorClass(_) => "CREATE OPERATOR CLASS",
+            Utility::DropOperatorClass(_) => "DROP OPERATOR CLASS",
+            Utility::CreateSequence { .. } => "CREATE SEQUENCE",
+            Utility::Truncate(_) => "TRUNCATE TABLE",
+            Utility::RenameSchema { .. } => "ALTER SCHEMA",
             Utility::AlterIndex { .. } | Utility::AttachIndex { .. } => "ALTER INDEX",
-            Utility::CreateBaseType { .. } => "CREATE TYPE",
-            Utility::AlterType { .. } => "ALTER TYPE",
+            Utility::CreateType { .. } | Utility::CreateBaseType { .. } => "CREATE TYPE",
+            Utility::RenameType { .. }
+            | Utility::AddLabel { .. }
+            | Utility::RenameLabel { .. }
+            | Utility::AlterType { .. } => "ALTER TYPE",
             Utility::AlterExtension { .. } => "ALTER EXTENSION",
             Utility::Domain(command) => command.tag(),
             Utility::SetConstraints { .. } => "SET CONSTRAINTS",
@@ -60,9 +80,7 @@ impl Utility {
             Utility::Unsupported(command) => command,
             Utility::EndPrepared { commits: true, .. } => "COMMIT PREPARED",
             Utility::EndPrepared { .. } => "ROLLBACK PREPARED",
-            Utility::Preset { tag, .. }
-            | Utility::SetSchema { tag, .. }
-            | Utility::Nothing(tag) => tag,
+            Utility::Preset { tag, .. } | Utility::Nothing(tag) => tag,
         };
 
         tag.to_owned()

@@ -3,16 +3,13 @@
 use super::Utility;
 use super::comment::text;
 use super::domain::cascade;
-use super::firing::firing;
 use super::pieces::{condition_behind, executed_function};
+use super::table::constraint::marks;
+use crate::ast::{Expr, Ident, ObjectName};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
-use crate::statement::marks;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Expr, Ident, ObjectName};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
-
-pub use super::firing::{Firing, TriggerChoice};
 
 /// `CREATE [OR REPLACE] [CONSTRAINT] TRIGGER …`
 #[derive(Clone, Debug, PartialEq)]
@@ -89,7 +86,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         let text = text(parser)?;
         return Ok(Some(Utility::CommentOnTrigger { name, table, text }));
     }
-    firing(parser)
+    Ok(None)
 }
 
 /// DROP TRIGGER, of which the words were taken.
@@ -119,7 +116,10 @@ fn create(parser: &mut Parser<'_>, or_replace: bool, is_constraint: bool) -> Par
     let has_from = is_constraint && parser.take("from");
     let from = if has_from { Some(parser.qualified_name()?) } else { None };
     let (is_deferrable, initially_deferred) = match is_constraint {
-        true => marks(parser, "TRIGGER", &["DEFERRABLE"])?.checked,
+        true => {
+            let said = marks(parser, "TRIGGER", &["DEFERRABLE"])?.deferral;
+            (said.is_deferrable, said.initially_deferred)
+        }
         false => (false, false),
     };
 

@@ -3,9 +3,9 @@
 
 use super::Utility;
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::parser::Parser;
 
 /// Kinds of objects behind CREATE, ALTER and DROP.
 const KINDS: &[&str] = &[
@@ -44,7 +44,20 @@ const COMMENTED: &[&str] = &[
 ];
 
 /// Whole commands.
-const COMMANDS: &[&str] = &["IMPORT FOREIGN SCHEMA", "LOAD", "SECURITY LABEL"];
+const COMMANDS: &[&str] = &[
+    "ALTER OPERATOR CLASS",
+    "ALTER OPERATOR",
+    "ALTER TABLE ALL IN TABLESPACE",
+    "ALTER INDEX ALL IN TABLESPACE",
+    "ALTER MATERIALIZED VIEW ALL IN TABLESPACE",
+    "CREATE OR REPLACE LANGUAGE",
+    "CREATE OR REPLACE PROCEDURAL LANGUAGE",
+    "CREATE OR REPLACE TRUSTED LANGUAGE",
+    "CREATE OR REPLACE TRANSFORM",
+    "IMPORT FOREIGN SCHEMA",
+    "LOAD",
+    "SECURITY LABEL",
+];
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     let Some(command) = command(parser) else { return Ok(None) };

@@ -1,12 +1,12 @@
 //! The body of a function, as a string or as statements.
 
 use super::Body;
+use crate::ast::{Ident, Span};
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words, is_word};
-use sqlparser::ast::Ident;
-use sqlparser::parser::Parser;
-use sqlparser::tokenizer::{Span, Token};
+use sqlparser::tokenizer::Token;
 
 pub(super) fn read_body(parser: &mut Parser<'_>) -> Parsed<Option<Body>> {
     if parser.take("as") {
@@ -44,7 +44,7 @@ pub(super) fn read_body(parser: &mut Parser<'_>) -> Parsed<Option<Body>> {
 
 /// The body from `start` up to the token that was taken last.
 fn body_since(parser: &Parser<'_>, start: Span) -> Body {
-    Body::Sql(start.union(&parser.get_current_token().span))
+    Body::Sql(start.union(&parser.token_at(parser.index() - 1).span))
 }
 
 /// A language is a name or, as of old, a string.

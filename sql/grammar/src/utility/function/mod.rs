@@ -6,18 +6,18 @@ mod parameters;
 
 use super::Utility;
 use super::domain::cascade;
+use crate::ast::{Expr, Ident, ObjectName, Span};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use body::read_body;
 use options::next_option;
 use parameters::{data_type, parameters, table_column};
-use sqlparser::ast::{DataType, Expr, Ident, ObjectName};
-use sqlparser::parser::Parser;
-use sqlparser::tokenizer::{Span, Token};
+use sqlparser::tokenizer::Token;
 
 pub use options::has_names;
 pub(super) use options::{option, setting};
-pub use parameters::column_of;
+pub use parameters::ParameterType;
 pub(super) use parameters::parameter;
 
 /// `CREATE [OR REPLACE] FUNCTION …`, or PROCEDURE.
@@ -41,7 +41,7 @@ pub struct Parameter {
     /// The mode was written.
     pub is_marked: bool,
     pub name: Option<Ident>,
-    pub ty: DataType,
+    pub ty: ParameterType,
     pub default: Option<Expr>,
 }
 
@@ -59,7 +59,7 @@ pub enum Mode {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Returns {
     pub set: bool,
-    pub ty: DataType,
+    pub ty: ParameterType,
 }
 
 /// What stands between the parameters and the body, in any order.
@@ -168,7 +168,7 @@ fn create(parser: &mut Parser<'_>, or_replace: bool) -> Parsed<CreateFunction> {
         Some(RoutineKind::Procedure) => true,
         _ => return parser.unexpected(),
     };
-    let name = parser.qualified_name()?;
+    let name = parser.function_name()?;
     let mut parameters = parameters(parser)?;
 
     let mut returns = None;
@@ -239,7 +239,7 @@ fn alter(parser: &mut Parser<'_>) -> Parsed<Utility> {
 
 /// `f`, `f(integer, OUT text)`.
 pub(super) fn function_name(parser: &mut Parser<'_>) -> Parsed<FunctionName> {
-    let name = parser.qualified_name()?;
+    let name = parser.function_name()?;
     let parameters = match parser.ahead(0) {
         Token::LParen => Some(parameters(parser)?),
         _ => None,

@@ -4,9 +4,10 @@ use super::FunctionOption;
 use super::body::language;
 use super::parameters::parameter_name;
 use crate::keywords::quoted;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
-use crate::words::{OWN_WORDS, Parsed, Words};
-use sqlparser::parser::{Parser, ParserError};
+use crate::utility::pieces::NOWHERE;
+use crate::words::{Parsed, Words};
 use sqlparser::tokenizer::Token;
 use std::mem::discriminant;
 
@@ -42,9 +43,9 @@ pub(in crate::utility) fn option(parser: &mut Parser<'_>) -> Parsed<Option<Funct
     } else if parser.take("parallel") {
         parser.name()?;
         let message = "parameter \"parallel\" must be SAFE, RESTRICTED, or UNSAFE";
-        return Err(ParserError::ParserError(format!("{OWN_WORDS}{message}")));
+        return parser.refuse(NOWHERE, message);
     } else if parser.take("support") {
-        O::Support(parser.qualified_name()?)
+        O::Support(parser.function_name()?)
     } else if parser.is_ahead(0, "reset") || parser.is_ahead(0, "set") {
         // `SET search_path = s` holds while the function runs.
         setting(parser)?

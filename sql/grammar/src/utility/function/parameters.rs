@@ -1,10 +1,9 @@
 //! Parameters of functions, and types of what they take and give.
 
 use super::{Mode, Parameter};
-use crate::parts::name_of_word;
+use crate::ast::{DataType, Ident, ObjectName};
+use crate::parser::Parser;
 use crate::words::{Parsed, Words, is_word};
-use sqlparser::ast::{DataType, ObjectName, TypeModifier};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// `(a int, INOUT b text = 'x')`.
@@ -70,7 +69,7 @@ fn mode(parser: &mut Parser<'_>) -> Option<Mode> {
 
 pub(super) fn parameter_name(parser: &mut Parser<'_>) -> Parsed<ObjectName> {
     match parser.take("time zone") {
-        true => Ok(name_of_word("timezone")),
+        true => Ok(Ident::new("timezone").into()),
         false => parser.qualified_name(),
     }
 }
@@ -81,11 +80,16 @@ pub(super) fn table_column(parser: &mut Parser<'_>) -> Parsed<Parameter> {
     Ok(Parameter { mode: Mode::Table, is_marked: true, name, ty, default: None })
 }
 
-/// Behind the name of a column whose type is meant.
-const OF_COLUMN: &str = "%TYPE";
+/// The type of a parameter or a result.
+#[derive(Clone, Debug, PartialEq)]
+pub enum ParameterType {
+    Type(DataType),
+    /// `t.a%TYPE`
+    OfColumn(ObjectName),
+}
 
 /// A type, or that of a column: `t.a%TYPE`.
-pub(super) fn data_type(parser: &mut Parser<'_>) -> Parsed<DataType> {
+pub(super) fn data_type(parser: &mut Parser<'_>) -> Parsed<ParameterType> {
     // A name may begin both, so the longer form is tried first.
     let column = parser.maybe_parse(|parser| {
         let column = parser.qualified_name()?;
@@ -95,16 +99,7 @@ pub(super) fn data_type(parser: &mut Parser<'_>) -> Parsed<DataType> {
         }
     })?;
     match column {
-        Some(column) => {
-            Ok(DataType::Custom(column, vec![TypeModifier::String(OF_COLUMN.to_owned())]))
-        }
-        None => parser.parse_data_type(),
+        Some(column) => Ok(ParameterType::OfColumn(column)),
+        None => parser.parse_data_type().map(ParameterType::Type),
     }
-}
-
-/// The column whose type is meant.
-pub fn column_of(ty: &DataType) -> Option<&ObjectName> {
-    let DataType::Custom(column, modifiers) = ty else { return None };
-    let [TypeModifier::String(what)] = modifiers.as_slice() else { return None };
-    (what == OF_COLUMN).then_some(column)
 }

@@ -9,12 +9,11 @@ pub use owner::Owned;
 use super::Utility;
 use super::domain::cascade;
 use super::function::{FunctionOption, option};
-use crate::parts::folded;
+use crate::ast::Ident;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use options::options;
-use sqlparser::ast::Ident;
-use sqlparser::parser::Parser;
 
 /// A role as a statement names it.
 #[derive(Clone, Debug, PartialEq)]
@@ -184,5 +183,5 @@ pub(super) fn role_name(parser: &mut Parser<'_>) -> Parsed<RoleName> {
     let name = parser.name()?;
 
     // PostgreSQL takes the word for everybody with and without quotes.
-    Ok(if folded(&name) == "public" { RoleName::Public(name) } else { RoleName::Named(name) })
+    Ok(if name.folded() == "public" { RoleName::Public(name) } else { RoleName::Named(name) })
 }

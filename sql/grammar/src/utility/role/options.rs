@@ -2,9 +2,9 @@
 
 use super::{RoleName, role_name};
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// An option of CREATE ROLE or ALTER ROLE.

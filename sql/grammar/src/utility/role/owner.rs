@@ -1,13 +1,13 @@
 //! ALTER … OWNER TO, where it is all that a statement asks for.
 
 use super::{RoleCommand, role_name};
+use crate::ast::{DataType, Ident, ObjectName, ObjectType};
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::utility::comment::operator_with_operands;
 use crate::utility::function::{FunctionName, RoutineKind, function_name};
 use crate::utility::pieces::altered_object;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{DataType, Ident, ObjectName, ObjectType};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// What gets another owner.

@@ -1,18 +1,16 @@
 //! CREATE and DROP OPERATOR.
 
+use super::Utility;
+use super::comment::operator_with_operands;
+use super::domain::cascade;
+use crate::ast::{CreateOperator, DropOperator, ObjectName, OperatorOption};
 use crate::expr::operator::operator_name;
-use crate::parts::{folded, idents_of};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
-use crate::utility::operator_with_operands;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{
-    CreateOperator, DropBehavior, DropOperator, DropOperatorSignature, ObjectName, OperatorOption,
-    Statement,
-};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
-pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
+pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     // CREATE OPERATOR CLASS and CREATE OPERATOR FAMILY are other statements.
     let is_other = parser.is_ahead(2, "class") || parser.is_ahead(2, "family");
     if !is_other && parser.take("drop operator") {
@@ -24,46 +22,39 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 
     let mut create = CreateOperator {
         name: qualified(parser)?,
-        // Without a function the command is an error, but not one of syntax.
-        function: ObjectName(Vec::new()),
-        is_procedure: false,
+        function: None,
         left_arg: None,
         right_arg: None,
         options: Vec::new(),
     };
     parser.parenthesized_list(|parser| attribute(parser, &mut create))?;
-    Ok(Some(Statement::CreateOperator(create)))
+    Ok(Some(Utility::CreateOperator(create)))
 }
 
 /// `IF EXISTS s.### (int, int), @@@ (NONE, int) CASCADE`
-fn drop(parser: &mut Parser<'_>) -> Parsed<Statement> {
+fn drop(parser: &mut Parser<'_>) -> Parsed<Utility> {
     let if_exists = parser.take("if exists");
-    let operators = parser.list(signature)?;
-    let behaviors = [("cascade", DropBehavior::Cascade), ("restrict", DropBehavior::Restrict)];
-    let drop_behavior = parser.take_one(&behaviors);
-    Ok(Statement::DropOperator(DropOperator { if_exists, operators, drop_behavior }))
+    let operators = parser.list(operator_with_operands)?;
+    Ok(Utility::DropOperator(DropOperator { if_exists, operators, cascade: cascade(parser) }))
 }
 
-fn signature(parser: &mut Parser<'_>) -> Parsed<DropOperatorSignature> {
-    let (name, left_type, right_type) = operator_with_operands(parser)?;
-    Ok(DropOperatorSignature { name, left_type, right_type })
-}
-
-/// A symbol with its schema in front.
+/// A symbol with its schema in front, also within `OPERATOR(…)`.
 pub(crate) fn qualified(parser: &mut Parser<'_>) -> Parsed<ObjectName> {
     let mut parts = Vec::new();
-    while let Token::Word(_) = parser.ahead(0) {
+    while matches!(parser.ahead(0), Token::Word(_))
+        && !(parser.is_ahead(0, "operator") && *parser.ahead(1) == Token::LParen)
+    {
         parts.push(parser.label()?);
         parser.expect_token(&Token::Period)?;
     }
     let symbol = operator_name(parser)?;
-    parts.extend(idents_of(&symbol));
+    parts.extend(symbol.0);
     Ok(ObjectName::from(parts))
 }
 
 /// `name = value` or a name alone. PostgreSQL goes on past names that it does not know.
 fn attribute(parser: &mut Parser<'_>, create: &mut CreateOperator) -> Parsed<()> {
-    let name = folded(&parser.label()?);
+    let name = parser.label()?.folded();
     if !parser.consume_token(&Token::Eq) {
         // These two may stand alone: `(leftarg = a, HASHES)`.
         match name.as_str() {
@@ -76,13 +67,13 @@ fn attribute(parser: &mut Parser<'_>, create: &mut CreateOperator) -> Parsed<()>
 
     match name.as_str() {
         // PROCEDURE is the older word.
-        "function" | "procedure" => create.function = parser.qualified_name()?,
+        "function" | "procedure" => create.function = Some(parser.function_name()?),
         "leftarg" => create.left_arg = Some(parser.parse_data_type()?),
         "rightarg" => create.right_arg = Some(parser.parse_data_type()?),
         "commutator" => create.options.push(OperatorOption::Commutator(operator_name(parser)?)),
         "negator" => create.options.push(OperatorOption::Negator(operator_name(parser)?)),
-        "restrict" => create.options.push(OperatorOption::Restrict(Some(parser.qualified_name()?))),
-        "join" => create.options.push(OperatorOption::Join(Some(parser.qualified_name()?))),
+        "restrict" => create.options.push(OperatorOption::Restrict(parser.function_name()?)),
+        "join" => create.options.push(OperatorOption::Join(parser.function_name()?)),
         "hashes" | "merges" => {
             create.options.extend(switched(parser, &name));
         }

@@ -1,0 +1,71 @@
+//! DROP of objects that a name identifies, and TRUNCATE.
+
+use super::domain::cascade;
+use super::{Utility, relation_name};
+use crate::ast::{DropObjects, ObjectName, Truncate};
+use crate::ignored;
+use crate::parser::Parser;
+use crate::phrases::Phrases;
+use crate::words::{Parsed, Words};
+
+pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
+    if parser.take("truncate") {
+        return Ok(Some(Utility::Truncate(truncate(parser)?)));
+    }
+    if !parser.take("drop") {
+        return Ok(None);
+    }
+
+    let kind = object_type(parser)?;
+    let concurrently = kind == ObjectType::Index && parser.take("concurrently");
+    let if_exists = parser.take("if exists");
+    let names = parser.list(|parser| object_name(parser, kind))?;
+    let cascade = cascade(parser);
+    ignored::take(parser, &["PURGE"]);
+    Ok(Some(Utility::Drop(DropObjects { kind, concurrently, if_exists, names, cascade })))
+}
+
+/// The words for a kind of object, which have to be next.
+pub(super) fn object_type(parser: &mut Parser<'_>) -> Parsed<ObjectType> {
+    use ObjectType as T;
+    let kinds = [
+        T::Table,
+        T::View,
+        T::MaterializedView,
+        T::Index,
+        T::Sequence,
+        T::Schema,
+        T::Database,
+        T::Type,
+        T::Extension,
+    ];
+    parser.need_one(&kinds.map(|kind| (kind.word(), kind)))
+}
+
+/// The name of an object of this kind.
+pub(super) fn object_name(parser: &mut Parser<'_>, kind: ObjectType) -> Parsed<ObjectName> {
+    match kind {
+        ObjectType::Schema | ObjectType::Database | ObjectType::Extension => {
+            parser.name().map(ObjectName::from)
+        }
+        // Types may be called like keywords that name no relation.
+        ObjectType::Type => {
+            let first = parser.label()?;
+            parser.rest_of_name(first)
+        }
+        _ => parser.qualified_name(),
+    }
+}
+
+fn truncate(parser: &mut Parser<'_>) -> Parsed<Truncate> {
+    parser.take("table");
+    let if_exists = parser.take("if exists");
+    let tables = parser.list(relation_name)?;
+    let restarts = parser.take_one(&[("restart identity", true), ("continue identity", false)]);
+    Ok(Truncate {
+        if_exists,
+        tables,
+        restart_identity: restarts == Some(true),
+        cascade: cascade(parser),
+    })
+}

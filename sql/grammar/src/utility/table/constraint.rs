@@ -1,0 +1,213 @@
+//! Constraints of tables, and what stands behind constraints of all kinds.
+
+use crate::ast::{
+    CheckConstraint, ConstraintUsingIndex, Deferral, ExcludeConstraint, ForeignKeyConstraint,
+    Ident, KeyConstraint, KeyMatch, StorageParameter, TableConstraint,
+};
+use crate::ignored;
+use crate::lookahead::Lookahead;
+use crate::parser::Parser;
+use crate::phrases::Phrases;
+use crate::utility::parameter::with_parameters;
+use crate::utility::pieces::condition_behind;
+use crate::utility::{Checked, index, operator};
+use crate::words::{Parsed, Words};
+use sqlparser::tokenizer::Token;
+
+/// A constraint of a table, if one is next; true for NOT VALID.
+pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<(TableConstraint, bool)>> {
+    let name = parser.clause("constraint", Words::name)?;
+
+    // A column may be called `exclude`.
+    let may_exclude =
+        name.is_some() || *parser.ahead(1) == Token::LParen || parser.is_ahead(1, "using");
+    let mut constraint = if parser.take("check") {
+        let expr = parser.parenthesized(Parser::parse_expr)?;
+        TableConstraint::Check(CheckConstraint { name, expr, no_inherit: false })
+    } else if let Some(columns) = parser.clause("foreign key", Words::name_list)? {
+        references(parser, name, columns)?
+    } else if may_exclude && parser.take("exclude") {
+        exclusion(parser, name)?
+    } else if name.is_some() || parser.is_any_ahead(0, &["primary", "unique"]) {
+        key(parser, name, None)?
+    } else {
+        return Ok(None);
+    };
+
+    let (kind, allowed) = allowed(&constraint);
+    let marks = marks(parser, kind, allowed)?;
+    match &mut constraint {
+        TableConstraint::Check(check) => check.no_inherit = marks.no_inherit,
+        other => defer(other, marks.deferral),
+    }
+    Ok(Some((constraint, marks.not_valid)))
+}
+
+/// Says when a constraint is checked.
+pub(super) fn defer(constraint: &mut TableConstraint, deferral: Deferral) {
+    match constraint {
+        TableConstraint::PrimaryKey(key) | TableConstraint::Unique(key) => key.deferral = deferral,
+        TableConstraint::UsingIndex(key) => key.deferral = deferral,
+        TableConstraint::ForeignKey(key) => key.deferral = deferral,
+        TableConstraint::Exclude(exclude) => exclude.deferral = deferral,
+        TableConstraint::Check(_) => {}
+    }
+}
+
+/// What is said of a constraint as a whole.
+pub(crate) struct Marks {
+    pub deferral: Deferral,
+    pub not_valid: bool,
+    pub no_inherit: bool,
+}
+
+/// Reads it. `kind`: the name of such constraints in messages. `allowed`: what they can be marked with.
+pub(crate) fn marks(parser: &mut Parser<'_>, kind: &str, allowed: &[&str]) -> Parsed<Marks> {
+    // They come in any order.
+    let (mut checked, mut not_valid, mut no_inherit) = (Checked::default(), false, false);
+    loop {
+        match parser.take_one(&[("not valid", true), ("no inherit", false)]) {
+            Some(true) => not_valid = true,
+            Some(false) => no_inherit = true,
+            None if checked.take(parser)? => {}
+            None => break,
+        }
+    }
+
+    let deferral = checked.settled();
+    let said = [
+        (deferral.is_deferrable, "DEFERRABLE"),
+        (not_valid, "NOT VALID"),
+        (no_inherit, "NO INHERIT"),
+    ];
+    match said.iter().find(|(is_set, mark)| *is_set && !allowed.contains(mark)) {
+        Some((_, mark)) => {
+            parser.not_supported(&format!("{kind} constraints cannot be marked {mark}"))
+        }
+        None => Ok(Marks { deferral, not_valid, no_inherit }),
+    }
+}
+
+/// The name of a kind of constraints in messages, and what they can be marked with.
+fn allowed(constraint: &TableConstraint) -> (&'static str, &'static [&'static str]) {
+    match constraint {
+        TableConstraint::Check(_) => ("CHECK", &["NOT VALID", "NO INHERIT"]),
+        TableConstraint::ForeignKey(_) => ("FOREIGN KEY", &["DEFERRABLE", "NOT VALID"]),
+        TableConstraint::PrimaryKey(_)
+        | TableConstraint::UsingIndex(ConstraintUsingIndex { is_primary: true, .. }) => {
+            ("PRIMARY KEY", &["DEFERRABLE"])
+        }
+        TableConstraint::Exclude(_) => ("EXCLUDE", &["DEFERRABLE"]),
+        _ => ("UNIQUE", &["DEFERRABLE"]),
+    }
+}
+
+/// PRIMARY KEY or UNIQUE. Beside a `column` it has no lists.
+pub(super) fn key(
+    parser: &mut Parser<'_>,
+    name: Option<Ident>,
+    column: Option<&Ident>,
+) -> Parsed<TableConstraint> {
+    let is_primary = parser.need_one(&[("primary key", true), ("unique", false)])?;
+    let deferral = Deferral::default();
+    if column.is_none() && parser.take("using index") {
+        let using = ConstraintUsingIndex { name, is_primary, index_name: parser.name()?, deferral };
+        return Ok(TableConstraint::UsingIndex(using));
+    }
+
+    let nulls_not_distinct = !is_primary && index::nulls_not_distinct(parser);
+    let (columns, include) = match column {
+        Some(column) => (vec![column.clone()], Vec::new()),
+        None => (parser.name_list()?, index::include(parser)?),
+    };
+    let options = index_storage(parser)?;
+    let key = KeyConstraint { name, columns, include, nulls_not_distinct, options, deferral };
+    Ok(if is_primary { TableConstraint::PrimaryKey(key) } else { TableConstraint::Unique(key) })
+}
+
+/// `WITH (fillfactor = 70) USING INDEX TABLESPACE place`
+fn index_storage(parser: &mut Parser<'_>) -> Parsed<Vec<StorageParameter>> {
+    let options = with_parameters(parser)?;
+    parser.clause("using index tablespace", ignored::tablespace)?;
+    Ok(options)
+}
+
+/// `USING gist (room WITH =, during WITH &&) WHERE (is_active)`
+fn exclusion(parser: &mut Parser<'_>, name: Option<Ident>) -> Parsed<TableConstraint> {
+    Ok(TableConstraint::Exclude(ExcludeConstraint {
+        name,
+        method: parser.clause("using", Words::name)?,
+        elements: parser.parenthesized_list(|parser| {
+            let element = index::element(parser)?;
+            parser.need("with")?;
+            Ok((element, operator::qualified(parser)?))
+        })?,
+        include: index::include(parser)?,
+        options: index_storage(parser)?,
+        predicate: condition_behind(parser, "where")?,
+        deferral: Deferral::default(),
+    }))
+}
+
+/// `REFERENCES t (a) MATCH FULL ON DELETE SET NULL (b)`
+pub(super) fn references(
+    parser: &mut Parser<'_>,
+    name: Option<Ident>,
+    columns: Vec<Ident>,
+) -> Parsed<TableConstraint> {
+    parser.need("references")?;
+    let foreign_table = parser.qualified_name()?;
+    let referred_columns = parser.optional_list(Words::name)?;
+
+    let (mut match_kind, mut on_update, mut on_delete) = (None, None, None);
+    loop {
+        if match_kind.is_none() && parser.take("match") {
+            let kinds = [
+                ("simple", KeyMatch::Simple),
+                ("full", KeyMatch::Full),
+                ("partial", KeyMatch::Partial),
+            ];
+            match_kind = Some(parser.need_one(&kinds)?);
+        } else if on_update.is_none() && parser.take("on update") {
+            on_update = Some(action(parser, false)?.0);
+        } else if on_delete.is_none() && parser.take("on delete") {
+            on_delete = Some(action(parser, true)?);
+        } else {
+            break;
+        }
+    }
+
+    let (on_delete, on_delete_columns) =
+        on_delete.unwrap_or((ReferentialAction::NoAction, Vec::new()));
+    Ok(TableConstraint::ForeignKey(ForeignKeyConstraint {
+        name,
+        columns,
+        foreign_table,
+        referred_columns,
+        match_kind: match_kind.unwrap_or(KeyMatch::Simple),
+        on_update: on_update.unwrap_or(ReferentialAction::NoAction),
+        on_delete,
+        on_delete_columns,
+        deferral: Deferral::default(),
+    }))
+}
+
+/// An action, and the columns that it sets if it names any.
+fn action(parser: &mut Parser<'_>, is_delete: bool) -> Parsed<(ReferentialAction, Vec<Ident>)> {
+    use ReferentialAction::{Cascade, NoAction, Restrict, SetDefault, SetNull};
+    if let Some(action) =
+        parser.take_one(&[("no action", NoAction), ("restrict", Restrict), ("cascade", Cascade)])
+    {
+        return Ok((action, Vec::new()));
+    }
+
+    let action = parser.need_one(&[("set null", SetNull), ("set default", SetDefault)])?;
+    let columns = parser.optional_list(Words::name)?;
+    if is_delete || columns.is_empty() {
+        return Ok((action, columns));
+    }
+    let words = if action == SetNull { "SET NULL" } else { "SET DEFAULT" };
+    parser.not_supported(&format!(
+        "a column list with {words} is only supported for ON DELETE actions"
+    ))
+}
