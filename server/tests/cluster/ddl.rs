@@ -163,3 +163,15 @@ async fn a_node_that_was_cut_off_commits_nothing_under_the_old_schema() {
     assert_eq!(value(&client, "SELECT count(*) FROM t WHERE a = 2").await, "0");
     assert_eq!(value(&client, "SELECT count(*) FROM t").await, "1");
 }
+
+#[tokio::test]
+async fn a_driver_binds_the_parameters_of_create_table_as() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+
+    let create = "CREATE TABLE a AS SELECT g FROM generate_series(1, 9) g WHERE g <= $1";
+    assert_eq!(client.execute(create, &[&3]).await.expect(create), 3);
+    let into = "SELECT g INTO b FROM a UNION SELECT $1";
+    assert_eq!(client.execute(into, &[&10]).await.expect(into), 4);
+    assert_eq!(value(&client, "SELECT sum(g) FROM b").await, "16");
+}

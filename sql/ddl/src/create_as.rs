@@ -12,8 +12,9 @@ use grammar::ast::{
 use sql::common::names::fold;
 use sql::execute::internal;
 use sql::prepare::executed::executed;
-use sql::prepare::planning::{CachedPlan, plan_single};
+use sql::prepare::planning::{CachedPlan, FillingPlan, plan_filling};
 use sql::resolve::statement_context::statement_view;
+use sql::state::inputs::Inputs;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -24,7 +25,10 @@ impl Ddl<'_> {
         // `CREATE TABLE t AS EXECUTE q (1)` takes the query of a prepared statement.
         let query = match source {
             TableSource::Query(query) => query,
-            TableSource::Execute(execute) => &self.prepared_query(execute)?,
+            TableSource::Execute(execute) => {
+                self.inputs = Inputs::NONE;
+                &self.prepared_query(execute)?
+            }
         };
         let (schema, name) = self.schema_for(&create.name, create.temporary).await?;
         if self.exists_already(schema.oid, &name, create.if_not_exists)? {
@@ -79,7 +83,8 @@ impl Ddl<'_> {
         let statement = Statement::Query(Box::new(query.clone()));
         let settings = self.shared.settings();
         let view = Arc::new(statement_view(self.shared, Some(self.tx)));
-        let planned = plan_single(&view, &statement, self.sql, &[], &settings)?;
+        let FillingPlan { planned, params, collations } =
+            plan_filling(&view, &statement, self.sql, self.inputs, &settings)?;
         let fields = planned.fields.clone().unwrap_or_else(|| Arc::new([]));
         if names.len() > fields.len() {
             return Err(SqlError::new(
@@ -87,13 +92,6 @@ impl Ddl<'_> {
                 "too many column names were specified",
             ));
         }
-
-        let context = binder::BindContext::new(self.sql, &*view, &settings);
-        let bound = binder::bind_definition(&statement, &context).ok();
-        let collations = bound.iter().flat_map(|bound| {
-            bound.output.iter().map(|(id, _)| bound.columns[id.0 as usize].collation)
-        });
-        let collations: Vec<_> = collations.collect();
 
         for (at, field) in fields.iter().enumerate() {
             let name = names.get(at).map_or_else(|| field.name.clone(), fold);
@@ -109,7 +107,7 @@ impl Ddl<'_> {
         table.add_row_id();
         let table = Arc::new(table);
         self.create(Descriptor::Table(table.clone())).await?;
-        if with_data { self.copy_rows(&table, Arc::new(planned)).await } else { Ok(0) }
+        if with_data { self.copy_rows(&table, Arc::new(planned), params).await } else { Ok(0) }
     }
 
     /// Writes the rows of a query into a new table, with its indexes.
@@ -117,6 +115,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Arc<Table>,
         planned: Arc<CachedPlan>,
+        params: Arc<[Datum]>,
     ) -> SqlResult<u64> {
         // REFRESH fills the indexes of a materialized view together with its rows.
         let view = self.view();
@@ -124,7 +123,7 @@ impl Ddl<'_> {
         let mut writer = fill_writer(&view, table, origin, |_| true)?;
         let mut computed = self.computed_values(table)?;
         let mut load = self.sorted_load();
-        let mut run = planned.start(Arc::new([]), self.shared.settings())?;
+        let mut run = planned.start(params, self.shared.settings())?;
 
         let mut count = 0;
         while let Some(rows) = internal::next_rows(self.shared, self.tx, &mut run).await? {

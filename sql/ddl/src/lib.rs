@@ -92,6 +92,7 @@ use binder::{BindContext, Stored};
 use catalog::{Oid, Table};
 use grammar::ast::Expr;
 use sql::resolve::statement_context::{StatementContext, make_view};
+use sql::state::inputs::Inputs;
 use sql::state::session_state::SessionState;
 use sql::transaction::Transaction;
 use std::sync::Arc;
@@ -103,6 +104,8 @@ pub(crate) struct Ddl<'a> {
     pub(crate) tx: &'a mut Transaction,
     /// The query string, for positions in errors.
     pub(crate) sql: &'a str,
+    /// What the query of CREATE TABLE AS may use.
+    inputs: Inputs<'a>,
     pub(crate) view: Arc<StatementContext>,
     view_version: u64,
     /// A schema that names are looked up in first: the one that CREATE SCHEMA fills.
@@ -127,6 +130,7 @@ impl<'a> Ddl<'a> {
             shared,
             tx,
             sql,
+            inputs: Inputs::NONE,
             view,
             view_version,
             first_schema: None,

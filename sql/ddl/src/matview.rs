@@ -3,12 +3,14 @@
 use super::Ddl;
 use super::view::columns_of;
 use catalog::{Column, Index, IndexColumn, Materialized, Oid, Relation, Table, View};
-use grammar::ast::{CreateView, ObjectName};
+use grammar::ast::{CreateView, ObjectName, Query, Statement};
+use plan::expr::ExprKind;
 use sql::execute::internal;
 use sql::prepare::planning::plan_view;
 use sql::resolve::statement_context::statement_view;
 use sql::resolve::stored::defining_view;
 use sql::state::guc::GucMark;
+use sql::state::inputs::Inputs;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -24,6 +26,7 @@ impl Ddl<'_> {
             return Ok(TAG.to_owned());
         }
 
+        self.refuse_parameters(&create.query)?;
         let (query, bound) = self.bind_view(&create.query)?;
         let mut table = self.empty_table(schema.oid, name, false).await?;
         for (column, collation) in columns_of(create, &bound)?.into_iter().zip(&bound.collations) {
@@ -56,6 +59,27 @@ impl Ddl<'_> {
         };
         let count = self.fill(&table).await?;
         Ok(format!("SELECT {count}"))
+    }
+
+    /// REFRESH would have no values for them. Other errors of the query are left to its definition.
+    fn refuse_parameters(&mut self, query: &Query) -> SqlResult<()> {
+        if matches!(self.inputs, Inputs::Parameters([], _)) {
+            return Ok(());
+        }
+
+        let (view, settings) = (self.view(), self.shared.settings());
+        let context = binder::BindContext::new(self.sql, &*view, &settings);
+        let mut has_parameter = false;
+        if let Ok((bound, _)) =
+            self.inputs.bind(&Statement::Query(Box::new(query.clone())), context)
+        {
+            bound
+                .rel
+                .visit_exprs(&mut |expr| has_parameter |= matches!(expr.kind, ExprKind::Param(_)));
+        }
+
+        let message = "materialized views may not be defined using bound parameters";
+        if has_parameter { Err(SqlError::not_supported(message)) } else { Ok(()) }
     }
 
     /// REFRESH MATERIALIZED VIEW: the query's rows of now, in new storage. Readers go on with the rows
@@ -161,7 +185,7 @@ impl Ddl<'_> {
         let settings = self.shared.settings();
         let view = Arc::new(statement_view(self.shared, Some(self.tx)));
         let planned = plan_view(&view, definition, &settings)?;
-        self.copy_rows(table, Arc::new(planned)).await
+        self.copy_rows(table, Arc::new(planned), Arc::new([])).await
     }
 
     /// The session itself acts for the owner of a table until its role is taken back.

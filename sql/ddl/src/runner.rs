@@ -10,6 +10,7 @@ use catalog::{Oid, Table};
 use grammar::ast::{Lock, Statement};
 use sql::depend::{Address, SCHEMA};
 use sql::state::ddl_runner::DdlRunner;
+use sql::state::inputs::Inputs;
 use sql::state::session_state::SessionState;
 use sql::transaction::Transaction;
 use std::sync::Arc;
@@ -25,8 +26,11 @@ impl DdlRunner for Runner {
         tx: &'a mut Transaction,
         statement: &'a Statement,
         sql: &'a str,
+        inputs: Inputs<'a>,
     ) -> BoxFuture<'a, SqlResult<String>> {
-        Box::pin(async move { Ddl::new(shared, tx, sql).statement(statement).await })
+        Box::pin(
+            async move { Ddl { inputs, ..Ddl::new(shared, tx, sql) }.statement(statement).await },
+        )
     }
 
     fn queue_reindex<'a>(
