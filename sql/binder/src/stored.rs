@@ -175,7 +175,9 @@ fn varies(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Host(function, _) => function.volatility != Volatility::Immutable,
         ExprKind::Call(Callee::Function(function), args) => {
-            !is_immutable_function(function, &types(args))
+            // COLLATE is a call that must not be folded, but it gives its argument.
+            !std::ptr::eq(*function, &functions::COLLATED)
+                && !is_immutable_function(function, &types(args))
         }
         ExprKind::Call(Callee::Operator(op), args) => !is_immutable_operator(op, &types(args)),
         ExprKind::Distinct { eq, args, .. } | ExprKind::NullIf(eq, args) => {
