@@ -27,17 +27,9 @@ impl Ddl<'_> {
             return self.skip_if_not_exists(name_taken(NameKind::Schema, &name), if_not_exists);
         }
 
-        self.new_schema(name).await.map(|_| ())
-    }
-
-    pub(super) async fn new_schema(&mut self, name: String) -> SqlResult<Arc<Schema>> {
-        let schema = Arc::new(Schema {
-            header: Header::new(self.new_oid().await?, 0, name),
-            database: self.shared.database,
-            ..Schema::default()
-        });
-        self.create(Descriptor::Schema(schema.clone())).await?;
-        Ok(schema)
+        let header = Header::new(self.new_oid().await?, 0, name);
+        self.create(Schema { header, database: self.shared.database, ..Schema::default() }.into())
+            .await
     }
 
     pub(super) async fn rename_schema(&mut self, name: &str, to: String) -> SqlResult<()> {

@@ -4,7 +4,9 @@ use super::Ddl;
 use super::related::{parents_of, tables_needing};
 use super::table_facts::refers_to;
 use catalog::acl::right;
-use catalog::{CatalogSnapshot, OnCommit, Relation, Schema, Table};
+use catalog::{
+    CatalogSnapshot, Descriptor, Header, OnCommit, POSTGRES_ROLE, Relation, Schema, Table,
+};
 use sql::access::refused;
 use sql::depend::{Address, RELATION};
 use sql::state::session_state::SessionState;
@@ -21,7 +23,13 @@ impl Ddl<'_> {
         }
         let allowed = self.view().need_of(self.shared.database, right::TEMPORARY);
         allowed.map_err(|_| no_temporary_tables(&self.shared.database_name))?;
-        self.new_schema(name).await
+
+        // As in PostgreSQL the role does not own it, or it could not be dropped until the session ends.
+        let header = Header::new(self.new_oid().await?, 0, name).owned_by(POSTGRES_ROLE);
+        let schema =
+            Arc::new(Schema { header, database: self.shared.database, ..Schema::default() });
+        self.create_owned(Descriptor::Schema(schema.clone())).await?;
+        Ok(schema)
     }
 }
 
