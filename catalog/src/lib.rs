@@ -34,6 +34,7 @@ mod pending;
 pub mod statistics;
 pub mod store;
 mod sweeper;
+mod templates;
 
 pub use bootstrap::public_schema;
 pub use catalog::{
@@ -45,3 +46,4 @@ pub use garbage::Garbage;
 pub use pending::{CatalogChanges, PendingStatistics};
 pub use schema::*;
 pub use sweeper::Sweeper;
+pub use templates::{is_builtin_public, is_builtin_template};

@@ -54,6 +54,8 @@ impl Foundation {
                 jobs.watch(client, reporter)
             });
 
+            super::templates::start(&self.supervisor, engine);
+
             // With 0, ANALYZE runs only when a client asks for it.
             if self.settings.analyze_every_s > 0 {
                 statistics::start(

@@ -24,6 +24,7 @@ mod replication;
 mod sizing;
 mod statistics;
 mod temp;
+mod templates;
 mod threads;
 
 use crate::cli::Role;

@@ -58,6 +58,27 @@ async fn a_database_sorts_by_its_locale() {
     .await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn new_databases_are_copies_of_template1() {
+    let listed = "SELECT oid, datname, datallowconn, datacl, shobj_description(oid, 'pg_database') FROM pg_database WHERE datistemplate ORDER BY 1";
+    as_in_postgres(&[
+        ("template1", listed),
+        ("postgres", "!DROP DATABASE template0"),
+        ("postgres", "!CREATE DATABASE template1"),
+        ("template1", "CREATE TABLE t (id serial PRIMARY KEY); INSERT INTO t DEFAULT VALUES"),
+        ("template1", "CREATE DATABASE filled"),
+        ("template1", "CREATE DATABASE bare TEMPLATE template0"),
+        ("filled", "INSERT INTO t DEFAULT VALUES; SELECT id FROM t ORDER BY 1"),
+        ("bare", "!TABLE t"),
+        ("bare", "SELECT nspacl, nspowner::regrole FROM pg_namespace WHERE nspname = 'public'"),
+        ("postgres", "ALTER DATABASE template1 IS_TEMPLATE false"),
+        ("postgres", "DROP DATABASE template1"),
+        ("postgres", "CREATE DATABASE template1 TEMPLATE template0"),
+        ("template1", listed),
+    ])
+    .await;
+}
+
 const APPLICATION: &str = "
     CREATE EXTENSION citext; CREATE SCHEMA app;
     CREATE TYPE mood AS ENUM ('sad', 'glad'); CREATE TYPE pair AS (m mood, n int); CREATE DOMAIN positive AS int CHECK (VALUE > 0);

@@ -88,3 +88,19 @@ async fn a_new_cluster_has_the_latest_version() {
     let sql = "SELECT name FROM sharddb.settings WHERE name LIKE '.%'";
     assert!(rows(&cluster.client(0).await, sql).await.is_empty());
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_upgrade_adds_the_templates_whose_names_are_free() {
+    let mut cluster = old_cluster(1).await;
+    let listed = "SELECT datname || ':' || datistemplate FROM pg_database ORDER BY 1";
+    rows(&cluster.client(0).await, "CREATE DATABASE template1").await;
+    cluster.roll(0, &[]).await;
+    succeeds(&["cluster", "--join", &cluster.rpc_address(0), "upgrade"]);
+
+    let client = cluster.client(0).await;
+    eventually("template0", async || rows(&client, listed).await.len() == 3).await;
+    assert_eq!(
+        rows(&client, listed).await.concat(),
+        ["postgres:false", "template0:true", "template1:false"]
+    );
+}

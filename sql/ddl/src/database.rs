@@ -34,7 +34,8 @@ impl Ddl<'_> {
 
         let template = self.template_of(options)?;
         let header = Header::new(self.new_oid().await?, 0, name).owned_by(owner);
-        let locale = locale_of(options, template.as_deref())?;
+        let is_bare = template.as_ref().is_none_or(|template| self.is_bare(template));
+        let locale = locale_of(options, template.as_deref().filter(|_| !is_bare))?;
         if locale != Locale::default() {
             self.need_upgrade("database with a locale")?;
         }
@@ -51,12 +52,14 @@ impl Ddl<'_> {
         self.create_owned(Descriptor::Database(Arc::new(database))).await?;
         match template {
             Some(template) => {
-                self.check_not_in_use(&template, false).await.map_err(|mut error| {
-                    if error.code == sqlstate::OBJECT_IN_USE {
-                        error.message.insert_str(0, "source ");
-                    }
-                    error
-                })?;
+                if !is_bare {
+                    self.check_not_in_use(&template, false).await.map_err(|mut error| {
+                        if error.code == sqlstate::OBJECT_IN_USE {
+                            error.message.insert_str(0, "source ");
+                        }
+                        error
+                    })?;
+                }
                 Box::pin(self.copy_database(&template, oid)).await
             }
             // Each database begins with this schema, as in PostgreSQL.
@@ -169,7 +172,19 @@ impl Ddl<'_> {
         Ok(owner)
     }
 
-    /// The database to copy; `None` for the built-in templates, which are empty.
+    /// True for a built-in template with nothing but schemas. It fits any locale, and its sessions are in nobody's way.
+    fn is_bare(&mut self, template: &Database) -> bool {
+        let catalog = &self.view().catalog;
+        let is_content = |object: &Descriptor| {
+            !matches!(
+                object,
+                Descriptor::Database(_) | Descriptor::DbRoleSetting(_) | Descriptor::Schema(_)
+            ) && catalog.database_of(object) == Some(template.oid)
+        };
+        catalog::is_builtin_template(template.oid) && !catalog.objects().any(is_content)
+    }
+
+    /// The database to copy; `None` for a built-in template that the cluster lacks, which counts as empty.
     fn template_of(&mut self, options: &[DatabaseOption]) -> SqlResult<Option<Arc<Database>>> {
         let (name, view) = (option_of(options, "template").unwrap_or("template1"), self.view());
         match view.catalog.database_named(name) {

@@ -11,7 +11,7 @@ use types::Datum;
 impl StatementContext {
     /// True for an object of another database, and for its parts.
     pub fn is_in_other_database(&self, oid: Oid) -> bool {
-        if oid < FIRST_USER_OID && oid != catalog::PUBLIC {
+        if oid < FIRST_USER_OID && !catalog::is_builtin_public(oid) {
             return false;
         }
         match self.catalog.object_with(oid) {
