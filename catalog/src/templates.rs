@@ -9,6 +9,7 @@ use base::Version;
 use schema::acl::{AclKind, EVERYBODY, right};
 use schema::descriptor::{Database, Descriptor, Header, Oid};
 use schema::{POSTGRES_ROLE, PUBLIC};
+use std::sync::Arc;
 use txn::Isolation;
 
 pub(crate) struct Template {
@@ -85,7 +86,7 @@ impl Catalog {
     }
 
     /// Creates them if the cluster's version allows it. Several nodes may try at once.
-    pub async fn add_templates(&self) -> Result<(), CatalogError> {
+    pub async fn add_templates(self: &Arc<Self>) -> Result<(), CatalogError> {
         let client = self.client();
         if client.active_version() < Version::INTEGRITY {
             return Ok(());
@@ -116,9 +117,15 @@ impl Catalog {
         };
 
         changes::note(&mut txn, &changed, &[], draw);
-        if let Some(at) = txn.commit().await? {
-            self.publish(draw, at).await?;
+        txn.require_lease(self.lease_epoch());
+        match txn.commit().await {
+            Ok(at) => self.publish(draw, at.unwrap_or(draw)).await,
+            Err(error) => {
+                if error.is_ambiguous() {
+                    self.publish_later(draw);
+                }
+                Err(error.into())
+            }
         }
-        Ok(())
     }
 }
