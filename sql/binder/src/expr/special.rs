@@ -8,7 +8,7 @@ use crate::deparse::tree::Form;
 use crate::scope::Scope;
 use grammar::ast::{self, Span, Spanned};
 use plan::expr::{Expr, ExprKind};
-use types::{SqlResult, SqlType, oid, sqlstate};
+use types::{Datum, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// COALESCE, NULLIF, GREATEST, LEAST and what else looks like a call but has rules of its own.
@@ -22,6 +22,19 @@ impl Binder<'_> {
             "coalesce" => self.coalesce(call, scope).map(Some),
             "greatest" | "least" => self.extreme(call, name.name == "greatest", scope).map(Some),
             "nullif" => self.null_if(call, name, scope).map(Some),
+            // Released versions take these for calls, also with quotes or a schema, and have stored them so.
+            "row" => {
+                let items: Vec<_> = call.args.iter().map(|arg| arg.value.clone()).collect();
+                self.row(&items, scope).map(Some)
+            }
+            "current_time" | "current_timestamp" | "localtime" | "localtimestamp" => {
+                match self.call_args(call, scope)?.as_slice() {
+                    [Expr { kind: ExprKind::Const(Datum::Int4(digits)), .. }] => {
+                        self.moment(&name.name, *digits).map(Some)
+                    }
+                    _ => Ok(None),
+                }
+            }
             "grouping" => self.grouping_call(call, name, scope).map(Some),
             _ => Ok(None),
         }
