@@ -226,3 +226,10 @@ fn only_rpc_cli_and_server_touch_sockets_and_threads_of_a_runtime() {
         }
     }
 }
+
+#[test]
+fn only_grammar_imports_the_tokenizer() {
+    let mut importers = dependencies();
+    importers.retain(|_, dependencies| dependencies.contains("sqlparser"));
+    assert_eq!(importers.into_keys().collect::<Vec<_>>(), ["grammar"]);
+}

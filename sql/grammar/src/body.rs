@@ -1,32 +1,22 @@
 //! The bodies of functions in SQL.
 
-use crate::{Parsed, ParsedStatement, parse_statement, parse_stored};
-use sqlparser::ast::{ReturnStatement, ReturnStatementValue, SelectItem, SetExpr, Statement};
+use crate::ast::{Select, SelectItem, Statement};
+use crate::{ParsedStatement, parse_stored};
 use types::SqlResult;
 
-impl Parsed {
-    /// Its node in `sqlparser`'s tree, if it has one.
-    pub fn node(&self) -> Option<&Statement> {
-        match self {
-            Parsed::Statement(statement) => Some(&statement.ast),
-            Parsed::Utility(..) => None,
-        }
-    }
-}
-
 /// The statements of a body: those of a text, or of `RETURN value` and `BEGIN ATOMIC … END`.
-pub fn function_body(text: &str) -> SqlResult<Vec<Parsed>> {
+pub fn function_body(text: &str) -> SqlResult<Vec<ParsedStatement>> {
     Ok(body_parts(text)?.into_iter().map(|(parsed, _)| parsed).collect())
 }
 
 /// The same, and which statements are RETURN: they stand as queries.
-pub fn body_parts(text: &str) -> SqlResult<Vec<(Parsed, bool)>> {
+pub fn body_parts(text: &str) -> SqlResult<Vec<(ParsedStatement, bool)>> {
     match behind(text, "return") {
         Some(value) => {
             let parsed = parse_stored(&format!("{RETURNED}{value}"))?;
             Ok(parsed.into_iter().map(|parsed| (parsed, true)).collect())
         }
-        None => statements(text)?.into_iter().map(returned).collect(),
+        None => Ok(statements(text)?.into_iter().map(returned).collect()),
     }
 }
 
@@ -47,27 +37,14 @@ pub fn text_of_body(body: &str) -> (String, isize) {
 const RETURNED: &str = "SELECT ";
 
 /// `RETURN value` within a block as `SELECT value`.
-fn returned(parsed: Parsed) -> SqlResult<(Parsed, bool)> {
-    let Parsed::Statement(ParsedStatement {
-        ast: Statement::Return(ReturnStatement { value: Some(ReturnStatementValue::Expr(value)) }),
-        text,
-    }) = parsed
-    else {
-        return Ok((parsed, false));
-    };
-
-    // The parser fills the many other parts of a query, so only its column is put in place here.
-    let mut ast = parse_statement("SELECT 1")?;
-    if let Statement::Query(query) = &mut ast
-        && let SetExpr::Select(select) = &mut *query.body
-    {
-        select.projection = vec![SelectItem::UnnamedExpr(value)];
-    }
-    Ok((Parsed::Statement(ParsedStatement { ast, text }), true))
+fn returned(parsed: ParsedStatement) -> (ParsedStatement, bool) {
+    let Statement::Return(value) = parsed.ast else { return (parsed, false) };
+    let select = Select { projection: vec![SelectItem::UnnamedExpr(*value)], ..Select::default() };
+    (ParsedStatement { ast: Statement::Query(Box::new(select.into())), text: parsed.text }, true)
 }
 
 /// The statements of a text or a block.
-fn statements(text: &str) -> SqlResult<Vec<Parsed>> {
+fn statements(text: &str) -> SqlResult<Vec<ParsedStatement>> {
     let Some(block) = atomic_block(text) else { return parse_stored(text) };
 
     // The block's own END is no statement.
@@ -94,7 +71,7 @@ mod tests {
 
     fn shown(text: &str) -> Vec<String> {
         let statements = function_body(text).expect("it is well formed");
-        statements.iter().filter_map(Parsed::node).map(ToString::to_string).collect()
+        statements.iter().map(|parsed| parsed.ast.to_string()).collect()
     }
 
     #[test]

@@ -10,6 +10,11 @@ use types::SqlResult;
 /// The deepest tree of a statement. Each operator of a chain makes it deeper by one: `1 + 1 + 1 …`.
 pub(crate) const TREE_MAX: usize = 8000;
 
+/// Runs one level of a recursion over the tree, on a new stack segment if little is left of this one.
+pub(crate) fn with_stack<T>(step: impl FnOnce() -> T) -> T {
+    stacker::maybe_grow(128 << 10, 2 << 20, step)
+}
+
 /// What stands between two brackets, or between CASE and END.
 #[derive(Default)]
 struct Level {

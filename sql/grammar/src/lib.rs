@@ -1,21 +1,18 @@
 //! From SQL text to syntax trees.
 //!
-//! `sqlparser` cuts the text into tokens, holds the syntax tree, and reads what it knows as
-//! PostgreSQL does. All else is read by functions of this crate, on top of its parser:
+//! `sqlparser` cuts the text into tokens. A recursive-descent parser makes the tree of [`ast`] of them:
 //!
-//! * [`expr`]: operands, operators, calls, windows;
-//! * [`query`] and [`write`]: SELECT and what belongs to it; INSERT, UPDATE, DELETE, MERGE;
-//! * [`statement`]: further statements that `sqlparser` has a node for;
-//! * [`utility`]: statements that it has no node for. A new one is a file there, a variant of
-//!   [`Utility`] and a line in its list of readers.
+//! * `expr` and `data_type`: operands, operators, calls, windows, type names;
+//! * `query` and `write`: SELECT and what belongs to it; INSERT, UPDATE, DELETE, MERGE;
+//! * `statement` and [`utility`]: all other statements.
 //!
-//! Parts of a statement without a node in `sqlparser`'s tree are in [`node`]. [`plpgsql`] reads the
-//! code of DO, around the SQL in it.
+//! `print` turns trees back into text. [`plpgsql`] reads procedural code, around the SQL in it.
 
+pub mod ast;
 mod body;
 mod code_points;
 mod continued;
-mod definition;
+mod data_type;
 mod depth;
 mod dialect;
 mod escape_string;
@@ -25,19 +22,17 @@ mod ignored;
 pub mod keywords;
 mod locate;
 mod lookahead;
-pub mod node;
 mod numbers;
 mod operators;
-mod parts;
+mod parser;
 mod phrases;
 mod plain_strings;
 pub mod plpgsql;
+mod print;
 mod query;
 mod reference;
 mod relations;
-pub mod row_lock;
 mod statement;
-mod storage;
 mod strings;
 mod tokenizer;
 mod tokens;
@@ -46,26 +41,21 @@ mod words;
 mod write;
 
 pub use body::{body_parts, function_body, text_of_body};
-pub use definition::defining_query;
-pub use ignored::{ignored_modifier, with_warnings};
+pub use ignored::with_warnings;
 pub use locate::{LineIndex, Locator};
 pub use plain_strings::standard_strings;
-pub use query::Sample;
 pub use reference::{
     References, column_reference, function_reference, plain_name, referenced_column,
     referenced_columns, referenced_object, renumbered, type_reference, with_names, with_oids,
     with_operators, with_relations,
 };
 pub use relations::relations_read;
-pub use statement::{copy_condition, is_header_match, is_move};
-pub use storage::{StorageChange, storage_change};
-pub use tokenizer::cut_names;
+pub use sqlparser::tokenizer::{Token, TokenWithSpan};
+pub use tokenizer::{cut_names, raw_tokens};
 pub use utility::Utility;
 
-use dialect::Postgres;
-use sqlparser::ast::{DataType, Expr, Statement};
-use sqlparser::parser::{Parser, ParserError};
-use sqlparser::tokenizer::{Token, TokenWithSpan};
+use ast::{DataType, Expr, Statement};
+use parser::{Parsed, Parser};
 use std::ops::Range;
 use tokenizer::tokenize;
 use types::{SqlError, SqlResult, sqlstate};
@@ -82,17 +72,8 @@ pub struct ParsedStatement {
     pub text: Range<usize>,
 }
 
-/// A statement of a query string that may be one without a node in `sqlparser`'s tree.
-#[derive(Clone, Debug)]
-pub enum Parsed {
-    /// One with such a node.
-    Statement(ParsedStatement),
-    /// One of ours, and its bytes in the query string.
-    Utility(Utility, Range<usize>),
-}
-
 /// Parses a query string of any number of statements.
-pub fn parse(sql: &str) -> SqlResult<Vec<Parsed>> {
+pub fn parse(sql: &str) -> SqlResult<Vec<ParsedStatement>> {
     let locator = Locator::new(sql);
     parse_tokens(&locator, tokenize(sql, &locator)?)
 }
@@ -110,26 +91,30 @@ fn bytes_of(locator: &Locator<'_>, tokens: &[TokenWithSpan]) -> Range<usize> {
     first..tokens.last().map_or(first, |token| locator.byte(token.span.end))
 }
 
-fn parse_tokens(locator: &Locator<'_>, tokens: Vec<TokenWithSpan>) -> SqlResult<Vec<Parsed>> {
+fn parse_tokens(
+    locator: &Locator<'_>,
+    tokens: Vec<TokenWithSpan>,
+) -> SqlResult<Vec<ParsedStatement>> {
     let mut out = Vec::new();
     for (statement, end) in tokens::statements(tokens) {
         depth::check(&statement)?;
-        out.push(parse_one(locator, statement, end)?);
+        let text = bytes_of(locator, &statement);
+        let ast = parse_whole(locator, &operators::cut(statement), end.as_ref(), statement::read)?;
+        out.push(ParsedStatement { ast, text });
     }
     Ok(out)
 }
 
 /// Parses a text that the catalog keeps: it may name functions and types by their OIDs.
-pub(crate) fn parse_stored(sql: &str) -> SqlResult<Vec<Parsed>> {
+pub(crate) fn parse_stored(sql: &str) -> SqlResult<Vec<ParsedStatement>> {
     let locator = Locator::new(sql);
     parse_tokens(&locator, reference::fold(tokenize(sql, &locator)?))
 }
 
-/// Parses a text that holds a single statement with a node in `sqlparser`'s tree, as the server's
-/// own texts do. Stored expressions may be part of it.
+/// Parses a text that holds a single statement, as the server's own texts do. Stored expressions may be part of it.
 pub fn parse_statement(sql: &str) -> SqlResult<Statement> {
     match parse_stored(sql)?.pop() {
-        Some(Parsed::Statement(statement)) => Ok(statement.ast),
+        Some(statement) => Ok(statement.ast),
         _ => Err(SqlError::internal(format!("not a single statement: {sql}"))),
     }
 }
@@ -139,7 +124,7 @@ pub fn parse_data_type(sql: &str) -> SqlResult<DataType> {
     let locator = Locator::new(sql);
     let tokens = tokens::without_blanks(tokenize(sql, &locator)?);
     depth::check(&tokens)?;
-    parse_whole(&locator, &tokens, Parser::parse_data_type)
+    parse_whole(&locator, &tokens, None, Parser::parse_data_type)
 }
 
 /// Parses a scalar expression alone, as the catalog keeps it: a column's default, a check
@@ -150,69 +135,27 @@ pub fn parse_expression(sql: &str) -> SqlResult<Expr> {
     // The catalog names columns by number, as in `[c:3]`. The grammar needs one identifier for each.
     let tokens = tokens::without_blanks(reference::fold(tokenize(sql, &locator)?));
     depth::check(&tokens)?;
-    parse_whole(&locator, &operators::cut(tokens), Parser::parse_expr)
+    parse_whole(&locator, &operators::cut(tokens), None, Parser::parse_expr)
 }
 
-/// Reads a part of a statement that has to take all of these tokens.
-fn parse_whole<T>(
+/// Whether two stored expressions are the same but for their spelling, which depends on the release that printed them.
+pub fn same_expression(one: &str, other: &str) -> bool {
+    one == other
+        || References::of(one) == References::of(other)
+            && matches!((parse_expression(one), parse_expression(other)), (Ok(a), Ok(b)) if a == b)
+}
+
+/// Runs a reader that has to take all of these tokens.
+fn parse_whole<'t, T>(
     locator: &Locator<'_>,
-    tokens: &[TokenWithSpan],
-    read: impl FnOnce(&mut Parser<'static>) -> words::Parsed<T>,
+    tokens: &'t [TokenWithSpan],
+    semicolon: Option<&TokenWithSpan>,
+    read: impl FnOnce(&mut Parser<'t>) -> Parsed<T>,
 ) -> SqlResult<T> {
-    // The parser gets a copy: an error looks up its place in these tokens.
-    let mut parser = parser_over(tokens.to_vec());
-    let part = read(&mut parser).map_err(|error| syntax_error(locator, tokens, &error))?;
-
-    // The part is all that may stand there: for a type, `int, text` is an error.
-    match parser.peek_token_ref() {
-        token if token.token == Token::EOF => Ok(part),
-        token => Err(locate::near(locator, token)),
-    }
-}
-
-fn parser_over(tokens: Vec<TokenWithSpan>) -> Parser<'static> {
-    words::begin();
-    Parser::new(&Postgres).with_recursion_limit(DEPTH_MAX).with_tokens_with_locations(tokens)
-}
-
-fn parse_one(
-    locator: &Locator<'_>,
-    tokens: Vec<TokenWithSpan>,
-    end: Option<TokenWithSpan>,
-) -> SqlResult<Parsed> {
-    let text = bytes_of(locator, &tokens);
-    let mut parser = parser_over(operators::cut(tokens));
-
-    // Ours come first: `sqlparser` fails at statements that it has no node for.
-    let parsed = utility::read(&mut parser).and_then(|utility| match utility {
-        Some(utility) => Ok(Parsed::Utility(utility, text.clone())),
-        None => parser
-            .parse_statement()
-            .inspect(|ast| ignored::check(&parser, ast))
-            .map(|ast| Parsed::Statement(ParsedStatement { ast, text: text.clone() })),
-    });
-
-    let error = match parsed {
-        Ok(parsed) if parser.peek_token_ref().token == Token::EOF => return Ok(parsed),
-        // The statement is complete, but more follows: `CHECKPOINT now`.
-        Ok(_) => locate::near(locator, parser.token_at(words::culprit(parser.index()))),
-        Err(error) => syntax_error(locator, &parser.into_tokens(), &error),
-    };
-
-    // What ends too early ends at its semicolon, if it has one.
-    match &end {
-        Some(end) if error.message == locate::END_OF_INPUT => Err(locate::near(locator, end)),
-        _ => Err(error),
-    }
-}
-
-fn syntax_error(locator: &Locator<'_>, tokens: &[TokenWithSpan], error: &ParserError) -> SqlError {
-    match error {
-        ParserError::RecursionLimitExceeded => too_deep(),
-        ParserError::TokenizerError(message) | ParserError::ParserError(message) => {
-            locate::parser_error(locator, tokens, message)
-        }
-    }
+    let mut parser = Parser::new(tokens);
+    read(&mut parser)
+        .and_then(|found| parser.expect_token(&Token::EOF).map(|_| found))
+        .map_err(|error| locate::parser_error(locator, &parser, semicolon, error))
 }
 
 /// The error for statements that nest too deep.

@@ -1,6 +1,6 @@
 //! Places in the query string: the tokenizer counts lines and columns, PostgreSQL characters.
 
-use crate::words::{OWN_WORDS, UNSUPPORTED, culprit};
+use crate::parser::{ParseError, Parser};
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan, TokenizerError};
 use std::borrow::Cow;
 use types::{SqlError, sqlstate};
@@ -131,59 +131,32 @@ pub(super) fn near(locator: &Locator<'_>, token: &TokenWithSpan) -> SqlError {
     locator.placed(SqlError::new(sqlstate::SYNTAX_ERROR, message), token.span.start)
 }
 
-/// The message for a statement that ends too early.
-pub(super) const END_OF_INPUT: &str = "syntax error at end of input";
-
 fn at_end(locator: &Locator<'_>) -> SqlError {
-    SqlError::new(sqlstate::SYNTAX_ERROR, END_OF_INPUT).with_position(locator.end())
+    SqlError::new(sqlstate::SYNTAX_ERROR, "syntax error at end of input")
+        .with_position(locator.end())
 }
 
-/// An error of the grammar. Its message ends with the place of the token it stumbled over, or with
-/// none at the end of the input.
+/// An error of the grammar, with its position. A statement that ends too early ends at its semicolon, if it has one.
 pub(super) fn parser_error(
     locator: &Locator<'_>,
-    tokens: &[TokenWithSpan],
-    message: &str,
+    parser: &Parser<'_>,
+    semicolon: Option<&TokenWithSpan>,
+    error: ParseError,
 ) -> SqlError {
-    // A parser that was refused memory may complain of anything.
-    if let Err(refusal) = types::memory::check() {
-        return refusal.into();
-    }
-
-    if let Some(text) = message.strip_prefix(UNSUPPORTED) {
-        return SqlError::not_supported(text);
-    }
-
-    // PostgreSQL's own words say everything, so the place is no part of the text.
-    if let Some(own) = message.strip_prefix(OWN_WORDS) {
-        let text = own.rsplit_once(PLACE).map_or(own, |(text, _)| text);
-        let error = SqlError::new(sqlstate::SYNTAX_ERROR, text);
-        return match place(own).and_then(|at| locator.position(at)) {
-            Some(position) => error.with_position(position),
-            None => error,
-        };
-    }
-
-    match place(message) {
-        Some(at) => {
-            let found = tokens.iter().position(|token| token.span.start == at);
-            match found.and_then(|index| tokens.get(culprit(index))) {
-                Some(token) => near(locator, token),
-                None => at_end(locator),
-            }
+    match error {
+        ParseError::Unexpected(index) => {
+            let culprit = parser.culprit(index);
+            near(locator, semicolon.filter(|_| culprit.token == Token::EOF).unwrap_or(culprit))
         }
-        None if message.ends_with("found: EOF") => at_end(locator),
-        None => SqlError::new(sqlstate::SYNTAX_ERROR, format!("syntax error: {message}")),
+        ParseError::Refused(index, message) => {
+            let error = SqlError::new(sqlstate::SYNTAX_ERROR, message);
+            locator.placed(error, parser.token_at(index).span.start)
+        }
+
+        ParseError::Unsupported(message) => SqlError::not_supported(message),
+        ParseError::TooDeep => crate::too_deep(),
+        ParseError::OutOfMemory(refusal) => refusal.into(),
     }
-}
-
-/// What stands in front of a place in the messages of `sqlparser`.
-const PLACE: &str = " at Line: ";
-
-fn place(message: &str) -> Option<Location> {
-    let (_, tail) = message.rsplit_once(PLACE)?;
-    let (line, column) = tail.split_once(", Column: ")?;
-    Some(Location { line: line.parse().ok()?, column: column.parse().ok()? })
 }
 
 /// An unterminated string, comment or quoted name.

@@ -1,8 +1,7 @@
 //! Questions about the tokens ahead. None of them takes a token.
 
+use crate::parser::Parser;
 use crate::words::Words;
-use sqlparser::ast::helpers::attached_token::AttachedToken;
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::{Span, Token};
 
 /// What stands ahead of the parser. Places count as for [`Words::ahead`].
@@ -21,8 +20,6 @@ pub(crate) trait Lookahead {
     fn end_of_name(&self, places: usize) -> usize;
     /// Where the next token stands in the text.
     fn next_span(&self) -> Span;
-    /// A copy of the next token, for a node that keeps its first one.
-    fn next_attached(&self) -> AttachedToken;
 }
 
 impl Lookahead for Parser<'_> {
@@ -57,9 +54,5 @@ impl Lookahead for Parser<'_> {
 
     fn next_span(&self) -> Span {
         self.token_at(self.index()).span
-    }
-
-    fn next_attached(&self) -> AttachedToken {
-        AttachedToken(self.token_at(self.index()).clone())
     }
 }

@@ -3,9 +3,10 @@
 use crate::DEPTH_MAX;
 use crate::depth::with_stack;
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan};
+use types::memory::OutOfMemory;
 
 /// Why the tokens cannot be read. Tokens are named by their index.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) enum ParseError {
     /// `syntax error at or near` this token.
     Unexpected(usize),
@@ -14,7 +15,7 @@ pub(crate) enum ParseError {
     /// Valid syntax that is not supported.
     Unsupported(String),
     TooDeep,
-    OutOfMemory,
+    OutOfMemory(OutOfMemory),
 }
 
 /// What functions of the grammar give.
@@ -83,7 +84,7 @@ impl<'t> Parser<'t> {
         let start = self.index;
         match read(self) {
             Ok(found) => Ok(Some(found)),
-            Err(error @ (ParseError::TooDeep | ParseError::OutOfMemory)) => Err(error),
+            Err(error @ (ParseError::TooDeep | ParseError::OutOfMemory(_))) => Err(error),
             Err(_) => {
                 self.rewind(start);
                 Ok(None)
@@ -99,6 +100,15 @@ impl<'t> Parser<'t> {
         self.depth += 1;
         let found = with_stack(|| read(self));
         self.depth -= 1;
+        found
+    }
+
+    /// Runs a reader for which the statement ends at this index.
+    pub(crate) fn up_to<T>(&mut self, end: usize, read: impl FnOnce(&mut Self) -> T) -> T {
+        let all = self.tokens;
+        self.tokens = all.get(..end).unwrap_or(all);
+        let found = read(self);
+        self.tokens = all;
         found
     }
 

@@ -1,9 +1,9 @@
 //! Small pieces that many statements have: choices of words, optional clauses, lists, signs.
 
+use crate::ast::Ident;
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::Ident;
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// Pieces of a statement, on top of [`Words`].

@@ -3,67 +3,21 @@
 //! WITH RECURSIVE asks this: its queries may name later ones, and one that names itself is
 //! recursive.
 
-use crate::parts::folded;
-use sqlparser::ast::{
-    Delete, FromTable, Ident, ObjectName, Statement, TableFactor, Visit, Visitor,
-};
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
+use crate::ast::{Ident, Node, TableFactor, Visit, Walk};
+use std::collections::BTreeSet;
 
 /// The names, without a schema, that stand where a query reads relations.
 ///
 /// `SELECT a FROM b JOIN (SELECT * FROM s.c, d) e ON f IN (SELECT 1 FROM g)` reads b, d and g.
 pub fn relations_read(query: &impl Visit) -> BTreeSet<String> {
-    let mut relations = Relations::default();
-    let _ = query.visit(&mut relations);
-    relations.0.into_iter().filter(|(_, times)| *times > 0).map(|(name, _)| name).collect()
-}
-
-/// How often each name was met.
-#[derive(Default)]
-struct Relations(BTreeMap<String, i32>);
-
-impl Relations {
-    fn count(&mut self, relation: &TableFactor, by: i32) {
-        if let TableFactor::Table { name, args: None, .. } = relation
-            && let Some(name) = plain(name)
-        {
-            *self.0.entry(folded(name)).or_default() += by;
+    let mut names = BTreeSet::new();
+    let _ = query.walk(&mut |node| {
+        if let Node::Table(TableFactor::Table { table, .. }) = node {
+            names.extend(table.name.unqualified().map(Ident::folded));
         }
-    }
-}
-
-impl Visitor for Relations {
-    type Break = ();
-
-    fn pre_visit_table_factor(&mut self, relation: &TableFactor) -> ControlFlow<()> {
-        self.count(relation, 1);
-        ControlFlow::Continue(())
-    }
-
-    /// The relation that a statement writes to is visited with the others, but it is not read by
-    /// name.
-    fn pre_visit_statement(&mut self, statement: &Statement) -> ControlFlow<()> {
-        match statement {
-            // The visitor reaches the target later and counts it too, so minus one makes zero.
-            Statement::Update(update) => self.count(&update.table.relation, -1),
-            Statement::Merge(merge) => self.count(&merge.table, -1),
-            Statement::Delete(Delete { from, .. }) => {
-                let (FromTable::WithFromKeyword(targets) | FromTable::WithoutKeyword(targets)) =
-                    from;
-                targets.iter().for_each(|target| self.count(&target.relation, -1));
-            }
-            _ => {}
-        }
-        ControlFlow::Continue(())
-    }
-}
-
-fn plain(name: &ObjectName) -> Option<&Ident> {
-    match name.0.as_slice() {
-        [part] => part.as_ident(),
-        _ => None,
-    }
+        Walk::Descend
+    });
+    names
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! From a text to its tokens. `sqlparser` reads most of them; where it gives up, functions of this crate read one.
 
-use crate::dialect::Postgres;
+use crate::dialect::{BASE, Postgres};
 use crate::locate::{self, Locator};
 use crate::{continued, escape_string, escapes, numbers, operators, strings};
 use sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan, Tokenizer};
@@ -17,6 +17,11 @@ pub(crate) fn tokenize(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenW
     // The tokenizer takes `1a` as a number and a word, which PostgreSQL refuses.
     numbers::check(locator, &tokens)?;
     Ok(tokens)
+}
+
+/// The tokens of a text with blanks and comments, unchecked, for those who look for a word in it.
+pub fn raw_tokens(sql: &str) -> Option<Vec<TokenWithSpan>> {
+    Tokenizer::new(&BASE, sql).tokenize_with_location().ok()
 }
 
 /// The tokens as they stand in the text. A string may have several of them.

@@ -1,21 +1,13 @@
 //! Reading words: keywords by their spelling, and names, which may be some keywords and not others.
 
+use crate::ast::{Ident, ObjectName};
 use crate::keywords::{Category, category, is_bare_label};
-use sqlparser::ast::{Ident, ObjectName};
-use sqlparser::parser::{Parser, ParserError};
-use sqlparser::tokenizer::{Token, TokenWithSpan, Word};
-use std::cell::Cell;
+use crate::parser::{ParseError, Parser};
+use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Word};
 
-/// What an error of [`Words::refuse`] begins with: errors of the grammar are texts alone.
-pub(crate) const OWN_WORDS: &str = "refused: ";
+pub(crate) use crate::parser::Parsed;
 
-/// What messages begin with that are about something that PostgreSQL reads and does not support.
-pub(crate) const UNSUPPORTED: &str = "unsupported: ";
-
-/// What functions of the grammar give.
-pub(crate) type Parsed<T> = Result<T, ParserError>;
-
-/// Words of a statement, on top of `sqlparser`'s parser.
+/// Words of a statement.
 pub(crate) trait Words {
     /// The token so many places ahead; 0 is the next one.
     fn ahead(&self, places: usize) -> &Token;
@@ -37,7 +29,9 @@ pub(crate) trait Words {
     fn name(&mut self) -> Parsed<Ident>;
     /// A name with its schema.
     fn qualified_name(&mut self) -> Parsed<ObjectName>;
-    /// The same, of which the first word was taken.
+    /// The same for a function, which may also be called IS, LEFT, LIKE, ….
+    fn function_name(&mut self) -> Parsed<ObjectName>;
+    /// A qualified name, of which the first word was taken.
     fn rest_of_name(&mut self, first: Ident) -> Parsed<ObjectName>;
     /// `r ON t`: a rule, a policy or a trigger has its name beside those of other tables.
     fn name_on_table(&mut self) -> Parsed<(Ident, ObjectName)>;
@@ -63,12 +57,18 @@ impl Words for Parser<'_> {
     }
 
     fn take(&mut self, words: &str) -> bool {
+        // Most attempts fail at the first letter.
+        let initial = |text: &str| text.as_bytes().first().map(u8::to_ascii_lowercase);
+        if !matches!(self.ahead(0), Token::Word(next) if initial(&next.value) == initial(words)) {
+            return false;
+        }
+
         let mut count = 0;
         for word in words.split(' ') {
             if !self.is_ahead(count, word) {
                 // PostgreSQL looks one word further at these two before it takes them for what they begin.
-                if !matches!(words, "nulls first" | "nulls last" | "with ordinality") {
-                    note_begun(self.index(), count);
+                if count > 0 && !matches!(words, "nulls first" | "nulls last" | "with ordinality") {
+                    self.note_partial_match(count);
                 }
                 return false;
             }
@@ -90,16 +90,15 @@ impl Words for Parser<'_> {
     }
 
     fn unexpected<T>(&self) -> Parsed<T> {
-        self.expected_ref("something else", self.token_at(self.index()))
+        Err(ParseError::Unexpected(self.index()))
     }
 
     fn refuse<T>(&self, index: usize, message: &str) -> Parsed<T> {
-        let place = self.token_at(index).span.start;
-        Err(ParserError::ParserError(format!("{OWN_WORDS}{message}{place}")))
+        Err(ParseError::Refused(index, message.to_owned()))
     }
 
     fn not_supported<T>(&self, message: &str) -> Parsed<T> {
-        Err(ParserError::ParserError(format!("{UNSUPPORTED}{message}")))
+        Err(ParseError::Unsupported(message.to_owned()))
     }
 
     fn name(&mut self) -> Parsed<Ident> {
@@ -108,6 +107,11 @@ impl Words for Parser<'_> {
 
     fn qualified_name(&mut self) -> Parsed<ObjectName> {
         let first = self.name()?;
+        self.rest_of_name(first)
+    }
+
+    fn function_name(&mut self) -> Parsed<ObjectName> {
+        let first = take_name(self, &[Category::U, Category::C, Category::T])?;
         self.rest_of_name(first)
     }
 
@@ -140,7 +144,7 @@ impl Words for Parser<'_> {
         if !is_bare_label(word) {
             return None;
         }
-        let label = word.to_ident(token.span);
+        let label = ident(word, token.span);
         self.advance_token();
         Some(label)
     }
@@ -162,29 +166,27 @@ impl Words for Parser<'_> {
     }
 }
 
-thread_local! {
-    /// The last place at which only the first of several words stood, and the place behind them.
-    static BEGUN: Cell<(usize, usize)> = const { Cell::new((0, 0)) };
-}
+impl Parser<'_> {
+    /// Any word, or a string in its place.
+    pub(crate) fn parse_identifier(&mut self) -> Parsed<Ident> {
+        let Token::SingleQuotedString(text) = &self.token_at(self.index()).token else {
+            return self.label();
+        };
+        Ok(Ident::with_quote_and_span('\'', self.next_token().span, text))
+    }
 
-fn note_begun(at: usize, count: usize) {
-    if count > 0 {
-        BEGUN.set(BEGUN.get().max((at, at + count)));
+    /// The same with qualifiers.
+    pub(crate) fn parse_object_name(&mut self) -> Parsed<ObjectName> {
+        let mut parts = vec![self.parse_identifier()?];
+        while self.consume_token(&Token::Period) {
+            parts.push(self.parse_identifier()?);
+        }
+        Ok(ObjectName(parts))
     }
 }
 
-/// Forgets what an earlier statement has begun.
-pub(crate) fn begin() {
-    BEGUN.set((0, 0));
-}
-
-/// The token that an error is about, if nothing can be made of this one: where GROUP stands without BY,
-/// PostgreSQL points at what follows it.
-pub(crate) fn culprit(at: usize) -> usize {
-    match BEGUN.get() {
-        (begun, behind) if begun == at && behind > at => behind,
-        _ => at,
-    }
+fn ident(word: &Word, span: Span) -> Ident {
+    Ident { value: word.value.clone(), quote_style: word.quote_style, span }
 }
 
 /// Whether a token is this word, without quotes.
@@ -203,7 +205,7 @@ fn take_name(parser: &mut Parser<'_>, categories: &[Category]) -> Parsed<Ident> 
 
 fn name_of(token: &TokenWithSpan, categories: &[Category]) -> Option<Ident> {
     let Token::Word(word) = &token.token else { return None };
-    categories.contains(&category(word)).then(|| word.to_ident(token.span))
+    categories.contains(&category(word)).then(|| ident(word, token.span))
 }
 
 /// Whether a word may be the name of a function or type.

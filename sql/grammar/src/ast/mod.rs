@@ -15,7 +15,7 @@ mod query;
 mod statement;
 mod table;
 mod value;
-pub(crate) mod visit;
+mod visit;
 mod xml;
 
 pub use call::*;

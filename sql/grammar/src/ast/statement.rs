@@ -1,9 +1,8 @@
 //! Whole statements.
 
-use super::visit::{visit_fields, visit_variants};
 use super::{
-    CopySource, CopyStatement, CreateTableAs, CreateView, Declare, Dml, Execute, Explain, Expr,
-    Function, Ident, Lock, Query, SessionCommand, TableSource, TransactionCommand,
+    CopyStatement, Dml, Explain, Expr, Function, Ident, Lock, Query, SessionCommand,
+    TransactionCommand,
 };
 use crate::Utility;
 
@@ -71,27 +70,3 @@ impl Statement {
         self.utility()?.needs_no_block()
     }
 }
-
-// A walk reaches the queries and arguments that a statement runs, but not the expressions that DDL stores.
-visit_variants!(Statement:
-    Self::Query(query) => [query],
-    Self::Dml(dml) => [dml],
-    Self::Call(call) => [call],
-    Self::Return(value) => [value],
-    Self::Explain(Explain { statement, .. }) => [statement],
-    Self::Copy(copy) => [copy],
-    Self::Session(SessionCommand::Prepare { statement, .. }) => [statement],
-    Self::Session(SessionCommand::Execute(execute)) => [execute],
-    Self::Session(SessionCommand::Declare(Declare { query, .. })) => [query],
-    Self::Utility(utility) => [utility],
-    _ => []
-);
-visit_variants!(Utility:
-    Self::CreateTableAs(CreateTableAs { source, .. }) => [source],
-    Self::CreateView(CreateView { query, .. }) => [query],
-    _ => []
-);
-visit_variants!(TableSource: Self::Query(query) => [query], Self::Execute(execute) => [execute]);
-visit_variants!(CopySource: Self::Query(query) => [query], Self::Table { .. } => []);
-visit_fields!(CopyStatement: source, condition);
-visit_fields!(Execute: arguments);

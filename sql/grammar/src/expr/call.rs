@@ -1,19 +1,14 @@
 //! Calls: arguments, and what aggregates and window functions have behind them.
 
-use super::{prefix, sort_key, window};
-use crate::node;
+use super::{sort_key, window};
+use crate::ast::{Expr, Function, FunctionArg, ObjectName, OrderByExpr, WindowType};
+use crate::parser::Parser;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{
-    DuplicateTreatment, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArgOperator,
-    FunctionArgumentClause, FunctionArgumentList, FunctionArguments, ObjectName, OrderByExpr,
-    WindowType,
-};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// A call behind the function's name.
-pub(super) fn read(parser: &mut Parser<'_>, name: ObjectName) -> Parsed<Function> {
-    let args = parser.parenthesized(arguments)?;
+pub(crate) fn read(parser: &mut Parser<'_>, name: ObjectName) -> Parsed<Function> {
+    let call = without_clauses(parser, name)?;
 
     // `percentile_cont(0.5) WITHIN GROUP (ORDER BY a)`
     let within_group = match parser.take("within group") {
@@ -22,19 +17,8 @@ pub(super) fn read(parser: &mut Parser<'_>, name: ObjectName) -> Parsed<Function
     };
 
     let filter = filter(parser)?;
-    let over = over(parser)?;
-
-    Ok(Function {
-        name,
-        uses_odbc_syntax: false,
-        parameters: FunctionArguments::None,
-        args: FunctionArguments::List(args),
-        within_group,
-        filter,
-        // PostgreSQL has no IGNORE NULLS.
-        null_treatment: None,
-        over,
-    })
+    let over = over(parser)?.map(Box::new);
+    Ok(Function { within_group, filter, over, ..call })
 }
 
 /// `count(*) FILTER (WHERE a > 0)`
@@ -67,65 +51,34 @@ fn order_by(parser: &mut Parser<'_>) -> Parsed<Vec<OrderByExpr>> {
     parser.list(sort_key)
 }
 
-/// What stands between the parentheses of a call.
-pub(crate) fn arguments(parser: &mut Parser<'_>) -> Parsed<FunctionArgumentList> {
-    let mut list =
-        FunctionArgumentList { duplicate_treatment: None, args: Vec::new(), clauses: Vec::new() };
-    match parser.ahead(0) {
-        Token::RParen => return Ok(list),
-        // The star of `count(*)` stands alone.
-        Token::Mul => {
-            parser.advance_token();
-            list.args.push(FunctionArg::Unnamed(FunctionArgExpr::Wildcard));
-            return Ok(list);
+/// A call from its opening parenthesis to its closing one.
+pub(crate) fn without_clauses(parser: &mut Parser<'_>, name: ObjectName) -> Parsed<Function> {
+    parser.parenthesized(|parser| {
+        let mut call = Function::new(name, Vec::new());
+        call.star = parser.consume_token(&Token::Mul);
+        if call.star || *parser.ahead(0) == Token::RParen {
+            return Ok(call);
         }
-        _ => {}
-    }
 
-    // `count(DISTINCT a)` counts equal values once; ALL is the default.
-    list.duplicate_treatment = parser
-        .take_one(&[("distinct", DuplicateTreatment::Distinct), ("all", DuplicateTreatment::All)]);
-    list.args = parser.list(argument)?;
-
-    // An aggregate takes its rows in this order: `array_agg(a ORDER BY b)`.
-    if parser.is_ahead(0, "order") {
-        list.clauses.push(FunctionArgumentClause::OrderBy(order_by(parser)?));
-    }
-    Ok(list)
-}
-
-/// `value`, `VARIADIC array`, `name => value`, `VARIADIC name => array`, `table.*`.
-fn argument(parser: &mut Parser<'_>) -> Parsed<FunctionArg> {
-    let is_name = matches!(parser.ahead(2), Token::RArrow | Token::Assignment);
-    let is_variadic = is_name && parser.take("variadic");
-
-    // `name := value` is the older spelling of `name => value`.
-    let operator = match parser.ahead(1) {
-        Token::RArrow => Some(FunctionArgOperator::RightArrow),
-        Token::Assignment => Some(FunctionArgOperator::Assignment),
-        _ => None,
-    };
-
-    match operator {
-        Some(operator) => {
-            let name = parser.label()?;
-            parser.advance_token();
-            let arg = match argument_value(parser)? {
-                FunctionArgExpr::Expr(array) if is_variadic => {
-                    FunctionArgExpr::Expr(node::variadic(array))
-                }
-                arg => arg,
-            };
-            Ok(FunctionArg::Named { name, arg, operator })
+        call.distinct = !parser.take("all") && parser.take("distinct");
+        call.args = parser.list(argument)?;
+        if parser.is_ahead(0, "order") {
+            call.order_by = order_by(parser)?;
         }
-        None => argument_value(parser).map(FunctionArg::Unnamed),
-    }
-}
-
-fn argument_value(parser: &mut Parser<'_>) -> Parsed<FunctionArgExpr> {
-    Ok(match prefix::last_argument(parser)? {
-        // `row_to_json(t.*)` passes the whole row.
-        Expr::QualifiedWildcard(table, _) => FunctionArgExpr::QualifiedWildcard(table),
-        value => FunctionArgExpr::Expr(value),
+        Ok(call)
     })
+}
+
+/// `[VARIADIC] [name =>] value`; `:=` is the older spelling of `=>`.
+fn argument(parser: &mut Parser<'_>) -> Parsed<FunctionArg> {
+    let variadic = parser.take("variadic");
+    let mut name = None;
+    if matches!(parser.ahead(1), Token::RArrow | Token::Assignment) {
+        name = Some(parser.label()?);
+        parser.advance_token();
+    }
+
+    // Released versions have stored `name => VARIADIC array`.
+    let variadic = variadic || parser.take("variadic");
+    Ok(FunctionArg { name, variadic, value: parser.parse_expr()? })
 }

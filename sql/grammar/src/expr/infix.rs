@@ -1,47 +1,25 @@
 //! What stands behind an operand: operators, IS, IN, LIKE, BETWEEN.
 
-use super::operator::{binary_operator, qualified_operator};
+use super::operator;
 use super::precedence;
 use super::predicate::{is_predicate, member};
-use crate::lookahead::Lookahead;
+use crate::ast::{BinaryOperator, CastKind, Expr};
+use crate::parser::Parser;
 use crate::query;
-use crate::words::{Parsed, Words, is_word};
-use sqlparser::ast::{BinaryOperator, Expr};
+use crate::words::{Parsed, Words};
 use sqlparser::keywords::Keyword;
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
-/// Reads an operator and what belongs to it; `None` leaves it to `sqlparser`, which need not copy
-/// what stands on the left. That matters in chains of thousands.
-pub(crate) fn read(parser: &mut Parser<'_>, left: &Expr, precedence: u8) -> Parsed<Option<Expr>> {
-    let token = parser.ahead(0);
-    if let Some(op) = binary_operator(token) {
-        return symbol(parser, left, op, precedence);
+/// Reads the operator that [`precedence::of_next`] has found, and what belongs to it.
+pub(crate) fn read(parser: &mut Parser<'_>, left: Expr, precedence: u8) -> Parsed<Expr> {
+    if parser.consume_token(&Token::DoubleColon) {
+        return cast(parser, left);
     }
 
-    let Token::Word(word) = token else { return Ok(None) };
-    let keyword = word.keyword;
-
-    // `a OPERATOR(pg_catalog.+) b`
-    if keyword == Keyword::OPERATOR {
-        let op = BinaryOperator::PGCustomBinaryOperator(qualified_operator(parser)?);
-        return operation(parser, left, op, precedence).map(Some);
-    }
-
-    // `a ISNULL` is `a IS NULL`. The word is no keyword of `sqlparser`.
-    let is_null = is_word(token, "isnull");
-    // What `sqlparser` reads needs no copy.
-    let left = || Box::new(left.clone());
-    let expr = match keyword {
-        Keyword::IS => is_predicate(parser, left())?,
-        Keyword::NOTNULL => {
-            parser.advance_token();
-            Expr::IsNotNull(left())
-        }
-        Keyword::NoKeyword if is_null => {
-            parser.advance_token();
-            Expr::IsNull(left())
-        }
+    match precedence::keyword_of(parser.ahead(0)) {
+        Keyword::AND => chain(parser, left, ("and", BinaryOperator::And), precedence),
+        Keyword::OR => chain(parser, left, ("or", BinaryOperator::Or), precedence),
+        _ if precedence == precedence::IS => is_predicate(parser, Box::new(left)),
         Keyword::NOT
         | Keyword::IN
         | Keyword::BETWEEN
@@ -49,36 +27,32 @@ pub(crate) fn read(parser: &mut Parser<'_>, left: &Expr, precedence: u8) -> Pars
         | Keyword::ILIKE
         | Keyword::SIMILAR => {
             let negated = parser.take("not");
-            member(parser, left(), negated)?
+            member(parser, Box::new(left), negated)
         }
-        _ => return Ok(None),
-    };
-    Ok(Some(expr))
+        Keyword::COLLATE => {
+            parser.advance_token();
+            Ok(Expr::Collate { expr: Box::new(left), collation: parser.parse_object_name()? })
+        }
+        Keyword::AT => {
+            parser.need("at time zone")?;
+            let time_zone = Box::new(parser.parse_subexpr(precedence)?);
+            Ok(Expr::AtTimeZone { timestamp: Box::new(left), time_zone })
+        }
+        // `a < b < c` has no meaning.
+        _ if precedence == precedence::COMPARISON && is_comparison(&left) => parser.unexpected(),
+        _ => operation(parser, Box::new(left), precedence),
+    }
 }
 
-/// The same for an operator that is a symbol, and for AND and OR.
-fn symbol(
-    parser: &mut Parser<'_>,
-    left: &Expr,
-    op: BinaryOperator,
-    precedence: u8,
-) -> Parsed<Option<Expr>> {
-    match op {
-        BinaryOperator::And => return chain(parser, left, ("and", op), precedence).map(Some),
-        BinaryOperator::Or => return chain(parser, left, ("or", op), precedence).map(Some),
-        _ => {}
-    }
-    if precedence == precedence::COMPARISON && is_comparison(left) {
-        // `a < b < c` has no meaning.
-        return parser.unexpected();
-    }
+/// The type after `::`.
+pub(crate) fn cast(parser: &mut Parser<'_>, value: Expr) -> Parsed<Expr> {
+    let data_type = Box::new(parser.parse_data_type()?);
+    Ok(Expr::Cast { kind: CastKind::DoubleColon, expr: Box::new(value), data_type })
+}
 
-    // `sqlparser` reads plain operators without a copy of the left side.
-    if !is_quantifier(parser, 1) {
-        return Ok(None);
-    }
-    parser.advance_token();
-    operation(parser, left, op, precedence).map(Some)
+/// An expression that was rewritten to an operator of this precedence, in parentheses unless the next one is weaker.
+pub(super) fn enclosed(parser: &Parser<'_>, expr: Expr, precedence: u8) -> Expr {
+    if precedence::of_next(parser) >= precedence { Expr::Nested(Box::new(expr)) } else { expr }
 }
 
 /// From this length on a chain of conditions becomes a tree of little depth.
@@ -90,11 +64,11 @@ const LONG_CHAIN: usize = 64;
 /// as they are long, and trees are walked by recursion. AND and OR may be grouped in any way.
 fn chain(
     parser: &mut Parser<'_>,
-    first: &Expr,
+    first: Expr,
     (word, op): (&str, BinaryOperator),
     precedence: u8,
 ) -> Parsed<Expr> {
-    let mut operands = vec![first.clone()];
+    let mut operands = vec![first];
     while parser.take(word) {
         operands.push(parser.parse_subexpr(precedence)?);
     }
@@ -124,25 +98,20 @@ fn is_comparison(expr: &Expr) -> bool {
     matches!(expr, Expr::BinaryOp { op: Eq | NotEq | Lt | LtEq | Gt | GtEq, .. })
 }
 
-fn is_quantifier(parser: &Parser<'_>, places: usize) -> bool {
-    *parser.ahead(places + 1) == Token::LParen
-        && parser.is_any_ahead(places, &["any", "some", "all"])
-}
-
-/// An operator's right side: a value, or ANY, SOME, ALL of an array or query.
-fn operation(
-    parser: &mut Parser<'_>,
-    left: &Expr,
-    op: BinaryOperator,
-    precedence: u8,
-) -> Parsed<Expr> {
-    let left = Box::new(left.clone());
-
-    // `a = ANY (array)`, `a > ALL (SELECT b FROM t)`
+/// An operator and its right side: a value, or ANY, SOME, ALL of an array or query.
+fn operation(parser: &mut Parser<'_>, left: Box<Expr>, precedence: u8) -> Parsed<Expr> {
+    let op =
+        if parser.take("overlaps") { BinaryOperator::Overlaps } else { operator::read(parser)? };
     if let Some(is_all) = take_quantifier(parser) {
         return Ok(any_or_all(left, op, quantified(parser)?, is_all));
     }
+
     let right = Box::new(parser.parse_subexpr(precedence)?);
+    // Released versions take `==` for `=`.
+    if matches!(&op, BinaryOperator::Custom(symbol) if symbol == "==") {
+        let equality = Expr::BinaryOp { left, op: BinaryOperator::Eq, right };
+        return Ok(enclosed(parser, equality, precedence::COMPARISON));
+    }
     Ok(Expr::BinaryOp { left, op, right })
 }
 
@@ -156,7 +125,7 @@ pub(super) fn any_or_all(left: Box<Expr>, op: BinaryOperator, right: Expr, is_al
     let right = Box::new(right);
     match is_all {
         true => Expr::AllOp { left, compare_op: op, right },
-        false => Expr::AnyOp { left, compare_op: op, right, is_some: false },
+        false => Expr::AnyOp { left, compare_op: op, right },
     }
 }
 

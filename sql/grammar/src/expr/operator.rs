@@ -1,16 +1,14 @@
 //! Operators by their symbols and names.
 
 use super::precedence::is_operator;
-use crate::parts::folded;
+use crate::ast::{BinaryOperator, Ident, ObjectName};
+use crate::parser::Parser;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{BinaryOperator, Ident, ObjectName};
-use sqlparser::keywords::Keyword;
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
-/// An operator between two operands.
-pub(super) fn binary_operator(token: &Token) -> Option<BinaryOperator> {
-    Some(match token {
+/// An operator between two operands: a symbol, or `OPERATOR(schema.symbol)`.
+pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<BinaryOperator> {
+    let operator = match parser.ahead(0) {
         Token::Eq => BinaryOperator::Eq,
         Token::Neq => BinaryOperator::NotEq,
         Token::Lt => BinaryOperator::Lt,
@@ -22,42 +20,24 @@ pub(super) fn binary_operator(token: &Token) -> Option<BinaryOperator> {
         Token::Mul => BinaryOperator::Multiply,
         Token::Div => BinaryOperator::Divide,
         Token::Mod => BinaryOperator::Modulo,
-        Token::StringConcat => BinaryOperator::StringConcat,
-        // In PostgreSQL `^` is the power; XOR is `#`.
-        Token::Caret => BinaryOperator::PGExp,
-        Token::Pipe => BinaryOperator::BitwiseOr,
-        Token::Ampersand => BinaryOperator::BitwiseAnd,
-        Token::Sharp => BinaryOperator::PGBitwiseXor,
-        Token::Tilde => BinaryOperator::PGRegexMatch,
-        Token::TildeAsterisk => BinaryOperator::PGRegexIMatch,
-        Token::ExclamationMarkTilde => BinaryOperator::PGRegexNotMatch,
-        Token::ExclamationMarkTildeAsterisk => BinaryOperator::PGRegexNotIMatch,
-        Token::DoubleTilde => BinaryOperator::PGLikeMatch,
-        Token::DoubleTildeAsterisk => BinaryOperator::PGILikeMatch,
-        Token::ExclamationMarkDoubleTilde => BinaryOperator::PGNotLikeMatch,
-        Token::ExclamationMarkDoubleTildeAsterisk => BinaryOperator::PGNotILikeMatch,
-        // A word in quotes is a name: in `SELECT a "and"` it is an alias.
-        Token::Word(word) if word.quote_style.is_none() => match word.keyword {
-            Keyword::AND => BinaryOperator::And,
-            Keyword::OR => BinaryOperator::Or,
-            Keyword::OVERLAPS => BinaryOperator::Overlaps,
-            _ => return None,
-        },
-        // Any other symbol may be an operator of a user.
-        token if is_operator(token) => BinaryOperator::Custom(token.to_string()),
-        _ => return None,
-    })
+        Token::Caret => BinaryOperator::Power,
+        Token::Word(_) => return qualified_operator(parser).map(BinaryOperator::Qualified),
+        _ => return symbol(parser).map(BinaryOperator::Custom),
+    };
+
+    parser.advance_token();
+    Ok(operator)
 }
 
 /// `OPERATOR(schema.symbol)`: its parts.
-pub(super) fn qualified_operator(parser: &mut Parser<'_>) -> Parsed<Vec<String>> {
+fn qualified_operator(parser: &mut Parser<'_>) -> Parsed<Vec<String>> {
     parser.need("operator")?;
     parser.parenthesized(|parser| {
         let mut parts = Vec::new();
 
         // The schema comes first, then the symbol: `pg_catalog.+`.
         while let Token::Word(_) = parser.ahead(0) {
-            parts.push(folded(&parser.label()?));
+            parts.push(parser.label()?.folded());
             parser.expect_token(&Token::Period)?;
         }
 

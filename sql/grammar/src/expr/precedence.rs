@@ -1,10 +1,8 @@
 //! How strongly operators bind, from PostgreSQL's grammar.
 
-use crate::dialect::BASE;
+use crate::parser::Parser;
 use crate::words::Words;
-use sqlparser::dialect::Dialect;
 use sqlparser::keywords::Keyword;
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 pub(crate) const NONE: u8 = 0;
@@ -40,8 +38,7 @@ pub(crate) fn of_next(parser: &Parser<'_>) -> u8 {
             // Without a parenthesis the word is an alias: `SELECT a operator`.
             Keyword::OPERATOR if *parser.ahead(1) == Token::LParen => OPERATOR,
             Keyword::AT if parser.is_ahead(1, "time") => AT,
-            // A column's definition has a COLLATE of its own, behind the default.
-            Keyword::COLLATE if BASE.get_next_precedence(parser).is_some() => COLLATE,
+            Keyword::COLLATE => COLLATE,
             Keyword::NoKeyword if word.value.eq_ignore_ascii_case("isnull") => IS,
             _ => NONE,
         },
@@ -65,7 +62,7 @@ fn is_negated_like(parser: &Parser<'_>) -> bool {
 }
 
 /// The keyword that a token is; `NoKeyword` for names and for all that is no word.
-pub(super) fn keyword_of(token: &Token) -> Keyword {
+pub(crate) fn keyword_of(token: &Token) -> Keyword {
     match token {
         // A word in quotes is always a name: `"null"` may be a column.
         Token::Word(word) if word.quote_style.is_none() => word.keyword,

@@ -1,55 +1,59 @@
 //! IS, IN, LIKE and BETWEEN.
 
-use super::infix::{any_or_all, quantified, take_quantifier};
+use super::infix::{self, any_or_all, enclosed, quantified, take_quantifier};
 use super::precedence;
 use super::special;
 use super::text::{NORMAL_FORMS, form_argument};
+use crate::ast::{
+    BinaryOperator, Expr, Ident, InTarget, IsTest, LikeKind, TokenSpan, UnaryOperator, XmlExpr,
+    XmlKind,
+};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
+use crate::query;
 use crate::words::{Parsed, Words};
-use crate::{node, query};
-use sqlparser::ast::{BinaryOperator, Expr, Ident, InTarget, UnaryOperator};
-use sqlparser::parser::Parser;
 
-/// `IS [NOT] …`
+/// `IS [NOT] …`, ISNULL and NOTNULL.
 pub(super) fn is_predicate(parser: &mut Parser<'_>, left: Box<Expr>) -> Parsed<Expr> {
-    type Test = fn(Box<Expr>) -> Expr;
+    if let Some(negated) = parser.take_one(&[("isnull", false), ("notnull", true)]) {
+        return Ok(Expr::Is { expr: left, test: IsTest::Null, negated });
+    }
     parser.need("is")?;
     let negated = parser.take("not");
 
-    // Each test and its opposite.
-    let tests: [(&str, (Test, Test)); 4] = [
-        ("null", (Expr::IsNull, Expr::IsNotNull)),
-        ("true", (Expr::IsTrue, Expr::IsNotTrue)),
-        ("false", (Expr::IsFalse, Expr::IsNotFalse)),
-        ("unknown", (Expr::IsUnknown, Expr::IsNotUnknown)),
+    let tests = [
+        ("null", IsTest::Null),
+        ("true", IsTest::True),
+        ("false", IsTest::False),
+        ("unknown", IsTest::Unknown),
     ];
-    if let Some((test, opposite)) = parser.take_one(&tests) {
-        return Ok(if negated { opposite(left) } else { test(left) });
+    if let Some(test) = parser.take_one(&tests) {
+        return Ok(Expr::Is { expr: left, test, negated });
     }
 
     if parser.take("distinct") {
         parser.need("from")?;
         // The right side ends at AND: `a IS DISTINCT FROM b AND c`.
         let right = Box::new(parser.parse_subexpr(precedence::IS)?);
-        return Ok(match negated {
-            true => Expr::IsNotDistinctFrom(left, right),
-            false => Expr::IsDistinctFrom(left, right),
-        });
+        return Ok(Expr::IsDistinctFrom { left, right, negated });
     }
 
-    // Functions do the same, so the tree needs no nodes for these.
     let test = if parser.take("document") {
-        special::call_of(Ident::with_quote('"', "xml.is_document"), vec![*left])
+        Expr::Xml(Box::new(XmlExpr {
+            keyword: TokenSpan::default(),
+            kind: XmlKind::IsDocument(*left),
+        }))
     } else {
         // `IS NFC NORMALIZED`; NFC goes without saying.
         let form = parser.take_one(NORMAL_FORMS).unwrap_or("NFC");
         parser.need("normalized")?;
         special::call_of(Ident::new("is_normalized"), vec![*left, form_argument(form)])
     };
-    Ok(match negated {
-        true => Expr::UnaryOp { op: UnaryOperator::Not, expr: Box::new(test) },
-        false => test,
-    })
+    if !negated {
+        return Ok(test);
+    }
+    let negation = Expr::UnaryOp { op: UnaryOperator::Not, expr: Box::new(test) };
+    Ok(enclosed(parser, negation, precedence::NOT))
 }
 
 /// IN, BETWEEN, LIKE and their kin, behind NOT if there was one.
@@ -60,7 +64,7 @@ pub(super) fn member(parser: &mut Parser<'_>, left: Box<Expr>, negated: bool) ->
             true => InTarget::Subquery(parser.parenthesized(query::read)?),
             false => InTarget::List(parser.parenthesized(|p| p.list(Parser::parse_expr))?),
         };
-        return Ok(Expr::In { expr: left, target, negated, global: false });
+        return Ok(Expr::In { expr: left, target, negated });
     }
 
     if parser.take("between") {
@@ -69,7 +73,13 @@ pub(super) fn member(parser: &mut Parser<'_>, left: Box<Expr>, negated: bool) ->
     if parser.take("similar to") {
         let pattern = Box::new(parser.parse_subexpr(precedence::LIKE)?);
         let escape_char = escape(parser)?;
-        return Ok(Expr::SimilarTo { negated, expr: left, pattern, escape_char });
+        return Ok(Expr::Like {
+            kind: LikeKind::SimilarTo,
+            negated,
+            expr: left,
+            pattern,
+            escape_char,
+        });
     }
 
     like(parser, left, negated)
@@ -78,25 +88,24 @@ pub(super) fn member(parser: &mut Parser<'_>, left: Box<Expr>, negated: bool) ->
 /// LIKE and ILIKE, also with ANY and ALL.
 fn like(parser: &mut Parser<'_>, left: Box<Expr>, negated: bool) -> Parsed<Expr> {
     let ignores_case = parser.need_one(&[("like", false), ("ilike", true)])?;
-    // `~~` is LIKE and `~~*` is ILIKE: before ANY and ALL the tree has a place for operators only.
+    // `~~` is LIKE and `~~*` is ILIKE.
     if let Some(is_all) = take_quantifier(parser) {
-        let compare_op = match (ignores_case, negated) {
-            (false, false) => BinaryOperator::PGLikeMatch,
-            (false, true) => BinaryOperator::PGNotLikeMatch,
-            (true, false) => BinaryOperator::PGILikeMatch,
-            (true, true) => BinaryOperator::PGNotILikeMatch,
+        let symbol = match (ignores_case, negated) {
+            (false, false) => "~~",
+            (false, true) => "!~~",
+            (true, false) => "~~*",
+            (true, true) => "!~~*",
         };
-        return Ok(any_or_all(left, compare_op, quantified(parser)?, is_all));
+        let op = BinaryOperator::Custom(symbol.to_owned());
+        return Ok(any_or_all(left, op, quantified(parser)?, is_all));
     }
 
     let pattern = Box::new(parser.parse_subexpr(precedence::LIKE)?);
 
     // `a LIKE '5!%' ESCAPE '!'` takes another character than the backslash.
     let escape_char = escape(parser)?;
-    Ok(match ignores_case {
-        true => Expr::ILike { negated, any: false, expr: left, pattern, escape_char },
-        false => Expr::Like { negated, any: false, expr: left, pattern, escape_char },
-    })
+    let kind = if ignores_case { LikeKind::ILike } else { LikeKind::Like };
+    Ok(Expr::Like { kind, negated, expr: left, pattern, escape_char })
 }
 
 fn escape(parser: &mut Parser<'_>) -> Parsed<Option<Box<Expr>>> {
@@ -108,8 +117,8 @@ fn escape(parser: &mut Parser<'_>) -> Parsed<Option<Box<Expr>>> {
 
 /// `BETWEEN [SYMMETRIC] low AND high`.
 fn between(parser: &mut Parser<'_>, expr: Box<Expr>, negated: bool) -> Parsed<Expr> {
-    let is_symmetric = parser.take("symmetric");
-    if !is_symmetric {
+    let symmetric = parser.take("symmetric");
+    if !symmetric {
         // ASYMMETRIC is the default.
         parser.take("asymmetric");
     }
@@ -117,12 +126,9 @@ fn between(parser: &mut Parser<'_>, expr: Box<Expr>, negated: bool) -> Parsed<Ex
     // The lower bound ends at AND, yet may hold comparisons.
     let mut low = parser.parse_subexpr(precedence::LIKE)?;
     if precedence::of_next(parser) == precedence::COMPARISON {
-        low = parser.parse_infix(low, precedence::LIKE)?;
+        low = infix::read(parser, low, precedence::LIKE)?;
     }
     parser.need("and")?;
     let high = Box::new(parser.parse_subexpr(precedence::LIKE)?);
-
-    // The tree has no flag for SYMMETRIC, so the lower bound gets a mark.
-    let low = Box::new(if is_symmetric { node::symmetric(low) } else { low });
-    Ok(Expr::Between { expr, negated, low, high })
+    Ok(Expr::Between { expr, negated, symmetric, low: Box::new(low), high })
 }

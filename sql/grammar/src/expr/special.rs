@@ -1,16 +1,15 @@
 //! Constructs with a keyword of their own: CASE, CAST, EXISTS, ARRAY, SUBSTRING, `current_date`, ….
 
 use super::text::{
-    collation_for, is_plain_call, normalize, overlay, plain_call, position, substring,
+    collation_for, is_plain_call, normalize, overlay, plain_call, position, substring, trim,
 };
+use crate::ast::{Array, CaseWhen, Expr, Function, Ident, TokenSpan};
 use crate::lookahead::Lookahead;
-use crate::parts::plain_argument;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
+use crate::query;
 use crate::words::{Parsed, Words};
-use crate::{node, query};
-use sqlparser::ast::{Array, CastKind, Expr, Function, FunctionArguments, Ident, ObjectName};
 use sqlparser::keywords::Keyword;
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// Reads a construct that begins with this keyword, if there is one.
@@ -30,27 +29,30 @@ pub(super) fn read(
     }
 
     let expr = match keyword {
-        Keyword::CASE => behind(parser, |parser| parser.parse_case_expr())?,
-        Keyword::CAST if is_call => behind(parser, |p| p.parse_cast_expr(CastKind::Cast))?,
+        Keyword::CASE => case(parser)?,
+        Keyword::CAST if is_call => behind(parser, cast)?,
         Keyword::EXISTS if is_call => behind(parser, exists)?,
+        Keyword::ROW if is_call => row(parser)?,
         Keyword::ARRAY => array(parser)?,
-        Keyword::EXTRACT if is_call => behind(parser, |parser| parser.parse_extract_expr())?,
+        Keyword::EXTRACT if is_call => behind(parser, extract)?,
         Keyword::OVERLAY if is_call => overlay(parser)?,
         Keyword::POSITION if is_call => position(parser)?,
         Keyword::SUBSTRING if is_call => substring(parser)?,
-        Keyword::TRIM if is_call => behind(parser, |parser| parser.parse_trim_expr())?,
+        Keyword::TRIM if is_call => behind(parser, trim)?,
         Keyword::NORMALIZE if is_call => normalize(parser)?,
         Keyword::COLLATION if parser.is_ahead(1, "for") => collation_for(parser)?,
-        Keyword::CURRENT_DATE
-        | Keyword::CURRENT_TIME
+        Keyword::CURRENT_TIME
         | Keyword::CURRENT_TIMESTAMP
         | Keyword::LOCALTIME
         | Keyword::LOCALTIMESTAMP => {
             // `current_timestamp(3)` may tell how many digits the seconds have.
             let name = parser.label()?;
-            parser.parse_time_functions(ObjectName::from(vec![name]))?
+            let digits = is_call.then(|| parser.parenthesized(Parser::parse_literal_uint));
+            let precision = digits.transpose()?.map(|digits| digits.try_into().unwrap_or(i32::MAX));
+            Expr::ValueFunction { name, precision }
         }
         Keyword::CURRENT_CATALOG
+        | Keyword::CURRENT_DATE
         | Keyword::CURRENT_ROLE
         | Keyword::CURRENT_USER
         | Keyword::SESSION_USER
@@ -68,17 +70,62 @@ fn lacks_arguments(parser: &Parser<'_>) -> bool {
     *parser.ahead(2) == Token::RParen && parser.is_any_ahead(0, &with_arguments)
 }
 
-/// Reads what stands behind the keyword.
+/// Reads what stands in the parentheses behind the keyword.
 fn behind<'p>(
     parser: &mut Parser<'p>,
     read: impl FnOnce(&mut Parser<'p>) -> Parsed<Expr>,
 ) -> Parsed<Expr> {
     parser.advance_token();
-    read(parser)
+    parser.parenthesized(read)
 }
 
 fn exists(parser: &mut Parser<'_>) -> Parsed<Expr> {
-    Ok(Expr::Exists { subquery: parser.parenthesized(query::read)?, negated: false })
+    Ok(Expr::Exists { subquery: query::read(parser)?, negated: false })
+}
+
+fn case(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    let start = parser.next_token().span;
+    let operand =
+        if parser.is_ahead(0, "when") { None } else { Some(Box::new(parser.parse_expr()?)) };
+
+    let mut conditions = Vec::new();
+    while conditions.is_empty() || parser.is_ahead(0, "when") {
+        parser.need("when")?;
+        let condition = parser.parse_expr()?;
+        parser.need("then")?;
+        conditions.push(CaseWhen { condition, result: parser.parse_expr()? });
+    }
+
+    let else_result = parser.clause("else", Parser::parse_expr)?.map(Box::new);
+    let span = TokenSpan(start.union(&parser.next_span()));
+    parser.need("end")?;
+    Ok(Expr::Case { span, operand, conditions, else_result })
+}
+
+fn cast(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    let value = parser.parse_expr()?;
+    parser.need("as")?;
+    let data_type = parser.parse_data_type()?;
+    if parser.clause("format", Parser::parse_value)?.is_some() {
+        parser.clause("at time zone", Parser::parse_value)?;
+        crate::ignored::note("FORMAT in a cast");
+    }
+    Ok(value.cast(data_type))
+}
+
+fn extract(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    let field = parser.parse_identifier()?;
+    parser.need("from")?;
+    Ok(Expr::Extract { field, expr: Box::new(parser.parse_expr()?) })
+}
+
+fn row(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    let keyword = Some(Box::new(parser.label()?));
+    let items = parser.parenthesized(|parser| match parser.ahead(0) {
+        Token::RParen => Ok(Vec::new()),
+        _ => parser.list(Parser::parse_expr),
+    })?;
+    Ok(Expr::Row { keyword, items })
 }
 
 /// Functions that are called without parentheses.
@@ -127,25 +174,20 @@ pub(crate) fn in_from(parser: &mut Parser<'_>) -> Parsed<Expr> {
 
 /// A call of a function by its name alone.
 fn bare_call(name: Ident) -> Expr {
-    Expr::Function(function(name, FunctionArguments::None))
-}
-
-fn function(name: Ident, args: FunctionArguments) -> Function {
-    node::call_of(ObjectName::from(vec![name]), args)
+    Expr::ValueFunction { name, precision: None }
 }
 
 /// A call with these arguments.
 pub(super) fn call_of(name: Ident, args: Vec<Expr>) -> Expr {
-    let args = args.into_iter().map(plain_argument);
-    Expr::Function(function(name, node::plain_list(args.collect())))
+    Function::new(name, args).into()
 }
 
 /// `ARRAY[…]` or `ARRAY(SELECT …)`.
 fn array(parser: &mut Parser<'_>) -> Parsed<Expr> {
-    let name = parser.label()?;
+    let keyword = TokenSpan(parser.next_token().span);
     if *parser.ahead(0) == Token::LParen {
         let query = parser.parenthesized(query::read)?;
-        return Ok(Expr::Function(function(name, FunctionArguments::Subquery(query))));
+        return Ok(Expr::ArraySubquery { keyword, query });
     }
     elements(parser, true)
 }

@@ -2,13 +2,12 @@
 
 use super::call;
 use super::special::call_of;
+use crate::ast::{Expr, Ident, ObjectName, TrimWhereField, Value};
 use crate::lookahead::Lookahead;
-use crate::parts::value_expr;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{Expr, Ident, ObjectName, Value};
 use sqlparser::keywords::Keyword;
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// Reads the first argument of a construct that may as well be a plain call; `None` behind it if it
@@ -51,7 +50,7 @@ pub(super) fn is_plain_call(parser: &Parser<'_>) -> bool {
 
 pub(super) fn plain_call(parser: &mut Parser<'_>) -> Parsed<Expr> {
     let name = parser.label()?;
-    call::read(parser, ObjectName::from(vec![name])).map(Expr::Function)
+    call::read(parser, ObjectName::from(vec![name])).map(Expr::from)
 }
 
 /// `substring(text FROM start FOR length)`, `substring(text SIMILAR pattern ESCAPE escape)`.
@@ -79,13 +78,7 @@ pub(super) fn substring(parser: &mut Parser<'_>) -> Parsed<Expr> {
     }
 
     parser.expect_token(&Token::RParen)?;
-    Ok(Expr::Substring {
-        expr: Box::new(text),
-        substring_from: from,
-        substring_for: length,
-        special: false,
-        shorthand: false,
-    })
+    Ok(Expr::Substring { expr: Box::new(text), substring_from: from, substring_for: length })
 }
 
 /// `overlay(text PLACING new FROM start FOR length)`.
@@ -106,6 +99,25 @@ pub(super) fn overlay(parser: &mut Parser<'_>) -> Parsed<Expr> {
         overlay_from: Box::new(from),
         overlay_for: length,
     })
+}
+
+/// `trim(BOTH characters FROM text)`, `trim(BOTH FROM text, characters)`: what stands in the parentheses.
+pub(super) fn trim(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    let trim_where = parser.take_one(&[
+        ("both", TrimWhereField::Both),
+        ("leading", TrimWhereField::Leading),
+        ("trailing", TrimWhereField::Trailing),
+    ]);
+    let has_from = parser.take("from");
+    let first = Box::new(parser.parse_expr()?);
+    let (trim_what, expr) = match !has_from && parser.take("from") {
+        true => (Some(first), Box::new(parser.parse_expr()?)),
+        false => (None, first),
+    };
+
+    let has_more = trim_what.is_none() && parser.consume_token(&Token::Comma);
+    let trim_characters = if has_more { parser.list(Parser::parse_expr)? } else { Vec::new() };
+    Ok(Expr::Trim { trim_where, trim_what, expr, trim_characters })
 }
 
 /// `position(part IN text)`.
@@ -140,7 +152,7 @@ pub(super) const NORMAL_FORMS: &[(&str, &str)] =
 
 /// A normal form as the argument of a function.
 pub(super) fn form_argument(form: &str) -> Expr {
-    value_expr(Value::SingleQuotedString(form.to_owned()))
+    Expr::value(Value::String(form.to_owned()))
 }
 
 /// `COLLATION FOR (text)`.

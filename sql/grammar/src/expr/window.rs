@@ -1,15 +1,13 @@
 //! Windows: `(PARTITION BY … ORDER BY … ROWS BETWEEN … AND … EXCLUDE TIES)`.
 
 use super::sort_key;
+use crate::ast::{
+    Exclusion, NamedWindowDefinition, WindowFrame, WindowFrameBound, WindowFrameUnits, WindowSpec,
+};
 use crate::lookahead::Lookahead;
-use crate::node::{self, Exclusion};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{
-    NamedWindowDefinition, NamedWindowExpr, WindowFrame, WindowFrameBound, WindowFrameUnits,
-    WindowSpec,
-};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// An item of the WINDOW clause: `name AS (…)`.
@@ -17,7 +15,7 @@ pub(crate) fn named(parser: &mut Parser<'_>) -> Parsed<NamedWindowDefinition> {
     let name = parser.name()?;
     parser.need("as")?;
     let spec = parser.parenthesized(spec)?;
-    Ok(NamedWindowDefinition(name, NamedWindowExpr::WindowSpec(spec)))
+    Ok(NamedWindowDefinition { name, spec })
 }
 
 /// What stands in the parentheses of a window.
@@ -34,19 +32,13 @@ pub(super) fn spec(parser: &mut Parser<'_>) -> Parsed<WindowSpec> {
     };
     let order_by = if parser.take("order by") { parser.list(sort_key)? } else { Vec::new() };
 
-    let mut spec = WindowSpec { window_name, partition_by, order_by, window_frame: None };
     let units = parser.take_one(&[
         ("range", WindowFrameUnits::Range),
         ("rows", WindowFrameUnits::Rows),
         ("groups", WindowFrameUnits::Groups),
     ]);
-    if let Some(units) = units {
-        spec.window_frame = Some(frame(parser, units)?);
-        if let Some(exclusion) = exclusion(parser)? {
-            node::exclude(&mut spec, exclusion);
-        }
-    }
-    Ok(spec)
+    let window_frame = units.map(|units| frame(parser, units)).transpose()?;
+    Ok(WindowSpec { window_name, partition_by, order_by, window_frame })
 }
 
 fn frame(parser: &mut Parser<'_>, units: WindowFrameUnits) -> Parsed<WindowFrame> {
@@ -59,7 +51,7 @@ fn frame(parser: &mut Parser<'_>, units: WindowFrameUnits) -> Parsed<WindowFrame
     } else {
         None
     };
-    Ok(WindowFrame { units, start_bound, end_bound })
+    Ok(WindowFrame { units, start_bound, end_bound, exclusion: exclusion(parser)? })
 }
 
 fn bound(parser: &mut Parser<'_>) -> Parsed<WindowFrameBound> {

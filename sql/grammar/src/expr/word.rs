@@ -2,18 +2,19 @@
 
 use super::precedence::{self, is_string, keyword_of};
 use super::{call, special};
+use crate::ast::{
+    DataType, Expr, Ident, ObjectName, TokenSpan, TypeName, TypedString, UnaryOperator,
+};
+use crate::data_type;
 use crate::keywords::{Category, category};
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::query;
-use crate::strings::printable_value;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::helpers::attached_token::AttachedToken;
-use sqlparser::ast::{DataType, Expr, Ident, ObjectName, TypedString, UnaryOperator};
 use sqlparser::keywords::Keyword;
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
-pub(super) fn word(parser: &mut Parser<'_>) -> Parsed<Option<Expr>> {
+pub(super) fn word(parser: &mut Parser<'_>) -> Parsed<Expr> {
     let Token::Word(word) = parser.ahead(0) else { return parser.unexpected() };
 
     let keyword = keyword_of(parser.ahead(0));
@@ -22,24 +23,21 @@ pub(super) fn word(parser: &mut Parser<'_>) -> Parsed<Option<Expr>> {
 
     match keyword {
         Keyword::TRUE | Keyword::FALSE | Keyword::NULL => {
-            return parser.parse_value().map(Expr::Value).map(Some);
+            return parser.parse_value().map(Expr::Value);
         }
-        Keyword::NOT => return not(parser).map(Some),
-        // `VALUES (1, DEFAULT)`: the tree has no node for it, so it is kept as a name.
-        Keyword::DEFAULT => return parser.label().map(Expr::Identifier).map(Some),
+        Keyword::NOT => return not(parser),
+        Keyword::DEFAULT => return Ok(Expr::Default(TokenSpan(parser.next_token().span))),
         _ => {}
     }
     if let Some(found) = special::read(parser, keyword, is_call)? {
-        return Ok(Some(found));
+        return Ok(found);
     }
 
-    if let Some(found) = constant_of_type(parser, keyword)? {
-        return Ok(Some(found));
-    }
-
-    // Types with modifiers or several words in front of a constant, and what looks like them.
-    if category == Category::C && names_type(keyword) && begins_constant(parser) {
-        return Ok(None);
+    if names_type(keyword)
+        && begins_constant(parser)
+        && let Some(found) = constant_of_type(parser, keyword)?
+    {
+        return Ok(found);
     }
     if category == Category::T && !may_be_called(parser) {
         // PostgreSQL stumbles over what follows: it might have been a call.
@@ -50,18 +48,13 @@ pub(super) fn word(parser: &mut Parser<'_>) -> Parsed<Option<Expr>> {
     if category == Category::R {
         return parser.unexpected();
     }
-    named(parser).map(Some)
+    named(parser)
 }
 
-/// Constants of types whose modifiers `sqlparser` does not keep.
+/// A constant of a type that has a keyword. `None` for what only begins like one: `varchar(a)`.
 fn constant_of_type(parser: &mut Parser<'_>, keyword: Keyword) -> Parsed<Option<Expr>> {
-    // `interval(2) '1.239'`: `sqlparser` forgets the digits.
-    if keyword == Keyword::INTERVAL
-        && *parser.ahead(1) == Token::LParen
-        && is_string(parser.ahead(4))
-    {
-        let data_type = parser.parse_data_type()?;
-        return constant(parser, data_type).map(Some);
+    if keyword == Keyword::INTERVAL && is_string(parser.ahead(1)) {
+        return interval(parser).map(Some);
     }
 
     // In front of a constant these types have the length of the text; a column has the length 1.
@@ -73,10 +66,31 @@ fn constant_of_type(parser: &mut Parser<'_>, keyword: Keyword) -> Parsed<Option<
     if let Some(name) = own_length.filter(|_| is_string(parser.ahead(1))) {
         parser.advance_token();
         let names = vec![Ident::new("pg_catalog"), Ident::new(name)];
-        let data_type = DataType::Custom(ObjectName::from(names), Vec::new());
+        let data_type = DataType::new(TypeName::Named(names.into()));
         return constant(parser, data_type).map(Some);
     }
-    Ok(None)
+
+    let typed = parser.maybe_parse(|parser| {
+        Ok(TypedString { data_type: parser.parse_data_type()?, value: parser.parse_value()? })
+    })?;
+    match typed {
+        Some(typed) => Ok(Some(Expr::TypedString(Box::new(typed)))),
+        None if keyword == Keyword::INTERVAL && *parser.ahead(1) == Token::LParen => {
+            interval(parser).map(Some)
+        }
+        None => Ok(None),
+    }
+}
+
+/// `INTERVAL '1' DAY`. Unlike in PostgreSQL, the value may be an expression in parentheses.
+fn interval(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    parser.advance_token();
+    let value = Box::new(parser.parse_prefix()?);
+    let mut data_type = data_type::interval(parser)?;
+    if data_type.name == TypeName::Interval(None) && data_type.modifiers.pop().is_some() {
+        crate::ignored::note("a precision after an interval without fields");
+    }
+    Ok(Expr::Interval { value, data_type: Box::new(data_type) })
 }
 
 /// `left('abc', 1)`: a word that names a function and no column.
@@ -120,7 +134,7 @@ fn begins_constant(parser: &Parser<'_>) -> bool {
 
 fn not(parser: &mut Parser<'_>) -> Parsed<Expr> {
     parser.advance_token();
-    if parser.take("exists") {
+    if *parser.ahead(1) == Token::LParen && parser.take("exists") {
         let subquery = parser.parenthesized(query::read)?;
         return Ok(Expr::Exists { subquery, negated: true });
     }
@@ -146,13 +160,17 @@ fn named(parser: &mut Parser<'_>) -> Parsed<Expr> {
     }
 
     let first = parser.label()?;
+    if !matches!(parser.ahead(0), Token::Period | Token::LParen) {
+        return Ok(Expr::Identifier(first));
+    }
+
     let mut names = vec![first];
     while *parser.ahead(0) == Token::Period {
         match parser.ahead(1) {
             Token::Mul => {
                 parser.advance_token();
                 let star = parser.next_token();
-                return Ok(Expr::QualifiedWildcard(ObjectName::from(names), AttachedToken(star)));
+                return Ok(Expr::QualifiedWildcard(ObjectName::from(names), TokenSpan(star.span)));
             }
             Token::Word(_) => {
                 parser.advance_token();
@@ -166,12 +184,9 @@ fn named(parser: &mut Parser<'_>) -> Parsed<Expr> {
     }
 
     match parser.ahead(0) {
-        Token::LParen => call::read(parser, ObjectName::from(names)).map(Expr::Function),
+        Token::LParen => call::read(parser, ObjectName::from(names)).map(Expr::from),
         // The type of a constant may have a schema.
-        next if names.len() > 1 && is_string(next) => {
-            constant(parser, DataType::Custom(ObjectName::from(names), Vec::new()))
-        }
-        _ if names.len() == 1 => Ok(Expr::Identifier(names.remove(0))),
+        next if is_string(next) => constant(parser, DataType::new(TypeName::Named(names.into()))),
         _ => Ok(Expr::CompoundIdentifier(names)),
     }
 }
@@ -180,6 +195,6 @@ fn constant(parser: &mut Parser<'_>, data_type: DataType) -> Parsed<Expr> {
     if !is_string(parser.ahead(0)) {
         return parser.unexpected();
     }
-    let value = printable_value(parser)?;
-    Ok(Expr::TypedString(TypedString { data_type, value, uses_odbc_syntax: false }))
+    let value = parser.parse_value()?;
+    Ok(Expr::TypedString(Box::new(TypedString { data_type, value })))
 }

@@ -1,201 +1,174 @@
-//! XMLELEMENT, XMLTABLE and their kin. Each becomes a call of a function whose name begins with `xml.`.
+//! XMLELEMENT, XMLTABLE and their kin.
 
-use super::special::call_of;
+use super::precedence;
+use crate::ast::{Expr, TokenSpan, XmlExpr, XmlKind, XmlNamedValue, XmlTable, XmlTableColumn};
 use crate::lookahead::Lookahead;
-use crate::parts::{folded, plain_argument, value_expr};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{
-    Array, CastKind, DataType, Expr, FunctionArg, Ident, TableAliasColumnDef, Value,
-};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
+use std::collections::BTreeSet;
 
-const CONSTRUCTS: &[&str] = &[
-    "xmlconcat",
-    "xmlelement",
-    "xmlexists",
-    "xmlforest",
-    "xmlparse",
-    "xmlpi",
-    "xmlroot",
-    "xmlserialize",
+type Reader = fn(&mut Parser<'_>) -> Parsed<XmlKind>;
+
+const CONSTRUCTS: &[(&str, Reader)] = &[
+    ("xmlconcat", |parser| parser.list(Parser::parse_expr).map(XmlKind::Concat)),
+    ("xmlelement", element),
+    ("xmlexists", |parser| {
+        passing(parser).map(|(path, document)| XmlKind::Exists { path, document })
+    }),
+    ("xmlforest", |parser| named_values(parser, "element").map(XmlKind::Forest)),
+    ("xmlparse", parse),
+    ("xmlpi", instruction),
+    ("xmlroot", root),
+    ("xmlserialize", serialize),
 ];
 const FORMS: &[(&str, bool)] = &[("document", true), ("content", false)];
-
-fn string(text: impl Into<String>) -> Expr {
-    value_expr(Value::SingleQuotedString(text.into()))
-}
-
-fn truth(value: Option<bool>) -> Expr {
-    value_expr(value.map_or(Value::Null, Value::Boolean))
-}
-
-fn cast(value: Expr, data_type: DataType) -> Expr {
-    Expr::Cast { kind: CastKind::Cast, expr: Box::new(value), data_type, format: None }
-}
 
 fn take_comma(parser: &mut Parser<'_>) -> bool {
     parser.consume_token(&Token::Comma)
 }
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Expr>> {
-    if !parser.is_any_ahead(0, CONSTRUCTS) {
-        return Ok(None);
-    }
-    let word = parser.label()?;
-    let (name, mut target) = (folded(&word), None);
-    let args = parser.parenthesized(|parser| match name.as_str() {
-        "xmlconcat" => parser.list(Parser::parse_expr),
-        "xmlelement" => element(parser),
-        "xmlexists" => passing(parser),
-        "xmlforest" => named_values(parser, "element"),
-        "xmlpi" => {
-            let target = given_name(parser)?;
-            Ok(if take_comma(parser) { vec![target, parser.parse_expr()?] } else { vec![target] })
-        }
-        "xmlroot" => root(parser),
-        _ => {
-            let (is_document, value) = (parser.need_one(FORMS)?, parser.parse_expr()?);
-            match name.as_str() {
-                "xmlparse" => _ = parser.take_any(&["preserve whitespace", "strip whitespace"]),
-                _ => target = Some(parser.need("as").and_then(|()| parser.parse_data_type())?),
-            }
-            Ok(vec![value, truth(Some(is_document))])
-        }
-    })?;
-
-    let function = if name == "xmlexists" { name } else { name.replacen("xml", "xml.", 1) };
-    let call = call_of(Ident::with_quote_and_span('"', word.span, function), args);
-    Ok(Some(match target {
-        Some(ty) => cast(call, ty),
-        None => call,
-    }))
+    let keyword = TokenSpan(parser.next_span());
+    let Some(reader) = parser.take_one(CONSTRUCTS) else { return Ok(None) };
+    let kind = parser.parenthesized(reader)?;
+    Ok(Some(Expr::Xml(Box::new(XmlExpr { keyword, kind }))))
 }
 
-fn given_name(parser: &mut Parser<'_>) -> Parsed<Expr> {
+fn element(parser: &mut Parser<'_>) -> Parsed<XmlKind> {
     parser.need("name")?;
-    Ok(string(format!("n{}", folded(&parser.label()?))))
-}
-
-fn element(parser: &mut Parser<'_>) -> Parsed<Vec<Expr>> {
-    let (name, mut attributes, mut content) = (given_name(parser)?, Vec::new(), Vec::new());
+    let (name, mut attributes, mut content) = (parser.label()?, Vec::new(), Vec::new());
     while take_comma(parser) {
-        match attributes.is_empty()
-            && content.is_empty()
-            && *parser.ahead(1) == Token::LParen
-            && parser.take("xmlattributes")
-        {
-            true => {
-                attributes = parser.parenthesized(|parser| named_values(parser, "attribute"))?
-            }
-            false => content.push(parser.parse_expr()?),
+        let is_first = attributes.is_empty() && content.is_empty();
+        if is_first && *parser.ahead(1) == Token::LParen && parser.take("xmlattributes") {
+            attributes = parser.parenthesized(|parser| named_values(parser, "attribute"))?;
+        } else {
+            content.push(parser.parse_expr()?);
         }
     }
-    let count = value_expr(Value::Number((attributes.len() / 2).to_string(), false));
-    Ok([vec![name, count], attributes, content].concat())
+    Ok(XmlKind::Element { name, attributes, content })
 }
 
-/// `a, b + 1 AS c`: names and values in turn.
-fn named_values(parser: &mut Parser<'_>, what: &str) -> Parsed<Vec<Expr>> {
-    let mut names = std::collections::BTreeSet::new();
-    let pairs = parser.list(|parser| {
+/// `a, b + 1 AS c`
+fn named_values(parser: &mut Parser<'_>, what: &str) -> Parsed<Vec<XmlNamedValue>> {
+    let mut names = BTreeSet::new();
+    parser.list(|parser| {
         let (start, value) = (parser.index(), parser.parse_expr()?);
-        let (kind, name) = match (&value, parser.clause("as", Words::label)?) {
-            (_, Some(given)) => ('n', folded(&given)),
-            (Expr::Identifier(column), None) => ('c', folded(column)),
-            (Expr::CompoundIdentifier(parts), None) if let Some(column) = parts.last() => {
-                ('c', folded(column))
-            }
+        let explicit = parser.take("as");
+        let name = match &value {
+            _ if explicit => parser.label()?,
+            Expr::Identifier(column) => column.clone(),
+            Expr::CompoundIdentifier(parts) if let Some(column) = parts.last() => column.clone(),
             _ => {
-                return parser.refuse(
-                    start,
-                    &format!("unnamed XML {what} value must be a column reference"),
-                );
+                let message = format!("unnamed XML {what} value must be a column reference");
+                return parser.refuse(start, &message);
             }
         };
 
-        if what == "attribute" && !names.insert(name.clone()) {
-            return parser
-                .refuse(start, &format!("XML attribute name \"{name}\" appears more than once"));
+        if what == "attribute"
+            && let Some(name) = names.replace(name.folded())
+        {
+            let message = format!("XML attribute name \"{name}\" appears more than once");
+            return parser.refuse(start, &message);
         }
-        Ok([string(format!("{kind}{name}")), value])
-    });
-    Ok(pairs?.concat())
+        Ok(XmlNamedValue { value, name, explicit })
+    })
 }
 
 /// `path PASSING document`.
-fn passing(parser: &mut Parser<'_>) -> Parsed<Vec<Expr>> {
+fn passing(parser: &mut Parser<'_>) -> Parsed<(Expr, Expr)> {
     let path = parser.parse_expr()?;
     parser.need("passing")?;
     parser.take_any(&["by ref", "by value"]);
     let document = parser.parse_expr()?;
     parser.take_any(&["by ref", "by value"]);
-    Ok(vec![path, document])
+    Ok((path, document))
 }
 
-fn root(parser: &mut Parser<'_>) -> Parsed<Vec<Expr>> {
+fn parse(parser: &mut Parser<'_>) -> Parsed<XmlKind> {
+    let (is_document, value) = (parser.need_one(FORMS)?, parser.parse_expr()?);
+    parser.take_any(&["preserve whitespace", "strip whitespace"]);
+    Ok(XmlKind::Parse { is_document, value })
+}
+
+fn serialize(parser: &mut Parser<'_>) -> Parsed<XmlKind> {
+    let (is_document, value) = (parser.need_one(FORMS)?, parser.parse_expr()?);
+    parser.need("as")?;
+    Ok(XmlKind::Serialize { is_document, value, data_type: parser.parse_data_type()? })
+}
+
+fn instruction(parser: &mut Parser<'_>) -> Parsed<XmlKind> {
+    parser.need("name")?;
+    let target = parser.label()?;
+    let content = if take_comma(parser) { Some(parser.parse_expr()?) } else { None };
+    Ok(XmlKind::Pi { target, content })
+}
+
+fn root(parser: &mut Parser<'_>) -> Parsed<XmlKind> {
     let value = parser.parse_expr()?;
     parser.expect_token(&Token::Comma)?;
     parser.need("version")?;
-    let mut args =
-        vec![value, if parser.take("no value") { truth(None) } else { parser.parse_expr()? }];
+    let version = if parser.take("no value") { None } else { Some(parser.parse_expr()?) };
+
+    let mut standalone = None;
     if take_comma(parser) {
         parser.need("standalone")?;
-        args.push(truth(parser.need_one(&[
-            ("yes", Some(true)),
-            ("no value", None),
-            ("no", Some(false)),
-        ])?));
+        let choices = [("yes", Some(true)), ("no value", None), ("no", Some(false))];
+        standalone = Some(parser.need_one(&choices)?);
     }
-    Ok(args)
+    Ok(XmlKind::Root { value, version, standalone })
 }
 
-/// What stands in the parentheses of XMLTABLE: the arguments of `xml.table`, and the definitions of its columns.
-pub(crate) fn table(
-    parser: &mut Parser<'_>,
-) -> Parsed<(Vec<FunctionArg>, Vec<TableAliasColumnDef>)> {
-    let mut namespaces = string("{}");
+/// XMLTABLE with its alias.
+pub(crate) fn table(parser: &mut Parser<'_>) -> Parsed<XmlTable> {
+    let keyword = TokenSpan(parser.next_token().span);
+    parser.expect_token(&Token::LParen)?;
+    let mut namespaces = Vec::new();
     if parser.take("xmlnamespaces") {
-        let pairs = parser.parenthesized_list(|parser| {
-            if parser.is_ahead(0, "default") {
-                return parser.not_supported("DEFAULT namespace is not supported");
-            }
-            let uri = parser.parse_expr()?;
-            parser.need("as")?;
-            Ok(Expr::Array(Array {
-                elem: vec![string(folded(&parser.label()?)), uri],
-                named: true,
-            }))
-        })?;
-        namespaces = Expr::Array(Array { elem: pairs, named: true });
+        namespaces = parser.parenthesized_list(namespace)?;
         parser.expect_token(&Token::Comma)?;
     }
 
-    let mut args = [vec![namespaces], passing(parser)?].concat();
+    let (path, document) = passing(parser)?;
     parser.need("columns")?;
-    let columns = parser.list(|parser| {
-        let name = parser.name()?;
-        let is_ordinal = parser.take("for ordinality");
-        let ty = if is_ordinal { DataType::Integer(None) } else { parser.parse_data_type()? };
-        let (mut path, mut default, mut is_nullable) =
-            (string(if is_ordinal { ".".to_owned() } else { folded(&name) }), truth(None), true);
-        while let Some(option) =
-            parser.take_one(&[("path", 'p'), ("default", 'd'), ("not null", 'r'), ("null", 'n')])
-        {
-            match option {
-                'p' => path = parser.parse_subexpr(super::precedence::IS)?,
-                'd' => default = parser.parse_subexpr(super::precedence::IS)?,
-                _ => is_nullable = option == 'n',
-            }
+    let columns = parser.list(column)?;
+    parser.expect_token(&Token::RParen)?;
+
+    let alias = crate::query::alias(parser)?;
+    let (own, given) = (columns.len(), alias.as_ref().map_or(0, |alias| alias.columns.len()));
+    if given > own {
+        let message =
+            format!("XMLTABLE function has {own} columns available but {given} columns specified");
+        return parser.refuse(parser.index(), &message);
+    }
+    Ok(XmlTable { keyword, namespaces, path, document, columns, alias })
+}
+
+fn namespace(parser: &mut Parser<'_>) -> Parsed<XmlNamedValue> {
+    if parser.is_ahead(0, "default") {
+        return parser.not_supported("DEFAULT namespace is not supported");
+    }
+    let value = parser.parse_expr()?;
+    parser.need("as")?;
+    Ok(XmlNamedValue { value, name: parser.label()?, explicit: true })
+}
+
+fn column(parser: &mut Parser<'_>) -> Parsed<XmlTableColumn> {
+    let name = parser.name()?;
+    let data_type =
+        if parser.take("for ordinality") { None } else { Some(parser.parse_data_type()?) };
+    let mut column = XmlTableColumn { name, data_type, path: None, default: None, not_null: false };
+
+    loop {
+        if parser.take("path") {
+            column.path = Some(parser.parse_subexpr(precedence::IS)?);
+        } else if parser.take("default") {
+            column.default = Some(parser.parse_subexpr(precedence::IS)?);
+        } else if let Some(not_null) = parser.take_one(&[("not null", true), ("null", false)]) {
+            column.not_null = not_null;
+        } else {
+            return Ok(column);
         }
-        args.extend([
-            string(folded(&name)),
-            path,
-            cast(default, ty.clone()),
-            truth((!is_ordinal).then_some(is_nullable)),
-        ]);
-        Ok(TableAliasColumnDef { name, data_type: Some(ty) })
-    })?;
-    Ok((args.into_iter().map(plain_argument).collect(), columns))
+    }
 }

@@ -3,7 +3,7 @@
 use super::lexer::Kind;
 use super::reader::Reader;
 use super::tree::{Action, Direction, Opened, Query, Sql, SqlKind};
-use sqlparser::ast::FetchDirection;
+use crate::ast::FetchDirection;
 use types::{SqlError, SqlResult, oid};
 
 impl Reader<'_> {
@@ -180,7 +180,7 @@ impl Reader<'_> {
 
         // Without a direction it is the next row: the cursor follows at once.
         if self.take_from() || self.is_variable_next() {
-            return Ok((fixed(FetchDirection::Next), false));
+            return Ok((fixed(FetchDirection::Forward(1)), false));
         }
 
         let (make, is_many): (fn(Sql) -> Direction, bool) = if self.take("absolute") {
@@ -189,13 +189,13 @@ impl Reader<'_> {
             (Direction::Relative, false)
         } else if self.take("backward") {
             if self.take_from() {
-                return Ok((fixed(FetchDirection::Prior), false));
+                return Ok((fixed(FetchDirection::Backward(1)), false));
             }
             (Direction::Backward, true)
         } else {
             // A number alone goes forward: `FETCH 5 FROM c`.
             if self.take("forward") && self.take_from() {
-                return Ok((fixed(FetchDirection::Next), false));
+                return Ok((fixed(FetchDirection::Forward(1)), false));
             }
             (Direction::Forward, true)
         };
@@ -209,10 +209,10 @@ impl Reader<'_> {
     /// A direction that is a word without a count.
     fn named_direction(&mut self) -> SqlResult<Option<(FetchDirection, bool)>> {
         let choices = [
-            ("next", FetchDirection::Next),
-            ("prior", FetchDirection::Prior),
-            ("first", FetchDirection::First),
-            ("last", FetchDirection::Last),
+            ("next", FetchDirection::Forward(1)),
+            ("prior", FetchDirection::Backward(1)),
+            ("first", FetchDirection::Absolute(1)),
+            ("last", FetchDirection::Absolute(-1)),
         ];
         for (word, direction) in choices {
             if self.take(word) {
@@ -223,7 +223,7 @@ impl Reader<'_> {
 
         // These may pass several rows, which only MOVE can do.
         let many = [
-            ("all", FetchDirection::All),
+            ("all", FetchDirection::ForwardAll),
             ("forward all", FetchDirection::ForwardAll),
             ("backward all", FetchDirection::BackwardAll),
         ];

@@ -30,7 +30,7 @@ pub use conditions::{Condition, code_named};
 pub use names::Names;
 pub use tree::*;
 
-use crate::Parsed;
+use crate::ParsedStatement;
 use reader::Reader;
 use types::{Oid, SqlError, SqlResult, SqlType};
 
@@ -78,7 +78,7 @@ pub trait Host {
     /// The error to stop with, once the statement is cancelled or has timed out.
     fn interrupted(&self) -> Option<SqlError>;
     /// Parses a piece of SQL. A host may do that on another thread, so that it can be interrupted.
-    fn parse(&self, sql: &str) -> SqlResult<Vec<Parsed>> {
+    fn parse(&self, sql: &str) -> SqlResult<Vec<ParsedStatement>> {
         crate::parse(sql)
     }
     /// Frees what the reader has needed for code of so many bytes. That takes time if the code is long.

@@ -4,7 +4,7 @@ use super::lexer::{self, Kind, Token};
 use super::names::Names;
 use super::tree::{Code, Conflict, Step, Variable, is_row};
 use super::{Header, Host, Returning};
-use crate::Parsed;
+use crate::ParsedStatement;
 use std::sync::Arc;
 use types::{SqlResult, SqlType};
 
@@ -21,7 +21,7 @@ pub(super) struct Reader<'a> {
     /// What names mean here.
     pub names: Names,
     /// The trees of all SQL so far. After an error they are freed from here, by the host.
-    pub(super) pieces: Vec<Arc<Parsed>>,
+    pub(super) pieces: Vec<Arc<ParsedStatement>>,
     /// The same for the statements in front of an error.
     pub(super) abandoned: Vec<Vec<Step>>,
     /// Names that hide others; see [`Code::shadowing`].

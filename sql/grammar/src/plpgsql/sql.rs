@@ -3,7 +3,7 @@
 use super::lexer::Kind;
 use super::reader::Reader;
 use super::tree::{Into, Place, Sql, SqlKind, Target};
-use crate::Parsed;
+use crate::ParsedStatement;
 use crate::locate::chars_before;
 use std::ops::Range;
 use std::sync::Arc;
@@ -111,7 +111,7 @@ impl Reader<'_> {
     }
 
     /// `added`: characters in front of the text that the code does not have.
-    fn parse(&self, text: &str, start: usize, added: usize) -> SqlResult<Parsed> {
+    fn parse(&self, text: &str, start: usize, added: usize) -> SqlResult<ParsedStatement> {
         // Code may have any length, and most of the time goes into its SQL.
         if let Some(error) = self.host.interrupted() {
             return Err(error);
@@ -134,7 +134,7 @@ impl Reader<'_> {
         }
     }
 
-    pub(super) fn sql(&mut self, text: String, kind: SqlKind, parsed: Parsed) -> Sql {
+    pub(super) fn sql(&mut self, text: String, kind: SqlKind, parsed: ParsedStatement) -> Sql {
         let (number, parsed) = (self.pieces.len(), Arc::new(parsed));
         self.pieces.push(parsed.clone());
         Sql { number, text, kind, parsed, names: self.names.clone() }

@@ -2,8 +2,8 @@
 
 use super::conditions::Condition;
 use super::names::Names;
-use crate::Parsed;
-use sqlparser::ast::{FetchDirection, ObjectNamePart};
+use crate::ParsedStatement;
+use crate::ast::{AccessExpr, FetchDirection};
 use std::sync::Arc;
 use types::SqlType;
 
@@ -94,7 +94,7 @@ pub struct Sql {
     /// Itself as it stands in the code.
     pub text: String,
     pub kind: SqlKind,
-    pub parsed: Arc<Parsed>,
+    pub parsed: Arc<ParsedStatement>,
     /// The variables that it may name.
     pub names: Names,
 }
@@ -180,7 +180,7 @@ pub enum Action {
     /// `place := value`; `steps` lead to a part of it: `a[1] := 2`.
     Assign {
         place: Place,
-        steps: Vec<ObjectNamePart>,
+        steps: Vec<AccessExpr>,
         value: Sql,
     },
     If {

@@ -1,18 +1,16 @@
 //! What stands behind FROM: tables, functions, queries, and joins of them.
 
-use super::STACK_BYTES;
 use super::function::{column_definition, function, is_function, rows_from};
-use crate::depth::TREE_MAX;
+use crate::ast::{
+    Join, JoinConstraint, JoinKind, TableAlias, TableAliasColumnDef, TableFactor, TableRef,
+    TableWithJoins,
+};
+use crate::depth::{TREE_MAX, with_stack};
 use crate::lookahead::Lookahead;
-use crate::parts::untyped_column;
+use crate::parser::{ParseError, Parser};
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use crate::{DEPTH_MAX, query};
-use sqlparser::ast::{
-    Ident, Join, JoinConstraint, JoinOperator, ObjectName, TableAlias, TableAliasColumnDef,
-    TableFactor, TableInheritance, TableWithJoins,
-};
-use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
 /// Items of FROM or USING.
@@ -21,7 +19,7 @@ pub(crate) fn table_references(parser: &mut Parser<'_>) -> Parsed<Vec<TableWithJ
 
     // Later they are joined one after the other: the tree is as deep as the list is long.
     match items.len() > TREE_MAX {
-        true => Err(ParserError::RecursionLimitExceeded),
+        true => Err(ParseError::TooDeep),
         false => Ok(items),
     }
 }
@@ -36,57 +34,50 @@ pub(crate) fn joined(parser: &mut Parser<'_>) -> Parsed<TableWithJoins> {
     Ok(TableWithJoins { relation, joins })
 }
 
-#[derive(Clone, Copy)]
-enum Kind {
-    Cross,
-    Inner,
-    Left,
-    Right,
-    Full,
-}
+/// The kind of a join, and the constraint that CROSS or NATURAL gives it.
+type JoinHead = (JoinKind, Option<JoinConstraint>);
 
-/// The words that begin a join; the flag is NATURAL.
-fn join_kind(parser: &mut Parser<'_>) -> Parsed<Option<(Kind, bool)>> {
+/// The words that begin a join.
+fn join_kind(parser: &mut Parser<'_>) -> Parsed<Option<JoinHead>> {
     // NATURAL cannot stand in front of CROSS JOIN.
     if parser.take("cross join") {
-        return Ok(Some((Kind::Cross, false)));
+        return Ok(Some((JoinKind::Inner, Some(JoinConstraint::None))));
     }
 
     let is_natural = parser.take("natural");
     let kind = parser.take_one(&[
-        ("join", Kind::Inner),
-        ("inner join", Kind::Inner),
-        ("left join", Kind::Left),
-        ("left outer join", Kind::Left),
-        ("right join", Kind::Right),
-        ("right outer join", Kind::Right),
-        ("full join", Kind::Full),
-        ("full outer join", Kind::Full),
+        ("join", JoinKind::Inner),
+        ("inner join", JoinKind::Inner),
+        ("left join", JoinKind::Left),
+        ("left outer join", JoinKind::Left),
+        ("right join", JoinKind::Right),
+        ("right outer join", JoinKind::Right),
+        ("full join", JoinKind::Full),
+        ("full outer join", JoinKind::Full),
     ]);
 
     match kind {
         // `a NATURAL b` lacks its join.
         None if is_natural => parser.unexpected(),
-        kind => Ok(kind.map(|kind| (kind, is_natural))),
+        kind => Ok(kind.map(|kind| (kind, is_natural.then_some(JoinConstraint::Natural)))),
     }
 }
 
 /// The rest of a join. `depth` tells how many joins in front of it still lack their condition.
-fn join(parser: &mut Parser<'_>, (kind, is_natural): (Kind, bool), depth: usize) -> Parsed<Join> {
+fn join(parser: &mut Parser<'_>, (kind, implied): JoinHead, depth: usize) -> Parsed<Join> {
     if depth > DEPTH_MAX {
-        return Err(ParserError::RecursionLimitExceeded);
+        return Err(ParseError::TooDeep);
     }
 
     let mut relation = item(parser)?;
-    let constraint = match kind {
-        Kind::Cross => JoinConstraint::None,
-        _ if is_natural => JoinConstraint::Natural,
-        _ => {
+    let constraint = match implied {
+        Some(constraint) => constraint,
+        None => {
             // In `a JOIN b JOIN c ON … ON …` the first condition belongs to the second join.
             let mut inner = Vec::new();
             while let Some(kind) = join_kind(parser)? {
                 let next = || join(parser, kind, depth + 1);
-                inner.push(stacker::maybe_grow(STACK_BYTES.0, STACK_BYTES.1, next)?);
+                inner.push(with_stack(next)?);
             }
             if !inner.is_empty() {
                 let joined = Box::new(TableWithJoins { relation, joins: inner });
@@ -95,15 +86,7 @@ fn join(parser: &mut Parser<'_>, (kind, is_natural): (Kind, bool), depth: usize)
             condition(parser)?
         }
     };
-
-    let join_operator = match kind {
-        Kind::Cross => JoinOperator::CrossJoin(constraint),
-        Kind::Inner => JoinOperator::Inner(constraint),
-        Kind::Left => JoinOperator::Left(constraint),
-        Kind::Right => JoinOperator::Right(constraint),
-        Kind::Full => JoinOperator::FullOuter(constraint),
-    };
-    Ok(Join { relation, global: false, join_operator })
+    Ok(Join { kind, relation, constraint })
 }
 
 /// `ON condition`, `USING (a, b) [AS alias]`.
@@ -113,13 +96,9 @@ fn condition(parser: &mut Parser<'_>) -> Parsed<JoinConstraint> {
     }
     parser.need("using")?;
     let columns = parser.name_list()?;
-    let columns = columns.into_iter().map(|column| ObjectName::from(vec![column])).collect();
 
     // `USING (a) AS x` names the columns that the tables share: `x.a`.
-    match parser.take("as") {
-        true => Ok(JoinConstraint::UsingAlias(columns, parser.name()?)),
-        false => Ok(JoinConstraint::Using(columns)),
-    }
+    Ok(JoinConstraint::Using { columns, alias: parser.clause("as", Words::name)? })
 }
 
 fn item(parser: &mut Parser<'_>) -> Parsed<TableFactor> {
@@ -129,7 +108,7 @@ fn item(parser: &mut Parser<'_>) -> Parsed<TableFactor> {
     if query::is_next(parser) {
         let subquery = parser.parenthesized(query::read)?;
         let alias = alias(parser)?;
-        return Ok(TableFactor::Derived { lateral, subquery, alias, sample: None });
+        return Ok(TableFactor::Derived { lateral, subquery, alias });
     }
 
     // Other parentheses hold a join: `FROM (t)` is an error.
@@ -150,16 +129,14 @@ fn item(parser: &mut Parser<'_>) -> Parsed<TableFactor> {
         // A table by name reads nothing of the items in front of it: a call should follow.
         return parser.unexpected();
     }
-    if let TableFactor::Table { alias: name, sample: kept, .. } = &mut table {
-        *name = alias(parser)?;
-        *kept = super::sample::read(parser)?;
-    }
-    Ok(table)
+    table.alias = alias(parser)?;
+    let sample = parser.clause("tablesample", super::sample::read)?.map(Box::new);
+    Ok(TableFactor::Table { table, sample })
 }
 
 /// A join in parentheses.
 fn nested(parser: &mut Parser<'_>) -> Parsed<TableFactor> {
-    let joined = parser.parenthesized(joined)?;
+    let joined = with_stack(|| parser.parenthesized(joined))?;
     if joined.joins.is_empty() && !matches!(joined.relation, TableFactor::NestedJoin { .. }) {
         return parser.unexpected();
     }
@@ -168,7 +145,7 @@ fn nested(parser: &mut Parser<'_>) -> Parsed<TableFactor> {
 }
 
 /// A table by name: `t`, `t *`, `ONLY t`, `ONLY (t)`.
-pub(crate) fn relation(parser: &mut Parser<'_>) -> Parsed<TableFactor> {
+pub(crate) fn relation(parser: &mut Parser<'_>) -> Parsed<TableRef> {
     let is_only = parser.take("only");
     let parenthesized = is_only && *parser.ahead(0) == Token::LParen;
     let name = match parenthesized {
@@ -176,40 +153,10 @@ pub(crate) fn relation(parser: &mut Parser<'_>) -> Parsed<TableFactor> {
         false => parser.qualified_name()?,
     };
     // A star asks for tables that inherit, which is the default.
-    let has_star = !is_only && parser.consume_token(&Token::Mul);
-    let inheritance = match (is_only, has_star) {
-        (true, _) => Some(TableInheritance::Only { parenthesized }),
-        (_, true) => Some(TableInheritance::IncludeDescendants),
-        _ => None,
-    };
-
-    let mut table = table(name);
-    if let TableFactor::Table { inheritance: kept, .. } = &mut table {
-        *kept = inheritance;
+    if !is_only {
+        parser.consume_token(&Token::Mul);
     }
-    Ok(table)
-}
-
-/// A table by its bare name.
-pub(super) fn named(name: Ident) -> TableFactor {
-    table(ObjectName::from(vec![name]))
-}
-
-fn table(name: ObjectName) -> TableFactor {
-    // The caller adds what PostgreSQL has; the rest belongs to other databases.
-    TableFactor::Table {
-        name,
-        alias: None,
-        args: None,
-        with_hints: Vec::new(),
-        version: None,
-        with_ordinality: false,
-        partitions: Vec::new(),
-        json_path: None,
-        sample: None,
-        index_directives: Vec::new(),
-        inheritance: None,
-    }
+    Ok(TableRef { name, only: is_only, alias: None })
 }
 
 /// `[AS] name [(columns)]`.
@@ -223,12 +170,12 @@ pub(crate) fn alias(parser: &mut Parser<'_>) -> Parsed<Option<TableAlias>> {
     };
 
     let columns = parser.optional_list(alias_column)?;
-    Ok(Some(TableAlias { explicit, name, columns, at: None }))
+    Ok(Some(TableAlias { name, columns }))
 }
 
 fn alias_column(parser: &mut Parser<'_>) -> Parsed<TableAliasColumnDef> {
     match parser.ahead(1) {
-        Token::Comma | Token::RParen => parser.name().map(untyped_column),
+        Token::Comma | Token::RParen => parser.name().map(Into::into),
         // Functions that return records have their columns defined here.
         _ => column_definition(parser),
     }

@@ -9,22 +9,18 @@ mod tail;
 mod with;
 
 pub(crate) use from::{alias, joined, relation, table_references};
-pub use sample::Sample;
 pub(crate) use select::targets;
 
+use crate::ast::{
+    Expr, Ident, ObjectName, Query, Select, SelectItem, SetExpr, SetOperator, TableRef, TokenSpan,
+    Values, ValuesRow, With,
+};
+use crate::depth::with_stack;
 use crate::lookahead::Lookahead;
+use crate::parser::Parser;
 use crate::words::{Parsed, Words};
 use crate::write;
-use sqlparser::ast::helpers::attached_token::AttachedToken;
-use sqlparser::ast::{
-    Expr, Ident, Parens, Query, SetExpr, SetOperator, SetQuantifier, Statement, TableFactor,
-    Values, With,
-};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
-
-/// Free stack that reading one level of a query needs, and the size of a new piece.
-const STACK_BYTES: (usize, usize) = (256 << 10, 2 << 20);
 
 /// Whether a parenthesis is next and a query stands in it: `(SELECT …)`, `((SELECT …) UNION …)`. In
 /// `((SELECT 1) + 1)` it is an expression.
@@ -69,7 +65,7 @@ fn continues_query(parser: &Parser<'_>, places: usize) -> bool {
 /// A query with all its clauses.
 pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Box<Query>> {
     // Queries in queries are read by recursion, for which the stack of a thread may be too small.
-    stacker::maybe_grow(STACK_BYTES.0, STACK_BYTES.1, || {
+    with_stack(|| {
         let with = with_clause(parser)?;
         behind_with(parser, with)
     })
@@ -78,20 +74,12 @@ pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Box<Query>> {
 /// The same, or a statement that writes. Such a statement stands alone or in WITH, and nowhere else
 /// in place of a query.
 pub(crate) fn read_or_write(parser: &mut Parser<'_>) -> Parsed<Box<Query>> {
-    stacker::maybe_grow(STACK_BYTES.0, STACK_BYTES.1, || {
+    with_stack(|| {
         let with = with_clause(parser)?;
-        let body = match write::read(parser)? {
-            Some(insert @ Statement::Insert(_)) => SetExpr::Insert(insert),
-            Some(update @ Statement::Update(_)) => SetExpr::Update(update),
-            Some(delete @ Statement::Delete(_)) => SetExpr::Delete(delete),
-            Some(merge @ Statement::Merge(_)) => SetExpr::Merge(merge),
-            _ => return behind_with(parser, with),
-        };
+        let Some(dml) = write::read(parser)? else { return behind_with(parser, with) };
 
         // ORDER BY and the like belong to queries alone.
-        let mut query = plain(body);
-        query.with = with;
-        Ok(Box::new(query))
+        Ok(Box::new(Query { with, ..SetExpr::Dml(dml).into() }))
     })
 }
 
@@ -104,26 +92,10 @@ fn with_clause(parser: &mut Parser<'_>) -> Parsed<Option<With>> {
 
 /// A query without its WITH clause, which gets this one.
 fn behind_with(parser: &mut Parser<'_>, with: Option<With>) -> Parsed<Box<Query>> {
-    let mut query = plain(set_expr(parser, 0)?);
+    let mut query = Query::from(set_expr(parser, 0)?);
     query.with = with;
     tail::read(parser, &mut query)?;
     Ok(Box::new(query))
-}
-
-/// A query without any further clause.
-fn plain(body: SetExpr) -> Query {
-    Query {
-        with: None,
-        body: Box::new(body),
-        order_by: None,
-        limit_clause: None,
-        fetch: None,
-        locks: Vec::new(),
-        for_clause: None,
-        settings: None,
-        format_clause: None,
-        pipe_operators: Vec::new(),
-    }
 }
 
 /// Queries with set operators between them; INTERSECT binds more strongly than the others.
@@ -147,12 +119,11 @@ fn set_expr(parser: &mut Parser<'_>, precedence: u8) -> Parsed<SetExpr> {
         }
 
         parser.need(word)?;
-        let quantifiers = [("all", SetQuantifier::All), ("distinct", SetQuantifier::Distinct)];
-        let set_quantifier = parser.take_one(&quantifiers).unwrap_or(SetQuantifier::None);
+        let all = !parser.take("distinct") && parser.take("all");
 
         // The right side takes what binds more strongly: `a UNION b INTERSECT c` begins with the INTERSECT.
         let right = Box::new(set_expr(parser, next)?);
-        left = SetExpr::SetOperation { left: Box::new(left), op, set_quantifier, right };
+        left = SetExpr::SetOperation { left: Box::new(left), op, all, right };
     }
 }
 
@@ -176,29 +147,26 @@ fn operand(parser: &mut Parser<'_>) -> Parsed<SetExpr> {
 /// Rows behind VALUES.
 pub(crate) fn values(parser: &mut Parser<'_>) -> Parsed<Values> {
     let rows = parser.list(row)?;
-    Ok(Values { explicit_row: false, value_keyword: false, rows })
+    Ok(Values { rows })
 }
 
-/// `(1, 'a')`. The tree keeps both parentheses.
-fn row(parser: &mut Parser<'_>) -> Parsed<Parens<Vec<Expr>>> {
-    let opening_token = AttachedToken(parser.expect_token(&Token::LParen)?);
+/// `(1, 'a')`
+fn row(parser: &mut Parser<'_>) -> Parsed<ValuesRow> {
+    let start = parser.expect_token(&Token::LParen)?.span;
     let content = parser.list(Parser::parse_expr)?;
-    let closing_token = AttachedToken(parser.expect_token(&Token::RParen)?);
-    Ok(Parens { opening_token, content, closing_token })
+    let span = TokenSpan(start.union(&parser.expect_token(&Token::RParen)?.span));
+    Ok(ValuesRow { span, content })
 }
 
 /// `TABLE t` is `SELECT * FROM t`.
 fn table(parser: &mut Parser<'_>) -> Parsed<SetExpr> {
     let relation = relation(parser)?;
-    Ok(SetExpr::Select(Box::new(select::all_of(relation))))
-}
-
-/// `SELECT * FROM relation`.
-pub(crate) fn all_of(relation: TableFactor) -> Query {
-    plain(SetExpr::Select(Box::new(select::all_of(relation))))
+    Ok(SetExpr::Select(Box::new(Select::all_of(relation.into()))))
 }
 
 /// `SELECT columns FROM table`.
 pub(crate) fn columns_of(table: Ident, columns: &[Ident]) -> Query {
-    plain(SetExpr::Select(Box::new(select::columns_of(from::named(table), columns))))
+    let target = |column: &Ident| SelectItem::UnnamedExpr(Expr::Identifier(column.clone()));
+    let all = Select::all_of(TableRef::from(ObjectName::from(table)).into());
+    Select { projection: columns.iter().map(target).collect(), ..all }.into()
 }

@@ -1,21 +1,16 @@
 //! SELECT with its clauses up to WINDOW.
 
 use super::{from, group};
+use crate::ast::{Distinct, Expr, Select, SelectInto, SelectItem, TokenSpan};
 use crate::expr::named_window;
 use crate::lookahead::Lookahead;
-use crate::parts::idents_of;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::helpers::attached_token::AttachedToken;
-use sqlparser::ast::{
-    Distinct, Expr, GroupByExpr, Ident, Select, SelectFlavor, SelectInto, SelectItem,
-    SelectItemQualifiedWildcardKind, TableFactor, TableWithJoins, WildcardAdditionalOptions,
-};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Select> {
-    let select_token = parser.next_attached();
+    let keyword = TokenSpan(parser.next_span());
     parser.need("select")?;
     let distinct = distinct(parser)?;
     // `SELECT FROM t` returns rows without columns.
@@ -25,71 +20,22 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Select> {
     let into = parser.clause("into", into)?;
     let from = if parser.take("from") { from::table_references(parser)? } else { Vec::new() };
     let selection = parser.clause("where", Parser::parse_expr)?;
-    let group_by = if parser.take("group by") { group::read(parser)? } else { no_groups() };
+    let (group_distinct, group_by) = parser.clause("group by", group::read)?.unwrap_or_default();
     let having = parser.clause("having", Parser::parse_expr)?;
     let named_window = if parser.take("window") { parser.list(named_window)? } else { Vec::new() };
 
     Ok(Select {
-        select_token,
+        keyword,
         distinct,
         projection,
         into,
         from,
         selection,
         group_by,
+        group_distinct,
         having,
         named_window,
-        ..empty()
     })
-}
-
-/// `SELECT * FROM relation`.
-pub(super) fn all_of(relation: TableFactor) -> Select {
-    Select {
-        projection: vec![SelectItem::Wildcard(WildcardAdditionalOptions::default())],
-        from: vec![TableWithJoins { relation, joins: Vec::new() }],
-        ..empty()
-    }
-}
-
-/// `SELECT columns FROM relation`.
-pub(super) fn columns_of(relation: TableFactor, columns: &[Ident]) -> Select {
-    let target = |column: &Ident| SelectItem::UnnamedExpr(Expr::Identifier(column.clone()));
-    Select { projection: columns.iter().map(target).collect(), ..all_of(relation) }
-}
-
-fn empty() -> Select {
-    // The tree serves other databases, too: PostgreSQL has no TOP, PREWHERE or QUALIFY.
-    Select {
-        select_token: AttachedToken::empty(),
-        optimizer_hints: Vec::new(),
-        distinct: None,
-        select_modifiers: None,
-        top: None,
-        top_before_distinct: false,
-        projection: Vec::new(),
-        exclude: None,
-        into: None,
-        from: Vec::new(),
-        lateral_views: Vec::new(),
-        prewhere: None,
-        selection: None,
-        connect_by: Vec::new(),
-        group_by: no_groups(),
-        cluster_by: Vec::new(),
-        distribute_by: Vec::new(),
-        sort_by: Vec::new(),
-        having: None,
-        named_window: Vec::new(),
-        qualify: None,
-        window_before_qualify: false,
-        value_table_mode: None,
-        flavor: SelectFlavor::Standard,
-    }
-}
-
-fn no_groups() -> GroupByExpr {
-    GroupByExpr::Expressions(Vec::new(), Vec::new())
 }
 
 fn distinct(parser: &mut Parser<'_>) -> Parsed<Option<Distinct>> {
@@ -139,18 +85,14 @@ pub(crate) fn targets(parser: &mut Parser<'_>) -> Parsed<Vec<SelectItem>> {
 
 fn target(parser: &mut Parser<'_>) -> Parsed<SelectItem> {
     if *parser.ahead(0) == Token::Mul {
-        let wildcard_token = AttachedToken(parser.next_token());
-        let options = WildcardAdditionalOptions { wildcard_token, ..Default::default() };
-        return Ok(SelectItem::Wildcard(options));
+        return Ok(SelectItem::Wildcard(TokenSpan(parser.next_token().span)));
     }
 
     let expr = parser.parse_expr()?;
 
     // `t.*` looks like an expression up to the star.
-    if let Expr::QualifiedWildcard(name, wildcard_token) = expr {
-        let options = WildcardAdditionalOptions { wildcard_token, ..Default::default() };
-        let kind = SelectItemQualifiedWildcardKind::ObjectName(name);
-        return Ok(SelectItem::QualifiedWildcard(kind, options));
+    if let Expr::QualifiedWildcard(name, star) = expr {
+        return Ok(SelectItem::QualifiedWildcard(name, star));
     }
 
     // Behind AS any word is a name. Without AS some keywords are not.
@@ -165,11 +107,6 @@ fn target(parser: &mut Parser<'_>) -> Parsed<SelectItem> {
 fn into(parser: &mut Parser<'_>) -> Parsed<SelectInto> {
     let temporary = parser.take_temporary();
     let unlogged = parser.take("unlogged");
-    let table = parser.take("table");
-    let mut names = idents_of(&parser.qualified_name()?);
-    let target = match names.len() {
-        1 => Expr::Identifier(names.remove(0)),
-        _ => Expr::CompoundIdentifier(names),
-    };
-    Ok(SelectInto { temporary, unlogged, table, targets: vec![target] })
+    parser.take("table");
+    Ok(SelectInto { temporary, unlogged, name: parser.qualified_name()? })
 }

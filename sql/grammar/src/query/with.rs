@@ -1,22 +1,20 @@
 //! WITH, and what recursive queries may have behind them: SEARCH and CYCLE.
 
+use crate::ast::{Cte, Cycle, Expr, Search, TableAlias, TokenSpan, With};
+use crate::expr::infix;
 use crate::lookahead::Lookahead;
-use crate::node::{self, Cycle, Search};
-use crate::parts::untyped_column;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::query;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::helpers::attached_token::AttachedToken;
-use sqlparser::ast::{Cte, CteAsMaterialized, Expr, TableAlias, With};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// The WITH clause.
 pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<With> {
-    let with_token = parser.next_attached();
+    let keyword = TokenSpan(parser.next_span());
     parser.need("with")?;
     let recursive = parser.take("recursive");
-    Ok(With { with_token, recursive, cte_tables: parser.list(common_table)? })
+    Ok(With { keyword, recursive, cte_tables: parser.list(common_table)? })
 }
 
 fn common_table(parser: &mut Parser<'_>) -> Parsed<Cte> {
@@ -24,29 +22,17 @@ fn common_table(parser: &mut Parser<'_>) -> Parsed<Cte> {
     let columns = parser.optional_list(Words::name)?;
 
     // The columns have names only: their types come from the query.
-    let columns = columns.into_iter().map(untyped_column).collect();
+    let columns = columns.into_iter().map(Into::into).collect();
 
     parser.need("as")?;
 
     // MATERIALIZED runs the query on its own, so that it runs once for all that read it.
-    let materialized = parser.take_one(&[
-        ("materialized", CteAsMaterialized::Materialized),
-        ("not materialized", CteAsMaterialized::NotMaterialized),
-    ]);
+    let materialized = parser.take_one(&[("materialized", true), ("not materialized", false)]);
 
-    parser.expect_token(&Token::LParen)?;
-    let mut query = query::read_or_write(parser)?;
-    let closing_paren_token = AttachedToken(parser.expect_token(&Token::RParen)?);
-
-    // The tree has no place for these clauses: they are kept with the query.
-    if let Some(search) = parser.clause("search", search)? {
-        node::add_search(&mut query, &search);
-    }
-    if let Some(cycle) = parser.clause("cycle", cycle)? {
-        node::add_cycle(&mut query, &cycle);
-    }
-    let alias = TableAlias { explicit: false, name, columns, at: None };
-    Ok(Cte { alias, query, from: None, materialized, closing_paren_token })
+    let query = parser.parenthesized(query::read_or_write)?;
+    let search = parser.clause("search", search)?;
+    let cycle = parser.clause("cycle", cycle)?;
+    Ok(Cte { alias: TableAlias { name, columns }, materialized, query, search, cycle })
 }
 
 /// `DEPTH FIRST BY a, b SET order` behind SEARCH.
@@ -78,5 +64,5 @@ fn mark_values(parser: &mut Parser<'_>) -> Parsed<(Expr, Expr)> {
 /// PostgreSQL takes constants only, but prints them with a cast.
 fn mark_value(parser: &mut Parser<'_>) -> Parsed<Expr> {
     let value = parser.parse_prefix()?;
-    if parser.consume_token(&Token::DoubleColon) { parser.parse_pg_cast(value) } else { Ok(value) }
+    if parser.consume_token(&Token::DoubleColon) { infix::cast(parser, value) } else { Ok(value) }
 }

@@ -9,9 +9,9 @@
 //! behind it, `[o:16395]`, and the parser does not see that list.
 
 use crate::Locator;
+use crate::ast::Ident;
 use crate::dialect::Postgres;
 use crate::tokens::quoted_name;
-use sqlparser::ast::Ident;
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Tokenizer, Whitespace};
 use std::str::FromStr;
 

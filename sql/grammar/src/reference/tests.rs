@@ -39,8 +39,8 @@ fn functions_and_types_are_found_with_their_names() {
     assert_eq!((found.functions, found.types), (vec![7], vec![8]));
 
     let parsed = crate::parse_expression(&text).expect("it is stored");
-    let sqlparser::ast::Expr::Function(call) = parsed else { panic!("{parsed}") };
-    let name = call.name.0[0].as_ident().expect("a name").value.clone();
+    let crate::ast::Expr::Function(call) = parsed else { panic!("{parsed}") };
+    let name = call.name.0[0].value.clone();
     assert_eq!((referenced_object(&name), plain_name(&name)), (Some(7), "My f"));
     assert_eq!((referenced_object("f"), plain_name("f")), (None, "f"));
 }
@@ -56,7 +56,7 @@ fn operators_are_listed_beside_the_expression() {
 #[test]
 fn a_reference_is_an_identifier() {
     let parsed = crate::parse_expression(&column_reference(7)).expect("it is stored");
-    let sqlparser::ast::Expr::Identifier(ident) = parsed else { panic!("{parsed}") };
+    let crate::ast::Expr::Identifier(ident) = parsed else { panic!("{parsed}") };
     assert_eq!(referenced_column(&ident), Some(7));
 }
 

@@ -1,12 +1,11 @@
 //! `ON CONFLICT (a) WHERE … DO UPDATE SET …`.
 
 use super::assign::assignments;
+use crate::ast::{ConflictElement, ConflictTarget, DoUpdate, OnConflict, OnConflictAction};
 use crate::expr::indexed;
-use crate::node;
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{ConflictTarget, DoUpdate, Expr, OnConflict, OnConflictAction};
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
 /// What stands behind ON CONFLICT.
@@ -16,7 +15,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<OnConflict> {
     } else if *parser.ahead(0) == Token::LParen {
         let elements = parser.parenthesized_list(element)?;
         let predicate = parser.clause("where", Parser::parse_expr)?;
-        Some(node::arbiter(elements, predicate))
+        Some(ConflictTarget::Index { elements, predicate })
     } else {
         // Without a target DO NOTHING is about conflicts with any index.
         None
@@ -36,14 +35,10 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<OnConflict> {
 }
 
 /// A column, a call, or an expression in parentheses, with collation and operator class.
-fn element(parser: &mut Parser<'_>) -> Parsed<Expr> {
-    let mut element = indexed(parser)?;
-    if let Some(collation) = parser.clause("collate", Words::qualified_name)? {
-        element = Expr::Collate { expr: Box::new(element), collation };
-    }
-
-    if matches!(parser.ahead(0), Token::Word(_)) {
-        element = node::with_operator_class(element, parser.qualified_name()?);
-    }
-    Ok(element)
+fn element(parser: &mut Parser<'_>) -> Parsed<ConflictElement> {
+    let expr = indexed(parser)?;
+    let collation = parser.clause("collate", Words::qualified_name)?;
+    let has_class = matches!(parser.ahead(0), Token::Word(_));
+    let operator_class = if has_class { Some(parser.qualified_name()?) } else { None };
+    Ok(ConflictElement { expr, collation, operator_class })
 }

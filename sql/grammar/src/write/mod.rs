@@ -8,37 +8,38 @@ mod merge;
 mod update;
 
 use crate::Locator;
+use crate::ast::{AccessExpr, Dml, InsertOverriding, SelectItem};
+use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::tokens::without_blanks;
 use crate::words::{Parsed, Words};
-use sqlparser::ast::{InsertOverriding, ObjectNamePart, SelectItem, Statement};
-use sqlparser::parser::Parser;
 use types::SqlResult;
 
 /// Reads such a statement if one is next. WITH in front of it belongs to the caller.
-pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
+pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Box<Dml>>> {
     let statement = if parser.is_ahead(0, "insert") {
-        Statement::Insert(insert::read(parser)?)
+        Dml::Insert(insert::read(parser)?)
     } else if parser.is_ahead(0, "update") {
-        Statement::Update(update::read(parser)?)
+        Dml::Update(update::read(parser)?)
     } else if parser.is_ahead(0, "delete") {
-        Statement::Delete(delete::read(parser)?)
+        Dml::Delete(delete::read(parser)?)
     } else if parser.is_ahead(0, "merge") {
-        Statement::Merge(merge::read(parser)?)
+        Dml::Merge(merge::read(parser)?)
     } else {
         return Ok(None);
     };
-    Ok(Some(statement))
+    Ok(Some(Box::new(statement)))
 }
 
 /// The steps into a value, as an assignment writes them behind its target: `[1].x`.
-pub(crate) fn steps(text: &str) -> SqlResult<Vec<ObjectNamePart>> {
+pub(crate) fn steps(text: &str) -> SqlResult<Vec<AccessExpr>> {
     // The grammar reads steps behind a column only, so they get one, which is skipped at the end.
     let text = format!("target{text}");
     let locator = Locator::new(&text);
     let tokens = without_blanks(crate::tokenize(&text, &locator)?);
-    let target = crate::parse_whole(&locator, &tokens, assign::target)?;
-    Ok(target.0.into_iter().skip(1).collect())
+    crate::depth::check(&tokens)?;
+    let target = crate::parse_whole(&locator, &tokens, None, assign::target)?;
+    Ok(target.indirection)
 }
 
 fn returning(parser: &mut Parser<'_>) -> Parsed<Option<Vec<SelectItem>>> {
