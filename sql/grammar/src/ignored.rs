@@ -29,7 +29,7 @@ pub(crate) fn note(clause: &str) {
 }
 
 /// Notes the next token, unless it is one of the `usual` names.
-fn check_name(parser: &Parser<'_>, kind: &str, usual: &[&str]) {
+pub(crate) fn check_name(parser: &Parser<'_>, kind: &str, usual: &[&str]) {
     let name = parser.ahead(0).to_string();
     let name = name.trim_matches(['"', '\'']);
     if !usual.iter().any(|own| own.eq_ignore_ascii_case(name)) {

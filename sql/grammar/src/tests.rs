@@ -1,4 +1,7 @@
 use super::*;
+use crate::ast::{
+    AccessExpr, AssignmentTarget, Dml, FetchDirection, Location, SessionCommand, Spanned, Subscript,
+};
 
 fn error(sql: &str) -> (String, Option<u32>) {
     let error = parse(sql).unwrap_err();
@@ -9,11 +12,7 @@ fn error(sql: &str) -> (String, Option<u32>) {
 fn statements_are_cut_apart() {
     let sql = "select 1; ; select 'a;b' ;";
     let parsed = parse(sql).unwrap();
-    let text = |parsed: &Parsed| match parsed {
-        Parsed::Statement(statement) => sql[statement.text.clone()].to_owned(),
-        Parsed::Utility(_, text) => sql[text.clone()].to_owned(),
-    };
-    let texts: Vec<_> = parsed.iter().map(text).collect();
+    let texts: Vec<_> = parsed.iter().map(|parsed| &sql[parsed.text.clone()]).collect();
     assert_eq!(texts, ["select 1", "select 'a;b'"]);
 }
 
@@ -64,7 +63,6 @@ fn lock_strengths_of_postgresql_parse() {
 
 #[test]
 fn places_are_found_in_texts_of_any_length() {
-    use sqlparser::tokenizer::Location;
     // Characters of one to four bytes, in short and in long lines.
     let lines: Vec<String> = (0..40).map(|n| "aé€😀 ".repeat(n * 7)).collect();
     let sql = lines.join("\n");
@@ -81,19 +79,25 @@ fn places_are_found_in_texts_of_any_length() {
     assert_eq!(Locator::new("").position_of_byte(0), 1);
 }
 
-/// Statements as `sqlparser` writes them again.
+/// Statements as they are printed.
 fn shown(sql: &str) -> String {
     parse_statement(sql).unwrap_or_else(|error| panic!("{sql}: {error}")).to_string()
 }
 
 #[test]
 fn every_form_of_fetch_is_read() {
-    assert_eq!(shown("fetch c"), "FETCH NEXT FROM c");
-    assert_eq!(shown("fetch from c"), "FETCH NEXT FROM c");
-    assert_eq!(shown("fetch next"), "FETCH NEXT FROM next");
-    assert_eq!(shown("fetch -2 in c"), "FETCH -2 FROM c");
-    assert_eq!(shown("fetch relative -1 c"), "FETCH RELATIVE -1 FROM c");
-    assert_eq!(shown("move forward 5 from c"), "FETCH FORWARD 5 IN c");
+    for (sql, name, direction) in [
+        ("fetch c", "c", FetchDirection::Forward(1)),
+        ("fetch from c", "c", FetchDirection::Forward(1)),
+        ("fetch next", "next", FetchDirection::Forward(1)),
+        ("fetch -2 in c", "c", FetchDirection::Forward(-2)),
+        ("fetch relative -1 c", "c", FetchDirection::Relative(-1)),
+        ("move forward 5 from c", "c", FetchDirection::Forward(5)),
+    ] {
+        let (name, is_move) = (ast::Ident::new(name), sql.starts_with("move"));
+        let expected = Statement::Session(SessionCommand::Fetch { name, direction, is_move });
+        assert_eq!(parse_statement(sql).unwrap(), expected, "{sql}");
+    }
     assert!(parse("fetch absolute c").is_err());
 }
 
@@ -113,9 +117,8 @@ fn queries_stand_in_expressions() {
 #[test]
 fn operators_bind_as_in_postgresql() {
     let Statement::Query(query) = parse_statement("select -2 ^ 2").unwrap() else { panic!() };
-    let sqlparser::ast::SetExpr::Select(select) = *query.body else { panic!() };
-    let sqlparser::ast::SelectItem::UnnamedExpr(Expr::BinaryOp { .. }) = &select.projection[0]
-    else {
+    let ast::SetExpr::Select(select) = *query.body else { panic!() };
+    let ast::SelectItem::UnnamedExpr(Expr::BinaryOp { .. }) = &select.projection[0] else {
         panic!("the sign binds more strongly")
     };
     assert_eq!(error("select 1 < 2 < 3"), (r#"syntax error at or near "<""#.into(), Some(14)));
@@ -123,26 +126,28 @@ fn operators_bind_as_in_postgresql() {
 
 #[test]
 fn parts_of_columns_are_targets() {
-    let Statement::Update(update) = parse_statement("update t set a[1].b[2:] = 1").unwrap() else {
-        panic!("not UPDATE")
+    let Statement::Dml(dml) = parse_statement("update t set a[1].b[2:] = 1").unwrap() else {
+        panic!()
     };
-    let sqlparser::ast::AssignmentTarget::ColumnName(name) = &update.assignments[0].target else {
+    let Dml::Update(update) = *dml else { panic!("not UPDATE") };
+    let AssignmentTarget::ColumnName(target) = &update.assignments[0].target else {
         panic!("not a column")
     };
-    let (column, steps) = node::target(name).unwrap();
-    assert_eq!(column.value, "a");
+
+    assert_eq!(target.column.value, "a");
     assert!(matches!(
-        steps[..],
-        [node::Step::Index(_), node::Step::Field(_), node::Step::Slice(Some(_), None)]
+        target.indirection[..],
+        [
+            AccessExpr::Subscript(Subscript::Index { .. }),
+            AccessExpr::Field(_),
+            AccessExpr::Subscript(Subscript::Slice { lower_bound: Some(_), upper_bound: None })
+        ]
     ));
 }
 
 #[test]
 fn vacuum_takes_options_and_tables() {
-    let utility = |sql: &str| match parse(sql).unwrap().remove(0) {
-        Parsed::Utility(utility, _) => utility,
-        other => panic!("{other:?}"),
-    };
+    let utility = |sql: &str| parse_statement(sql).unwrap().utility().unwrap().clone();
     let all =
         Utility::Vacuum { vacuum: true, analyze: true, skips_locked: false, tables: Vec::new() };
     assert_eq!(utility("VACUUM ANALYZE;"), all);
@@ -160,9 +165,9 @@ fn vacuum_takes_options_and_tables() {
 /// Trees are walked by recursion, and programs write conditions of many thousand parts.
 #[test]
 fn long_conditions_make_trees_of_little_depth() {
-    fn depth(expr: &sqlparser::ast::Expr) -> usize {
+    fn depth(expr: &Expr) -> usize {
         match expr {
-            sqlparser::ast::Expr::BinaryOp { left, right, .. } => 1 + depth(left).max(depth(right)),
+            Expr::BinaryOp { left, right, .. } => 1 + depth(left).max(depth(right)),
             _ => 0,
         }
     }
@@ -173,5 +178,60 @@ fn long_conditions_make_trees_of_little_depth() {
         assert!(depth(&condition) < 100);
         // Parentheses are not shown, so the order can be compared.
         assert_eq!(condition.to_string().to_ascii_lowercase(), text);
+    }
+}
+
+#[test]
+fn positions_do_not_depend_on_the_text_of_a_message() {
+    let name = "\"x at Line: 1, Column: 1\"";
+    let sql = format!("select xmlelement(name a, xmlattributes(1 as {name}, 2 as {name}))");
+    let message = format!("XML attribute name {name} appears more than once");
+    assert_eq!(error(&sql), (message, Some(73)));
+
+    for (sql, near, position) in [
+        ("rollback and chain to 'x'", "to", 20),
+        ("select extract(year, a)", ",", 20),
+        ("select 1::varchar(1.5)", "1.5", 19),
+        ("select 1 group a", "a", 16),
+        ("select 1 +; select 2", ";", 11),
+    ] {
+        assert_eq!(error(sql), (format!("syntax error at or near \"{near}\""), Some(position)));
+    }
+}
+
+#[test]
+fn keywords_name_functions() {
+    let words = keywords::KEYWORDS.iter().filter(|word| word.1 == keywords::Category::T);
+    for (word, ..) in words {
+        let call = format!("SELECT {word}(1) FROM {word}(2)");
+        assert_eq!(shown(&call), call);
+        shown(&format!("create function {word}(int) returns int return 1"));
+        shown(&format!("drop function {word}(int)"));
+    }
+}
+
+#[test]
+fn stored_expressions_are_the_same_in_any_spelling() {
+    assert!(same_expression("f(n := [c:1])::NVARCHAR", "F(n => [c:1])::VARCHAR"));
+    assert!(!same_expression("[c:1] > 0", "[c:2] > 0"));
+    assert!(!same_expression("'a'", "'A'"));
+    assert!(!same_expression("1 === 2\n[o:7]", "1 === 2\n[o:8]"));
+}
+
+/// Copying, comparing and dropping take the stack as it is; parsing, printing and walking grow it.
+#[test]
+fn the_deepest_trees_are_parsed_printed_and_walked_on_a_small_stack() {
+    for sql in [
+        format!("SELECT 1{}", " + 1".repeat(7_900)),
+        format!("SELECT 1{}", " UNION SELECT 1".repeat(7_900)),
+        format!("SELECT {}1{} AS a", "(SELECT ".repeat(150), ")".repeat(150)),
+    ] {
+        let tree = stacker::grow(192 << 10, || {
+            let tree = parse_statement(&sql).unwrap();
+            assert_eq!(tree.to_string(), sql);
+            assert_eq!(tree.span().end.column, sql.len() as u64 + 1);
+            tree
+        });
+        stacker::grow(8 << 20, || drop(tree));
     }
 }

@@ -41,6 +41,16 @@ pub(super) fn read(
         Keyword::TRIM if is_call => behind(parser, trim)?,
         Keyword::NORMALIZE if is_call => normalize(parser)?,
         Keyword::COLLATION if parser.is_ahead(1, "for") => collation_for(parser)?,
+        // Released versions accept and have stored `current_date()`.
+        Keyword::CURRENT_DATE
+        | Keyword::CURRENT_TIME
+        | Keyword::CURRENT_TIMESTAMP
+        | Keyword::LOCALTIME
+        | Keyword::LOCALTIMESTAMP
+            if is_call && *parser.ahead(2) == Token::RParen =>
+        {
+            plain_call(parser)?
+        }
         Keyword::CURRENT_TIME
         | Keyword::CURRENT_TIMESTAMP
         | Keyword::LOCALTIME

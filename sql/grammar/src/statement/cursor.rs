@@ -1,7 +1,7 @@
 //! DECLARE, FETCH, MOVE and CLOSE.
 
 use super::name_or_all;
-use crate::ast::{Declare, SessionCommand, Statement};
+use crate::ast::{Declare, FetchDirection, SessionCommand, Statement};
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;

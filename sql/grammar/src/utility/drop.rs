@@ -2,7 +2,7 @@
 
 use super::domain::cascade;
 use super::{Utility, relation_name};
-use crate::ast::{DropObjects, ObjectName, Truncate};
+use crate::ast::{DropObjects, ObjectName, ObjectType, Truncate};
 use crate::ignored;
 use crate::parser::Parser;
 use crate::phrases::Phrases;

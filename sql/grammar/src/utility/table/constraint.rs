@@ -2,7 +2,7 @@
 
 use crate::ast::{
     CheckConstraint, ConstraintUsingIndex, Deferral, ExcludeConstraint, ForeignKeyConstraint,
-    Ident, KeyConstraint, KeyMatch, StorageParameter, TableConstraint,
+    Ident, KeyConstraint, KeyMatch, ReferentialAction, StorageParameter, TableConstraint,
 };
 use crate::ignored;
 use crate::lookahead::Lookahead;
