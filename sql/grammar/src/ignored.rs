@@ -3,6 +3,7 @@
 
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
+use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use std::cell::RefCell;
 use std::collections::BTreeSet;

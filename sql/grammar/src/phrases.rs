@@ -1,6 +1,5 @@
 //! Small pieces that many statements have: choices of words, optional clauses, lists, signs.
 
-use crate::ast::Ident;
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::words::{Parsed, Words};
@@ -29,8 +28,6 @@ pub(crate) trait Phrases {
     fn take_with_data(&mut self) -> Option<bool>;
     /// Takes `[LOCAL | GLOBAL] [TEMPORARY]` and answers whether the table is temporary.
     fn take_temporary(&mut self) -> bool;
-    /// Takes `ALTER [COLUMN] a` and answers the name.
-    fn altered_column(&mut self) -> Parsed<Ident>;
     /// Takes a string in plain quotes if one is next.
     fn take_quoted(&mut self) -> Option<String>;
     /// A string constant, which has to be next.
@@ -96,12 +93,6 @@ impl Phrases for Parser<'_> {
             self.take_any(&["local", "global"]);
         }
         self.take_any(&["temp", "temporary"])
-    }
-
-    fn altered_column(&mut self) -> Parsed<Ident> {
-        self.need("alter")?;
-        self.take("column");
-        self.name()
     }
 
     fn take_quoted(&mut self) -> Option<String> {

@@ -144,14 +144,6 @@ pub(crate) fn indexed(parser: &mut Parser<'_>) -> Parsed<Expr> {
     })
 }
 
-/// The value of an option: any word, or an expression.
-pub(crate) fn option_value(parser: &mut Parser<'_>) -> Parsed<Expr> {
-    match parser.ahead(0) {
-        Token::Word(_) => parser.label().map(Expr::Identifier),
-        _ => parser.parse_expr(),
-    }
-}
-
 /// `[i]`, `[from:to]` behind the opening bracket.
 pub(crate) fn subscript(parser: &mut Parser<'_>) -> Parsed<Subscript> {
     let bound = |parser: &mut Parser<'_>| match parser.ahead(0) {
