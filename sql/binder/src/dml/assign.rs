@@ -1,7 +1,7 @@
 //! SET in UPDATE and ON CONFLICT: values for columns and for parts of them.
 
 use super::result_relation::ResultRelation;
-use super::{generated_only, identity_only, is_default, target};
+use super::{generated_only, identity_only, is_default};
 use crate::Binder;
 use crate::errors::syntax_error;
 use crate::expr::has_star;

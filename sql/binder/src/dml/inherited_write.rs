@@ -1,7 +1,6 @@
 //! Writes to several tables that hold the rows of one: triggers for the whole statement.
 
 use super::result_relation::ResultRelation;
-use super::target;
 use crate::Binder;
 use crate::query::BoundQuery;
 use grammar::ast;

@@ -5,7 +5,7 @@ use super::indirection::taken;
 use super::result_relation::{CommandType, ResultRelation};
 use super::rule_rows::{for_each_given, given_items, given_rows};
 use super::statement::DmlStatement;
-use super::{generated_only, has_parts, identity_only, is_default, target};
+use super::{generated_only, has_parts, identity_only, is_default};
 use crate::Binder;
 use crate::errors::unequal_lists;
 use crate::expr::call::{CallName, call_name};

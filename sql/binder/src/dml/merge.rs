@@ -1,9 +1,9 @@
 //! MERGE: each row of a source meets the row of a table that matches it, or none, and the first
 //! WHEN clause that fits says what happens.
 
+use super::has_parts;
 use super::inherited_write::{be_part, keep_statement_triggers};
 use super::result_relation::{CommandType, ResultRelation};
-use super::{has_parts, target};
 use crate::Binder;
 use crate::errors::syntax_error;
 use crate::query::{BoundQuery, Clause};

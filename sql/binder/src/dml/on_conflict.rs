@@ -1,7 +1,6 @@
 //! INSERT … ON CONFLICT.
 
 use super::result_relation::ResultRelation;
-use super::target;
 use super::through::{spell_out, view_check};
 use crate::Binder;
 use crate::columns::sorted_once;

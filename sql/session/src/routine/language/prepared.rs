@@ -66,7 +66,7 @@ impl NestedReader<'_> {
         if !arguments.is_empty() {
             let planned =
                 plan_single(&view, &select_of(&arguments), text, &[], &self.shared.settings())?;
-            let rows = self.all_rows(&Arc::new(planned), params).await?;
+            let rows = self.run_to_end(&Arc::new(planned), params).await?;
             let Ok([row]) = <[_; 1]>::try_from(rows) else {
                 let message = "set-returning functions are not allowed in EXECUTE parameters";
                 return Err(SqlError::not_supported(message));
@@ -78,12 +78,12 @@ impl NestedReader<'_> {
             let view = current_view(self.shared, self.transaction);
             let planned = prepared.plan(&view, &self.shared.settings())?;
             let columns = planned.fields.as_deref().map(columns::of_fields);
-            let rows = self.all_rows(&planned, params.clone()).await;
+            let rows = self.run_to_end(&planned, params.clone()).await;
             (planned, rows.map(|rows| Some((columns?, rows))))
         })
     }
 
-    async fn all_rows(
+    async fn run_to_end(
         &mut self,
         planned: &Arc<CachedPlan>,
         params: Arc<[Datum]>,

@@ -257,7 +257,7 @@ pub(crate) fn isolation(name: &str) -> Isolation {
 }
 
 /// The canonical name of an isolation level.
-pub(crate) fn isolation_name(isolation: Isolation) -> &'static str {
+fn isolation_name(isolation: Isolation) -> &'static str {
     match isolation {
         Isolation::ReadCommitted => "read committed",
         Isolation::RepeatableRead => "repeatable read",

@@ -23,7 +23,7 @@ mod values;
 
 pub use change::check;
 pub use connection::TcpSettings;
-pub(crate) use derived::{Derived, given_isolation, isolation, isolation_name};
+pub(crate) use derived::{Derived, given_isolation, isolation};
 pub(crate) use extra::ExtraChecks;
 pub use flags::flags;
 pub(crate) use identity::{ActingAs, Identity, role_value};

@@ -201,7 +201,7 @@ impl Interpreter<'_> {
 
     async fn movement(&mut self, direction: &Direction) -> SqlResult<Movement> {
         let (sql, make): (_, fn(i64) -> Movement) = match direction {
-            Direction::Plain(direction) => return Movement::of(direction),
+            Direction::Plain(direction) => return Ok(Movement::of(*direction)),
             Direction::Forward(sql) => (sql, Movement::by),
             // The smallest number has no positive counterpart.
             Direction::Backward(sql) => (sql, |count| Movement::by(count.saturating_neg())),
