@@ -8,7 +8,9 @@ use super::writers::{lets_others_lock_rows, lets_others_write};
 use super::{Ddl, typed, view_options};
 use catalog::acl::right;
 use catalog::{Descriptor, NameKind, Oid, Relation, Table, TableKind, TableLock};
-use grammar::ast::{AlterTable, ObjectType, SourceChange, StorageChange};
+use grammar::ast::{
+    AlterColumnOperation, AlterTable, AlterTableOperation, ObjectType, SourceChange, StorageChange,
+};
 use sql::common::missing::missing_relation;
 use sql::common::names::fold;
 use sql::locks::fence_wait;

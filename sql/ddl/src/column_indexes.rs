@@ -8,7 +8,7 @@ use catalog::{ColumnId, Index, Oid, Table};
 use sql::common::place::unplaced;
 use sql::common::quote;
 use sql::deparse::index_text::index_definition;
-use types::{SqlError, SqlResult};
+use types::SqlResult;
 
 impl Ddl<'_> {
     /// Removes the indexes whose expressions would change with the column; the statements that make them again.

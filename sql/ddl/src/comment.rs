@@ -7,7 +7,6 @@ use super::drop::plain_name;
 use super::messages::{no_database, no_part_of_table, not_of_kind, unsupported_for, with_article};
 use super::names::exact_name;
 use super::schema::existing_schema;
-use super::schema::no_schema;
 use super::table_facts::{constraints_of, is_materialized_view};
 use catalog::{Descriptor, Oid, PartComment, Relation, Role, Table, TypeBody, View};
 use grammar::ast::{Ident, ObjectName, ObjectType};

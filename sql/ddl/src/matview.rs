@@ -2,7 +2,7 @@
 
 use super::Ddl;
 use super::view::columns_of;
-use catalog::{Column, Index, IndexColumn, Materialized, Oid, Relation, Table, View};
+use catalog::{Column, Index, IndexColumn, Materialized, Oid, Table, View};
 use grammar::ast::{CreateView, ObjectName, Query, Statement};
 use plan::expr::ExprKind;
 use sql::execute::internal;

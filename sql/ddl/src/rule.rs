@@ -7,7 +7,7 @@ use super::trigger::firing_of;
 use super::view::kept_as;
 use binder::notes::spliced;
 use binder::{BindContext, BoundRule, RuleOf};
-use catalog::{Condition, Oid, Relation, Rule, RuleEvent, TriggerFiring, UnknownFields};
+use catalog::{Condition, Oid, Relation, Rule, RuleEvent, UnknownFields};
 use grammar::Locator;
 use grammar::ast::{Dml, Expr, Firing, Ident, ObjectName, Statement};
 use grammar::utility::rule::{CreateRule, Event, RuleAction, RuleCommand};

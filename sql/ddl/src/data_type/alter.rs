@@ -6,7 +6,6 @@ use super::labels;
 use catalog::{Descriptor, Type, TypeBody};
 use grammar::ast::{NewLabel, ObjectName};
 use sql::access::refused;
-use sql::common::names::fold;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
