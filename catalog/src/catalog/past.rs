@@ -74,7 +74,7 @@ fn restricted(mut old: Descriptor, new: Option<&Descriptor>) -> Descriptor {
         // The earlier query may show more than the present one.
         (Descriptor::View(old), new) => {
             let old = Arc::make_mut(old);
-            let is_same = matches!(new, Some(Descriptor::View(new)) if new.query == old.query && new.options == old.options);
+            let is_same = matches!(new, Some(Descriptor::View(new)) if new.has_same_query(old) && new.options == old.options);
             old.header.acl.take_if(|_| !is_same);
             old.columns.iter_mut().for_each(|column| column.acl = None);
         }

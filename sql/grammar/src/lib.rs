@@ -140,9 +140,18 @@ pub fn parse_expression(sql: &str) -> SqlResult<Expr> {
 
 /// Whether two stored expressions are the same but for their spelling, which depends on the release that printed them.
 pub fn same_expression(one: &str, other: &str) -> bool {
+    same_tree(one, other, parse_expression)
+}
+
+/// The same for two stored queries.
+pub fn same_query(one: &str, other: &str) -> bool {
+    same_tree(one, other, parse_statement)
+}
+
+fn same_tree<T: PartialEq>(one: &str, other: &str, parse: fn(&str) -> SqlResult<T>) -> bool {
     one == other
         || References::of(one) == References::of(other)
-            && matches!((parse_expression(one), parse_expression(other)), (Ok(a), Ok(b)) if a == b)
+            && matches!((parse(one), parse(other)), (Ok(a), Ok(b)) if a == b)
 }
 
 /// Runs a reader that has to take all of these tokens.

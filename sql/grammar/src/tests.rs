@@ -213,6 +213,8 @@ fn keywords_name_functions() {
 #[test]
 fn stored_expressions_are_the_same_in_any_spelling() {
     assert!(same_expression("f(n := [c:1])::NVARCHAR", "F(n => [c:1])::VARCHAR"));
+    assert!(same_query("SELECT a FROM t x", "SELECT a FROM t AS x"));
+    assert!(!same_query("SELECT a FROM t", "SELECT a FROM ONLY t"));
     assert!(!same_expression("[c:1] > 0", "[c:2] > 0"));
     assert!(!same_expression("'a'", "'A'"));
     assert!(!same_expression("1 === 2\n[o:7]", "1 === 2\n[o:8]"));

@@ -97,6 +97,11 @@ pub enum CheckOption {
 wire_enum!(CheckOption { Local = 1, Cascaded = 2 });
 
 impl View {
+    /// Whether both have the same query, whichever release has printed it.
+    pub fn has_same_query(&self, other: &View) -> bool {
+        grammar::same_query(&self.query, &other.query)
+    }
+
     /// True when the query reads a column of a table.
     pub fn reads(&self, table: Oid, column: ColumnId) -> bool {
         let of_table = self.sources.iter().filter(|source| source.oid == table);
