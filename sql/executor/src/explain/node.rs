@@ -148,6 +148,7 @@ impl Maker<'_> {
             Op::HashJoin(join) if !join.batch_keys.is_empty() => self.batched_join(node, join),
             Op::HashJoin(join) => self.with_tasks(node, self.hash_join(node, join)),
             Op::LookupJoin(join) => self.with_tasks(node, self.lookup_join(node, join)),
+            Op::MergeJoin(join) => self.merge_join(node, join),
             Op::NestedLoop(join) => self.nested_loop(node, join),
             Op::Sort { input, keys, presorted: 0, limit } => {
                 self.sort(node, input, keys, limit.is_some())
@@ -311,6 +312,25 @@ impl Maker<'_> {
         let mut hash = self.over(&join.right, "Hash", &[&join.right]);
         hash.stats = None;
         out.inputs.push(hash);
+        out
+    }
+
+    fn merge_join(&self, node: &PhysicalPlan, join: &MergeJoin) -> PlanNode {
+        let base = if join.kind == JoinKind::Inner { "Merge Join" } else { "Merge" };
+        let mut out = self.over(node, join_name(base, join.kind), &[&join.left, &join.right]);
+        let equality = |(a, b): (&SortSlot, &SortSlot)| {
+            format!(
+                "({} = {})",
+                self.column(join.left.columns[a.slot]),
+                self.column(join.right.columns[b.slot])
+            )
+        };
+        let pairs: Vec<String> =
+            join.left_keys.iter().zip(&join.right_keys).map(equality).collect();
+
+        out.details.push(("Merge Cond", conjunction(&pairs)));
+        let columns = pair_columns(&join.left, &join.right);
+        out.details.extend(self.join_filter(join.residual.as_ref(), &columns));
         out
     }
 

@@ -14,6 +14,7 @@ mod lock;
 mod lookup_join;
 mod materialize;
 mod merge_append;
+mod merge_join;
 mod nearest;
 mod nested_loop;
 pub mod parallel;
@@ -186,6 +187,9 @@ fn build_over(
             Box::new(hash_join::HashJoinOp::new(build(&join.left), build(&join.right)))
         }
         Op::LookupJoin(join) => Box::new(lookup_join::LookupOp::new(join, build(&join.left))),
+        Op::MergeJoin(join) => {
+            Box::new(merge_join::MergeJoinOp::new(build(&join.left), build(&join.right)))
+        }
         Op::NestedLoop(join) => {
             // A lateral side is started anew for each left row.
             let right = (!join.lateral).then(|| build(&join.right));

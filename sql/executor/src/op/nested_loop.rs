@@ -304,9 +304,9 @@ pub(super) struct Pairing<'a> {
 }
 
 /// A left row and a right row.
-struct Pair<'a> {
-    left: (&'a Batch, u32),
-    right: (&'a Batch, u32),
+pub(super) struct Pair<'a> {
+    pub(super) left: (&'a Batch, u32),
+    pub(super) right: (&'a Batch, u32),
 }
 
 impl Row for Pair<'_> {
@@ -441,7 +441,12 @@ impl<'a> Pairing<'a> {
 }
 
 /// Whether a pair satisfies a condition. `round`: how many pairs were looked at before.
-async fn fits(on: &Expr, pair: &Pair<'_>, round: usize, cx: &mut Cx<'_>) -> ExecResult<bool> {
+pub(super) async fn fits(
+    on: &Expr,
+    pair: &Pair<'_>,
+    round: usize,
+    cx: &mut Cx<'_>,
+) -> ExecResult<bool> {
     let fits = |env: &Env<'_>| {
         env.go_on(round)?;
         eval_condition(on, pair, env)

@@ -170,7 +170,7 @@ pub enum Op {
     Project { input: Box<PhysicalPlan>, exprs: Vec<Expr> },
     /// Groups and aggregates.
     Aggregate(Box<AggregateNode>),
-    /// The input and window functions. `is_sorted`: they only count rows, and the input is in their order.
+    /// The input and window functions. `is_sorted`: they have one order, and the input is in it.
     /// `presorted`: else the input is in the order of these columns, with which all their partitions begin.
     Window {
         input: Box<PhysicalPlan>,
@@ -184,6 +184,8 @@ pub enum Op {
     HashJoin(Box<HashJoin>),
     /// Finds the right side's rows by key, a batch of left rows at a time.
     LookupJoin(Box<LookupJoin>),
+    /// Steps through two sorted sides together.
+    MergeJoin(Box<MergeJoin>),
     /// Every left row with every right row.
     NestedLoop(Box<NestedLoop>),
     /// Sorts; with a limit keeps only the first. The input is in the order of the first `presorted` keys; if
@@ -299,6 +301,30 @@ pub struct LookupJoin {
     pub residual: Option<Expr>,
     /// Number of the right side, for EXPLAIN.
     pub right_id: usize,
+}
+
+/// A merge join. Output: left columns, then right ones (not for semi and anti joins).
+#[derive(Debug)]
+pub struct MergeJoin {
+    pub kind: JoinKind,
+    pub left: PhysicalPlan,
+    pub right: PhysicalPlan,
+    /// By what the sides are sorted. They are equal in the rows of a pair.
+    pub left_keys: Vec<SortSlot>,
+    pub right_keys: Vec<SortSlot>,
+    /// Over left slots, then right slots.
+    pub residual: Option<Expr>,
+    /// What an operator above relies on, in a full join.
+    pub order: Option<MergeOrder>,
+}
+
+/// Where a full merge join puts the right rows that have no partner.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MergeOrder {
+    /// By their own keys.
+    Keys,
+    /// Last, as their left keys are NULL.
+    LeftKey,
 }
 
 /// A nested loop. Output as for a hash join.

@@ -25,6 +25,7 @@ impl PhysicalPlan {
             Op::Aggregate(node) => vec![&node.input],
 
             Op::HashJoin(join) => vec![&join.left, &join.right],
+            Op::MergeJoin(join) => vec![&join.left, &join.right],
             Op::NestedLoop(join) => vec![&join.left, &join.right],
             Op::LookupJoin(join) => vec![&join.left],
             Op::SetOp { left, right, .. } | Op::Recursive { base: left, step: right, .. } => {

@@ -121,6 +121,13 @@ fn aggregated(aggregation: &Aggregation) -> f64 {
     sets.iter().map(of_set).sum()
 }
 
+/// Whether ANALYZE has seen all tables of a plan.
+pub(crate) fn is_analyzed(rel: &LogicalPlan) -> bool {
+    let mut all = true;
+    rel.visit(&mut |rel| all &= !matches!(rel, LogicalPlan::Get(get) if get.rows().is_none()));
+    all
+}
+
 /// Rows of a table by its statistics.
 pub fn table_rows(counted: Option<u64>) -> f64 {
     counted.map_or(UNKNOWN_ROWS, |rows| (rows as f64).max(1.0))
@@ -248,7 +255,14 @@ fn join_selectivity(left: Side<'_>, right: Side<'_>, on: &Expr) -> f64 {
     equal * others
 }
 
-/// The same for a condition that is no equality, over inputs with these columns. What it says of the rows of
+/// How many right rows the equalities among these conditions leave for each left row.
+pub(crate) fn partners(left: &LogicalPlan, right: &LogicalPlan, on: &[Expr]) -> f64 {
+    let (left, right) = ((left, estimate(left)), (right, estimate(right)));
+    right.1
+        * on.iter().filter_map(|part| equality_selectivity(left, right, part)).fold(1.0, f64::min)
+}
+
+/// The selectivity of a condition that is no equality, over inputs with these columns. What it says of the rows of
 /// one input alone has become a condition on that input, so all pairs satisfy that much.
 ///
 /// `(a.n = 'x' AND b.n = 'y') OR (a.n = 'y' AND b.n = 'x')`: half of the pairs whose `n` are x and y.

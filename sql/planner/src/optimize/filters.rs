@@ -10,7 +10,7 @@
 //!
 //! They go through projections (whose columns are replaced by what computes them), sorts, groups (if
 //! they are over what is grouped by), DISTINCT, windows (if they are over what all of them are
-//! partitioned by) and set operations. An outer join keeps a condition on its padded side above it, and
+//! partitioned by), set-returning functions and set operations. An outer join keeps a condition on its padded side above it, and
 //! becomes an inner one if the condition refuses NULLs.
 //!
 //! It does not hold for volatile conditions, which count how often they are asked; for those that would become very
@@ -62,6 +62,15 @@ fn push_inner(rel: LogicalPlan, mut predicates: Vec<Expr>) -> LogicalPlan {
         }
         LogicalPlan::Distinct { input, on } => push_distinct(*input, on, predicates),
         LogicalPlan::Window { input, calls } => push_window(*input, calls, predicates),
+        LogicalPlan::ProjectSet { input, calls } => {
+            let sets: BTreeSet<ColId> = calls.iter().map(|call| call.0).collect();
+            let (down, up) = split(predicates, |p| {
+                let columns = p.columns();
+                !p.has_volatile() && !columns.is_empty() && columns.is_disjoint(&sets)
+            });
+            LogicalPlan::ProjectSet { input: Box::new(push(*input, down)), calls }
+                .filter(Expr::and(up))
+        }
         LogicalPlan::SetOp(op) => push_set(op, predicates),
         LogicalPlan::With { ctes, body } => push_with(ctes, *body, predicates),
         // For example, a condition below a LIMIT would let other rows pass.

@@ -15,8 +15,10 @@
 //! ```
 
 use super::unnest::without_output;
+use crate::physical::column_of;
 use plan::expr::{ColId, Expr, SubqueryKind};
 use plan::logical::{Get, JoinKind, LogicalPlan};
+use plan::volatility::is_pure;
 use plan::walk::deep;
 use schema::descriptor::IndexColumn;
 use std::collections::BTreeSet;
@@ -76,14 +78,43 @@ fn read_below(rel: &LogicalPlan, read: &BTreeSet<ColId>) -> BTreeSet<ColId> {
     below
 }
 
-/// Whether a condition names all columns of a unique key of a table, so that it finds no second row.
+/// Whether a condition finds no second row of a plan, which need not run for its effects either.
 fn finds_one(rel: &LogicalPlan, condition: &Expr) -> bool {
-    let get = match rel {
-        LogicalPlan::Get(get) => get,
-        LogicalPlan::Filter { input, .. } => return finds_one(input, condition),
-        _ => return false,
-    };
-    let named = equated_columns(get, condition);
+    is_unique_by(rel, &equated_columns(rel, condition)) && is_pure(rel)
+}
+
+/// Whether no two rows have equal values in all of these columns.
+fn is_unique_by(rel: &LogicalPlan, columns: &BTreeSet<ColId>) -> bool {
+    deep(|| match rel {
+        LogicalPlan::Get(get) => has_unique_key(get, columns),
+        LogicalPlan::Filter { input, predicate } => {
+            is_unique_by(input, &(columns | &equated_columns(input, predicate)))
+        }
+        LogicalPlan::Sort { input, .. }
+        | LogicalPlan::Limit { input, .. }
+        | LogicalPlan::Barrier { input }
+        | LogicalPlan::Extend { input, .. }
+        | LogicalPlan::Window { input, .. } => is_unique_by(input, columns),
+        LogicalPlan::Project { input, exprs } => {
+            let named = exprs.iter().filter(|(id, _)| columns.contains(id));
+            is_unique_by(input, &named.filter_map(|(_, expr)| expr.as_column()).collect())
+        }
+
+        LogicalPlan::Aggregate(aggregation) => {
+            aggregation.sets.is_none()
+                && aggregation.groups.iter().all(|(id, _)| columns.contains(id))
+        }
+        LogicalPlan::Distinct { on, .. } => on.iter().all(|id| columns.contains(id)),
+        LogicalPlan::SetOp(op) => !op.all && op.columns.iter().all(|id| columns.contains(id)),
+        LogicalPlan::Join { kind: JoinKind::Left, left, right, on, lateral: false } => {
+            is_unique_by(left, columns) && is_unique_by(right, &equated_columns(right, on))
+        }
+        _ => false,
+    })
+}
+
+fn has_unique_key(get: &Get, columns: &BTreeSet<ColId>) -> bool {
+    let named: Vec<u32> = columns.iter().filter_map(|id| Some(get.table_column(*id)?.id)).collect();
 
     let is_named = |key: &[IndexColumn]| {
         !key.is_empty() && key.iter().all(|column| named.contains(&column.column))
@@ -96,14 +127,13 @@ fn finds_one(rel: &LogicalPlan, condition: &Expr) -> bool {
     get.lock.is_none() && (is_named(&get.table.key) || unique.any(|index| is_named(&index.columns)))
 }
 
-/// The columns of a table that a condition wants to be equal to something of the other side.
-fn equated_columns(get: &Get, condition: &Expr) -> Vec<u32> {
-    let own = get.own_columns();
+/// The columns of a plan that a condition wants to be equal to something from outside.
+fn equated_columns(rel: &LogicalPlan, condition: &Expr) -> BTreeSet<ColId> {
+    let own = rel.column_set();
 
     // Only columns count that equal a value of the other side.
     let named = |column: &Expr, value: &Expr| {
-        let id = column.as_column().filter(|_| value.columns().is_disjoint(&own))?;
-        Some(get.table_column(id)?.id)
+        column_of(column).filter(|id| own.contains(id) && value.columns().is_disjoint(&own))
     };
     let steady = condition.and_parts().iter().filter(|part| !part.has_volatile());
     let equalities = steady.filter_map(Expr::as_equality);

@@ -11,10 +11,13 @@ use plan::walk::deep;
 
 /// The rows of a plan that satisfy conditions which only compare values, and tell equal values not apart.
 pub(crate) fn restrict(mut rel: LogicalPlan, conditions: Vec<Expr>) -> LogicalPlan {
+    let own = rel.column_set();
     for condition in conditions {
         // What may fail must not see rows that the plan leaves out.
         let mut is_safe = true;
-        condition.children(&mut |operand| is_safe &= cannot_fail(operand));
+        condition.children(&mut |operand| {
+            is_safe &= cannot_fail(operand) || operand.columns().is_disjoint(&own)
+        });
         match is_safe {
             true => add(&mut rel, condition),
             false => rel = rel.filter(condition),
@@ -56,6 +59,11 @@ fn add_below(rel: &mut LogicalPlan, condition: &Expr) -> Option<()> {
                 &mut aggregation.input,
                 spelled_out(condition, groups).filter(|_| !groups.is_empty())?,
             );
+        }
+        LogicalPlan::ProjectSet { input, calls }
+            if calls.iter().all(|call| !columns.contains(&call.0)) =>
+        {
+            add(input, condition.clone());
         }
         LogicalPlan::Distinct { input, on } if columns.iter().all(|column| on.contains(column)) => {
             add(input, condition.clone());

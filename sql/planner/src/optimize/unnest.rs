@@ -218,7 +218,7 @@ pub(super) fn without_output(rel: LogicalPlan) -> LogicalPlan {
 }
 
 /// Pulls conditions that use outer columns out of a subquery, as far down as filters, projections
-/// and inner joins go. The columns that they use stay in sight.
+/// and inner, semi and anti joins go. The columns that they use stay in sight.
 pub(super) fn pull(
     rel: LogicalPlan,
     outer: &BTreeSet<ColId>,
@@ -240,6 +240,14 @@ pub(super) fn pull(
             let right = pull(*right, outer, pulled);
             LogicalPlan::plain_join(JoinKind::Inner, left, right, own)
         }
+        // A subquery within the subquery only filters the rows of the left side.
+        LogicalPlan::Join {
+            kind: kind @ (JoinKind::Semi | JoinKind::Anti),
+            left,
+            right,
+            on,
+            lateral: false,
+        } => LogicalPlan::plain_join(kind, deep(|| pull(*left, outer, pulled)), *right, on),
         // For example, a condition cannot leave an outer join, whose NULLs depend on it.
         other => other,
     }

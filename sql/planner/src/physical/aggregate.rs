@@ -1,6 +1,6 @@
 //! Aggregation (on the shards where it can be) and window functions.
 
-use super::goal::{common_keys, counting_order, driven_fraction, partition_key};
+use super::goal::{common_keys, counting_order, driven_fraction, partition_key, streaming_order};
 use super::order::sort_slots;
 use super::pushdown::push_aggregate;
 use super::{NeededColumns, PhysicalPlanner};
@@ -157,7 +157,8 @@ impl PhysicalPlanner<'_> {
 
         let is_sorted_by = |order: &[SortKey]| matches!(&input, LogicalPlan::Sort { keys, .. } if common_keys(keys, order) == order.len());
         let is_sorted = counting_order(&calls)
-            .is_some_and(|order| is_sorted_by(&order) || order.is_empty() && !is_pure(&input));
+            .is_some_and(|order| is_sorted_by(&order) || order.is_empty() && !is_pure(&input))
+            || streaming_order(&input, &calls).is_some_and(|order| is_sorted_by(&order));
         let presorted = Vec::from_iter(
             partition_key(&calls)
                 .filter(|key| !is_sorted && is_sorted_by(std::slice::from_ref(key))),

@@ -15,16 +15,21 @@
 
 use super::access_path::{AccessPath, ColumnOrder, WHOLE_TABLE, access_paths, index_order};
 use super::cost::columns_read;
+use super::join::Sides;
 use super::keys::Conditions;
+use super::merge_join::merged_columns;
 use super::probe::{Outer, POINT_ROWS};
 use super::scan::best_access;
 use super::{NeededColumns, PhysicalPlanner};
 use crate::optimize::{estimate, groups, orders_by_start};
-use plan::expr::{ColId, Expr};
+use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{
-    Aggregation, Get, JoinKind, LogicalPlan, ScanGoal, SetOp, SortKey, WindowCall, WindowFunction,
+    Aggregation, FrameBound, Get, JoinKind, LogicalPlan, ScanGoal, SetOp, SortKey, WindowCall,
+    WindowFunction,
 };
+use plan::volatility::is_pure;
 use plan::walk::deep;
+use types::collation::Rules;
 
 /// A plan with more joins keeps the order that it has.
 const JOINS_MAX: usize = 16;
@@ -38,13 +43,16 @@ const UNKNOWN_GAIN: f64 = 10.0;
 /// The share of rows with the same value, where nothing is known.
 const UNKNOWN_RUN: f64 = 0.005;
 
+/// A smaller inner side is hashed rather than merged.
+const MERGED_ROWS_MIN: f64 = 4_000.0;
+
 /// Fewest and most rows of a first page.
 const FIRST_ROWS: (f64, f64) = (8.0, 1024.0);
 
 /// What is wanted of a plan.
 #[derive(Clone, Copy)]
 struct Goal<'a> {
-    /// By columns. Empty: in any order.
+    /// By columns; right above a full join also by their COALESCE. Empty: in any order.
     order: &'a [SortKey],
     /// A sort above has further keys, so it waits for all rows that agree in these.
     has_more_keys: bool,
@@ -125,12 +133,12 @@ impl PhysicalPlanner<'_> {
                 Some(self.pursue(input, goal)?.under(|input| input.filter(predicate.clone())))
             }
             LogicalPlan::Project { input, exprs } => {
-                let found = self.pursue_below(input, goal, &|id| source(exprs, id))?;
+                let found = self.pursue_computed(input, exprs, goal, &|id| source(exprs, id))?;
                 Some(found.under(|input| LogicalPlan::Project { input, exprs: exprs.clone() }))
             }
             LogicalPlan::Extend { input, exprs } => {
                 let is_own = |id: ColId| exprs.iter().any(|(own, _)| *own == id);
-                let found = self.pursue_below(input, goal, &|id| {
+                let found = self.pursue_computed(input, exprs, goal, &|id| {
                     if is_own(id) { source(exprs, id) } else { Some(id) }
                 })?;
                 Some(found.under(|input| LogicalPlan::Extend { input, exprs: exprs.clone() }))
@@ -165,6 +173,9 @@ impl PhysicalPlanner<'_> {
             LogicalPlan::Window { input, calls } => {
                 let found = match counting_order(calls) {
                     Some(keys) => self.pursue_sorted(input, keys, goal)?,
+                    None if let Some(keys) = streaming_order(input, calls) => {
+                        self.pursue_sorted(input, keys, Goal { has_more_keys: true, ..goal })?
+                    }
                     None => self.pursue_sorted(
                         input,
                         vec![partition_key(calls)?],
@@ -181,6 +192,28 @@ impl PhysicalPlanner<'_> {
             }
             _ => None,
         })
+    }
+
+    /// The input of a projection. A full join can be sorted by the columns that USING has merged.
+    fn pursue_computed(
+        &self,
+        input: &LogicalPlan,
+        exprs: &[(ColId, Expr)],
+        goal: Goal<'_>,
+        column: &dyn Fn(ColId) -> Option<ColId>,
+    ) -> Option<Pipeline> {
+        let merged = |key: &SortKey| {
+            let (_, expr) = exprs.iter().find(|(id, _)| key.expr.as_column() == Some(*id))?;
+            coalesced(expr).map(|_| SortKey { expr: expr.clone(), ..*key })
+        };
+        let order: Vec<SortKey> = goal.order.iter().map_while(merged).collect();
+
+        match input.below_filter().0 {
+            LogicalPlan::Join { kind: JoinKind::Full, .. } if !order.is_empty() => {
+                self.pursue(input, Goal { order: &order, ..goal })
+            }
+            _ => self.pursue_below(input, goal, column),
+        }
     }
 
     /// Hands the goal on to an input, as far as it has the columns of the order.
@@ -220,6 +253,9 @@ impl PhysicalPlanner<'_> {
     /// Joins in the order in which they stand, driven by their first input.
     fn pursue_joins(&self, rel: &LogicalPlan, goal: Goal<'_>) -> Option<Pipeline> {
         let (kind, left, right, on, lateral) = match rel {
+            LogicalPlan::Join { kind: JoinKind::Full, left, right, on, .. } => {
+                return is_pure(rel).then(|| self.pursue_full(left, right, on, goal))?;
+            }
             LogicalPlan::Join { kind, left, right, on, lateral } => {
                 (*kind, left, right, on, *lateral)
             }
@@ -251,11 +287,122 @@ impl PhysicalPlanner<'_> {
 
         let outer = Outer { rel: left, rows: estimate(left) * found.fraction, kind };
         let cost = found.cost + self.inner_cost(outer, right, on, lateral, goal.read);
+        if !lateral
+            && let Some((keys, inner)) = self.merged_inner(
+                outer,
+                right,
+                on,
+                &order[..found.sorted.min(order.len())],
+                goal.read,
+            )
+            && found.cost + inner.cost < cost
+            && is_pure(rel)
+        {
+            let cost = found.cost + inner.cost;
+            let join = |left: Box<LogicalPlan>| {
+                LogicalPlan::plain_join(kind, *left, inner.rel, on.clone())
+            };
+            return Some(Pipeline { cost, ..found.sorted_by(keys).under(join) });
+        }
+
         let (right, on) = (right.clone(), on.clone());
         Some(Pipeline {
             cost,
             ..found.under(|left| LogicalPlan::Join { kind, left, right, on, lateral })
         })
+    }
+
+    /// In place of a large hash table: the leading keys of the left side's order that the join equates, and the right side
+    /// in that order. All of it counts, as the partners may lie at its far end.
+    fn merged_inner(
+        &self,
+        outer: Outer<'_>,
+        right: &LogicalPlan,
+        on: &Expr,
+        order: &[SortKey],
+        read: &NeededColumns,
+    ) -> Option<(Vec<SortKey>, Pipeline)> {
+        if order.is_empty() || estimate(right) < MERGED_ROWS_MIN {
+            return None;
+        }
+        let ([left_keys, keys], wanted) = self.merge_keys(outer.rel, right, on, order)?;
+        if wanted < keys.len() || self.probe(outer, right, on.and_parts(), read).is_some() {
+            return None;
+        }
+
+        let found =
+            self.pursue(right, Goal { order: &keys, has_more_keys: false, fraction: 1.0, read })?;
+        (found.sorted == keys.len()).then(|| (left_keys, found.sorted_by(keys)))
+    }
+
+    /// A full join gives rows early only as a merge join.
+    fn pursue_full(
+        &self,
+        left: &LogicalPlan,
+        right: &LogicalPlan,
+        on: &Expr,
+        goal: Goal<'_>,
+    ) -> Option<Pipeline> {
+        let column = goal.order.first().and_then(|key| key.expr.as_column());
+        let is_turned = column.is_some_and(|id| right.columns().contains(&id));
+        let (left, right) = if is_turned { (right, left) } else { (left, right) };
+
+        // The column of one side is NULL for the unmatched rows of the other, and these are known last.
+        let order = if column.is_some() { &goal.order[..1] } else { goal.order };
+        let ([left_keys, right_keys], sorted) = self.merge_keys(left, right, on, order)?;
+        if sorted == 0 && !order.is_empty() || column.is_some() && order[0].nulls_first {
+            return None;
+        }
+
+        let side = |rel: &LogicalPlan, keys: Vec<SortKey>| {
+            let found = self.pursue(rel, Goal { order: &keys, has_more_keys: true, ..goal });
+            let whole = || Pipeline {
+                rel: rel.clone(),
+                cost: self.cost(rel, goal.read) + estimate(rel),
+                sorted: 0,
+                fraction: 0.0,
+            };
+            found.unwrap_or_else(whole).sorted_by(keys)
+        };
+        let (left, right) = (side(left, left_keys), side(right, right_keys));
+        let (cost, fraction) = (left.cost + right.cost, left.fraction.max(right.fraction));
+        let rel = LogicalPlan::plain_join(JoinKind::Full, left.rel, right.rel, on.clone());
+        (fraction > 0.0).then_some(Pipeline { rel, cost, sorted, fraction })
+    }
+
+    /// By what the sides of a merge join are sorted, and how many leading keys are those of the wanted order. `None` unless
+    /// they take in all equalities.
+    fn merge_keys(
+        &self,
+        left: &LogicalPlan,
+        right: &LogicalPlan,
+        on: &Expr,
+        order: &[SortKey],
+    ) -> Option<([Vec<SortKey>; 2], usize)> {
+        let sides = Sides::new(left, right);
+        let equalities = on.and_parts().iter().filter(|part| sides.is_equality(part));
+        let mut pairs: Vec<_> =
+            equalities.map(|part| merged_columns(&sides, part)).collect::<Option<_>>()?;
+
+        let (mut keys, column) =
+            ([Vec::new(), Vec::new()], |id: ColId| Expr::column(id, self.ty(id)));
+        for key in order.iter().take_while(|key| key.rules.is_none_or(Rules::is_deterministic)) {
+            let is_key = |&(a, b): &(ColId, ColId)| {
+                key.expr.as_column() == Some(a)
+                    || [Some((a, b)), Some((b, a))].contains(&coalesced(&key.expr))
+            };
+            let Some(at) = pairs.iter().position(is_key) else { break };
+            let (a, b) = pairs.remove(at);
+            keys[0].push(SortKey { expr: column(a), ..*key });
+            keys[1].push(SortKey { expr: column(b), ..*key });
+        }
+
+        let wanted = keys[0].len();
+        for (a, b) in pairs {
+            keys[0].push(ascending(column(a)));
+            keys[1].push(ascending(column(b)));
+        }
+        (!keys[0].is_empty() && !on.waits()).then_some((keys, wanted))
     }
 
     /// UNION ALL. A side that has no pipeline is read as a whole.
@@ -443,6 +590,13 @@ fn source(exprs: &[(ColId, Expr)], column: ColId) -> Option<ColId> {
     exprs.iter().find(|(id, _)| *id == column)?.1.as_column()
 }
 
+/// The columns of `COALESCE(a, b)`.
+fn coalesced(expr: &Expr) -> Option<(ColId, ColId)> {
+    let ExprKind::Coalesce(args) = &expr.kind else { return None };
+    let [a, b] = &args[..] else { return None };
+    a.as_column().zip(b.as_column())
+}
+
 /// The leading keys that have a counterpart.
 fn renamed(keys: &[SortKey], column: &dyn Fn(ColId) -> Option<ColId>) -> Vec<SortKey> {
     let key = |key: &SortKey| {
@@ -451,7 +605,7 @@ fn renamed(keys: &[SortKey], column: &dyn Fn(ColId) -> Option<ColId>) -> Vec<Sor
     keys.iter().map_while(key).collect()
 }
 
-fn ascending(expr: Expr) -> SortKey {
+pub(super) fn ascending(expr: Expr) -> SortKey {
     SortKey { expr, desc: false, nulls_first: false, rules: None }
 }
 
@@ -463,18 +617,35 @@ pub(super) fn common_keys(a: &[SortKey], b: &[SortKey]) -> usize {
 
 /// The order in which window functions number their rows, if they do nothing else and all have the same columns.
 pub(super) fn counting_order(calls: &[WindowCall]) -> Option<Vec<SortKey>> {
+    use WindowFunction::{DenseRank, Rank, RowNumber};
+    shared_order(calls)
+        .filter(|_| calls.iter().all(|call| matches!(call.function, RowNumber | Rank | DenseRank)))
+}
+
+/// The same for calls that know their values before the partition ends. They read ahead, which must not show.
+pub(super) fn streaming_order(input: &LogicalPlan, calls: &[WindowCall]) -> Option<Vec<SortKey>> {
+    use WindowFunction::{CumeDist, Ntile, PercentRank};
+    let streams = |call: &WindowCall| {
+        let offsets = call.frame.start.offset().into_iter().chain(call.frame.end.offset());
+        !matches!(call.function, CumeDist | Ntile | PercentRank)
+            && !matches!(call.frame.end, FrameBound::UnboundedFollowing)
+            && !call.order.is_empty()
+            && !call.operands().chain(offsets).any(Expr::has_volatile)
+    };
+    shared_order(calls).filter(|_| calls.iter().all(streams) && is_pure(input))
+}
+
+/// The columns of PARTITION BY and ORDER BY, if all calls have the same.
+fn shared_order(calls: &[WindowCall]) -> Option<Vec<SortKey>> {
     let order = |call: &WindowCall| -> Vec<SortKey> {
         call.partition.iter().cloned().map(ascending).chain(call.order.iter().cloned()).collect()
     };
     let (first, keys) = (calls.first()?, order(calls.first()?));
-    let counts = |call: &WindowCall| {
-        matches!(
-            call.function,
-            WindowFunction::RowNumber | WindowFunction::Rank | WindowFunction::DenseRank
-        ) && (call.partition.len(), call.order.len()) == (first.partition.len(), first.order.len())
+    let is_same = |call: &WindowCall| {
+        (call.partition.len(), call.order.len()) == (first.partition.len(), first.order.len())
             && common_keys(&keys, &order(call)) == keys.len()
     };
-    calls.iter().all(counts).then_some(keys)
+    calls.iter().all(is_same).then_some(keys)
 }
 
 /// The column by which all of these windows are partitioned first. Their rows come out in its order.

@@ -1,19 +1,18 @@
-//! Joins: by hash, by key lookup, or by nested loop.
+//! Joins: by hash, by key lookup, by merging, or by nested loop.
 
+use super::equality::{hash_keys, is_hashable, keyed};
 use super::goal::driven_fraction;
 use super::host_rows::{is_named, is_told_keys, made_for_each};
+use super::merge_join::{is_merge_pipeline, is_worth_sorting};
 use super::probe::{Outer, Probe};
-use super::restrictions::is_integer;
 use super::search::searched_for_each;
 use super::{NeededColumns, PhysicalPlanner, with_read};
 use crate::optimize::{decorrelate_lateral, estimate};
-use functions::Operator;
-use functions::postgres::is_hashable_operator;
 use plan::expr::parts::read_by;
-use plan::expr::{Callee, ColId, Expr, ExprKind};
+use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
 use plan::logical::{JoinKind, LogicalPlan};
 use plan::physical::*;
-use plan::volatility::{is_pure, is_volatile};
+use plan::volatility::{has_effect, is_pure, is_volatile};
 use std::collections::BTreeSet;
 use types::{SqlResult, SqlType};
 
@@ -32,13 +31,17 @@ impl PhysicalPlanner<'_> {
         if lateral {
             return self.tied_join(kind, left, right, on, needed, rows);
         }
+        if is_merge_pipeline(kind, &left, &right, &on) {
+            return self.merge_join(kind, (left, right), on.into_conjuncts(), needed, rows);
+        }
+
         let (mut left, mut right) = (left, right);
         // What a condition waits for is asked for pair by pair, or above an inner join.
         let (waiting, mut parts): (Vec<_>, Vec<_>) =
             on.into_conjuncts().into_iter().partition(Expr::waits);
         // What is cheap comes first: it keeps the others from most pairs.
         parts.sort_by_cached_key(Expr::price);
-        let waiting = self.keys_below(kind, [&mut left, &mut right], &mut parts, waiting);
+        let waiting = self.keys_below([&mut left, &mut right], &mut parts, waiting);
         if !waiting.is_empty() {
             return self.waiting_join(kind, left, right, (parts, waiting), needed, rows);
         }
@@ -89,16 +92,15 @@ impl PhysicalPlanner<'_> {
         self.join_by((keys, residual), kind, left, right, needed, rows)
     }
 
-    /// `a.x = (SELECT … b.y)`: a subquery over one side is computed for the rows of that side, if these are fewer than
-    /// the pairs. Its equality then joins `parts`. Answers the conditions that still wait.
+    /// `a.x = f(b.y)`: a subquery or a user-defined function over one side is computed for the rows of that side, if these
+    /// are fewer than the pairs. Its comparison then joins `parts`. Answers the conditions that still wait.
     fn keys_below(
         &mut self,
-        kind: JoinKind,
-        mut sides: [&mut LogicalPlan; 2],
+        sides: [&mut LogicalPlan; 2],
         parts: &mut Vec<Expr>,
         mut waiting: Vec<Expr>,
     ) -> Vec<Expr> {
-        if waiting.is_empty() || !kind.starts_from_left_rows() {
+        if waiting.is_empty() {
             return waiting;
         }
         let (left, right) = (LogicalPlan::clone(sides[0]), LogicalPlan::clone(sides[1]));
@@ -110,22 +112,26 @@ impl PhysicalPlanner<'_> {
             Expr::and(parts.clone()),
         ));
 
+        // Bounds can lead to an index. Beside other conditions they wait, as these may keep them from failing.
+        let is_bound = |part: &Expr| {
+            columns.comparison(part).is_some_and(|symbol| symbol != "=" && turned(symbol).is_some())
+        };
+        let has_only_bounds = parts.iter().chain(&waiting).all(is_bound);
+        let side_of = |arg: &Expr| usize::from(!columns.is_left(arg));
+        let sizes = [estimate(&*sides[0]), estimate(&*sides[1])];
+        let is_few = sizes.map(|rows| rows <= pairs);
+
         waiting.retain_mut(|part| {
-            let is_key = columns.is_equality(part) && may_begin_again(part);
+            let is_key = (has_only_bounds || columns.is_equality(part)) && !has_effect(part);
             let ExprKind::Call(_, args) = &mut part.kind else { return true };
-            let Some(at) =
-                args.iter().position(Expr::waits).filter(|at| is_key && !args[1 - at].waits())
-            else {
-                return true;
-            };
-            let side = &mut sides[usize::from(!columns.is_left(&args[at]))];
-            if estimate(side) > pairs {
+            if !is_key || args.iter().any(|arg| arg.waits() && !is_few[side_of(arg)]) {
                 return true;
             }
 
-            let (column, ty) = (self.new_column("?column?", args[at].ty), args[at].ty);
-            let exprs = vec![(column, std::mem::replace(&mut args[at], Expr::column(column, ty)))];
-            **side = LogicalPlan::Extend { input: Box::new(side.take()), exprs };
+            for arg in args.iter_mut().filter(|arg| arg.waits()) {
+                let side = &mut *sides[side_of(arg)];
+                *side = self.compute_below(side.take(), std::iter::once(arg));
+            }
             parts.push(part.clone());
             false
         });
@@ -156,13 +162,15 @@ impl PhysicalPlanner<'_> {
 
         let (mut exprs, mut on) = (Vec::new(), Vec::new());
         for (op, a, b) in equalities.iter().filter_map(Expr::as_binary) {
-            let mut args = vec![a.clone(), b.clone()];
-            let key = &mut args[usize::from(sides.is_left(a))];
+            // Two local times may be one instant, so it is the hash keys that have to differ.
+            let (own, other) = if sides.is_left(a) { (b, a) } else { (a, b) };
+            let (key, op) = keyed(op, own, !sides.is_left(a))?;
             let name = key
                 .as_column()
                 .map_or("?column?".to_owned(), |id| self.columns[id.0 as usize].name.clone());
             let column = self.new_column(&name, key.ty);
-            exprs.push((column, std::mem::replace(key, Expr::column(column, key.ty))));
+            let args = vec![other.clone(), Expr::column(column, key.ty)];
+            exprs.push((column, key));
             on.push(Expr::new(ExprKind::Call(Callee::Operator(op), args), SqlType::BOOL));
         }
 
@@ -237,13 +245,33 @@ impl PhysicalPlanner<'_> {
             return self.filter(join, Expr::and(waiting), needed, rows);
         }
 
-        // A hash table leaves few pairs that have to wait. For some of them, though, the condition
-        // is evaluated several times.
+        // Few left rows find their partners by an index.
         let sides = Sides::new(&left, &right);
-        if waiting.iter().all(may_begin_again) && parts.iter().any(|p| sides.is_equality(p)) {
+        let has_equality = parts.iter().any(|part| sides.is_equality(part));
+        let outer = Outer {
+            rel: &left,
+            rows: estimate(&left) * driven_fraction(&left).unwrap_or(1.0),
+            kind,
+        };
+        if kind.starts_from_left_rows()
+            && let Some((right, _)) =
+                self.restricted_for_each(outer, &right, &parts, &with_read(needed, &waiting))
+        {
+            return self.lateral(kind, *left, right, Expr::and(waiting), needed, rows);
+        }
+
+        // A hash table leaves few pairs that have to wait. For some of them, though, the condition
+        // is evaluated several times. A merge join evaluates it once.
+        if has_equality && waiting.iter().all(may_begin_again) {
             let (keys, residual) = sides.split_equalities(parts);
             let residual = residual.into_iter().chain(waiting).collect();
             return self.hash(kind, *left, *right, keys, residual, needed, rows);
+        }
+        if has_equality && is_worth_sorting(&left, &right) && !parts.iter().any(Expr::has_volatile)
+        {
+            let (keys, residual) = sides.split_equalities(parts);
+            let residual = residual.into_iter().chain(waiting).collect();
+            return self.sort_and_merge(kind, (*left, *right), (keys, residual), needed, rows);
         }
         let on = Expr::and(parts.into_iter().chain(waiting).collect());
         self.nested(kind, *left, *right, on, needed, rows)
@@ -343,10 +371,16 @@ impl Sides {
 
     /// `left expression = right expression` that a hash table can decide.
     pub(super) fn is_equality(&self, part: &Expr) -> bool {
-        let Some((op, a, b)) = part.as_binary() else { return false };
+        self.comparison(part) == Some("=")
+            && part.as_binary().is_some_and(|(op, ..)| is_hashable(op))
+    }
+
+    /// The symbol of an operator that has an operand from each side.
+    pub(super) fn comparison(&self, part: &Expr) -> Option<&'static str> {
+        let (op, a, b) = part.as_binary()?;
         let apart = (self.is_left(a) && !self.is_right(a) && self.is_right(b) && !self.is_left(b))
             || (self.is_right(a) && !self.is_left(a) && self.is_left(b) && !self.is_right(b));
-        op.symbol == "=" && apart && is_hashable(op)
+        apart.then_some(op.symbol)
     }
 
     /// The conditions that a hash table can decide, and all others.
@@ -355,16 +389,7 @@ impl Sides {
     }
 }
 
-/// Equal values have equal hashes: operands of one type, or integers. `<>` asks the same of its
-/// equality.
-pub(super) fn is_hashable(op: &Operator) -> bool {
-    let is_one = op.left == op.right || (is_integer(op.left) && is_integer(op.right));
-
-    // Two boxes are equal when their areas are, and such types cannot be hashed.
-    is_one && functions::operator("=", op.left, op.right).is_some_and(is_hashable_operator)
-}
-
-fn joined_columns(left: &PhysicalPlan, right: &PhysicalPlan) -> Vec<ColId> {
+pub(super) fn joined_columns(left: &PhysicalPlan, right: &PhysicalPlan) -> Vec<ColId> {
     left.columns.iter().chain(&right.columns).copied().collect()
 }
 
@@ -451,8 +476,8 @@ impl PhysicalPlanner<'_> {
         let mut left_keys = Vec::with_capacity(keys.len());
         let mut right_keys = Vec::with_capacity(keys.len());
         for key in keys {
-            let ExprKind::Call(_, args) = key.kind else { continue };
-            let Ok([a, b]) = <[Expr; 2]>::try_from(args) else { continue };
+            let Some((op, a, b)) = key.as_binary() else { continue };
+            let (a, b) = hash_keys(op, a, b);
 
             // The condition may name either side first.
             let (a, b) = if sides.is_left(&a) { (a, b) } else { (b, a) };

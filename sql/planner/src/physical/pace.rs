@@ -185,6 +185,7 @@ impl Pacer<'_> {
                 calls.iter().flat_map(|call| call.args.iter().chain(&call.filter)).collect()
             }
             Op::Aggregate(plan) => plan.calls.iter().flat_map(|call| &call.direct).collect(),
+            Op::MergeJoin(join) => join.residual.iter().collect(),
             Op::NestedLoop(join) => join.on.iter().collect(),
             Op::LookupJoin(join) => join.right.local_filter.iter().collect(),
             Op::Function { source, args, .. } => {

@@ -1,9 +1,10 @@
 //! In which order a physical plan gives its rows. A sort that it has done already is left out.
 
 use super::access_path::{ColumnOrder, index_order};
-use plan::expr::Expr;
+use plan::expr::{Expr, ExprKind};
+use plan::logical::JoinKind;
 use plan::partition::Limits;
-use plan::physical::{Op, PhysicalPlan, Scan, SortSlot};
+use plan::physical::{MergeJoin, MergeOrder, Op, PhysicalPlan, Scan, SortSlot};
 use plan::walk::deep;
 use std::sync::Arc;
 use types::collation::Rules;
@@ -33,9 +34,12 @@ impl Walk {
         deep(|| match &mut node.op {
             Op::Empty => keys.len(),
             Op::Scan(scan) => self.scan(scan, keys),
-            Op::Project { input, exprs } => {
-                self.node(input, &below(keys, |slot| exprs[slot].as_slot()))
-            }
+            Op::Project { input, exprs } => match below(keys, |slot| exprs[slot].as_slot()) {
+                plain if plain.is_empty() && self.is_pipeline && !keys.is_empty() => {
+                    self.coalesced(input, exprs, keys)
+                }
+                plain => self.node(input, &plain),
+            },
             Op::Filter { input, .. } => self.node(input, keys),
             _ if !self.is_pipeline => 0,
 
@@ -51,6 +55,13 @@ impl Walk {
             }
             Op::Window { presorted, .. } => common(presorted, keys),
             Op::LookupJoin(join) => self.left(&mut join.left, keys),
+            Op::MergeJoin(join) if join.kind.starts_from_left_rows() => {
+                self.left(&mut join.left, keys)
+            }
+            Op::MergeJoin(join) if !join.left_keys[0].nulls_first => {
+                let sorted = common(&join.left_keys[..1], keys);
+                self.full_join(join, MergeOrder::LeftKey, sorted)
+            }
             Op::NestedLoop(join) if join.kind.starts_from_left_rows() => {
                 self.left(&mut join.left, keys)
             }
@@ -72,6 +83,38 @@ impl Walk {
             }
             _ => 0,
         })
+    }
+
+    /// Keys that a projection computes as `COALESCE(left key, right key)` of a full merge join.
+    fn coalesced(self, input: &mut PhysicalPlan, exprs: &[Expr], keys: &[SortSlot]) -> usize {
+        let join = match &mut input.op {
+            Op::Filter { input, .. } => return self.coalesced(input, exprs, keys),
+            Op::MergeJoin(join) if join.kind == JoinKind::Full => join,
+            _ => return 0,
+        };
+
+        let (width, mut own) = (join.left.types.len(), Vec::new());
+        for (key, (left, right)) in keys.iter().zip(join.left_keys.iter().zip(&join.right_keys)) {
+            let ExprKind::Coalesce(args) = &exprs[key.slot].kind else { break };
+            let mut slots: Vec<Option<usize>> = args.iter().map(Expr::as_slot).collect();
+            slots.sort_unstable();
+            if slots != [Some(left.slot), Some(width + right.slot)] {
+                break;
+            }
+            own.push(SortSlot { slot: key.slot, ..*left });
+        }
+        self.full_join(join, MergeOrder::Keys, common(&own, keys))
+    }
+
+    /// A full join that is sorted by so many keys if it keeps this order.
+    fn full_join(self, join: &mut MergeJoin, order: MergeOrder, sorted: usize) -> usize {
+        if sorted == 0 || join.order.is_some_and(|own| own != order) {
+            return 0;
+        }
+        if self.binds {
+            join.order = Some(order);
+        }
+        sorted
     }
 
     /// An input whose columns come out first.

@@ -3,16 +3,18 @@
 //! ```text
 //! lookup      a table, through an index: the keys of a batch of left rows go into one request
 //! batched     any plan: it runs for each batch of left rows under `key = ANY (their keys)`, and is joined by hash
-//! each row    a table, scanned for each left row: where its first row is enough, or the left rows are very few
+//! each row    any plan, run for each left row: for a search index, for bounds, or where the first row is enough
 //! ```
 
 use super::access_path::{AccessPath, access_paths, cheapest};
 use super::cost::{PAIR_COST, columns_read};
+use super::equality::keyed;
 use super::join::{Sides, output_columns};
+use super::search::searched_for_each;
 use super::{NeededColumns, PhysicalPlanner, with_read};
-use crate::optimize::{estimate, restrict, table_rows};
+use crate::optimize::{estimate, partners, restrict, table_rows};
 use plan::expr::parts::{conjuncts_of, read_by};
-use plan::expr::{ColId, Expr, ExprKind};
+use plan::expr::{ColId, Expr, ExprKind, turned};
 use plan::logical::{Get, JoinKind, LogicalPlan};
 use plan::physical::{HashJoin, KeySpec, LookupJoin, Op, PhysicalPlan};
 use plan::volatility::is_pure;
@@ -44,6 +46,9 @@ const BATCHED_GAIN: f64 = 4.0;
 
 /// A right side with more joins is not tried in batches: its cost would take long to find.
 const JOINS_MAX: usize = 5;
+
+/// An equality that leaves more partners for each row does little to narrow a search.
+const CROWDED_ROWS: f64 = 1000.0;
 
 /// The left side of a join.
 #[derive(Clone, Copy)]
@@ -86,10 +91,78 @@ impl PhysicalPlanner<'_> {
         match right.below_filter() {
             (LogicalPlan::Get(get), _) if get.lock.is_some() => None,
             (LogicalPlan::Get(get), filter) if !filter.is_some_and(Expr::waits) => {
-                self.probe_table(outer, (right, get), conjuncts_of(filter), on, needed)
+                let by_key =
+                    self.probe_table(outer, (right, get), conjuncts_of(filter), on, needed);
+                let by_search = self.probe_search(outer, (right, get), on, needed);
+                by_key.into_iter().chain(by_search).min_by(|a, b| a.1.total_cmp(&b.1))
             }
-            _ => self.batched_cost(outer, right, on, needed).map(|cost| (Probe::Batched, cost)),
+            _ if has_equality(outer.rel, right, on) => {
+                self.batched_cost(outer, right, on, needed).map(|cost| (Probe::Batched, cost))
+            }
+            _ => {
+                let (right, cost) = self.restricted_for_each(outer, right, on, needed)?;
+                Some((Probe::EachRow(Box::new(right)), cost))
+            }
         }
+    }
+
+    /// A GiST or GIN search for each left row, if it beats a hash join. That tests all pairs that its equalities leave.
+    fn probe_search(
+        &self,
+        outer: Outer<'_>,
+        (right, get): (&LogicalPlan, &Get),
+        on: &[Expr],
+        needed: &NeededColumns,
+    ) -> Option<(Probe, f64)> {
+        if !get.table.indexes.iter().any(|index| index.has_search_keys)
+            || !has_equality(outer.rel, right, on)
+            || on.iter().any(Expr::has_volatile)
+        {
+            return None;
+        }
+
+        let pairs = partners(outer.rel, right, on);
+        let (later, searched) = match pairs > CROWDED_ROWS {
+            true => Sides::new(outer.rel, right).split_equalities(on.to_vec()),
+            false => (Vec::new(), on.to_vec()),
+        };
+        let found = searched_for_each(self, right, &searched)?.filter(Expr::and(later));
+
+        let read = columns_read(&found, needed);
+        let cost = outer.rows * (SPAN_ROWS + self.cost(&found, &read));
+        (cost < self.cost(right, &read) + outer.rows * pairs)
+            .then(|| (Probe::EachRow(Box::new(found)), cost))
+    }
+
+    /// The right side with the join's conditions moved down to its tables, and what it costs to run that for each left
+    /// row. `None` unless their indexes make it pay.
+    pub(super) fn restricted_for_each(
+        &self,
+        outer: Outer<'_>,
+        right: &LogicalPlan,
+        on: &[Expr],
+        needed: &NeededColumns,
+    ) -> Option<(LogicalPlan, f64)> {
+        let sides = Sides::new(outer.rel, right);
+        let compares =
+            |symbol: &str| turned(symbol).is_some() || matches!(symbol, "&&" | "@>" | "<@");
+        let (keys, rest): (Vec<Expr>, Vec<Expr>) =
+            on.iter().cloned().partition(|part| sides.comparison(part).is_some_and(compares));
+        if keys.is_empty()
+            || on.iter().any(Expr::has_volatile)
+            || repeatable_rows(right)? < SPAN_ROWS
+        {
+            return None;
+        }
+
+        let restricted = restrict(right.clone(), keys).filter(Expr::and(rest));
+        let read = columns_read(right, &with_read(needed, on));
+        let (once, whole) = (self.cost(&restricted, &read), self.cost(right, &read));
+        let pairs =
+            if has_equality(outer.rel, right, on) { 0.0 } else { outer.rows * estimate(right) };
+        let cost = outer.rows * (SPAN_ROWS + once);
+        (once * BATCHED_GAIN < whole && cost < whole + pairs * PAIR_COST)
+            .then_some((restricted, cost))
     }
 
     fn probe_table(
@@ -106,12 +179,22 @@ impl PhysicalPlanner<'_> {
         let mut get = get.clone();
         self.keep_usable(&mut get, &parts);
 
-        // How many rows lie between bounds is a guess, so an equality goes first.
+        // How many rows lie between bounds is a guess, so an equality goes first, unless it leaves many rows.
         let sides = Sides::new(outer.rel, right);
         let has_equality = on.iter().any(|part| sides.is_equality(part));
         let uses_on = |path: &AccessPath| path.found.used.iter().any(|at| *at >= filters.len());
         let mut paths = access_paths(&get, &parts, &with_read(needed, &parts));
-        paths.retain(|path| !(has_equality && uses_on(path) && is_by_bounds(&path.found.spec)));
+        let is_guess = |path: &AccessPath| {
+            uses_on(path)
+                && is_by_bounds(&path.found.spec)
+                && !path.found.used.iter().any(|at| sides.is_equality(&parts[*at]))
+        };
+        let crowd = (has_equality && paths.iter().any(is_guess))
+            .then(|| partners(outer.rel, right, on))
+            .filter(|rows| *rows > CROWDED_ROWS);
+        paths.retain(|path| {
+            !has_equality || !is_guess(path) || crowd.is_some() && !is_open(&path.found.spec)
+        });
         let access = Some(cheapest(&get, paths)).filter(uses_on)?;
 
         let (table, keys) = (table_rows(get.rows()), keys_of(&access));
@@ -122,8 +205,11 @@ impl PhysicalPlanner<'_> {
                 false => SPAN_ROWS,
             };
         // Without an equality, the alternative is to compare all pairs.
-        let alternative = table + if has_equality { 0.0 } else { outer.rows * table * PAIR_COST };
+        let crowd = crowd.filter(|_| is_guess(&access));
+        let pairs = if has_equality { crowd.unwrap_or(0.0) } else { table };
+        let alternative = table + outer.rows * pairs * PAIR_COST;
         let is_filtered = FILTERING_ROWS.contains(&outer.rows)
+            && crowd.is_none()
             && get.rows().is_some()
             && matches!(outer.kind, JoinKind::Inner | JoinKind::Semi)
             && on.iter().any(|part| sides.is_equality(part) && compares_integers(part));
@@ -197,6 +283,25 @@ impl PhysicalPlanner<'_> {
     }
 }
 
+fn has_equality(left: &LogicalPlan, right: &LogicalPlan, on: &[Expr]) -> bool {
+    let sides = Sides::new(left, right);
+    on.iter().any(|part| sides.is_equality(part))
+}
+
+/// The rows of all tables of a plan, if it may run again and again.
+fn repeatable_rows(rel: &LogicalPlan) -> Option<f64> {
+    let (mut joins, mut stored, mut locks) = (0, 0.0, false);
+    rel.visit(&mut |rel| match rel {
+        LogicalPlan::Join { .. } => joins += 1,
+        LogicalPlan::Get(get) => {
+            stored += table_rows(get.rows());
+            locks |= get.lock.is_some();
+        }
+        _ => {}
+    });
+    (joins <= JOINS_MAX && !locks && is_pure(rel)).then_some(stored)
+}
+
 /// How many keys or spans a left row has.
 fn keys_of(access: &AccessPath) -> f64 {
     let spec = &access.found.spec;
@@ -226,20 +331,7 @@ impl PhysicalPlanner<'_> {
         on: &[Expr],
         needed: &NeededColumns,
     ) -> Option<f64> {
-        let (mut joins, mut stored, mut locks) = (0, 0.0, false);
-        right.visit(&mut |rel| match rel {
-            LogicalPlan::Join { .. } => joins += 1,
-            LogicalPlan::Get(get) => {
-                stored += table_rows(get.rows());
-                locks |= get.lock.is_some();
-            }
-            _ => {}
-        });
-        if joins > JOINS_MAX
-            || outer.rows * POINT_ROWS * BATCHED_GAIN > stored
-            || locks
-            || !is_pure(right)
-        {
+        if outer.rows * POINT_ROWS * BATCHED_GAIN > repeatable_rows(right)? {
             return None;
         }
 
@@ -299,10 +391,8 @@ fn among_keys(
     new_column: &mut dyn FnMut(SqlType) -> ColId,
 ) -> Option<(Expr, ColId)> {
     let (op, a, b) = equality.as_binary().filter(|_| !equality.has_volatile())?;
-    let (left, right, op) = match sides.is_left(a) {
-        true => (a, b, functions::operator("=", op.right, op.left)?),
-        false => (b, a, op),
-    };
+    let (left, right) = if sides.is_left(a) { (a, b) } else { (b, a) };
+    let (left, op) = keyed(op, left, sides.is_left(a))?;
 
     let element = types::base_oid(left.ty.oid);
     let ty =

@@ -1,7 +1,8 @@
 //! Subqueries in expressions: a plan of their own, and what they need of the row around them.
 
-use super::join::is_hashable;
+use super::equality::{hash_keys, is_hashable};
 use super::{NeededColumns, PhysicalPlanner};
+use functions::postgres::is_hashable_operator;
 use plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use plan::logical::LogicalPlan;
 use plan::physical::{Awaited, Op, PhysicalPlan, SubPlan, SubPlanKind, Test};
@@ -212,11 +213,12 @@ impl PhysicalPlanner<'_> {
         let is_argument = |e: &Expr| e.columns().iter().all(|c| both[..args].contains(c));
         let is_column = |e: &Expr| e.columns().iter().all(|c| both[args..].contains(c));
         let pair = |part: &Expr| {
-            let (_, a, b) =
+            let (op, a, b) =
                 part.as_binary().filter(|(op, ..)| op.symbol == symbol && is_hashable(op))?;
+            let (first, second) = hash_keys(op, a, b);
             match (is_argument(a) && is_column(b), is_argument(b) && is_column(a)) {
-                (true, _) => Some((a.clone(), b.clone())),
-                (_, true) => Some((b.clone(), a.clone())),
+                (true, _) => Some((first, second)),
+                (_, true) => Some((second, first)),
                 _ => None,
             }
         };
@@ -236,8 +238,9 @@ impl PhysicalPlanner<'_> {
 
 /// True for a test that PostgreSQL answers from a hash table, if the subquery runs once.
 fn is_equality_test(kind: &SubqueryKind) -> bool {
-    let is_equality =
-        |part: &Expr| part.as_binary().is_some_and(|(op, ..)| op.symbol == "=" && is_hashable(op));
+    let is_equality = |part: &Expr| {
+        part.as_binary().is_some_and(|(op, ..)| op.symbol == "=" && is_hashable_operator(op))
+    };
     match kind {
         SubqueryKind::Any(test) => test.and_parts().iter().all(is_equality),
         other => matches!(other, SubqueryKind::Match { .. }),

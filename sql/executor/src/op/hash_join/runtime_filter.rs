@@ -156,14 +156,22 @@ fn is_looked_up(ty: SqlType) -> bool {
 /// The scans that a join key over the output of a node comes from.
 fn scans_of(node: &PhysicalPlan, key: &Expr) -> Vec<Place> {
     let mut places = Vec::new();
-    if let ExprKind::Slot(slot) = key.kind {
+    if let Some(slot) = uncast_slot(key) {
         find_scans(node, slot, &mut places);
     }
     places.retain(|place| match place.made {
         Some(_) => is_looked_up(key.ty),
-        None => is_integer(key.ty),
+        None => is_integer(key.ty) && key.as_slot().is_some(),
     });
     places
+}
+
+/// A slot, or one behind casts that change no value. All names of `information_schema` have a domain as their type.
+fn uncast_slot(key: &Expr) -> Option<usize> {
+    let ExprKind::Cast { arg, .. } = &key.kind else { return key.as_slot() };
+    let (from, to) = (types::base_oid(arg.ty.oid), key.ty.oid);
+    let is_same = from == to || matches!((from, to), (oid::NAME | oid::VARCHAR, oid::TEXT));
+    uncast_slot(arg).filter(|_| is_same && key.ty.typmod < 0)
 }
 
 /// Finds the scans whose column comes out of a node in this slot, where a row that is missing in the scan is

@@ -11,23 +11,22 @@ use types::{Datum, Interval, Numeric, SqlError, SqlResult, SqlState, compare, nu
 impl Partition<'_> {
     /// The rows of the frame that count: without what EXCLUDE leaves out, in up to three pieces.
     pub(super) fn pieces(&self, at: usize, env: &Env<'_>) -> SqlResult<Vec<(usize, usize)>> {
+        Ok(self.all_pieces(at, env)?.into_iter().filter(|(from, to)| from < to).collect())
+    }
+
+    /// The same with those that are empty, or end before they begin. Each moves forward from row to row.
+    pub(super) fn all_pieces(&self, at: usize, env: &Env<'_>) -> SqlResult<[(usize, usize); 3]> {
         let (from, to) = self.frame(at, env)?;
         let (first_peer, last_peer) = self.peers[at];
+        let (before, behind, none) =
+            ((from, to.min(first_peer)), (from.max(last_peer), to), (0, 0));
 
-        // Some of these pieces may end before they begin. They are left out below.
-        let pieces = match self.call.frame.exclude {
-            None => vec![(from, to)],
-            Some(Exclusion::CurrentRow) => vec![(from, to.min(at)), (from.max(at + 1), to)],
-            Some(Exclusion::Group) => {
-                vec![(from, to.min(first_peer)), (from.max(last_peer), to)]
-            }
-            Some(Exclusion::Ties) => vec![
-                (from, to.min(first_peer)),
-                (from.max(at), to.min(at + 1)),
-                (from.max(last_peer), to),
-            ],
-        };
-        Ok(pieces.into_iter().filter(|(from, to)| from < to).collect())
+        Ok(match self.call.frame.exclude {
+            None => [(from, to), none, none],
+            Some(Exclusion::CurrentRow) => [(from, to.min(at)), none, (from.max(at + 1), to)],
+            Some(Exclusion::Group) => [before, none, behind],
+            Some(Exclusion::Ties) => [before, (from.max(at), to.min(at + 1)), behind],
+        })
     }
 
     /// The rows of these pieces, one after the other.

@@ -1,5 +1,6 @@
 //! The values of window functions.
 
+use super::moving::is_moving;
 use super::{Boundary, Partition};
 use crate::state::{MEMORY_MAX, out_of_memory};
 use functions::EvalContext;
@@ -8,6 +9,7 @@ use plan::eval::values::has_null;
 use plan::eval::{Env, eval_condition, eval_row};
 use plan::logical::WindowFunction;
 use plan::physical::WindowNode;
+use std::ops::Range;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlState, SqlType, sqlstate};
 
@@ -76,16 +78,26 @@ impl Partition<'_> {
         positive(buckets, "ntile", sqlstate::INVALID_ARGUMENT_FOR_NTILE).map(Some)
     }
 
-    fn shifted(&self, at: usize, sign: i64, env: &Env<'_>) -> SqlResult<Datum> {
+    /// The row that `lag` or `lead` looks at. It may lie outside the partition.
+    pub(super) fn shifted_row(
+        &self,
+        at: usize,
+        sign: i64,
+        env: &Env<'_>,
+    ) -> SqlResult<Option<i64>> {
         // `lag(x)` looks at the row before.
         let offset = match self.call.args.len() {
             0 | 1 => 1,
             _ => match self.arg(1, at, env)? {
                 Datum::Int4(n) => i64::from(n),
-                _ => return Ok(Datum::Null),
+                _ => return Ok(None),
             },
         };
-        let wanted = at as i64 + sign * offset;
+        Ok(Some(at as i64 + sign * offset))
+    }
+
+    fn shifted(&self, at: usize, sign: i64, env: &Env<'_>) -> SqlResult<Datum> {
+        let Some(wanted) = self.shifted_row(at, sign, env)? else { return Ok(Datum::Null) };
         if wanted >= 0 && (wanted as usize) < self.count {
             return self.arg(0, wanted as usize, env);
         }
@@ -174,20 +186,24 @@ impl Partition<'_> {
     pub(super) fn aggregate(
         &self,
         function: &'static functions::Aggregate,
+        wanted: usize,
         out: &mut Vector,
         env: &Env<'_>,
     ) -> SqlResult<()> {
         let types: Vec<SqlType> = self.call.args.iter().map(|a| a.ty).collect();
         let context = env.context().typed(&types, self.call.ty);
+        if is_moving(function, &self.call.frame) {
+            return self.aggregate_moving(function, wanted, &context, out, env);
+        }
         if self.call.frame.exclude.is_some() {
-            return self.aggregate_anew(function, &context, out, env);
+            return self.aggregate_anew(function, wanted, &context, out, env);
         }
 
         let mut state = function.start();
         let mut done = (0, 0);
         let mut last: Option<Datum> = None;
         let mut held = 0;
-        for at in 0..self.count {
+        for at in 0..wanted {
             env.go_on(at)?;
             let (from, to) = self.frame(at, env)?;
             // A frame that only grows continues the state; any other starts anew.
@@ -196,9 +212,8 @@ impl Partition<'_> {
                 done = (from, from);
                 last = None;
             }
-            for row in done.1.max(from)..to {
-                env.go_on(row)?;
-                self.feed(function, state.as_mut(), row, &context, env)?;
+            if done.1 < to {
+                self.feed_all(function, state.as_mut(), done.1..to, &context, env)?;
                 last = None;
             }
             done = (from, to.max(from));
@@ -218,12 +233,13 @@ impl Partition<'_> {
     fn aggregate_anew(
         &self,
         function: &'static functions::Aggregate,
+        wanted: usize,
         context: &EvalContext<'_>,
         out: &mut Vector,
         env: &Env<'_>,
     ) -> SqlResult<()> {
         let mut held = 0;
-        for at in 0..self.count {
+        for at in 0..wanted {
             env.go_on(at)?;
             // What is left out moves with the row: nothing of the last state can be kept.
             let mut state = function.start();
@@ -232,6 +248,32 @@ impl Partition<'_> {
                 self.feed(function, state.as_mut(), row, context, env)?;
             }
             out.push(finish(state.as_ref(), &mut held, context)?);
+        }
+        Ok(())
+    }
+
+    /// Feeds consecutive rows; many at once if the arguments are plain columns.
+    fn feed_all(
+        &self,
+        function: &'static functions::Aggregate,
+        state: &mut dyn functions::AggState,
+        rows: Range<usize>,
+        context: &EvalContext<'_>,
+        env: &Env<'_>,
+    ) -> SqlResult<()> {
+        if rows.len() > 8 && function.strict && self.call.filter.is_none() {
+            let columns =
+                self.call.args.iter().map(|arg| Some(self.rows.columns[arg.as_slot()?].clone()));
+            if let Some(columns) = columns.collect::<Option<Vec<_>>>()
+                && state.update_all(&columns, self.first + rows.start..self.first + rows.end)?
+            {
+                return env.check_interrupted();
+            }
+        }
+
+        for row in rows {
+            env.go_on(row)?;
+            self.feed(function, state, row, context, env)?;
         }
         Ok(())
     }

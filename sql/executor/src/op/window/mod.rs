@@ -5,6 +5,8 @@
 
 mod frame;
 mod function;
+mod moving;
+mod streaming;
 mod volatile;
 
 use super::{Operator, Step, mismatch};
@@ -23,6 +25,7 @@ use plan::logical::{FrameBound, FrameUnit, WindowFunction};
 use plan::physical::{Op, PhysicalPlan, SortSlot, WindowNode};
 use std::ops::Range;
 use std::sync::Arc;
+use streaming::Stream;
 use types::{SqlResult, SqlType};
 use volatile::{VolatileCalls, is_volatile};
 
@@ -36,6 +39,8 @@ pub(super) struct WindowOp {
     last: Option<Stage>,
     /// In place of stages, for an input that is sorted already.
     counter: Option<Counter>,
+    /// The same for calls that do more than count.
+    stream: Option<Stream>,
 }
 
 /// Numbers sorted rows. It needs only the row before, so partitions take no memory.
@@ -61,13 +66,18 @@ impl Counter {
 
 impl WindowOp {
     pub(super) fn new(input: Box<dyn Operator>) -> WindowOp {
-        WindowOp { input, last: None, counter: None }
+        WindowOp { input, last: None, counter: None, stream: None }
     }
 }
 
 impl Step for WindowOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Window { input, calls, is_sorted, .. } = &node.op else { return mismatch() };
+        if *is_sorted && !calls.iter().all(only_counts) {
+            let stream =
+                self.stream.get_or_insert_with(|| Stream::new(Order::new(&calls[0], &input.types)));
+            return stream.next(calls, &mut self.input, input, cx).await;
+        }
         if *is_sorted {
             let Some(batch) = self.input.next(input, cx).await? else { return Ok(None) };
             let counter = self
@@ -192,7 +202,7 @@ impl Stage {
                 values.push(if is_volatile(call) {
                     null_column(rows.rows)
                 } else {
-                    Arc::new(compute(call, &rows, &begins, &state.env())?)
+                    Arc::new(compute(call, &rows, &begins, rows.rows, &state.env())?)
                 });
             }
             self.volatile = calls.iter().any(is_volatile).then(|| VolatileCalls::new(begins));
@@ -381,19 +391,24 @@ struct Partition<'a> {
     range: Option<RangeKeys>,
 }
 
-/// The values of a call for sorted rows of whole partitions.
+/// The values of a call for the first `wanted` of some sorted rows.
 fn compute(
     call: &WindowNode,
     rows: &Batch,
     begins: &[Boundary],
+    wanted: usize,
     env: &Env<'_>,
 ) -> SqlResult<Vector> {
     let mut out = Vector::for_type(call.ty.oid, rows.rows);
     let mut from = 0;
-    while from < rows.rows {
+    while from < wanted {
         let rest = begins[from + 1..].iter().position(|begins| *begins == Boundary::Partition);
         let to = rest.map_or(rows.rows, |rest| from + 1 + rest);
-        Partition::new(call, rows, from, &begins[from..to], env)?.run(&mut out, env)?;
+        Partition::new(call, rows, from, &begins[from..to], env)?.run(
+            to.min(wanted) - from,
+            &mut out,
+            env,
+        )?;
         from = to;
     }
     Ok(out)
@@ -414,16 +429,16 @@ impl<'a> Partition<'a> {
         Ok(Partition { call, rows, first, count: begins.len(), peers, groups, range })
     }
 
-    fn run(&self, out: &mut Vector, env: &Env<'_>) -> SqlResult<()> {
+    fn run(&self, wanted: usize, out: &mut Vector, env: &Env<'_>) -> SqlResult<()> {
         // An aggregate can keep its state from one row to the next.
         if let WindowFunction::Aggregate(function) = self.call.function {
-            return self.aggregate(function, out, env);
+            return self.aggregate(function, wanted, out, env);
         }
         if matches!(self.call.function, WindowFunction::Ntile) {
             return self.ntile(out, env);
         }
 
-        for at in 0..self.count {
+        for at in 0..wanted {
             env.go_on(at)?;
             out.push(self.value(at, env)?);
         }
