@@ -4,9 +4,10 @@
 //! LogicalPlan ─optimize─► LogicalPlan ─physical─► PhysicalPlan
 //! ```
 
+mod check;
 pub mod optimize;
 mod parameters;
 mod physical;
 
 pub use parameters::with_values;
-pub use physical::{PlanContext, Restriction, Test, plan, restrictions};
+pub use physical::{PlanContext, Restriction, Test, plan, plan_first_rows, restrictions};

@@ -22,12 +22,14 @@ mod unnest;
 pub use constants::constant_error;
 pub(crate) use distinct::groups;
 pub use estimate::{default_selectivity, estimate, expected_rows, table_rows, whole_rows};
+pub(crate) use estimate::{is_analyzed, partners};
 pub(crate) use join_order::orders_by_start;
 pub use leakproof::{is_leakproof, leaks};
 pub(crate) use restrict::restrict;
 pub use selectivity::{is_skewed, restriction_selectivity, selectivity};
 pub use unnest::decorrelate_lateral;
 
+use crate::check::Checker;
 use plan::computed::ComputedColumn;
 use plan::expr::Expr;
 use plan::logical::LogicalPlan;
@@ -53,18 +55,27 @@ impl Optimizer<'_> {
         rel: LogicalPlan,
         partial: Vec<ComputedColumn>,
     ) -> SqlResult<LogicalPlan> {
+        let checker = Checker::new(&rel, &self.columns);
+
         // WITH queries come first, so that all other rewrites reach what they read.
         let mut rel = cte::inline(rel, &self.columns);
+        checker.after("inline", &rel);
         self.fold(&mut rel);
+        checker.after("fold", &rel);
         self.go_on()?;
 
         ors::take_out(&mut rel);
+        checker.after("ors", &rel);
         partial_columns::substitute(&mut rel, partial, self.settings);
+        checker.after("partial_columns", &rel);
         prune_columns::prune(&mut rel);
+        checker.after("prune_columns", &rel);
         shared_effects::share(&mut rel);
+        checker.after("shared_effects", &rel);
         let rel = unnest::unnest(rel);
+        checker.after("unnest", &rel);
         self.go_on()?;
-        Ok(settle(rel))
+        Ok(settle(rel, &checker))
     }
 
     /// Fails once the statement should end: large plans take a while.
@@ -78,12 +89,20 @@ impl Optimizer<'_> {
 }
 
 /// Moves conditions down, orders joins and computes late what can wait, in a plan and in the subqueries of its expressions.
-fn settle(rel: LogicalPlan) -> LogicalPlan {
-    let mut rel = join_order::reorder(filters::push(rel, Vec::new()));
+fn settle(rel: LogicalPlan, checker: &Checker) -> LogicalPlan {
+    let rel = filters::push(rel, Vec::new());
+    checker.after("filters", &rel);
+    let mut rel = join_order::reorder(rel);
+    checker.after("join_order", &rel);
     run_condition::limit_windows(&mut rel);
+    checker.after("run_condition", &rel);
+
     let mut rel = postpone_projection::postpone(rel);
+    checker.after("postpone_projection", &rel);
     decorrelate::decorrelate_indexed(&mut rel);
+    checker.after("decorrelate", &rel);
     settle_expressions(&mut rel);
+    checker.after("subqueries", &rel);
     rel
 }
 
@@ -95,5 +114,6 @@ fn settle_expressions(rel: &mut LogicalPlan) {
 }
 
 fn settle_subqueries(expr: &mut Expr) {
-    expr.subqueries_mut(&mut |sub| sub.rel = settle(sub.rel.take()));
+    // They are checked with the plan around them.
+    expr.subqueries_mut(&mut |sub| sub.rel = settle(sub.rel.take(), &Checker::default()));
 }

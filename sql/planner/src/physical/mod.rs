@@ -38,6 +38,7 @@ mod write;
 pub use restrictions::{Restriction, Test, restrictions};
 pub(crate) use restrictions::{column_of, key_compatible};
 
+use crate::check::malformed_operator;
 use crate::optimize::{Optimizer, estimate};
 use crate::parameters;
 use plan::expr::parts::read_by;
@@ -68,6 +69,15 @@ pub struct PlanContext<'a> {
 
 /// Makes a plan that can be run any number of times.
 pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan> {
+    plan_first_rows(bound, None, planner)
+}
+
+/// The same for a reader that is expected to stop after so many rows. The plan can still give all.
+pub fn plan_first_rows(
+    bound: BoundStatement,
+    first_rows: Option<f64>,
+    planner: &PlanContext<'_>,
+) -> SqlResult<Plan> {
     let PlanContext { settings, catalog } = *planner;
     let mut optimizer = Optimizer { columns: bound.columns, settings, catalog };
     let rel = optimizer.optimize(bound.rel, bound.partial_columns)?;
@@ -79,12 +89,10 @@ pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan>
 
     let wanted: Vec<ColId> = bound.output.iter().map(|(id, _)| *id).collect();
     let needed = wanted.iter().copied().collect();
-    let rel = match bound.is_cursor && is_pure(&rel) {
-        true => {
-            let rows = estimate(&rel) * CURSOR_FRACTION;
-            lower.for_first_rows(rel, rows, &needed)
-        }
-        false => rel,
+    let rel = match first_rows.or_else(|| bound.is_cursor.then(|| estimate(&rel) * CURSOR_FRACTION))
+    {
+        Some(rows) if is_pure(&rel) => lower.for_first_rows(rel, rows, &needed),
+        _ => rel,
     };
     let root = lower.rel(rel, &needed)?;
 
@@ -94,6 +102,7 @@ pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan>
     } else {
         lower.arrange(root, &wanted)
     };
+    debug_assert_eq!(malformed_operator(&root, &lower.awaited), None);
 
     // The writes of the statement are known only now that all of it is lowered.
     let row_by_row = lower.is_row_by_row();

@@ -19,15 +19,20 @@ use plan::logical::{FunctionScan, FunctionSource, LogicalPlan};
 use plan::{Batch, BoundStatement, Command, HostFunction, Plan};
 use std::collections::VecDeque;
 use std::ops::Deref;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use types::{Datum, Settings, SqlError, SqlResult, SqlType};
+
+/// A query that is expected to give no more rows gets no plan of its own for the first one.
+const FEW_ROWS: f64 = 20.0;
 
 /// A plan with what a session has to know of it. It belongs to no session.
 pub struct PlannedStatement {
     pub plan: Arc<Plan>,
-    /// What custom plans are made of, if it has parameters and reads tables.
+    /// What custom plans are made of, if it has parameters and reads tables, or may gain from the next field.
     pub(super) bound: Option<BoundStatement>,
+    /// The plan for a reader that wants only the first row, once there was one; `None` if it is the usual plan.
+    pub(super) first_row: OnceLock<Option<Arc<Plan>>>,
     /// For EXPLAIN EXECUTE: the arguments, which are the parameters of each run.
     pub(super) arguments: Option<Arc<[Datum]>>,
     /// Result columns; `None` for writes without RETURNING.
@@ -224,10 +229,32 @@ impl CachedPlan {
         params: Arc<[Datum]>,
         settings: Settings,
     ) -> Run {
+        self.start_for(false, params, settings)
+    }
+
+    /// Begins a run of a query that ends after so many rows: SELECT INTO, or the value of a function.
+    pub(crate) fn start_limited(
+        self: &Arc<Self>,
+        rows: usize,
+        params: Arc<[Datum]>,
+        settings: Settings,
+    ) -> SqlResult<Run> {
+        self.check()?;
+        let mut run = self.start_for(self.plan.root.rows > FEW_ROWS, params, settings);
+        run.execution.stop_after(rows);
+        Ok(run)
+    }
+
+    fn start_for(
+        self: &Arc<Self>,
+        wants_first: bool,
+        params: Arc<[Datum]>,
+        settings: Settings,
+    ) -> Run {
         let (mut settings, host) = (settings, self.view.for_functions());
         settings.names = Some(types::Names(host.clone()));
         let params = self.arguments.clone().unwrap_or(params);
-        let custom = self.custom_plan(&params, &settings);
+        let custom = self.custom_plan(wants_first, &params, &settings);
 
         let context = executor::Context { host, settings: settings.clone() };
         let execution = executor::start(custom.as_ref().unwrap_or(&self.plan), params, context);
@@ -241,20 +268,65 @@ impl CachedPlan {
         }
     }
 
-    /// A plan for these values, where they matter.
-    fn custom_plan(&self, params: &[Datum], settings: &Settings) -> Option<Arc<Plan>> {
-        let (bound, shared) = (self.bound.as_ref()?, &self.view.shared);
-        let forced = shared.guc.lock().derived().custom_plans;
-        if !forced.unwrap_or(self.plan.values_matter) {
+    /// A plan for these values, where they matter, or for the first row.
+    fn custom_plan(
+        &self,
+        wants_first: bool,
+        params: &[Datum],
+        settings: &Settings,
+    ) -> Option<Arc<Plan>> {
+        let bound = self.bound.as_ref()?;
+        let forced = self.view.shared.guc.lock().derived().custom_plans;
+        if !params.is_empty() && forced.unwrap_or(self.plan.values_matter) {
+            return self.replan(bound, wants_first, params, settings);
+        }
+        if !wants_first {
             return None;
         }
 
+        if self.first_row.get().is_none() {
+            // Planning may pause, so other sessions must not wait for it. If it was interrupted, the next run tries again.
+            let plan = match has_slow_start(&bound.rel) {
+                true => Some(self.replan(bound, true, &[], settings)?),
+                false => None,
+            };
+            self.first_row.get_or_init(|| plan);
+        }
+        self.first_row.get()?.clone()
+    }
+
+    fn replan(
+        &self,
+        bound: &BoundStatement,
+        wants_first: bool,
+        params: &[Datum],
+        settings: &Settings,
+    ) -> Option<Arc<Plan>> {
         // The generic plan meets the same errors, but only if a row gets to them.
-        let context = planner::PlanContext { settings, catalog: &*self.view };
-        let plan = || planner::plan(planner::with_values(bound, params), &context);
+        let (shared, context) =
+            (&self.view.shared, planner::PlanContext { settings, catalog: &*self.view });
+        let plan = || {
+            planner::plan_first_rows(
+                planner::with_values(bound, params),
+                wants_first.then_some(1.0),
+                &context,
+            )
+        };
         let plan = with_waiter(shared.clone(), || plan::walk::deep(plan)).ok()?;
         plan.fails.is_none().then(|| Arc::new(plan))
     }
+}
+
+/// Whether the plan for all rows may read many before it gives the first.
+pub(super) fn has_slow_start(rel: &LogicalPlan) -> bool {
+    let mut found = false;
+    rel.visit(&mut |rel| {
+        found |= matches!(
+            rel,
+            LogicalPlan::Sort { .. } | LogicalPlan::Join { .. } | LogicalPlan::Window { .. }
+        );
+    });
+    found
 }
 
 impl Run {

@@ -2,7 +2,7 @@
 
 pub use super::cached_plan::CachedPlan;
 pub(crate) use super::cached_plan::{PlannedStatement, Run};
-use super::cached_plan::{locked_tables, read_tables, runs_code, written_tables};
+use super::cached_plan::{has_slow_start, locked_tables, read_tables, runs_code, written_tables};
 use super::executed::{explained, explains_execute};
 use crate::access::RequiredPrivileges;
 use crate::common::sink::Field;
@@ -172,8 +172,9 @@ fn plan_bound(
         std::mem::take(&mut bound.accesses),
         std::mem::take(&mut bound.functions),
     );
-    let kept = (!param_types.is_empty() && !read.is_empty() && is_small(&bound.rel))
-        .then(|| bound.clone());
+    let may_replan =
+        !param_types.is_empty() || command == Command::Select && has_slow_start(&bound.rel);
+    let kept = (may_replan && !read.is_empty() && is_small(&bound.rel)).then(|| bound.clone());
     let planner = planner::PlanContext { settings, catalog: noting };
     let plan = with_waiter(view.shared.clone(), || planner::plan(bound, &planner))?;
 
@@ -184,6 +185,7 @@ fn plan_bound(
     let statement = PlannedStatement {
         plan: Arc::new(plan),
         bound: kept,
+        first_row: Default::default(),
         arguments: None,
         fields,
         params: param_types.iter().map(|ty| ty.oid).collect(),

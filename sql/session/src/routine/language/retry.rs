@@ -134,14 +134,15 @@ impl<'a> NestedRun<'a> {
         // A loop over short statements has to end when the client cancels it.
         self.shared.interrupted().map_or(Ok(()), Err)?;
         self.transaction.txn.next_in_function(self.is_volatile);
-        let mut run = planned.start(self.params.clone(), self.settings.clone())?;
-        run.may_read_ahead = self.is_volatile;
-        if self.limit < usize::MAX
+        let (params, settings) = (self.params.clone(), self.settings.clone());
+        let is_limited = self.limit < usize::MAX
             && planned.command == Command::Select
-            && !planned.plan.writes_aside
-        {
-            run.execution.stop_after(self.limit);
-        }
+            && !planned.plan.writes_aside;
+        let mut run = match is_limited {
+            true => planned.start_limited(self.limit, params, settings)?,
+            false => planned.start(params, settings)?,
+        };
+        run.may_read_ahead = self.is_volatile;
 
         let mut rows = Vec::new();
         while let Some(more) = next_rows(self.shared, self.transaction, &mut run).await? {
