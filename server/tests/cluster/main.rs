@@ -38,6 +38,7 @@ mod http;
 mod ignored;
 mod import;
 mod interleaved;
+mod join_work;
 mod kept_directory;
 mod large_transactions;
 mod ledger;

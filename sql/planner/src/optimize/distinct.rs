@@ -46,9 +46,39 @@ fn of_column(rel: &LogicalPlan, column: ColId) -> Option<f64> {
         | LogicalPlan::Distinct { input, .. }
         | LogicalPlan::Lock { input, .. } => of_column(input, column),
         LogicalPlan::With { body, .. } => of_column(body, column),
-        // For example, a UNION has values of two columns, which may be the same ones.
+        LogicalPlan::SetOp(op) if op.is_union_all() => {
+            of_branches(rel, column).map(|(values, _)| values)
+        }
         _ => None,
     }
+}
+
+/// The same for partitions and UNION ALL, and whether hardly any value repeats. If none does within a branch, none is
+/// expected to between them. Otherwise all are expected to have the same ones.
+fn of_branches(rel: &LogicalPlan, column: ColId) -> Option<(f64, bool)> {
+    if let LogicalPlan::SetOp(op) = rel
+        && op.is_union_all()
+    {
+        let at = op.columns.iter().position(|id| *id == column)?;
+        let left = deep(|| of_branches(&op.left, op.left_columns[at]))?;
+        let right = deep(|| of_branches(&op.right, op.right_columns[at]))?;
+        return Some(if left.1 && right.1 {
+            (left.0 + right.0, true)
+        } else {
+            (left.0.max(right.0), false)
+        });
+    }
+
+    let mut rows = 0.0_f64;
+    rel.visit(&mut |rel| {
+        if let LogicalPlan::Get(get) = rel {
+            rows = rows.max(table_rows(get.rows()));
+        }
+    });
+
+    // An empty partition has no statistics of its columns.
+    let values = of_column(rel, column).or((rows == 1.0).then_some(1.0))?;
+    Some((values, values >= 0.9 * rows))
 }
 
 /// The same for a column of a stored table.

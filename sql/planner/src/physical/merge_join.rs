@@ -3,6 +3,7 @@
 use super::equality::hash_keys;
 use super::goal::{ascending, driven_fraction};
 use super::join::{Sides, joined_columns, output_columns};
+use super::nearest::has_open_search;
 use super::order::sort_slots;
 use super::{NeededColumns, PhysicalPlanner, column_of, with_read};
 use crate::optimize::{estimate, is_analyzed};
@@ -61,7 +62,9 @@ fn equates(sides: &Sides, part: &Expr, (left, right): (&SortKey, &SortKey)) -> b
 /// Whether sorting both sides beats comparing all pairs. It reads all left rows, which must not show.
 pub(super) fn is_worth_sorting(left: &LogicalPlan, right: &LogicalPlan) -> bool {
     let most = if is_analyzed(left) && is_analyzed(right) { PAIRS_MAX } else { GUESSED_PAIRS_MAX };
-    let mut has_order = false;
+
+    // A search for nearest values belongs to the next sort above it.
+    let mut has_order = has_open_search(left) || has_open_search(right);
     left.visit(&mut |rel| has_order |= matches!(rel, LogicalPlan::Sort { .. }));
 
     // Queries count on the order of a sorted subquery.

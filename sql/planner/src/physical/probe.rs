@@ -10,6 +10,7 @@ use super::access_path::{AccessPath, access_paths, cheapest};
 use super::cost::{PAIR_COST, columns_read};
 use super::equality::keyed;
 use super::join::{Sides, output_columns};
+use super::nearest::has_open_search;
 use super::search::searched_for_each;
 use super::{NeededColumns, PhysicalPlanner, with_read};
 use crate::optimize::{estimate, partners, restrict, table_rows};
@@ -149,6 +150,7 @@ impl PhysicalPlanner<'_> {
         let (keys, rest): (Vec<Expr>, Vec<Expr>) =
             on.iter().cloned().partition(|part| sides.comparison(part).is_some_and(compares));
         if keys.is_empty()
+            || has_open_search(right)
             || on.iter().any(Expr::has_volatile)
             || repeatable_rows(right)? < SPAN_ROWS
         {
