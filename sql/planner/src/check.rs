@@ -256,7 +256,8 @@ mod tests {
         assert_eq!(broken(join(false)), [Invariant::Columns]);
         assert_eq!(broken(LogicalPlan::Unit), [Invariant::Columns]);
         assert_eq!(broken(values().filter(Expr::column(id, SqlType::INT4))), [Invariant::Types]);
-        let lost = LogicalPlan::CteRef { cte: 0, name: "w".into(), columns: vec![(id, 0)] };
+        let lost =
+            LogicalPlan::CteRef { cte: 0, name: "w".into(), columns: vec![(id, 0)], rows: None };
         assert_eq!(broken(lost), [Invariant::Ctes]);
     }
 }

@@ -273,7 +273,10 @@ impl Binder<'_> {
 
         let item = Item::new(alias.to_owned(), visible);
         self.record_reference(|| Source::Cte(name.to_owned()), table_alias, &item, None);
-        Ok(Some((LogicalPlan::CteRef { cte: entry.cte, name: name.to_owned(), columns }, item)))
+        Ok(Some((
+            LogicalPlan::CteRef { cte: entry.cte, name: name.to_owned(), columns, rows: None },
+            item,
+        )))
     }
 
     /// Columns for a reference to a WITH query, with their places in its rows, and what names see

@@ -34,8 +34,8 @@ pub enum LogicalPlan {
     Values { columns: Vec<ColId>, rows: Vec<Vec<Expr>> },
     /// A function in FROM.
     Function(FunctionScan),
-    /// A reference to a WITH query that is computed once.
-    CteRef { cte: usize, name: String, columns: Vec<(ColId, usize)> },
+    /// A reference to a WITH query that is computed once. `rows`: the planner's estimate.
+    CteRef { cte: usize, name: String, columns: Vec<(ColId, usize)>, rows: Option<f64> },
     /// Rows for which the condition is true.
     Filter { input: Box<LogicalPlan>, predicate: Expr },
     /// Exactly these columns.

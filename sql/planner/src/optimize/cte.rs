@@ -8,6 +8,7 @@
 //! It does not hold for a query that is read twice (it is computed once), that writes or calls something
 //! volatile, or that refers to itself, nor for the first ones of a very long chain.
 
+use super::estimate::{UNKNOWN_CTE_ROWS, estimate, is_analyzed};
 use plan::ColumnMeta;
 use plan::expr::{Expr, ExprKind};
 use plan::logical::{Cte, LogicalPlan};
@@ -83,6 +84,36 @@ fn replace(rel: &mut LogicalPlan, moved: &mut BTreeMap<usize, Cte>, metas: &[Col
         };
         let exprs = columns.iter().map(|(id, at)| (*id, column(*at))).collect();
         *r = LogicalPlan::Project { input: Box::new(found.rel), exprs };
+    });
+}
+
+/// Estimates would overflow in a chain of queries that each join the one before to itself.
+const ROWS_MAX: f64 = 1e12;
+
+/// Tells the references to WITH queries how many rows to expect. `sizes`: of the queries around the plan.
+pub(super) fn note_sizes(rel: &mut LogicalPlan, sizes: &mut BTreeMap<usize, f64>) {
+    deep(|| match rel {
+        LogicalPlan::CteRef { cte, rows, .. } => *rows = sizes.get(&*cte).copied().or(*rows),
+        LogicalPlan::With { ctes, body } => {
+            for cte in ctes {
+                note_sizes(&mut cte.rel, sizes);
+
+                // A mere guess must not make a join give up its index. The number of rounds is one, too.
+                let most = if is_analyzed(&cte.rel) { ROWS_MAX } else { UNKNOWN_CTE_ROWS };
+                if !matches!(cte.rel, LogicalPlan::Recursive(_)) {
+                    sizes.insert(cte.cte, estimate(&cte.rel).min(most).max(1.0));
+                }
+            }
+            note_sizes(body, sizes);
+        }
+        _ => {
+            if !sizes.is_empty() {
+                rel.own_exprs_mut(&mut |expr| {
+                    expr.subqueries_mut(&mut |sub| note_sizes(&mut sub.rel, sizes))
+                });
+            }
+            rel.inputs_mut(&mut |input| note_sizes(input, sizes));
+        }
     });
 }
 

@@ -17,6 +17,9 @@ use types::{Datum, SqlType};
 /// Rows of a table that was never analysed.
 const UNKNOWN_ROWS: f64 = 1000.0;
 
+/// Rows of a WITH query whose size is not known.
+pub(super) const UNKNOWN_CTE_ROWS: f64 = 100.0;
+
 /// The candidates that are expected of a search for nearest vectors.
 const NEAREST_ROWS: f64 = 30.0;
 
@@ -29,7 +32,7 @@ pub fn estimate(rel: &LogicalPlan) -> f64 {
         LogicalPlan::Values { rows, .. } => rows.len() as f64,
         // These sizes are known only when the statement runs, so they are guessed.
         LogicalPlan::Function(scan) => function_rows(scan).unwrap_or(100.0).max(1.0),
-        LogicalPlan::CteRef { .. } => 100.0,
+        LogicalPlan::CteRef { rows, .. } => rows.unwrap_or(UNKNOWN_CTE_ROWS),
         LogicalPlan::Filter { input, predicate } if predicate.and_parts().iter().any(is_search) => {
             filtered(input, predicate).min(NEAREST_ROWS)
         }

@@ -36,6 +36,7 @@ use plan::logical::LogicalPlan;
 use plan::simplify::fold;
 use plan::walk::deep;
 use plan::{CatalogView, ColumnMeta};
+use std::collections::BTreeMap;
 use types::{Settings, SqlResult};
 
 /// What rewrites need to know, and the columns of the statement, to which they add.
@@ -90,8 +91,9 @@ impl Optimizer<'_> {
 
 /// Moves conditions down, orders joins and computes late what can wait, in a plan and in the subqueries of its expressions.
 fn settle(rel: LogicalPlan, checker: &Checker) -> LogicalPlan {
-    let rel = filters::push(rel, Vec::new());
+    let mut rel = filters::push(rel, Vec::new());
     checker.after("filters", &rel);
+    cte::note_sizes(&mut rel, &mut BTreeMap::new());
     let mut rel = join_order::reorder(rel);
     checker.after("join_order", &rel);
     run_condition::limit_windows(&mut rel);

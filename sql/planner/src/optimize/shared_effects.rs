@@ -93,6 +93,6 @@ impl Sharer {
             }
         });
         let columns = columns.into_iter().zip(0..).collect();
-        *rel = LogicalPlan::CteRef { cte: cte.cte, name: cte.name.clone(), columns };
+        *rel = LogicalPlan::CteRef { cte: cte.cte, name: cte.name.clone(), columns, rows: None };
     }
 }

@@ -291,7 +291,7 @@ impl PhysicalPlanner<'_> {
             LogicalPlan::Barrier { input } => self.rel(*input, needed),
             LogicalPlan::Values { columns, rows: values } => self.values(columns, values, rows),
             LogicalPlan::Function(scan) => self.function_scan(scan, rows),
-            LogicalPlan::CteRef { cte, name, columns } => {
+            LogicalPlan::CteRef { cte, name, columns, .. } => {
                 Ok(self.cte_scan(cte, name, columns, needed, rows))
             }
             LogicalPlan::Project { input, exprs } => self.project(*input, exprs, needed, rows),
