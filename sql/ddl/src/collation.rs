@@ -141,9 +141,11 @@ impl Ddl<'_> {
             let rules =
                 table.column(key.column).and_then(|column| view.order_of(key.collation, column.ty));
             let class = operator_class_name(index.class(place))
-                .map(|(_, name)| name)
+                .map(|(name, _)| name)
                 .filter(|name| name.ends_with("_pattern_ops"));
-            if rules.is_some_and(|rules| !rules.is_deterministic()) {
+
+            // An index that an earlier release has accepted stays.
+            if rules.is_some_and(|rules| !rules.is_deterministic()) && key.rules() != rules {
                 let what = class.as_ref().map(|class| format!("operator class \"{class}\""));
                 if let Some(what) = what
                     .or_else(|| index.is_exclusion().then(|| "exclusion constraints".to_owned()))

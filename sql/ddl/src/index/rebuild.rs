@@ -140,6 +140,7 @@ impl Ddl<'_> {
         table.next_index = id + 1;
 
         Box::pin(self.choose_columns(table, &mut index)).await?;
+        index.columns = self.order_keys(table, &index)?;
         index.has_search_keys = self.has_search_keys(index.method);
         index.quantizer = Box::pin(self.train(table, &index)).await?;
         Ok(Index { id, state, ..index })
