@@ -125,6 +125,12 @@ pub fn range_span(
 /// Bytes that end a search key.
 const KEY_END_BYTES: usize = 2;
 
+/// The search key in an entry.
+pub fn search_key(entry: &Key) -> Option<Vec<u8>> {
+    let (_, _, rest) = layout::split_key(entry)?;
+    KeyReader::new(rest.get(1..)?).bytes().ok()
+}
+
 /// The key of the row that an entry belongs to.
 pub fn row_key(table: &Table, entry: &Key) -> Option<Key> {
     let (_, index, rest) = layout::split_key(entry)?;

@@ -1,42 +1,51 @@
-//! Indexes on expressions. What such an index holds is a hidden column of the table; a query that
-//! filters or sorts by the expression reads that column, so that the planner finds the index.
+//! What the planner is told of a table beside its columns: the expressions of its indexes and statistics.
 
 use crate::Binder;
 use crate::scope::{Item, Scope};
-use plan::computed::{ComputedColumn, use_computed};
 use plan::expr::{ColId, Expr};
-use plan::logical::LogicalPlan;
+use plan::logical::Get;
 use schema::descriptor::Table;
+use std::sync::Arc;
 use types::SqlResult;
 
 impl Binder<'_> {
-    /// Notes the expressions of a table reference that have a column. `columns`: what the reference
-    /// reads, with positions in the table.
-    pub(crate) fn note_computed(
+    /// The scan of a table. `columns`: all that are not dropped, with their positions.
+    pub(crate) fn table_scan(
+        &mut self,
+        table: &Arc<Table>,
+        alias: &str,
+        columns: Vec<(ColId, usize)>,
+    ) -> SqlResult<Get> {
+        Ok(Get {
+            statistics: self.context.catalog.statistics(table),
+            predicates: self.index_predicates(table, &columns)?,
+            computed: self.indexed_expressions(table, &columns)?,
+            ..Get::new(table.clone(), alias.to_owned(), columns)
+        })
+    }
+
+    fn indexed_expressions(
         &mut self,
         table: &Table,
-        item: &Item,
         columns: &[(ColId, usize)],
-    ) -> SqlResult<()> {
-        // Notes and records are about the text of the query alone, which is not run.
-        if self.is_only_described() {
-            return Ok(());
+    ) -> SqlResult<Vec<(ColId, Expr)>> {
+        // A text that is only kept or printed needs no index.
+        if self.is_kept() {
+            return Ok(Vec::new());
         }
 
         // An indexed expression has a hidden column, which holds its value.
         // Rows have it for certain only where an index on it may be read.
         let is_read =
             |id| table.indexes.iter().any(|index| index.is_readable() && index.has_column(id));
+        let mut out = Vec::new();
         for computed in table.computed_columns().filter(|computed| is_read(computed.id)) {
-            let Some(position) = table.position(computed.id) else { continue };
-            let found = columns.iter().find(|(_, at)| *at == position);
+            let found = columns.iter().find(|(_, at)| table.columns[*at].id == computed.id);
             let (Some((column, _)), Some(text)) = (found, &computed.generated) else { continue };
-            let scope = Scope::of(vec![item.clone()]);
-            let expr = self.table_expression(text, &scope)?;
-            self.computed.push((expr, *column));
-            self.partial_columns.extend(computed.is_partial.then_some(*column));
+            let scope = Scope::of(vec![Item::of_table(table, columns)]);
+            out.push((*column, self.table_expression(text, &scope)?));
         }
-        Ok(())
+        Ok(out)
     }
 
     /// The expressions of the table's statistics objects, by which conditions on them are recognised.
@@ -54,16 +63,5 @@ impl Binder<'_> {
 
         // Without them the estimate is another one, and the query runs all the same.
         bound.collect::<SqlResult<_>>().unwrap_or_default()
-    }
-
-    /// Reads the columns in place of the expressions. Returns the partial ones, about which the planner decides.
-    pub(crate) fn use_computed(&self, rel: &mut LogicalPlan) -> Vec<ComputedColumn> {
-        let (partial, whole): (Vec<_>, Vec<_>) = self
-            .computed
-            .iter()
-            .cloned()
-            .partition(|(_, column)| self.partial_columns.contains(column));
-        use_computed(rel, &whole);
-        partial
     }
 }

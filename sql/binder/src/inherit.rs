@@ -14,7 +14,6 @@ use crate::query::{BoundQuery, with_columns};
 use crate::scope::Item;
 use plan::expr::ColId;
 use plan::logical::{Get, LogicalPlan, SetOp, SetOpKind};
-use plan::partition::Limits;
 use schema::descriptor::Table;
 use sqlparser::ast::TableInheritance;
 use std::sync::Arc;
@@ -101,27 +100,19 @@ impl Binder<'_> {
         table: Arc<Table>,
     ) -> SqlResult<Branch> {
         let columns = self.branch_columns(get, shown, &table)?;
-        self.note_limits(&table, &columns)?;
 
         let oid = self.new_column("tableoid", SqlType::OID);
         let key = self.new_row_key();
-        let ids = columns.iter().map(|(column, _)| *column).chain([oid, key]).collect();
-        let scan = Get {
-            alias: table.name.clone(),
-            statistics: self.context.catalog.statistics(&table),
-            expressions: Vec::new(),
-            predicates: self.index_predicates(&table, &columns)?,
-            columns,
-            row_key: Some(key),
-            lock: None,
-            goal: None,
-            table: table.clone(),
-        };
+        let ids =
+            columns[..shown.len()].iter().map(|(column, _)| *column).chain([oid, key]).collect();
+        let mut scan = Get { row_key: Some(key), ..self.table_scan(&table, &table.name, columns)? };
+        scan.partition = self.partition_levels(&table, &scan)?;
+
         let value = oid_constant(table.oid);
         Ok((with_columns(LogicalPlan::Get(scan), vec![(oid, value)]), ids))
     }
 
-    /// Columns for one table's rows under another one's names, with their places in that table.
+    /// The columns of a table with their places: first those that another one shows, then the rest, which indexes may need.
     fn branch_columns(
         &mut self,
         get: &Get,
@@ -141,42 +132,13 @@ impl Binder<'_> {
             self.meta_mut(column).collation = self.declared_collation(wanted.collation, wanted.ty);
             columns.push((column, here));
         }
+
+        for (here, own) in table.columns.iter().enumerate() {
+            if !own.is_dropped && columns.iter().all(|(_, at)| *at != here) {
+                columns.push((self.table_column(table, own, &own.name, &table.name), here));
+            }
+        }
         Ok(columns)
-    }
-
-    /// Notes what columns of a partition can hold, by the bounds of all partitioned tables above it.
-    pub(crate) fn note_limits(
-        &mut self,
-        table: &Arc<Table>,
-        columns: &[(ColId, usize)],
-    ) -> SqlResult<()> {
-        for (name, limits) in self.limits_of(table)? {
-            if let Some((column, _)) =
-                columns.iter().find(|(_, at)| table.columns[*at].name == name)
-            {
-                self.meta_mut(*column).limits.get_or_insert(limits);
-            }
-        }
-        Ok(())
-    }
-
-    /// The same by the names of the columns, the nearest bound first.
-    pub(crate) fn limits_of(&self, table: &Arc<Table>) -> SqlResult<Vec<(String, Arc<Limits>)>> {
-        let (mut lower, mut out) = (table.clone(), Vec::new());
-        while let Some(bound) = &lower.bound {
-            let Some(parent) = self.parent_of(&lower) else { break };
-            let Some(key) = &parent.partition_key else { break };
-
-            // Only the first part of a key has limits of its own. The others count where the first
-            // ones are equal to those of the bound.
-            if let Some(part) = key.parts.first().and_then(|part| parent.column(part.column)) {
-                out.extend(
-                    Limits::new(bound, key)?.map(|limits| (part.name.clone(), Arc::new(limits))),
-                );
-            }
-            lower = parent;
-        }
-        Ok(out)
     }
 
     /// The partitioned table that a partition belongs to.

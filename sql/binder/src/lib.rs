@@ -123,10 +123,6 @@ pub struct Binder<'a> {
     sources: &'a [schema::ViewSource],
     /// How the query was written, where it is to be printed.
     recorder: Option<deparse::record::Recorder>,
-    /// Expressions that a column of a table in sight holds: those with an index.
-    computed: Vec<(Expr, ColId)>,
-    /// Those of their columns that only some rows have.
-    partial_columns: Vec<ColId>,
     /// The parameters of the function whose body is bound.
     parameters: Option<Parameters>,
     /// Those that the body has used so far, one entry a use.
@@ -198,8 +194,6 @@ impl<'a> Binder<'a> {
             facts: TableFacts::default(),
             marks: Vec::new(),
             partitions: Vec::new(),
-            computed: Vec::new(),
-            partial_columns: Vec::new(),
             literals: rustc_hash::FxHashMap::default(),
             notes: None,
             sources: &[],

@@ -57,9 +57,6 @@ impl<'a> Binder<'a> {
         self.check_marks()?;
 
         self.apply_collations(&mut rel)?;
-
-        // Conditions on indexed expressions read the columns that hold these.
-        let partial_columns = self.use_computed(&mut rel);
         self.add_security_quals(&mut rel);
         self.apply_user_orderings(&mut rel);
         self.settle_params()?;
@@ -72,7 +69,6 @@ impl<'a> Binder<'a> {
             params: std::mem::take(&mut self.params),
             command,
             columns: std::mem::take(&mut self.columns),
-            partial_columns,
             explain: None,
             accesses,
             functions,

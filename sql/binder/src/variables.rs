@@ -86,7 +86,6 @@ pub fn bind_part(
     functions.extend(called);
 
     Ok(BoundStatement {
-        partial_columns: Vec::new(),
         is_cursor: false,
         rel,
         output: vec![(column, meta)],

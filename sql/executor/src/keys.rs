@@ -3,20 +3,15 @@
 use base::codec::Direction;
 use base::{Key, Span, layout};
 use bytes::{Bytes, BytesMut};
+use plan::bounds::{as_bound, equal_times, is_other_time, tighter};
 use plan::eval::values::as_key_value;
 use plan::eval::{Env, Row, eval_row};
 use plan::expr::Expr;
-use plan::partition::Limits;
 use plan::physical::{KeyColumn, KeyRange, KeySpec, Scan};
 use schema::buckets::{in_each_bucket, insert_bucket};
 use schema::descriptor::Table;
-use std::cmp::Ordering;
 use std::ops::Bound;
-use types::datetime::{
-    date_to_timestamp, date_to_timestamptz, is_infinite, timestamp_to_date,
-    timestamp_to_timestamptz, timestamptz_to_timestamp,
-};
-use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid};
+use types::{Datum, SqlError, SqlResult, SqlType};
 
 /// Where to look.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,8 +21,6 @@ pub enum KeySet {
     /// These spans, sorted, apart from each other.
     Spans(Vec<Span>),
 }
-
-const MICROS_PER_DAY: i64 = 86_400_000_000;
 
 /// Most keys that lists in conditions may multiply to.
 const KEYS_MAX: usize = 1 << 20;
@@ -311,32 +304,6 @@ fn named_rows<R: Row + ?Sized>(
     Ok(KeySet::Points(keys))
 }
 
-/// False if none of the wanted values of a column lies within the limits of its partition.
-pub(crate) fn may_hold(limits: &Limits, wanted: &KeySpec, env: &Env<'_>) -> SqlResult<bool> {
-    let none: &[Datum] = &[];
-    if let Some(column) = wanted.equal.first() {
-        let may_be = |value: &Datum| matches!(value, Datum::Null) || limits.allows("=", value);
-        return Ok(equal_values(column, none, env)?.iter().any(may_be));
-    }
-    if let Some(range) = &wanted.range {
-        let reaches = |bound: Bound<Datum>, [closed, open]: [&str; 2]| match bound {
-            Bound::Included(value) => limits.allows(closed, &value),
-            Bound::Excluded(value) => limits.allows(open, &value),
-            Bound::Unbounded => true,
-        };
-        let bounds = bounds(range, none, env)?;
-        return Ok(bounds
-            .is_some_and(|(low, high)| reaches(low, [">=", ">"]) && reaches(high, ["<=", "<"])));
-    }
-
-    for arm in &wanted.union {
-        if may_hold(limits, arm, env)? {
-            return Ok(true);
-        }
-    }
-    Ok(wanted.union.is_empty())
-}
-
 fn sort(keys: &mut Vec<Key>) {
     if keys.len() > 1 {
         keys.sort();
@@ -369,13 +336,16 @@ fn equal_values<R: Row + ?Sized>(
     env: &Env<'_>,
 ) -> SqlResult<Vec<Datum>> {
     let mut out = Vec::with_capacity(column.values.len());
+    let mut add = |value: &Datum| match is_other_time(value, column.ty) {
+        true => out.extend(equal_times(value, column.ty, env.settings)),
+        false => out.extend(equal_value(value, column)),
+    };
+
     for expr in &column.values {
         match eval_row(expr, row, env)? {
             // `a = ANY ($1)` has all its values in one array.
-            Datum::Array(array) if column.is_array => {
-                out.extend(array.values.iter().filter_map(|v| as_key_value(v, column.ty)));
-            }
-            value => out.extend(equal_value(&value, column)),
+            Datum::Array(array) if column.is_array => array.values.iter().for_each(&mut add),
+            value => add(&value),
         }
     }
     Ok(out)
@@ -411,78 +381,12 @@ fn tightest<R: Row + ?Sized>(
     let mut best: Bound<Datum> = Bound::Unbounded;
     for (expr, inclusive) in exprs {
         let value = eval_row(expr, row, env)?;
-
-        // `a > NULL` holds for no row.
-        if matches!(value, Datum::Null) {
+        let Some(bound) = as_bound(value, *inclusive, ty, is_low, env.settings) else {
             return Ok(None);
-        }
-        let Some(value) = time_bound(value, ty, is_low, env.settings) else { continue };
-        let bound = match as_key_value(&value, ty) {
-            Some(value) if *inclusive => Bound::Included(value),
-            Some(value) => Bound::Excluded(value),
-            // An integer beyond the column's range: no bound at all, or nothing fits.
-            None if is_positive(&value) == is_low => return Ok(None),
-            None => continue,
         };
         best = tighter(best, bound, ty, is_low);
     }
     Ok(Some(best))
-}
-
-/// A date or timestamp as a bound of a column that has another of these types: the lowest or highest value of the column
-/// that may be equal to it. `None` if there is none. Other values stay as they are.
-fn time_bound(value: Datum, column: SqlType, is_low: bool, settings: &Settings) -> Option<Datum> {
-    // Around a change of the zone's offset, an instant stands for the local times of both offsets.
-    let local = |instant: i64| {
-        let at = |shift: i64| {
-            timestamptz_to_timestamp(instant.checked_add(shift)?, settings).ok()?.checked_sub(shift)
-        };
-        let all = [at(-MICROS_PER_DAY)?, at(0)?, at(MICROS_PER_DAY)?].into_iter();
-        if is_low { all.min() } else { all.max() }
-    };
-    let local = |instant: i64| if is_infinite(instant) { Some(instant) } else { local(instant) };
-
-    Some(match (types::base_oid(column.oid), value) {
-        (oid::DATE, Datum::Timestamp(value)) => Datum::Date(timestamp_to_date(value)),
-        (oid::DATE, Datum::Timestamptz(value)) => Datum::Date(timestamp_to_date(local(value)?)),
-        (oid::TIMESTAMP, Datum::Date(value)) => Datum::Timestamp(date_to_timestamp(value).ok()?),
-        (oid::TIMESTAMP, Datum::Timestamptz(value)) => Datum::Timestamp(local(value)?),
-        (oid::TIMESTAMPTZ, Datum::Date(value)) => {
-            Datum::Timestamptz(date_to_timestamptz(value, settings).ok()?)
-        }
-        (oid::TIMESTAMPTZ, Datum::Timestamp(value)) => {
-            Datum::Timestamptz(timestamp_to_timestamptz(value, settings).ok()?)
-        }
-        (_, value) => value,
-    })
-}
-
-fn is_positive(value: &Datum) -> bool {
-    matches!(value, Datum::Int8(v) if *v > 0) || matches!(value, Datum::Int4(v) if *v > 0)
-}
-
-fn tighter(a: Bound<Datum>, b: Bound<Datum>, ty: SqlType, is_low: bool) -> Bound<Datum> {
-    let order = match (value_of(&a), value_of(&b)) {
-        (None, _) => return b,
-        (_, None) => return a,
-        (Some(x), Some(y)) => types::compare::cmp_as(ty.oid, x, y),
-    };
-
-    // Of two lower bounds the higher one is tighter, of two upper bounds the lower one.
-    let keeps_a = match order {
-        // Of two equal bounds the one that leaves the value out is tighter.
-        Ordering::Equal => matches!(a, Bound::Excluded(_)),
-        Ordering::Less => !is_low,
-        Ordering::Greater => is_low,
-    };
-    if keeps_a { a } else { b }
-}
-
-fn value_of(bound: &Bound<Datum>) -> Option<&Datum> {
-    match bound {
-        Bound::Included(v) | Bound::Excluded(v) => Some(v),
-        Bound::Unbounded => None,
-    }
 }
 
 #[cfg(test)]

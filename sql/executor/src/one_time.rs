@@ -25,12 +25,11 @@ pub(crate) enum Rest {
 impl Cx<'_> {
     /// Checks the parts of a condition that ask for no row.
     pub(crate) async fn rest_of(&mut self, condition: &Expr) -> ExecResult<Rest> {
-        // Without outer values and subqueries, only constants could be such a part.
-        if self.state.outer.is_empty() && self.state.plan.awaited.is_empty() {
+        let parts = and_parts(condition);
+        if parts.iter().all(|part| self.asks_for_row(part)) {
             return Ok(Rest::All);
         }
 
-        let parts = and_parts(condition);
         let mut others = Vec::new();
         for part in parts {
             if self.asks_for_row(part) {
@@ -40,9 +39,6 @@ impl Cx<'_> {
             }
         }
 
-        if others.len() == parts.len() {
-            return Ok(Rest::All);
-        }
         Ok(Rest::Part(Expr::and(others.into_iter().cloned().collect())))
     }
 

@@ -6,14 +6,15 @@
 //! ```
 
 pub mod batch;
+pub mod bounds;
 pub mod catalog_view;
-pub mod computed;
 pub mod eval;
 pub mod expr;
 pub mod lock_strength;
 pub mod logical;
 pub mod partition;
 pub mod physical;
+pub mod pruning;
 pub mod pushable;
 pub mod references;
 pub mod routes;

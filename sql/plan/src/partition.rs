@@ -4,12 +4,14 @@
 //! PARTITION BY RANGE (a):   p1 [MINVALUE, 10)   p2 [10, 20)   p3 DEFAULT      a = 12 -> p2, a = 99 -> p3
 //! ```
 
+use crate::pruning::Values;
 use functions::{KeyHash, partition_hash};
 use schema::{
     BoundKind, BoundValue, PartitionBound, PartitionKey, PartitionKeyPart, PartitionStrategy, Table,
 };
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
+use std::ops::Bound::{Excluded, Included};
 use std::sync::Arc;
 use types::{Datum, Oid, Settings, SqlResult, SqlType, compare};
 
@@ -229,16 +231,6 @@ pub enum Edge {
     Max,
 }
 
-impl Edge {
-    /// The value, unless it is MINVALUE or MAXVALUE.
-    fn into_value(self) -> Option<Datum> {
-        match self {
-            Edge::Value(value) => Some(value),
-            Edge::Min | Edge::Max => None,
-        }
-    }
-}
-
 /// The type of the first part of a key: the values of LIST partitions have it.
 fn first_type(key: &PartitionKey) -> Oid {
     key.parts.first().map_or(0, |part| part.compared_as().oid)
@@ -262,110 +254,127 @@ fn compare_edges(a: &[Edge], b: &[Edge], key: &PartitionKey) -> Ordering {
             return order;
         }
     }
-    Ordering::Equal
+
+    // MAXVALUE behind a whole key stands for the place right after it.
+    let is_after = |edges: &[Edge]| edges.len() > key.parts.len();
+    is_after(a).cmp(&is_after(b))
 }
 
 // Which conditions no row of a partition satisfies.
 
-/// What a column of a partition can hold at all. The planner leaves out partitions that a condition
-/// cannot meet.
-#[derive(Clone, Debug)]
+/// Which keys a partition can hold.
+#[derive(Debug)]
 pub struct Limits {
-    ty: SqlType,
-    allowed: AllowedValues,
+    pub(crate) key: PartitionKey,
+    bound: Bound,
+    /// For the default partition: what the others hold.
+    siblings: Option<Arc<Partitions>>,
 }
 
 impl Limits {
-    /// What the first column of the key can hold in a partition; `None` when that says nothing.
-    pub fn new(bound: &PartitionBound, key: &PartitionKey) -> SqlResult<Option<Limits>> {
-        let Some(first) = key.parts.first().filter(|part| part.hash == 0) else { return Ok(None) };
-        let allowed = match Bound::new(bound, key)? {
-            // The default partition may hold any value that the others leave.
-            Bound::Default => return Ok(None),
-            Bound::List { has_null: true, .. } => return Ok(None),
-            Bound::List { values, has_null: false } => AllowedValues::Values(values),
-            Bound::Range { from, to } => {
-                let first_value = |edges: Vec<Edge>| edges.into_iter().next()?.into_value();
-                // (1, 5) to (3, 7) holds rows whose first column is 3.
-                let is_included = key.parts.len() > 1;
-                let high = first_value(to).map(|high| (high, is_included));
-                AllowedValues::Range(first_value(from), high)
-            }
-            Bound::Hash { modulus, remainder } if key.parts.len() == 1 => {
-                AllowedValues::Hash(modulus, remainder)
-            }
-            // The hash is that of all key columns, so the first one alone decides nothing.
-            Bound::Hash { .. } => return Ok(None),
-        };
-        Ok(Some(Limits { ty: first.compared_as(), allowed }))
+    pub fn new(
+        bound: &PartitionBound,
+        key: &PartitionKey,
+        siblings: Option<Arc<Partitions>>,
+    ) -> SqlResult<Limits> {
+        Ok(Limits { key: key.clone(), bound: Bound::new(bound, key)?, siblings })
     }
 
-    /// False when no value that the column can hold satisfies `column operator value`.
-    pub fn allows(&self, operator: &str, value: &Datum) -> bool {
-        let order = |a: &Datum| compare::cmp_as(self.ty.oid, a, value);
-        let satisfies = |order: Ordering| match operator {
-            "=" => order.is_eq(),
-            "<" => order.is_lt(),
-            "<=" => order.is_le(),
-            ">" => order.is_gt(),
-            ">=" => order.is_ge(),
-            _ => true,
-        };
-        match (&self.allowed, operator) {
-            // No comparison with NULL is true.
-            (_, "=" | "<" | "<=" | ">" | ">=") if matches!(value, Datum::Null) => false,
-            (AllowedValues::Values(values), _) => {
-                values.iter().any(|known| satisfies(order(known)))
+    /// False if it holds no key whose parts are among these values.
+    pub(crate) fn may_hold(&self, wanted: &[Values]) -> bool {
+        let key = &self.key;
+        match &self.bound {
+            Bound::List { values, has_null } => {
+                (*has_null && wanted[0].has_null())
+                    || values.iter().any(|value| wanted[0].contains(value, first_type(key)))
             }
-            (AllowedValues::Range(low, high), _) => {
-                let reaches_low = low.as_ref().is_none_or(|low| match operator {
-                    "=" | "<=" => order(low).is_le(),
-                    "<" => order(low).is_lt(),
-                    _ => true,
+            Bound::Range { from, to } => {
+                !wanted.iter().any(|values| matches!(values, Values::Null))
+                    && compare_edges(&end_of(wanted, true), to, key).is_lt()
+                    && compare_edges(from, &end_of(wanted, false), key).is_lt()
+            }
+            Bound::Hash { modulus, remainder } => {
+                let hashes = wanted.iter().zip(&key.parts).map(|(values, part)| {
+                    Some(key_hash(values.single(part.compared_as().oid)?, part))
                 });
-                let reaches_high = high.as_ref().is_none_or(|(high, is_included)| match operator {
-                    "=" | ">=" if *is_included => order(high).is_ge(),
-                    "=" | ">=" | ">" => order(high).is_gt(),
-                    _ => true,
-                });
-                reaches_low && reaches_high
+                let hash =
+                    hashes.collect::<Option<Vec<_>>>().and_then(|all| partition_hash(all).ok());
+                hash.is_none_or(|hash| holds_hash(*modulus, *remainder, hash))
             }
-            (AllowedValues::Hash(modulus, remainder), "=") => {
-                let hash = partition_hash([KeyHash::Of(value.clone(), self.ty)]);
-                hash.map_or(true, |hash| holds_hash(*modulus, *remainder, hash))
-            }
-            // Hashes do not follow the order of the values, so `<` excludes no partition.
-            (AllowedValues::Hash(..), _) => true,
+            Bound::Default => self.siblings.as_ref().is_none_or(|others| !others.hold_all(wanted)),
         }
     }
 
-    /// True if all values within these limits are below all within the others.
+    /// True if the first parts of all its keys are below those of another partition.
     pub fn precede(&self, other: &Limits) -> bool {
-        let (
-            AllowedValues::Range(_, Some((high, is_included))),
-            AllowedValues::Range(Some(low), _),
-        ) = (&self.allowed, &other.allowed)
+        let (Bound::Range { to, .. }, Bound::Range { from, .. }) = (&self.bound, &other.bound)
         else {
             return false;
         };
-        match compare::cmp_as(self.ty.oid, high, low) {
-            Ordering::Equal => !is_included,
-            order => order.is_lt(),
-        }
+        let ([Edge::Value(high), more @ ..], [Edge::Value(low), ..]) = (&to[..], &from[..]) else {
+            return false;
+        };
+
+        // (1, 5) to (3, 7) holds rows whose first part is 3.
+        let order = compare::cmp_as(first_type(&self.key), high, low);
+        order.is_lt() || (order.is_eq() && more.is_empty())
     }
 
-    /// The type of the values that it speaks of.
+    /// The type as which the first part is compared.
     pub fn ty(&self) -> SqlType {
-        self.ty
+        SqlType::new(first_type(&self.key))
     }
 }
 
-#[derive(Clone, Debug)]
-enum AllowedValues {
-    Values(Vec<Datum>),
-    /// From a value on, up to another one; the second says whether the upper one is included.
-    Range(Option<Datum>, Option<(Datum, bool)>),
-    Hash(u32, u32),
+impl Partitions {
+    /// True if no key whose parts are among these values is left to the default partition.
+    fn hold_all(&self, wanted: &[Values]) -> bool {
+        let key = &self.key;
+        if matches!(key.strategy, PartitionStrategy::List) {
+            let value = wanted[0].single(first_type(key));
+            return value.is_some_and(|value| self.find_value(&[value]).is_some());
+        }
+        if wanted.iter().any(Values::has_null) {
+            return false;
+        }
+
+        // Ranges have to follow each other without a gap.
+        let (low, high) = (end_of(wanted, true), end_of(wanted, false));
+        let first = self.ranges.partition_point(|(_, to, _)| compare_edges(to, &low, key).is_le());
+        let mut reached = &low;
+        for (from, to, _) in &self.ranges[first..] {
+            if compare_edges(from, reached, key).is_gt() {
+                return false;
+            }
+            if compare_edges(to, &high, key).is_ge() {
+                return true;
+            }
+            reached = to;
+        }
+        false
+    }
+}
+
+/// The start or the end of a range that has all keys whose parts are among these values.
+fn end_of(wanted: &[Values], is_low: bool) -> Vec<Edge> {
+    let (mut edges, mut is_after) = (Vec::with_capacity(wanted.len() + 1), !is_low);
+    for values in wanted {
+        let Values::Between(low, high) = values else { break };
+        let bound = if is_low { low } else { high };
+        let (Included(value) | Excluded(value)) = bound else { break };
+        edges.push(Edge::Value(value.clone()));
+        if matches!(bound, Excluded(_)) {
+            is_after = is_low;
+            break;
+        }
+    }
+
+    if is_after {
+        edges.push(Edge::Max);
+    } else if edges.len() < wanted.len() {
+        edges.push(Edge::Min);
+    }
+    edges
 }
 
 #[cfg(test)]
@@ -432,10 +441,12 @@ mod tests {
     #[test]
     fn limits_tell_what_a_partition_cannot_hold() {
         let key = key(PartitionStrategy::Range, 1);
-        let limits = Limits::new(&range(&["10"], &["20"]), &key).unwrap().unwrap();
-        let allows = |operator: &str, n| limits.allows(operator, &Datum::Int4(n));
-        assert!(allows("=", 10) && !allows("=", 20) && !allows("=", 9));
-        assert!(allows("<", 11) && !allows("<", 10) && allows("<=", 10));
-        assert!(allows(">", 19 - 1) && !allows(">=", 20) && allows("<>", 5));
+        let limits = Limits::new(&range(&["10"], &["20"]), &key, None).unwrap();
+        let holds = |low: std::ops::Bound<i32>, high: std::ops::Bound<i32>| {
+            limits.may_hold(&[Values::Between(low.map(Datum::Int4), high.map(Datum::Int4))])
+        };
+        assert!(holds(Included(0), Included(10)) && !holds(Included(0), Excluded(10)));
+        assert!(holds(Excluded(18), Included(30)) && !holds(Included(20), Included(30)));
+        assert!(limits.may_hold(&[Values::Any]) && !limits.may_hold(&[Values::Null]));
     }
 }

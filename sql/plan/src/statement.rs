@@ -2,10 +2,8 @@
 
 use crate::expr::ColId;
 use crate::logical::LogicalPlan;
-use crate::partition::Limits;
 use schema::acl::right;
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use types::{Oid, SqlType};
 
 /// What a statement's command tag is made of.
@@ -60,8 +58,6 @@ pub struct BoundStatement {
     pub command: Command,
     /// Facts about every column of the statement, by [`ColId`].
     pub columns: Vec<ColumnMeta>,
-    /// The expressions of partial indexes on its tables, with their hidden columns.
-    pub partial_columns: Vec<crate::computed::ComputedColumn>,
     /// Set for EXPLAIN: `rel` is the statement to explain.
     pub explain: Option<ExplainOptions>,
     /// The query of a cursor, which may not be read to its end.
@@ -83,8 +79,6 @@ pub struct ColumnMeta {
     pub ty: SqlType,
     /// The table it comes from and its number there.
     pub origin: Option<(Oid, i16)>,
-    /// For a column of a partition: what it can hold at all.
-    pub limits: Option<Arc<Limits>>,
     /// Its collation, 0 if those of its sources conflict. `None`: that of its type.
     pub collation: Option<Oid>,
 }
@@ -92,8 +86,7 @@ pub struct ColumnMeta {
 /// Adds a computed column to those of a statement.
 pub fn add_column(columns: &mut Vec<ColumnMeta>, name: &str, ty: SqlType) -> ColId {
     let (relation, name) = (String::new(), name.to_owned());
-    let (origin, limits, collation) = (None, None, None);
-    columns.push(ColumnMeta { relation, name, ty, origin, limits, collation });
+    columns.push(ColumnMeta { relation, name, ty, origin: None, collation: None });
     ColId(columns.len() as u32 - 1)
 }
 

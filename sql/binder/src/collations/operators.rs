@@ -41,9 +41,10 @@ impl Assigner<'_, '_> {
         let is_output = matches!(rel, LogicalPlan::Project { .. });
         match rel {
             LogicalPlan::Get(get) => {
-                for expr in
-                    get.predicates.iter_mut().map(|(_, expr)| expr).chain(&mut get.expressions)
-                {
+                let predicates = get.predicates.iter_mut().map(|(_, expr)| expr);
+                let computed = get.computed.iter_mut().map(|(_, expr)| expr);
+                let keys = get.partition.iter_mut().flat_map(|level| &mut level.key);
+                for expr in predicates.chain(computed).chain(keys).chain(&mut get.expressions) {
                     self.expr(expr)?;
                 }
             }

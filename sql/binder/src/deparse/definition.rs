@@ -44,7 +44,6 @@ pub fn bind_view_query(view: &View, context: &BindContext<'_>) -> SqlResult<Boun
 
     let (accesses, functions) = binder.accesses.get_mut().take();
     Ok(BoundStatement {
-        partial_columns: Vec::new(),
         is_cursor: false,
         rel,
         output: output.collect(),

@@ -61,24 +61,12 @@ impl Binder<'_> {
         let stored = table.columns.iter().zip(&ids).enumerate();
         let columns: Vec<(ColId, usize)> =
             stored.filter(|(_, (c, _))| !c.is_dropped).map(|(i, (_, id))| (*id, i)).collect();
-        self.note_limits(table, &columns)?;
-        let get = Get {
-            table: table.clone(),
-            alias: alias.to_owned(),
-            predicates: self.index_predicates(table, &columns)?,
-            columns,
-            row_key: Some(key),
-            lock: None,
-            goal: None,
-            statistics: self.context.catalog.statistics(table),
-            expressions: Vec::new(),
-        };
+        let mut get = Get { row_key: Some(key), ..self.table_scan(table, alias, columns)? };
+        get.partition = self.partition_levels(table, &get)?;
 
-        // Expressions may ask for `ctid`, which is this key, or for a column that holds an indexed
-        // expression.
+        // Expressions may ask for `ctid`, which is this key.
         self.note_row_key(&get, key);
         self.note_stamp(&item, crate::stamps::Stamp::Stored);
-        self.note_computed(table, &item, &get.columns)?;
         Ok((get, item, key))
     }
 

@@ -92,17 +92,8 @@ impl Binder<'_> {
         let visible = columns.filter(|(_, (column, _))| column.is_visible());
 
         // These are the columns that all tables have. The others are read later, by the row's key.
-        let get = Get {
-            table: table.clone(),
-            alias: alias.to_owned(),
-            columns: visible.map(|(position, (_, id))| (id, position)).collect(),
-            predicates: Vec::new(),
-            row_key: None,
-            lock: None,
-            goal: None,
-            statistics: self.context.catalog.statistics(table),
-            expressions: Vec::new(),
-        };
+        let columns = visible.map(|(position, (_, id))| (id, position)).collect();
+        let get = Get::new(table.clone(), alias.to_owned(), columns);
 
         // `with_children` adds the columns for the key and the table of each row to `inherited`.
         let rel = self.with_children(get, &item)?;

@@ -1,14 +1,47 @@
-//! UPDATE and DELETE are bound once for each partition. Those that WHERE excludes are neither bound nor locked.
+//! What partitions can hold. UPDATE and DELETE are bound once for each: those that WHERE excludes are neither bound nor locked.
 
 use super::result_relation::ResultRelation;
 use crate::Binder;
 use crate::query::BoundQuery;
-use plan::expr::{ColId, Expr};
+use crate::scope::Item;
+use plan::expr::Expr;
 use plan::logical::{Get, LogicalPlan};
-use plan::simplify::{fold_expr, is_excluded};
+use plan::partition::Limits;
+use plan::pruning::PartitionLevel;
+use plan::simplify::fold_expr;
+use schema::descriptor::Table;
+use std::sync::Arc;
 use types::SqlResult;
 
 impl Binder<'_> {
+    /// What the tables above a partition say of its rows, over the columns of a scan of any table of that family.
+    pub(crate) fn partition_levels(
+        &mut self,
+        table: &Arc<Table>,
+        scan: &Get,
+    ) -> SqlResult<Vec<PartitionLevel>> {
+        let (mut lower, mut levels) = (table.clone(), Vec::new());
+        while let Some(bound) = lower.bound.as_ref().filter(|_| !self.is_kept()) {
+            let Some(parent) = self.parent_of(&lower) else { break };
+
+            // Pruning cannot call a user-defined hash function.
+            if let Some(own) = &parent.partition_key
+                && own.parts.iter().all(|part| part.hash == 0)
+            {
+                let item = Item::of_table(&scan.table, &scan.columns);
+                let mut key = self.partition_key(&parent, &scan.table, &item)?;
+                key.iter_mut().for_each(|part| fold_expr(part, self.context.settings));
+                let siblings = bound.is_default.then(|| self.partitions(&parent)).transpose()?;
+                levels.push(PartitionLevel {
+                    key,
+                    limits: Arc::new(Limits::new(bound, own, siblings)?),
+                });
+            }
+            lower = parent;
+        }
+        Ok(levels)
+    }
+
     /// The write to each table that may hold wanted rows. The first one is always bound: it checks the statement,
     /// and has the condition by which the others are judged.
     pub(super) fn write_each(
@@ -25,20 +58,25 @@ impl Binder<'_> {
             parts[0].rel.visit(&mut |rel| {
                 filtered = filtered.take().or_else(|| filtered_target(rel, first))
             });
-            filtered
-                .iter_mut()
-                .for_each(|(_, condition)| fold_expr(condition, self.context.settings));
+        }
+
+        // The statement gets its collations only as a whole, and they decide how texts compare.
+        let settings = self.context.settings;
+        let mut conditions = Vec::new();
+        for part in filtered.iter().flat_map(|(_, condition)| condition.and_parts()) {
+            if !part.has_subquery() {
+                let mut part = self.collate_stored(part.clone())?;
+                fold_expr(&mut part, settings);
+                conditions.push(part);
+            }
         }
 
         for written in others {
-            let limits = self.limits_of(&written.table)?;
-            let is_pruned = filtered.as_ref().is_some_and(|(get, condition)| {
-                is_excluded(condition, &|column: ColId| {
-                    let name = &get.table_column(column).filter(|column| column.is_visible())?.name;
-                    limits.iter().find(|(own, _)| own == name).map(|(_, limits)| limits.clone())
-                })
-            });
-            if !is_pruned {
+            let levels = match &filtered {
+                Some((get, _)) => self.partition_levels(&written.table, get)?,
+                None => Vec::new(),
+            };
+            if !levels.iter().any(|level| level.excludes(&conditions, settings)) {
                 parts.push(bind(self, written)?);
             }
         }

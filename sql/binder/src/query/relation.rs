@@ -77,11 +77,6 @@ impl Binder<'_> {
             self.table_item(&table, &reference.shown, aliases, reference.known)?;
         let has_children = !is_only && !table.children.is_empty();
 
-        // Indexed expressions are kept as text with the table's own column names.
-        if reference.known.is_none() && aliases.is_empty() && !has_children {
-            self.note_computed(&table, &item, &columns)?;
-        }
-
         // Without an alias, the schema may stand in front: `s.t.a`.
         let Reference { name, named, alias, shown, known } = reference;
         item.schema = self.shown_schema(alias, known, table.schema);
@@ -114,17 +109,8 @@ impl Binder<'_> {
         }
 
         self.note_stamp(item, crate::stamps::Stamp::Stored);
-        let get = Get {
-            statistics: self.context.catalog.statistics(&table),
-            expressions: self.analysed_expressions(&table, item),
-            predicates: self.index_predicates(&table, &columns)?,
-            table,
-            alias,
-            columns,
-            row_key: None,
-            lock: None,
-            goal: None,
-        };
+        let expressions = self.analysed_expressions(&table, item);
+        let get = Get { expressions, ..self.table_scan(&table, &alias, columns)? };
         if has_children { self.with_children(get, item) } else { Ok(LogicalPlan::Get(get)) }
     }
 
@@ -315,7 +301,13 @@ impl Binder<'_> {
     }
 
     /// A column for one of a table, under the name that the query has for it.
-    fn table_column(&mut self, table: &Table, column: &Column, name: &str, alias: &str) -> ColId {
+    pub(crate) fn table_column(
+        &mut self,
+        table: &Table,
+        column: &Column,
+        name: &str,
+        alias: &str,
+    ) -> ColId {
         let id = self.new_column_of(alias, name, column.ty);
         self.meta_mut(id).origin = (!column.is_hidden).then_some((table.oid, column.attnum));
         self.meta_mut(id).collation = self.declared_collation(column.collation, column.ty);

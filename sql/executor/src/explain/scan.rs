@@ -77,6 +77,13 @@ impl Maker<'_> {
             out.details.push((label, joined(&scan.condition)));
         }
 
+        if let Some(skip) = &scan.skip {
+            let keys = &key_columns(&scan.table, scan.index)[scan.keys.equal.len()..skip.columns];
+            let skipped = keys.iter().filter_map(|key| scan.table.column(key.column));
+            let names: Vec<&str> = skipped.map(|column| column.name.as_str()).collect();
+            out.details.push(("Skip Key", names.join(", ")));
+        }
+
         let buckets = scan.table.buckets(scan.index);
         if buckets > 0 {
             out.details.push(("Buckets", buckets.to_string()));
@@ -195,7 +202,7 @@ fn scan_name(scan: &Scan) -> &'static str {
     }
 
     // To PostgreSQL, reading all rows in any order is a Seq Scan.
-    let ordered = scan.ordered || !scan.keys.is_full();
+    let ordered = scan.ordered || !scan.keys.is_full() || scan.skip.is_some();
     match (scan.index, scan.covering) {
         (PRIMARY_INDEX, _) if !ordered => "Seq Scan",
         (PRIMARY_INDEX, _) | (_, false) if scan.reverse => "Index Scan Backward",

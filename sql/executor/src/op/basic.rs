@@ -7,7 +7,8 @@ use crate::one_time::Rest;
 use crate::state::Cx;
 use plan::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use plan::eval::{Env, eval_scalar, eval_scalars};
-use plan::physical::{Op, PhysicalPlan};
+use plan::expr::ExprKind;
+use plan::physical::{Op, PhysicalPlan, Scan};
 use std::slice::from_ref;
 use types::{Datum, SqlResult};
 
@@ -136,11 +137,13 @@ impl Step for ProjectOp {
 pub(super) struct AppendOp {
     pub inputs: Vec<Box<dyn Operator>>,
     pub at: usize,
+    /// The input at hand has given rows.
+    pub has_begun: bool,
 }
 
 impl Step for AppendOp {
     fn reset(&mut self) -> bool {
-        self.at = 0;
+        (self.at, self.has_begun) = (0, false);
         self.inputs.iter_mut().all(|input| input.reset())
     }
 
@@ -149,11 +152,34 @@ impl Step for AppendOp {
         while let (Some(operator), Some(input)) =
             (self.inputs.get_mut(self.at), inputs.get(self.at))
         {
-            if let Some(batch) = operator.next(input, cx).await? {
+            // After an error the scan decides for itself.
+            let is_pruned = match prunable(input).filter(|_| !self.has_begun) {
+                Some(scan) => matches!(cx.evaluate(|env| scan.is_pruned(env)).await, Ok(true)),
+                None => false,
+            };
+            if !is_pruned && let Some(batch) = operator.next(input, cx).await? {
+                self.has_begun = true;
                 return Ok(Some(batch));
             }
-            self.at += 1;
+            (self.at, self.has_begun) = (self.at + 1, false);
         }
         Ok(None)
+    }
+}
+
+/// The scan of a partition without whose rows an input does nothing, if it can be pruned without a wait.
+fn prunable(mut node: &PhysicalPlan) -> Option<&Scan> {
+    loop {
+        node = match &node.op {
+            Op::Project { input, .. } | Op::Filter { input, .. } => input,
+            Op::Update(update) => &update.input,
+            Op::Delete(delete) => &delete.input,
+            Op::Scan(scan) if !scan.partition.is_empty() => {
+                let waits =
+                    scan.is_pruned_by(&|part| matches!(part.kind, ExprKind::Awaited { .. }));
+                return (!waits).then_some(&**scan);
+            }
+            _ => return None,
+        };
     }
 }

@@ -16,6 +16,7 @@ mod materialize;
 mod merge_append;
 mod merge_join;
 mod nearest;
+mod nearest_shapes;
 mod nested_loop;
 pub mod parallel;
 mod portions;
@@ -121,8 +122,21 @@ impl<T: Step> Operator for T {
 
 /// Starts an operator.
 pub fn build(node: &PhysicalPlan) -> Box<dyn Operator> {
-    let inner = deep(|| build_over(node, &mut build));
+    // Most partitions may be pruned when the statement runs.
+    let inner = deep(|| match node.op {
+        Op::Append { .. } => build_over(node, &mut build_later),
+        _ => build_over(node, &mut build),
+    });
     Box::new(CountingOp { join_size: parallel::size(node), ..CountingOp::new(inner) })
+}
+
+/// The same at its first step.
+fn build_later(node: &PhysicalPlan) -> Box<dyn Operator> {
+    Box::new(CountingOp {
+        inner: None,
+        join_size: parallel::size(node),
+        ..CountingOp::new(ended())
+    })
 }
 
 /// The same for an operator that stays as it is.
@@ -206,9 +220,11 @@ fn build_over(
         Op::Append { inputs, merges: true, .. } => {
             Box::new(merge_append::MergeAppendOp::new(inputs.iter().map(build).collect()))
         }
-        Op::Append { inputs, .. } => {
-            Box::new(basic::AppendOp { inputs: inputs.iter().map(build).collect(), at: 0 })
-        }
+        Op::Append { inputs, .. } => Box::new(basic::AppendOp {
+            inputs: inputs.iter().map(build).collect(),
+            at: 0,
+            has_begun: false,
+        }),
         Op::SetOp { left, right, .. } => Box::new(set_op::SetOpOp::new(build(left), build(right))),
         Op::Recursive { base, .. } => Box::new(with::RecursiveOp::new(build(base))),
         Op::Lock { input, .. } => Box::new(lock::LockOp::new(build(input))),
@@ -224,7 +240,7 @@ fn build_over(
 
 /// Where a statement pauses or ends, between two batches of any operator. Counts for EXPLAIN ANALYZE.
 struct CountingOp {
-    /// `None` after a run of one that cannot be reset.
+    /// `None` until it is built, also after a run of one that cannot be reset.
     inner: Option<Box<dyn Operator>>,
     frame: Frame,
     started: bool,

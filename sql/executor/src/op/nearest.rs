@@ -7,6 +7,7 @@ use super::Cx;
 use crate::errors::ExecResult;
 use base::Key;
 use bytes::Bytes;
+use plan::batch::Batch;
 use plan::eval::Env;
 use plan::eval::values::integer;
 use schema::descriptor::{Index, IndexMethod, Table};
@@ -28,24 +29,71 @@ const AT_ONCE_BYTES: usize = 16 << 20;
 const ENTRY_BYTES: usize = 100;
 
 /// Instead of more candidates than this, the whole table is read.
-const CANDIDATES_MAX: usize = 100_000;
+pub(super) const CANDIDATES_MAX: usize = 100_000;
 
 /// Each further round of a search is so many times as wide.
 const GROWTH: usize = 4;
 
 /// What a sort and the search below it tell each other.
-#[derive(Clone, Copy, Default)]
+#[derive(Default)]
 pub(crate) struct SearchRound {
-    number: u32,
+    pub(super) number: u32,
     /// The rows that the query wants, if the search has left some out; else 0.
     wanted: usize,
+    /// For exact searches: no row that they have left out is nearer than this.
+    reach: Option<f64>,
+    /// How many rows have got to the sort, and with a `reach` the smallest of their distances.
+    rows: usize,
+    distances: Vec<f64>,
 }
 
 impl SearchRound {
-    /// The next round, unless the rows that this one has led to are enough.
-    pub(super) fn next(self, rows: usize) -> Option<SearchRound> {
-        (rows < self.wanted).then_some(SearchRound { number: self.number + 1, wanted: 0 })
+    /// How many times as wide it is as the first.
+    pub(super) fn width(&self) -> usize {
+        GROWTH.saturating_pow(self.number)
     }
+
+    /// An exact search has left out rows from a distance on.
+    pub(super) fn cut_off(&mut self, reach: f64, wanted: usize) {
+        (self.reach, self.wanted) = (Some(self.reach.map_or(reach, |own| own.min(reach))), wanted);
+    }
+
+    /// Counts rows that get to the sort, whose first key is in a slot.
+    pub(super) fn count(&mut self, batch: &Batch, slot: Option<usize>) {
+        self.rows += batch.rows;
+        let Some((reach, slot)) = self.reach.zip(slot) else { return };
+        let distances = (0..batch.rows).filter_map(|row| match batch.get(slot, row) {
+            Datum::Float4(distance) => Some(f64::from(distance)),
+            Datum::Float8(distance) => Some(distance),
+            _ => None,
+        });
+        self.distances.extend(distances.filter(|distance| *distance < reach));
+
+        if self.distances.len() / 2 > self.wanted {
+            self.distances.select_nth_unstable_by(self.wanted, f64::total_cmp);
+            self.distances.truncate(self.wanted);
+        }
+    }
+
+    /// The next round, unless the rows that this one has led to are enough.
+    pub(super) fn next(&self) -> Option<SearchRound> {
+        let within = |reach: f64| self.distances.iter().filter(|own| **own < reach).count();
+        (self.reach.map_or(self.rows, within) < self.wanted)
+            .then(|| SearchRound { number: self.number + 1, ..SearchRound::default() })
+    }
+}
+
+/// From the operands of a search: LIMIT and OFFSET together, and the candidates of the first round.
+pub(super) fn demand(operands: &[Datum]) -> SqlResult<(usize, usize)> {
+    let [_, limit, offset, Datum::Float8(share)] = operands else {
+        return Err(SqlError::internal("malformed search for the nearest rows"));
+    };
+    let limit: f64 =
+        [limit, offset].iter().map(|count| integer(count).unwrap_or(0).max(0) as f64).sum();
+
+    // Other conditions take rows away.
+    let rows = (limit * 1.2 + 5.0) * if *share < 0.99 { 2.0 / share } else { 1.0 };
+    Ok((limit as usize, rows as usize))
 }
 
 pub(super) struct Wanted {
@@ -73,9 +121,7 @@ impl Wanted {
         ty: SqlType,
         env: &Env<'_>,
     ) -> SqlResult<Wanted> {
-        let (Some(quantizer), [value, limit, offset, Datum::Float8(share)]) =
-            (Quantizer::of(&index.quantizer), operands)
-        else {
+        let (Some(quantizer), [value, ..]) = (Quantizer::of(&index.quantizer), operands) else {
             return Err(damaged());
         };
         let setting = |name: &str, usual: usize| {
@@ -90,18 +136,8 @@ impl Wanted {
             _ => setting("ivfflat.probes", 1),
         };
 
-        // Other conditions take rows away.
-        let limit: f64 =
-            [limit, offset].iter().map(|count| integer(count).unwrap_or(0).max(0) as f64).sum();
-        let rows = (limit * 1.2 + 5.0) * if *share < 0.99 { 2.0 / share } else { 1.0 };
-        Ok(Wanted {
-            index: index.id,
-            code,
-            lists,
-            probes: probes.max(tied),
-            rows: rows as usize,
-            limit: limit as usize,
-        })
+        let (limit, rows) = demand(operands)?;
+        Ok(Wanted { index: index.id, code, lists, probes: probes.max(tied), rows, limit })
     }
 
     /// The keys of the candidates, sorted; `None` if these are more than `most`.
@@ -111,8 +147,7 @@ impl Wanted {
         most: usize,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Option<Vec<Key>>> {
-        let (width, most) =
-            (GROWTH.saturating_pow(cx.state.search_round.number), most.min(CANDIDATES_MAX));
+        let (width, most) = (cx.state.search_round.width(), most.min(CANDIDATES_MAX));
         let (rows, probes) = (self.rows.saturating_mul(width), self.probes.saturating_mul(width));
         if rows > most {
             return Ok(None);

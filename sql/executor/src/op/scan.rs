@@ -6,6 +6,7 @@
 //! A short span on this node needs no fragment ([`local`]).
 
 mod buckets;
+mod groups;
 mod local;
 mod locking;
 mod optimistic;
@@ -18,7 +19,7 @@ use super::{Operator, Step, mismatch, search};
 use crate::awaited::waits;
 use crate::errors::{ExecError, ExecResult};
 use crate::host::TableUse;
-use crate::keys::{KeyBuffer, KeySet, may_hold, put_index_prefix, resolve};
+use crate::keys::{KeyBuffer, KeySet, put_index_prefix, resolve};
 use crate::one_time::Rest;
 use crate::pushdown::{KeyFilter, LocalFragment, decode_batch};
 use crate::reuse::{clear, clear_queue};
@@ -28,6 +29,7 @@ use base::layout::PRIMARY_INDEX;
 use base::{Key, Span};
 use buckets::BucketMerge;
 use bytes::Bytes;
+use groups::Groups;
 use plan::batch::{BATCH_ROWS, Batch, row_count};
 use plan::eval::Env;
 use plan::expr::parts::and_parts;
@@ -112,6 +114,8 @@ struct Work {
     has_long_spans: bool,
     /// Reads the spans, if they lie in several hash buckets and are merged.
     merge: Option<Box<BucketMerge>>,
+    /// Hands out further spans.
+    groups: Option<Box<Groups>>,
     locker: Locker,
 }
 
@@ -175,11 +179,9 @@ impl ScanOp {
             None => None,
             Some(limit) => bounds(limit, env)?.wanted(),
         };
-        for column in &scan.partition {
-            if !may_hold(&column.limits, &column.wanted, env)? {
-                self.plan = Some(Work::default());
-                return Ok(());
-            }
+        if scan.is_pruned(env)? {
+            self.plan = Some(Work::default());
+            return Ok(());
         }
 
         // Shards end a page at the limit by themselves, unless its rows are looked at again.
@@ -198,12 +200,17 @@ impl ScanOp {
         if has_all_columns(scan) && !work.spans.is_empty() {
             work.defers_fragment = work.spans.len() == 1
                 && work.merge.is_none()
+                && !scan.has_groups()
                 && runtime_filters.is_empty()
                 && *self.is_local_first.get_or_insert_with(|| local::is_eligible(node, scan));
             match work.defers_fragment {
                 true => local::check_values(scan, env)?,
                 false => self.add_fragment(&mut work, scan, runtime_filters, env)?,
             }
+        }
+
+        if scan.has_groups() {
+            work.groups = Some(Groups::new(scan, take(&mut work.spans), env)?);
         }
         self.plan = Some(work);
         Ok(())
@@ -384,6 +391,8 @@ impl Step for ScanOp {
                 let also = work.spans.drain(..more).collect();
                 let place = TxnScan { span, scatter, also, ..TxnScan::default() };
                 Box::pin(self.page(scan, place, cx)).await?;
+            } else if work.groups.is_some() {
+                Box::pin(self.next_group(scan, cx)).await?;
             } else if !self.moved.is_empty() {
                 Box::pin(self.take_moved(scan, cx)).await?;
             } else {
@@ -838,6 +847,7 @@ async fn is_reached(
         first_rows: Some(FILTERED_ROWS_MIN),
         search: scan.search.clone().filter(|_| has_pending_effect(filter, cx)),
         partition: Vec::new(),
+        skip: None,
         ..scan.clone()
     };
 
@@ -852,7 +862,7 @@ async fn is_reached(
     Ok(false)
 }
 
-fn is_of_value(error: &ExecError) -> bool {
+pub(super) fn is_of_value(error: &ExecError) -> bool {
     match error {
         ExecError::Sql(sql) => OF_VALUES.iter().any(|class| sql.code.0.starts_with(class)),
         _ => false,

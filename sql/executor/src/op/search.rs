@@ -3,9 +3,11 @@
 //! The result may have rows for which the condition does not hold, so a search stops where looking at
 //! these rows is cheaper than to read more entries.
 
-use super::scan::RowKeys;
+use super::nearest::{Wanted, demand};
+use super::nearest_shapes::ShapeSearch;
+use super::scan::{RowKeys, is_of_value};
 use crate::errors::ExecResult;
-use crate::keys::{KeySet, resolve};
+use crate::keys::{KeySet, disjoint, resolve};
 use crate::kv::present;
 use crate::state::Cx;
 use base::layout::PRIMARY_INDEX;
@@ -13,11 +15,12 @@ use base::{BoxFuture, Key, Span};
 use bytes::Bytes;
 use plan::eval::values::has_null;
 use plan::eval::{Env, eval_scalars};
-use plan::physical::{IndexSearch, Scan, SearchFor, SearchTest};
+use plan::physical::{IndexSearch, NEAREST, Scan, SearchFor, SearchTest};
 use schema::descriptor::{Index, Table};
 use schema::search_keys::{class, key_span, range_span, row_key};
 use txn::TxnScan;
-use types::gin::Search;
+use types::gin::shape::Origin;
+use types::gin::{Search, trigram};
 use types::{Datum, SqlError, SqlResult};
 
 /// Entries of each search key that are read before the first look at which keys are rare.
@@ -28,6 +31,8 @@ const GROWTH: usize = 16;
 const KEY_BYTES: usize = 64;
 /// So few rows are looked at without reading further entries.
 const FEW_ROWS: usize = 50;
+/// How similar the texts are that each round of a search for the nearest ones finds. Then all rows are read.
+const SIMILARITIES: [f32; 4] = [0.7, 0.45, 0.25, 0.1];
 
 /// The keys of the rows that a search finds, in order and each once. `None`: so many that the whole
 /// table should be read.
@@ -38,7 +43,12 @@ pub(super) async fn find(
     cx: &mut Cx<'_>,
 ) -> ExecResult<Option<Vec<Key>>> {
     let table = &*scan.table;
-    let rows = cx.evaluate(|env| Resolver { table, env }.all(&search.wanted)).await?;
+    let round = cx.state.search_round.number as usize;
+    let rows = match cx.evaluate(|env| Resolver { table, env, round }.all(&search.wanted)).await {
+        // An arm of an OR may guard its value: `n <> 0 AND id = 10 / n`. The filter fails if it does not.
+        Err(error) if is_of_value(&error) && search.wanted.iter().any(is_union) => Rows::All,
+        other => other?,
+    };
 
     // The entries are needed only until the rows are known.
     let mark = cx.state.memory_mark();
@@ -49,15 +59,26 @@ pub(super) async fn find(
     Ok(found)
 }
 
+fn is_union(wanted: &SearchFor) -> bool {
+    matches!(wanted, SearchFor::Any(_))
+}
+
 /// A set of rows, described by entries of indexes.
 enum Rows {
     All,
-    /// Those of a GIN index.
-    Behind(Span),
+    /// Those of search keys. The spans are in order and apart.
+    Behind(Vec<Span>),
     /// Those of an ordered index, or the rows themselves.
     Keyed(u16, KeySet),
     /// Those whose vectors are nearest to one.
-    Nearest(super::nearest::Wanted),
+    Nearest(Wanted),
+    NearestShapes(ShapeSearch),
+    /// Rows among which are all that are nearer than `reach`, for a query that wants the `limit` nearest.
+    Within {
+        rows: Box<Rows>,
+        reach: f64,
+        limit: usize,
+    },
     /// In at least so many of these sets.
     Some(usize, Vec<Rows>),
 }
@@ -65,6 +86,8 @@ enum Rows {
 struct Resolver<'a> {
     table: &'a Table,
     env: &'a Env<'a>,
+    /// Of a search for the nearest rows.
+    round: usize,
 }
 
 impl Resolver<'_> {
@@ -98,31 +121,24 @@ impl Resolver<'_> {
                 part => kept.push(part),
             }
         }
+
+        // Ranges and shapes tend to be rarer than the plain values beside them, which then need not be read.
+        kept.sort_by_key(|part| !matches!(part, Rows::Behind(spans) if spans.len() > 1));
         Ok(if kept.is_empty() { Rows::All } else { Rows::Some(kept.len(), kept) })
     }
 
     fn test(&self, test: &SearchTest) -> SqlResult<Rows> {
         let operands = eval_scalars(&test.operands, self.env)?;
-        // The operators hold for no NULL.
-        // Without a limit or a value all rows are as near.
-        if has_null(&operands)
-            && self.table.index(test.index).is_some_and(|index| index.method.is_of_vectors())
-        {
-            return Ok(Rows::All);
-        }
-        if has_null(&operands) {
-            return Ok(Rows::Some(1, Vec::new()));
-        }
         let Some(index) = self.table.index(test.index) else {
             return Err(SqlError::internal("the index of a search is missing"));
         };
-        if index.method.is_of_vectors() {
-            // That is how users of pgvector ask for an exact search.
-            if self.env.functions.setting("enable_indexscan").is_some_and(|value| value == "off") {
-                return Ok(Rows::All);
-            }
-            return super::nearest::Wanted::new(index, &operands, test.operands[0].ty, self.env)
-                .map(Rows::Nearest);
+        if test.operator == NEAREST {
+            return self.nearest(index, test, &operands);
+        }
+
+        // The operators hold for no NULL.
+        if has_null(&operands) {
+            return Ok(Rows::Some(1, Vec::new()));
         }
         let (class, ty) = class(self.table, index, test.place)?;
         Ok(self.entries(
@@ -132,19 +148,55 @@ impl Resolver<'_> {
         ))
     }
 
+    fn nearest(&self, index: &Index, test: &SearchTest, operands: &[Datum]) -> SqlResult<Rows> {
+        // Without a limit or a value all rows are as near. The setting is how users of pgvector ask for an exact search.
+        let setting = self.env.functions.setting("enable_indexscan");
+        if has_null(operands) || setting.is_some_and(|value| value == "off") {
+            return Ok(Rows::All);
+        }
+        let (ty, place) = (test.operands[0].ty, test.place);
+        if index.method.is_of_vectors() {
+            return Wanted::new(index, operands, ty, self.env).map(Rows::Nearest);
+        }
+
+        let (limit, rows) = demand(operands)?;
+        Ok(match &operands[0] {
+            Datum::Text(text) => SIMILARITIES.get(self.round).map_or(Rows::All, |least| {
+                let rows = Box::new(self.entries(index, place, &trigram::alike(text, *least)));
+                Rows::Within { rows, reach: f64::from(1.0 - *least), limit }
+            }),
+            shape => {
+                let origin = Origin::new(shape, ty);
+                Rows::NearestShapes(ShapeSearch { index: index.id, place, origin, limit, rows })
+            }
+        })
+    }
+
     fn entries(&self, index: &Index, place: usize, search: &Search) -> Rows {
         match search {
             Search::Everything => Rows::All,
-            Search::Key(key) => Rows::Behind(key_span(self.table, index, place, key)),
+            Search::Key(key) => Rows::Behind(vec![key_span(self.table, index, place, key)]),
             Search::Range(from, to) => {
-                Rows::Behind(range_span(self.table, index, place, from, to.as_deref()))
+                Rows::Behind(vec![range_span(self.table, index, place, from, to.as_deref())])
             }
             Search::Some(least, parts) => {
                 let parts = parts.iter().map(|part| self.entries(index, place, part));
-                Rows::Some(*least, parts.collect())
+                let parts: Vec<Rows> = parts.collect();
+                let spans = (*least == 1).then(|| spans_of(&parts)).flatten();
+                spans.map_or(Rows::Some(*least, parts), Rows::Behind)
             }
         }
     }
+}
+
+/// The spans of all sets, if these are nothing else. One request reads them.
+fn spans_of(parts: &[Rows]) -> Option<Vec<Span>> {
+    let mut all = Vec::with_capacity(parts.len());
+    for part in parts {
+        let Rows::Behind(spans) = part else { return None };
+        all.extend(spans.iter().filter(|span| !span.is_empty()).cloned());
+    }
+    Some(disjoint(all))
 }
 
 /// The keys of rows, sorted; `None` if there may be more than `most`.
@@ -159,8 +211,14 @@ fn read<'a>(
             // Reading the whole table needs no index.
             Rows::All => Ok(None),
             Rows::Nearest(wanted) => wanted.find(table, most, cx).await,
-            Rows::Behind(span) => {
-                let found = read_spans(std::slice::from_ref(span), most, cx).await?;
+            Rows::NearestShapes(search) => search.find(table, most, cx).await,
+            Rows::Within { rows, reach, limit } => {
+                let found = read(table, rows, most, cx).await?;
+                Ok(found.inspect(|_| cx.state.search_round.cut_off(*reach, *limit)))
+            }
+
+            Rows::Behind(spans) => {
+                let found = read_spans(spans, most, cx).await?;
                 let malformed = || SqlError::internal("malformed entry of a GIN index").into();
                 row_keys(found, |entry, _| row_key(table, &entry).ok_or_else(malformed))
             }
@@ -187,6 +245,13 @@ type Entries = Vec<(Key, Bytes)>;
 
 /// What some spans hold; `None` if that is more than `most` entries.
 async fn read_spans(spans: &[Span], most: usize, cx: &mut Cx<'_>) -> ExecResult<Option<Entries>> {
+    if (2..=FIRST_ROWS).contains(&spans.len())
+        && let Some(entries) = cx.txn.probe_within(spans.to_vec(), most.min(FIRST_ROWS)).await?
+    {
+        cx.state.charge(entries.iter().map(|(_, value)| KEY_BYTES + value.len()).sum())?;
+        return Ok((entries.len() <= most).then_some(entries));
+    }
+
     let mut out = Entries::new();
     for span in spans {
         let mut rest = (!span.is_empty()).then(|| span.clone());

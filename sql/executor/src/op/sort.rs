@@ -68,14 +68,13 @@ impl SortOp {
 
         let (outer, memory) = (std::mem::take(&mut cx.state.search_round), cx.state.memory_mark());
         loop {
-            let mut rows = 0;
             while let Some(batch) = self.input.next(input, cx).await? {
-                rows += batch.rows;
+                cx.state.search_round.count(&batch, keys.first().map(|key| key.slot));
                 sorter.push(batch, cx.state).await?;
             }
 
-            // A search for nearest vectors has to be wider if too few of its rows get here.
-            let Some(round) = cx.state.search_round.next(rows) else { break };
+            // A search for the nearest rows has to be wider if too few of them get here.
+            let Some(round) = cx.state.search_round.next() else { break };
             (cx.state.search_round, self.input, sorter) = (round, build(input), new_sorter());
             cx.state.memory_reset(memory);
         }

@@ -36,7 +36,19 @@ pub fn as_key_value(value: &Datum, ty: SqlType) -> Option<Datum> {
     if matches!(value, Datum::Null) {
         return None;
     }
-    let Some(wide) = integer(value) else { return Some(value.clone()) };
+    let Some(wide) = integer(value) else {
+        return match value {
+            Datum::Float4(value) if types::base_oid(ty.oid) == oid::FLOAT8 => {
+                Some(Datum::Float8(f64::from(*value)))
+            }
+            Datum::Float8(value) if types::base_oid(ty.oid) == oid::FLOAT4 => {
+                let narrow = *value as f32;
+                (f64::from(narrow) == *value || value.is_nan()).then_some(Datum::Float4(narrow))
+            }
+            _ => Some(value.clone()),
+        };
+    };
+
     match types::base_oid(ty.oid) {
         // No smallint equals 100000, so there is no key to look for.
         oid::INT2 => i16::try_from(wide).ok().map(Datum::Int2),

@@ -21,7 +21,8 @@ pub fn same_expr(a: &Expr, b: &Expr) -> bool {
         (K::Column(x, _), K::Column(y, _)) => x == y,
         (K::Call(f, x), K::Call(g, y)) => same_callee(f, g) && all_same(x, y),
         (K::Cast { arg: x, explicit: e }, K::Cast { arg: y, explicit: f }) => {
-            e == f && same_expr(x, y)
+            // A written cast differs only in that it cuts values to a length.
+            (e == f || types::plain_type(a.ty).typmod < 0) && same_expr(x, y)
         }
         (K::And(x), K::And(y)) | (K::Or(x), K::Or(y)) | (K::Coalesce(x), K::Coalesce(y)) => {
             all_same(x, y)

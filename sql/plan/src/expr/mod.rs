@@ -2,6 +2,7 @@
 //! those into slots of an operator's input.
 
 pub mod case_operand;
+pub mod comparison;
 pub mod equal;
 pub mod parts;
 

@@ -6,7 +6,7 @@ use crate::walk::deep;
 use functions::Operator;
 use functions::collation::RELABEL;
 use std::collections::{BTreeMap, BTreeSet};
-use types::{Datum, SqlType};
+use types::{Datum, SqlType, oid};
 
 impl Expr {
     /// The column, if the expression is nothing else.
@@ -58,6 +58,17 @@ impl Expr {
         }
     }
 
+    /// The value behind casts that change no bytes, such as from `varchar` to `text`.
+    pub fn uncast(&self) -> &Expr {
+        let mut expr = self;
+        while let ExprKind::Cast { arg, .. } = &expr.kind
+            && keeps_bytes(arg.ty, expr.ty)
+        {
+            expr = arg;
+        }
+        expr
+    }
+
     /// The operands of `left = right`.
     pub fn as_equality(&self) -> Option<(&Expr, &Expr)> {
         let (op, left, right) = self.as_binary()?;
@@ -99,6 +110,16 @@ impl Expr {
             }
         });
     }
+}
+
+/// Casts to `varchar(3)` and to `name` cut. A domain is what it is declared over.
+pub fn keeps_bytes(from: SqlType, to: SqlType) -> bool {
+    to.typmod < 0
+        && match (types::base_oid(from.oid), to.oid) {
+            (oid::TEXT | oid::VARCHAR | oid::NAME, oid::TEXT | oid::VARCHAR)
+            | (oid::CIDR, oid::INET) => true,
+            (from, to) => from == to,
+        }
 }
 
 /// The columns that expressions read.

@@ -2,6 +2,7 @@
 
 use crate::catalog_view::{HostFunction, Relation};
 use crate::expr::{ColId, Expr};
+use crate::pruning::PartitionLevel;
 use base::api::lock::{LockStrength, LockWait};
 use functions::Function;
 use schema::Statistics;
@@ -21,6 +22,14 @@ pub struct Get {
     pub columns: Vec<(ColId, usize)>,
     /// What is true of the rows in partial indexes, by the numbers of these.
     pub predicates: Vec<(u16, Expr)>,
+    /// The planner moves those here that its conditions do not imply. An arm of an OR still may.
+    pub unproven: Vec<(u16, Expr)>,
+    /// The hidden columns of indexed expressions, with these expressions.
+    pub computed: Vec<(ColId, Expr)>,
+    /// For a partition: what the tables above it say of its rows, the nearest first.
+    pub partition: Vec<PartitionLevel>,
+    /// The conditions on it begin with those of a policy or a security barrier, so they keep their order.
+    pub is_guarded: bool,
     /// The row's full key as bytea, where something above wants to lock or change the row.
     pub row_key: Option<ColId>,
     /// Lock what is found.
@@ -45,6 +54,25 @@ pub struct ScanGoal {
 }
 
 impl Get {
+    /// A plain scan of these columns.
+    pub fn new(table: Arc<Table>, alias: String, columns: Vec<(ColId, usize)>) -> Get {
+        Get {
+            table,
+            alias,
+            columns,
+            predicates: Vec::new(),
+            unproven: Vec::new(),
+            computed: Vec::new(),
+            partition: Vec::new(),
+            is_guarded: false,
+            row_key: None,
+            lock: None,
+            statistics: None,
+            expressions: Vec::new(),
+            goal: None,
+        }
+    }
+
     /// How many rows the table has, if ANALYZE has counted them.
     pub fn rows(&self) -> Option<u64> {
         self.statistics.as_ref().map(|statistics| statistics.rows)

@@ -7,8 +7,8 @@ mod write;
 
 pub use lock::{LockTarget, Recheck, RecheckedTable};
 pub use scan::{
-    ColumnFacts, IndexSearch, KeyColumn, KeyRange, KeySpec, PartialAggregate, PartitionColumn,
-    Scan, ScanColumn, SearchFor, SearchTest, TopRows,
+    ColumnFacts, IndexSearch, KeyColumn, KeyRange, KeySpec, NEAREST, PartialAggregate,
+    PartitionTest, Scan, ScanColumn, SearchFor, SearchTest, SkipScan, TopRows, key_columns,
 };
 pub use write::{
     ConflictNode, DeleteNode, InheritedMerge, InheritedWriteNode, InsertNode, MergeHolder,

@@ -1,14 +1,17 @@
 //! Scans: their keys, columns and conditions, and what shards compute for them.
 
 use super::{AggregateSlot, LimitExprs};
+use crate::eval::Env;
 use crate::expr::{ColId, Expr, ExprKind};
 use crate::logical::RowLock;
 use crate::partition::Limits;
+use crate::pruning::KeyTest;
 use base::codec::Direction;
-use schema::descriptor::Table;
+use base::layout::PRIMARY_INDEX;
+use schema::descriptor::{IndexColumn, Table};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// Rows of a table, found through an index and reduced as near to the data as possible.
 #[derive(Clone, Debug)]
@@ -58,11 +61,47 @@ pub struct Scan {
     pub has_short_spans: bool,
     /// What the conditions say of single columns, as far as the order of the rows goes.
     pub facts: ColumnFacts,
-    /// For a partition: what its key columns can hold.
-    pub partition: Vec<PartitionColumn>,
+    /// For a partition: one for each partitioned table above it.
+    pub partition: Vec<PartitionTest>,
+    /// Narrows `keys` by later columns. A reader may ignore it: the filters have its conditions too.
+    pub skip: Option<Box<SkipScan>>,
+    /// The places of the index's columns whose NULLs are wanted at the other end than where they are stored.
+    pub moved_nulls: Vec<usize>,
+}
+
+/// Keys of later columns of an index, which are looked up for each distinct value of the earlier ones.
+#[derive(Clone, Debug)]
+pub struct SkipScan {
+    /// How many columns come before these.
+    pub columns: usize,
+    pub keys: KeySpec,
+    /// With more distinct values than this the statistics were wrong, and the rest is read as a whole.
+    pub groups_max: usize,
 }
 
 impl Scan {
+    /// True if it reads its spans group by group: in parts, or out of their order.
+    pub fn has_groups(&self) -> bool {
+        self.skip.is_some() || !self.moved_nulls.is_empty()
+    }
+
+    /// True for a partition that has none of the wanted rows.
+    pub fn is_pruned(&self, env: &Env<'_>) -> SqlResult<bool> {
+        for level in &self.partition {
+            if let Some(wanted) = &level.wanted
+                && wanted.excludes(&level.limits, env)?
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether a node of a value by which it is pruned passes a test.
+    pub fn is_pruned_by(&self, test: &dyn Fn(&Expr) -> bool) -> bool {
+        self.partition.iter().flat_map(|level| &level.wanted).any(|wanted| wanted.any(test))
+    }
+
     /// Whether it looks up few rows by values of the rows around the plan that it belongs to. `rows`: how many
     /// it is expected to find.
     pub fn looks_up_few(&self, rows: f64) -> bool {
@@ -73,8 +112,16 @@ impl Scan {
             // Most of those that it looks at may not pass.
             (false, None) => rows <= if self.filter.is_some() { 10.0 } else { 100.0 },
         };
-        is_few && self.keys.reads_outer_row()
+        is_few && !self.has_groups() && self.keys.reads_outer_row()
     }
+}
+
+/// The columns by which an index, or the table itself, is ordered.
+pub fn key_columns(table: &Table, index: u16) -> &[IndexColumn] {
+    table
+        .index(index)
+        .filter(|_| index != PRIMARY_INDEX)
+        .map_or(&table.key[..], |own| &own.columns[..])
 }
 
 /// What is true of all rows of a scan. Columns are named by their ids.
@@ -84,15 +131,17 @@ pub struct ColumnFacts {
     pub constant: Vec<u32>,
     /// They are never NULL.
     pub not_null: Vec<u32>,
+    /// Indexes and places in them where NULLs can come as they were declared: the columns in front have few values.
+    pub movable_nulls: Vec<(u16, usize)>,
 }
 
-/// A column by which a table is partitioned. The scan reads nothing if no wanted value lies within its limits.
+/// The scan of a partition reads nothing if no wanted key lies within its limits.
 #[derive(Clone, Debug)]
-pub struct PartitionColumn {
-    pub id: u32,
+pub struct PartitionTest {
+    /// The id of the column that the key begins with.
+    pub first: Option<u32>,
     pub limits: Arc<Limits>,
-    /// The wanted values, as the keys of an index on this column alone.
-    pub wanted: KeySpec,
+    pub wanted: Option<KeyTest>,
 }
 
 /// A column that a scan decodes.
@@ -253,6 +302,10 @@ impl SearchFor {
         }
     }
 }
+
+/// The function, and the operator of a [`SearchTest`], that stands for the rows nearest to a value. Its arguments: the
+/// index, the value, LIMIT, OFFSET, the share of rows that pass other conditions, and the column.
+pub const NEAREST: &str = "vector.nearest";
 
 /// `column operator operand`.
 #[derive(Clone, Debug)]

@@ -1,19 +1,26 @@
 //! Whether a condition follows from others: what lets a query read a partial index.
 //!
 //! ```text
-//! a = 5 AND b > 7        a > 0,  a IS NOT NULL,  b >= 7 OR c
+//! a = 5 AND b > 7        a > 0,  a IS NOT NULL,  a IN (4, 5),  b NOT IN (1, 2),  b >= 7 OR c
 //! ```
 
 use super::nulls::rejects_nulls;
+use crate::bounds::key_compatible;
+use crate::eval::values::as_key_value;
+use crate::expr::comparison::{Comparison, truth};
 use crate::expr::equal::same_expr;
 use crate::expr::{Callee, Expr, ExprKind, turned};
 use crate::walk::deep;
 use std::cmp::Ordering;
 use std::slice::from_ref;
+use types::collation::Rules;
 use types::{Datum, SqlType, compare};
 
 /// Longer lists of values are not looked at one by one.
 const LISTED_MAX: usize = 100;
+
+/// Two lists are compared if they make no more pairs than this.
+const PAIRS_MAX: usize = 100_000;
 
 /// True when each row for which all of `known` are true is one for which `wanted` is true.
 pub fn is_implied_by(wanted: &Expr, known: &[Expr]) -> bool {
@@ -21,12 +28,12 @@ pub fn is_implied_by(wanted: &Expr, known: &[Expr]) -> bool {
         ExprKind::Const(Datum::Bool(true)) => true,
         ExprKind::And(parts) => parts.iter().all(|part| is_implied_by(part, known)),
         ExprKind::Or(parts) if parts.iter().any(|part| is_implied_by(part, known)) => true,
-        _ => known.iter().any(|known| implies(known, wanted)),
+        _ => known.iter().any(|known| implies(known, wanted)) || is_in_bounds(wanted, known),
     })
 }
 
 fn implies(known: &Expr, wanted: &Expr) -> bool {
-    if same_expr(known, wanted) {
+    if same_expr(known, wanted) || is_commuted(known, wanted) {
         return true;
     }
     match &known.kind {
@@ -37,12 +44,22 @@ fn implies(known: &Expr, wanted: &Expr) -> bool {
     }
 
     // Each of the values has to lead to it.
-    if let Some(cases) = cases(known)
-        && cases.iter().all(|case| implies(case, wanted))
+    if matches!(wanted.kind, ExprKind::Or(_) | ExprKind::IsNull(..))
+        && let Some(cases) = cases(known)
+        && cases.iter().all(|case| is_implied_by(wanted, from_ref(case)))
     {
         return true;
     }
-    is_of_same_truth(known, wanted) || is_not_null(known, wanted) || is_in_bounds(known, wanted)
+    is_of_same_truth(known, wanted) || is_not_null(known, wanted)
+}
+
+/// `a < b` is `b > a`.
+fn is_commuted(known: &Expr, wanted: &Expr) -> bool {
+    known.as_binary().zip(wanted.as_binary()).is_some_and(|((op, a, b), (other, c, d))| {
+        let is_mirror =
+            turned(op.symbol) == Some(other.symbol) || [op.symbol, other.symbol] == ["<>"; 2];
+        is_mirror && same_expr(a, d) && same_expr(b, c)
+    })
 }
 
 /// `x IN (1, 2)` as `x = 1` and `x = 2`.
@@ -68,25 +85,6 @@ fn cases(known: &Expr) -> Option<Vec<Expr>> {
     }
 }
 
-/// What a condition says of a boolean expression: `NOT done` is `done = false`.
-fn truth(condition: &Expr) -> (&Expr, bool) {
-    match &condition.kind {
-        // `NOT (x IS TRUE)` also holds where `x` is NULL, so it does not mean `x = false`.
-        ExprKind::Not(arg) if matches!(arg.kind, ExprKind::IsBool { .. }) => (&**arg, false),
-        ExprKind::Not(arg) => {
-            let (expr, value) = truth(arg);
-            (expr, !value)
-        }
-        ExprKind::IsBool { arg, value, negated: false } => (&**arg, *value),
-        ExprKind::Call(Callee::Operator(op), args) if op.symbol == "=" => match args.as_slice() {
-            [arg, Expr { kind: ExprKind::Const(Datum::Bool(value)), .. }]
-            | [Expr { kind: ExprKind::Const(Datum::Bool(value)), .. }, arg] => (arg, *value),
-            _ => (condition, true),
-        },
-        _ => (condition, true),
-    }
-}
-
 fn is_of_same_truth(known: &Expr, wanted: &Expr) -> bool {
     let ((known, value), (wanted, wanted_value)) = (truth(known), truth(wanted));
     value == wanted_value && same_expr(known, wanted)
@@ -101,58 +99,61 @@ fn is_not_null(known: &Expr, wanted: &Expr) -> bool {
         return false;
     }
 
+    let arg = arg.uncast();
     match &arg.kind {
         ExprKind::Column(id, _) => rejects_nulls(known, &[*id].into()),
         _ => match &known.kind {
             ExprKind::Call(Callee::Operator(op), args) => {
                 // A strict operator is never true for a NULL.
-                op.strict && args.iter().any(|operand| same_expr(operand, arg))
+                op.strict
+                    && args.iter().any(|operand| same_expr(operand.without_label().uncast(), arg))
             }
             _ => false,
         },
     }
 }
 
-/// An expression compared with a constant.
-struct Comparison<'a> {
-    arg: &'a Expr,
-    symbol: &'a str,
-    value: &'a Datum,
-    ty: SqlType,
+/// A comparison with constants, and their values.
+fn with_constants(condition: &Expr) -> Option<(Comparison<'_>, Vec<&Datum>)> {
+    let comparison = Comparison::of(condition, &|value| value.as_const().is_some())?;
+    let values = comparison.constants()?;
+    Some((comparison, values))
 }
 
-fn comparison(condition: &Expr) -> Option<Comparison<'_>> {
-    let ExprKind::Call(Callee::Operator(op), args) = &condition.kind else { return None };
-    let [left, right] = args.as_slice() else { return None };
-    let (arg, symbol, constant) = match (&left.kind, &right.kind) {
-        (ExprKind::Const(_), ExprKind::Const(_)) => return None,
-        (_, ExprKind::Const(_)) => (left, op.symbol, right),
-        (ExprKind::Const(_), _) => (right, turned(op.symbol).unwrap_or(op.symbol), left),
-        _ => return None,
-    };
+/// `x = 5` is within `x > 0`, and within `x IN (4, 5)`.
+fn is_in_bounds(wanted: &Expr, known: &[Expr]) -> bool {
+    let Some((wanted, targets)) = with_constants(wanted) else { return false };
+    let mut known: Vec<_> = known.iter().filter_map(with_constants).collect();
+    known.retain(|(own, values)| {
+        // Texts with equal bytes are equal under any rules.
+        let is_comparable = match (own.rules, wanted.rules) {
+            (None, None) => key_compatible(wanted.value_type, own.value_type),
+            (None, Some(_)) => own.symbol == "=",
+            (rules, other) => rules == other,
+        };
+        is_comparable
+            && values.len() * targets.len() <= PAIRS_MAX
+            && same_expr(own.operand, wanted.operand)
+    });
 
-    // Geometric types compare their areas.
-    let is_ordered = types::type_by_oid(constant.ty.oid).is_some_and(|info| info.category != 'G');
-    match &constant.kind {
-        ExprKind::Const(value) if is_ordered && !matches!(value, Datum::Null) => {
-            Some(Comparison { arg, symbol, value, ty: constant.ty })
-        }
-        _ => None,
-    }
+    let ty = wanted.rules.map_or(SqlType::new(wanted.value_type), Rules::sql_type);
+    let has_one_of = |targets: &[&Datum]| {
+        known.iter().any(|(own, values)| {
+            let leads_there = |value: &&Datum| {
+                let Some(value) = as_key_value(value, ty) else { return false };
+                targets.iter().filter(|target| !matches!(target, Datum::Null)).any(|target| {
+                    follows(own.symbol, wanted.symbol, compare::cmp_as(ty.oid, &value, target))
+                })
+            };
+            if own.is_all { values.iter().any(leads_there) } else { values.iter().all(leads_there) }
+        })
+    };
+    if wanted.is_all { targets.chunks(1).all(has_one_of) } else { has_one_of(&targets) }
 }
 
-/// `x = 5` is within `x > 0`.
-fn is_in_bounds(known: &Expr, wanted: &Expr) -> bool {
-    let (Some(known), Some(wanted)) = (comparison(known), comparison(wanted)) else {
-        return false;
-    };
-    if known.ty.oid != wanted.ty.oid || !same_expr(known.arg, wanted.arg) {
-        return false;
-    }
-
-    // `x < 5` implies `x < 7`: the known value comes first.
-    let order = compare::cmp_as(known.ty.oid, known.value, wanted.value);
-    match (known.symbol, wanted.symbol) {
+/// `x < 5` implies `x < 7`. `order`: that of the known value to the wanted one.
+fn follows(known: &str, wanted: &str, order: Ordering) -> bool {
+    match (known, wanted) {
         ("=", "=") | ("<>", "<>") => order == Ordering::Equal,
         ("=", "<>") => order != Ordering::Equal,
         ("<", "<" | "<=" | "<>") | ("<=" | "=", "<=") => order != Ordering::Greater,

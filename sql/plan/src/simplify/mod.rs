@@ -1,10 +1,8 @@
 //! What can be said of an expression without rows: its constant value, what implies it, where NULL rules it out.
 
-mod excluded;
 pub mod fold;
 mod implied;
 pub mod nulls;
 
-pub use excluded::is_excluded;
 pub use fold::{fold_expr, is_immutable, is_stable_cast};
 pub use implied::is_implied_by;

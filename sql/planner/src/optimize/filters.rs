@@ -17,7 +17,7 @@
 //! large; for a LIMIT, which would let other rows pass; and for EXCEPT: values that are equal there may differ for the
 //! condition (`1.0` and `1.00` as text).
 
-use super::leakproof::is_leakproof;
+use super::leakproof::is_leakproof_for;
 use super::ors::restriction;
 use super::reduce_outer_joins::{reduce_outer_joins, reduced_kind};
 use plan::expr::parts::{replace, stays_small};
@@ -93,9 +93,32 @@ fn push_aggregate(mut aggregation: Aggregation, predicates: Vec<Expr>) -> Logica
 }
 
 /// The plan needs the barrier no more: what may not pass it stands above now.
-fn push_barrier(input: LogicalPlan, predicates: Vec<Expr>) -> LogicalPlan {
-    let (down, up) = split(predicates, is_leakproof);
-    push(input, down).filter(Expr::and(up))
+fn push_barrier(mut input: LogicalPlan, predicates: Vec<Expr>) -> LogicalPlan {
+    let hidden = input.column_set();
+    let passes = |part: &Expr| is_leakproof_for(part, &hidden);
+    let (mut down, up) = split(predicates, passes);
+    down.extend(up.iter().filter_map(|part| restriction(part, &passes)));
+
+    // The barrier's own conditions get their final order now, and all others stay behind them.
+    each_filter(&mut input, &|_, predicate| {
+        if let ExprKind::And(parts) = &mut predicate.kind {
+            parts.sort_by_cached_key(|part| (part.waits(), part.price()));
+        }
+    });
+    let mut rel = push(input, down);
+    each_filter(&mut rel, &|input, _| {
+        if let LogicalPlan::Get(get) = input {
+            get.is_guarded = true;
+        }
+    });
+    rel.filter(Expr::and(up))
+}
+
+fn each_filter(rel: &mut LogicalPlan, change: &dyn Fn(&mut LogicalPlan, &mut Expr)) {
+    if let LogicalPlan::Filter { input, predicate } = rel {
+        change(input, predicate);
+    }
+    deep(|| rel.inputs_mut(&mut |input| each_filter(input, change)));
 }
 
 fn push_distinct(input: LogicalPlan, on: Vec<ColId>, predicates: Vec<Expr>) -> LogicalPlan {

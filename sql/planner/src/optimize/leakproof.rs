@@ -1,13 +1,32 @@
 //! Leakproof conditions: those that may see rows which the session must not know of.
 
 use functions::postgres;
-use plan::expr::{Callee, Expr, ExprKind};
+use plan::expr::parts::keeps_bytes;
+use plan::expr::{Callee, ColId, Expr, ExprKind};
+use plan::volatility::has_effect;
+use plan::walk::deep;
+use std::collections::BTreeSet;
 use types::{Oid, oid};
 
 /// True when evaluating a condition tells nothing but whether it holds: no error, no side effect.
 pub fn is_leakproof(condition: &Expr) -> bool {
     // What reads no columns says nothing about rows.
     condition.columns().is_empty() && !condition.has_subquery() || cannot_fail(condition)
+}
+
+/// The same for the rows with these columns. As in PostgreSQL, what reads none of them may be anything: `owner = me()`.
+pub(super) fn is_leakproof_for(condition: &Expr, hidden: &BTreeSet<ColId>) -> bool {
+    is_leakproof(condition)
+        || (!condition.columns().is_disjoint(hidden) && keeps_secret(condition, hidden))
+}
+
+fn keeps_secret(expr: &Expr, hidden: &BTreeSet<ColId>) -> bool {
+    if leaks(expr) {
+        return expr.columns().is_disjoint(hidden) && !has_effect(expr);
+    }
+    let mut all = true;
+    deep(|| expr.children(&mut |operand| all = all && keeps_secret(operand, hidden)));
+    all
 }
 
 /// True when no value makes an expression fail.
@@ -46,7 +65,7 @@ pub fn leaks(expr: &Expr) -> bool {
         ExprKind::Cast { arg, .. } => {
             // Values that only get another name cannot fail.
             let (from, to) = (arg.ty.oid, expr.ty.oid);
-            from != to && !takes_all_values(from, to)
+            from != to && !takes_all_values(from, to) && !keeps_bytes(arg.ty, expr.ty)
         }
         // The error of a cast, for example, may show the value.
         _ => true,

@@ -6,6 +6,7 @@ mod decorrelate;
 mod distinct;
 mod estimate;
 mod filters;
+mod indexed_expressions;
 mod join_order;
 mod leakproof;
 mod ors;
@@ -30,7 +31,6 @@ pub use selectivity::{is_skewed, restriction_selectivity, selectivity};
 pub use unnest::decorrelate_lateral;
 
 use crate::check::Checker;
-use plan::computed::ComputedColumn;
 use plan::expr::Expr;
 use plan::logical::LogicalPlan;
 use plan::simplify::fold;
@@ -51,23 +51,23 @@ pub struct Optimizer<'a> {
 
 impl Optimizer<'_> {
     /// All rewrites, in their order.
-    pub fn optimize(
-        &mut self,
-        rel: LogicalPlan,
-        partial: Vec<ComputedColumn>,
-    ) -> SqlResult<LogicalPlan> {
+    pub fn optimize(&mut self, rel: LogicalPlan) -> SqlResult<LogicalPlan> {
         let checker = Checker::new(&rel, &self.columns);
 
         // WITH queries come first, so that all other rewrites reach what they read.
         let mut rel = cte::inline(rel, &self.columns);
         checker.after("inline", &rel);
+        let (whole, partial) = indexed_expressions::collect(&mut rel);
+        let has_hidden_columns = !whole.is_empty() || !partial.is_empty();
+        indexed_expressions::substitute(&mut rel, &whole, &mut self.columns);
+        checker.after("indexed_expressions", &rel);
         self.fold(&mut rel);
         checker.after("fold", &rel);
         self.go_on()?;
 
         ors::take_out(&mut rel);
         checker.after("ors", &rel);
-        partial_columns::substitute(&mut rel, partial, self.settings);
+        partial_columns::substitute(&mut rel, partial, &mut self.columns, self.settings);
         checker.after("partial_columns", &rel);
         prune_columns::prune(&mut rel);
         checker.after("prune_columns", &rel);
@@ -76,7 +76,13 @@ impl Optimizer<'_> {
         let rel = unnest::unnest(rel);
         checker.after("unnest", &rel);
         self.go_on()?;
-        Ok(settle(rel, &checker))
+
+        let mut rel = settle(rel, &checker);
+        if has_hidden_columns {
+            indexed_expressions::substitute_at_scans(&mut rel, self.settings);
+            checker.after("indexed_expressions at scans", &rel);
+        }
+        Ok(rel)
     }
 
     /// Fails once the statement should end: large plans take a while.

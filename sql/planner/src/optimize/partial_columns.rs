@@ -2,35 +2,46 @@
 //! predicate, so it stands for the expression only if the query wants no other rows of the table.
 
 use super::filters;
-use plan::computed::{ComputedColumn, use_computed};
-use plan::expr::equal::same_expr;
+use super::indexed_expressions::{self, HiddenColumns};
+use plan::ColumnMeta;
 use plan::expr::parts::conjuncts_of;
 use plan::expr::{ColId, Expr};
 use plan::logical::{Get, LogicalPlan};
 use plan::simplify::{fold_expr, is_implied_by};
 use plan::walk::each_rel;
 use std::collections::BTreeMap;
+use std::mem::discriminant;
 use types::Settings;
 
 /// Reads the columns in place of their expressions, where that is right.
 pub(super) fn substitute(
     rel: &mut LogicalPlan,
-    mut columns: Vec<ComputedColumn>,
+    mut columns: HiddenColumns,
+    metas: &mut Vec<ColumnMeta>,
     settings: &Settings,
 ) {
-    columns.retain_mut(|(expr, _)| {
+    if columns.is_empty() {
+        return;
+    }
+
+    // The plan is copied below, which is in vain if it has no similar expression.
+    let (shape, mut shapes) = (|expr: &Expr| (expr.ty, discriminant(&expr.kind)), Vec::new());
+    rel.visit_exprs(&mut |expr| {
+        if !shapes.contains(&shape(expr)) {
+            shapes.push(shape(expr));
+        }
+    });
+    columns.retain(|_, expr| {
         fold_expr(expr, settings);
-        let mut is_used = false;
-        rel.visit_exprs(&mut |other| is_used |= same_expr(expr, other));
-        is_used
+        shapes.contains(&shape(expr))
     });
     if columns.is_empty() {
         return;
     }
 
     let uncovered = uncovered_scans(rel, &columns, settings);
-    columns.retain(|(_, column)| uncovered.get(column) == Some(&0));
-    use_computed(rel, &columns);
+    columns.retain(|column, _| uncovered.get(column) == Some(&0));
+    indexed_expressions::substitute(rel, &columns, metas);
 
     // The predicate may have followed from a condition on the expression itself. Then it has to be spelled out.
     let uncovered = uncovered_scans(rel, &columns, settings);
@@ -48,7 +59,7 @@ pub(super) fn substitute(
 /// For each column: how many scans of its table may return rows outside of the predicate.
 fn uncovered_scans(
     rel: &LogicalPlan,
-    columns: &[ComputedColumn],
+    columns: &HiddenColumns,
     settings: &Settings,
 ) -> BTreeMap<ColId, usize> {
     let mut pushed = filters::push(rel.clone(), Vec::new());
@@ -62,7 +73,7 @@ fn uncovered_scans(
     let mut scans = BTreeMap::new();
     each_rel(&mut pushed, &mut |rel| {
         let (LogicalPlan::Get(get), filter) = rel.below_filter() else { return };
-        for (_, column) in columns.iter().filter(|(_, column)| get.has_column(*column)) {
+        for (column, _) in get.computed.iter().filter(|(column, _)| columns.contains_key(column)) {
             let count: &mut usize = scans.entry(*column).or_default();
             if filter.is_none() {
                 *count += 1;

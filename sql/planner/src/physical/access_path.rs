@@ -8,7 +8,7 @@ use base::codec::Direction;
 use base::layout::PRIMARY_INDEX;
 use plan::expr::{ColId, Expr};
 use plan::logical::Get;
-use plan::physical::ColumnFacts;
+use plan::physical::{ColumnFacts, SkipScan};
 use schema::descriptor::{Index, Table};
 use std::collections::BTreeSet;
 use std::slice::from_ref;
@@ -23,7 +23,8 @@ pub(super) struct AccessPath {
     pub(super) index: u16,
     pub(super) found: IndexMatch,
     pub(super) covering: bool,
-    /// How many entries it reads.
+    pub(super) skip: Option<SkipScan>,
+    /// How many entries it reads. The requests of a skip scan count as entries.
     pub(super) entries: f64,
     /// Its keys leave out hardly any rows.
     pub(super) is_whole: bool,
@@ -40,7 +41,7 @@ impl AccessPath {
         let partial = get.predicate(index).map(|predicate| selectivity(get, from_ref(predicate)));
         let entries = (table_rows(get.rows()) * found.share * partial.unwrap_or(1.0)).max(1.0);
         let is_whole = partial.is_none() && found.score() == (false, 0, 0) && found.share > 0.5;
-        AccessPath { index, found, covering, entries, is_whole }
+        AccessPath { index, found, covering, skip: None, entries, is_whole }
     }
 
     /// The way over all rows.
@@ -124,27 +125,37 @@ fn covers(get: &Get, index: &Index, read: &BTreeSet<ColId>) -> bool {
 /// locale that orders it.
 pub(super) type ColumnOrder = (u32, bool, bool, Option<Rules>);
 
-/// By how many of the wanted keys an index sorts its rows, and whether it has to be read backward for that.
-/// The direction is `None` if it does not matter.
+/// How an index gives a wanted order.
+#[derive(Default)]
+pub(super) struct IndexOrder {
+    /// By how many of the wanted keys it sorts its rows.
+    pub(super) sorted: usize,
+    /// Whether it is read backward; `None` if that does not matter.
+    pub(super) reverse: Option<bool>,
+    /// The places of its columns that have NULLs, and whether these are wanted at the other end.
+    pub(super) nulls: Vec<(usize, bool)>,
+}
+
 pub(super) fn index_order(
     table: &Table,
     index: u16,
     facts: &ColumnFacts,
     wanted: &[ColumnOrder],
-) -> (usize, Option<bool>) {
+) -> IndexOrder {
     // Entries with the same columns are in the order of their rows' keys.
     let own = table.index(index).filter(|_| index != PRIMARY_INDEX).map(|index| &index.columns[..]);
-    let mut columns = own.unwrap_or_default().iter().chain(&table.key);
+    let mut columns = own.unwrap_or_default().iter().chain(&table.key).enumerate();
 
     // A column does not change the order if it has one value, or if the rows are sorted by it already.
     let mut settled = facts.constant.clone();
-    let mut reverse = None;
+    let mut order = IndexOrder::default();
     for (at, (id, desc, nulls_first, rules)) in wanted.iter().enumerate() {
         if settled.contains(id) {
             continue;
         }
         // No two rows agree in all columns of their key.
-        let Some(column) = columns.find(|column| !settled.contains(&column.column)) else {
+        let Some((place, column)) = columns.find(|(_, column)| !settled.contains(&column.column))
+        else {
             continue;
         };
 
@@ -152,22 +163,25 @@ pub(super) fn index_order(
         let backward = *desc != (column.direction == Direction::Desc);
         let has_nulls =
             !facts.not_null.contains(id) && table.column(*id).is_none_or(|c| !c.is_not_null);
+        let moves_nulls = has_nulls && desc != nulls_first;
         if column.column != *id
             || column.rules() != *rules
             || !column.is_current()
-            || (has_nulls && desc != nulls_first)
-            || reverse == Some(!backward)
+            || (moves_nulls && !facts.movable_nulls.contains(&(index, place)))
+            || order.reverse == Some(!backward)
         {
-            return (at, reverse);
+            return IndexOrder { sorted: at, ..order };
         }
-        reverse = Some(backward);
+
+        order.reverse = Some(backward);
+        order.nulls.extend(has_nulls.then_some((place, moves_nulls)));
         settled.push(*id);
         // Equal sort keys do not make equal texts.
         if rules.is_some_and(|rules| !rules.is_deterministic())
             && wanted[at + 1..].iter().any(|key| key.0 == *id)
         {
-            return (at + 1, reverse);
+            return IndexOrder { sorted: at + 1, ..order };
         }
     }
-    (wanted.len(), reverse)
+    IndexOrder { sorted: wanted.len(), ..order }
 }

@@ -6,12 +6,15 @@
 //! ```
 
 use super::access_path::{AccessPath, access_paths};
-use super::keys::{ROWS_PER_POINT, needs_guard};
+use super::keys::ROWS_PER_POINT;
 use super::search::{Finder, ROWS_PER_SEARCH, SHARE, SearchConditions};
 use crate::optimize::table_rows;
 use plan::expr::{Expr, ExprKind};
 use plan::logical::Get;
 use plan::physical::SearchFor;
+use plan::simplify::is_implied_by;
+use plan::volatility::has_effect;
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 /// An OR with more arms is not searched for one by one.
@@ -57,10 +60,17 @@ fn of_arm(get: &Get, arm: &Expr, parts: &[Expr]) -> Option<(SearchFor, f64)> {
     let others = parts.iter().filter(|part| !matches!(part.kind, ExprKind::Or(_)));
     let all: Vec<Expr> = own.iter().chain(others).cloned().collect();
 
+    // A partial index may have all rows of this arm, though not those of the others.
+    let mut usable = Cow::Borrowed(get);
+    for proven in get.unproven.iter().filter(|(_, predicate)| is_implied_by(predicate, &all)) {
+        usable.to_mut().predicates.push(proven.clone());
+    }
+    let get = &*usable;
+
     let helps = |path: &AccessPath| {
-        !path.is_whole
-            && path.found.used.iter().any(|used| *used < own.len())
-            && !path.found.spec.any(&needs_guard)
+        let is_own = path.found.used.iter().any(|used| *used < own.len())
+            || get.unproven.iter().any(|(index, _)| *index == path.index);
+        is_own && !path.is_whole && !path.found.spec.any(&has_effect)
     };
     let paths = access_paths(get, &all, &BTreeSet::new()).into_iter().filter(helps);
     match paths.min_by(|a, b| a.entries.total_cmp(&b.entries)) {
@@ -74,7 +84,8 @@ fn of_arm(get: &Get, arm: &Expr, parts: &[Expr]) -> Option<(SearchFor, f64)> {
 /// The rows that the best index and another one have in common.
 fn intersection(get: &Get, parts: &[Expr], single: &AccessPath) -> Option<SearchConditions> {
     // Only the rows behind entries are worth saving.
-    if get.rows().is_none() || single.covering || parts.len() < 2 || single.found.used.is_empty() {
+    let is_plain = !single.covering && single.skip.is_none();
+    if get.rows().is_none() || !is_plain || parts.len() < 2 || single.found.used.is_empty() {
         return None;
     }
     let is_other = |path: &AccessPath| {

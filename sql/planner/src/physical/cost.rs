@@ -80,7 +80,7 @@ impl PhysicalPlanner<'_> {
     }
 
     fn table_cost(&self, get: &Get, parts: &[Expr], read: &NeededColumns) -> f64 {
-        if parts.iter().any(|part| self.is_never_true(part)) {
+        if self.is_pruned(get, parts) {
             return 0.0;
         }
         let mut get = get.clone();

@@ -24,7 +24,9 @@ impl PhysicalPlanner<'_> {
         // What has to be waited for comes last, and what is cheap first: it often keeps the others from
         // rows that they cannot take, as in `1 / a > 0 AND a <> 0`.
         let mut parts = predicate.into_conjuncts();
-        parts.sort_by_cached_key(|part| (part.waits(), part.price()));
+        if !matches!(&input, LogicalPlan::Get(get) if get.is_guarded) {
+            parts.sort_by_cached_key(|part| (part.waits(), part.price()));
+        }
 
         if let LogicalPlan::Get(get) = input {
             return self.filtered_scan(get, parts, needed, rows);
@@ -47,7 +49,7 @@ impl PhysicalPlanner<'_> {
         needed: &NeededColumns,
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
-        if parts.iter().any(|part| self.is_never_true(part)) {
+        if self.is_pruned(&get, &parts) {
             let columns = get.columns.iter().map(|(column, _)| *column);
             let columns = columns.chain(get.row_key).filter(|c| needed.contains(c)).collect();
             return Ok(self.node(Op::Empty, columns, 0.0));

@@ -13,13 +13,14 @@
 //! the table that drives it. The plan keeps its sorts, so its result never depends on what is chosen here: a sort
 //! goes only when the physical plan below it proves the order ([`super::presorted`]).
 
-use super::access_path::{AccessPath, ColumnOrder, WHOLE_TABLE, access_paths, index_order};
+use super::access_path::{AccessPath, ColumnOrder, IndexOrder, WHOLE_TABLE, index_order};
 use super::cost::columns_read;
 use super::join::Sides;
 use super::keys::Conditions;
 use super::merge_join::merged_columns;
 use super::probe::{Outer, POINT_ROWS};
 use super::scan::best_access;
+use super::skip_scan::scan_paths;
 use super::{NeededColumns, PhysicalPlanner};
 use crate::optimize::{estimate, groups, orders_by_start};
 use plan::expr::{ColId, Expr, ExprKind};
@@ -491,7 +492,7 @@ impl PhysicalPlanner<'_> {
         goal: Goal<'_>,
     ) -> Option<Pipeline> {
         let (mut usable, parts) = (get.clone(), filter.map_or(&[][..], Expr::and_parts));
-        if parts.iter().any(|part| self.is_never_true(part)) {
+        if self.is_pruned(get, parts) {
             return Some(Pipeline {
                 rel: rel.clone(),
                 cost: 0.0,
@@ -514,7 +515,7 @@ impl PhysicalPlanner<'_> {
             rows,
         };
         let paths =
-            access_paths(&usable, parts, goal.read).into_iter().filter(|path| match goal.order {
+            scan_paths(&usable, parts, goal.read).into_iter().filter(|path| match goal.order {
                 [] => path.index == usual.index,
                 // Without statistics, no condition that an index serves is given up for an order.
                 _ => is_counted || path.found.score() >= usual.found.score(),
@@ -564,7 +565,8 @@ impl DrivingTable<'_> {
             ))
         };
         let wanted: Vec<ColumnOrder> = goal.order.iter().map_while(column).collect();
-        let (sorted, direction) = index_order(&self.get.table, path.index, &self.facts, &wanted);
+        let IndexOrder { sorted, reverse: direction, .. } =
+            index_order(&self.get.table, path.index, &self.facts, &wanted);
         if sorted == goal.order.len() && !goal.has_more_keys {
             return Some((sorted, goal.fraction));
         }

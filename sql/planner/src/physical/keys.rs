@@ -13,6 +13,7 @@
 
 use super::PhysicalPlanner;
 use super::restrictions::{Restriction, Test, restrictions};
+use super::skip_scan::movable_nulls;
 use crate::optimize::{leaks, restriction_selectivity};
 use base::codec::Direction;
 use plan::expr::equal::same_expr;
@@ -101,7 +102,9 @@ impl<'g> Conditions<'g> {
             if !matches!(expr.kind, ExprKind::Or(_)) {
                 continue;
             }
-            let arms = disjuncts(expr).into_iter().map(|conjuncts| Arm::new(get, &own, &conjuncts));
+            let arms = disjuncts(expr);
+            let has_guard = arms.iter().flatten().any(|part| part.columns().is_disjoint(&own));
+            let arms = arms.iter().map(|conjuncts| Arm::new(get, &own, conjuncts, has_guard));
             let Some(arms) = arms.collect::<Option<Vec<Arm>>>() else { continue };
             match as_list(part, &arms) {
                 Some(list) => found.push(list),
@@ -191,16 +194,18 @@ impl<'g> Conditions<'g> {
                 facts.not_null.push(id);
             }
         }
+
+        facts.movable_nulls = movable_nulls(self.get, &facts.constant);
         facts
     }
 }
 
 impl Arm {
-    /// `None` if it restricts no column.
-    fn new(get: &Get, own: &BTreeSet<ColId>, conjuncts: &[&Expr]) -> Option<Arm> {
+    /// `None` if it restricts no column. `has_guard`: a part of the OR is not about the table's rows.
+    fn new(get: &Get, own: &BTreeSet<ColId>, conjuncts: &[&Expr], has_guard: bool) -> Option<Arm> {
         let mut found =
             restrictions(conjuncts.iter().copied(), own, &|id| get.position(id), &get.table);
-        found.retain(|restriction| is_unguarded(&restriction.test));
+        found.retain(|restriction| is_unguarded(&restriction.test, has_guard));
         found.iter_mut().for_each(|restriction| restriction.part += ARM_PARTS);
         (!found.is_empty()).then_some(Arm { restrictions: found, conjuncts: conjuncts.len() })
     }
@@ -208,7 +213,7 @@ impl Arm {
 
 /// Keys are computed before any row is read, but an arm may guard its value against an error:
 /// `t.n <> 0 AND id = 10 / t.n`. Arithmetic on times, as in `now() - interval '1 day'`, needs no guard.
-pub(super) fn needs_guard(node: &Expr) -> bool {
+fn needs_guard(node: &Expr) -> bool {
     let is_time = matches!(node.ty.oid, oid::DATE | oid::TIMESTAMP | oid::TIMESTAMPTZ);
     let is_arithmetic = is_time && matches!(node.kind, ExprKind::Call(Callee::Operator(_), _));
     let is_call_without_arguments =
@@ -216,7 +221,7 @@ pub(super) fn needs_guard(node: &Expr) -> bool {
     leaks(node) && !is_arithmetic && !is_call_without_arguments
 }
 
-fn is_unguarded(test: &Test) -> bool {
+fn is_unguarded(test: &Test, has_guard: bool) -> bool {
     let values = match test {
         Test::Equal(values) | Test::Same(values) => &values[..],
         Test::EqualAny(value) | Test::Low(value, _) | Test::High(value, _) => {
@@ -224,7 +229,8 @@ fn is_unguarded(test: &Test) -> bool {
         }
         Test::Present => &[],
     };
-    !values.iter().any(|value| value.any(&needs_guard))
+    let is_plain = |value: &Expr| !has_guard && !value.waits() && value.columns().is_empty();
+    values.iter().all(|value| is_plain(value) || !value.any(&needs_guard))
 }
 
 /// The arms of a condition as lists of conjuncts. Of several ORs in an AND only the last is taken apart, so
@@ -251,9 +257,15 @@ fn as_list(part: usize, arms: &[Arm]) -> Option<Restriction> {
     let mut all = Vec::with_capacity(arms.len());
     for arm in arms {
         match &arm.restrictions[..] {
-            [Restriction { position: own, test: Test::Equal(values), rules: same, .. }]
-                if *own == position && *same == rules && arm.conjuncts == 1 =>
-            {
+            [
+                Restriction {
+                    position: own,
+                    test: Test::Equal(values),
+                    rules: same,
+                    is_exact: true,
+                    ..
+                },
+            ] if *own == position && *same == rules && arm.conjuncts == 1 => {
                 all.extend(values.iter().cloned());
             }
             _ => return None,

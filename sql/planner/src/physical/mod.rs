@@ -31,6 +31,7 @@ mod row_lock;
 mod scan;
 mod search;
 mod set_op;
+mod skip_scan;
 mod subquery;
 mod with;
 mod write;
@@ -80,7 +81,7 @@ pub fn plan_first_rows(
 ) -> SqlResult<Plan> {
     let PlanContext { settings, catalog } = *planner;
     let mut optimizer = Optimizer { columns: bound.columns, settings, catalog };
-    let rel = optimizer.optimize(bound.rel, bound.partial_columns)?;
+    let rel = optimizer.optimize(bound.rel)?;
 
     let values_matter = !bound.params.is_empty() && parameters::values_matter(&rel);
     let mut lower = PhysicalPlanner::new(optimizer.columns, planner);

@@ -1,7 +1,7 @@
-//! `ORDER BY column <-> value LIMIT n` by an index of vectors.
+//! `ORDER BY column <-> value LIMIT n` by an index of vectors, shapes or trigrams.
 //!
 //! The table gets a condition that is true for all rows, and for which the index finds the nearest ones. The sort above
-//! orders these by their true distances. As in pgvector, the result is approximate. Filters and joins may stand in
+//! orders these by their true distances. For vectors the result is approximate, as in pgvector. Filters and joins may stand in
 //! between: the sort asks for more rows until enough have passed them.
 
 use super::PhysicalPlanner;
@@ -11,13 +11,14 @@ use plan::expr::equal::same_expr;
 use plan::expr::parts::conjuncts_of;
 use plan::expr::{Callee, ColId, Expr, ExprKind};
 use plan::logical::{Get, JoinKind, LogicalPlan, SortKey, WindowCall, WindowFunction};
+use plan::physical::NEAREST;
 use plan::simplify::is_implied_by;
 use plan::volatility::is_pure;
+use schema::descriptor::IndexMethod;
+use schema::search_keys::class;
 use types::extension::quantizer::Quantizer;
+use types::gin::trigram::MEASURES;
 use types::{Datum, SqlType};
-
-/// Its arguments: the index, the value, LIMIT, OFFSET, the share of rows that pass other conditions, and the column.
-pub(super) const NEAREST: &str = "vector.nearest";
 
 /// Under conditions that fewer rows pass, all of these are compared.
 const SHARE_MIN: f64 = 0.05;
@@ -32,6 +33,8 @@ struct Demand<'a> {
     offset: Option<&'a Expr>,
     /// The share of them that is expected to pass the operators above; `None` if all do.
     share: Option<f64>,
+    /// The sort may be by a rank, and so cannot tell how far an exact search has to reach.
+    is_ranked: bool,
 }
 
 impl Demand<'_> {
@@ -50,7 +53,8 @@ impl PhysicalPlanner<'_> {
     ) -> bool {
         // Without ORDER BY, ranked rows come in the order of their ranks.
         if let LogicalPlan::Window { input, calls } = &*rel
-            && let Some(call) = calls.first().filter(|_| has_vector_index(input))
+            && let Some(call) =
+                calls.first().filter(|_| has_index(input, IndexMethod::is_of_vectors))
         {
             let key = SortKey {
                 expr: Expr::column(call.column, call.ty),
@@ -70,11 +74,15 @@ impl PhysicalPlanner<'_> {
             (LogicalPlan::Project { input, .. }, _) => self.find_nearest(input, limit, offset),
             (LogicalPlan::Sort { input, keys }, Some(limit)) => {
                 // The input may run more than once.
-                has_vector_index(input)
+                has_index(input, |method| method.is_of_vectors() || method.is_tree())
                     && is_pure(input)
                     && !offset.into_iter().chain([limit]).any(Expr::has_volatile)
                     && ascending(keys).is_some_and(|key| {
-                        self.restrict_to_nearest(input, key, Demand { limit, offset, share: None })
+                        self.restrict_to_nearest(
+                            input,
+                            key,
+                            Demand { limit, offset, share: None, is_ranked: false },
+                        )
                     })
             }
             _ => false,
@@ -96,10 +104,23 @@ impl PhysicalPlanner<'_> {
                 self.restrict_to_nearest(input, key, demand.filtered(SHARE_GUESSED))
             }
             LogicalPlan::Window { input, calls } if demand.share.is_none() => {
+                let demand = Demand { is_ranked: true, ..demand };
                 ranked_by(calls, key, input)
                     .is_some_and(|key| self.restrict_to_nearest(input, &key, demand))
             }
             LogicalPlan::Join { .. } => self.restrict_join(rel, key, demand),
+
+            // Each partition gives its own nearest rows.
+            LogicalPlan::SetOp(op) if op.is_union_all() => {
+                let sides = [(&mut op.left, &op.left_columns), (&mut op.right, &op.right_columns)];
+                let served = sides.map(|(side, columns)| {
+                    let own = columns.iter().map(|own| Expr::column(*own, self.ty(*own)));
+                    let copies: Vec<_> = op.columns.iter().copied().zip(own).collect();
+                    let key = spelled_out(key, &copies);
+                    plan::walk::deep(|| self.restrict_to_nearest(side, &key, demand))
+                });
+                served.contains(&true)
+            }
             _ => false,
         }
     }
@@ -135,7 +156,7 @@ impl PhysicalPlanner<'_> {
         demand: Demand<'_>,
     ) -> Option<LogicalPlan> {
         self.keep_usable(&mut get, &parts);
-        let (index, column, value) = index_for(&get, key)?;
+        let (index, column, value) = index_for(&get, key, demand.is_ranked)?;
 
         // All entries of a partial index satisfy its predicate.
         let given = conjuncts_of(get.predicate(index));
@@ -177,10 +198,10 @@ pub(super) fn has_open_search(rel: &LogicalPlan) -> bool {
     is_open
 }
 
-fn has_vector_index(rel: &LogicalPlan) -> bool {
+fn has_index(rel: &LogicalPlan, test: fn(IndexMethod) -> bool) -> bool {
     let mut has = false;
     rel.visit(&mut |rel| {
-        has |= matches!(rel, LogicalPlan::Get(get) if get.table.indexes.iter().any(|index| index.method.is_of_vectors()));
+        has |= matches!(rel, LogicalPlan::Get(get) if get.table.indexes.iter().any(|index| test(index.method)));
     });
     has
 }
@@ -221,20 +242,43 @@ fn ranked_by(calls: &[WindowCall], key: &Expr, input: &LogicalPlan) -> Option<Ex
 }
 
 /// The index that measures this distance, its column, and the other operand.
-fn index_for<'e>(get: &Get, distance: &'e Expr) -> Option<(u16, &'e Expr, &'e Expr)> {
-    let ExprKind::Call(callee, args) = &distance.kind else { return None };
-    let [a, b] = args.as_slice() else { return None };
+fn index_for<'e>(
+    get: &Get,
+    distance: &'e Expr,
+    is_ranked: bool,
+) -> Option<(u16, &'e Expr, &'e Expr)> {
+    // The distances of `pg_trgm` are `1 - similarity(a, b)`.
+    let (call, is_similarity) = match distance.as_binary() {
+        Some((op, one, call))
+            if op.symbol == "-" && one.as_const() == Some(&Datum::Float4(1.0)) =>
+        {
+            (call, true)
+        }
+        _ => (distance, false),
+    };
+    let ExprKind::Call(callee, args) = &call.kind else { return None };
+    let ([a, b], name) = (args.as_slice(), callee.name()) else { return None };
+
+    // Word similarities look for their first text in the second.
     let own = get.own_columns();
-    let (column, value) = if is_known(b, &own) { (a, b) } else { (b, a) };
+    let is_first = is_known(b, &own) && !MEASURES[1..].contains(&name);
+    let (column, value) = if is_first { (a, b) } else { (b, a) };
     let id = get.table_column(column_of(column)?).filter(|_| is_known(value, &own))?.id;
 
     let measures = |index: &&schema::Index| {
-        let is_usable = index.is_readable()
-            && index.has_column(id)
-            && (index.predicate.is_none() || get.predicate(index.id).is_some());
-        is_usable
-            && Quantizer::of(&index.quantizer)
-                .is_some_and(|quantizer| quantizer.metric().function() == callee.name())
+        let Some(place) = index.columns.iter().position(|own| own.column == id) else {
+            return false;
+        };
+        match Quantizer::of(&index.quantizer) {
+            Some(quantizer) => !is_similarity && quantizer.metric().function() == name,
+            None if is_ranked || !index.method.is_tree() || !index.has_search_keys => false,
+            None => class(&get.table, index, place).is_ok_and(|(class, _)| {
+                is_similarity == MEASURES.contains(&name) && class.measures(name, value.ty.oid)
+            }),
+        }
     };
-    get.table.indexes.iter().find(measures).map(|index| (index.id, column, value))
+    let mut usable = get.table.indexes.iter().filter(|index| {
+        index.is_readable() && (index.predicate.is_none() || get.predicate(index.id).is_some())
+    });
+    usable.find(measures).map(|index| (index.id, column, value))
 }

@@ -1,6 +1,6 @@
 //! In which order a physical plan gives its rows. A sort that it has done already is left out.
 
-use super::access_path::{ColumnOrder, index_order};
+use super::access_path::{ColumnOrder, IndexOrder, index_order};
 use plan::expr::{Expr, ExprKind};
 use plan::logical::JoinKind;
 use plan::partition::Limits;
@@ -137,13 +137,18 @@ impl Walk {
             ))
         };
         let wanted: Vec<ColumnOrder> = keys.iter().map_while(column).collect();
-        let (sorted, reverse) = index_order(&scan.table, scan.index, &scan.facts, &wanted);
+        let IndexOrder { sorted, reverse, nulls } =
+            index_order(&scan.table, scan.index, &scan.facts, &wanted);
 
-        // Another operator may rely on the direction that it has.
-        if scan.ordered && reverse.is_some_and(|reverse| reverse != scan.reverse) {
+        // Another operator may rely on the order that it has.
+        let differs = reverse.is_some_and(|reverse| reverse != scan.reverse)
+            || nulls.iter().any(|(place, moves)| scan.moved_nulls.contains(place) != *moves);
+        if scan.ordered && differs {
             return 0;
         }
-        if self.binds {
+        if self.binds && !scan.ordered {
+            scan.moved_nulls =
+                nulls.iter().filter(|(_, moves)| *moves).map(|(at, _)| *at).collect();
             scan.reverse = reverse.unwrap_or(scan.reverse);
             scan.ordered = true;
         }
@@ -190,7 +195,10 @@ fn limits_of(node: &PhysicalPlan, slot: usize) -> Option<Arc<Limits>> {
         Op::Filter { input, .. } | Op::Sort { input, .. } => limits_of(input, slot),
         Op::Scan(scan) if scan.partial.is_none() => {
             let id = scan.columns.get(scan.emit[slot])?.id;
-            scan.partition.iter().find(|column| column.id == id).map(|column| column.limits.clone())
+            scan.partition
+                .iter()
+                .find(|level| level.first == Some(id))
+                .map(|level| level.limits.clone())
         }
         _ => None,
     }

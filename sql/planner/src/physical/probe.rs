@@ -176,7 +176,9 @@ impl PhysicalPlanner<'_> {
         needed: &NeededColumns,
     ) -> Option<(Probe, f64)> {
         // As in a filter: what is cheap comes first.
-        filters.sort_by_cached_key(Expr::price);
+        if !get.is_guarded {
+            filters.sort_by_cached_key(Expr::price);
+        }
         let parts: Vec<Expr> = filters.iter().chain(on).cloned().collect();
         let mut get = get.clone();
         self.keep_usable(&mut get, &parts);

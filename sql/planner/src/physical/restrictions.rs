@@ -4,6 +4,8 @@ use super::keys::IndexMatch;
 use super::prefix::{network_bounds, prefix_bounds, whole_pattern};
 use crate::optimize::table_rows;
 use base::codec::Direction;
+use plan::bounds::is_time;
+pub(crate) use plan::bounds::key_compatible;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
 use plan::logical::Get;
 use plan::physical::{KeyColumn, KeySpec};
@@ -75,7 +77,9 @@ pub fn restrictions<'e>(
             Some(test) if rules.is_some() => (vec![test], true),
             Some(test) if fits(ty, &test) => (vec![test], true),
             Some(test) => (near_time(ty, test), false),
-            None if ty.oid == oid::INET => (network_bounds(expr, own).unwrap_or_default(), false),
+            None if key_compatible(ty.oid, oid::INET) => {
+                (network_bounds(expr, own).unwrap_or_default(), false)
+            }
             None => (prefix_bounds(expr, ty), false),
         };
         out.extend(tests.into_iter().map(|test| Restriction {
@@ -135,7 +139,7 @@ pub(super) fn by_row_key(get: &Get, parts: &[Expr], own: &BTreeSet<ColId>) -> Op
 pub(super) fn equalities(table: &Table, found: Vec<Restriction>) -> Vec<(usize, KeyColumn)> {
     let key = |restriction: Restriction| {
         let (values, is_array) = match restriction.test {
-            _ if restriction.rules.is_some() => return None,
+            _ if restriction.rules.is_some() || !restriction.is_exact => return None,
             Test::Equal(values) => (values, false),
             Test::EqualAny(array) => (vec![array], true),
             _ => return None,
@@ -233,17 +237,21 @@ fn compared(symbol: &str, value: &Expr) -> Option<Test> {
 /// Bounds for a comparison between dates, timestamps and timestamps with a zone. Such values have no exact
 /// counterpart in the column's type, so the keys include all that may be meant.
 fn near_time(column: SqlType, test: Test) -> Vec<Test> {
-    let is_time = |ty: SqlType| {
-        matches!(types::base_oid(ty.oid), oid::DATE | oid::TIMESTAMP | oid::TIMESTAMPTZ)
-    };
+    let is_near = |ty: Oid| is_time(column.oid) && is_time(ty);
+    let fits = |value: &Expr| is_near(value.ty.oid);
     let (low, high) = match test {
+        Test::Equal(ref values) if values.len() > 1 && values.iter().all(fits) => {
+            return vec![test];
+        }
+        Test::EqualAny(ref array) if types::element_of(array.ty.oid).is_some_and(is_near) => {
+            return vec![test];
+        }
         Test::Low(value, _) => (Some(value), None),
         Test::High(value, _) => (None, Some(value)),
         Test::Equal(mut values) if values.len() == 1 => (Some(values[0].clone()), values.pop()),
         _ => (None, None),
     };
 
-    let fits = |value: &Expr| is_time(column) && is_time(value.ty);
     let low = low.filter(fits).map(|value| Test::Low(value, true));
     low.into_iter().chain(high.filter(fits).map(|value| Test::High(value, true))).collect()
 }
@@ -255,19 +263,7 @@ fn compared_column(expr: &Expr) -> Option<ColId> {
 
 /// A column, or one behind a cast that changes no bytes (varchar to text).
 pub(crate) fn column_of(expr: &Expr) -> Option<ColId> {
-    match &expr.kind {
-        ExprKind::Column(id, _) => Some(*id),
-        ExprKind::Cast { arg, .. } if is_relabel(arg.ty.oid, expr.ty) => column_of(arg),
-        _ => None,
-    }
-}
-
-/// `varchar(3)` cuts, and `name` too; otherwise these are names for the same strings.
-fn is_relabel(from: Oid, to: SqlType) -> bool {
-    // A domain is what it is declared over.
-    let from = types::base_oid(from);
-    let is_string = is_string(from) && matches!(to.oid, oid::TEXT | oid::VARCHAR);
-    to.typmod < 0 && (is_string || from == to.oid)
+    expr.uncast().as_column()
 }
 
 /// True if the values of both types are strings without padding.
@@ -278,11 +274,6 @@ pub(super) fn is_same_string(a: Oid, b: Oid) -> bool {
 /// Types whose values are strings without padding.
 pub(super) fn is_string(ty: Oid) -> bool {
     matches!(ty, oid::TEXT | oid::VARCHAR | oid::NAME)
-}
-
-/// Integers of any width.
-pub(super) fn is_integer(ty: Oid) -> bool {
-    matches!(ty, oid::INT2 | oid::INT4 | oid::INT8)
 }
 
 /// Values of the other side's type can be written as keys of the column's.
@@ -296,13 +287,4 @@ fn fits(column: SqlType, test: &Test) -> bool {
         }
         Test::Low(value, _) | Test::High(value, _) => ok(value),
     }
-}
-
-/// The same type, integers of different width, or strings without padding.
-pub(crate) fn key_compatible(column: Oid, value: Oid) -> bool {
-    let (column, value) = (types::base_oid(column), types::base_oid(value));
-    column == value
-        || (is_integer(column) && is_integer(value))
-        || (is_string(column) && is_string(value))
-        || (matches!(column, oid::OID | oid::REGCLASS) && matches!(value, oid::OID | oid::REGCLASS))
 }

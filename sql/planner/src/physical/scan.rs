@@ -1,8 +1,9 @@
 //! Scans of stored tables: which index, which keys, and what the shards evaluate.
 
-use super::access_path::{AccessPath, access_paths, cheapest};
+use super::access_path::{AccessPath, cheapest};
 use super::keys::Conditions;
 use super::search::SearchConditions;
+use super::skip_scan::scan_paths;
 use super::{NeededColumns, PhysicalPlanner, bitmap, place, search, with_read};
 use crate::optimize::{is_leakproof, selectivity, table_rows, whole_rows};
 use base::layout::PRIMARY_INDEX;
@@ -27,7 +28,7 @@ pub(super) fn best_access(
     parts: &[Expr],
     read: &NeededColumns,
 ) -> (AccessPath, Option<SearchConditions>) {
-    let access = cheapest(get, access_paths(get, parts, read));
+    let access = cheapest(get, scan_paths(get, parts, read));
     let search = search::find(get, parts, &get.own_columns(), &access);
     match search.or_else(|| bitmap::find(get, parts, &access)) {
         None => (access, None),
@@ -46,13 +47,13 @@ impl PhysicalPlanner<'_> {
         self.keep_usable(&mut get, &parts);
         let read = with_read(needed, &parts);
         let aimed = get.goal.and_then(|goal| {
-            access_paths(&get, &parts, &read).into_iter().find(|path| path.index == goal.index)
+            scan_paths(&get, &parts, &read).into_iter().find(|path| path.index == goal.index)
         });
         let (access, search) =
             aimed.map_or_else(|| best_access(&get, &parts, &read), |path| (path, None));
 
         let search = search.map(|found| self.index_search(&get, &parts, found)).transpose()?;
-        let partition = self.partition_columns(&get, &parts)?;
+        let partition = self.partition_tests(&get, &parts)?;
         let facts = Conditions::new(&get, &parts).facts();
         let (scan, columns, rows) = self.build_scan(get, parts, access, needed, &[])?;
         let scan = Scan { search: search.map(Box::new), partition, facts, ..scan };
@@ -62,10 +63,13 @@ impl PhysicalPlanner<'_> {
     /// Leaves the predicates of those partial indexes that have all rows for which these conditions hold.
     pub(super) fn keep_usable(&self, get: &mut Get, parts: &[Expr]) {
         let settings = self.planner.settings;
-        get.predicates.retain_mut(|(_, predicate)| {
-            fold_expr(predicate, settings);
-            is_implied_by(predicate, parts)
-        });
+        for (index, mut predicate) in std::mem::take(&mut get.predicates) {
+            fold_expr(&mut predicate, settings);
+            match is_implied_by(&predicate, parts) {
+                true => get.predicates.push((index, predicate)),
+                false => get.unproven.push((index, predicate)),
+            }
+        }
     }
 
     /// Builds a scan through a chosen access path. Keys are over `outer_layout`.
@@ -79,8 +83,9 @@ impl PhysicalPlanner<'_> {
     ) -> SqlResult<(Scan, Vec<ColId>, f64)> {
         let rows = whole_rows(table_rows(get.rows()) * selectivity(&get, &parts));
         let (condition, rest) = split_by_access(&get, parts, &access);
-        let AccessPath { index, found, covering, entries, .. } = access;
-        let has_short_spans = get.rows().is_some() && entries <= SHORT_SPAN * found.points as f64;
+        let AccessPath { index, found, covering, entries, mut skip, .. } = access;
+        let has_short_spans =
+            get.rows().is_some() && skip.is_none() && entries <= SHORT_SPAN * found.points as f64;
 
         // All columns of a unique key have one value each.
         let rows = if found.spec.is_point() { 1.0 } else { rows };
@@ -98,6 +103,9 @@ impl PhysicalPlanner<'_> {
 
         let (pushed, local) = self.split_filter(rest, &layout, table_rows(get.rows()))?;
         let keys = self.lower_keys(found.spec, outer_layout)?;
+        if let Some(skip) = &mut skip {
+            skip.keys = self.lower_keys(std::mem::take(&mut skip.keys), outer_layout)?;
+        }
         let condition = match keep_condition {
             true => self.exprs(condition, &layout)?,
             // Only shown: columns that are not decoded keep their names.
@@ -117,6 +125,7 @@ impl PhysicalPlanner<'_> {
             local_filter: local,
             emit,
             has_short_spans,
+            skip: skip.map(Box::new),
             ..bare_scan(get, index, covering, keys)
         };
         Ok((scan, emitted, rows.max(1.0)))
@@ -207,6 +216,8 @@ fn bare_scan(get: Get, index: u16, covering: bool, keys: KeySpec) -> Scan {
         has_short_spans: false,
         facts: ColumnFacts::default(),
         partition: Vec::new(),
+        skip: None,
+        moved_nulls: Vec::new(),
     }
 }
 

@@ -8,7 +8,7 @@ use crate::optimize::{selectivity, table_rows};
 use plan::expr::parts::conjuncts_of;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
 use plan::logical::{Get, LogicalPlan};
-use plan::physical::{IndexSearch, SearchFor, SearchTest};
+use plan::physical::{IndexSearch, NEAREST, SearchFor, SearchTest};
 use schema::descriptor::Index;
 use schema::search_keys::class;
 use std::collections::BTreeSet;
@@ -175,24 +175,10 @@ impl<'a> Finder<'a> {
             ExprKind::InList { eq, arg, list, negated: false } => self.any_of(arg, eq.symbol, list),
             ExprKind::Call(Callee::Function(function), args) => {
                 match (function.name, args.as_slice()) {
-                    ("ltree.isparent", [above, below]) => self
-                        .leaf(above, "@>", vec![below.clone()])
-                        .or_else(|| self.leaf(below, "<@", vec![above.clone()])),
-                    ("ltree.matches", [path, pattern]) => {
-                        self.leaf(path, "~", vec![pattern.clone()])
+                    (NEAREST, [index, operands @ .., column]) => {
+                        self.nearest(index, operands, column)
                     }
-                    (super::nearest::NEAREST, [index, operands @ ..])
-                        if let Some(Datum::Int4(index)) = index.as_const() =>
-                    {
-                        // The column stands last.
-                        let operands = operands[..operands.len() - 1].to_vec();
-                        Some(SearchFor::Test(SearchTest {
-                            index: *index as u16,
-                            place: 0,
-                            operator: function.name,
-                            operands,
-                        }))
-                    }
+                    (name, [left, right]) => self.binary(left, operator_of(name)?, right),
                     _ => None,
                 }
             }
@@ -203,11 +189,23 @@ impl<'a> Finder<'a> {
                 {
                     return Some(test);
                 }
-                self.leaf(left, op.symbol, vec![right.clone()])
-                    .or_else(|| self.leaf(right, turned_search(op.symbol)?, vec![left.clone()]))
+                self.binary(left, op.symbol, right)
             }
             _ => None,
         }
+    }
+
+    fn binary(&self, left: &Expr, operator: &'static str, right: &Expr) -> Option<SearchFor> {
+        self.leaf(left, operator, vec![right.clone()])
+            .or_else(|| self.leaf(right, turned_search(operator)?, vec![left.clone()]))
+    }
+
+    fn nearest(&self, index: &Expr, operands: &[Expr], column: &Expr) -> Option<SearchFor> {
+        let Datum::Int4(index) = index.as_const()? else { return None };
+        let (index, id) = (*index as u16, self.get.table_column(column_of(column)?)?.id);
+        let place = self.get.table.index(index)?.columns.iter().position(|own| own.column == id)?;
+        let operands = operands.to_vec();
+        Some(SearchFor::Test(SearchTest { index, place, operator: NEAREST, operands }))
     }
 
     fn any_of(&self, column: &Expr, operator: &'static str, values: &[Expr]) -> Option<SearchFor> {
@@ -272,6 +270,20 @@ impl<'a> Finder<'a> {
         let (index, _, place) = places.max_by_key(|(_, class, _)| *class == gin::JSONB_PATH_OPS)?;
         Some(SearchFor::Test(SearchTest { index, place, operator, operands }))
     }
+}
+
+/// The operator of an extension that a function stands for.
+fn operator_of(function: &str) -> Option<&'static str> {
+    Some(match function {
+        "ltree.isparent" | "hstore.contains" | "intarray.contains" => "@>",
+        "ltree.matches" => "~",
+        "hstore.exist" => "?",
+        "hstore.exists_any" => "?|",
+        "hstore.exists_all" => "?&",
+        "intarray.overlap" => "&&",
+        "intarray.matches" => "@@",
+        _ => return None,
+    })
 }
 
 /// Longer lists in conditions are not searched for one by one.

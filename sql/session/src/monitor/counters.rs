@@ -140,7 +140,13 @@ impl SessionState {
 fn index_of(scan: &Scan) -> Option<Oid> {
     let id = match &scan.search {
         Some(search) => search.wanted.iter().flat_map(|wanted| wanted.indexes()).next()?,
-        None if scan.index == PRIMARY_INDEX && !scan.ordered && scan.keys.is_full() => return None,
+        None if scan.index == PRIMARY_INDEX
+            && !scan.ordered
+            && scan.keys.is_full()
+            && scan.skip.is_none() =>
+        {
+            return None;
+        }
         None => scan.index,
     };
     Some(scan.table.index(id)?.oid)

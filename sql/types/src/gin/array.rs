@@ -1,10 +1,15 @@
 //! `array_ops`: the elements of arrays.
 
 use super::{Class, ELEMENT, Search, is_same_key};
+use crate::extension::condition::Condition;
+use crate::extension::query_int;
 use crate::{Datum, Direction, Oid, SqlType, key, oid};
 
 /// The key of an array without elements. The keys of elements begin with other bytes.
 const EMPTY: u8 = 0;
+
+/// Deeper parts of a query are left to the check of the rows.
+const DEPTH_MAX: usize = 100;
 
 pub(super) struct Elements;
 
@@ -13,6 +18,7 @@ impl Class for Elements {
         let element = |ty: Oid| crate::element_of(crate::base_oid(ty));
         match operator {
             ELEMENT => element(column).is_some_and(|element| is_same_key(element, operand)),
+            "@@" => operand == oid::QUERY_INT,
             "@>" | "<@" | "&&" | "=" => match (element(column), element(operand)) {
                 (Some(column), Some(operand)) => is_same_key(column, operand),
                 _ => false,
@@ -35,6 +41,10 @@ impl Class for Elements {
         let array = match operands {
             [value] if operator == ELEMENT => return Search::Key(element_key(value, element)),
             [Datum::Array(array)] => array,
+            [Datum::Text(query)] => {
+                return query_int::parse(query)
+                    .map_or(Search::Everything, |query| matching(&query, 0));
+            }
             _ => return Search::Everything,
         };
 
@@ -55,6 +65,17 @@ impl Class for Elements {
             }
             _ => Search::Everything,
         }
+    }
+}
+
+/// The arrays that may satisfy a `query_int`.
+fn matching(query: &Condition<i32>, depth: usize) -> Search {
+    let below = |part: &Condition<i32>| matching(part, depth + 1);
+    match query {
+        Condition::Item(number) => Search::Key(element_key(&Datum::Int4(*number), SqlType::INT4)),
+        Condition::And(a, b) if depth < DEPTH_MAX => Search::all([below(a), below(b)]),
+        Condition::Or(a, b) if depth < DEPTH_MAX => Search::any([below(a), below(b)]),
+        _ => Search::Everything,
     }
 }
 

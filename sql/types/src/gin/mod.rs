@@ -14,7 +14,7 @@ mod path;
 mod pattern;
 mod scalar;
 mod search;
-mod shape;
+pub mod shape;
 mod textsearch;
 pub mod trigram;
 
@@ -34,6 +34,11 @@ pub const ELEMENT: &str = "= ANY";
 pub trait Class: Sync {
     /// Whether it finds rows by `column operator operand`, given the types of both.
     fn finds(&self, operator: &str, column: Oid, operand: Oid) -> bool;
+
+    /// Whether it finds the rows that are nearest to an operand of this type, by an operator or a function.
+    fn measures(&self, _name: &str, _operand: Oid) -> bool {
+        false
+    }
 
     /// Appends the keys of a value that is not NULL, in any order and maybe twice.
     fn keys(&self, value: &Datum, ty: SqlType, out: &mut Vec<Vec<u8>>);
@@ -141,7 +146,7 @@ fn is_string(ty: Oid) -> bool {
 /// True when values of both types have the same key form.
 fn is_same_key(a: Oid, b: Oid) -> bool {
     let (a, b) = (crate::base_oid(a), crate::base_oid(b));
-    a == b || (is_string(a) && is_string(b))
+    a == b || (is_string(a) && is_string(b)) || (interval::is_network(a) && interval::is_network(b))
 }
 
 #[cfg(test)]

@@ -16,14 +16,23 @@ const LEVEL_MIN: u8 = 7;
 /// PostgreSQL's operators take numbers for equal that differ by 1e-6.
 const TOLERANCE: f64 = 1e-5;
 
+/// See [`number`].
+const EVEN_BELOW: f64 = 256.0;
+
 /// Low and high end, for x and for y.
 type Bounds = [(u64, u64); 2];
 
 /// A number that does not fall when the coordinate rises. Near zero its steps are even, unlike those of floats.
 fn number(coordinate: f64) -> u64 {
-    const EVEN_BELOW: f64 = 256.0;
     let distance = (coordinate.abs() + EVEN_BELOW).to_bits() - EVEN_BELOW.to_bits();
     if coordinate < 0.0 { (1 << 63) - distance } else { (1 << 63) + distance }
+}
+
+/// The inverse of [`number`].
+fn coordinate(number: u64) -> f64 {
+    let bits = (number.abs_diff(1 << 63) + EVEN_BELOW.to_bits()).min(f64::INFINITY.to_bits());
+    let distance = f64::from_bits(bits) - EVEN_BELOW;
+    if number < 1 << 63 { -distance } else { distance }
 }
 
 /// All of the plane for what is not a number.
@@ -94,6 +103,10 @@ impl Class for Shapes {
         is_shape(column) && is_shape(operand) && matches!(operator, "&&" | "@>" | "<@" | "~=")
     }
 
+    fn measures(&self, name: &str, operand: Oid) -> bool {
+        name == "<->" && is_shape(operand)
+    }
+
     fn keys(&self, value: &Datum, ty: SqlType, out: &mut Vec<Vec<u8>>) {
         let [x, y] = bounds(value, crate::base_oid(ty.oid), 0.0);
         out.push(key(level_of((x.1 - x.0).max(y.1 - y.0)).max(LEVEL_MIN), x.0, y.0));
@@ -118,5 +131,71 @@ impl Class for Shapes {
     /// The bytes of a shape do not tell its type.
     fn search(&self, _: &str, _: &[Datum], _: SqlType) -> Search {
         Search::Everything
+    }
+}
+
+/// The keys of one magnitude whose corners lie in a square. Such squares form a tree, which is not stored.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Cell {
+    level: u8,
+    /// Places on the curve.
+    first: u128,
+    last: u128,
+}
+
+impl Cell {
+    /// The cell of a single key.
+    pub fn of_key(key: &[u8]) -> Option<Cell> {
+        let (level, place) = key.split_first()?;
+        let place = u128::from_be_bytes(place.try_into().ok()?);
+        Some(Cell { level: *level, first: place, last: place })
+    }
+
+    /// Its first and its last key.
+    pub fn keys(self) -> [Vec<u8>; 2] {
+        [self.first, self.last].map(|place| [&[self.level][..], &place.to_be_bytes()].concat())
+    }
+
+    /// Up to 16 cells with all keys from one to a higher one. None has both.
+    pub fn between(low: Cell, high: Cell) -> Vec<Cell> {
+        if low.level != high.level {
+            let whole = |level| Cell { level, first: 0, last: u128::MAX };
+            return (low.level..=high.level).map(whole).collect();
+        }
+
+        let differing = u128::BITS - (low.first ^ high.last).leading_zeros();
+        let bits = differing.next_multiple_of(2).saturating_sub(4);
+        let cell = |at: u128| Cell {
+            first: at << bits,
+            last: (at << bits) | ((1u128 << bits) - 1),
+            ..low
+        };
+        ((low.first >> bits)..=(high.last >> bits)).map(cell).collect()
+    }
+}
+
+/// The shape from which distances are measured.
+pub struct Origin(Bounds);
+
+impl Origin {
+    pub fn new(value: &Datum, ty: SqlType) -> Origin {
+        Origin(bounds(value, crate::base_oid(ty.oid), TOLERANCE))
+    }
+
+    /// No shape with a key in the cell is nearer than this. Never negative, and never NaN.
+    pub fn least_distance(&self, cell: Cell) -> f64 {
+        let gap = |(from, to): (u64, u64), shift: u32| {
+            let along = |place: u128| {
+                (0..64u32)
+                    .fold(0u64, |all, bit| all | (((place >> (2 * bit + shift)) as u64 & 1) << bit))
+            };
+            // One step more for what `number` has rounded.
+            let low = coordinate(along(cell.first).saturating_sub(1));
+            let high =
+                coordinate(along(cell.last).saturating_add(reach(cell.level)).saturating_add(1));
+            (low - coordinate(to)).max(coordinate(from) - high).max(0.0)
+        };
+
+        gap(self.0[0], 1).hypot(gap(self.0[1], 0)) * (1.0 - 1e-12)
     }
 }

@@ -51,6 +51,10 @@ impl Class for Trigrams {
         (is_known || MEASURES.contains(&operator)) && are_texts
     }
 
+    fn measures(&self, name: &str, _operand: Oid) -> bool {
+        MEASURES.contains(&name)
+    }
+
     fn keys(&self, value: &Datum, _ty: SqlType, out: &mut Vec<Vec<u8>>) {
         let Datum::Text(text) = value else { return };
         out.extend(places(text).iter().map(|place| key(place.trigram)));
@@ -82,7 +86,7 @@ impl Class for Trigrams {
 
 /// Texts that share so many of the trigrams of this one. The measures divide by no less than their
 /// number.
-fn alike(text: &str, share: f32) -> Search {
+pub fn alike(text: &str, share: f32) -> Search {
     let mut keys: Vec<Vec<u8>> = places(text).iter().map(|place| key(place.trigram)).collect();
     keys.sort();
     keys.dedup();

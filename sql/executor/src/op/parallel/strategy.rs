@@ -2,7 +2,7 @@
 
 use super::stream::{ALIGNED_INPUTS_MAX, plain_slot, scan_keys};
 use crate::errors::{ExecError, ExecResult};
-use crate::keys::{KeySet, may_hold};
+use crate::keys::KeySet;
 use crate::one_time::Rest;
 use crate::op::fragment::all_with_values;
 use crate::op::hash_join::is_left_first;
@@ -251,10 +251,8 @@ fn is_portable(node: &PhysicalPlan, cx: &mut Cx<'_>) -> bool {
     match &node.op {
         Op::Scan(scan) => {
             let plan = &cx.state.plan;
-            let has_effects =
-                |keys: &plan::physical::KeySpec| keys.any(&|part| has_effect(part, plan));
-            let is_known = !has_effects(&scan.keys)
-                && !scan.partition.iter().any(|column| has_effects(&column.wanted));
+            let is_effect = |part: &Expr| has_effect(part, plan);
+            let is_known = !scan.keys.any(&is_effect) && !scan.is_pruned_by(&is_effect);
             is_known && has_all_columns(scan) && !scan.keys.is_points() && is_shared(scan, cx)
         }
         Op::LookupJoin(join) => {
@@ -280,7 +278,8 @@ fn is_portable(node: &PhysicalPlan, cx: &mut Cx<'_>) -> bool {
 
 /// True if tasks would find the same rows as the transaction.
 fn is_shared(scan: &Scan, cx: &mut Cx<'_>) -> bool {
-    let is_whole = scan.limit.is_none() && scan.top.is_none() && scan.search.is_none();
+    let is_whole =
+        scan.limit.is_none() && scan.top.is_none() && scan.search.is_none() && !scan.has_groups();
     let is_plain =
         scan.local_filter.is_none() && scan.lock.is_none() && !scan.ordered && !scan.reverse;
     is_whole
@@ -289,10 +288,8 @@ fn is_shared(scan: &Scan, cx: &mut Cx<'_>) -> bool {
 }
 
 fn spans_of(scan: &Scan, env: &Env<'_>) -> SqlResult<Option<Vec<Span>>> {
-    for column in &scan.partition {
-        if !may_hold(&column.limits, &column.wanted, env)? {
-            return Ok(Some(Vec::new()));
-        }
+    if scan.is_pruned(env)? {
+        return Ok(Some(Vec::new()));
     }
     Ok(match key_set(scan, env)? {
         KeySet::Spans(spans)

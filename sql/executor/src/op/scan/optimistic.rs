@@ -24,7 +24,10 @@ pub(super) fn is_eligible(node: &PhysicalPlan, scan: &Scan, cx: &Cx<'_>) -> bool
         true => scan.index != PRIMARY_INDEX,
         false => scan.limit.is_none() && !scan.condition.is_empty() && node.rows <= ROWS_MAX,
     };
-    let is_plain = scan.local_filter.is_none() && scan.search.is_none() && scan.top.is_none();
+    let is_plain = scan.local_filter.is_none()
+        && scan.search.is_none()
+        && scan.top.is_none()
+        && !scan.has_groups();
 
     let plan = &cx.state.plan;
     let is_built_in =

@@ -47,6 +47,7 @@ impl ScanOp {
             && work.spans.len() <= SPANS_MAX
             && cx.txn.is_spill_due(LOOKAHEAD_ROWS_MAX * ROW_BYTES)
             && work.merge.is_none()
+            && work.groups.is_none()
             && (work.locker == Locker::Undecided || writing::program(plan, self.id).is_some());
 
         work.locker = if is_open && !is_large { Locker::Undecided } else { Locker::Session };

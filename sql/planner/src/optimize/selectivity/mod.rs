@@ -175,11 +175,11 @@ impl<'a> Estimator<'a> {
         let variable = self.variable(operand);
         // `day < now()`: a bound may be of another type of times.
         let is_bound = matches!(symbol, "<" | "<=" | ">" | ">=");
-        let time = value.filter(|_| is_bound).and_then(|value| variable.time(value));
+        let near = value.filter(|_| is_bound).and_then(|value| variable.nearest(value));
 
         // Values of other types cannot be looked up.
         let value = value.filter(|value| variable.holds(ty) || matches!(value, Datum::Null));
-        variable.compared(symbol, time.as_ref().or(value)).unwrap_or(match symbol {
+        variable.compared(symbol, near.as_ref().or(value)).unwrap_or(match symbol {
             "~~" | "~~*" | "~" | "~*" => 0.005,
             "!~~" | "!~~*" | "!~" | "!~*" => 0.995,
             _ => 0.01,
@@ -304,8 +304,8 @@ pub fn restriction_selectivity<'r>(
             let range = ranges.entry(restriction.position).or_insert((1.0, 1.0));
             match value.as_const().filter(|_| variable.known.is_some()) {
                 Some(value) => {
-                    let time = variable.time(value);
-                    let part = variable.compared(symbol, time.as_ref().or(Some(value)));
+                    let near = variable.nearest(value);
+                    let part = variable.compared(symbol, near.as_ref().or(Some(value)));
                     let part = part.unwrap_or(unknown_bound);
                     let side = if symbol == ">=" { &mut range.0 } else { &mut range.1 };
                     *side = side.min(part);

@@ -231,9 +231,9 @@ impl<'a> Variable<'a> {
         Some(key)
     }
 
-    /// A value of another type of times as one of the variable's: a timestamp lies on a day, and a day begins
+    /// A value of a related type as the nearest one of the variable's: a timestamp lies on a day, and a day begins
     /// with a timestamp.
-    pub(super) fn time(&self, value: &Datum) -> Option<Datum> {
+    pub(super) fn nearest(&self, value: &Datum) -> Option<Datum> {
         match (self.ty.oid, value) {
             (oid::DATE, Datum::Timestamp(value) | Datum::Timestamptz(value)) => {
                 Some(Datum::Date(timestamp_to_date(*value)))
@@ -244,6 +244,7 @@ impl<'a> Variable<'a> {
             (oid::TIMESTAMPTZ, Datum::Date(value)) => {
                 date_to_timestamp(*value).ok().map(Datum::Timestamptz)
             }
+            (oid::FLOAT4, Datum::Float8(value)) => Some(Datum::Float4(*value as f32)),
             // The time zone moves it by some hours, which hardly counts.
             (oid::TIMESTAMP, Datum::Timestamptz(value)) => Some(Datum::Timestamp(*value)),
             (oid::TIMESTAMPTZ, Datum::Timestamp(value)) => Some(Datum::Timestamptz(*value)),
