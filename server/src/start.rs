@@ -9,7 +9,7 @@ use crate::node::failpoint::PANIC_IN_LOOPS;
 use crate::node::{Process, RealClock, accepting};
 use crate::observe::Observed;
 use crate::open_files::OpenFiles;
-use crate::pg::{self, FirstPassword, PgServer};
+use crate::pg::{self, FirstPassword, PgServer, UnixSocket};
 use crate::security::Security;
 use crate::settings::LogFormat;
 use crate::settings::Settings;
@@ -68,6 +68,10 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
     };
 
     let settings = with_real_ports(settings, &rpc, &http, sql.as_ref());
+    let sockets = match sql {
+        Some(_) => UnixSocket::bind_all(&settings, sessions)?,
+        None => Vec::new(),
+    };
 
     // The HTTP endpoints answer during the start, so that it can be observed.
     let mut metrics = Metrics::new();
@@ -127,8 +131,12 @@ pub(crate) async fn run(args: &StartArgs, sessions: &Handle) -> Result<(), Failu
         (Some(listener), Some(server)) => {
             // A socket is polled by the threads that registered it. Sessions have threads of their own.
             let listener = move_to(sessions, listener)?;
-            let serving =
-                sessions.spawn(accepting(pg::serve(listener, server.clone(), stop.subscribe())));
+            let serving = sessions.spawn(accepting(pg::serve(
+                listener,
+                sockets,
+                server.clone(),
+                stop.subscribe(),
+            )));
 
             // Scripts and the demo wait for this line.
             print_line(&format!("ready: postgresql://postgres@{}/postgres", settings.sql_listen));

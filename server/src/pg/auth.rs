@@ -1,5 +1,5 @@
-//! Clients prove who they are, in the way that their rule asks for: by a certificate, or by the password of their
-//! role with SCRAM-SHA-256 or MD5.
+//! Clients prove who they are, in the way that their rule asks for: by a certificate, by the user of their process, or by
+//! the password of their role with SCRAM-SHA-256 or MD5.
 //!
 //! ```text
 //! client                                  server
@@ -15,11 +15,11 @@
 use super::client::Client;
 use super::hba::{Applicant, ClientCert, Method};
 use super::listener::PgServer;
+use super::peer::Peer;
 use super::refusal::{INVALID_AUTHORIZATION, Refusal, fatal};
 use catalog::Through;
 use sql::auth::md5;
 use sql::auth::scram::{Binding, Exchange, Failure, MECHANISM, MECHANISM_PLUS};
-use std::net::IpAddr;
 use std::time::Instant;
 use wire::{FrontendEvent, SaslInitial, Startup};
 
@@ -31,7 +31,7 @@ const PROTOCOL_VIOLATION: &str = "08P01";
 /// Finds the client's rule, and asks for what that demands. `Ok`: the client is who it says.
 pub(super) async fn admit(
     client: &mut Client,
-    peer: IpAddr,
+    peer: Peer,
     server: &PgServer,
     startup: &Startup,
 ) -> Result<(), Refusal> {
@@ -57,7 +57,7 @@ pub(super) async fn admit(
         let (code, what) = match method {
             Method::Trust => (INVALID_AUTHORIZATION, "\"trust\""),
             Method::Scram | Method::Md5 => (INVALID_PASSWORD, "password"),
-            Method::Cert | Method::Reject => (INVALID_AUTHORIZATION, "certificate"),
+            Method::Cert | Method::Peer | Method::Reject => (INVALID_AUTHORIZATION, "certificate"),
         };
         return Err(Refusal::Certificate(fatal(code, has_failed(what, user))));
     }
@@ -65,6 +65,8 @@ pub(super) async fn admit(
     match method {
         Method::Scram | Method::Md5 => Login { server, peer, user }.ask(client, method).await,
         Method::Trust | Method::Cert => Ok(()),
+        Method::Peer if peer.is_system_user(user).await => Ok(()),
+        Method::Peer => Err(Refusal::Rule(fatal(INVALID_AUTHORIZATION, has_failed("Peer", user)))),
         Method::Reject => unreachable!("the rules have refused the client"),
     }
 }
@@ -79,7 +81,7 @@ pub(super) fn is_member(server: &PgServer, user: &str, role: &str) -> bool {
 /// A client that has to know a password.
 struct Login<'a> {
     server: &'a PgServer,
-    peer: IpAddr,
+    peer: Peer,
     user: &'a str,
 }
 

@@ -118,7 +118,8 @@ impl Client {
         self.tls.as_deref()
     }
 
-    /// The addresses of the connection: the client's, and the server's. `None` once it is lost.
+    /// The addresses of the connection: the client's, and the server's. `None` once it is lost, and
+    /// for a Unix-domain socket.
     pub(super) fn ends(&self) -> Option<[SocketAddr; 2]> {
         Some([self.reader.peer_addr().ok()?, self.reader.local_addr().ok()?])
     }

@@ -43,7 +43,7 @@ impl PgServer {
         self.check_caller(caller, proof).map_err(|refusal| {
             // A page asks first without a password, to learn whether it needs a form.
             if matches!(proof, Proof::Password(_)) {
-                refusal.note(caller.peer, &self.metrics);
+                refusal.note(caller.peer.into(), &self.metrics);
             }
             let fields =
                 refusal.into_fields().unwrap_or_else(|| *fatal(INVALID_AUTHORIZATION, "refused"));
@@ -62,7 +62,7 @@ impl PgServer {
         let Caller { peer, user, database, may_be_trusted } = *caller;
         let is_encrypted = self.security.certificates.is_some();
         let applicant = Applicant {
-            peer,
+            peer: peer.into(),
             user,
             database,
             is_encrypted,

@@ -19,14 +19,15 @@ impl Keepalive {
     /// Turns keepalive on, with the system's times.
     pub(super) fn enable(stream: &TcpStream) -> Keepalive {
         let socket = SockRef::from(stream);
-        // This fails only if the connection is lost already.
+        // This fails only if the connection is lost already, or is no TCP connection.
         let system = socket.set_keepalive(true).and_then(|()| times(&socket)).unwrap_or_default();
         Keepalive { system, asked: TcpSettings::default() }
     }
 
     /// Gives the socket the options of its session, if they have changed.
     pub(super) fn follow(&mut self, stream: &TcpStream, asked: TcpSettings) {
-        if std::mem::replace(&mut self.asked, asked) == asked {
+        // A Unix-domain socket has no IP address, and none of these options.
+        if std::mem::replace(&mut self.asked, asked) == asked || stream.local_addr().is_err() {
             return;
         }
 

@@ -2,15 +2,20 @@
 
 use super::connection;
 use super::connection_slots::{ConnectionSlot, ConnectionSlots};
+use super::peer::Peer;
 use super::throttle::Throttle;
+use super::unix_socket::UnixSocket;
 use crate::metrics::Metrics;
 use crate::open_files::{Gate, OpenFiles};
 use crate::security::Security;
 use crate::settings::Settings;
 use sql::Engine;
+use std::future::poll_fn;
+use std::io;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use wire::ErrorFields;
@@ -29,7 +34,7 @@ pub(crate) struct PgServer {
     /// A secret of the process: see [`sql::auth::scram::Exchange::begin`].
     pub(super) seed: [u8; 32],
     /// What SHOW says of the server.
-    pub(super) parameters: [(&'static str, String); 4],
+    pub(super) parameters: [(&'static str, String); 6],
     slots: ConnectionSlots,
     /// Bounds all sockets, with or without a session.
     gate: Arc<Gate>,
@@ -56,6 +61,8 @@ impl PgServer {
             ("max_connections", files.sessions.to_string()),
             ("superuser_reserved_connections", slots.reserved.to_string()),
             ("authentication_timeout", settings.authentication_timeout_s.to_string()),
+            ("port", settings.sql_port().to_string()),
+            ("unix_socket_directories", settings.unix_socket_directories.join(",")),
             ("ssl", if security.certificates.is_some() { "on" } else { "off" }.to_owned()),
         ];
 
@@ -100,25 +107,21 @@ impl PgServer {
 /// is a task of its own, so a panic ends only one of them.
 pub(crate) async fn serve(
     listener: TcpListener,
+    sockets: Vec<UnixSocket>,
     server: Arc<PgServer>,
     mut stop: watch::Receiver<bool>,
 ) {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
-            accepted = listener.accept() => match accepted {
+            accepted = accept(&listener, &sockets) => match accepted {
                 Ok((stream, peer)) => {
-                    // Otherwise small answers wait for the client's acknowledgement. If this fails,
-                    // the connection is only slower.
-                    let _ = stream.set_nodelay(true);
                     let entering = async { [server.pending.enter().await, server.gate.enter().await] };
                     let places = tokio::select! {
                         places = entering => places,
                         _ = stop.changed() => break,
                     };
                     let (server, stop) = (server.clone(), stop.clone());
-                    // An IPv4 client may appear as `::ffff:10.0.0.1`.
-                    let peer = peer.ip().to_canonical();
                     connections.spawn(connection::run(stream, places, peer, server, stop));
                 }
                 Err(error) => {
@@ -132,6 +135,26 @@ pub(crate) async fn serve(
     }
 
     // Refuse new clients at once, and wait for the present ones.
-    drop(listener);
+    drop((listener, sockets));
     while connections.join_next().await.is_some() {}
+}
+
+/// The next client of any listener.
+async fn accept(tcp: &TcpListener, sockets: &[UnixSocket]) -> io::Result<(TcpStream, Peer)> {
+    let local = poll_fn(|context| {
+        sockets
+            .iter()
+            .map(|socket| socket.poll_accept(context))
+            .find(Poll::is_ready)
+            .unwrap_or(Poll::Pending)
+    });
+    let (stream, peer) = tokio::select! {
+        accepted = local => return accepted,
+        accepted = tcp.accept() => accepted?,
+    };
+
+    // Otherwise small answers wait for the client's acknowledgement. If this fails, the connection is only slower.
+    let _ = stream.set_nodelay(true);
+    // An IPv4 client may appear as `::ffff:10.0.0.1`.
+    Ok((stream, Peer::Host(peer.ip().to_canonical())))
 }

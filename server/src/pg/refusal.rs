@@ -1,8 +1,8 @@
 //! Why a client is not let in: what it is told, and what the log and the metrics say.
 
+use super::peer::Peer;
 use crate::metrics::Metrics;
 use std::io;
-use std::net::IpAddr;
 use wire::{ErrorFields, Severity, WireError};
 
 /// SQLSTATE of a client that is refused for another reason than its password.
@@ -29,7 +29,7 @@ pub(super) enum Refusal {
 
 impl Refusal {
     /// Counts and logs it. Only wrong passwords are warnings: nothing bounds how often the others come.
-    pub(super) fn note(&self, peer: IpAddr, metrics: &Metrics) {
+    pub(super) fn note(&self, peer: Peer, metrics: &Metrics) {
         let (reason, text) = match self {
             Refusal::Gone => return,
             Refusal::Timeout => ("timeout", "it took too long to log in".to_owned()),

@@ -4,6 +4,7 @@
 //! charged to the role at the client's address, and a tenth of it to the address as a whole. So neither an application
 //! with an old password locks out other roles behind the same router, nor one address another.
 
+use super::peer::Peer;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -16,7 +17,7 @@ const ROLES_PER_ADDRESS: u32 = 10;
 const DEBTORS_MAX: usize = 16_384;
 
 /// An address, or a role at it.
-type Debtor = (IpAddr, Option<String>);
+type Debtor = (Peer, Option<String>);
 
 pub(super) struct Throttle {
     /// What one failure adds to the debt of a role; zero without a limit.
@@ -32,8 +33,8 @@ impl Throttle {
     }
 
     /// True if one more failure is within the limits.
-    pub(super) fn allows(&self, peer: IpAddr, user: &str, now: Instant) -> bool {
-        let charges = self.charges(peer, user);
+    pub(super) fn allows(&self, peer: impl Into<Peer>, user: &str, now: Instant) -> bool {
+        let charges = self.charges(peer.into(), user);
         let debts = self.debts.lock();
         charges.iter().all(|(debtor, cost)| {
             debts.get(debtor).is_none_or(|paid| *paid + *cost <= now + MINUTE)
@@ -41,8 +42,8 @@ impl Throttle {
     }
 
     /// Counts a wrong password.
-    pub(super) fn count(&self, peer: IpAddr, user: &str, now: Instant) {
-        let charges = self.charges(peer, user);
+    pub(super) fn count(&self, peer: impl Into<Peer>, user: &str, now: Instant) {
+        let charges = self.charges(peer.into(), user);
         let mut debts = self.debts.lock();
         if debts.len() + charges.len() > DEBTORS_MAX {
             forgive_smaller_half(&mut debts);
@@ -53,11 +54,13 @@ impl Throttle {
         }
     }
 
-    fn charges(&self, peer: IpAddr, user: &str) -> [(Debtor, Duration); 2] {
+    fn charges(&self, peer: Peer, user: &str) -> [(Debtor, Duration); 2] {
         // One IPv6 machine can choose among all addresses of its /64.
         let source = match peer {
-            IpAddr::V4(_) => peer,
-            IpAddr::V6(v6) => Ipv6Addr::from_bits(v6.to_bits() >> 64 << 64).into(),
+            Peer::Host(IpAddr::V6(v6)) => {
+                Peer::Host(Ipv6Addr::from_bits(v6.to_bits() >> 64 << 64).into())
+            }
+            _ => peer,
         };
         [
             ((source, Some(user.to_owned())), self.cost),

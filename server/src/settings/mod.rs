@@ -17,6 +17,12 @@ pub(crate) struct Settings {
     pub data_dir: PathBuf,
     /// Address for PostgreSQL clients.
     pub sql_listen: String,
+    /// Each gets a Unix-domain socket for PostgreSQL clients.
+    #[serde(deserialize_with = "one_or_many")]
+    pub unix_socket_directories: Vec<String>,
+    /// The mode of these sockets.
+    #[serde(deserialize_with = "file_mode")]
+    pub unix_socket_permissions: u32,
     /// Address for other nodes.
     pub rpc_listen: String,
     /// Address for metrics and health.
@@ -186,6 +192,11 @@ impl Settings {
         }
     }
 
+    /// The port for PostgreSQL clients.
+    pub(crate) fn sql_port(&self) -> u16 {
+        self.sql_listen.rsplit(':').next().and_then(|port| port.parse().ok()).unwrap_or_default()
+    }
+
     /// Warns of variables that were ignored: one of them may be a misspelled setting.
     pub(crate) fn warn_of_unknown_variables(&self) {
         if !self.unknown_variables.is_empty() {
@@ -295,6 +306,8 @@ const CONFIG_VARIABLE: &str = "SHARDDB_CONFIG";
 const DEFAULTS: &[(&str, &str)] = &[
     ("data_dir", "./sharddb-data"),
     ("sql_listen", "127.0.0.1:5433"),
+    ("unix_socket_directories", ""),
+    ("unix_socket_permissions", "0777"),
     ("rpc_listen", "127.0.0.1:7433"),
     ("http_listen", "127.0.0.1:8080"),
     ("advertise_rpc", ""),
@@ -390,6 +403,16 @@ fn check_address(name: &str, address: &str) -> Result<(), SettingsError> {
         Some(_) => Ok(()),
         None => Err(SettingsError(format!("{name}: \"{address}\" is not host:port"))),
     }
+}
+
+/// Reads `"0770"`. A number is refused, since it does not tell whether it was meant as octal.
+fn file_mode<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<u32, D::Error> {
+    let text = String::deserialize(deserializer)?;
+    let mode =
+        u32::from_str_radix(&text, 8).ok().filter(|mode| text.starts_with('0') && *mode <= 0o777);
+    mode.ok_or_else(|| {
+        serde::de::Error::custom("unix_socket_permissions must be a text from \"0000\" to \"0777\"")
+    })
 }
 
 /// Reads a list, or one string with commas.

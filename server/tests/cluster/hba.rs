@@ -133,7 +133,7 @@ fn bad_rules_and_settings_stop_the_start() {
     let (file, data) = (dir.path().join("file"), dir.path().join("data"));
     let (hba, password) = (("HBA_FILE", text(&file)), ("FIRST_PASSWORD_FILE", text(&file)));
     for (contents, settings, expected) in [
-        ("\nlocal all all peer", &[hba][..], "file, line 2: local is not supported"),
+        ("\nhost all all all peer", &[hba][..], "file, line 2: peer authentication is only"),
         ("hostssl all all all md5", &[hba], "file, line 1: hostssl record cannot match"),
         ("# nothing", &[hba], "contains no entries"),
         ("", &[("HBA_FILE", text(&data))], "cannot read"),

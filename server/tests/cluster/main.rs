@@ -78,6 +78,7 @@ mod storage_lifetime;
 mod storage_reads;
 mod tls;
 mod two_phase;
+mod unix_socket;
 mod upgrade;
 mod vectors;
 mod waiters;

@@ -13,6 +13,7 @@ mod startup;
 use super::client::Client;
 use super::dispatch::{Next, dispatch, status};
 use super::listener::PgServer;
+use super::peer::Peer;
 use super::refusal::Refusal;
 use crate::metrics::{Metrics, Protocol};
 use crate::open_files::Place;
@@ -20,7 +21,6 @@ use client_watch::{Watch, time_slices_of};
 use sql::{Session, TxnStatus};
 use startup::{converse, log_in};
 use std::io;
-use std::net::IpAddr;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -40,7 +40,7 @@ const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) async fn run(
     stream: TcpStream,
     [mut pending, mut place]: [Place; 2],
-    peer: IpAddr,
+    peer: Peer,
     server: Arc<PgServer>,
     stop: watch::Receiver<bool>,
 ) {

@@ -7,23 +7,23 @@ use crate::pg::client::Client;
 use crate::pg::dispatch::status;
 use crate::pg::errors;
 use crate::pg::listener::PgServer;
+use crate::pg::peer::Peer;
 use crate::pg::refusal::Refusal;
 use crate::pg::tls::Negotiation;
 use crate::tls::HANDSHAKE_RECORD;
 use sql::monitor::Question;
 use sql::{Charset, ConnectParams, Session};
 use std::io;
-use std::net::IpAddr;
 use tokio::sync::watch;
 use wire::{CancelKey, FrontendEvent, Startup};
 
 /// Finds out who the client is.
 pub(super) async fn log_in(
     client: &mut Client,
-    peer: IpAddr,
+    peer: Peer,
     server: &PgServer,
 ) -> Result<Startup, Refusal> {
-    let startup = start(client, server).await?;
+    let startup = start(client, peer, server).await?;
 
     // The version decides how all later messages are read, even a refusal.
     if let Some(options) = &startup.negotiate {
@@ -35,8 +35,9 @@ pub(super) async fn log_in(
 }
 
 /// Handles startup packets until the client asks for a session.
-async fn start(client: &mut Client, server: &PgServer) -> Result<Startup, Refusal> {
-    let mut certificates = server.security.certificates.as_deref();
+async fn start(client: &mut Client, peer: Peer, server: &PgServer) -> Result<Startup, Refusal> {
+    // As in PostgreSQL, there is no TLS on a Unix-domain socket.
+    let mut certificates = server.security.certificates.as_deref().filter(|_| !peer.is_local());
 
     // No startup packet is so long that it would begin with this byte.
     auth::read_more(client).await?;

@@ -32,7 +32,7 @@ impl Hba {
         let file = Some(settings.hba_file.clone()).filter(|path| !path.as_os_str().is_empty());
         let rules = match &file {
             Some(path) => read(path, has_tls)?,
-            None => short_form(settings.sql_trust, settings.sql_auth),
+            None => short_form(settings),
         };
         Ok(Hba { file, has_tls, rules: RwLock::new(rules) })
     }
@@ -73,9 +73,7 @@ impl Hba {
     pub(super) fn trusts(&self, peer: IpAddr) -> bool {
         let rules = self.rules.read();
         rules.iter().any(|rule| {
-            rule.method == Method::Trust
-                && rule.client_cert.is_none()
-                && rule.network.contains(peer)
+            rule.method == Method::Trust && rule.client_cert.is_none() && rule.covers(peer.into())
         })
     }
 
@@ -97,7 +95,8 @@ fn read(path: &Path, has_tls: bool) -> Result<Vec<Rule>, Failure> {
     }
 }
 
-fn short_form(trust: Trust, auth: Auth) -> Vec<Rule> {
+fn short_form(settings: &Settings) -> Vec<Rule> {
+    let (trust, auth) = (settings.sql_trust, settings.sql_auth);
     let rule = |network, method| Rule {
         line: None,
         transport: Transport::Any,
@@ -110,5 +109,20 @@ fn short_form(trust: Trust, auth: Auth) -> Vec<Rule> {
 
     // `md5` is SCRAM for all passwords but those that are stored as MD5 hashes.
     let others = (auth == Auth::Scram).then(|| rule(Network::All, Method::Md5));
-    trust.networks().map(|network| rule(network, Method::Trust)).chain(others).collect()
+
+    // The clients of a Unix-domain socket count as those of loopback do.
+    let local = if trust == Trust::None {
+        others.as_ref().map(|own| own.method)
+    } else {
+        Some(Method::Trust)
+    };
+    let local = local.filter(|_| !settings.unix_socket_directories.is_empty());
+    let local =
+        local.map(|method| Rule { transport: Transport::Local, ..rule(Network::All, method) });
+    trust
+        .networks()
+        .map(|network| rule(network, Method::Trust))
+        .chain(others)
+        .chain(local)
+        .collect()
 }

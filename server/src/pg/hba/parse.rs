@@ -6,8 +6,8 @@ use super::network::{Network, parse_address};
 use super::rule::{ClientCert, Method, Name, Rule, Transport};
 
 /// PostgreSQL's other methods.
-const UNSUPPORTED_METHODS: [&str; 9] =
-    ["password", "gss", "sspi", "ident", "peer", "ldap", "radius", "pam", "bsd"];
+const UNSUPPORTED_METHODS: [&str; 8] =
+    ["password", "gss", "sspi", "ident", "ldap", "radius", "pam", "bsd"];
 
 /// The fields of a line that have not been read.
 type Fields = std::vec::IntoIter<Vec<Word>>;
@@ -31,8 +31,11 @@ fn rule(line: usize, mut fields: Fields, has_tls: bool) -> Result<Rule, String> 
     let databases = databases.into_iter().map(database).collect::<Result<_, _>>()?;
     let users = list(&mut fields, "role specification")?;
     let users = users.into_iter().map(user).collect::<Result<_, _>>()?;
-    let network = network(&mut fields)?;
+    let network = if transport == Transport::Local { Network::All } else { network(&mut fields)? };
     let method = method(&single(&mut fields, "authentication method")?)?;
+    if method == Method::Peer && transport != Transport::Local {
+        return Err("peer authentication is only supported on local sockets".into());
+    }
 
     let mut client_cert = None;
     for word in fields.flatten() {
@@ -64,7 +67,6 @@ fn transport(word: &str, has_tls: bool) -> Result<Transport, String> {
             Err("hostssl record cannot match because SSL is disabled: set tls_dir".into())
         }
         (Some(transport), _) => Ok(transport),
-        (None, "local") => Err("local is not supported: there is no Unix-domain socket".into()),
         (None, "hostgssenc" | "hostnogssenc") => Err(format!("{word} is not supported")),
         (None, _) => Err(format!("invalid connection type \"{word}\"")),
     }

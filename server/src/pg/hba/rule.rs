@@ -1,12 +1,12 @@
 //! One rule, and the clients that it matches.
 
 use super::Network;
+use crate::pg::peer::Peer;
 use sql::HbaRule;
-use std::net::IpAddr;
 
 /// A client that wants a session.
 pub(in crate::pg) struct Applicant<'a> {
-    pub(in crate::pg) peer: IpAddr,
+    pub(in crate::pg) peer: Peer,
     pub(in crate::pg) user: &'a str,
     pub(in crate::pg) database: &'a str,
     pub(in crate::pg) is_encrypted: bool,
@@ -30,16 +30,20 @@ pub(super) enum Transport {
     Any,
     Tls,
     Clear,
+    /// A Unix-domain socket.
+    Local,
 }
 
 impl Transport {
-    pub(super) const ALL: [Transport; 3] = [Transport::Any, Transport::Tls, Transport::Clear];
+    pub(super) const ALL: [Transport; 4] =
+        [Transport::Any, Transport::Tls, Transport::Clear, Transport::Local];
 
     pub(super) fn keyword(self) -> &'static str {
         match self {
             Transport::Any => "host",
             Transport::Tls => "hostssl",
             Transport::Clear => "hostnossl",
+            Transport::Local => "local",
         }
     }
 }
@@ -87,11 +91,13 @@ pub(in crate::pg) enum Method {
     Md5,
     /// Its rule has `clientcert=verify-full`, and asks for nothing else.
     Cert,
+    /// The role is called like the operating system's user of the client.
+    Peer,
 }
 
 impl Method {
-    pub(super) const ALL: [Method; 5] =
-        [Method::Trust, Method::Reject, Method::Scram, Method::Md5, Method::Cert];
+    pub(super) const ALL: [Method; 6] =
+        [Method::Trust, Method::Reject, Method::Scram, Method::Md5, Method::Cert, Method::Peer];
 
     pub(super) fn keyword(self) -> &'static str {
         match self {
@@ -100,6 +106,7 @@ impl Method {
             Method::Scram => "scram-sha-256",
             Method::Md5 => "md5",
             Method::Cert => "cert",
+            Method::Peer => "peer",
         }
     }
 }
@@ -114,10 +121,19 @@ pub(in crate::pg) enum ClientCert {
 }
 
 impl Rule {
+    pub(super) fn covers(&self, peer: Peer) -> bool {
+        match peer {
+            Peer::Host(address) => {
+                self.transport != Transport::Local && self.network.contains(address)
+            }
+            Peer::Local(_) => self.transport == Transport::Local,
+        }
+    }
+
     pub(super) fn matches(&self, applicant: &Applicant<'_>) -> bool {
         let excluded = if applicant.is_encrypted { Transport::Clear } else { Transport::Tls };
         self.transport != excluded
-            && self.network.contains(applicant.peer)
+            && self.covers(applicant.peer)
             && self.databases.iter().any(|name| name.matches(applicant.database, applicant))
             && self.users.iter().any(|name| name.matches(applicant.user, applicant))
     }
@@ -137,7 +153,7 @@ impl Rule {
             kind: self.transport.keyword(),
             databases: self.databases.iter().map(Name::text).collect(),
             users: self.users.iter().map(Name::text).collect(),
-            address,
+            address: (self.transport != Transport::Local).then_some(address),
             netmask,
             method: self.method.keyword(),
             options: option.into_iter().collect(),

@@ -4,7 +4,7 @@ use super::*;
 fn line_for(text: &str, client: &str, is_encrypted: bool) -> usize {
     let [peer, user, database] = client.split('|').collect::<Vec<_>>()[..] else { panic!() };
     let applicant = Applicant {
-        peer: peer.parse().unwrap(),
+        peer: peer.parse::<IpAddr>().unwrap().into(),
         user,
         database,
         is_encrypted,
@@ -73,7 +73,8 @@ hostnossl all carl all trust"##;
 #[test]
 fn what_is_wrong_or_not_supported_is_refused_with_its_line() {
     for (line, expected) in [
-        ("local all all trust", "local is not supported"),
+        ("host all all all peer", "only supported on local sockets"),
+        ("local all all all trust", "invalid authentication method \"all\""),
         ("hostgssenc all all all trust", "hostgssenc is not supported"),
         ("include other.conf", "invalid connection type \"include\""),
         ("host,hostssl all all all trust", "multiple values specified for connection type"),

@@ -60,7 +60,8 @@ pub struct HbaRule {
     pub kind: &'static str,
     pub databases: Vec<String>,
     pub users: Vec<String>,
-    pub address: String,
+    /// `None` for a `local` rule.
+    pub address: Option<String>,
     pub netmask: Option<String>,
     pub method: &'static str,
     pub options: Vec<&'static str>,

@@ -13,7 +13,7 @@ source! {
         type => text(rule.kind),
         database => texts(&rule.databases),
         user_name => texts(&rule.users),
-        address => text(&rule.address),
+        address => opt_text(rule.address.as_ref()),
         netmask => opt_text(rule.netmask.as_ref()),
         auth_method => text(rule.method),
         options => texts(&rule.options),
