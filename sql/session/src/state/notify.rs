@@ -21,7 +21,7 @@ use catalog::{CatalogError, Oid};
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
 use sqlparser::ast::Statement;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::Poll;
@@ -38,7 +38,9 @@ const PAYLOAD_BYTES: usize = 8000;
 pub(crate) struct Pending {
     changes: Vec<Change>,
     /// Channel and payload, each pair once.
-    sent: Vec<(String, String)>,
+    sent: Vec<Arc<(String, String)>>,
+    /// The same, to find duplicates.
+    seen: BTreeSet<Arc<(String, String)>>,
     /// The session's channels before COMMIT has begun, which has changed them.
     before: Option<Vec<String>>,
 }
@@ -65,7 +67,9 @@ impl Pending {
     /// Forgets what was said since the mark.
     pub(crate) fn truncate(&mut self, (changes, sent): (usize, usize)) {
         self.changes.truncate(changes);
-        self.sent.truncate(sent);
+        for undone in self.sent.drain(sent.min(self.sent.len())..) {
+            self.seen.remove(&undone);
+        }
     }
 
     /// The channels after COMMIT.
@@ -123,10 +127,10 @@ pub(crate) fn send(shared: &SessionState, channel: &str, payload: &str) -> SqlRe
         (_, PAYLOAD_BYTES..) => "payload string too long",
         _ => {
             let mut pending = shared.pending.lock();
-            let sent = (channel.to_owned(), payload.to_owned());
+            let sent = Arc::new((channel.to_owned(), payload.to_owned()));
 
             // PostgreSQL delivers equal notifications of a transaction once.
-            if !pending.sent.contains(&sent) {
+            if pending.seen.insert(sent.clone()) {
                 pending.sent.push(sent);
             }
             return Ok(());
@@ -223,7 +227,7 @@ async fn append(shared: &Arc<SessionState>, txn: &mut Txn, pending: &Pending) ->
     let batch = Batch {
         database: shared.database,
         sent: now,
-        notifications: pending.sent.iter().map(note).collect(),
+        notifications: pending.sent.iter().map(Arc::as_ref).map(note).collect(),
     };
     let number = notifications::append(txn, &batch).await;
     let number =
