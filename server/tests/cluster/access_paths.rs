@@ -20,7 +20,7 @@ const ROWS: &str = "
         timestamptz '2024-03-30 20:00+00' + nullif(g % 650, 4) * interval '1 min' + g / 2 % 2 * interval '5040 h'
     FROM generate_series(1, 4000) g";
 
-const INDEXES: [&str; 16] = [
+const INDEXES: [&str; 21] = [
     "(a)",
     "(a, b)",
     "(a DESC, k)",
@@ -37,6 +37,11 @@ const INDEXES: [&str; 16] = [
     "(z)",
     "(b) WHERE k = 1",
     "(a) INCLUDE (b, k)",
+    "(b DESC NULLS LAST)",
+    "(o NULLS FIRST, a NULLS FIRST)",
+    "(k DESC, d DESC NULLS LAST)",
+    "(a) WHERE k IN (1, 2, 4)",
+    "(id) WHERE b IS NULL",
 ];
 
 /// In a pattern, `@` stands for the table's alias, and a word in braces for something of its kind.
@@ -52,6 +57,8 @@ const CONDITIONS: &[&str] = &[
     "@.id {op} {n}",
     "@.k = {k}",
     "@.k IN ({k}, {k})",
+    "@.k NOT IN ({k}, {k})",
+    "@.{timed} IN ({time}, {time})",
     "@.{c} IS NULL",
     "@.{c} IS NOT NULL",
     "@.a IS NOT DISTINCT FROM {n}",
@@ -221,6 +228,14 @@ impl Chance {
                 "RANGE (id)",
                 ["FROM (1000) TO (MAXVALUE)", "FROM (MINVALUE) TO (100)", "FROM (100) TO (1000)"],
             ),
+            (
+                "RANGE (k, a)",
+                [
+                    "FROM (0, 50) TO (2, 100)",
+                    "FROM (2, 100) TO (3, MAXVALUE)",
+                    "FROM (5, MINVALUE) TO (5, 200)",
+                ],
+            ),
             ("LIST (k)", ["IN (0, 3)", "IN (1)", "IN (2, 4, 5)"]),
             (
                 "HASH (a)",
@@ -237,9 +252,12 @@ impl Chance {
         for (at, bound) in bounds.iter().enumerate() {
             out += &format!("CREATE TABLE p{at} PARTITION OF p FOR VALUES {bound};");
         }
+        if by == "RANGE (k, a)" {
+            out += "CREATE TABLE rest PARTITION OF p DEFAULT;";
+        }
 
         for table in ["t", "u", "p"] {
-            for index in INDEXES.choose_multiple(&mut self.0, 8) {
+            for index in INDEXES.choose_multiple(&mut self.0, 10) {
                 out += &format!("CREATE INDEX ON {table} {index};");
             }
             out += &format!("INSERT INTO {table} {ROWS};");

@@ -57,6 +57,7 @@ mod past;
 mod pauses;
 mod pgbench;
 mod placement;
+mod plan_variants;
 mod portals;
 mod postgres;
 mod process;

@@ -4,6 +4,8 @@
 use crate::common::{Cluster, rows};
 use tokio_postgres::Client;
 
+pub(crate) const EXPLAIN: &str = "EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF)";
+
 const SIZES: [usize; 2] = [5_000, 50_000];
 
 /// No query below has a reason to read more.
@@ -116,10 +118,13 @@ const QUERIES: &[&str] = &[
 
 /// How many rows a statement reads, and its plan.
 async fn read_by(client: &Client, statement: &str) -> (u64, String) {
+    read_in_plan(client, &format!("{EXPLAIN} {statement}")).await
+}
+
+/// The same for statements that answer with a plan. They are rolled back.
+pub(crate) async fn read_in_plan(client: &Client, statements: &str) -> (u64, String) {
     client.batch_execute("BEGIN").await.unwrap();
-    let plan = rows(client, &format!("EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF) {statement}"))
-        .await
-        .concat();
+    let plan = rows(client, statements).await.concat();
     client.batch_execute("ROLLBACK").await.unwrap();
 
     let counts = plan.iter().filter_map(|line| line.trim().strip_prefix("Rows Read: "));
@@ -162,4 +167,42 @@ async fn ten_times_the_rows_are_not_read() {
         let (read, plan) = read_by(&large, statement).await;
         assert_eq!(read, 1, "{plan}");
     }
+}
+
+/// Scripts of `testdata/sql` in which a line `# reads at most 10` stands above queries. Other tests check the answers.
+const SCRIPTS: [&str; 4] = [
+    "privileges/policy_keys",
+    "indexes/index_conditions",
+    "indexes/index_searches",
+    "partitions/pruning",
+];
+
+#[tokio::test]
+async fn scripts_read_no_more_than_they_say() {
+    let (cluster, mut wrong) = (Cluster::start(3).await, Vec::new());
+    for (number, name) in SCRIPTS.iter().enumerate() {
+        let path = format!("{}/../testdata/sql/{name}.slt", env!("CARGO_MANIFEST_DIR"));
+        let (script, mut checked) = (std::fs::read_to_string(path).unwrap(), 0);
+        let client = cluster.client(number % 3).await;
+        let schema = format!("CREATE SCHEMA s{number}; GRANT ALL ON SCHEMA s{number} TO public");
+        rows(&client, &format!("{schema}; SET search_path = s{number}")).await;
+
+        for record in script.split("\n\n") {
+            let mut lines = record.lines().filter(|line| !line.starts_with('#'));
+            let (Some(kind), Some(sql)) = (lines.next(), lines.next()) else { continue };
+            if let Some(most) =
+                record.lines().find_map(|line| line.strip_prefix("# reads at most "))
+            {
+                let (read, plan) = read_by(&client, sql).await;
+                if read > most.parse::<u64>().unwrap() {
+                    wrong.push(format!("{sql}\nreads {read} rows, not {most}:\n{plan}\n"));
+                }
+                checked += 1;
+            } else if kind.starts_with("statement") && !kind.contains("error") {
+                rows(&client, sql).await;
+            }
+        }
+        assert!(checked > 0, "{name} has no bounds");
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }

@@ -169,8 +169,8 @@ pub struct IndexColumn {
     pub direction: Direction,
     /// OID of the collation that orders its texts; 0 is the type's own.
     pub collation: Oid,
-    /// NULLS FIRST of an ascending column, NULLS LAST of a descending one: kept to be shown. NULLs
-    /// lie where they always do.
+    /// NULLS FIRST of an ascending column, NULLS LAST of a descending one: NULLs lie where they
+    /// always do, and scans read them apart.
     pub has_nulls_apart: bool,
     /// The [`Rules`] of the sort keys that stand for its texts; 0 where keys hold the bytes.
     pub order: Oid,
