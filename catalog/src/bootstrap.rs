@@ -2,7 +2,7 @@
 
 use crate::pending::CatalogChanges;
 use crate::{CatalogError, changes, store};
-use base::KvError;
+use base::{KvError, Version};
 use schema::acl::{AclKind, EVERYBODY, right};
 use schema::descriptor::{AclItem, Database, Descriptor, Header, Oid, Role, Schema};
 use schema::{
@@ -22,7 +22,7 @@ pub(crate) async fn run(client: &TxnClient) -> Result<(), CatalogError> {
         }
 
         let mut changes = CatalogChanges::default();
-        for descriptor in first_objects() {
+        for descriptor in first_objects(client.active_version()) {
             store::create(&mut txn, &mut changes, descriptor).await?;
         }
         changes::set_up(&mut txn);
@@ -50,7 +50,7 @@ pub(crate) fn builtin_schemas() -> impl Iterator<Item = Schema> {
     [own, standard, cluster, Schema { header, ..Schema::default() }].into_iter()
 }
 
-fn first_objects() -> Vec<Descriptor> {
+fn first_objects(active: Version) -> Vec<Descriptor> {
     // Clients expect a superuser and a database of this name in a new cluster.
     let role = Role {
         header: Header::new(POSTGRES_ROLE, 0, "postgres"),
@@ -66,7 +66,8 @@ fn first_objects() -> Vec<Descriptor> {
 
     let header = Header::new(POSTGRES_DATABASE, 0, "postgres")
         .with_comment("default administrative connection database");
-    let database = Database { header, ..Database::default() };
+    let has_revised_stems = active >= Version::INTEGRITY;
+    let database = Database { header, has_revised_stems, ..Database::default() };
     vec![role.into(), database.into(), public_schema(PUBLIC, POSTGRES_DATABASE).into()]
 }
 

@@ -24,6 +24,10 @@ impl CatalogSnapshot {
     ) -> SqlResult<Descriptor> {
         match &mut object {
             Descriptor::Type(ty) => self.keep_hashes(Arc::make_mut(ty), number, active)?,
+            Descriptor::Database(own) if own.has_revised_stems && active < Version::INTEGRITY => {
+                self.check_no_stems()?;
+                Arc::make_mut(own).has_revised_stems = false;
+            }
             Descriptor::Table(table) => {
                 let table = Arc::make_mut(table);
                 check_version(table, active)?;
@@ -34,6 +38,19 @@ impl CatalogSnapshot {
         }
         object.renumber(&mut |oid| number(oid));
         Ok(object)
+    }
+
+    /// Older nodes would look for other stems than the stored ones.
+    fn check_no_stems(&self) -> SqlResult<()> {
+        let is_stemmed = |ty: Oid| matches!(ty, oid::TSVECTOR | oid::TSQUERY);
+        let has_stems = |table: &&Arc<Table>| {
+            table.stored_columns().any(|own| self.has_part(own.ty.oid, &is_stemmed))
+        };
+        let Some(table) = self.tables().find(has_stems) else { return Ok(()) };
+        Err(SqlError::not_supported(format!(
+            "table \"{}\" holds stems of text search: run \"sharddb cluster upgrade\" before it is copied",
+            table.name
+        )))
     }
 
     fn keep_hashes(&self, ty: &mut Type, number: Number<'_>, active: Version) -> SqlResult<()> {

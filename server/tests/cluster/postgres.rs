@@ -23,6 +23,11 @@ impl Postgres {
         programs().map(|programs| Postgres::start_from(&programs))
     }
 
+    /// Starts PostgreSQL 18, if `PG18_BIN` names the folder of its programs.
+    pub(crate) fn start_18() -> Option<Postgres> {
+        std::env::var_os("PG18_BIN").map(|programs| Postgres::start_from(Path::new(&programs)))
+    }
+
     /// Starts the version whose programs are in this folder.
     pub(crate) fn start_from(programs: &Path) -> Postgres {
         let dir = tempfile::tempdir().expect("temporary directory");

@@ -13,7 +13,8 @@
 //! ```
 //!
 //! The lists are in `testdata/signatures/values`. `{int2?}` has NULL as one more value. `UPDATE=1` records
-//! the answers from PostgreSQL 15; they are never typed.
+//! the answers from PostgreSQL 15; they are never typed. A command that ends in `-- 18` is recorded from PostgreSQL 18, whose
+//! programs `PG18_BIN` names.
 
 use crate::common::Cluster;
 use crate::postgres::Postgres;
@@ -56,7 +57,17 @@ fn signatures_answer_as_in_postgresql() {
 
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata/signatures");
     let start = || runtime.block_on(connect(&url));
-    testkit::run_scripts(&folder, start, |client, words| runtime.block_on(run(client, words)));
+    let newer = testkit::is_update().then(Postgres::start_18).flatten();
+    let newer_client = newer.as_ref().map(|newer| runtime.block_on(connect(&newer.url())));
+    testkit::run_scripts(&folder, start, |client, words| {
+        let client = match words {
+            [.., "--", "18"] if testkit::is_update() => {
+                newer_client.as_ref().expect("PG18_BIN is set")
+            }
+            _ => &*client,
+        };
+        runtime.block_on(run(client, words))
+    });
 }
 
 async fn connect(url: &str) -> Client {

@@ -3,6 +3,7 @@
 //! Expected results are recorded from PostgreSQL 15, never typed:
 //! `UPDATE=1 cargo test --release -p sharddb-server --test cluster -- slt::record` starts one, runs the
 //! files there and rewrites their results. Each file gets a database of its own.
+//! Those in the folder `newer` are recorded from PostgreSQL 18, whose programs `PG18_BIN` names.
 
 mod copies;
 mod crossed;
@@ -249,8 +250,15 @@ async fn record() {
         return;
     }
     let postgres = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
+    let newer = Postgres::start_18();
     for file in files() {
         let stem = stem(&file);
+        let is_newer = file.parent().is_some_and(|folder| folder.ends_with("newer"));
+        let Some(postgres) = (if is_newer { newer.as_ref() } else { Some(&postgres) }) else {
+            assert!(std::env::var_os("FILES").is_none(), "recording {stem} needs PG18_BIN");
+            continue;
+        };
+
         // Recording keeps an expectation that matches, and a bare one always does.
         records(&file);
         let url = fresh_database(&postgres.url(), &format!("slt_{stem}")).await;

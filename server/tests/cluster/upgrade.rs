@@ -1,7 +1,7 @@
 //! Rolling upgrades. With `version_max` a node takes part as the program of that version does.
 
 use crate::bank::Bank;
-use crate::common::{Cluster, eventually, fails, http, one_line, rows, succeeds};
+use crate::common::{Cluster, connect_to, eventually, fails, http, one_line, rows, succeeds};
 
 const LATEST: u8 = base::Version::LATEST.0;
 const OLD: &[(&str, &str)] = &[("SHARDDB_VERSION_MAX", "3")];
@@ -87,4 +87,45 @@ async fn a_new_cluster_has_the_latest_version() {
 
     let sql = "SELECT name FROM sharddb.settings WHERE name LIKE '.%'";
     assert!(rows(&cluster.client(0).await, sql).await.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn newer_functions_wait_for_the_upgrade_and_stored_stems_stay() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
+    let client = cluster.client(0).await;
+    let newer =
+        ["CREATE TABLE u (id uuid DEFAULT uuidv7())", "SELECT any_value(1)", "SELECT 1::bytea"];
+    for sql in newer {
+        let error = client.batch_execute(sql).await.expect_err(sql);
+        assert_eq!(error.code().map(|code| code.code()), Some("55000"), "{sql}");
+    }
+
+    let url = cluster.url(0);
+    let open = async |name: &str| {
+        connect_to(&format!("{}{name}", url.trim_end_matches("postgres"))).await.expect("connects")
+    };
+    let table = "CREATE TABLE t AS SELECT to_tsvector('russian', 'ёлками') v; CREATE INDEX ON t USING gin (v)";
+    client.batch_execute("CREATE DATABASE earlier").await.expect("creates");
+    open("earlier").await.batch_execute(table).await.expect("fills");
+
+    cluster.roll(0, &[]).await;
+    succeeds(&["cluster", "--join", &cluster.rpc_address(0), "upgrade"]);
+    wait_for_version(&cluster, LATEST).await;
+    let client = cluster.client(0).await;
+    for sql in newer
+        .into_iter()
+        .chain(["CREATE DATABASE copied TEMPLATE earlier", "CREATE DATABASE later"])
+    {
+        client.batch_execute(sql).await.expect(sql);
+    }
+
+    open("later").await.batch_execute(table).await.expect("fills");
+    for (name, stem) in [("earlier", "'ёлкам':1"), ("copied", "'ёлкам':1"), ("later", "'елк':1")]
+    {
+        let found =
+            rows(&open(name).await, "SELECT v FROM t WHERE v @@ to_tsquery('russian', 'ёлками')")
+                .await;
+        assert_eq!(found, [[stem]], "{name}");
+    }
 }

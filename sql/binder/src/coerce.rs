@@ -48,7 +48,9 @@ impl Binder<'_> {
                 false => self.cast_as_written(expr, to, context, written.function).map(Some),
             };
         }
-        if !can_coerce(from.oid, to.oid, context) {
+        if context == CastContext::Explicit && types::cast::has_integer_bytes(from, to) {
+            self.context.catalog.require_upgrade("a cast between an integer and bytea")?;
+        } else if !can_coerce(from.oid, to.oid, context) {
             return Ok(None);
         }
 

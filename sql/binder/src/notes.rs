@@ -22,6 +22,8 @@ pub enum Meaning {
     Relation(Oid),
     /// The name of a function that a user has written.
     Function(Oid, String),
+    /// The name of a built-in function that needs its schema, or a later function of a user would take its place.
+    BuiltIn(&'static str),
     /// The name of a type that was made at run time.
     Type(Oid, String),
     /// The name of a field, and the composite type that it is a field of.

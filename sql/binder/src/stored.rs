@@ -203,6 +203,8 @@ pub enum StoredPart {
     Relation(Oid),
     /// The name of a function of a user.
     Function(Oid, String),
+    /// See [`Meaning::BuiltIn`].
+    BuiltIn(&'static str),
     /// The name of a type that was made at run time.
     Type(Oid, String),
     /// A literal, as it reads under any settings.
@@ -241,6 +243,7 @@ impl Binder<'_> {
             Meaning::Relation(oid) => Some((place, StoredPart::Relation(oid))),
             Meaning::Literal(text) => Some((place, StoredPart::Literal(text))),
             Meaning::Function(oid, name) => Some((place, StoredPart::Function(oid, name))),
+            Meaning::BuiltIn(name) => Some((place, StoredPart::BuiltIn(name))),
             Meaning::Type(oid, name) => Some((place, StoredPart::Type(oid, name))),
             // Only queries have a FROM clause and a select list. Fields are kept by their names.
             Meaning::Source(_) | Meaning::Star(_) | Meaning::Field(..) => None,

@@ -183,23 +183,65 @@ impl Ddl<'_> {
         Ok(is_changed)
     }
 
-    /// Fails for a column of a foreign key whose equal values may differ: the rows that refer to a key are found by its bytes.
-    pub(super) fn check_deterministic(
+    /// The nondeterministic collation of a column.
+    fn nondeterministic_collation(&mut self, column: &catalog::Column) -> Option<Oid> {
+        let view = self.view();
+        let rules = view.order_of(column.collation, column.ty)?;
+        (!rules.is_deterministic())
+            .then(|| view.effective_collation(column.collation, column.ty.oid))
+    }
+
+    /// A nondeterministic collation of a referenced column must be that of the referring one, as in PostgreSQL 18, and that
+    /// of the unique index: all three decide which keys are equal.
+    pub(super) fn check_key_collations(
         &mut self,
-        table: &Table,
+        own: &[catalog::Column],
+        parent: &Table,
+        referenced: &[catalog::ColumnId],
+    ) -> SqlResult<()> {
+        let is_key = |index: &&Index| {
+            index.is_unique
+                && index.predicate.is_none()
+                && index.columns.len() == referenced.len()
+                && referenced.iter().all(|id| index.has_column(*id))
+        };
+        let view = self.view();
+
+        for (own, other) in own.iter().zip(referenced.iter().filter_map(|id| parent.column(*id))) {
+            let Some(collation) = self.nondeterministic_collation(other) else { continue };
+            plan::CatalogView::require_upgrade(
+                &*view,
+                "a foreign key with a nondeterministic collation",
+            )?;
+            let rules = view.order_of(other.collation, other.ty);
+            let mut keys = parent.indexes.iter().filter(is_key).flat_map(|index| &index.columns);
+            if self.nondeterministic_collation(own) != Some(collation)
+                || keys.any(|key| key.column == other.id && key.rules() != rules)
+            {
+                return Err(SqlError::not_supported(
+                    "a nondeterministic collation must be the same in both columns of a foreign key and in their unique index",
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if other values become equal in the columns of a foreign key.
+    pub(super) fn check_same_equality(
+        &mut self,
+        old: &Table,
+        new: &Table,
         columns: &[catalog::ColumnId],
     ) -> SqlResult<()> {
-        let view = self.view();
-        let mut orders = columns
-            .iter()
-            .filter_map(|id| table.column(*id))
-            .filter_map(|column| view.order_of(column.collation, column.ty));
-        match orders.all(|rules| rules.is_deterministic()) {
-            true => Ok(()),
-            false => Err(SqlError::not_supported(
-                "nondeterministic collations are not supported for foreign keys",
-            )),
+        for (old, new) in columns.iter().filter_map(|id| old.column(*id).zip(new.column(*id))) {
+            if self.nondeterministic_collation(old) != self.nondeterministic_collation(new) {
+                return Err(SqlError::not_supported(
+                    "a column of a foreign key cannot get or lose a nondeterministic collation",
+                )
+                .with_hint("Drop the foreign key, and add it again afterwards."));
+            }
         }
+        Ok(())
     }
 }
 

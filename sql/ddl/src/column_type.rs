@@ -418,11 +418,11 @@ impl Ddl<'_> {
 
         // Other sessions read the old rows until the commit, so the new ones get storage of their own.
         for key in &table.foreign_keys {
-            self.check_deterministic(&table, &key.columns)?;
+            self.check_same_equality(&old, &table, &key.columns)?;
         }
         for child in self.view().tables_referring_to(oid) {
             for key in child.foreign_keys.iter().filter(|key| key.references == oid) {
-                self.check_deterministic(&table, &key.referenced_columns)?;
+                self.check_same_equality(&old, &table, &key.referenced_columns)?;
             }
         }
 

@@ -42,6 +42,10 @@ impl Ddl<'_> {
         let built_in =
             template.as_ref().map(|template| template.built_in.clone()).unwrap_or_default();
         let mut database = Database { header, locale, built_in, ..Database::default() };
+        database.has_revised_stems = match &template {
+            Some(template) => template.has_revised_stems,
+            None => self.shared.engine.client().active_version() >= base::Version::INTEGRITY,
+        };
 
         // The other options can only ask for what each database has, so they are not kept.
         for (name, value) in options {

@@ -3,6 +3,8 @@
 
 Usage: record.py [psql arguments]     (a running PostgreSQL 15 with a fresh database)
 
+With PostgreSQL 18 it writes only `pg_proc_18.txt`: the functions that 15 lacks, or has without the names of their arguments.
+
 The first line of a file names the columns, separated by tabs; `name=value` gives the value that
 most rows have. A row leaves such a value empty and ends after its last other value. `\\N` is NULL,
 `\\E` the empty string; tabs, line ends and backslashes are written as COPY writes them.
@@ -65,7 +67,7 @@ def expression(column, type_name):
     return f"{column}::oid" if type_name == "regproc" else column
 
 
-def record(relation, condition):
+def record(relation: str, condition: str, suffix: str = "") -> None:
     attributes = f"select attname, format_type(atttypid, -1) from pg_attribute where attrelid = '{relation}'::regclass and attnum > 0 order by attnum"
     columns = [line.split("|") for line in psql(attributes).splitlines()]
     wanted = ", ".join(expression(name, ty) for name, ty in columns)
@@ -75,12 +77,31 @@ def record(relation, condition):
     # The most frequent value of a column is written once.
     usual = [collections.Counter(values).most_common(1)[0] for values in zip(*rows)]
     usual = [value if count > 1 else None for value, count in usual]
-    with open(f"{relation}.txt", "w", encoding="utf-8") as out:
+    with open(f"{relation}{suffix}.txt", "w", encoding="utf-8") as out:
         names = (name if value is None else f"{name}={value}" for (name, _), value in zip(columns, usual))
         out.write("\t".join(names) + "\n")
         for row in rows:
             short = ["" if value == common else value for value, common in zip(row, usual)]
             out.write("\t".join(short).rstrip("\t") + "\n")
+
+
+def record_newer_functions() -> None:
+    header, *lines = pathlib.Path("pg_proc.txt").read_text(encoding="utf-8").splitlines()
+    usual = dict(column.partition("=")[::2] for column in header.split("\t"))
+    rows = [usual | {name: value for name, value in zip(usual, line.split("\t")) if value} for line in lines]
+    has_names = {(row["proname"], row["proargtypes"].replace("\\E", "")): row["proargnames"] != "\\N" for row in rows}
+
+    # SQL cannot call a function that takes `internal`, nor an aggregate with named arguments.
+    callable_ones = psql(
+        "select oid, proname, proargtypes, proargnames is not null and prokind = 'f' from pg_proc "
+        f"where oid < {FIRST_OF_INITDB} and 'internal'::regtype <> all (proargtypes)"
+    )
+    wanted = [
+        oid
+        for oid, name, types, is_named in (line.split("|") for line in callable_ones.splitlines())
+        if (name, types) not in has_names or (is_named == "t" and not has_names[name, types])
+    ]
+    record("pg_proc", f"oid in ({', '.join(wanted)})", "_18")
 
 
 def record_unaccent():
@@ -108,6 +129,9 @@ if __name__ == "__main__":
     import os
 
     os.chdir(pathlib.Path(__file__).parent)
+    if psql("show server_version").startswith("18."):
+        record_newer_functions()
+        sys.exit()
     for relation, condition in RELATIONS.items():
         record(relation, condition)
     record_unaccent()

@@ -2,7 +2,7 @@
 //! for is known all the same, so that a name means what it means there; what PostgreSQL does not
 //! have follows at the end.
 
-use super::postgres::{Proc, ProcKind, procs, recorded};
+use super::postgres::{Proc, ProcKind, newer_procs, procs, recorded};
 use super::registry::{declared_aggregates, declared_functions, declared_operators};
 use super::signatures::{
     OperatorSignature, functions_by_signature, operator_signature, operators_by_signature,
@@ -32,15 +32,16 @@ impl OperatorRow {
 
 /// All functions.
 pub(super) fn functions() -> Vec<Function> {
-    let mut declared = functions_by_signature();
+    let declared = functions_by_signature();
     let code = OtherCode::new();
 
-    let functions = procs().iter().filter(|proc| proc.kind == ProcKind::Function);
+    let functions =
+        procs().iter().chain(newer_procs()).filter(|proc| proc.kind == ProcKind::Function);
     let mut out: Vec<Function> = functions
         .map(|proc| {
             // Code that was declared for just this function goes before all other.
-            let function = match declared.remove(&proc_signature(proc)) {
-                Some(function) => *function,
+            let function = match declared.get(&proc_signature(proc)) {
+                Some(function) => **function,
                 None => Function { body: code.of(proc), ..plain(proc) },
             };
             Function { proc: Some(proc), ..function }
@@ -48,7 +49,8 @@ pub(super) fn functions() -> Vec<Function> {
         .collect();
 
     // What is left is not in PostgreSQL.
-    let own = declared_functions().filter(|f| declared.contains_key(&signature(f)));
+    let known: HashSet<_> = out.iter().map(signature).collect();
+    let own = declared_functions().filter(|f| !known.contains(&signature(f)));
     out.extend(own.copied());
     out
 }
@@ -130,7 +132,11 @@ impl OtherCode {
         }
         let is_known = |from: &Oid| cast::in_catalog(*from, proc.returns).is_some();
 
-        if self.casts.contains(&proc.oid) && proc.args.first().is_some_and(is_known) {
+        let is_newer_cast = matches!(proc.name, "bytea" | "int2" | "int4" | "int8")
+            && matches!(proc.args[..], [from] if cast::is_integer_bytes(from, proc.returns));
+        if is_newer_cast
+            || self.casts.contains(&proc.oid) && proc.args.first().is_some_and(is_known)
+        {
             // The function of a cast does what the cast does, so it needs no code of its own.
             return Body::Scalar(convert);
         }
@@ -241,7 +247,7 @@ pub(super) fn aggregates() -> Vec<Aggregate> {
         .map(|aggregate| ((aggregate.name, aggregate.args), aggregate))
         .collect();
 
-    let rows = procs().iter().filter(|proc| proc.kind == ProcKind::Aggregate);
+    let rows = procs().iter().chain(newer_procs()).filter(|proc| proc.kind == ProcKind::Aggregate);
     let mut out: Vec<Aggregate> = rows
         .map(|proc| match declared.remove(&(proc.name, &proc.args[..])) {
             Some(aggregate) => Aggregate { proc: Some(proc), ..*aggregate },

@@ -227,6 +227,5 @@ asks! {
     "pg_postmaster_start_time"() -> TIMESTAMPTZ;
     "pg_is_other_temp_schema"(OID) -> BOOL;
     "pg_my_temp_schema"() -> OID;
-    "pg_sequence_last_value"(REGCLASS) -> INT8;
     "pg_tablespace_location"(OID) -> TEXT;
 }

@@ -2,8 +2,10 @@
 //! argument, are [`Rules`].
 
 use crate::aggregate::{splittable, start};
+use crate::array::{self, search};
 use crate::native::{text, text_of};
-use crate::{AggState, Aggregate, EvalContext, Function, Operator};
+use crate::text::nondeterministic;
+use crate::{AggState, Aggregate, Eval, EvalContext, Function, Operator};
 use std::cmp::Ordering;
 use types::collation::Rules;
 use types::oid::*;
@@ -20,9 +22,28 @@ fn rules_in(args: Args<'_>) -> SqlResult<Rules> {
     rules.ok_or_else(|| SqlError::internal("a call without the rules of its collation"))
 }
 
+/// The rules that the type of the first argument stands for.
+pub(crate) fn rules_of_call(context: Context<'_, '_>) -> Option<Rules> {
+    context.arg_types.first().and_then(|ty| Rules::of(ty.oid))
+}
+
+/// Runs code that asks for [`rules_of_call`], with the rules in the last argument.
+fn with_rules(eval: Eval, args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    let types = [rules_in(args)?.sql_type()];
+    eval(&args[..args.len() - 1], &context.typed(&types, context.return_type))
+}
+
+/// Stands in for all functions or operators of a name. A call has their arguments, up to three, and then the rules.
+macro_rules! collated {
+    ($name:literal, $eval:expr) => {
+        Function::new(concat!("collation.", $name), &[ANY, ANY, ANY, OID], ANY, |args, context| {
+            with_rules($eval, args, context)
+        })
+    };
+}
+
 fn order(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Ordering> {
-    let rules = context.arg_types.first().and_then(|ty| Rules::of(ty.oid));
-    let rules = rules
+    let rules = rules_of_call(context)
         .ok_or_else(|| SqlError::internal("a comparison without the rules of its collation"))?;
     Ok(compare::cmp_as(rules.oid(), &args[0], &args[1]))
 }
@@ -62,6 +83,7 @@ fn conflict(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 pub(crate) const FUNCTIONS: &[Function] = &[
+    Function::new("icu_unicode_version", &[], TEXT, |_, _| text(types::collation::UNICODE_VERSION)),
     Function::new(RELABEL, &[ANY], ANY, |args, _| Ok(args[0].clone())),
     Function::new("collation.conflict", &[ANY, TEXT], ANY, conflict),
     Function::new("collation.lower", &[TEXT, OID], TEXT, |args, _| {
@@ -73,6 +95,26 @@ pub(crate) const FUNCTIONS: &[Function] = &[
     Function::new("collation.initcap", &[TEXT, OID], TEXT, |args, _| {
         text(rules_in(args)?.title(text_of(&args[0])?))
     }),
+    Function::new("collation.casefold", &[TEXT, OID], TEXT, |args, _| {
+        text(rules_in(args)?.fold(text_of(&args[0])?))
+    }),
+    collated!("array_sort", array::order::sort),
+    collated!("array_position", search::array_position).null_aware(),
+    collated!("array_positions", search::array_positions).null_aware(),
+    collated!("array_remove", search::array_remove).null_aware(),
+    collated!("array_replace", search::array_replace).null_aware(),
+    collated!("@>", search::contains),
+    collated!("<@", search::contained),
+    collated!("&&", search::overlap),
+    collated!("~~", nondeterministic::like::<true>),
+    collated!("like", nondeterministic::like::<true>),
+    collated!("!~~", nondeterministic::like::<false>),
+    collated!("notlike", nondeterministic::like::<false>),
+    collated!("strpos", nondeterministic::position),
+    collated!("position", nondeterministic::position),
+    collated!("replace", nondeterministic::replace),
+    collated!("split_part", nondeterministic::split_part),
+    collated!("string_to_array", nondeterministic::string_to_array).null_aware(),
     Function::new("collation.compare", &[ANY, ANY], INT4, |args, context| {
         Ok(Datum::Int4(order(args, context)? as i32))
     }),

@@ -45,6 +45,10 @@ pub trait FunctionEnv: Send + Sync {
     fn clock_timestamp(&self) -> i64 {
         0
     }
+    /// The same in nanoseconds, but at least `step` after the session's last answer.
+    fn ascending_nanos(&self, _step: i64) -> i64 {
+        self.clock_timestamp().saturating_mul(1000)
+    }
     /// 64 random bits.
     fn random_u64(&self) -> u64 {
         0
@@ -123,6 +127,10 @@ pub trait FunctionEnv: Send + Sync {
     /// The object that a name denotes for a reg* type.
     fn reg_lookup(&self, _reg_type: Oid, name: &str) -> SqlResult<Option<Oid>> {
         Err(SqlError::not_supported(format!("name \"{name}\" cannot be looked up here")))
+    }
+    /// The type that a text names, with its modifier.
+    fn parse_type(&self, name: &str) -> SqlResult<SqlType> {
+        Err(SqlError::not_supported(format!("type \"{name}\" cannot be looked up here")))
     }
     /// Why a name denotes no object.
     fn reg_missing(&self, _reg_type: Oid, name: &str) -> SqlError {

@@ -61,7 +61,25 @@ const DROPPED: &[(&str, Oid)] = &[
     ("address_args", TEXT_ARRAY),
 ];
 
+/// `pg_get_acl(classid, objid, objsubid)`: a catalog has at most one column of privileges.
+const ACL: &str = "
+DECLARE
+  acl_column name := (SELECT attname FROM pg_catalog.pg_attribute
+                      WHERE attrelid = $1 AND atttypid = 'aclitem[]'::regtype);
+  acl aclitem[];
+BEGIN
+  IF $1 = 'pg_catalog.pg_class'::regclass AND $3 <> 0 THEN
+    acl := (SELECT attacl FROM pg_catalog.pg_attribute WHERE attrelid = $2 AND attnum = $3);
+  ELSIF $1 = 'pg_catalog.pg_largeobject'::regclass THEN
+    acl := (SELECT lomacl FROM pg_catalog.pg_largeobject_metadata WHERE oid = $2);
+  ELSIF acl_column IS NOT NULL THEN
+    EXECUTE pg_catalog.format('SELECT %I FROM %s WHERE oid = $1', acl_column, $1::regclass) INTO acl USING $2;
+  END IF;
+  RETURN acl;
+END";
+
 pub(super) const FUNCTIONS: &[Function] = &[
+    Function::script("pg_get_acl", &[OID, OID, INT4], ACLITEM_ARRAY, ACL).stable(),
     Function::set("pg_identify_object", &[OID, OID, INT4], RECORD, |args, context| {
         rows("pg_identify_object", args, context)
     })

@@ -4,6 +4,9 @@ use super::Function;
 use types::oid::*;
 
 pub(super) const FUNCTIONS: &[Function] = &[
+    Function::session("has_largeobject_privilege", &[OID, TEXT], BOOL).stable(),
+    Function::session("has_largeobject_privilege", &[NAME, OID, TEXT], BOOL).stable(),
+    Function::session("has_largeobject_privilege", &[OID, OID, TEXT], BOOL).stable(),
     Function::session("lo_creat", &[INT4], OID),
     Function::session("lo_create", &[OID], OID),
     Function::session("lo_open", &[OID, INT4], INT4),

@@ -24,6 +24,7 @@ mod extension;
 mod geometry;
 mod hash;
 mod identity;
+mod input;
 mod json;
 mod keywords;
 mod large_objects;
@@ -41,6 +42,7 @@ mod number_template;
 mod numeric_ops;
 mod partition_hash;
 pub mod postgres;
+mod random;
 mod range;
 mod registry;
 mod sample;
@@ -55,6 +57,7 @@ mod support;
 mod system;
 mod text;
 mod textsearch;
+mod uuid;
 pub mod vector;
 mod waiter;
 mod xml;
@@ -69,6 +72,7 @@ pub use declare::{
     Volatility,
 };
 pub use hash::hash_value;
+pub use input::input_error_info;
 pub use json::JSONB_ASSIGN;
 pub use long_work::{
     Effort, cast_value, copy_in_parts, effort, is_huge, is_large, may_run_user_code, offload,

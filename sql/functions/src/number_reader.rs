@@ -2,10 +2,10 @@
 //! for each other thing in the template, as PostgreSQL does.
 
 use super::native::{numeric as numeric_result, text_of};
-use super::number_template::{Piece, SignPlace, Symbols, Template};
+use super::number_template::{Piece, SignPlace, Symbols, Template, roman_value};
 use super::{EvalContext, Function};
 use types::oid::{NUMERIC, TEXT};
-use types::{Datum, Numeric, SqlError, SqlResult, numeric};
+use types::{Datum, Numeric, SqlError, SqlResult, numeric, sqlstate};
 
 /// A text between two pieces of its template.
 struct Reader<'a> {
@@ -108,15 +108,27 @@ impl Reader<'_> {
         }
     }
 
-    fn read(&mut self) {
+    /// `RN`: up to 15 letters, behind any blanks.
+    fn roman(&mut self) -> SqlResult<()> {
+        self.at += self.input[self.at..].iter().take_while(|c| c.is_ascii_whitespace()).count();
+        let rest = self.input[self.at..].iter().take(15).map(char::to_ascii_uppercase);
+        let letters: String = rest.take_while(|c| "IVXLCDM".contains(*c)).collect();
+        let invalid =
+            || SqlError::new(sqlstate::INVALID_TEXT_REPRESENTATION, "invalid Roman numeral");
+        self.number = roman_value(&letters).ok_or_else(invalid)?.to_string();
+        Ok(())
+    }
+
+    fn read(&mut self) -> SqlResult<()> {
         let template = self.template;
         for piece in &template.pieces {
             // The text may end before the template does.
-            let Some(next) = self.next() else { return };
+            let Some(next) = self.next() else { break };
             // With `FM`, a separator in front of the first digit takes no character.
             let is_quiet = self.number.is_empty() && template.fill;
             match piece {
                 Piece::Digit | Piece::Zero => self.place(true),
+                Piece::Roman { .. } => return self.roman(),
                 Piece::Point => self.place(false),
                 Piece::Comma if is_quiet || next != ',' => continue,
                 Piece::Group if is_quiet || next != self.symbols.group => continue,
@@ -150,6 +162,7 @@ impl Reader<'_> {
             // `place` stays on the character that it has read, so the step over it is here.
             self.at += 1;
         }
+        Ok(())
     }
 }
 
@@ -161,10 +174,8 @@ fn to_number(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
         return Ok(Datum::Null);
     }
     let template = Template::of(pattern)?;
-    if template.roman || template.exponent {
-        // `to_char` writes these two forms, but PostgreSQL cannot read them.
-        let name = if template.roman { "RN" } else { "EEEE" };
-        return Err(SqlError::not_supported(format!("\"{name}\" not supported for input")));
+    if template.exponent {
+        return Err(SqlError::not_supported("\"EEEE\" not supported for input"));
     }
 
     let mut reader = Reader {
@@ -178,11 +189,14 @@ fn to_number(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
         after: 0,
         has_point: false,
     };
-    reader.read();
+    reader.read()?;
 
     // No more digits than the template has places.
     let text = format!("{}{}", reader.sign, reader.number.trim_end_matches('.'));
     let value = numeric::parse(&text)?;
+    if template.roman {
+        return numeric_result(value);
+    }
     let (precision, scale) = (template.before + template.shift + reader.after, reader.after);
     let modifier = ((precision as i32) << 16 | scale as i32) + 4;
     let value = numeric::apply_typmod(&value, modifier)?;

@@ -18,6 +18,11 @@ const FUNCTIONS: &[&[&[Function]]] = &[
         math::FUNCTIONS,
         math::trigonometry::FUNCTIONS,
         math::bucket::FUNCTIONS,
+        math::special::FUNCTIONS,
+        crate::random::FUNCTIONS,
+        crate::uuid::FUNCTIONS,
+        crate::input::FUNCTIONS,
+        array::order::FUNCTIONS,
         number_reader::FUNCTIONS,
         number_template::FUNCTIONS,
         array::shape::FUNCTIONS,
@@ -119,6 +124,11 @@ static INDEX: LazyLock<Index> = LazyLock::new(|| {
     };
     for function in all_functions() {
         index.functions.entry(function.name).or_default().push(function);
+
+        // These are found by name alone, where the binder checks that all nodes know them.
+        if function.is_newer() {
+            continue;
+        }
         index.by_oid.insert(function.oid(), function);
         if let Some(proc) = function.proc.filter(|proc| proc.sql.is_none()) {
             index.by_source.entry(&proc.source).or_insert(function);

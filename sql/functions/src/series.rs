@@ -56,7 +56,7 @@ fn numerics(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
     })))
 }
 
-fn check_finite(value: &Numeric, what: &str) -> SqlResult<()> {
+pub(super) fn check_finite(value: &Numeric, what: &str) -> SqlResult<()> {
     if value.is_finite() {
         return Ok(());
     }
@@ -75,8 +75,10 @@ fn moments(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
     }
 
     // With a time zone, a day may have 23 or 25 hours.
-    let zoned: Option<Settings> =
-        matches!(args[0], Datum::Timestamptz(_)).then(|| context.settings.clone());
+    let zoned: Option<Settings> = match args.get(3) {
+        Some(zone) => Some(crate::datetime::settings_in(zone)?),
+        None => matches!(args[0], Datum::Timestamptz(_)).then(|| context.settings.clone()),
+    };
     let micros = |datum: &Datum| match datum {
         Datum::Timestamp(micros) | Datum::Timestamptz(micros) => Ok(*micros),
         _ => Err(SqlError::internal("generate_series of no moments")),
@@ -112,4 +114,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::set("generate_series", &[TIMESTAMP, TIMESTAMP, INTERVAL], TIMESTAMP, moments),
     Function::set("generate_series", &[TIMESTAMPTZ, TIMESTAMPTZ, INTERVAL], TIMESTAMPTZ, moments)
         .stable(),
+    Function::set(
+        "generate_series",
+        &[TIMESTAMPTZ, TIMESTAMPTZ, INTERVAL, TEXT],
+        TIMESTAMPTZ,
+        moments,
+    ),
 ];

@@ -177,6 +177,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::session("pg_export_snapshot", &[], TEXT),
     Function::session("pg_notify", &[TEXT, TEXT], VOID).null_aware(),
     Function::new("pg_collation_for", &[ANY], TEXT, collation).null_aware().stable(),
+    Function::new("pg_column_toast_chunk_id", &[ANY], OID, nothing).stable(),
+    Function::new("pg_numa_available", &[], BOOL, no).stable(),
     Function::new("pg_column_compression", &[ANY], TEXT, nothing).stable(),
     Function::set("pg_listening_channels", &[], TEXT, listening_channels).stable(),
     Function::set("pg_show_all_settings", &[], RECORD, all_settings).stable().columns(&[

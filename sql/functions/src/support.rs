@@ -95,6 +95,14 @@ pub(super) fn code() -> HashMap<Oid, Eval> {
             _ => {}
         }
     }
+    for proc in crate::postgres::newer_procs() {
+        match proc.name {
+            "bytea_larger" | "record_larger" => add(proc.oid, larger),
+            "bytea_smaller" | "record_smaller" => add(proc.oid, smaller),
+            "any_value_transfn" => add(proc.oid, |args, _| Ok(args[0].clone())),
+            _ => {}
+        }
+    }
     out
 }
 

@@ -212,15 +212,6 @@ fn count_present(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Int4(args.iter().filter(|arg| !matches!(arg, Datum::Null)).count() as i32))
 }
 
-/// A random UUID, version 4.
-fn random_uuid(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let bits = u128::from(context.env.secret_u64()) << 64 | u128::from(context.env.secret_u64());
-    let mut bytes = bits.to_be_bytes();
-    bytes[6] = bytes[6] & 0x0f | 0x40;
-    bytes[8] = bytes[8] & 0x3f | 0x80;
-    Ok(Datum::Uuid(bytes))
-}
-
 fn encoding_name(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     text_result("UTF8")
 }
@@ -303,7 +294,6 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("current_query", &[], TEXT, current_query).volatile(),
     Function::new("num_nulls", &[ANY], INT4, count_nulls).variadic().null_aware(),
     Function::new("num_nonnulls", &[ANY], INT4, count_present).variadic().null_aware(),
-    Function::new("gen_random_uuid", &[], UUID, random_uuid).volatile(),
     Function::new("getdatabaseencoding", &[], NAME, encoding_name).stable(),
     Function::new("pg_client_encoding", &[], NAME, client_encoding).stable(),
     Function::new("pg_is_in_recovery", &[], BOOL, always_false).stable(),
@@ -312,4 +302,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::session("setval", &[REGCLASS, INT8], INT8),
     Function::session("setval", &[REGCLASS, INT8, BOOL], INT8),
     Function::session("lastval", &[], INT8),
+    Function::session("pg_sequence_last_value", &[REGCLASS], INT8),
+    Function::session("pg_get_sequence_data", &[REGCLASS], RECORD)
+        .columns(&[("last_value", INT8), ("is_called", BOOL)]),
 ];

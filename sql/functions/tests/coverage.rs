@@ -20,12 +20,15 @@ fn the_documentation_counts_what_runs() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/compatibility.md");
     let text = std::fs::read_to_string(path).expect("the documentation");
 
-    // Only what PostgreSQL has counts.
-    let functions: Vec<_> = all_functions().filter(|function| function.proc.is_some()).collect();
+    // Only what PostgreSQL 15 has counts.
+    let functions: Vec<_> = all_functions()
+        .filter(|function| function.proc.is_some() && !function.is_newer())
+        .collect();
     let running = functions.iter().filter(|f| !matches!(f.body, Body::Missing)).count();
     let operators: Vec<_> = all_operators().filter(|operator| operator.oid != 0).collect();
     let operating = operators.iter().filter(|operator| operator.eval.is_some()).count();
-    let aggregates: Vec<_> = all_aggregates().filter(|found| found.proc.is_some()).collect();
+    let aggregates: Vec<_> =
+        all_aggregates().filter(|found| found.proc.is_some() && !found.is_newer()).collect();
     let aggregating = aggregates.iter().filter(|found| found.state.is_some()).count();
 
     let found = [
@@ -58,7 +61,8 @@ fn declarations_agree_with_postgresql() {
 #[test]
 fn each_function_is_declared_once() {
     let mut seen = std::collections::BTreeSet::new();
-    let procs = all_functions().filter_map(|function| Some((function.proc?.oid, function.name)));
+    let procs = all_functions()
+        .filter_map(|function| Some((function.proc?.oid, function.name, function.is_newer())));
     let twice: Vec<_> = procs.filter(|found| !seen.insert(*found)).collect();
     assert_eq!(twice, []);
 }

@@ -66,6 +66,14 @@ pub trait CatalogView: Send + Sync {
     fn has_locale(&self) -> bool {
         false
     }
+    /// See [`types::ObjectNames::has_revised_stems`].
+    fn has_revised_stems(&self) -> bool {
+        false
+    }
+    /// Fails while nodes of the last release may be in the cluster, which lack a feature.
+    fn require_upgrade(&self, _feature: &str) -> SqlResult<()> {
+        Ok(())
+    }
     /// The collation that COLLATE gives a domain.
     fn domain_collation(&self, _ty: Oid) -> Option<Oid> {
         None

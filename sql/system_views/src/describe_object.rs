@@ -51,7 +51,6 @@ pub(super) fn of_object(view: &StatementContext, name: &str, args: &[Datum]) -> 
                 .table(first)
                 .is_some_and(|table| replication::publication::is_publishable(table)),
         ),
-        "pg_sequence_last_value" => Datum::Null,
         "pg_sequence_parameters" => sequence_parameters(view, first)?,
         _ => return None,
     })

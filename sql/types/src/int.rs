@@ -1,5 +1,6 @@
 //! `smallint`, `integer`, `bigint`, `oid`.
 
+use crate::digits::{run_length, split_radix};
 use crate::{SqlError, SqlResult};
 
 /// C's isspace, which PostgreSQL's input functions skip.
@@ -34,7 +35,7 @@ fn narrow<T: TryFrom<i128>>(input: &str, type_name: &str, lowest: i128) -> SqlRe
     }
 }
 
-/// Optional sign and decimal digits with spaces around.
+/// Optional sign and digits with spaces around.
 fn parse_wide(input: &str, most: i128) -> Result<i128, Problem> {
     let text = input.trim_matches(is_space);
     let (negative, digits) = match text.as_bytes().first() {
@@ -43,15 +44,16 @@ fn parse_wide(input: &str, most: i128) -> Result<i128, Problem> {
         _ => (false, text),
     };
 
-    let digits_end = digits.bytes().position(|b| !b.is_ascii_digit()).unwrap_or(digits.len());
+    let (radix, digits) = split_radix(digits);
+    let digits_end = run_length(digits.as_bytes(), radix);
     if digits_end == 0 {
         return Err(Problem::Syntax);
     }
 
     // `-9223372036854775808` fits a `bigint`, but its digits alone do not: hence the wider type.
     let mut value: i128 = 0;
-    for digit in digits[..digits_end].bytes() {
-        value = value.saturating_mul(10).saturating_add(i128::from(digit - b'0'));
+    for digit in digits[..digits_end].bytes().filter_map(|byte| char::from(byte).to_digit(radix)) {
+        value = value * i128::from(radix) + i128::from(digit);
         if value > most {
             // PostgreSQL stops at the overflow and does not look at what follows.
             return Err(Problem::Range);
@@ -66,6 +68,12 @@ fn parse_wide(input: &str, most: i128) -> Result<i128, Problem> {
 
 /// C's strtoul, then the check of `oidin`: negative numbers wrap as 32-bit values do.
 pub(crate) fn parse_oid(input: &str, type_name: &str) -> SqlResult<u32> {
+    // Of the other forms of integers, C knows only the hexadecimal one.
+    if input.contains('_')
+        || matches!(split_radix(input.trim_start_matches(|c: char| !c.is_ascii_digit())).0, 2 | 8)
+    {
+        return Err(SqlError::invalid_text(type_name, input));
+    }
     match parse_wide(input, u64::MAX.into()) {
         Ok(value) => u32::try_from(value)
             .ok()

@@ -18,6 +18,7 @@ pub mod collation;
 pub mod compare;
 pub mod datetime;
 mod datum;
+mod digits;
 mod domain;
 mod enums;
 mod error;

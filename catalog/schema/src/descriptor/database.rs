@@ -19,6 +19,8 @@ pub struct Database {
     pub built_in: Vec<BuiltInAcl>,
     /// What the collation `default` stands for.
     pub locale: Locale,
+    /// It was made under [`base::Version::INTEGRITY`] or later: see [`types::textsearch::config::is_revised`].
+    pub has_revised_stems: bool,
     pub unknown: UnknownFields,
 }
 record!(Database {
@@ -27,7 +29,8 @@ record!(Database {
     3: is_closed,
     4: is_template,
     5: built_in,
-    6: locale
+    6: locale,
+    7: has_revised_stems
 });
 
 /// The privileges for an object of the system, which has no descriptor.

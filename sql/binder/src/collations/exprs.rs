@@ -214,6 +214,23 @@ impl Assigner<'_, '_> {
         what.map_or(Ok(()), |what| Err(not_deterministic(what)))
     }
 
+    /// The rules for a sort or a search that has a form which follows them.
+    fn rules_for(&mut self, name: &str, inputs: Derived, ty: SqlType) -> SqlResult<Option<Rules>> {
+        if name == "array_sort" {
+            return self.needed(inputs).map(|inputs| self.order(inputs, ty));
+        }
+        let Some(what) = by_bytes(name).filter(|_| is_collatable(ty)) else { return Ok(None) };
+        let rules = self.equality(inputs, ty);
+        if rules.is_none() || functions::lookup(&format!("collation.{name}")).is_empty() {
+            return Ok(None);
+        }
+        self.binder
+            .context
+            .catalog
+            .require_upgrade(&format!("{what} with a nondeterministic collation"))?;
+        Ok(rules)
+    }
+
     fn call(&mut self, expr: &mut Expr, inputs: Derived) -> SqlResult<()> {
         let ty = expr.ty;
         let ExprKind::Call(callee, args) = &mut expr.kind else { return Ok(()) };
@@ -227,6 +244,11 @@ impl Assigner<'_, '_> {
                 Expr::constant(shown.map_or(Datum::Null, |shown| Datum::Text(shown.into())), ty);
             return Ok(());
         }
+        if let Some(rules) = self.rules_for(name, inputs, first)? {
+            args.push(oid_constant(rules.oid()));
+            *expr = own_call(name, std::mem::take(args), ty)?;
+            return Ok(());
+        }
         if !is_collatable(first) {
             return Ok(());
         }
@@ -237,10 +259,14 @@ impl Assigner<'_, '_> {
             own_call(name, vec![arg.clone(), oid_constant(rules.oid())], SqlType::TEXT)
         };
         match (name, case) {
-            ("lower" | "upper" | "initcap", None) if matches!(inputs, Derived::Conflict(..)) => {
+            ("lower" | "upper" | "initcap" | "casefold", None)
+                if matches!(inputs, Derived::Conflict(..)) =>
+            {
                 fail_without_collation(&mut args[0], &format!("{name}() function"))?;
             }
-            ("lower" | "upper" | "initcap", Some(rules)) => *expr = mapped(name, &args[0], rules)?,
+            ("lower" | "upper" | "initcap" | "casefold", Some(rules)) => {
+                *expr = mapped(name, &args[0], rules)?
+            }
             ("~~*" | "!~~*", Some(rules)) if rules.has_dotless_i() => {
                 let like = functions::operator(name.trim_end_matches('*'), oid::TEXT, oid::TEXT);
                 *args =

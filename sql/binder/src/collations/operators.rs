@@ -1,6 +1,6 @@
 //! The collations of the columns that operators compute, and the rules by which they sort and group.
 
-use super::{Assigner, Derived, not_deterministic, relabel};
+use super::{Assigner, Derived, relabel};
 use crate::make::{add_columns, oid_constant};
 use functions::Aggregate;
 use plan::expr::{ColId, Expr};
@@ -26,7 +26,12 @@ impl Assigner<'_, '_> {
                 }
                 self.rel(body)
             }
-            LogicalPlan::Recursive(recursive) => self.recursive(recursive),
+            LogicalPlan::Recursive(recursive) => {
+                if let Some(exprs) = self.recursive(recursive)? {
+                    *rel = LogicalPlan::Project { input: Box::new(rel.take()), exprs };
+                }
+                Ok(())
+            }
 
             _ => {
                 let mut inputs = Vec::new();
@@ -274,7 +279,8 @@ impl Assigner<'_, '_> {
         Ok(is_changed.then_some(exprs))
     }
 
-    fn recursive(&mut self, recursive: &mut Recursive) -> SqlResult<()> {
+    /// The same for WITH RECURSIVE.
+    fn recursive(&mut self, recursive: &mut Recursive) -> SqlResult<Option<Vec<(ColId, Expr)>>> {
         self.rel(&mut recursive.base)?;
         let all: Vec<Derived> = recursive
             .base_columns
@@ -282,13 +288,28 @@ impl Assigner<'_, '_> {
             .map(|column| self.of_column(*column).weakened())
             .collect();
         for (column, derived) in recursive.columns.iter().zip(&all) {
-            if recursive.distinct && self.equality(*derived, self.binder.meta(*column).ty).is_some()
-            {
-                return Err(not_deterministic("UNION in WITH RECURSIVE"));
-            }
             self.note(*column, *derived, true);
         }
-        self.ctes.insert(recursive.cte, all);
-        self.rel(&mut recursive.step)
+        self.ctes.insert(recursive.cte, all.clone());
+        self.rel(&mut recursive.step)?;
+
+        let (mut exprs, mut is_changed) = (Vec::new(), false);
+        for (at, derived) in all.into_iter().enumerate() {
+            let (column, ty) = (recursive.columns[at], self.binder.meta(recursive.columns[at]).ty);
+            let Some(rules) = self.equality(derived, ty).filter(|_| recursive.distinct) else {
+                exprs.push((column, Expr::column(column, ty)));
+                continue;
+            };
+            self.binder
+                .context
+                .catalog
+                .require_upgrade("recursive UNION with a nondeterministic collation")?;
+            self.retype(&mut recursive.base, &mut recursive.base_columns[at], rules);
+            self.retype(&mut recursive.step, &mut recursive.step_columns[at], rules);
+            recursive.columns[at] = self.binder.new_column("?order?", rules.sql_type());
+            exprs.push((column, self.binder.column_expr(recursive.columns[at]).relabelled(ty)));
+            is_changed = true;
+        }
+        Ok(is_changed.then_some(exprs))
     }
 }

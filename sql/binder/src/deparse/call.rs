@@ -3,12 +3,13 @@
 use super::Printer;
 use super::simple::Parent;
 use super::tree::Form;
+use functions::postgres::{Proc, proc_by_oid};
 use functions::{ARRAY_SLICE, LABELLED, quote_identifier as quoted};
 use plan::HostFunction;
 use plan::expr::equal::same_expr;
 use plan::expr::{Expr, ExprKind};
 use plan::logical::{AggregateCall, SortKey, WindowCall};
-use types::{Datum, oid};
+use types::{Datum, SqlType, oid};
 
 /// With DISTINCT a sort key has to read like its argument, whose implicit cast is shown.
 fn printed_order(call: &AggregateCall) -> Vec<SortKey> {
@@ -53,6 +54,19 @@ impl Printer<'_> {
                 self.identifier(name);
                 self.arguments(args);
             }
+        }
+    }
+
+    /// The schema of a function that is newer than PostgreSQL 15, if its name alone may find that of a user.
+    pub(super) fn built_in_schema(&mut self, proc: Option<&Proc>) {
+        let Some(proc) = proc.filter(|proc| proc.is_newer) else { return };
+        if !(self.style.is_in_path)(&HostFunction::new(
+            "pg_catalog",
+            proc.name,
+            &proc.args,
+            SqlType::new(proc.returns),
+        )) {
+            self.out.push_str("pg_catalog.");
         }
     }
 
@@ -124,6 +138,7 @@ impl Printer<'_> {
                 _ => {}
             }
         }
+        self.built_in_schema(proc_by_oid(function.oid));
         self.call(&function.name, args);
     }
 
@@ -156,6 +171,7 @@ impl Printer<'_> {
 
     /// `count(*)`, `string_agg(DISTINCT a, b ORDER BY a) FILTER (WHERE c)`.
     pub(super) fn aggregate(&mut self, call: &AggregateCall, is_ordered_set: bool) {
+        self.built_in_schema(call.function.proc);
         self.aggregate_called(call.function.name, call, is_ordered_set);
     }
 

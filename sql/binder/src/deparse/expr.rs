@@ -45,7 +45,10 @@ impl Printer<'_> {
                 // The constructor of a range is called as its type.
                 self.words(&self.type_name(expr.ty), args);
             }
-            ExprKind::Call(Callee::Function(function), args) => self.call(function.name, args),
+            ExprKind::Call(Callee::Function(function), args) => {
+                self.built_in_schema(function.proc);
+                self.call(function.name, args);
+            }
             ExprKind::Host(function, args) => self.host_call(function, args),
             ExprKind::Cast { arg, explicit } => self.conversion(arg, expr.ty, *explicit, implicit),
             ExprKind::And(parts) => self.joined(parts, " AND ", Parent::And),

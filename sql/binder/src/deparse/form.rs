@@ -5,7 +5,7 @@ use super::constant::Label;
 use super::tree::{Form, Special};
 use functions::quote_identifier as quoted;
 use plan::expr::{ColId, Expr, ExprKind};
-use plan::logical::FunctionSource;
+use plan::logical::{FunctionSource, WindowFunction};
 use schema::Collation;
 use types::{Datum, SqlType, oid};
 
@@ -14,10 +14,18 @@ impl Printer<'_> {
         match form {
             Form::Aggregate { call, is_ordered_set } => self.aggregate(call, *is_ordered_set),
             Form::Window { call, name, window, frame } => {
+                if let WindowFunction::Aggregate(function) = &call.function {
+                    self.built_in_schema(function.proc);
+                }
                 self.window_call(call, name, window.as_deref(), *frame);
             }
             Form::Set(FunctionSource::Host(function), args) => self.host_call(function, args),
-            Form::Set(function, args) => self.call(function.name(), args),
+            Form::Set(function, args) => {
+                if let FunctionSource::Set(function) = function {
+                    self.built_in_schema(function.proc);
+                }
+                self.call(function.name(), args);
+            }
             Form::Grouping(args) => self.words("GROUPING", args),
             // For example `a AT TIME ZONE b`, which is a call in the plan.
             Form::Special(special, args) => self.special(*special, args),

@@ -194,7 +194,7 @@ impl Binder<'_> {
             ));
         }
 
-        let candidates: Vec<&'static Aggregate> = functions::aggregates(&name.name).to_vec();
+        let candidates = self.aggregate_candidates(name, &actual);
 
         // A variadic aggregate competes with one parameter for each argument.
         let (signatures, declared) = spread_all(
@@ -224,6 +224,9 @@ impl Binder<'_> {
         declared: &[Oid],
         args: Vec<Expr>,
     ) -> SqlResult<ResolvedAggregate> {
+        if function.is_newer() {
+            self.use_newer(name, function.name, &args)?;
+        }
         if function.state.is_none() {
             return Err(self.place(function.missing(), name.span));
         }

@@ -40,7 +40,7 @@ impl Binder<'_> {
             if let Some(expr) = self.keyword_call(call, &name, scope)? {
                 return Ok(expr);
             }
-            if is_aggregate(call, &name) {
+            if is_aggregate(call, &name) && !self.hides_aggregate(&name) {
                 let is_written = self.is_user_aggregate(&name);
                 return self.aggregate(call, &name, is_written, scope);
             }
@@ -140,8 +140,11 @@ impl Binder<'_> {
         let function = match declared.first() {
             Some(&(oid::REGCONFIG | oid::REGDICTIONARY)) if !self.checks_immutability => {
                 args[0] = self.implicit(args[0].clone(), SqlType::new(declared[0]))?;
-                let is_built_in =
-                    matches!(args[0].as_const(), Some(Datum::Oid(..=types::BUILT_IN_MAX)));
+                let is_revised = |own: Oid| {
+                    types::textsearch::config::is_revised(own, declared[0])
+                        && self.context.catalog.has_revised_stems()
+                };
+                let is_built_in = matches!(args[0].as_const(), Some(&Datum::Oid(own @ ..=types::BUILT_IN_MAX)) if !is_revised(own));
                 if is_built_in { function } else { functions::with_catalog(function) }
             }
             _ => function,

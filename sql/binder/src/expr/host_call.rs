@@ -146,8 +146,11 @@ pub(super) fn concrete(
 
 /// A built-in function that the session carries out, as a function of the session.
 pub(super) fn session_function(function: &Function) -> HostFunction {
+    let columns = function.row_type().map_or_else(Vec::new, |row| row.fields);
     HostFunction {
         oid: function.oid(),
+        columns: columns.into_iter().map(|field| (field.name.to_string(), field.ty)).collect(),
+        names: parameter_names(function),
         variadic: function.variadic,
         strict: function.strict,
         volatility: function.volatility,
@@ -162,7 +165,6 @@ pub(super) fn session_function(function: &Function) -> HostFunction {
 
 /// A built-in function whose code the session runs as that of a user's function.
 pub(super) fn coded_function(function: &Function, language: &str, text: &str) -> HostFunction {
-    let columns = function.row_type().map_or_else(Vec::new, |row| row.fields);
     let code = Code {
         language: language.to_owned(),
         body: text.to_owned(),
@@ -176,11 +178,8 @@ pub(super) fn coded_function(function: &Function, language: &str, text: &str) ->
     };
 
     HostFunction {
-        // The code may read its parameters by name.
-        names: parameter_names(function),
         volatility: function.volatility,
         returns_set: function.returns_set(),
-        columns: columns.into_iter().map(|field| (field.name.to_string(), field.ty)).collect(),
         code: Some(Arc::new(code)),
         ..session_function(function)
     }

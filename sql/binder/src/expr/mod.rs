@@ -14,6 +14,7 @@ pub(crate) mod host_call;
 mod in_list;
 mod inline;
 mod literal;
+mod newer;
 mod operator;
 mod phrase;
 mod predicate;

@@ -45,12 +45,16 @@ struct Candidate {
     is_ambiguous: bool,
 }
 
+fn signatures_of(candidates: &[Candidate]) -> Vec<Signature> {
+    candidates.iter().map(|candidate| candidate.fit.signature.clone()).collect()
+}
+
 impl Binder<'_> {
     /// Those that take the arguments. Of two with the same types the first in the search path
     /// counts, and one that takes them as they are before one that repeats its last parameter.
-    fn candidates(&self, name: &CallName, args: &Args) -> Vec<Candidate> {
+    fn candidates(&self, functions: Vec<AnyFunction>, args: &Args) -> Vec<Candidate> {
         let mut out: Vec<Candidate> = Vec::new();
-        for function in self.functions_named(name) {
+        for function in functions {
             let Some(fit) = args.fit(function.parameters(), |at| function.parameter(at)) else {
                 continue;
             };
@@ -77,6 +81,10 @@ impl Binder<'_> {
     /// Whether a function of this name takes a row. A cast does not count.
     pub(crate) fn takes_row(&mut self, name: &CallName, row: &Expr) -> SqlResult<bool> {
         match self.resolve_call(name, vec![row.clone()].into()) {
+            // A stored `t.f` has no place for the schema.
+            Ok(Meaning::Call(ResolvedCall { function: AnyFunction::Builtin(own), .. })) => {
+                Ok(!own.is_newer())
+            }
             Ok(meaning) => Ok(matches!(meaning, Meaning::Call(_))),
             Err(error) if error.code == sqlstate::UNDEFINED_FUNCTION => Ok(false),
             Err(error) => Err(error),
@@ -91,9 +99,8 @@ impl Binder<'_> {
                 .retain(|arg| !matches!(arg.kind, ExprKind::Param(_)) || arg.ty.oid != oid::VOID);
         }
         let actual = args.types();
-        let mut candidates = self.candidates(name, &args);
-        let signatures: Vec<Signature> =
-            candidates.iter().map(|candidate| candidate.fit.signature.clone()).collect();
+        let mut candidates = self.candidates(self.functions_named(name), &args);
+        let signatures = signatures_of(&candidates);
 
         // A type's name with one argument is a cast, unless a function takes exactly that type.
         let is_exact = signatures.iter().any(|s| !s.expanded && s.args == actual);
@@ -109,8 +116,35 @@ impl Binder<'_> {
                 Err(self.place(ambiguous(&args.shown(name)), name.span))
             }
             Choice::One(at) => self.chosen(name, candidates.swap_remove(at), args),
+            Choice::None => self
+                .without_function(name, &args, Choice::None)
+                .or_else(|error| self.newer_call(name, args, error)),
             choice => self.without_function(name, &args, choice),
         }
+    }
+
+    /// A call that fails with `error` in PostgreSQL 15 may mean a function of a later version.
+    fn newer_call(&mut self, name: &CallName, args: Args, error: SqlError) -> SqlResult<Meaning> {
+        let named = functions::lookup(&name.name);
+        let newer = named
+            .iter()
+            .copied()
+            .filter(|own| own.is_newer() && name.oid.is_none() && is_builtin(name));
+        let mut candidates = self.candidates(newer.map(built_in).collect(), &args);
+        match self.choose(&signatures_of(&candidates), &args.types()) {
+            Choice::One(at) => {
+                self.use_newer(name, named[0].name, &args.values)?;
+                self.chosen(name, candidates.swap_remove(at), args)
+            }
+            Choice::Ambiguous => Err(self.place(ambiguous(&args.shown(name)), name.span)),
+            Choice::None => Err(error),
+        }
+    }
+
+    /// Whether a function or aggregate of a user, or a function of PostgreSQL 15, takes the arguments.
+    pub(super) fn has_candidate(&self, name: &CallName, args: &Args) -> bool {
+        let candidates = self.candidates(self.functions_named(name), args);
+        self.choose(&signatures_of(&candidates), &args.types()) != Choice::None
     }
 
     /// A call of the function that was chosen.
@@ -293,12 +327,14 @@ impl Binder<'_> {
         let is_of_server =
             self.active.last().is_some_and(|oid| functions::function_by_oid(*oid).is_some());
         let is_bound = self.is_stored || is_of_server;
-        if is_bound && builtin.iter().any(|function| function.proc.is_some()) {
+        if is_bound
+            && builtin.iter().any(|function| function.proc.is_some() && !function.is_newer())
+        {
             host.retain(|function| function.code.is_none());
         }
 
         let mut out: Vec<AnyFunction> = Vec::with_capacity(builtin.len() + host.len());
-        for function in builtin.iter().filter(|f| !is_replaced(f, &host)) {
+        for function in builtin.iter().filter(|f| !f.is_newer() && !is_replaced(f, &host)) {
             out.push(built_in(function));
         }
 

@@ -34,7 +34,10 @@ impl Binder<'_> {
 
         // The one that takes the arguments as they are comes before those that need them converted.
         let types = type_oids(args);
-        let built_in = functions::aggregates(&name.name);
+        let built_in = self.aggregate_candidates(name, &types);
+        if built_in.iter().all(|aggregate| aggregate.is_newer()) {
+            return built_in.is_empty() || self.has_candidate(name, &args.to_vec().into());
+        }
         if star || built_in.iter().any(|aggregate| aggregate.args == types.as_slice()) {
             return false;
         }

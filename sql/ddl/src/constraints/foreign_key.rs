@@ -32,7 +32,7 @@ impl Ddl<'_> {
         // Rows that are lost after a crash must not be referred to by rows that stay.
         check_kept_alike(table, &parent)?;
         let referenced = referenced_columns(&parent, &key.referred_columns)?;
-        self.check_deterministic(&parent, &referenced)?;
+        self.check_key_collations(&own, &parent, &referenced)?;
 
         // A role needs no right for its own new table.
         if !is_self {

@@ -1,4 +1,4 @@
-//! `min` and `max`.
+//! `min`, `max` and `any_value`.
 
 use super::{splittable, start};
 use crate::vector::{Vector, extreme};
@@ -64,6 +64,28 @@ impl<const LARGEST: bool, const TYPE: Oid> AggState for Extreme<LARGEST, TYPE> {
     }
 }
 
+/// The first value that is not NULL.
+#[derive(Default)]
+struct First(Extreme<false, 0>);
+
+impl AggState for First {
+    fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
+        if self.0.0.is_none() { self.0.update(args, context) } else { Ok(()) }
+    }
+
+    fn merge(&mut self, encoded: &[u8]) -> SqlResult<()> {
+        if self.0.0.is_none() { self.0.merge(encoded) } else { Ok(()) }
+    }
+
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.0.encode(out);
+    }
+
+    fn finish(&self, context: &EvalContext<'_>) -> SqlResult<Datum> {
+        self.0.finish(context)
+    }
+}
+
 const fn min(args: &'static [Oid]) -> Aggregate {
     splittable("min", args, args[0], start::<Extreme<false, 0>>)
 }
@@ -73,6 +95,7 @@ const fn max(args: &'static [Oid]) -> Aggregate {
 }
 
 pub(super) const AGGREGATES: &[Aggregate] = &[
+    splittable("any_value", &[ANYELEMENT], ANYELEMENT, start::<First>),
     min(&[INT2]),
     min(&[INT4]),
     min(&[INT8]),
@@ -86,6 +109,8 @@ pub(super) const AGGREGATES: &[Aggregate] = &[
     min(&[TIMESTAMPTZ]),
     min(&[INTERVAL]),
     min(&[TEXT]),
+    min(&[BYTEA]),
+    min(&[RECORD]),
     min(&[PG_LSN]),
     min(&[TID]),
     min(&[INET]),
@@ -109,6 +134,8 @@ pub(super) const AGGREGATES: &[Aggregate] = &[
     max(&[TIMESTAMPTZ]),
     max(&[INTERVAL]),
     max(&[TEXT]),
+    max(&[BYTEA]),
+    max(&[RECORD]),
     max(&[PG_LSN]),
     max(&[TID]),
     max(&[INET]),

@@ -1,15 +1,16 @@
-//! `json_agg`, `json_object_agg` and their jsonb siblings.
+//! `json_agg`, `json_object_agg` and their jsonb siblings. `STRICT` leaves out NULL values, and `UNIQUE` refuses equal keys.
 
 use super::offload::Offloaded;
 use super::room::Buffer;
 use super::{gathering, start};
-use crate::errors::invalid_parameter;
+use crate::errors::{invalid_parameter, null_not_allowed};
 use crate::json::{jsonb_at, key_at, write_json};
 use crate::native::{jsonb as jsonb_result, text as text_result};
 use crate::{AggState, Aggregate, EvalContext};
+use std::collections::HashSet;
 use std::sync::Arc;
 use types::oid::*;
-use types::{Datum, Jsonb, SqlResult, jsonb};
+use types::{Datum, Jsonb, SqlError, SqlResult, jsonb, sqlstate};
 
 /// Bytes that a value takes, roughly.
 fn weight(value: &Jsonb) -> usize {
@@ -36,14 +37,21 @@ fn member_key(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Arc<str>> 
 
 /// The type of an argument and its settings are known at every row: the value is converted at once.
 #[derive(Default)]
-struct JsonArray(String);
+struct JsonArray<const STRICT: bool>(String);
 
-impl AggState for JsonArray {
+impl<const STRICT: bool> AggState for JsonArray<STRICT> {
     fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
+        if self.0.is_empty() {
+            self.0.push('[');
+        }
+        if STRICT && matches!(args[0], Datum::Null) {
+            return Ok(());
+        }
+
         // Arrays and rows go on lines of their own.
         let is_nested = matches!(args[0], Datum::Array(_) | Datum::Record(_));
-        self.0.push_str(match self.0.is_empty() {
-            true => "[",
+        self.0.push_str(match self.0 == "[" {
+            true => "",
             false if is_nested => ", \n ",
             false => ", ",
         });
@@ -64,13 +72,18 @@ impl AggState for JsonArray {
 }
 
 #[derive(Default)]
-struct JsonbArray {
+struct JsonbArray<const STRICT: bool> {
+    has_rows: bool,
     elements: Vec<Jsonb>,
     bytes: usize,
 }
 
-impl AggState for JsonbArray {
+impl<const STRICT: bool> AggState for JsonbArray<STRICT> {
     fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
+        self.has_rows = true;
+        if STRICT && matches!(args[0], Datum::Null) {
+            return Ok(());
+        }
         let value = jsonb_at(args, 0, context)?;
         self.bytes += weight(&value);
         self.elements.push(value);
@@ -78,7 +91,7 @@ impl AggState for JsonbArray {
     }
 
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
-        if self.elements.is_empty() {
+        if !self.has_rows {
             return Ok(Datum::Null);
         }
         jsonb_result(Jsonb::Array(self.elements.clone()))
@@ -90,42 +103,75 @@ impl AggState for JsonbArray {
 }
 
 #[derive(Default)]
-struct JsonObject(String);
+struct JsonObject<const STRICT: bool, const UNIQUE: bool> {
+    text: String,
+    keys: HashSet<Arc<str>>,
+    key_bytes: usize,
+}
 
-impl AggState for JsonObject {
+impl<const STRICT: bool, const UNIQUE: bool> AggState for JsonObject<STRICT, UNIQUE> {
     fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
+        if (STRICT || UNIQUE) && matches!(args[0], Datum::Null) {
+            return Err(null_not_allowed("null value not allowed for object key"));
+        }
         let key = member_key(args, context)?;
+        if UNIQUE {
+            self.key_bytes += 2 * size_of::<Arc<str>>() + key.len();
+            if !self.keys.insert(key.clone()) {
+                let mut error = duplicate_key();
+                error.message.push_str(": ");
+                jsonb::escape(&key, &mut error.message);
+                return Err(error);
+            }
+        }
 
         // PostgreSQL writes these blanks: `{ "a" : 1, "b" : 2 }`.
-        self.0.push_str(if self.0.is_empty() { "{ " } else { ", " });
-        jsonb::escape(&key, &mut self.0);
-        self.0.push_str(" : ");
-        write_json(&args[1], context.arg_type(1, &args[1]), context.settings, &mut self.0)?;
-        self.0.make_room()
+        if self.text.is_empty() {
+            self.text.push_str("{ ");
+        }
+        if STRICT && matches!(args[1], Datum::Null) {
+            return Ok(());
+        }
+        if self.text != "{ " {
+            self.text.push_str(", ");
+        }
+        jsonb::escape(&key, &mut self.text);
+        self.text.push_str(" : ");
+        write_json(&args[1], context.arg_type(1, &args[1]), context.settings, &mut self.text)?;
+        self.text.make_room()
     }
 
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
-        if self.0.is_empty() {
+        if self.text.is_empty() {
             return Ok(Datum::Null);
         }
-        text_result(format!("{} }}", self.0))
+        text_result(format!("{} }}", self.text))
     }
 
     fn memory(&self) -> usize {
-        self.0.capacity()
+        self.text.capacity() + self.key_bytes
     }
 }
 
+fn duplicate_key() -> SqlError {
+    SqlError::new(sqlstate::DUPLICATE_JSON_OBJECT_KEY_VALUE, "duplicate JSON object key value")
+}
+
 #[derive(Default)]
-struct JsonbObject {
+struct JsonbObject<const STRICT: bool, const UNIQUE: bool> {
+    has_rows: bool,
     members: Vec<(Arc<str>, Jsonb)>,
     bytes: usize,
 }
 
-impl AggState for JsonbObject {
+impl<const STRICT: bool, const UNIQUE: bool> AggState for JsonbObject<STRICT, UNIQUE> {
     fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
         // The key becomes a text, whatever its type is.
         let key = member_key(args, context)?;
+        self.has_rows = true;
+        if STRICT && !UNIQUE && matches!(args[1], Datum::Null) {
+            return Ok(());
+        }
         let value = jsonb_at(args, 1, context)?;
         self.bytes += size_of::<Arc<str>>() + key.len() + weight(&value);
         self.members.push((key, value));
@@ -133,10 +179,19 @@ impl AggState for JsonbObject {
     }
 
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
-        if self.members.is_empty() {
+        if !self.has_rows {
             return Ok(Datum::Null);
         }
-        jsonb_result(Jsonb::object(self.members.clone()))
+
+        let mut object = Jsonb::object(self.members.clone());
+        if let Jsonb::Object(members) = &mut object {
+            if UNIQUE && members.len() < self.members.len() {
+                return Err(duplicate_key());
+            }
+            // As in PostgreSQL, the null of JSON goes too.
+            members.retain(|(_, value)| !(STRICT && matches!(value, Jsonb::Null)));
+        }
+        jsonb_result(object)
     }
 
     fn memory(&self) -> usize {
@@ -144,9 +199,21 @@ impl AggState for JsonbObject {
     }
 }
 
+const fn of_pairs<S: AggState + Default + 'static>(name: &'static str, returns: Oid) -> Aggregate {
+    gathering(name, &[ANY, ANY], returns, start::<Offloaded<S>>)
+}
+
 pub(super) const AGGREGATES: &[Aggregate] = &[
-    gathering("json_agg", &[ANYELEMENT], JSON, start::<Offloaded<JsonArray>>),
-    gathering("jsonb_agg", &[ANYELEMENT], JSONB, start::<Offloaded<JsonbArray>>),
-    gathering("json_object_agg", &[ANY, ANY], JSON, start::<Offloaded<JsonObject>>),
-    gathering("jsonb_object_agg", &[ANY, ANY], JSONB, start::<Offloaded<JsonbObject>>),
+    gathering("json_agg", &[ANYELEMENT], JSON, start::<Offloaded<JsonArray<false>>>),
+    gathering("json_agg_strict", &[ANYELEMENT], JSON, start::<Offloaded<JsonArray<true>>>),
+    of_pairs::<JsonObject<false, false>>("json_object_agg", JSON),
+    of_pairs::<JsonObject<true, false>>("json_object_agg_strict", JSON),
+    of_pairs::<JsonObject<false, true>>("json_object_agg_unique", JSON),
+    of_pairs::<JsonObject<true, true>>("json_object_agg_unique_strict", JSON),
+    gathering("jsonb_agg", &[ANYELEMENT], JSONB, start::<Offloaded<JsonbArray<false>>>),
+    gathering("jsonb_agg_strict", &[ANYELEMENT], JSONB, start::<Offloaded<JsonbArray<true>>>),
+    of_pairs::<JsonbObject<false, false>>("jsonb_object_agg", JSONB),
+    of_pairs::<JsonbObject<true, false>>("jsonb_object_agg_strict", JSONB),
+    of_pairs::<JsonbObject<false, true>>("jsonb_object_agg_unique", JSONB),
+    of_pairs::<JsonbObject<true, true>>("jsonb_object_agg_unique_strict", JSONB),
 ];

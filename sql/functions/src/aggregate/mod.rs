@@ -32,6 +32,7 @@ pub(super) const AGGREGATES: &[&[Aggregate]] = &[
     extreme::AGGREGATES,
     crate::collation::AGGREGATES,
     crate::xml::AGGREGATES,
+    crate::textsearch::statistics::AGGREGATES,
     bits::AGGREGATES,
     collect::AGGREGATES,
     json::AGGREGATES,

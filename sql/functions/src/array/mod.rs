@@ -2,6 +2,7 @@
 
 pub(super) mod fill;
 pub(super) mod join;
+pub(super) mod order;
 pub(super) mod rows;
 pub(super) mod search;
 pub(super) mod shape;

@@ -1,6 +1,7 @@
 //! Finds, removes and replaces elements; `@>`, `<@` and `&&`.
 
 use super::{Args, Context, EA, optional_array, result};
+use crate::collation::rules_of_call;
 use crate::errors::null_not_allowed;
 use crate::native::{array_of, int4_of};
 use crate::{Function, Operator};
@@ -8,8 +9,9 @@ use types::oid::*;
 use types::{Array, Datum, SqlError, SqlResult, compare};
 
 /// Equal, or both NULL.
-fn same(a: &Datum, b: &Datum) -> bool {
-    compare::eq(a, b)
+fn same(a: &Datum, b: &Datum, context: Context<'_, '_>) -> bool {
+    rules_of_call(context)
+        .map_or_else(|| compare::eq(a, b), |rules| compare::eq_as(rules.oid(), a, b))
 }
 
 fn one_dimensional<'a>(array: &'a Array, what: &str) -> SqlResult<&'a Array> {
@@ -27,7 +29,7 @@ fn first_subscript(array: &Array) -> i32 {
 const NO_SEARCH: &str = "searching for elements in multidimensional arrays is not supported";
 
 /// `array_position(array, element [, start])`.
-fn array_position(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+pub(crate) fn array_position(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Some(array) = optional_array(&args[0])? else { return Ok(Datum::Null) };
     let array = one_dimensional(array, NO_SEARCH)?;
 
@@ -45,25 +47,28 @@ fn array_position(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
     // With a start `array_position('{1,2,1}', 1, 2)` finds the last element.
     let places = array.values.iter().zip(lower..);
-    let found = places.filter(|(_, place)| *place >= start).find(|(v, _)| same(v, &args[1]));
+    let found =
+        places.filter(|(_, place)| *place >= start).find(|(v, _)| same(v, &args[1], context));
     Ok(found.map_or(Datum::Null, |(_, place)| Datum::Int4(place)))
 }
 
-fn array_positions(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+pub(crate) fn array_positions(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Some(array) = optional_array(&args[0])? else { return Ok(Datum::Null) };
     let array = one_dimensional(array, NO_SEARCH)?;
     let lower = first_subscript(array);
 
     let places = array.values.iter().zip(lower..);
-    let found = places.filter(|(v, _)| same(v, &args[1])).map(|(_, place)| Datum::Int4(place));
+    let found =
+        places.filter(|(v, _)| same(v, &args[1], context)).map(|(_, place)| Datum::Int4(place));
     result(Array::one_dimensional(INT4, found.collect()))
 }
 
-fn array_remove(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+pub(crate) fn array_remove(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Some(array) = optional_array(&args[0])? else { return Ok(Datum::Null) };
     let array =
         one_dimensional(array, "removing elements from multidimensional arrays is not supported")?;
-    let kept: Vec<Datum> = array.values.iter().filter(|v| !same(v, &args[1])).cloned().collect();
+    let kept: Vec<Datum> =
+        array.values.iter().filter(|v| !same(v, &args[1], context)).cloned().collect();
 
     // The first subscript stays, whatever was removed.
     let lower_bound = first_subscript(array);
@@ -72,36 +77,36 @@ fn array_remove(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     result(changed)
 }
 
-fn array_replace(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+pub(crate) fn array_replace(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Some(array) = optional_array(&args[0])? else { return Ok(Datum::Null) };
     let replaced = array
         .values
         .iter()
-        .map(|value| if same(value, &args[1]) { args[2].clone() } else { value.clone() });
+        .map(|value| if same(value, &args[1], context) { args[2].clone() } else { value.clone() });
     result(array.with_values(replaced.collect()))
 }
 
 /// Whether every element of the second is among the first's; NULLs never are.
-fn includes(outer: &Array, inner: &Array) -> bool {
-    inner.values.iter().all(|wanted| has_element(outer, wanted))
+fn includes(outer: &Array, inner: &Array, context: Context<'_, '_>) -> bool {
+    inner.values.iter().all(|wanted| has_element(outer, wanted, context))
 }
 
-fn has_element(array: &Array, wanted: &Datum) -> bool {
+fn has_element(array: &Array, wanted: &Datum, context: Context<'_, '_>) -> bool {
     // `same` takes two NULLs for equal, but the operators never find a NULL.
-    !matches!(wanted, Datum::Null) && array.values.iter().any(|value| same(value, wanted))
+    !matches!(wanted, Datum::Null) && array.values.iter().any(|value| same(value, wanted, context))
 }
 
-fn contains(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(includes(array_of(&args[0])?, array_of(&args[1])?)))
+pub(crate) fn contains(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    Ok(Datum::Bool(includes(array_of(&args[0])?, array_of(&args[1])?, context)))
 }
 
-fn contained(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(includes(array_of(&args[1])?, array_of(&args[0])?)))
+pub(crate) fn contained(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    Ok(Datum::Bool(includes(array_of(&args[1])?, array_of(&args[0])?, context)))
 }
 
-fn overlap(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+pub(crate) fn overlap(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let (a, b) = (array_of(&args[0])?, array_of(&args[1])?);
-    Ok(Datum::Bool(a.values.iter().any(|value| has_element(b, value))))
+    Ok(Datum::Bool(a.values.iter().any(|value| has_element(b, value, context))))
 }
 
 pub(crate) const FUNCTIONS: &[Function] = &[

@@ -1,4 +1,4 @@
-//! `AT TIME ZONE`.
+//! `AT TIME ZONE`, and arithmetic in a named zone.
 
 use super::make::zone_of;
 use super::{Args, Context, interval_of, micros_of};
@@ -62,7 +62,32 @@ fn convert(zone: &TimeZone, moment: &Datum) -> SqlResult<Datum> {
     }
 }
 
+/// `timezone(value)`: in the session's zone.
+fn at_local(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    infinite(&args[0])?.map_or_else(|| convert(&context.settings.time_zone, &args[0]), Ok)
+}
+
+/// Settings for arithmetic in the zone that an argument names.
+pub(crate) fn settings_in(zone: &Datum) -> SqlResult<Settings> {
+    Ok(Settings { time_zone: zone_of(text_of(zone)?)?, ..Settings::default() })
+}
+
+/// `date_add(moment, interval [, zone])` and `date_subtract`.
+fn shifted<const IS_BACK: bool>(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    let named = args.get(2).map(settings_in).transpose()?;
+    let span = interval_of(&args[1])?;
+    let span = if IS_BACK { datetime::negate_interval(span)? } else { span };
+    let settings = named.as_ref().unwrap_or(context.settings);
+    datetime::add_timestamptz_interval(micros_of(&args[0])?, span, settings).map(Datum::Timestamptz)
+}
+
 pub(super) const FUNCTIONS: &[Function] = &[
+    Function::new("date_add", &[TIMESTAMPTZ, INTERVAL], TIMESTAMPTZ, shifted::<false>).stable(),
+    Function::new("date_add", &[TIMESTAMPTZ, INTERVAL, TEXT], TIMESTAMPTZ, shifted::<false>),
+    Function::new("date_subtract", &[TIMESTAMPTZ, INTERVAL], TIMESTAMPTZ, shifted::<true>).stable(),
+    Function::new("date_subtract", &[TIMESTAMPTZ, INTERVAL, TEXT], TIMESTAMPTZ, shifted::<true>),
+    Function::new("timezone", &[TIMESTAMPTZ], TIMESTAMP, at_local).stable(),
+    Function::new("timezone", &[TIMESTAMP], TIMESTAMPTZ, at_local).stable(),
     Function::new("timezone", &[TEXT, TIMESTAMPTZ], TIMESTAMP, at_zone),
     Function::new("timezone", &[TEXT, TIMESTAMP], TIMESTAMPTZ, at_zone),
     Function::new("timezone", &[INTERVAL, TIMESTAMPTZ], TIMESTAMP, at_offset),

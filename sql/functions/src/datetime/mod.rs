@@ -10,6 +10,8 @@ mod template;
 mod zoned_time;
 mod zones;
 
+pub(super) use at_zone::settings_in;
+
 use super::{EvalContext, Function, Operator};
 
 pub(super) const FUNCTIONS: &[&[Function]] = &[

@@ -59,10 +59,13 @@ fn plus_date(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn at_zone(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let zone = zone_of(text_of(&args[0])?)?;
+    let (zone, time) = match args {
+        [zone, time] => (zone_of(text_of(zone)?)?, time),
+        _ => (context.settings.time_zone.clone(), &args[0]),
+    };
     let now = context.settings.transaction_timestamp;
     let seconds = now.div_euclid(1_000_000) + 946_684_800;
-    value(zoned_of(&args[1])?.at_offset(zone.seconds_east_at(seconds)))
+    value(zoned_of(time)?.at_offset(zone.seconds_east_at(seconds)))
 }
 
 fn at_offset(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -70,6 +73,7 @@ fn at_offset(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[
+    Function::new("timezone", &[TIMETZ], TIMETZ, at_zone).stable(),
     Function::new("timezone", &[TEXT, TIMETZ], TIMETZ, at_zone).stable(),
     Function::new("timezone", &[INTERVAL, TIMETZ], TIMETZ, at_offset),
     Function::new("timestamptz", &[DATE, TIMETZ], TIMESTAMPTZ, date_plus),

@@ -35,6 +35,11 @@ impl Aggregate {
         }
     }
 
+    /// True if PostgreSQL 15 does not have it, but a later version.
+    pub fn is_newer(&self) -> bool {
+        self.proc.is_some_and(|proc| proc.is_newer)
+    }
+
     /// Room for the states of many groups.
     pub fn start_many(&self) -> Box<dyn AggStates> {
         match self.state {

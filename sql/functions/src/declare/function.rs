@@ -117,6 +117,11 @@ impl Function {
         self.proc.map_or(0, |proc| proc.oid)
     }
 
+    /// True if PostgreSQL 15 does not have it, but a later version.
+    pub fn is_newer(&self) -> bool {
+        self.proc.is_some_and(|proc| proc.is_newer)
+    }
+
     /// The names and types of the fields, when it returns records.
     pub fn row_type(&self) -> Option<RowType> {
         let field =

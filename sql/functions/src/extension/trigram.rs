@@ -2,8 +2,8 @@
 
 use crate::native::{Native, plain_array, text_of};
 use crate::{EvalContext, Function};
-use std::collections::BTreeSet;
-use types::gin::trigram::{Place, Trigram, places};
+use std::collections::{BTreeMap, BTreeSet};
+use types::gin::trigram::{Trigram, places};
 use types::oid::*;
 use types::{Datum, SqlResult};
 
@@ -26,30 +26,38 @@ fn alike(a: &str, b: &str) -> f32 {
 
 /// How alike the first text and the part of the second are that fits it best. `whole_words`: the part begins
 /// and ends with words.
+///
+/// As in PostgreSQL the search is greedy: the start of the part only moves forward, to where it is best for the current end.
 fn best_part(a: &str, b: &str, whole_words: bool) -> f32 {
     let (wanted, places) = (trigrams(a), places(b));
-    // Unless whole words are asked for, a part that begins or ends with a trigram of its own only
-    // is never the best one.
-    let is_edge = |place: &Place, is_word_edge: bool| match whole_words {
-        true => is_word_edge,
-        false => wanted.contains(&place.trigram),
-    };
+    let is_wanted: Vec<bool> = places.iter().map(|place| wanted.contains(&place.trigram)).collect();
+    let start = if whole_words { Some(0) } else { is_wanted.iter().position(|is| *is) };
+    let Some(mut start) = start else { return 0.0 };
 
+    // A trigram counts at its last occurrence so far.
+    let (mut last, mut is_last) = (BTreeMap::new(), vec![true; places.len()]);
     let mut best = 0.0f32;
-    for (from, first) in places.iter().enumerate() {
-        if !is_edge(first, first.begins) {
+    for (end, place) in places.iter().enumerate() {
+        if let Some(earlier) = last.insert(place.trigram, end) {
+            is_last[earlier] = false;
+        }
+        let may_end = if whole_words { place.ends } else { is_wanted[end] };
+        if !may_end {
             continue;
         }
 
-        let (mut seen, mut common) = (BTreeSet::new(), 0);
-        for place in &places[from..] {
-            if seen.insert(place.trigram) {
-                common += usize::from(wanted.contains(&place.trigram));
-            }
-            if is_edge(place, place.ends) {
-                best = best.max(share(common, wanted.len(), seen.len()));
+        let (mut distinct, mut common, mut chosen) = (0, 0, (0.0, start));
+        for from in (start..=end).rev() {
+            distinct += usize::from(is_last[from]);
+            common += usize::from(is_last[from] && is_wanted[from]);
+            let own = share(common, wanted.len(), distinct);
+            if own >= chosen.0 && (!whole_words || places[from].begins) {
+                chosen = (own, from);
             }
         }
+
+        // Words without a common trigram are never the start of a better part.
+        (best, start) = (best.max(chosen.0), if common == 0 { end + 1 } else { chosen.1 });
     }
     best
 }

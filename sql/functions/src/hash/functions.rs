@@ -32,6 +32,13 @@ hashes! {
     "hashint2", "hashint2extended": INT2;
     "hashint4", "hashint4extended": INT4;
     "hashint8", "hashint8extended": INT8;
+    "hashbool", "hashboolextended": BOOL;
+    "hashbytea", "hashbyteaextended": BYTEA;
+    "hashdate", "hashdateextended": DATE;
+    "hashcid", "hashcidextended": CID;
+    "hashxid", "hashxidextended": XID;
+    "hashxid8", "hashxid8extended": XID8;
+    "timestamptz_hash", "timestamptz_hash_extended": TIMESTAMPTZ;
     "hashoid", "hashoidextended": OID;
     "hashoidvector", "hashoidvectorextended": OIDVECTOR;
     "hashchar", "hashcharextended": CHAR;

@@ -66,31 +66,38 @@ fn delete_place(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     }
 }
 
-fn strip(value: &Jsonb) -> Jsonb {
+fn strip(value: &Jsonb, in_arrays: bool) -> Jsonb {
     match value {
         Jsonb::Object(pairs) => Jsonb::Object(
             pairs
                 .iter()
                 .filter(|pair| !matches!(pair.1, Jsonb::Null))
-                .map(|(key, value)| (key.clone(), strip(value)))
+                .map(|(key, value)| (key.clone(), strip(value, in_arrays)))
                 .collect(),
         ),
-        Jsonb::Array(values) => Jsonb::Array(values.iter().map(strip).collect()),
+        Jsonb::Array(values) => {
+            let kept = values.iter().filter(|value| !(in_arrays && matches!(value, Jsonb::Null)));
+            Jsonb::Array(kept.map(|value| strip(value, in_arrays)).collect())
+        }
         other => other.clone(),
     }
 }
 
 fn strip_nulls(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    jsonb_result(strip(jsonb_of(&args[0])?))
+    jsonb_result(strip(jsonb_of(&args[0])?, matches!(args, [_, Datum::Bool(true)])))
 }
 
 fn json_strip_nulls(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Text(raw::strip_nulls(text_of(&args[0])?)?.into()))
+    Ok(Datum::Text(
+        raw::strip_nulls(text_of(&args[0])?, matches!(args, [_, Datum::Bool(true)]))?.into(),
+    ))
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("jsonb_strip_nulls", &[JSONB], JSONB, strip_nulls),
     Function::new("json_strip_nulls", &[JSON], JSON, json_strip_nulls),
+    Function::new("jsonb_strip_nulls", &[JSONB, BOOL], JSONB, strip_nulls),
+    Function::new("json_strip_nulls", &[JSON, BOOL], JSON, json_strip_nulls),
 ];
 
 pub(super) const OPERATORS: &[Operator] = &[

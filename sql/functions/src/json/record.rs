@@ -92,6 +92,12 @@ fn populate_record(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum
     record(&base, values, context.arg_type(0, &args[0]), context.settings)
 }
 
+/// Whether `jsonb_populate_record` would succeed.
+fn is_valid_record(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
+    check_row_type(args, context, "jsonb_populate_record")?;
+    Ok(Datum::Bool(crate::input::soft_error(populate_record(args, context))?.is_none()))
+}
+
 /// `json_populate_recordset(row, documents)`.
 fn populate_recordset(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
     let name = format!("{}_populate_recordset", kind_of(&args[1], context, 1));
@@ -186,6 +192,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::set("json_to_recordset", &[JSON], RECORD, to_recordset).stable(),
     Function::set("jsonb_to_recordset", &[JSONB], RECORD, to_recordset).stable(),
     Function::new("json_populate_record", &[ANYELEMENT, JSON, BOOL], ANYELEMENT, populate_record)
+        .null_aware()
+        .stable(),
+    Function::new("jsonb_populate_record_valid", &[ANYELEMENT, JSONB], BOOL, is_valid_record)
         .null_aware()
         .stable(),
     Function::new("jsonb_populate_record", &[ANYELEMENT, JSONB], ANYELEMENT, populate_record)

@@ -50,7 +50,21 @@ fn pairs(name: &str, args: &[Datum]) -> usize {
         ("@>" | "<@" | "&&" | "?|" | "?&" | "-", _) => size(second),
         ("jsonb_contains" | "jsonb_contained", _) => size(second),
         ("translate" | "btrim" | "ltrim" | "rtrim", _) => size(second),
-        // These try each part of the second text, from every start to every end.
+        // These compare each part of the text, from every start to every end.
+        (
+            "collation.~~"
+            | "collation.!~~"
+            | "collation.like"
+            | "collation.notlike"
+            | "collation.strpos"
+            | "collation.position"
+            | "collation.replace"
+            | "collation.split_part"
+            | "collation.string_to_array",
+            _,
+        ) => size(first).saturating_mul(PAIRS_PER_BYTE),
+        ("collation.@>" | "collation.<@" | "collation.&&", _) => size(second),
+        // At worst these try each part of the second text.
         ("pg_trgm.word_similarity" | "pg_trgm.strict_word_similarity", _) => {
             return size(second).saturating_mul(size(second));
         }

@@ -4,6 +4,7 @@ pub(super) mod bucket;
 mod divisor;
 mod inexact;
 mod power;
+pub(super) mod special;
 pub(super) mod trigonometry;
 
 use super::arithmetic::{check_overflow, check_underflow, rem2, rem4, rem8};
@@ -156,12 +157,6 @@ fn pi(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Float8(std::f64::consts::PI))
 }
 
-fn random(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    // 53 bits fill a double's mantissa.
-    let bits = context.env.random_u64() >> 11;
-    Ok(Datum::Float8(bits as f64 / (1u64 << 53) as f64))
-}
-
 fn setseed(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let seed = float(args, 0)?;
     if !(-1.0..=1.0).contains(&seed) {
@@ -236,7 +231,6 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("lcm", &[INT8, INT8], INT8, lcm),
     Function::new("lcm", NN, NUMERIC, lcm_numeric),
     Function::new("pi", &[], FLOAT8, pi),
-    Function::new("random", &[], FLOAT8, random).volatile(),
     Function::new("setseed", F, types::oid::VOID, setseed).volatile(),
     Function::new("degrees", F, FLOAT8, degrees),
     Function::new("radians", F, FLOAT8, radians),

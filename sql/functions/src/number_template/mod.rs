@@ -7,6 +7,7 @@ mod special;
 use super::native::{Native, integer_of, numeric_of, text as text_result, text_of};
 use super::{EvalContext, Function};
 use print::print;
+pub(super) use special::roman_value;
 use special::{roman, scientific, scientific_float};
 use std::cell::RefCell;
 use std::rc::Rc;

@@ -28,6 +28,17 @@ pub(super) fn roman(value: &Numeric, template: &Template, currency: &str) -> Sql
     Ok(out)
 }
 
+/// The number that capital letters stand for, if they are its usual form.
+pub(crate) fn roman_value(letters: &str) -> Option<i32> {
+    let (mut number, mut behind) = (0, 0);
+    for letter in letters.chars().rev() {
+        let worth: i32 = [1, 5, 10, 50, 100, 500, 1000]["IVXLCDM".find(letter)?];
+        number += if worth < behind { -worth } else { worth };
+        behind = worth;
+    }
+    (roman_letters(number) == letters).then_some(number)
+}
+
 fn roman_letters(number: i32) -> String {
     const PARTS: [(i32, &str); 13] = [
         (1000, "M"),

@@ -36,6 +36,8 @@ pub struct Proc {
     /// The body of functions that are written in SQL.
     pub sql: Option<Cow<'static, str>>,
     pub declared: Declared,
+    /// It is one of [`newer_procs`].
+    pub is_newer: bool,
 }
 
 /// What the definition of a function says besides: the columns of `pg_proc` as they are recorded.
@@ -66,20 +68,30 @@ pub enum ProcKind {
 const LANGUAGE_SQL: &str = "14";
 
 /// All rows, by OID.
-static PROCS: LazyLock<Vec<Proc>> = LazyLock::new(|| {
-    let Some(rows) = recorded("pg_proc") else { return Vec::new() };
-    let columns: HashMap<&str, usize> = rows.columns().zip(0..).collect();
-    rows.map(|row| Row { columns: &columns, values: row }.proc()).collect()
-});
+static PROCS: LazyLock<Vec<Proc>> = LazyLock::new(|| read("pg_proc", false));
+static NEWER: LazyLock<Vec<Proc>> = LazyLock::new(|| read("pg_proc_18", true));
 
-/// All of PostgreSQL's functions, by OID.
+fn read(file: &str, is_newer: bool) -> Vec<Proc> {
+    let Some(rows) = recorded(file) else { return Vec::new() };
+    let columns: HashMap<&str, usize> = rows.columns().zip(0..).collect();
+    rows.map(|row| Row { columns: &columns, values: row }.proc(is_newer)).collect()
+}
+
+/// All functions of PostgreSQL 15, by OID.
 pub fn procs() -> &'static [Proc] {
     &PROCS
 }
 
-/// One of them.
+/// What PostgreSQL 16 to 18 have added, by OID. A function whose parameters have changed is in both lists.
+pub fn newer_procs() -> &'static [Proc] {
+    &NEWER
+}
+
+/// One of either list.
 pub fn proc_by_oid(oid: Oid) -> Option<&'static Proc> {
-    PROCS.binary_search_by_key(&oid, |proc| proc.oid).ok().map(|at| &PROCS[at])
+    let find =
+        |all: &'static [Proc]| all.get(all.binary_search_by_key(&oid, |proc| proc.oid).ok()?);
+    find(procs()).or_else(|| find(newer_procs()))
 }
 
 /// A row while it is read.
@@ -122,7 +134,7 @@ impl Row<'_> {
         list.split(',').map(|item| item.trim_matches('"')).collect()
     }
 
-    fn proc(&self) -> Proc {
+    fn proc(&self, is_newer: bool) -> Proc {
         let args = self.text("proargtypes");
         let arg_types: Vec<Oid> = args.split(' ').filter_map(|ty| ty.parse().ok()).collect();
         let (names, columns) = self.parameters(arg_types.len());
@@ -155,6 +167,7 @@ impl Row<'_> {
             // Only a body in SQL can run as it is.
             sql: body.filter(|_| self.is("prolang", LANGUAGE_SQL)),
             declared: self.declared(),
+            is_newer,
         }
     }
 

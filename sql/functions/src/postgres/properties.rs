@@ -73,7 +73,11 @@ fn is_immutable(function: Oid, args: &[SqlType]) -> bool {
     // These do no more than to cast their arguments to text: PostgreSQL looks into their bodies.
     let only_casts =
         matches!(proc.name, "textanycat" | "anytextcat" | "quote_literal" | "quote_nullable");
+
+    // With a named zone it needs no setting, as PostgreSQL 16 has declared.
+    let has_own_zone = proc.name == "date_trunc" && proc.args.len() == 3;
     proc.volatility == Volatility::Immutable
+        || has_own_zone
         || only_casts && args.iter().all(|arg| is_immutable_cast(*arg, SqlType::TEXT))
 }
 

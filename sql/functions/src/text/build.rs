@@ -87,6 +87,20 @@ fn to_hex(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     })
 }
 
+fn to_bin(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+    text_result(match &args[0] {
+        Datum::Int4(value) => format!("{value:b}"),
+        other => format!("{:b}", integer_of(other)?),
+    })
+}
+
+fn to_oct(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+    text_result(match &args[0] {
+        Datum::Int4(value) => format!("{value:o}"),
+        other => format!("{:o}", integer_of(other)?),
+    })
+}
+
 /// An identifier, quoted when it would not be read back as it is.
 pub fn quote_identifier(name: &str) -> String {
     grammar::keywords::quoted(name)
@@ -222,6 +236,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("concat", &[ANY], TEXT, concat).variadic().null_aware().stable(),
     Function::new("concat_ws", &[TEXT, ANY], TEXT, concat_ws).variadic().null_aware().stable(),
     Function::new("textcat", &[TEXT, TEXT], TEXT, concat_operator),
+    Function::new("to_bin", &[INT4], TEXT, to_bin),
+    Function::new("to_bin", &[INT8], TEXT, to_bin),
+    Function::new("to_oct", &[INT4], TEXT, to_oct),
+    Function::new("to_oct", &[INT8], TEXT, to_oct),
     Function::new("to_hex", &[INT4], TEXT, to_hex),
     Function::new("to_hex", &[INT8], TEXT, to_hex),
     Function::new("quote_ident", T, TEXT, quote_ident),

@@ -61,6 +61,8 @@ const T: &[Oid] = &[TEXT];
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("lower", T, TEXT, lower),
+    // Only ICU folds otherwise.
+    Function::new("casefold", T, TEXT, lower),
     Function::new("upper", T, TEXT, upper),
     Function::new("initcap", T, TEXT, initcap),
 ];

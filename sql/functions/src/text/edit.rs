@@ -139,6 +139,10 @@ fn reverse(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     text_result(text_of(&args[0])?.chars().rev().collect::<String>())
 }
 
+fn reverse_bytes(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+    Ok(Datum::Bytea(bytes_of(&args[0])?.iter().rev().copied().collect()))
+}
+
 fn repeat(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let (text, count) = (args[0].clone(), int4_of(&args[1])?.max(0) as usize);
     let bytes = text_of(&text)?.len().saturating_mul(count);
@@ -206,6 +210,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("translate", &[TEXT, TEXT, TEXT], TEXT, translate),
     Function::new("split_part", &[TEXT, TEXT, INT4], TEXT, split_part),
     Function::new("reverse", T, TEXT, reverse),
+    Function::new("reverse", &[BYTEA], BYTEA, reverse_bytes),
     Function::new("repeat", &[TEXT, INT4], TEXT, repeat),
     Function::new("overlay", &[TEXT, TEXT, INT4], TEXT, overlay),
     Function::new("overlay", &[TEXT, TEXT, INT4, INT4], TEXT, overlay),

@@ -1,4 +1,4 @@
-//! `md5` and the `sha` family.
+//! `md5`, the `sha` family and checksums.
 
 use crate::native::{Native, bytes_of, text as text_result, text_of};
 use crate::{EvalContext, Function};
@@ -33,6 +33,23 @@ fn sha512_bytea(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     Ok(Bytes::copy_from_slice(&Sha512::digest(bytes_of(&args[0])?)).put())
 }
 
+/// The remainder of each byte, for a polynomial with its lowest power in the highest bit.
+const fn crc_table(polynomial: u32) -> [u32; 256] {
+    let (mut table, mut step) = ([0u32; 256], 0usize);
+    while step < 256 * 8 {
+        let rest = if step.is_multiple_of(8) { (step / 8) as u32 } else { table[step / 8] };
+        table[step / 8] = (rest >> 1) ^ ((rest & 1) * polynomial);
+        step += 1;
+    }
+    table
+}
+
+fn crc<const POLYNOMIAL: u32>(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
+    let table = &const { crc_table(POLYNOMIAL) };
+    let step = |rest: u32, byte: &u8| table[usize::from(rest as u8 ^ byte)] ^ (rest >> 8);
+    Ok(Datum::Int8(i64::from(!bytes_of(&args[0])?.iter().fold(u32::MAX, step))))
+}
+
 /// The MD5 digest of a message.
 pub fn md5(message: &[u8]) -> [u8; 16] {
     Md5::digest(message).into()
@@ -44,6 +61,8 @@ pub(crate) fn sha1(message: &[u8]) -> [u8; 20] {
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[
+    Function::new("crc32", &[BYTEA], INT8, crc::<0xedb8_8320>),
+    Function::new("crc32c", &[BYTEA], INT8, crc::<0x82f6_3b78>),
     Function::new("md5", &[TEXT], TEXT, md5_text),
     Function::new("md5", &[BYTEA], TEXT, md5_bytea),
     Function::new("sha224", &[BYTEA], BYTEA, sha224_bytea),

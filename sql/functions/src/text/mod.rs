@@ -14,6 +14,7 @@ pub(crate) mod hash;
 mod longest;
 mod measure;
 mod names;
+pub(crate) mod nondeterministic;
 mod normal;
 mod pattern;
 mod regex_basic;

@@ -1,9 +1,11 @@
-//! `normalize` and `is_normalized`: the forms in which Unicode writes the same text.
+//! `normalize` and `is_normalized`: the forms in which Unicode writes the same text; `unicode_assigned`.
 
 use super::{Args, Context};
 use crate::Function;
 use crate::errors::invalid_parameter;
 use crate::native::{text as text_result, text_of};
+use regex::Regex;
+use std::sync::LazyLock;
 use types::oid::*;
 use types::{Datum, SqlResult};
 use unicode_normalization::UnicodeNormalization;
@@ -32,7 +34,18 @@ fn is_normalized(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Bool(normalized(args)? == text_of(&args[0])?))
 }
 
+/// That of the tables of `regex`. A test with a character of the next version notices an update.
+const UNICODE_VERSION: &str = "16.0";
+
+fn is_assigned(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+    static UNASSIGNED: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"\p{Cn}").expect("a pattern"));
+    Ok(Datum::Bool(!UNASSIGNED.is_match(text_of(&args[0])?)))
+}
+
 pub(super) const FUNCTIONS: &[Function] = &[
+    Function::new("unicode_assigned", &[TEXT], BOOL, is_assigned),
+    Function::new("unicode_version", &[], TEXT, |_, _| text_result(UNICODE_VERSION)),
     Function::new("normalize", &[TEXT, TEXT], TEXT, normalize),
     Function::new("is_normalized", &[TEXT, TEXT], BOOL, is_normalized),
 ];

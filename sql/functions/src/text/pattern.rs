@@ -73,7 +73,7 @@ fn character_length(first: u8) -> usize {
     }
 }
 
-fn dangling_escape() -> SqlError {
+pub(super) fn dangling_escape() -> SqlError {
     SqlError::new(
         sqlstate::INVALID_ESCAPE_SEQUENCE,
         "LIKE pattern must not end with escape character",

@@ -16,9 +16,9 @@ type Mappings = Vec<Vec<Dictionary>>;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Configuration(&'static Mappings);
 
-/// Those of the languages, and then `simple`.
-static BUILT_IN: LazyLock<Vec<Mappings>> = LazyLock::new(|| {
-    let of = |language: usize| {
+/// Those of the languages, and then `simple`: each with the earlier stems and with the revised ones.
+static BUILT_IN: LazyLock<Vec<[Mappings; 2]>> = LazyLock::new(|| {
+    let of = |language: usize, is_revised: bool| {
         let mut mappings = vec![vec![Dictionary::SIMPLE]; KINDS.len() + 1];
         [Kind::Space, Kind::Tag, Kind::Protocol, Kind::Entity]
             .into_iter()
@@ -30,14 +30,15 @@ static BUILT_IN: LazyLock<Vec<Mappings>> = LazyLock::new(|| {
             .iter()
             .position(|known| *known == "english" && matches!(*name, "hindi" | "russian"));
         for kind in [Kind::AsciiWord, Kind::AsciiPart, Kind::AsciiHyphenated] {
-            mappings[kind as usize] = vec![Dictionary::of_language(english.unwrap_or(language))];
+            mappings[kind as usize] =
+                vec![Dictionary::of_language(english.unwrap_or(language), is_revised)];
         }
         for kind in [Kind::Word, Kind::Part, Kind::Hyphenated] {
-            mappings[kind as usize] = vec![Dictionary::of_language(language)];
+            mappings[kind as usize] = vec![Dictionary::of_language(language, is_revised)];
         }
         mappings
     };
-    (0..=LANGUAGES.len()).map(of).collect()
+    (0..=LANGUAGES.len()).map(|at| [of(at, false), of(at, true)]).collect()
 });
 
 impl Configuration {
@@ -45,7 +46,9 @@ impl Configuration {
         if let Some(at) =
             config::language_of(oid, REGCONFIG).or((oid == SIMPLE).then_some(LANGUAGES.len()))
         {
-            return Ok(Configuration(&BUILT_IN[at]));
+            let is_revised =
+                config::is_revised(oid, REGCONFIG) && super::stemmer::is_revised(settings);
+            return Ok(Configuration(&BUILT_IN[at][usize::from(is_revised)]));
         }
 
         let found = settings.names.as_ref().and_then(|names| names.0.search_mappings(oid));

@@ -85,6 +85,7 @@ pub enum Dictionary {
     /// Stems, by the place of a language in [`LANGUAGES`].
     Snowball {
         language: usize,
+        is_revised: bool,
         stop_words: StopWords,
     },
     /// Hands the word on without its accents.
@@ -182,8 +183,12 @@ impl<'a> Options<'a> {
 impl Dictionary {
     pub(super) const SIMPLE: Dictionary = Dictionary::Simple { stop_words: None, accepts: true };
 
-    pub(super) fn of_language(language: usize) -> Dictionary {
-        Dictionary::Snowball { language, stop_words: STOP_WORDS.get(LANGUAGES[language]).map(Kept) }
+    pub(super) fn of_language(language: usize, is_revised: bool) -> Dictionary {
+        Dictionary::Snowball {
+            language,
+            is_revised,
+            stop_words: STOP_WORDS.get(LANGUAGES[language]).map(Kept),
+        }
     }
 
     /// True if this list needs no file.
@@ -196,7 +201,7 @@ impl Dictionary {
             SIMPLE_DICTIONARY => Ok(Dictionary::SIMPLE),
             UNACCENT_DICTIONARY => Ok(Dictionary::Unaccent),
             _ if let Some(language) = config::language_of(oid, REGDICTIONARY) => {
-                Ok(Dictionary::of_language(language))
+                Ok(Dictionary::of_language(language, stemmer::is_revised(settings)))
             }
             _ => {
                 let found =
@@ -208,7 +213,7 @@ impl Dictionary {
 
     /// Each definition is read once by a process.
     pub fn new(definition: Definition<'_>, settings: &Settings) -> SqlResult<Dictionary> {
-        type Key = (Vec<u8>, Option<Dictionary>);
+        type Key = (Vec<u8>, Option<Dictionary>, bool);
         static KEPT: Mutex<BTreeMap<Key, Dictionary>> = Mutex::new(BTreeMap::new());
 
         let defined =
@@ -220,13 +225,15 @@ impl Dictionary {
             .then(|| Dictionary::find(definition.base, settings))
             .transpose()?;
 
-        let (key, kept) = ((definition.digest.to_vec(), base), || {
+        let is_revised = stemmer::is_revised(settings);
+        let (key, kept) = ((definition.digest.to_vec(), base, is_revised), || {
             KEPT.lock().unwrap_or_else(PoisonError::into_inner)
         });
         if let Some(known) = kept().get(&key) {
             return Ok(*known);
         }
-        let made = Dictionary::read(definition.template, &Options::of(definition)?, base)?;
+        let made =
+            Dictionary::read(definition.template, &Options::of(definition)?, base, is_revised)?;
         Ok(*kept().entry(key).or_insert(made))
     }
 
@@ -234,6 +241,7 @@ impl Dictionary {
         template: Oid,
         options: &Options<'_>,
         base: Option<Dictionary>,
+        is_revised: bool,
     ) -> SqlResult<Dictionary> {
         Ok(match template {
             SIMPLE_TEMPLATE => Dictionary::Simple {
@@ -246,7 +254,7 @@ impl Dictionary {
                     let message = format!("no Snowball stemmer available for language \"{name}\" and encoding \"UTF8\"");
                     SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
                 })?;
-                Dictionary::Snowball { language, stop_words: options.stop_words() }
+                Dictionary::Snowball { language, is_revised, stop_words: options.stop_words() }
             }
 
             SYNONYM_TEMPLATE => {
@@ -290,8 +298,11 @@ impl Dictionary {
                 match (self, lower_case(word)) {
                     (_, word) if stops(stop_words, &word) => Answer::Forms(Vec::new()),
                     (Dictionary::Simple { accepts: false, .. }, _) => Answer::Unknown,
-                    (Dictionary::Snowball { language, .. }, word) if word.len() <= STEMMED_MAX => {
-                        one(stemmer::stem(LANGUAGES[language], &word))
+                    (Dictionary::Snowball { language, is_revised, .. }, word)
+                        if word.len() <= STEMMED_MAX =>
+                    {
+                        let stem = if is_revised { stemmer::revised_stem } else { stemmer::stem };
+                        one(stem(LANGUAGES[language], &word))
                     }
                     (_, word) => one(word),
                 }

@@ -19,6 +19,7 @@ mod rank;
 mod rank_cover;
 mod rewrite;
 mod scripts;
+pub(crate) mod statistics;
 mod stemmer;
 mod thesaurus;
 mod tokens;
@@ -43,6 +44,7 @@ pub(super) const FUNCTIONS: &[&[Function]] = &[
     rewrite::FUNCTIONS,
     tokens::FUNCTIONS,
     scripts::FUNCTIONS,
+    statistics::FUNCTIONS,
 ];
 
 pub(super) const OPERATORS: &[&[Operator]] =

@@ -17,27 +17,18 @@ BEGIN
   RETURN result;
 END";
 
-const STATISTICS: &str = "
-BEGIN
-  RETURN QUERY EXECUTE
-    'SELECT u.lexeme, count(*)::int, sum(coalesce(cardinality(u.positions), 1))::int
-     FROM (' || rtrim($1, E'; \\n') || ') AS q(v), unnest(q.v) AS u GROUP BY u.lexeme';
-END";
+const STATISTICS: &str = "BEGIN RETURN QUERY SELECT * FROM pg_catalog.ts_stat($1, ''); END";
 
-const WEIGHED_STATISTICS: &str = "
+const WEIGHED_STATISTICS: &str = r#"
 BEGIN
   RETURN QUERY EXECUTE
-    'SELECT w.lexeme, count(*)::int, sum(w.places)::int
-     FROM (' || rtrim($1, E'; \\n') || ') AS q(v),
-       LATERAL (
-         SELECT u.lexeme, (SELECT count(*) FROM unnest(u.weights) AS x
-                           WHERE strpos(upper($1), x) > 0) AS places
-         FROM unnest(q.v) AS u) AS w
-     WHERE w.places > 0 GROUP BY w.lexeme'
+    'SELECT * FROM pg_catalog."ts_stat.rows"((SELECT pg_catalog."ts_stat.count"(v, $1)
+     FROM (' || rtrim($1, E'; \n') || E'\n) AS q(v)))'
     USING $2;
-END";
+END"#;
 
-const COLUMNS: &[(&str, types::Oid)] = &[("word", TEXT), ("ndoc", INT4), ("nentry", INT4)];
+pub(super) const COLUMNS: &[(&str, types::Oid)] =
+    &[("word", TEXT), ("ndoc", INT4), ("nentry", INT4)];
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::script("ts_rewrite", &[TSQUERY, TEXT], TSQUERY, REWRITE),

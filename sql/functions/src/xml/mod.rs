@@ -1,6 +1,8 @@
 //! Functions that make XML. The grammar turns XMLELEMENT and its kin into calls of those whose names begin with `xml.`.
 
+mod mapping;
 mod path;
+mod xpath;
 
 use crate::aggregate::{gathering, start};
 use crate::native::{text, text_of};
@@ -197,6 +199,12 @@ fn concatenate(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     all.whole()
 }
 
+fn text_node(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+    let mut out = String::new();
+    escape(text_of(&args[0])?, false, &mut out);
+    text(out.replace('"', "&quot;").replace("&#x0d;", "&#13;"))
+}
+
 fn comment(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     match text_of(&args[0])? {
         inside if inside.contains("--") || inside.ends_with('-') => {
@@ -254,6 +262,7 @@ const BUILDERS: &[Function] = &[
     Function::new("xml.forest", &[ANY], XML, forest).stable().variadic().null_aware(),
     Function::new("xml.concat", &[XML], XML, concatenate).variadic().null_aware(),
     Function::new("xmlconcat2", &[XML, XML], XML, concatenate).null_aware(),
+    Function::new("xmltext", &[TEXT], XML, text_node),
     Function::new("xmlcomment", &[TEXT], XML, comment),
     Function::new("xml.pi", &[TEXT], XML, instruction),
     Function::new("xml.pi", &[TEXT, TEXT], XML, instruction).null_aware(),
@@ -272,6 +281,6 @@ const BUILDERS: &[Function] = &[
     Function::new("xml_is_well_formed_content", &[TEXT], BOOL, |args, _| check(args, false)),
 ];
 
-pub(super) const FUNCTIONS: &[&[Function]] = &[BUILDERS, path::FUNCTIONS];
+pub(super) const FUNCTIONS: &[&[Function]] = &[BUILDERS, path::FUNCTIONS, mapping::FUNCTIONS];
 pub(super) const AGGREGATES: &[Aggregate] =
     &[gathering("xmlagg", &[XML], XML, start::<Concatenation>)];

@@ -1,91 +1,48 @@
 //! XPath 1.0: `xpath`, XMLEXISTS and XMLTABLE.
 
+use super::xpath::{Node, TreeNode, Value, XML_NAMESPACE, XPath};
 use super::{Args, Context, escape};
 use crate::native::{plain_array, text_of};
 use crate::{Function, SetRows};
-use sxd_document::{Package, QName, dom};
-use sxd_xpath::nodeset::Node;
-use sxd_xpath::{Factory, Value, XPath};
 use types::oid::*;
 use types::xml::{self, Declaration};
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
-/// The parser of paths recurses.
 const PATH_BYTES_MAX: usize = 4096;
-const NESTING_MAX: usize = 32;
 
-fn package(text: &str) -> SqlResult<Package> {
-    let malformed = |detail: String| {
+fn document(text: &str) -> SqlResult<roxmltree::Document<'_>> {
+    xml::tree(Declaration::of(text).map_or(text, |(_, rest)| rest)).map_err(|error| {
         SqlError::new(sqlstate::INVALID_XML_DOCUMENT, "could not parse XML document")
-            .with_detail(detail)
-    };
-    let tree = xml::tree(Declaration::of(text).map_or(text, |(_, rest)| rest))
-        .map_err(|error| malformed(error.to_string()))?;
-
-    let package = Package::new();
-    let document = package.as_document();
-    for node in tree.root().children() {
-        match copy(node, document) {
-            Some(dom::ChildOfElement::Element(own)) => document.root().append_child(own),
-            Some(dom::ChildOfElement::Comment(own)) => document.root().append_child(own),
-            Some(dom::ChildOfElement::ProcessingInstruction(own)) => {
-                document.root().append_child(own)
-            }
-            _ => {}
-        }
-    }
-    Ok(package)
-}
-
-fn copy<'d>(
-    node: roxmltree::Node<'_, '_>,
-    document: dom::Document<'d>,
-) -> Option<dom::ChildOfElement<'d>> {
-    if !node.is_element() {
-        return Some(match node.pi() {
-            Some(own) => document.create_processing_instruction(own.target, own.value).into(),
-            None if node.is_comment() => document.create_comment(node.text()?).into(),
-            None => document.create_text(node.text()?).into(),
-        });
-    }
-
-    let (name, prefix) = (node.tag_name(), |uri: Option<&str>| node.lookup_prefix(uri?));
-    let element = document.create_element(QName::with_namespace_uri(name.namespace(), name.name()));
-    element.set_preferred_prefix(prefix(name.namespace()));
-    for own in node.attributes() {
-        element
-            .set_attribute_value(
-                QName::with_namespace_uri(own.namespace(), own.name()),
-                own.value(),
-            )
-            .set_preferred_prefix(prefix(own.namespace()));
-    }
-    element.append_children(node.children().filter_map(|child| copy(child, document)));
-    Some(element.into())
+            .with_detail(error.to_string())
+    })
 }
 
 /// `declared`: the prefixes of the elements around it, each with its namespace.
-fn write<'d>(node: Node<'d>, declared: &[(Option<&'d str>, &'d str)], out: &mut String) {
-    let element = match node {
-        Node::Element(element) => element,
-        Node::Root(_) => {
-            return node.children().into_iter().for_each(|child| write(child, declared, out));
+fn write<'d>(node: TreeNode<'d>, declared: &[(Option<&'d str>, &'d str)], out: &mut String) {
+    let text = node.text().unwrap_or_default();
+    match node.pi() {
+        Some(own) => {
+            let value = own.value.map(|value| format!(" {value}")).unwrap_or_default();
+            out.push_str(&format!("<?{}{value}?>", own.target));
         }
-        Node::Comment(own) => return out.push_str(&format!("<!--{}-->", own.text())),
-        Node::ProcessingInstruction(own) => {
-            return out.push_str(&format!(
-                "<?{}{}?>",
-                own.target(),
-                own.value().map(|value| format!(" {value}")).unwrap_or_default()
-            ));
+        None if node.is_root() => {
+            node.children().for_each(|child| write(child, declared, out));
+            out.push('\n');
         }
-        _ => return escape(&node.string_value(), false, out),
-    };
-    let shown = |prefix: Option<&str>, name: QName<'_>| {
-        prefix.map_or_else(
-            || name.local_part().to_owned(),
-            |prefix| format!("{prefix}:{}", name.local_part()),
-        )
+        None if node.is_element() => write_element(node, declared.to_vec(), out),
+        None if node.is_comment() => out.push_str(&format!("<!--{text}-->")),
+        None => escape(text, false, out),
+    }
+}
+
+fn write_element<'d>(
+    node: TreeNode<'d>,
+    mut declared: Vec<(Option<&'d str>, &'d str)>,
+    out: &mut String,
+) {
+    let shown = |uri: Option<&str>, name: &str| {
+        uri.and_then(|uri| node.lookup_prefix(uri))
+            .map_or_else(|| name.to_owned(), |prefix| format!("{prefix}:{name}"))
     };
     let attribute = |name: &str, value: &str, out: &mut String| {
         out.push_str(&format!(" {name}=\""));
@@ -93,23 +50,14 @@ fn write<'d>(node: Node<'d>, declared: &[(Option<&'d str>, &'d str)], out: &mut 
         out.push('"');
     };
 
-    let (name, attributes, mut declared) = (
-        shown(element.preferred_prefix(), element.name()),
-        element.attributes(),
-        declared.to_vec(),
-    );
+    let tag = node.tag_name();
+    let name = shown(tag.namespace(), tag.name());
     out.push_str(&format!("<{name}"));
-    let used = attributes
-        .iter()
-        .filter_map(|own| Some((own.preferred_prefix(), own.name().namespace_uri()?)));
-    for (prefix, uri) in
-        std::iter::once((element.preferred_prefix(), element.name().namespace_uri().unwrap_or("")))
-            .chain(used)
-    {
-        if declared.iter().rfind(|(known, _)| *known == prefix).map_or("", |(_, known)| known)
-            != uri
-            && prefix != Some("xml")
-        {
+    let used = node.attributes().filter_map(|own| own.namespace());
+    for uri in std::iter::once(tag.namespace().unwrap_or("")).chain(used) {
+        let prefix = node.lookup_prefix(uri);
+        let known = declared.iter().rfind(|own| own.0 == prefix).map_or("", |own| own.1);
+        if known != uri && prefix != Some("xml") {
             attribute(
                 &prefix.map_or("xmlns".to_owned(), |prefix| format!("xmlns:{prefix}")),
                 uri,
@@ -118,22 +66,23 @@ fn write<'d>(node: Node<'d>, declared: &[(Option<&'d str>, &'d str)], out: &mut 
             declared.push((prefix, uri));
         }
     }
-    attributes
-        .iter()
-        .for_each(|own| attribute(&shown(own.preferred_prefix(), own.name()), own.value(), out));
+    node.attributes()
+        .for_each(|own| attribute(&shown(own.namespace(), own.name()), own.value(), out));
 
-    let children = node.children();
-    out.push_str(if children.is_empty() { "/>" } else { ">" });
-    children.iter().for_each(|child| write(*child, &declared, out));
-    if !children.is_empty() {
+    out.push_str(if node.has_children() { ">" } else { "/>" });
+    node.children().for_each(|child| write(child, &declared, out));
+    if node.has_children() {
         out.push_str(&format!("</{name}>"));
     }
 }
 
 fn as_xml(node: Node<'_>) -> String {
     let mut out = String::new();
-    write(node, &[], &mut out);
-    out + if matches!(node, Node::Root(_)) { "\n" } else { "" }
+    match node.in_tree() {
+        Some(node) => write(node, &[], &mut out),
+        None => escape(&node.string(), false, &mut out),
+    }
+    out
 }
 
 /// Prefixes with their namespaces, for paths.
@@ -141,7 +90,7 @@ struct Namespaces<'a>(Vec<(&'a str, &'a str)>);
 
 impl<'a> Namespaces<'a> {
     fn of(array: Option<&'a Datum>) -> SqlResult<Namespaces<'a>> {
-        let mut all = vec![("xml", "http://www.w3.org/XML/1998/namespace")];
+        let mut all = vec![("xml", XML_NAMESPACE)];
         let Some(Datum::Array(array)) = array else { return Ok(Namespaces(all)) };
         if !array.values.is_empty()
             && !matches!(&array.dimensions[..], [_, second] if second.length == 2)
@@ -165,14 +114,7 @@ impl<'a> Namespaces<'a> {
         Ok(Namespaces(all))
     }
 
-    fn context<'d>(&self) -> sxd_xpath::Context<'d> {
-        let mut context = sxd_xpath::Context::new();
-        self.0.iter().for_each(|(prefix, uri)| context.set_namespace(prefix, uri));
-        context
-    }
-
-    /// The evaluation panics at a prefix without a namespace, so these are looked for here.
-    fn compile(&self, path: &Datum) -> SqlResult<XPath> {
+    fn compile(&self, path: &'a Datum) -> SqlResult<XPath<'a>> {
         let Datum::Text(path) = path else {
             return Err(SqlError::new(
                 sqlstate::NULL_VALUE_NOT_ALLOWED,
@@ -183,89 +125,50 @@ impl<'a> Namespaces<'a> {
             return Err(SqlError::new(sqlstate::DATA_EXCEPTION, "empty XPath expression"));
         }
 
-        let (mut quote, mut nesting, mut word) = (None, 0usize, 0);
-        for (at, c) in path.char_indices() {
-            match (quote, c) {
-                (Some(open), _) => quote = Some(open).filter(|open| *open != c),
-                (None, '"' | '\'') => quote = Some(c),
-                (None, '(' | '[') => nesting += 1,
-                (None, ')' | ']') => nesting = nesting.saturating_sub(1),
-                (None, ':')
-                    if word < at
-                        && !path[at..].starts_with("::")
-                        && self.0.iter().all(|(known, _)| *known != &path[word..at]) =>
-                {
-                    return Err(failed(format!(
-                        "Undefined namespace prefix \"{}\".",
-                        &path[word..at]
-                    )));
-                }
-                _ => {}
-            }
-            if c == ':' || !xml::is_name_character(c) {
-                word = at + c.len_utf8();
-            }
-            if nesting > NESTING_MAX || at > PATH_BYTES_MAX {
-                return Err(SqlError::new(
-                    sqlstate::STATEMENT_TOO_COMPLEX,
-                    "XPath expression is too complex",
-                ));
-            }
+        if path.len() > PATH_BYTES_MAX {
+            return Err(SqlError::new(
+                sqlstate::STATEMENT_TOO_COMPLEX,
+                "XPath expression is too complex",
+            ));
         }
-        Factory::new()
-            .build(path.trim())
-            .ok()
-            .flatten()
-            .ok_or_else(|| SqlError::internal("invalid XPath expression"))
+        XPath::parse(path, &self.0)
     }
-}
-
-fn failed(detail: impl ToString) -> SqlError {
-    SqlError::internal("could not create XPath object").with_detail(detail.to_string())
 }
 
 /// Each node, or the one value, as XML.
 fn items(value: &Value<'_>) -> Vec<String> {
     let mut out = String::new();
     match value {
-        Value::Nodeset(nodes) => return in_order(nodes).into_iter().map(as_xml).collect(),
+        Value::Nodes(nodes) => return nodes.iter().copied().map(as_xml).collect(),
         other => escape(&other.string(), false, &mut out),
     }
     vec![out]
 }
 
-/// To order several nodes takes a walk over the document.
-fn in_order<'d>(nodes: &sxd_xpath::nodeset::Nodeset<'d>) -> Vec<Node<'d>> {
-    if nodes.size() > 1 { nodes.document_order() } else { nodes.iter().collect() }
-}
-
 /// The path, the document, and perhaps namespaces.
 fn select(args: Args<'_>) -> SqlResult<Vec<String>> {
     let namespaces = Namespaces::of(args.get(2))?;
-    let (path, package) = (namespaces.compile(&args[0])?, package(text_of(&args[1])?)?);
-    Ok(items(&path.evaluate(&namespaces.context(), package.as_document().root()).map_err(failed)?))
+    let (path, document) = (namespaces.compile(&args[0])?, document(text_of(&args[1])?)?);
+    Ok(items(&path.evaluate(Node::of(document.root()))?))
 }
 
 /// Namespaces, the path of the rows and the document. Then for each column its name, its path, its default, which has its type,
 /// and whether it may be NULL; that is NULL for a column FOR ORDINALITY.
 fn table(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
-    let [namespaces, rows, Datum::Text(document), columns @ ..] = args else {
+    let [namespaces, rows, Datum::Text(text), columns @ ..] = args else {
         return crate::set_rows::no_rows();
     };
-    let (namespaces, package) = (Namespaces::of(Some(namespaces))?, package(document)?);
+    let (namespaces, document) = (Namespaces::of(Some(namespaces))?, document(text)?);
     let paths = columns
         .chunks_exact(4)
         .map(|column| namespaces.compile(&column[1]))
-        .collect::<SqlResult<Vec<XPath>>>()?;
-    let known = namespaces.context();
-    let Value::Nodeset(nodes) =
-        namespaces.compile(rows)?.evaluate(&known, package.as_document().root()).map_err(failed)?
-    else {
+        .collect::<SqlResult<Vec<_>>>()?;
+    let Value::Nodes(nodes) = namespaces.compile(rows)?.evaluate(Node::of(document.root()))? else {
         return crate::set_rows::no_rows();
     };
 
     let mut out = Vec::new();
-    for (number, node) in (1..).zip(in_order(&nodes)) {
+    for (number, node) in (1..).zip(nodes) {
         context.env.interrupted().map_or(Ok(()), Err)?;
         let mut row = Vec::with_capacity(paths.len());
         for (at, (column, path)) in columns.chunks_exact(4).zip(&paths).enumerate() {
@@ -274,7 +177,7 @@ fn table(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
                 continue;
             };
             let ty = context.arg_type(5 + 4 * at, &column[2]);
-            let found = cell(&path.evaluate(&known, node).map_err(failed)?, ty)?;
+            let found = cell(&path.evaluate(node)?, ty)?;
             row.push(found.map_or_else(
                 || Ok(column[2].clone()),
                 |text| types::text::parse(ty, &text, context.settings),
@@ -294,9 +197,9 @@ fn table(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
 /// The text for a column of XMLTABLE; `None` if its path finds nothing.
 fn cell(value: &Value<'_>, ty: SqlType) -> SqlResult<Option<String>> {
     Ok(Some(match value {
-        Value::Nodeset(nodes) if nodes.size() == 0 => return Ok(None),
+        Value::Nodes(nodes) if nodes.is_empty() => return Ok(None),
         _ if ty.oid == XML => items(value).concat(),
-        Value::Nodeset(nodes) if nodes.size() > 1 => {
+        Value::Nodes(nodes) if nodes.len() > 1 => {
             return Err(SqlError::new(
                 sqlstate::CARDINALITY_VIOLATION,
                 "more than one value returned by column XPath expression",

@@ -7,7 +7,8 @@ use super::asked_object::{AskedObject, find};
 use super::{EffectiveRole, acl_of, built_in, columns};
 use crate::common::missing::missing_object;
 use crate::resolve::statement_context::StatementContext;
-use catalog::acl::{AclKind, EVERYBODY, right, right_named};
+use catalog::acl::{self, AclKind, EVERYBODY, right, right_named};
+use catalog::large_objects::LargeObject;
 use catalog::{Descriptor, Oid};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -72,6 +73,27 @@ fn has_privilege(view: &StatementContext, kind: &str, args: &[Datum]) -> SqlResu
     })))
 }
 
+/// `has_largeobject_privilege`, for the object that its arguments name.
+pub(crate) fn has_large_object_privilege(
+    view: &StatementContext,
+    args: &[Datum],
+    object: Option<LargeObject>,
+) -> SqlResult<Datum> {
+    let role = if let [role, _, _] = args { role_of(view, role, true)? } else { view.role };
+    let Some(Datum::Text(privileges)) = args.last() else { return Ok(Datum::Null) };
+    let wanted = wanted("largeobject", privileges)?;
+    let Some(object) = object else { return Ok(Datum::Null) };
+
+    let acting = if role == EVERYBODY { EffectiveRole::everybody() } else { view.acting(role) };
+    let default = AclKind::LargeObject.default(object.owner);
+    let (items, roles) = (object.acl.as_ref().unwrap_or(&default), |role: Oid| acting.has(role));
+    let holds = |(right, is_option): (u32, bool)| match is_option {
+        true => acl::options(items, object.owner, &roles, right) != 0,
+        false => acl::held(items, &roles, right) != 0,
+    };
+    Ok(Datum::Bool(acting.is_superuser || wanted.into_iter().any(holds)))
+}
+
 /// Most of what is built in may be used by all roles; superusers alone may grant it.
 fn holds_built_in(
     view: &StatementContext,
@@ -117,6 +139,7 @@ fn wanted(kind: &str, text: &str) -> SqlResult<Vec<(u32, bool)>> {
         "database" => AclKind::Database.all(),
         "schema" => AclKind::Schema.all(),
         "function" => AclKind::Function.all(),
+        "largeobject" => AclKind::LargeObject.all(),
         "tablespace" => AclKind::Tablespace.all(),
         "parameter" => right::SET | right::ALTER_SYSTEM,
         _ => right::USAGE,
@@ -176,11 +199,11 @@ fn has_role(view: &StatementContext, args: &[Datum]) -> SqlResult<Datum> {
         // USAGE: the role has the privileges at once. MEMBER: it has them after SET ROLE at the
         // latest.
         holds |= match (plain.unwrap_or(&name), plain.is_some()) {
-            ("USAGE" | "MEMBER", true) => {
+            ("USAGE" | "MEMBER" | "SET", true) => {
                 acting.is_superuser || view.catalog.is_admin_of(user, role)
             }
             ("USAGE", false) => acting.has(role),
-            ("MEMBER", false) => acting.is_superuser || view.is_member(user, role),
+            ("MEMBER" | "SET", false) => acting.is_superuser || view.is_member(user, role),
             _ => return Err(unrecognized(privileges)),
         };
     }

@@ -15,6 +15,7 @@ mod statement;
 mod text;
 
 pub use columns::column_acl;
+pub(crate) use inquire::has_large_object_privilege;
 pub use inquire::inquire;
 pub use object::{acl_kind, acl_of, word};
 pub(crate) use statement::RequiredPrivileges;

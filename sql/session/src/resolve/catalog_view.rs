@@ -69,6 +69,18 @@ impl CatalogView for StatementContext {
         types::ObjectNames::has_locale(self)
     }
 
+    fn has_revised_stems(&self) -> bool {
+        types::ObjectNames::has_revised_stems(self)
+    }
+
+    fn require_upgrade(&self, feature: &str) -> SqlResult<()> {
+        if self.shared.engine.client().active_version() >= base::Version::INTEGRITY {
+            return Ok(());
+        }
+        let message = format!("{feature} cannot be used before the cluster's upgrade is complete");
+        Err(SqlError::new(types::sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
+    }
+
     fn domain_collation(&self, ty: Oid) -> Option<Oid> {
         self.collation_of_domain(ty)
     }

@@ -98,7 +98,12 @@ pub(crate) fn operator_schema(
 
 /// Whether a function can be shown without its schema.
 fn is_found_first(view: &StatementContext, function: &HostFunction) -> bool {
-    let Some(own) = view.catalog.function(function.oid) else { return false };
+    let Some(own) = view.catalog.function(function.oid) else {
+        // A built-in function that is newer than PostgreSQL 15 gives way to those of users.
+        let mut named =
+            view.path.iter().flat_map(|s| view.catalog.functions_named(*s, &function.name));
+        return function.schema == "pg_catalog" && named.next().is_none();
+    };
 
     // No other function with the same arguments may come before it on the path.
     let mut named = view.path.iter().flat_map(|s| view.catalog.functions_named(*s, &own.name));
@@ -113,7 +118,8 @@ fn is_found_first(view: &StatementContext, function: &HostFunction) -> bool {
 fn has_built_in_like(function: &Function) -> bool {
     let types = function.argument_types();
     let mut built_in = ::functions::lookup(&function.name).iter();
-    built_in.any(|known| known.proc.is_some() && known.args == types.as_slice())
+    built_in
+        .any(|known| known.proc.is_some() && !known.is_newer() && known.args == types.as_slice())
 }
 
 /// True for defaults that may differ from row to row: they call volatile functions, or operators of users.

@@ -1,5 +1,6 @@
 //! What functions ask of the session: its settings, its roles and its clock.
 
+use crate::common::tokens::parse_within_budget;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::guc::on_off;
 use crate::state::identity::set_parameter;
@@ -8,7 +9,7 @@ use crate::transaction::modes::NamedMode;
 use ::functions::{FunctionEnv, Waiter};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use types::{Datum, Oid, SqlError, SqlResult};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid};
 
 impl StatementContext {
     /// What others can see of this session.
@@ -22,6 +23,13 @@ impl FunctionEnv for StatementContext {
         // A decline holds without its error.
         let _ = self.shared.note_ordered_value();
         self.shared.now_micros()
+    }
+
+    fn ascending_nanos(&self, step: i64) -> i64 {
+        let now = self.clock_timestamp().saturating_mul(1000);
+        let mut last = self.shared.last_uuid_nanos.lock();
+        *last = now.max(last.saturating_add(step));
+        *last
     }
 
     fn random_u64(&self) -> u64 {
@@ -129,6 +137,16 @@ impl FunctionEnv for StatementContext {
             Some(found) => Ok(Some(found)),
             None => crate::resolve::reg::problem(reg_type, name).map_or(Ok(None), Err),
         }
+    }
+
+    fn parse_type(&self, name: &str) -> SqlResult<SqlType> {
+        crate::resolve::reg::syntax_problem(oid::REGTYPE, name).map_or(Ok(()), Err)?;
+        let parsed = parse_within_budget(name, grammar::parse_data_type);
+        parsed.and_then(|ty| binder::data_type(&ty, self)).map_err(|mut error| {
+            // It is no position in the statement.
+            error.position = None;
+            error
+        })
     }
 
     fn reg_missing(&self, reg_type: Oid, name: &str) -> SqlError {

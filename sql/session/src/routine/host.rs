@@ -74,6 +74,9 @@ impl Host for StatementContext {
             {
                 Box::pin(async move { Err(error.into()) })
             }
+            false if large_objects::has(&function.name) => Box::pin(async move {
+                Ok(vec![vec![large_objects::call(self, &function.name, &args, txn).await?]])
+            }),
             false => Box::pin(async move { Ok(functions::call_rows(self, function, args).await?) }),
         }
     }

@@ -2,7 +2,7 @@
 //! transaction, under a small number like a file.
 
 use super::functions::{int_arg, text_arg, void};
-use crate::access::{history, refused};
+use crate::access::{has_large_object_privilege, history, refused};
 use crate::common::values::has_null;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
@@ -24,7 +24,7 @@ const READ_MAX: u64 = 1 << 30;
 
 /// True for the functions of this module.
 pub(crate) fn has(name: &str) -> bool {
-    name.starts_with("lo_") || matches!(name, "loread" | "lowrite")
+    name.starts_with("lo_") || matches!(name, "loread" | "lowrite" | "has_largeobject_privilege")
 }
 
 /// Calls a function. None of them is called with NULL.
@@ -60,6 +60,11 @@ impl Objects<'_> {
         let number = |at: usize| int_arg(args, at);
 
         Ok(match name {
+            "has_largeobject_privilege" => {
+                let at = self.address(oid_arg(&args[args.len() - 2..])?);
+                let found = store::find(&mut self.transaction.txn, at).await;
+                has_large_object_privilege(self.view, args, self.checked(found)?)?
+            }
             "lo_creat" => Datum::Oid(self.create(0).await?),
             "lo_create" => Datum::Oid(self.create(oid_arg(args)?).await?),
             "lo_unlink" => {

@@ -54,6 +54,8 @@ pub struct SessionState {
     pub cursors: Arc<ListedCursors>,
     /// For `random()`.
     pub(crate) random: Mutex<Random>,
+    /// The time of the last `uuidv7()`, in nanoseconds.
+    pub(crate) last_uuid_nanos: Mutex<i64>,
     /// What an event trigger can ask, while one runs.
     pub(crate) happened: Mutex<Option<Arc<EventTriggerState>>>,
     /// The modes of the newest transaction.
@@ -257,6 +259,7 @@ impl SessionState {
             sequences: Mutex::new(SessionSequences::default()),
             notices: Mutex::new(Vec::new()),
             random: Mutex::new(Random::new(seed, sequence)),
+            last_uuid_nanos: Mutex::new(i64::MIN),
             statements: Mutex::default(),
             cursors: Arc::default(),
             happened: Mutex::default(),

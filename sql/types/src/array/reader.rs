@@ -133,8 +133,8 @@ impl Reader<'_> {
             self.skip_spaces();
             match self.peek() {
                 None => return Err(malformed(self.input, "Unexpected end of input.")),
-                // `{}` is an empty array, but `{{}}` and `{1,}` are errors.
-                Some('}') if depth == 0 && !after_comma => break,
+                // `{}` and `{{}}` are empty arrays, but `{1,}` is an error.
+                Some('}') if !after_comma => break,
                 Some(c) if c == '}' || c == self.delimiter => return Err(self.unexpected(c)),
                 Some('{') if count > 0 && !nested => return Err(self.unexpected('{')),
                 Some('{') => {

@@ -48,7 +48,11 @@ pub fn cast(
     }
 
     let converted = convert(value, from, to, explicit, settings)?;
-    typmod::apply(converted, to, explicit)
+    if matches!(converted, Datum::Null) {
+        Ok(converted)
+    } else {
+        typmod::apply(converted, to, explicit)
+    }
 }
 
 fn convert(
@@ -58,6 +62,11 @@ fn convert(
     explicit: bool,
     settings: &Settings,
 ) -> SqlResult<Datum> {
+    // PL/pgSQL assigns an integer to a `bytea` by way of its text.
+    if explicit && super::is_integer_bytes(from.oid, to.oid) {
+        return super::integer_bytes::convert(&value, to.oid);
+    }
+
     // First the types whose values look like those of others: `money` is an `Int8` too.
     if let Some(done) = super::further::convert(&value, from, to, settings) {
         return done;

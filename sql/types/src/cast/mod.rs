@@ -3,6 +3,7 @@
 
 mod convert;
 mod further;
+mod integer_bytes;
 mod moment;
 mod number;
 mod row;
@@ -11,6 +12,7 @@ mod table;
 mod text;
 
 pub use convert::cast;
+pub use integer_bytes::{has_integer_bytes, is_integer_bytes};
 pub use same_bytes::has_same_bytes;
 
 use crate::oid::{self, Oid};

@@ -121,6 +121,7 @@ fn jsonb_target(type_oid: u32) -> &'static str {
 
 pub(super) fn from_jsonb(value: &Jsonb, to: u32) -> SqlResult<Datum> {
     match value {
+        Jsonb::Null => Ok(Datum::Null),
         Jsonb::Bool(v) if to == oid::BOOL => Ok(Datum::Bool(*v)),
         Jsonb::Number(v) if to == oid::NUMERIC => Ok(Datum::Numeric(Arc::new(v.clone()))),
         // Other numbers go through `numeric`, which rounds them and reports those out of range.

@@ -25,10 +25,26 @@ impl Rules {
         }
     }
 
+    /// The form in which texts are equal that differ only in case.
+    pub fn fold(self, text: &str) -> String {
+        match self.has_dotless_i() {
+            true => CaseMapper::new().fold_turkic_string(text).into_owned(),
+            false => CaseMapper::new().fold_string(text).into_owned(),
+        }
+    }
+
     /// Each word begins with a capital.
     pub fn title(self, text: &str) -> String {
         let (language, mut out) = (self.identifier(), String::with_capacity(text.len()));
         let mut add = |word: &str| {
+            // The first digit of `21st` takes the place of the capital.
+            if word
+                .trim_start_matches('_')
+                .starts_with(|c: char| c.is_numeric() && !c.is_alphabetic())
+            {
+                out.push_str(&self.lower(word));
+                return;
+            }
             out.push_str(&CaseMapper::new().titlecase_segment_with_only_case_data_to_string(
                 word,
                 &language,

@@ -21,6 +21,9 @@ pub const DEFAULT: Oid = 100;
 /// another version are refused until they are built anew.
 pub const KEY_VERSION: u32 = 1;
 
+/// The version of Unicode in the pinned data of ICU.
+pub const UNICODE_VERSION: &str = "18.0";
+
 /// How a locale and its options order texts. The bits are a stored format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Rules(u32);
@@ -74,6 +77,11 @@ impl Rules {
         let own = crate::element_of(own).map_or(own, crate::base_oid);
         self.with(PADDED, u32::from(own == oid::BPCHAR))
             .with(FOLDS_CASE, u32::from(own == oid::CITEXT))
+    }
+
+    /// Whether two texts sort alike. Unlike keys, this reads them only up to their first difference.
+    pub fn are_equivalent(self, a: &str, b: &str) -> bool {
+        self.collator().compare(a, b).is_eq()
     }
 
     /// Appends what stands for a text in keys: its sort key, and then the text if that tells equal ones apart.

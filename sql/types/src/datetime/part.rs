@@ -250,6 +250,7 @@ fn of_interval(part: Part, span: Interval) -> Option<Numeric> {
     let (years, months) = (i64::from(span.months / 12), i64::from(span.months % 12));
     match part {
         Part::Unit(Unit::Day) => whole(i64::from(span.days)),
+        Part::Unit(Unit::Week) => whole(i64::from(span.days / 7)),
         Part::Unit(Unit::Month) => whole(months),
         // Quarters count from 1, also in an interval.
         Part::Unit(Unit::Quarter) => whole(months / 3 + 1),

@@ -107,7 +107,7 @@ pub(super) fn date_word(word: &str) -> Option<DateWord> {
         "yesterday" => DateWord::Yesterday,
         "allballs" => DateWord::AllBalls,
         "epoch" => DateWord::Epoch,
-        "infinity" => DateWord::Infinity,
+        "infinity" | "+infinity" => DateWord::Infinity,
         "-infinity" => DateWord::NegInfinity,
         _ => return None,
     })

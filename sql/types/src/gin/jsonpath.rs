@@ -75,7 +75,7 @@ fn follow<'a>(
             let passed = holds(predicate, &trail, class);
             (Search::all([found, passed]), trail)
         }
-        Step::Method(_) | Step::DateTime(_) => (found, Trail::UNKNOWN),
+        Step::Method(_) | Step::DateTime(_) | Step::Convert(..) => (found, Trail::UNKNOWN),
     }
 }
 

@@ -58,26 +58,29 @@ pub fn element(text: &str, place: i64) -> SqlResult<Option<&str>> {
     Ok(usize::try_from(at).ok().and_then(|at| pieces.get(at).copied()))
 }
 
-/// The text without white space and without members that are null.
-pub fn strip_nulls(text: &str) -> SqlResult<String> {
+/// The text without white space and without members that are null. `in_arrays`: nor such elements.
+pub fn strip_nulls(text: &str, in_arrays: bool) -> SqlResult<String> {
     let mut lexer = Lexer::new(text, true);
     lexer.advance()?;
     let mut out = String::new();
-    strip_value(&mut lexer, &mut out)?;
+    strip_value(&mut lexer, in_arrays, &mut out)?;
     Ok(out)
 }
 
-fn strip_value(lexer: &mut Lexer<'_>, out: &mut String) -> SqlResult<()> {
+fn strip_value(lexer: &mut Lexer<'_>, in_arrays: bool, out: &mut String) -> SqlResult<()> {
     let mut first = true;
 
     match lexer.token() {
         Token::OpenBracket => {
             out.push('[');
             each_element(lexer, |lexer| {
+                if in_arrays && lexer.token() == Token::Null {
+                    return lexer.advance();
+                }
                 if !std::mem::take(&mut first) {
                     out.push(',');
                 }
-                strip_value(lexer, out)
+                strip_value(lexer, in_arrays, out)
             })?;
             out.push(']');
             Ok(())
@@ -85,8 +88,6 @@ fn strip_value(lexer: &mut Lexer<'_>, out: &mut String) -> SqlResult<()> {
         Token::OpenBrace => {
             out.push('{');
             each_member(lexer, |lexer, key| {
-                // Only members are removed. A null element of an array stays, because the others
-                // keep their places.
                 if lexer.token() == Token::Null {
                     return lexer.advance();
                 }
@@ -95,7 +96,7 @@ fn strip_value(lexer: &mut Lexer<'_>, out: &mut String) -> SqlResult<()> {
                 }
                 super::escape(&key, out);
                 out.push(':');
-                strip_value(lexer, out)
+                strip_value(lexer, in_arrays, out)
             })?;
             out.push('}');
             Ok(())

@@ -1,5 +1,6 @@
 //! Tokens of a `jsonpath`.
 
+use crate::digits::{run_length, split_radix};
 use crate::{SqlError, SqlResult, sqlstate};
 
 #[derive(Clone, Debug, PartialEq)]
@@ -118,21 +119,19 @@ fn word(rest: &str) -> (&str, &str) {
 
 fn number(rest: &str) -> SqlResult<(Token, &str)> {
     let bytes = rest.as_bytes();
-    let digits = |mut at: usize| {
-        while bytes.get(at).is_some_and(u8::is_ascii_digit) {
-            at += 1;
-        }
-        at
-    };
+    let digits = |at: usize| at + run_length(&bytes[at..], 10);
 
-    let mut end = digits(0);
+    // Unlike in SQL, no underscore may follow the prefix.
+    let (radix, behind) = split_radix(rest);
+    let is_decimal = radix == 10 || !behind.starts_with(|c: char| c.is_digit(radix));
+    let mut end = if is_decimal { digits(0) } else { 2 + run_length(behind.as_bytes(), radix) };
 
     // `01` is no number.
-    let mut has_junk = end > 1 && bytes[0] == b'0';
-    if bytes.get(end) == Some(&b'.') {
+    let mut has_junk = is_decimal && end > 1 && bytes[0] == b'0';
+    if is_decimal && bytes.get(end) == Some(&b'.') {
         end = digits(end + 1);
     }
-    if matches!(bytes.get(end), Some(b'e' | b'E')) {
+    if is_decimal && matches!(bytes.get(end), Some(b'e' | b'E')) {
         let sign = usize::from(matches!(bytes.get(end + 1), Some(b'+' | b'-')));
         let from = end + 1 + sign;
         end = digits(from);

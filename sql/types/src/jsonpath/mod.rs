@@ -11,7 +11,7 @@ mod parser;
 mod print;
 mod steps;
 
-use crate::{Jsonb, SqlResult};
+use crate::{Jsonb, Numeric, SqlResult};
 use std::sync::Arc;
 
 /// A whole expression.
@@ -65,6 +65,24 @@ pub enum Step {
     Method(Method),
     /// `.datetime("YYYY-MM-DD")`: a text as a date, a time or both.
     DateTime(Option<Arc<str>>),
+    /// `.decimal(6, 2)`: the value as one of a type, with its modifiers.
+    Convert(Conversion, Vec<Numeric>),
+}
+
+/// The methods that convert a value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Conversion {
+    Bigint,
+    Boolean,
+    Date,
+    Decimal,
+    Integer,
+    Number,
+    String,
+    Time,
+    TimeTz,
+    Timestamp,
+    TimestampTz,
 }
 
 /// Functions of single values.
@@ -136,6 +154,31 @@ impl Method {
     /// Its name in an expression.
     pub fn name(self) -> &'static str {
         Method::ALL.iter().find(|(_, method)| *method == self).map_or("", |(name, _)| name)
+    }
+}
+
+impl Conversion {
+    const ALL: [(&'static str, Conversion); 11] = [
+        ("bigint", Conversion::Bigint),
+        ("boolean", Conversion::Boolean),
+        ("date", Conversion::Date),
+        ("decimal", Conversion::Decimal),
+        ("integer", Conversion::Integer),
+        ("number", Conversion::Number),
+        ("string", Conversion::String),
+        ("time", Conversion::Time),
+        ("time_tz", Conversion::TimeTz),
+        ("timestamp", Conversion::Timestamp),
+        ("timestamp_tz", Conversion::TimestampTz),
+    ];
+
+    fn named(name: &str) -> Option<Conversion> {
+        Conversion::ALL.iter().find(|(known, _)| *known == name).map(|(_, method)| *method)
+    }
+
+    /// Its name in an expression.
+    pub fn name(self) -> &'static str {
+        Conversion::ALL.iter().find(|(_, method)| *method == self).map_or("", |(name, _)| name)
     }
 }
 

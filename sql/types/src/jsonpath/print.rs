@@ -184,6 +184,10 @@ fn step(item: &Step, f: &mut Formatter<'_>) -> fmt::Result {
             f.write_str(")")
         }
         Step::Method(method) => write!(f, ".{}()", method.name()),
+        Step::Convert(method, modifiers) => {
+            let modifiers: Vec<String> = modifiers.iter().map(ToString::to_string).collect();
+            write!(f, ".{}({})", method.name(), modifiers.join(","))
+        }
         Step::DateTime(None) => f.write_str(".datetime()"),
         Step::DateTime(Some(template)) => write!(f, ".datetime({})", quoted(template)),
     }

@@ -2,8 +2,9 @@
 
 use super::lexer::{Token, near};
 use super::parser::{Either, Parser};
-use super::{Method, Path, Predicate, Step};
-use crate::{Jsonb, SqlError, SqlResult, numeric, sqlstate};
+use super::{Conversion, Method, Path, Predicate, Step};
+use crate::digits::{are_digits, split_radix};
+use crate::{Jsonb, Numeric, SqlError, SqlResult, numeric, sqlstate};
 
 impl Parser<'_> {
     /// A value and the steps behind it.
@@ -96,7 +97,7 @@ impl Parser<'_> {
         match self.next() {
             Token::String(key) => Ok(Some(Step::Key(key.into()))),
             Token::Word(word) if matches!(self.peek(), Token::Symbol("(")) => {
-                self.method(&word).map(Some)
+                self.method(&word.to_ascii_lowercase()).map(Some)
             }
             // Without parentheses it is a key, even if a method has this name: `$.size`.
             Token::Word(key) => Ok(Some(Step::Key(key.into()))),
@@ -106,7 +107,9 @@ impl Parser<'_> {
 
     /// The rest of a method whose name was read.
     fn method(&mut self, word: &str) -> SqlResult<Step> {
-        // The only method with an argument.
+        if let Some(method) = Conversion::named(word) {
+            return self.conversion(method);
+        }
         if word == "datetime" {
             return self.date_time();
         }
@@ -114,6 +117,48 @@ impl Parser<'_> {
         self.expect("(")?;
         self.expect(")")?;
         Ok(Step::Method(method))
+    }
+
+    fn conversion(&mut self, method: Conversion) -> SqlResult<Step> {
+        self.expect("(")?;
+        let mut modifiers = Vec::new();
+        match method {
+            _ if matches!(self.peek(), Token::Symbol(")")) => {}
+            Conversion::Decimal => {
+                while modifiers.is_empty() || self.take(",") {
+                    let is_negative = !self.take("+") && self.take("-");
+                    let value = self.integer()?;
+                    modifiers.push(if is_negative { numeric::neg(&value) } else { value });
+                }
+            }
+            Conversion::Time
+            | Conversion::TimeTz
+            | Conversion::Timestamp
+            | Conversion::TimestampTz => {
+                modifiers.push(self.integer()?);
+            }
+            _ => {}
+        }
+        self.expect(")")?;
+
+        if modifiers.len() > 2 {
+            return Err(SqlError::new(
+                sqlstate::SYNTAX_ERROR,
+                "invalid input syntax for type jsonpath",
+            )
+            .with_detail(".decimal() can only have an optional precision[,scale]."));
+        }
+        Ok(Step::Convert(method, modifiers))
+    }
+
+    fn integer(&mut self) -> SqlResult<Numeric> {
+        let place = self.at;
+        match self.next() {
+            Token::Number(text) if split_radix(&text).0 != 10 || are_digits(&text, 10) => {
+                numeric::parse(&text)
+            }
+            _ => Err(self.unexpected_at(place)),
+        }
     }
 
     fn date_time(&mut self) -> SqlResult<Step> {

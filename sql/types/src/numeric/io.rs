@@ -2,6 +2,7 @@
 
 use super::coefficient::Coefficient;
 use super::{Decimal, Numeric, SCALE_MAX, overflow};
+use crate::digits::{are_digits, split_radix};
 use crate::int::is_space;
 use crate::{SqlError, SqlResult, binary, sqlstate};
 use num_bigint::BigInt;
@@ -26,13 +27,18 @@ pub fn parse(input: &str) -> SqlResult<Numeric> {
         _ => (false, text),
     };
 
+    if let (radix @ (2 | 8 | 16), digits) = split_radix(body) {
+        let is_valid = !digits.is_empty() && are_digits(digits, radix);
+        return if is_valid { build_integer(negative, digits, radix) } else { Err(invalid()) };
+    }
+
     let (mantissa, exponent) = match body.find(['e', 'E']) {
         Some(at) => (&body[..at], parse_exponent(&body[at + 1..]).ok_or_else(invalid)?),
         None => (body, 0),
     };
 
     let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-    let digits_only = |part: &str| part.bytes().all(|b| b.is_ascii_digit());
+    let digits_only = |part: &str| are_digits(part, 10);
 
     // `.5` and `5.` are numbers, but a single point is none.
     if whole.len() + fraction.len() == 0 || !digits_only(whole) || !digits_only(fraction) {
@@ -44,7 +50,20 @@ pub fn parse(input: &str) -> SqlResult<Numeric> {
         return Err(overflow());
     }
 
+    if mantissa.contains('_') {
+        return build(negative, &whole.replace('_', ""), &fraction.replace('_', ""), exponent);
+    }
     build(negative, whole, fraction, exponent)
+}
+
+fn build_integer(negative: bool, digits: &str, radix: u32) -> SqlResult<Numeric> {
+    // A decimal digit has less than four bits.
+    let digits = digits.trim_start_matches(['0', '_']).replace('_', "");
+    if digits.len() as i64 * i64::from(radix.ilog2()) > 4 * super::WHOLE_DIGITS_MAX {
+        return Err(overflow());
+    }
+    let value = BigInt::parse_bytes(digits.as_bytes(), radix).unwrap_or_default();
+    Numeric::from_big(if negative { -value } else { value }, 0)
 }
 
 fn special(text: &str) -> Option<Numeric> {
@@ -64,10 +83,10 @@ fn special(text: &str) -> Option<Numeric> {
 /// refused later as well.
 fn parse_exponent(text: &str) -> Option<i64> {
     let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
-    if digits.is_empty() || !digits.bytes().all(|b| b.is_ascii_digit()) {
+    if digits.is_empty() || !are_digits(digits, 10) {
         return None;
     }
-    let value = digits.parse::<i64>().unwrap_or(i64::from(i32::MAX));
+    let value = digits.replace('_', "").parse::<i64>().unwrap_or(i64::from(i32::MAX));
     Some(if text.starts_with('-') { -value } else { value })
 }
 

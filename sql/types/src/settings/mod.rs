@@ -68,6 +68,11 @@ pub trait ObjectNames: Send + Sync {
         false
     }
 
+    /// True unless the database keeps the stems of an earlier release: see [`crate::textsearch::config::is_revised`].
+    fn has_revised_stems(&self) -> bool {
+        false
+    }
+
     /// The dictionaries of a user's configuration of text search, each with its kind of token.
     fn search_mappings(&self, _configuration: Oid) -> Option<Vec<(u8, Oid)>> {
         None

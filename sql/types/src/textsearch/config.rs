@@ -57,6 +57,12 @@ pub fn language_of(object: Oid, type_oid: Oid) -> Option<usize> {
     Some(offset / 2).filter(|at| offset.is_multiple_of(2) && *at < LANGUAGES.len())
 }
 
+/// True for the configurations and dictionaries whose stems were corrected with cluster version 7. Stems are stored, so
+/// older databases keep theirs, and only the catalog knows which ones a call means.
+pub fn is_revised(object: Oid, type_oid: Oid) -> bool {
+    language_of(object, type_oid).is_some_and(|at| matches!(LANGUAGES[at], "greek" | "russian"))
+}
+
 /// The name of a built-in configuration or dictionary.
 pub fn name_of(object: Oid, type_oid: Oid) -> Option<String> {
     let name = match (type_oid, object) {

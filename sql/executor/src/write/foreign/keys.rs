@@ -3,6 +3,7 @@
 use crate::errors::shown;
 use base::{Key, layout};
 use schema::descriptor::{ColumnId, Index, IndexColumn, Table};
+use types::collation::Rules;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, base_type, cast, compare};
 
 /// `(a, b)=(1, 2)`, for details of errors.
@@ -77,6 +78,16 @@ pub(super) fn referenced_index<'t>(
         }
     }
     Err(SqlError::internal(format!("no unique index of \"{}\" is referenced", parent.name)))
+}
+
+/// For each referenced column, the nondeterministic collation by which its unique index tells equal keys.
+pub(super) fn equality_rules((parent, referenced): (&Table, &[ColumnId])) -> Vec<Option<Rules>> {
+    let index = unique_indexes(parent).find(|(_, own)| are_same_columns(own, referenced));
+    let rules = |id: &ColumnId| index?.1.iter().find(|key| key.column == *id)?.rules();
+
+    // Without such a collation this is empty, which takes no memory.
+    let all = referenced.iter().map(|id| rules(id).filter(|own| !own.is_deterministic()));
+    if all.clone().any(|own| own.is_some()) { all.collect() } else { Vec::new() }
 }
 
 /// The primary key and the other unique indexes, each with its columns.

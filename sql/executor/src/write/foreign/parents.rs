@@ -2,7 +2,9 @@
 //! action changes it.
 
 use super::action::{Action, Change};
-use super::keys::{looks_same, referenced_key, referring_values, shown_values, type_of, values_of};
+use super::keys::{
+    equality_rules, looks_same, referenced_key, referring_values, shown_values, type_of, values_of,
+};
 use super::unreferenced::may_have_rows;
 use super::{Event, QueueRun, References};
 use crate::errors::ExecResult;
@@ -20,6 +22,7 @@ use schema::descriptor::{ColumnId, ForeignKeyAction, IndexColumn, Table};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use txn::TxnScan;
+use types::collation::Rules;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Most keys of one statement of an action.
@@ -358,9 +361,10 @@ impl QueueRun<'_> {
             if wanted.is_empty() {
                 continue;
             }
-            let found = match index_prefixes(&table, columns, &wanted)? {
+            let rules = equality_rules(referenced);
+            let found = match index_prefixes(&table, columns, &rules, &wanted)? {
                 Some(spans) => first_in_index(spans, self.txn).await?,
-                None => first_in_table(&table, columns, &wanted, self.txn).await?,
+                None => first_in_table(&table, columns, &rules, &wanted, self.txn).await?,
             };
             first = found.or(first);
         }
@@ -372,6 +376,7 @@ impl QueueRun<'_> {
 pub(super) fn index_prefixes(
     table: &Table,
     columns: &[ColumnId],
+    rules: &[Option<Rules>],
     wanted: &[WantedKey],
 ) -> SqlResult<Option<Vec<(usize, Span)>>> {
     let index = table
@@ -380,6 +385,9 @@ pub(super) fn index_prefixes(
         .filter(|i| i.is_readable() && i.predicate.is_none())
         .map(|i| (i.id, i.columns.as_slice()))
         .chain(std::iter::once((layout::PRIMARY_INDEX, table.key.as_slice())))
+        .filter(|(_, own)| {
+            own.iter().zip(rules).all(|(key, rules)| rules.is_none() || key.rules() == *rules)
+        })
         .find(|(_, own)| begins_with(own, columns));
 
     let Some((id, _)) = index else { return Ok(None) };
@@ -442,10 +450,14 @@ async fn has_row(spans: impl Iterator<Item = Span>, txn: &mut dyn Kv) -> ExecRes
 async fn first_in_table(
     table: &Table,
     columns: &[ColumnId],
+    rules: &[Option<Rules>],
     wanted: &[WantedKey],
     txn: &mut dyn Kv,
 ) -> ExecResult<Option<usize>> {
-    let types: Vec<_> = columns.iter().map(|column| type_of(table, *column)).collect();
+    let mut types: Vec<_> = columns.iter().map(|column| type_of(table, *column)).collect();
+    for (ty, rules) in types.iter_mut().zip(rules) {
+        *ty = rules.map_or(*ty, Rules::sql_type);
+    }
     let hashed = |values: &[Datum]| hash_key::of_values(values, types.iter().copied());
     let mut numbers = FxHashMap::default();
     for (at, values) in wanted {

@@ -2,7 +2,7 @@
 //! Mostly that is nearly all of them, and they need neither a check of their own nor an action.
 
 use super::action::Change;
-use super::keys::referring_values;
+use super::keys::{equality_rules, referring_values};
 use super::parents::{RemovedKey, index_prefixes, row_keys};
 use super::{Event, QueueRun};
 use crate::errors::ExecResult;
@@ -97,7 +97,11 @@ impl QueueRun<'_> {
             };
             let wanted: Option<Vec<_>> = (first..).zip(left).map(fitting).collect();
             let Some(wanted) = wanted else { return Ok(None) };
-            let Some(found) = index_prefixes(&table, columns, &wanted)? else { return Ok(None) };
+            let Some(found) =
+                index_prefixes(&table, columns, &equality_rules(referenced), &wanted)?
+            else {
+                return Ok(None);
+            };
             spans.extend(found);
         }
         Ok(Some(spans))

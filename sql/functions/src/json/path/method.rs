@@ -8,7 +8,7 @@ use types::{Jsonb, Numeric, SqlError, SqlResult, SqlState, numeric, sqlstate};
 /// Ids of parts of different documents do not overlap.
 const IDS_PER_DOCUMENT: i64 = 10_000_000_000;
 
-fn misfit(code: SqlState, method: &str, wanted: &str) -> SqlError {
+pub(super) fn misfit(code: SqlState, method: &str, wanted: &str) -> SqlError {
     problem(code, format!("jsonpath item method .{method}() can only be applied to {wanted}"))
 }
 

@@ -4,6 +4,7 @@
 //! fit; a strict one fails. Errors inside a condition make it unknown.
 
 mod condition;
+mod conversion;
 mod item;
 mod method;
 mod moment;

@@ -24,21 +24,26 @@ pub(super) fn read(text: &str, template: Option<&str>) -> SqlResult<Moment> {
         return parse_exactly(text, template);
     }
 
-    // The only form without a time of day.
+    // PostgreSQL 15 knows no `Z` here, and its filters pass over such texts.
+    read_iso(text, &ZONES).ok_or_else(|| unknown_format(text))
+}
+
+/// The forms of ISO 8601 that PostgreSQL knows, with one of these templates for the zone.
+pub(super) fn read_iso(text: &str, zones: &[&str]) -> Option<Moment> {
     if let Ok(date) = parse_exactly(text, DATE) {
-        return Ok(date);
+        return Some(date);
     }
 
-    // The other forms of ISO 8601 that PostgreSQL knows.
     for start in ["", "yyyy-mm-dd ", "yyyy-mm-dd\"T\""] {
-        for (clock, zone) in CLOCKS.iter().flat_map(|clock| ZONES.map(|zone| (clock, zone))) {
-            if let Ok(moment) = parse_exactly(text, &format!("{start}{clock}{zone}")) {
-                return Ok(moment);
+        for clock in CLOCKS {
+            for zone in zones {
+                if let Ok(moment) = parse_exactly(text, &format!("{start}{clock}{zone}")) {
+                    return Some(moment);
+                }
             }
         }
     }
-
-    Err(unknown_format(text))
+    None
 }
 
 fn unknown_format(text: &str) -> SqlError {
@@ -124,7 +129,7 @@ pub(super) fn compare(
 }
 
 /// Only functions like `jsonb_path_query_tz` may use the session's zone.
-fn no_zone(from: &str, to: &str) -> SqlError {
+pub(super) fn no_zone(from: &str, to: &str) -> SqlError {
     SqlError::not_supported(format!(
         "cannot convert value from {from} to {to} without time zone usage"
     ))

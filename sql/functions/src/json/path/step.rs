@@ -55,6 +55,9 @@ impl<'a> Search<'a> {
             // The only method that gives several values.
             (Step::Method(Method::KeyValue), _) => self.key_values(item, out)?,
             (Step::Method(method), _) => out.push(Item::Made(self.method(*method, item)?)),
+            (Step::Convert(method, modifiers), _) => {
+                out.push(self.converted(item, *method, modifiers)?)
+            }
             (Step::DateTime(template), _) => {
                 out.push(Item::Moment(self.date_time(item, template.as_deref())?));
             }

@@ -104,6 +104,11 @@ pub(crate) async fn call(
     match function.name.as_str() {
         "nextval" => sequence::nextval(view, oid_arg(&args, 0)?).await,
         "currval" => sequence::currval(view, oid_arg(&args, 0)?),
+        "pg_sequence_last_value" => Box::pin(sequence::last_value(view, oid_arg(&args, 0)?)).await,
+        "pg_get_sequence_data" => {
+            Ok(one_value(function, Box::pin(sequence::data(view, oid_arg(&args, 0)?)).await?))
+        }
+        "pg_input_error_info" => Ok(one_value(function, input_error_info(view, &args)?)),
         "lastval" => sequence::lastval(view),
         // `setval(seq, 5)` means `setval(seq, 5, true)`: 5 is used, and 6 comes next.
         "setval" => {
@@ -178,8 +183,22 @@ pub(crate) async fn call_rows(
         }
         true if is_leader_of => Ok(vec![Box::pin(leader_of::call(view, &args)).await?]),
         true => Box::pin(slots::call(view, &function.name, &args)).await,
-        false => Ok(vec![vec![call(view, function, args).await?]]),
+        false => Ok(vec![columns_of(function, call(view, function, args).await?)]),
     }
+}
+
+/// The inverse of [`one_value`].
+fn columns_of(function: &HostFunction, value: Datum) -> Vec<Datum> {
+    match value {
+        _ if function.columns.is_empty() => vec![value],
+        Datum::Record(record) => record.values.clone(),
+        _ => vec![Datum::Null; function.columns.len()],
+    }
+}
+
+fn input_error_info(view: &StatementContext, args: &[Datum]) -> SqlResult<Vec<Datum>> {
+    let settings = Arc::new(view.without_notes()).cast_settings();
+    ::functions::input_error_info(args, &::functions::EvalContext::new(&settings, view))
 }
 
 /// A row of a function as a value.

@@ -142,6 +142,25 @@ async fn renew(engine: &Engine, sequence: &Sequence) -> Result<(), CatalogError>
     }
 }
 
+/// `pg_sequence_last_value`: NULL before the first `nextval`.
+pub(super) async fn last_value(view: &StatementContext, oid: Oid) -> SqlResult<Datum> {
+    let sequence = find(view, oid)?;
+    view.need_of(oid, right::SELECT | right::USAGE)?;
+    Ok(match state(view, &sequence).await?.concat().as_slice() {
+        [last, _, Datum::Bool(true)] => last.clone(),
+        _ => Datum::Null,
+    })
+}
+
+/// `pg_get_sequence_data`: last_value and is_called, or NULLs for all that the role cannot read.
+pub(super) async fn data(view: &StatementContext, oid: Oid) -> SqlResult<Vec<Datum>> {
+    let readable = find(view, oid).ok().filter(|_| view.need_of(oid, right::SELECT).is_ok());
+    let Some(sequence) = readable else { return Ok(vec![Datum::Null; 2]) };
+    let mut row = state(view, &sequence).await?.concat();
+    row.remove(1);
+    Ok(row)
+}
+
 /// The one row of a sequence read as a table: last_value, log_cnt, is_called.
 pub async fn state(
     view: &StatementContext,

@@ -3,7 +3,11 @@
 use super::reader::Reader;
 use super::scan::FieldValues;
 use super::tokens::Field;
+use crate::datetime::zone::abbreviated_zone;
 use crate::{SqlError, SqlResult, sqlstate};
+
+/// No abbreviation of a time zone is longer.
+const ABBREVIATION_MAX: usize = 10;
 
 const ROMAN: [(&str, i64); 12] = [
     ("XII", 12),
@@ -135,11 +139,29 @@ impl Reader<'_> {
                 Ok(())
             }
             Field::ZoneHour | Field::ZoneMinute => self.zone_field(field, found),
-            _ => Err(SqlError::not_supported(format!(
-                "formatting field \"{}\" is only supported in to_char",
-                self.name
-            ))),
+            _ => self.whole_zone(field, found),
         }
+    }
+
+    /// `OF` reads `+02` or `+02:30`, and `TZ` also an abbreviation.
+    fn whole_zone(&mut self, field: Field, found: &mut FieldValues) -> SqlResult<()> {
+        let rest = self.rest;
+        let letters =
+            rest.bytes().take(ABBREVIATION_MAX).take_while(u8::is_ascii_alphabetic).count();
+        if field == Field::ZoneName && letters > 0 {
+            let longest =
+                (1..=letters).rev().find_map(|end| Some((abbreviated_zone(&rest[..end])?, end)));
+            let unknown =
+                || self.invalid(rest).with_detail("Time zone abbreviation is not recognized.");
+            let (zone, end) = longest.ok_or_else(unknown)?;
+            (found.zone, found.zone_sign, self.rest) = (Some(zone), 0, &rest[end..]);
+            return Ok(());
+        }
+
+        self.zone_field(Field::ZoneHour, found)?;
+        let Some(minutes) = self.rest.strip_prefix(':') else { return Ok(()) };
+        self.rest = minutes;
+        self.zone_field(Field::ZoneMinute, found)
     }
 
     fn zone_field(&mut self, field: Field, found: &mut FieldValues) -> SqlResult<()> {

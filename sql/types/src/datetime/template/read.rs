@@ -3,7 +3,7 @@
 use super::scan::{FieldValues, field_range, scan};
 use super::tokens::tokens_of;
 use crate::datetime::calendar::{
-    Civil, EPOCH_JULIAN, civil_of, days_in_month, days_of, is_leap, iso_week_start,
+    Civil, EPOCH_DAYS, EPOCH_JULIAN, civil_of, days_in_month, days_of, is_leap, iso_week_start,
 };
 use crate::datetime::date::{DATE_END, DATE_MIN};
 use crate::datetime::round_timestamp;
@@ -36,15 +36,20 @@ pub fn to_timestamp(input: &str, template: &str, settings: &Settings) -> SqlResu
         .filter(|local| (TIMESTAMP_MIN..TIMESTAMP_END).contains(local))
         .ok_or_else(|| crate::datetime::out_of_range("timestamp"))?;
 
-    // Without `TZH` the text is a local time of the session's zone.
+    // Without a zone the text is a local time of the session's zone.
     let moment = local_to_utc(local, zone.as_ref().unwrap_or(&settings.time_zone))?;
     Ok(found.precision.map_or(moment, |digits| round_timestamp(moment, digits as i32)))
 }
 
-/// Seconds east of Greenwich that `TZH` and `TZM` gave.
+/// Seconds east of Greenwich that the text names.
 pub(super) fn offset_of(found: &FieldValues, input: &str) -> SqlResult<Option<i32>> {
     if found.zone_sign == 0 {
-        return Ok(None);
+        // Some abbreviations have changed their meaning over time.
+        let Some(zone) = &found.zone else { return Ok(None) };
+        let day = day_of(found, input)?.clamp(DATE_MIN, DATE_END) + EPOCH_DAYS;
+        return Ok(Some(
+            zone.seconds_east_local(day * 86_400 + clock_of(found, input)? / 1_000_000),
+        ));
     }
     if !(0..=15).contains(&found.zone_hour) || !(0..60).contains(&found.zone_minute) {
         return Err(SqlError::new(

@@ -19,7 +19,7 @@ const FIXED_WIDTH_HINT: &str =
     "If your source string is not fixed-width, try using the \"FM\" modifier.";
 
 impl Reader<'_> {
-    fn invalid(&self, shown: &str) -> SqlError {
+    pub(super) fn invalid(&self, shown: &str) -> SqlError {
         SqlError::new(
             sqlstate::INVALID_DATETIME_FORMAT,
             format!("invalid value \"{shown}\" for \"{}\"", self.name),

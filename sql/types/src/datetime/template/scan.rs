@@ -3,7 +3,7 @@
 use super::reader::Reader;
 use super::tokens::{Field, Token};
 use crate::locale::FormatLocale;
-use crate::{SqlError, SqlResult, sqlstate};
+use crate::{SqlError, SqlResult, TimeZone, sqlstate};
 
 /// The values of the template's fields. Zero is a field that the text does not have.
 #[derive(Default)]
@@ -37,6 +37,8 @@ pub(super) struct FieldValues {
     pub(super) zone_sign: i64,
     pub(super) zone_hour: i64,
     pub(super) zone_minute: i64,
+    /// That of an abbreviation.
+    pub(super) zone: Option<TimeZone>,
 }
 
 impl FieldValues {

@@ -150,7 +150,7 @@ impl Parser<'_, '_> {
     /// Here nothing is an error: what makes no sense is skipped.
     fn next_web(&mut self) -> SqlResult<Token> {
         if !self.wants_operand {
-            self.rest = self.rest.trim_start_matches(is_space);
+            self.rest = self.rest.trim_start_matches(|c| is_space(c) || is_operator(c));
             if self.rest.is_empty() {
                 return Ok(Token::End);
             }
