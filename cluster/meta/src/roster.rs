@@ -141,6 +141,13 @@ impl Roster {
         minimums.fold(self.active.max(self.asked), Ord::max)
     }
 
+    /// False while the version rises, or may be about to: the founder of a new cluster may be among
+    /// the nodes that have said nothing yet.
+    pub fn is_settled(&self) -> bool {
+        let is_complete = || self.counted().all(|member| member.standing.is_some());
+        self.target() == self.active && (self.active > Version::FIRST || is_complete())
+    }
+
     /// The highest version below which no node can go back.
     pub(crate) fn agreed(&self) -> Version {
         self.counted().map(|member| self.versions(member).min).min().unwrap_or(self.active)

@@ -3,7 +3,7 @@
 use crate::{Node, Reporter};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, KvResult, Version};
-use meta::{Standing, UpgradeHost, Upgrader};
+use meta::{Roster, Standing, UpgradeHost, Upgrader};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,18 +19,21 @@ pub(crate) async fn enter(node: &Arc<Node>, life: u64) {
     let mut upgrader = Upgrader::new(node.id, node.intervals.upgrade_delay);
 
     // A node that served without knowing the version would leave out what others rely on, such as change logs.
-    while let Err(error) = member.round(&mut upgrader).await {
-        tracing::info!(%error, "waiting for the roster");
+    let mut roster = loop {
+        match member.round(&mut upgrader).await {
+            Ok(roster) => break roster,
+            Err(error) => tracing::info!(%error, "waiting for the roster"),
+        }
         node.clock.sleep(SOON).await;
-    }
+    };
 
     // Founders begin together, and their cluster should have its version before its first statement.
     for _ in 0..FOUNDING_ROUNDS {
-        if !member.is_rising() {
+        if roster.is_settled() || node.client.active_version() >= member.standing().versions.max {
             break;
         }
         node.clock.sleep(SOON).await;
-        let _ = member.round(&mut upgrader).await;
+        roster = member.round(&mut upgrader).await.unwrap_or(roster);
     }
 }
 
@@ -40,11 +43,7 @@ pub(crate) async fn follow(node: Arc<Node>, life: u64, reporter: Reporter) {
     loop {
         node.clock.sleep(if member.is_rising() { SOON } else { node.intervals.roster }).await;
 
-        let has_risen = member.round(&mut upgrader).await;
-        if matches!(has_risen, Ok(true)) {
-            tracing::info!("the cluster is at version {}", node.client.active_version());
-        }
-        reporter.report(has_risen.map(drop));
+        reporter.report(member.round(&mut upgrader).await.map(drop));
     }
 }
 
@@ -60,8 +59,7 @@ impl Member {
         self.node.client.active_version() < self.standing().versions.min
     }
 
-    /// True if the version has risen.
-    async fn round(&self, upgrader: &mut Upgrader) -> KvResult<bool> {
+    async fn round(&self, upgrader: &mut Upgrader) -> KvResult<Roster> {
         let roster = upgrader.round(self, self.node.clock.now()).await?;
         self.node.host.see_roster(&roster);
 
@@ -71,7 +69,11 @@ impl Member {
             let mut own = base::NodeDescriptor { life: self.life, ..self.node.descriptor.clone() };
             self.node.try_register(&mut own).await?;
         }
-        Ok(self.node.local.see_active(roster.active))
+
+        if self.node.local.see_active(roster.active) {
+            tracing::info!("the cluster is at version {}", roster.active);
+        }
+        Ok(roster)
     }
 }
 

@@ -29,6 +29,20 @@ async fn old_cluster(count: usize) -> Cluster {
     cluster
 }
 
+#[tokio::test]
+async fn every_founder_has_the_latest_version_before_its_first_statement() {
+    for _ in 0..3 {
+        let mut cluster = Cluster::plan(&[None; 3]);
+        (0..3).for_each(|i| cluster.restart(i));
+
+        let first_statement = async |i: usize| {
+            let sql = format!("CREATE TABLE t{i} (id int PRIMARY KEY WITH (buckets = 4))");
+            cluster.client(i).await.batch_execute(&sql).await.expect("a form of version 7");
+        };
+        tokio::join!(first_statement(0), first_statement(1), first_statement(2));
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_nodes_go_forth_back_and_forth_under_load() {
     let mut cluster = old_cluster(3).await;
