@@ -99,7 +99,8 @@ async fn undo_attempt(txn: &mut Txn, savepoint: SavepointId, error: &SqlError) -
 /// an earlier one. It may need other rows than that, and others may wait for what it has no use for: then it has to
 /// begin without them.
 pub(crate) fn may_pass(error: &SqlError, has_kept: bool) -> bool {
-    errors::is_retryable(error) || has_kept && errors::is_deadlock(error)
+    errors::is_retryable(error) && !errors::is_aborted(error)
+        || has_kept && errors::is_deadlock(error)
 }
 
 /// Only READ COMMITTED lets a statement run again with a newer snapshot. With the same snapshot it

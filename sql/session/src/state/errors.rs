@@ -83,6 +83,13 @@ pub fn is_retryable(error: &SqlError) -> bool {
     is_conflict && !error.is_raised
 }
 
+const ABORTED: &str = "could not serialize access: the transaction was aborted";
+
+/// True if only a new transaction can succeed.
+pub(crate) fn is_aborted(error: &SqlError) -> bool {
+    error.message == ABORTED
+}
+
 /// True if transactions wait for each other.
 pub fn is_deadlock(error: &SqlError) -> bool {
     error.code == sqlstate::T_R_DEADLOCK_DETECTED && !error.is_raised
@@ -283,9 +290,9 @@ fn not_serializable(error: &KvError) -> SqlError {
                 )
                 .with_hint("The transaction might succeed if retried.")
         }
-        KvError::TxnAborted { .. } | KvError::LeaseRevoked => {
-            failed("could not serialize access: the transaction was aborted")
-                .with_detail(error.to_string())
+        KvError::TxnAborted { .. } => failed(ABORTED).with_detail(error.to_string()),
+        KvError::LeaseRevoked => {
+            failed("could not serialize access: a lease was revoked").with_detail(error.to_string())
         }
         _ => concurrent_update(),
     }

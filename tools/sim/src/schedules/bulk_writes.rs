@@ -101,6 +101,23 @@ pub(super) async fn locked_row(script: Script) -> Verdict {
     audit(&script, &mut other, [18, 0], 5).await
 }
 
+/// Neither the function nor its caller runs the statement again.
+pub(super) async fn function_in_an_aborted_transaction(script: Script) -> Verdict {
+    let (mut bulk, mut other) = sessions(&script).await;
+    bulk.run("BEGIN; UPDATE shelf SET n = n + 1").await.expect("intents");
+    script.cut(PROXY, &[1, 2, 3]);
+    script.sleep(20_000).await;
+    other.run(&increment("true")).await.expect("an update that aborts the silent writer");
+    script.cluster.heal();
+    script.sleep(10_000).await;
+
+    let begun = script.cluster.executor.now();
+    let outcome = bulk.run(&increment("true")).await.map_err(|error| error.code.0);
+    let seconds = (script.cluster.executor.now() - begun) / 1_000_000_000;
+    require(outcome == Err("40001") && seconds == 0, format!("{outcome:?} after {seconds} s"))?;
+    audit(&script, &mut other, [16, 0], 14).await
+}
+
 /// Readers jump over what a DELETE has emptied, but not if a savepoint has taken it back.
 pub(super) async fn undone_delete(script: Script) -> Verdict {
     let (mut bulk, mut other) = sessions(&script).await;

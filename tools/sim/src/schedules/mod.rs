@@ -90,6 +90,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         bulk_writes::page_after_the_commit => None,
         bulk_writes::changed_rows => Some(Bug::FragmentOverwritesChange),
         bulk_writes::locked_row => None,
+        bulk_writes::function_in_an_aborted_transaction => None,
         bulk_writes::undone_delete => None,
         delegation::crash_after_the_commit => Some(Bug::DelegatedRunsTwice),
         delegation::crash_after_the_commit_of_a_pipeline => Some(Bug::DelegatedRunsTwice),
