@@ -184,6 +184,17 @@ fn collected_rows_and_versions_are_passed_once() {
 }
 
 #[test]
+fn hot_rows_take_one_seek_each() {
+    let mut table = Table::on_disk();
+    table.put(0..400);
+    (0..20).for_each(|_| table.put(100..300));
+
+    let (rows, steps) = table.first(400, false, 0);
+    assert_eq!(rows, Vec::from_iter(0..400));
+    assert!(steps < 520, "{steps} steps");
+}
+
+#[test]
 fn a_table_that_is_filled_again_has_no_dead_spans() {
     let mut table = Table::on_disk();
     table.put(0..1_000);

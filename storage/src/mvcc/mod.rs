@@ -32,6 +32,7 @@ mod point;
 mod raw_intent;
 mod scan;
 mod sink;
+mod skip;
 pub mod tickets;
 mod version;
 mod visit;

@@ -1,11 +1,12 @@
 //! Reads single keys.
 
 use super::layout::{TIMESTAMP_LEN, seek_key, split_version_key};
+use super::skip::VersionSkipper;
 use super::version::{RawVersion, Version};
 use super::visit::ScanMode;
 use crate::counts::Event;
 use crate::dead_spans::Sweep;
-use crate::{Iter, KeyBuf, Keyspace, Snapshot, StorageResult};
+use crate::{Iter, Keyspace, Snapshot, StorageResult};
 use base::{Key, Span, Timestamp};
 use bytes::{Bytes, BytesMut};
 use std::cell::RefCell;
@@ -149,7 +150,7 @@ pub fn any_newer(
     let sweep =
         Sweep::new(snapshot, Keyspace::Data, (&span.start, &span.end), above, ScanMode::Forward);
     let mut sweep = sweep.without_notes();
-    let mut target = KeyBuf::new();
+    let mut skipper = VersionSkipper::default();
     let mut is_valid = sweep.start()?;
 
     while is_valid {
@@ -157,45 +158,15 @@ pub fn any_newer(
 
         // Skip the versions that are too new.
         let moved = if ts > at_most {
-            target = seek_key(key, at_most);
+            let target = seek_key(key, at_most);
             sweep.iter.seek(&target)?
         } else if ts > above {
             return Ok(Some((Key::copy_from(key), ts)));
         } else {
             // The other versions of this key are even older.
-            next_key(&mut sweep.iter, &mut target)?
+            skipper.next_key(&mut sweep.iter)?
         };
         is_valid = sweep.settle(moved)?;
     }
     Ok(None)
-}
-
-/// Whether two neighbouring keys differ. They mostly do in their last bytes, so those come first.
-#[inline]
-fn differ(a: &[u8], b: &[u8]) -> bool {
-    match (a.last_chunk::<4>(), b.last_chunk::<4>()) {
-        (Some(end), Some(other)) if end != other => true,
-        _ => a != b,
-    }
-}
-
-/// Moves to the first version of the next key. Overwrites `scratch`.
-pub(super) fn next_key(iter: &mut Iter, scratch: &mut KeyBuf) -> StorageResult<bool> {
-    let (key, _) = split_version_key(iter.key())?;
-    scratch.clear();
-    scratch.extend_from_slice(key);
-
-    // Most keys have few versions, so a few steps are tried before a seek.
-    for _ in 0..super::scan::STEPS_BEFORE_SEEK {
-        if !iter.next()? {
-            return Ok(false);
-        }
-        if differ(split_version_key(iter.key())?.0, scratch) {
-            return Ok(true);
-        }
-    }
-    // Behind the key's oldest possible version.
-    scratch.extend_from_slice(&[0xff; TIMESTAMP_LEN]);
-    scratch.push(0);
-    iter.seek(scratch)
 }

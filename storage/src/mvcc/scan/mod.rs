@@ -8,8 +8,8 @@
 mod backward;
 
 use super::layout::{seek_key, split_version_key};
-use super::point::next_key;
 use super::sink::{Each, RowSink, Visitor};
+use super::skip::VersionSkipper;
 use super::version::{RawVersion, Version};
 use super::visit::ScanMode;
 use crate::dead_spans::Sweep;
@@ -26,6 +26,7 @@ pub struct Scan {
     at: Timestamp,
     reverse: bool,
     state: State,
+    skipper: VersionSkipper,
     /// Forward: scratch for seeks. Backward: the row's key.
     key: KeyBuf,
     /// Backward only: the row's stored value and timestamp.
@@ -60,6 +61,7 @@ impl Scan {
             at,
             reverse,
             state,
+            skipper: VersionSkipper::default(),
             key: KeyBuf::new(),
             entry: Vec::new(),
             entry_ts: Timestamp::ZERO,
@@ -256,7 +258,7 @@ impl Scan {
     /// Moves to the first version of the next key that may be a row.
     #[inline]
     fn next_key(&mut self) -> StorageResult<bool> {
-        let is_valid = next_key(&mut self.sweep.iter, &mut self.key)?;
+        let is_valid = self.skipper.next_key(&mut self.sweep.iter)?;
         self.sweep.settle(is_valid)
     }
 }
