@@ -144,6 +144,19 @@ impl<T> SpanCache<T> {
         }
     }
 
+    /// True if an entry has a part of `[first, last]`.
+    pub(super) fn any_between(
+        &self,
+        state: &mut State,
+        keyspace: Keyspace,
+        first: &[u8],
+        last: &[u8],
+    ) -> bool {
+        let Some(entries) = (self.entries)(state).get(side(keyspace)) else { return false };
+        let found = entries.range::<[u8], _>((Unbounded, Included(last))).next_back();
+        found.is_some_and(|(_, entry)| first < &entry.end[..])
+    }
+
     /// Rule 1: removes the entries that overlap a stretch.
     pub(super) fn remove(
         &self,

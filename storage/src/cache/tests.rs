@@ -107,6 +107,29 @@ proptest! {
 }
 
 #[test]
+fn a_large_write_reaches_what_is_cached_anywhere_in_its_stretches() {
+    let key = |row: u32| Key::from([index_prefix(255, 1), row.to_be_bytes().to_vec()].concat());
+    let directory = tempfile::tempdir().expect("a directory");
+    for engine in &engines(&directory) {
+        for round in 0..140 {
+            // The scans of one round leave pages or dead spans for the next.
+            let (ts, value) = (u64::from(round) + 1, (round % 2 == 0).then_some(&[7; 200][..]));
+            let mut batch = WriteBatch::new();
+            (0..300).for_each(|row| {
+                mvcc::put_version(&mut batch, &key(row), Timestamp(ts), value, None)
+            });
+            engine.write(batch, Durability::Buffered).expect("writes");
+
+            let rows = round..round + 6;
+            let span = Span::new(key(rows.start), key(rows.end));
+            let expected: Vec<_> =
+                rows.filter(|_| value.is_some()).map(|row| (key(row), ts)).collect();
+            (0..3).for_each(|_| assert_eq!(scan(&engine.snapshot(), &span, false), expected));
+        }
+    }
+}
+
+#[test]
 fn readers_beside_writers_miss_no_finished_write() {
     const WRITES: u64 = 3_000;
     let directory = tempfile::tempdir().expect("a directory");

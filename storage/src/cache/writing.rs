@@ -7,12 +7,16 @@ use crate::{BatchOp, Keyspace, WriteBatch, dead_spans, mvcc};
 use base::Span;
 use base::layout::INDEX_PREFIX_LEN;
 use base::zoo::Bug;
+use smallvec::SmallVec;
 use std::ops::Bound::{self, Excluded, Included};
 use std::sync::atomic::Ordering;
 
 /// A batch with so many writes is logged in stretches of [`STRETCH`] ascending keys.
 const MANY_WRITES: usize = 256;
 const STRETCH: usize = 64;
+
+/// Keys between two looks at whether the rest of a stretch concerns any cache.
+const KEYS_PER_LOOK: usize = 8;
 
 /// A write that has begun. Dropped without [`Writing::succeed`], it may or may not have changed the store.
 #[must_use]
@@ -81,6 +85,7 @@ impl Writing<'_> {
         let partitions = &self.caches.partitions;
         // The locked partition, kept for its next key. Never two at once.
         let mut held = None;
+        let mut stretch = SmallVec::<[_; STRETCH]>::new();
         while let Some(op) = ops.next() {
             if let BatchOp::DeleteRange(lower, upper) = op {
                 held = None;
@@ -91,21 +96,23 @@ impl Writing<'_> {
             // A large batch lets readers in between its stretches.
             held = held.filter(|(locked, _)| *locked == number && at_once == 1);
             let (_, state) = held.get_or_insert_with(|| (number, partitions[number].state.lock()));
-            self.invalidate_key(state, keyspace, first, effect);
 
             // Whole tables may lie between the keys of two indexes.
             let index = first.get(..INDEX_PREFIX_LEN + partition::side(keyspace));
-            let (mut last, mut count) = (first, 1);
-            while count < at_once
+            let mut last = first;
+            stretch.clear();
+            stretch.push((first, effect));
+            while stretch.len() < at_once
                 && let Some((key, own)) = ops.peek().and_then(|op| effect_of(keyspace, *op))
                 && last < key
                 && index.is_some_and(|index| key.starts_with(index))
             {
-                self.invalidate_key(state, keyspace, key, own);
-                (last, count, effect) = (key, count + 1, effect.max(own));
+                stretch.push((key, own));
+                (last, effect) = (key, effect.max(own));
                 ops.next();
             }
 
+            self.invalidate(state, keyspace, &stretch, effect);
             state.changes.note(self.begun, keyspace, effect, first, last);
             self.partitions |= 1 << number;
         }
@@ -126,6 +133,37 @@ impl Writing<'_> {
                 partition.generation.fetch_add(1, Ordering::SeqCst);
             }
         }
+    }
+
+    /// For ascending keys of one index. Most stretches meet nothing, or only what their first key removes.
+    fn invalidate(
+        &self,
+        state: &mut State,
+        keyspace: Keyspace,
+        stretch: &[(&[u8], Effect)],
+        greatest: Effect,
+    ) {
+        let last = stretch[stretch.len() - 1].0;
+        for (at, &(key, effect)) in stretch.iter().enumerate() {
+            if at % KEYS_PER_LOOK == 1 && !self.may_meet(state, keyspace, [key, last], greatest) {
+                return;
+            }
+            self.invalidate_key(state, keyspace, key, effect);
+        }
+    }
+
+    /// False if [`Writing::invalidate_key`] would find nothing in `[first, last]`.
+    fn may_meet(
+        &self,
+        state: &mut State,
+        keyspace: Keyspace,
+        [first, last]: [&[u8]; 2],
+        greatest: Effect,
+    ) -> bool {
+        let tag = partition::side(keyspace);
+        self.caches.pages.any_between(state, keyspace, first, last)
+            || self.caches.blocks.any_between(state, Keyspace::Data, &first[tag..], &last[tag..])
+            || dead_spans::may_cut(state, keyspace, [first, last], greatest)
     }
 
     fn invalidate_key(&self, state: &mut State, keyspace: Keyspace, key: &[u8], effect: Effect) {

@@ -244,6 +244,21 @@ fn joined(key: &[u8], suffix: &[u8]) -> KeyBuf {
     joined
 }
 
+/// False if no entry in `[first, last]` with this effect or a lesser one would cut a dead span.
+pub(crate) fn may_cut(
+    state: &State,
+    keyspace: Keyspace,
+    [first, last]: [&[u8]; 2],
+    effect: Effect,
+) -> bool {
+    [Kind::of(keyspace), Kind::Rows].into_iter().filter(|kind| kind.is_cut_by(effect)).any(|kind| {
+        let bounds = kind.own_key(keyspace, first).zip(kind.own_key(keyspace, last));
+        bounds.is_none_or(|(first, last)| {
+            state.dead_spans[kind as usize].any_between(kind.row(first), last)
+        })
+    })
+}
+
 /// Rule 1: takes an entry out of the dead spans, and for rule 4 the newer versions of its key too.
 pub(crate) fn cut_key(state: &mut State, keyspace: Keyspace, entry: &[u8], effect: Effect) {
     for kind in [Kind::of(keyspace), Kind::Rows] {
