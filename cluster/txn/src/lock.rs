@@ -377,6 +377,8 @@ impl Txn {
             Some(KvError::LockNotAvailable { key }) if wait == LockWait::Block => {
                 Err(KvError::LockTimeout { key })
             }
+            // A range says so of a transaction that others have aborted.
+            Some(KvError::Cancelled) => Err(KvError::TxnAborted { txn: id }),
             Some(error) => Err(error),
             None => Ok(()),
         }

@@ -121,6 +121,7 @@ impl Txn {
                 locked.values().all(|found| matches!(found, LockedValue::Held { value: None, .. }))
             }
             Some(KvError::LockNotAvailable { .. }) => false,
+            Some(KvError::Cancelled) => return Err(KvError::TxnAborted { txn: id }),
             Some(error) => return Err(error),
         };
 
