@@ -50,7 +50,7 @@ async fn notifications_reach_listeners_on_every_node() {
     run(&third, "BEGIN; NOTIFY a, 'undone'; ROLLBACK").await;
     run(
         &third,
-        "BEGIN; NOTIFY a, '1'; SAVEPOINT s; NOTIFY a, '2'; ROLLBACK TO s;
+        "BEGIN; NOTIFY a, '1'; SAVEPOINT s; NOTIFY a, '2'; NOTIFY a, '3'; ROLLBACK TO s;
          SELECT pg_notify('a', '3'), pg_notify('B c', ''); NOTIFY a, '1'; NOTIFY b; COMMIT",
     )
     .await;

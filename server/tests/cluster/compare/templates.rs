@@ -341,7 +341,8 @@ pub(super) const FAILING: &[&str] = &[
     "($t)::uuid",
     "($t)::interval",
     "jsonb_array_length($j)",
-    "($j)::int",
+    // PostgreSQL 15 refuses JSON null here, and 18 does not.
+    "NULLIF($j, 'null')::int",
     "$x + $y",
     "$x || $y",
     "upper($x)",
