@@ -67,7 +67,8 @@ fn first_objects(active: Version) -> Vec<Descriptor> {
 
     let header = Header::new(POSTGRES_DATABASE, 0, "postgres")
         .with_comment("default administrative connection database");
-    let database = Database { header, ..Database::default() };
+    let has_revised_stems = active >= Version::INTEGRITY;
+    let database = Database { header, has_revised_stems, ..Database::default() };
     let mut objects =
         vec![role.into(), database.into(), public_schema(PUBLIC, POSTGRES_DATABASE).into()];
     if active >= Version::INTEGRITY {

@@ -54,6 +54,7 @@ impl Template {
             header,
             is_closed: self.is_closed,
             is_template: true,
+            has_revised_stems: true,
             ..Database::default()
         };
         [database.into(), public_schema(self.schema, self.oid).into()]

@@ -17,6 +17,9 @@ use types::{Datum, SqlType};
 /// Rows of a table that was never analysed.
 const UNKNOWN_ROWS: f64 = 1000.0;
 
+/// Rows of a WITH query whose size is not known.
+pub(super) const UNKNOWN_CTE_ROWS: f64 = 100.0;
+
 /// The candidates that are expected of a search for nearest vectors.
 const NEAREST_ROWS: f64 = 30.0;
 
@@ -29,7 +32,7 @@ pub fn estimate(rel: &LogicalPlan) -> f64 {
         LogicalPlan::Values { rows, .. } => rows.len() as f64,
         // These sizes are known only when the statement runs, so they are guessed.
         LogicalPlan::Function(scan) => function_rows(scan).unwrap_or(100.0).max(1.0),
-        LogicalPlan::CteRef { .. } => 100.0,
+        LogicalPlan::CteRef { rows, .. } => rows.unwrap_or(UNKNOWN_CTE_ROWS),
         LogicalPlan::Filter { input, predicate } if predicate.and_parts().iter().any(is_search) => {
             filtered(input, predicate).min(NEAREST_ROWS)
         }
@@ -119,6 +122,13 @@ fn aggregated(aggregation: &Aggregation) -> f64 {
         distinct::groups(input, rows, by).unwrap_or((rows / 10.0).max(1.0))
     };
     sets.iter().map(of_set).sum()
+}
+
+/// Whether ANALYZE has seen all tables of a plan.
+pub(crate) fn is_analyzed(rel: &LogicalPlan) -> bool {
+    let mut all = true;
+    rel.visit(&mut |rel| all &= !matches!(rel, LogicalPlan::Get(get) if get.rows().is_none()));
+    all
 }
 
 /// Rows of a table by its statistics.
@@ -248,7 +258,14 @@ fn join_selectivity(left: Side<'_>, right: Side<'_>, on: &Expr) -> f64 {
     equal * others
 }
 
-/// The same for a condition that is no equality, over inputs with these columns. What it says of the rows of
+/// How many right rows the equalities among these conditions leave for each left row.
+pub(crate) fn partners(left: &LogicalPlan, right: &LogicalPlan, on: &[Expr]) -> f64 {
+    let (left, right) = ((left, estimate(left)), (right, estimate(right)));
+    right.1
+        * on.iter().filter_map(|part| equality_selectivity(left, right, part)).fold(1.0, f64::min)
+}
+
+/// The selectivity of a condition that is no equality, over inputs with these columns. What it says of the rows of
 /// one input alone has become a condition on that input, so all pairs satisfy that much.
 ///
 /// `(a.n = 'x' AND b.n = 'y') OR (a.n = 'y' AND b.n = 'x')`: half of the pairs whose `n` are x and y.

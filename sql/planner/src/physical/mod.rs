@@ -4,6 +4,7 @@ mod access_path;
 mod aggregate;
 mod bitmap;
 mod cost;
+mod equality;
 mod expr;
 mod filter;
 mod function;
@@ -12,6 +13,7 @@ mod host_rows;
 mod join;
 mod keys;
 mod materialize;
+mod merge_join;
 mod min_max;
 pub(crate) mod nearest;
 mod order;
@@ -29,6 +31,7 @@ mod row_lock;
 mod scan;
 mod search;
 mod set_op;
+mod skip_scan;
 mod subquery;
 mod with;
 mod write;
@@ -36,6 +39,7 @@ mod write;
 pub use restrictions::{Restriction, Test, restrictions};
 pub(crate) use restrictions::{column_of, key_compatible};
 
+use crate::check::malformed_operator;
 use crate::optimize::{Optimizer, estimate};
 use crate::parameters;
 use plan::expr::parts::read_by;
@@ -66,9 +70,18 @@ pub struct PlanContext<'a> {
 
 /// Makes a plan that can be run any number of times.
 pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan> {
+    plan_first_rows(bound, None, planner)
+}
+
+/// The same for a reader that is expected to stop after so many rows. The plan can still give all.
+pub fn plan_first_rows(
+    bound: BoundStatement,
+    first_rows: Option<f64>,
+    planner: &PlanContext<'_>,
+) -> SqlResult<Plan> {
     let PlanContext { settings, catalog } = *planner;
     let mut optimizer = Optimizer { columns: bound.columns, settings, catalog };
-    let rel = optimizer.optimize(bound.rel, bound.partial_columns)?;
+    let rel = optimizer.optimize(bound.rel)?;
 
     let values_matter = !bound.params.is_empty() && parameters::values_matter(&rel);
     let mut lower = PhysicalPlanner::new(optimizer.columns, planner);
@@ -77,12 +90,10 @@ pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan>
 
     let wanted: Vec<ColId> = bound.output.iter().map(|(id, _)| *id).collect();
     let needed = wanted.iter().copied().collect();
-    let rel = match bound.is_cursor && is_pure(&rel) {
-        true => {
-            let rows = estimate(&rel) * CURSOR_FRACTION;
-            lower.for_first_rows(rel, rows, &needed)
-        }
-        false => rel,
+    let rel = match first_rows.or_else(|| bound.is_cursor.then(|| estimate(&rel) * CURSOR_FRACTION))
+    {
+        Some(rows) if is_pure(&rel) => lower.for_first_rows(rel, rows, &needed),
+        _ => rel,
     };
     let root = lower.rel(rel, &needed)?;
 
@@ -92,6 +103,7 @@ pub fn plan(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan>
     } else {
         lower.arrange(root, &wanted)
     };
+    debug_assert_eq!(malformed_operator(&root, &lower.awaited), None);
 
     // The writes of the statement are known only now that all of it is lowered.
     let row_by_row = lower.is_row_by_row();
@@ -280,7 +292,7 @@ impl PhysicalPlanner<'_> {
             LogicalPlan::Barrier { input } => self.rel(*input, needed),
             LogicalPlan::Values { columns, rows: values } => self.values(columns, values, rows),
             LogicalPlan::Function(scan) => self.function_scan(scan, rows),
-            LogicalPlan::CteRef { cte, name, columns } => {
+            LogicalPlan::CteRef { cte, name, columns, .. } => {
                 Ok(self.cte_scan(cte, name, columns, needed, rows))
             }
             LogicalPlan::Project { input, exprs } => self.project(*input, exprs, needed, rows),
