@@ -310,6 +310,8 @@ fn take_scan(rest: &mut &[u8]) -> Result<Scan, CodecError> {
         has_short_spans: false,
         facts: ColumnFacts::default(),
         partition: Vec::new(),
+        skip: None,
+        moved_nulls: Vec::new(),
     })
 }
 
