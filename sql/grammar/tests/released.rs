@@ -49,6 +49,8 @@ fn expressions_print_as_they_were_stored() {
         let printed = with_references(&tree.to_string());
         assert_eq!(parse_expression(&printed).expect(&printed), tree, "{text}");
 
+        // The reference to a relation is put into the printed text afterwards.
+        let text = text.replace("::regclass", "::REGCLASS");
         let is_same = text.split("\n[o:").next() == Some(printed.as_str());
         if !is_same && !RESPELLED.iter().any(|spelling| text.contains(spelling)) {
             changed.push((text, printed));
