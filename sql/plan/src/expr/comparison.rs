@@ -24,7 +24,10 @@ pub(crate) struct Comparison<'e> {
 
 impl<'e> Comparison<'e> {
     /// `None` for other conditions, and unless all values pass a test.
-    pub fn of(condition: &'e Expr, is_value: &dyn Fn(&Expr) -> bool) -> Option<Comparison<'e>> {
+    pub(crate) fn of(
+        condition: &'e Expr,
+        is_value: &dyn Fn(&Expr) -> bool,
+    ) -> Option<Comparison<'e>> {
         let (condition, is_negated) = match &condition.kind {
             ExprKind::Not(inner) => (&**inner, true),
             _ => (condition, false),
@@ -64,7 +67,7 @@ impl<'e> Comparison<'e> {
     }
 
     /// The values, if all are constants.
-    pub fn constants(&self) -> Option<Vec<&'e Datum>> {
+    pub(crate) fn constants(&self) -> Option<Vec<&'e Datum>> {
         match self.values[0].as_const()? {
             Datum::Array(array) if self.is_array => Some(array.values.iter().collect()),
             _ => self.values.iter().map(Expr::as_const).collect(),

@@ -18,7 +18,7 @@ impl Class for Elements {
         let element = |ty: Oid| crate::element_of(crate::base_oid(ty));
         match operator {
             ELEMENT => element(column).is_some_and(|element| is_same_key(element, operand)),
-            "@@" => operand == oid::QUERY_INT,
+            "@@" => crate::base_oid(operand) == oid::QUERY_INT,
             "@>" | "<@" | "&&" | "=" => match (element(column), element(operand)) {
                 (Some(column), Some(operand)) => is_same_key(column, operand),
                 _ => false,
