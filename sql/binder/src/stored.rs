@@ -12,7 +12,7 @@ use plan::CatalogView;
 use plan::expr::{Callee, Expr, ExprKind};
 use schema::descriptor::Table;
 use schema::{Oid, View};
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// What an expression is for.
@@ -77,6 +77,16 @@ pub fn check_stored(
     context: &BindContext<'_>,
 ) -> SqlResult<SqlType> {
     let mut binder = Binder::new(context);
+    let parameter = ast::visit_expressions(expr, |part| match part {
+        ast::Expr::Value(ast::ValueWithSpan { value: ast::Value::Placeholder(name), span }) => {
+            ControlFlow::Break(binder.no_parameter(name, *span))
+        }
+        _ => ControlFlow::Continue(()),
+    });
+    if let ControlFlow::Break(error) = parameter {
+        return Err(error);
+    }
+
     // What it reads is protected by policies of its own only once it runs.
     binder.is_definition = stored == Stored::Policy;
     binder.checks_immutability = matches!(

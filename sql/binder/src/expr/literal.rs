@@ -76,7 +76,7 @@ impl Binder<'_> {
         }
     }
 
-    fn no_parameter(&self, text: &str, span: Span) -> SqlError {
+    pub(crate) fn no_parameter(&self, text: &str, span: Span) -> SqlError {
         let message = format!("there is no parameter {text}");
         self.error_at(span, sqlstate::UNDEFINED_PARAMETER, message)
     }
