@@ -85,3 +85,15 @@ async fn settings_and_clauses_without_effect_warn() {
     }
     assert_eq!(failure(&client, "TRUNCATE t PARTITION (a = 'b')").await, "42601");
 }
+
+#[tokio::test]
+async fn statements_that_a_release_ran_still_run() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    for sql in include_str!("../../../testdata/released_statements.sql").lines().skip(1) {
+        client.batch_execute(sql).await.expect(sql);
+    }
+
+    let labels = crate::common::rows(&client, "SELECT enum_range(NULL::e)::text").await;
+    assert_eq!(labels.concat(), ["{a,f,B,c}"]);
+}

@@ -5,6 +5,7 @@ use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
+use sqlparser::tokenizer::Token;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
@@ -59,9 +60,44 @@ pub(crate) fn take(parser: &mut Parser<'_>, phrases: &[&str]) -> bool {
         .is_some()
 }
 
+/// Takes any number of these clauses with a warning. Each has a name or parentheses behind it.
+pub(crate) fn clauses(parser: &mut Parser<'_>, phrases: &[&str]) -> Parsed<()> {
+    while take(parser, phrases) {
+        parser.consume_token(&Token::Eq);
+        if !parser.consume_token(&Token::LParen) {
+            parser.parse_object_name()?;
+            continue;
+        }
+
+        let mut open = 1usize;
+        while open > 0 {
+            match parser.ahead(0) {
+                Token::EOF => return parser.unexpected(),
+                Token::LParen => open += 1,
+                Token::RParen => open -= 1,
+                _ => {}
+            }
+            parser.advance_token();
+        }
+    }
+    Ok(())
+}
+
 /// Words between CREATE and the kind of object.
-pub(crate) fn create_modifiers(parser: &mut Parser<'_>) {
-    while take(parser, &["OR ALTER", "TRANSIENT", "VOLATILE", "MULTISET", "SECURE"]) {}
+pub(crate) fn create_modifiers(parser: &mut Parser<'_>) -> Parsed<()> {
+    while take(
+        parser,
+        &["OR ALTER", "TRANSIENT", "VOLATILE", "EXTERNAL", "SET", "MULTISET", "SECURE"],
+    ) {}
+    clauses(parser, &["ALGORITHM", "DEFINER", "SQL SECURITY"])
+}
+
+/// What stands right behind the name of a new table.
+pub(crate) fn table_clauses(parser: &mut Parser<'_>) -> Parsed<()> {
+    clauses(
+        parser,
+        &["ORDER BY", "PARTITIONED BY", "STORED AS", "DISTSTYLE", "DISTKEY", "SORTKEY", "BACKUP"],
+    )
 }
 
 /// `CLONE a` or `LIKE a` behind the name of a new object; true if it is there.
@@ -72,6 +108,9 @@ pub(crate) fn source(parser: &mut Parser<'_>) -> Parsed<bool> {
     parser.qualified_name().map(|_| true)
 }
 
+const COLUMN_WORDS: &[&str] =
+    &["AUTO_INCREMENT", "AUTOINCREMENT", "IDENTITY", "ASC", "DESC", "SRID", "ON UPDATE"];
+
 /// Options in the definition of a column.
 pub(crate) fn column_options(parser: &mut Parser<'_>) -> Parsed<()> {
     loop {
@@ -81,7 +120,13 @@ pub(crate) fn column_options(parser: &mut Parser<'_>) -> Parsed<()> {
         } else if parser.are_ahead(0, "character set") {
             parser.skip(2);
             note(&format!("CHARACTER SET {}", parser.parse_object_name()?));
-        } else if !take(parser, &["AUTO_INCREMENT", "AUTOINCREMENT", "IDENTITY", "ASC", "DESC"]) {
+        } else if parser.is_end_ahead(1) || matches!(parser.ahead(1), Token::Comma | Token::RParen)
+        {
+            // Elsewhere GENERATED and AS have more behind them.
+            if !take(parser, &["GENERATED", "AS"]) && !take(parser, COLUMN_WORDS) {
+                return Ok(());
+            }
+        } else if !take(parser, COLUMN_WORDS) {
             return Ok(());
         }
     }

@@ -1,4 +1,7 @@
 //! Which statement is next, and the readers of those about transactions and sessions.
+//!
+//! Releases have accepted some forms that PostgreSQL refuses, such as reserved words and strings as names, and function
+//! bodies may hold them. They stay valid here and in `utility`: see `testdata/released_statements.sql`.
 
 mod copy;
 mod copy_option;
@@ -11,7 +14,7 @@ mod transaction;
 
 pub(crate) use prepare::execute;
 
-use crate::ast::{Ident, Statement};
+use crate::ast::{Function, Ident, Statement};
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -60,10 +63,10 @@ pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Statement> {
 /// LISTEN, UNLISTEN and NOTIFY.
 fn notification(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     Ok(Some(if parser.take("listen") {
-        Statement::Listen(parser.name()?)
+        Statement::Listen(parser.parse_identifier()?)
     } else if parser.take("unlisten") {
         let is_all = parser.consume_token(&Token::Mul);
-        Statement::Unlisten(if is_all { None } else { Some(parser.name()?) })
+        Statement::Unlisten(if is_all { None } else { Some(parser.parse_identifier()?) })
     } else if parser.take("notify") {
         let channel = parser.name()?;
         let payload = parser.consume_token(&Token::Comma).then(|| parser.string()).transpose()?;
@@ -75,8 +78,12 @@ fn notification(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 
 /// CALL and RETURN.
 fn routine(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
-    if let Some(name) = parser.clause("call", Words::function_name)? {
-        return Ok(Some(Statement::Call(Box::new(expr::call(parser, name)?))));
+    if let Some(name) = parser.clause("call", Parser::parse_object_name)? {
+        let call = match parser.is_end_ahead(0) {
+            true => Function::new(name, Vec::new()),
+            false => expr::call(parser, name)?,
+        };
+        return Ok(Some(Statement::Call(Box::new(call))));
     }
     let value = parser.clause("return", Parser::parse_expr)?;
     Ok(value.map(|value| Statement::Return(Box::new(value))))
@@ -84,7 +91,7 @@ fn routine(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 
 /// A name, or `None` for ALL.
 fn name_or_all(parser: &mut Parser<'_>) -> Parsed<Option<Ident>> {
-    if parser.take("all") { Ok(None) } else { parser.name().map(Some) }
+    if parser.take("all") { Ok(None) } else { parser.parse_identifier().map(Some) }
 }
 
 /// Takes an optional keyword in front of the last name. By itself the word is that name: `RELEASE savepoint`.

@@ -1,7 +1,7 @@
 //! SET, RESET, SHOW and DISCARD.
 
 use super::transaction::modes;
-use crate::ast::{Discard, Expr, Ident, SessionCommand, SetValue, Statement, Value};
+use crate::ast::{Discard, Expr, Ident, ObjectName, SessionCommand, SetValue, Statement, Value};
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -17,6 +17,9 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     } else if parser.take("reset") {
         SessionCommand::Reset(parameter_or_all(parser)?)
     } else if parser.take("show") {
+        if matches!(parser.ahead(1), Token::Word(_)) {
+            parser.take_any(&["session", "global"]);
+        }
         SessionCommand::Show(parameter_or_all(parser)?)
     } else if parser.take("discard") {
         SessionCommand::Discard(parser.need_one(&[
@@ -39,18 +42,22 @@ fn parameter_or_all(parser: &mut Parser<'_>) -> Parsed<Option<String>> {
         ("time zone", Some("TimeZone")),
         ("transaction isolation level", Some("transaction_isolation")),
         ("session authorization", Some("session_authorization")),
+        ("authorization", Some("session_authorization")),
     ];
-    match parser.take_one(&phrases) {
+    let is_qualified = *parser.ahead(1) == Token::Period;
+    let phrase = if is_qualified { None } else { parser.take_one(&phrases) };
+
+    match phrase {
         Some(name) => Ok(name.map(str::to_owned)),
-        None => parameter(parser).map(Some),
+        None => Ok(Some(parameter(&parser.parse_object_name()?))),
     }
 }
 
 /// Parameters of extensions have a period in their name: `my.color`.
-fn parameter(parser: &mut Parser<'_>) -> Parsed<String> {
-    let mut parts: Vec<_> = parser.qualified_name()?.0.iter().map(Ident::folded).collect();
+fn parameter(name: &ObjectName) -> String {
+    let mut parts: Vec<_> = name.0.iter().map(Ident::folded).collect();
     parts.iter_mut().for_each(|part| part.truncate(part.floor_char_boundary(NAME_BYTES_MAX)));
-    Ok(parts.join("."))
+    parts.join(".")
 }
 
 /// Whether the next word begins the name of a parameter, whatever else it may mean: `SET role = a`.
@@ -80,7 +87,7 @@ fn set(parser: &mut Parser<'_>) -> Parsed<SessionCommand> {
         }
     }
 
-    let name = parameter(parser)?;
+    let name = parameter(&parser.qualified_name()?);
     if !parser.consume_token(&Token::Eq) {
         parser.need("to")?;
     }

@@ -2,7 +2,7 @@
 
 use super::Utility;
 use super::cast::{CastTypes, cast_types};
-use super::drop::{object_name, object_type};
+use super::drop::object_type;
 use super::function::{RoutineKind, function_name};
 use super::grant_target::large_object;
 use super::operator;
@@ -70,14 +70,17 @@ pub(super) fn read_named(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     parser.need("on")?;
 
     let object = if parser.take("column") {
-        Commented::Column(parser.qualified_name()?)
+        Commented::Column(parser.parse_object_name()?)
     } else if parser.take_any(&["role", "user"]) {
-        Commented::Role(parser.name()?)
+        Commented::Role(parser.parse_identifier()?)
     } else {
         let kind = if parser.take("domain") { ObjectType::Type } else { object_type(parser)? };
-        Commented::Object(kind, object_name(parser, kind)?)
+        Commented::Object(kind, parser.parse_object_name()?)
     };
-    Ok(Some(Utility::CommentOn { object, text: text(parser)? }))
+
+    parser.need("is")?;
+    let text = if parser.take("null") { None } else { Some(parser.parse_identifier()?.value) };
+    Ok(Some(Utility::CommentOn { object, text }))
 }
 
 fn commented(parser: &mut Parser<'_>) -> Parsed<Option<Commented>> {

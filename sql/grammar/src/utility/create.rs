@@ -21,7 +21,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         return Ok(None);
     }
     let or_replace = parser.take("or replace");
-    ignored::create_modifiers(parser);
+    ignored::create_modifiers(parser)?;
     let (temporary, unlogged) = (parser.take_temporary(), parser.take("unlogged"));
     let modifiers = Modifiers { or_replace, temporary, unlogged };
     if parser.is_any_ahead(0, &["view", "recursive", "materialized"]) {

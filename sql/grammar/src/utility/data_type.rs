@@ -1,7 +1,7 @@
 //! CREATE TYPE and ALTER TYPE.
 
 use super::domain::cascade;
-use super::pieces::{NOWHERE, add_once, possibly_empty_list, renaming};
+use super::pieces::{NOWHERE, possibly_empty_list, renaming};
 use super::{Utility, aggregate};
 use crate::ast::{AttributeDef, Ident, LabelPosition, NewLabel, RangeOption, TypeDefinition};
 use crate::parser::Parser;
@@ -20,16 +20,18 @@ pub enum TypeChange {
 }
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
-    let Some(name) = parser.clause("alter type", Words::qualified_name)? else { return Ok(None) };
+    let Some(name) = parser.clause("alter type", Parser::parse_object_name)? else {
+        return Ok(None);
+    };
     if parser.take("rename to") {
-        return Ok(Some(Utility::RenameType { name, to: parser.name()? }));
+        return Ok(Some(Utility::RenameType { name, to: parser.parse_identifier()? }));
     }
     if parser.take("add value") {
         return Ok(Some(Utility::AddLabel { name, label: new_label(parser)? }));
     }
-    if let Some(from) = parser.clause("rename value", Phrases::string)? {
+    if let Some(from) = parser.clause("rename value", enum_label)? {
         parser.need("to")?;
-        return Ok(Some(Utility::RenameLabel { name, from, to: parser.string()? }));
+        return Ok(Some(Utility::RenameLabel { name, from, to: enum_label(parser)? }));
     }
 
     let mut is_cascade = false;
@@ -43,12 +45,17 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     Ok(Some(Utility::AlterType { name, changes, cascade: is_cascade }))
 }
 
+/// A string, or a word as it is written.
+fn enum_label(parser: &mut Parser<'_>) -> Parsed<String> {
+    Ok(parser.parse_identifier()?.value)
+}
+
 /// `IF NOT EXISTS 'b' AFTER 'a'`
 fn new_label(parser: &mut Parser<'_>) -> Parsed<NewLabel> {
-    let (if_not_exists, label) = (parser.take("if not exists"), parser.string()?);
+    let (if_not_exists, label) = (parser.take("if not exists"), enum_label(parser)?);
     let position = match parser.take_one(&[("before", true), ("after", false)]) {
-        Some(true) => LabelPosition::Before(parser.string()?),
-        Some(false) => LabelPosition::After(parser.string()?),
+        Some(true) => LabelPosition::Before(enum_label(parser)?),
+        Some(false) => LabelPosition::After(enum_label(parser)?),
         None => LabelPosition::Last,
     };
     Ok(NewLabel { if_not_exists, label, position })
@@ -56,13 +63,13 @@ fn new_label(parser: &mut Parser<'_>) -> Parsed<NewLabel> {
 
 fn change(parser: &mut Parser<'_>) -> Parsed<TypeChange> {
     let change = if parser.take("add attribute") {
-        let name = parser.name()?;
+        let name = parser.parse_identifier()?;
         TypeChange::AddAttribute(changed_attribute(parser, name)?)
     } else if parser.take("drop attribute") {
         let if_exists = parser.take("if exists");
-        TypeChange::DropAttribute { name: parser.name()?, if_exists }
+        TypeChange::DropAttribute { name: parser.parse_identifier()?, if_exists }
     } else if parser.take("alter attribute") {
-        let name = parser.name()?;
+        let name = parser.parse_identifier()?;
 
         // `ALTER ATTRIBUTE a TYPE text` means the same.
         parser.take("set data");
@@ -73,7 +80,7 @@ fn change(parser: &mut Parser<'_>) -> Parsed<TypeChange> {
         TypeChange::RenameAttribute { from, to }
     } else {
         parser.need("set schema")?;
-        return parser.name().map(TypeChange::SetSchema);
+        return parser.parse_identifier().map(TypeChange::SetSchema);
     };
     Ok(change)
 }
@@ -92,13 +99,13 @@ fn attribute(parser: &mut Parser<'_>, name: Ident) -> Parsed<AttributeDef> {
     Ok(AttributeDef {
         name,
         data_type,
-        collation: parser.clause("collate", Words::qualified_name)?,
+        collation: parser.clause("collate", Parser::parse_object_name)?,
     })
 }
 
 /// Reads CREATE TYPE from behind TYPE on.
 pub(super) fn create(parser: &mut Parser<'_>) -> Parsed<Utility> {
-    let name = parser.qualified_name()?;
+    let name = parser.parse_object_name()?;
     if *parser.ahead(0) == Token::LParen {
         let options = parser.parenthesized_list(aggregate::option)?;
         return Ok(Utility::CreateBaseType { name, options });
@@ -107,17 +114,12 @@ pub(super) fn create(parser: &mut Parser<'_>) -> Parsed<Utility> {
     let definition = if !parser.take("as") {
         TypeDefinition::Shell
     } else if parser.take("enum") {
-        TypeDefinition::Enum(possibly_empty_list(parser, Phrases::string)?)
+        TypeDefinition::Enum(possibly_empty_list(parser, enum_label)?)
     } else if parser.take("range") {
-        let mut options = Vec::new();
-        parser.parenthesized_list(|parser| {
-            let (at, option) = (parser.index(), range_option(parser)?);
-            add_once(parser, &mut options, option, at)
-        })?;
-        TypeDefinition::Range(options)
+        TypeDefinition::Range(parser.parenthesized_list(range_option)?)
     } else {
         TypeDefinition::Composite(possibly_empty_list(parser, |parser| {
-            let name = parser.name()?;
+            let name = parser.parse_identifier()?;
             attribute(parser, name)
         })?)
     };

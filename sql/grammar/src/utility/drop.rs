@@ -1,8 +1,8 @@
 //! DROP of objects that a name identifies, and TRUNCATE.
 
 use super::domain::cascade;
-use super::{Utility, relation_name};
-use crate::ast::{DropObjects, ObjectName, ObjectType, Truncate};
+use super::{Utility, any_relation_name};
+use crate::ast::{DropObjects, ObjectType, Truncate};
 use crate::ignored;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -19,9 +19,10 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     let kind = object_type(parser)?;
     let concurrently = kind == ObjectType::Index && parser.take("concurrently");
     let if_exists = parser.take("if exists");
-    let names = parser.list(|parser| object_name(parser, kind))?;
+    let names = parser.list(Parser::parse_object_name)?;
     let cascade = cascade(parser);
     ignored::take(parser, &["PURGE"]);
+    ignored::clauses(parser, &["ON"])?;
     Ok(Some(Utility::Drop(DropObjects { kind, concurrently, if_exists, names, cascade })))
 }
 
@@ -42,30 +43,12 @@ pub(super) fn object_type(parser: &mut Parser<'_>) -> Parsed<ObjectType> {
     parser.need_one(&kinds.map(|kind| (kind.word(), kind)))
 }
 
-/// The name of an object of this kind.
-pub(super) fn object_name(parser: &mut Parser<'_>, kind: ObjectType) -> Parsed<ObjectName> {
-    match kind {
-        ObjectType::Schema | ObjectType::Database | ObjectType::Extension => {
-            parser.name().map(ObjectName::from)
-        }
-        // Types may be called like keywords that name no relation.
-        ObjectType::Type => {
-            let first = parser.label()?;
-            parser.rest_of_name(first)
-        }
-        _ => parser.qualified_name(),
-    }
-}
-
 fn truncate(parser: &mut Parser<'_>) -> Parsed<Truncate> {
     parser.take("table");
     let if_exists = parser.take("if exists");
-    let tables = parser.list(relation_name)?;
+    let tables = parser.list(any_relation_name)?;
     let restarts = parser.take_one(&[("restart identity", true), ("continue identity", false)]);
-    Ok(Truncate {
-        if_exists,
-        tables,
-        restart_identity: restarts == Some(true),
-        cascade: cascade(parser),
-    })
+    let cascade = cascade(parser);
+    ignored::clauses(parser, &["ON CLUSTER"])?;
+    Ok(Truncate { if_exists, tables, restart_identity: restarts == Some(true), cascade })
 }

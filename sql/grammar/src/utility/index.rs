@@ -1,7 +1,7 @@
 //! CREATE INDEX and ALTER INDEX.
 
 use super::Utility;
-use super::parameter::{parameters, reset_parameters, with_parameters};
+use super::parameter::{parameters, with_parameters};
 use super::pieces::relation_name;
 use crate::ast::{CreateIndex, Ident, IndexElement, StorageParameter};
 use crate::expr::{indexed, take_nulls_first};
@@ -69,7 +69,7 @@ fn setting(parser: &mut Parser<'_>) -> Parsed<IndexChange> {
     }
 
     if parser.take("reset") {
-        return reset_parameters(parser).map(IndexChange::Reset);
+        return parameters(parser).map(IndexChange::Reset);
     }
     parser.need("set")?;
     parameters(parser).map(IndexChange::Set)

@@ -55,7 +55,7 @@ pub use domain::{DomainChange, DomainCommand, DomainCondition, DomainPart};
 pub use extension::ExtensionChange;
 pub use index::IndexChange;
 pub(crate) use parameter::option_text;
-pub(crate) use pieces::{add_once, relation_name};
+pub(crate) use pieces::{add_once, any_relation_name, possibly_empty_list, relation_name};
 pub use preset::PresetOf;
 pub use reindex::{Reindex, ReindexOf};
 pub(crate) use sequence::integer;

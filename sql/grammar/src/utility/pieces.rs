@@ -32,11 +32,24 @@ pub(crate) fn relation_name(parser: &mut Parser<'_>) -> Parsed<RelationName> {
     Ok(RelationName { name, only })
 }
 
+/// The same, where the name may also be a reserved word.
+pub(crate) fn any_relation_name(parser: &mut Parser<'_>) -> Parsed<RelationName> {
+    match parser.maybe_parse(relation_name)? {
+        Some(found) => Ok(found),
+        None => Ok(RelationName { only: parser.take("only"), name: parser.parse_object_name()? }),
+    }
+}
+
+/// A name of which only the last part counts.
+pub(super) fn last_name(parser: &mut Parser<'_>) -> Parsed<Ident> {
+    Ok(parser.parse_object_name()?.last().clone())
+}
+
 /// `a TO b` behind RENAME.
 pub(super) fn renaming(parser: &mut Parser<'_>) -> Parsed<(Ident, Ident)> {
-    let from = parser.name()?;
+    let from = parser.parse_identifier()?;
     parser.need("to")?;
-    Ok((from, parser.name()?))
+    Ok((from, parser.parse_identifier()?))
 }
 
 /// Adds the option that begins at this token to those that may each be given once.
@@ -67,7 +80,7 @@ pub(super) fn condition_behind(parser: &mut Parser<'_>, words: &str) -> Parsed<O
 }
 
 /// Items between commas in parentheses, or `()`.
-pub(super) fn possibly_empty_list<'t, T>(
+pub(crate) fn possibly_empty_list<'t, T>(
     parser: &mut Parser<'t>,
     item: impl FnMut(&mut Parser<'t>) -> Parsed<T>,
 ) -> Parsed<Vec<T>> {

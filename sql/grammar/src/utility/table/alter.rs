@@ -11,9 +11,9 @@ use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::utility::domain::cascade;
 use crate::utility::parameter::{parameters, reset_parameters};
-use crate::utility::pieces::renaming;
+use crate::utility::pieces::{last_name, renaming};
 use crate::utility::role::role_name;
-use crate::utility::{Utility, relation_name};
+use crate::utility::{Utility, any_relation_name, relation_name};
 use crate::words::{Parsed, Words};
 
 pub(in crate::utility) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
@@ -24,9 +24,12 @@ pub(in crate::utility) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility
     ];
     let Some(kind) = parser.take_one(&kinds) else { return Ok(None) };
     let if_exists = parser.take("if exists");
-    let RelationName { name, only } = relation_name(parser)?;
+    let RelationName { name, only } = match kind {
+        ObjectType::Table => relation_name(parser)?,
+        _ => any_relation_name(parser)?,
+    };
 
-    if let Some(schema) = parser.clause("set schema", Words::name)? {
+    if let Some(schema) = parser.clause("set schema", Parser::parse_identifier)? {
         return Ok(Some(Utility::SetSchema { kind, name, if_exists, schema }));
     }
     let operations = parser.list(operation)?;
@@ -43,15 +46,17 @@ fn operation(parser: &mut Parser<'_>) -> Parsed<Op> {
         ("rename", rename),
         ("set", set),
         ("reset", |parser| reset_parameters(parser).map(Op::ResetOptions)),
-        ("validate constraint", |parser| parser.name().map(Op::ValidateConstraint)),
+        ("validate constraint", |parser| parser.parse_identifier().map(Op::ValidateConstraint)),
         ("owner to", |parser| role_name(parser).map(Op::OwnerTo)),
-        ("of", |parser| Ok(Op::RowType(Some(parser.qualified_name()?)))),
+        ("of", |parser| Ok(Op::RowType(Some(parser.parse_object_name()?)))),
         ("not of", |_| Ok(Op::RowType(None))),
-        ("inherit", |parser| parser.qualified_name().map(Op::Inherit)),
-        ("no inherit", |parser| parser.qualified_name().map(Op::NoInherit)),
+        ("inherit", |parser| parser.parse_object_name().map(Op::Inherit)),
+        ("no inherit", |parser| parser.parse_object_name().map(Op::NoInherit)),
         ("attach partition", attach),
         ("detach partition", detach),
-        ("cluster on", |parser| Ok(Op::Storage(StorageChange::Cluster(Some(parser.name()?))))),
+        ("cluster on", |parser| {
+            Ok(Op::Storage(StorageChange::Cluster(Some(parser.parse_identifier()?))))
+        }),
         ("replica identity", replica_identity),
         ("enable row level security", |_| Ok(Op::RowSecurity(true))),
         ("disable row level security", |_| Ok(Op::RowSecurity(false))),
@@ -70,14 +75,16 @@ fn add(parser: &mut Parser<'_>) -> Parsed<Op> {
     if let Some((constraint, not_valid)) = constraint::read(parser)? {
         return Ok(Op::AddConstraint { constraint, not_valid });
     }
+    let mut if_not_exists = parser.take("if not exists");
     parser.take("column");
-    let if_not_exists = parser.take("if not exists");
+    if_not_exists |= parser.take("if not exists");
     Ok(Op::AddColumn { column_def: column::definition(parser, true)?, if_not_exists })
 }
 
 fn drop(parser: &mut Parser<'_>) -> Parsed<Op> {
     let is_constraint = parser.take_one(&[("constraint", true), ("column", false)]) == Some(true);
-    let (if_exists, name, cascade) = (parser.take("if exists"), parser.name()?, cascade(parser));
+    let (if_exists, name, cascade) =
+        (parser.take("if exists"), parser.parse_identifier()?, cascade(parser));
     Ok(match is_constraint {
         true => Op::DropConstraint { name, if_exists, cascade },
         false => Op::DropColumn { column_name: name, if_exists, cascade },
@@ -85,14 +92,14 @@ fn drop(parser: &mut Parser<'_>) -> Parsed<Op> {
 }
 
 fn alter_constraint(parser: &mut Parser<'_>) -> Parsed<Op> {
-    let name = parser.name()?;
+    let name = parser.parse_identifier()?;
     let deferral = constraint::marks(parser, "FOREIGN KEY", &["DEFERRABLE"])?.deferral;
     Ok(Op::AlterConstraint { name, deferral })
 }
 
 fn rename(parser: &mut Parser<'_>) -> Parsed<Op> {
-    if parser.take("to") {
-        return parser.name().map(Op::Rename);
+    if parser.take_any(&["to", "as"]) {
+        return last_name(parser).map(Op::Rename);
     }
     if let Some((from, to)) = parser.clause("constraint", renaming)? {
         return Ok(Op::RenameConstraint { from, to });
@@ -108,6 +115,8 @@ fn set(parser: &mut Parser<'_>) -> Parsed<Op> {
         Ok(Op::Storage(StorageChange::Cluster(None)))
     } else if parser.take("without oids") {
         Ok(Op::Nothing("SET WITHOUT OIDS"))
+    } else if parser.is_ahead(0, "tblproperties") {
+        ignored::clauses(parser, &["TBLPROPERTIES"]).map(|()| Op::Nothing("SET"))
     } else if parser.take("tablespace") {
         ignored::tablespace(parser).map(|()| Op::Nothing("SET TABLESPACE"))
     } else if parser.take("access method") {
@@ -119,7 +128,7 @@ fn set(parser: &mut Parser<'_>) -> Parsed<Op> {
 
 fn attach(parser: &mut Parser<'_>) -> Parsed<Op> {
     Ok(Op::AttachPartition {
-        partition: parser.qualified_name()?,
+        partition: parser.parse_object_name()?,
         for_values: partition::bound(parser)?,
     })
 }
@@ -129,7 +138,10 @@ fn detach(parser: &mut Parser<'_>) -> Parsed<Op> {
         ("concurrently", DetachPartitionMode::Concurrently),
         ("finalize", DetachPartitionMode::Finalize),
     ];
-    Ok(Op::DetachPartition { partition: parser.qualified_name()?, mode: parser.take_one(&modes) })
+    Ok(Op::DetachPartition {
+        partition: parser.parse_object_name()?,
+        mode: parser.take_one(&modes),
+    })
 }
 
 fn replica_identity(parser: &mut Parser<'_>) -> Parsed<Op> {
@@ -141,14 +153,14 @@ fn replica_identity(parser: &mut Parser<'_>) -> Parsed<Op> {
         ReplicaIdentity::Nothing
     } else {
         parser.need("using index")?;
-        ReplicaIdentity::Index(parser.name()?)
+        ReplicaIdentity::Index(parser.parse_identifier()?)
     }))
 }
 
 /// `RULE name`, `TRIGGER {name | ALL | USER}`
 fn fire(parser: &mut Parser<'_>, firing: Firing) -> Parsed<Op> {
     if parser.take("rule") {
-        return Ok(Op::FireRule(firing, parser.name()?));
+        return Ok(Op::FireRule(firing, parser.parse_identifier()?));
     }
 
     parser.need("trigger")?;
@@ -157,7 +169,7 @@ fn fire(parser: &mut Parser<'_>, firing: Firing) -> Parsed<Op> {
     } else if parser.take("user") {
         TriggerChoice::User
     } else {
-        TriggerChoice::Named(parser.name()?)
+        TriggerChoice::Named(parser.parse_identifier()?)
     };
     Ok(Op::FireTrigger(firing, choice))
 }

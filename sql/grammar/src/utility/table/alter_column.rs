@@ -7,7 +7,7 @@ use crate::ast::{
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
-use crate::utility::parameter::{parameters, reset_parameters};
+use crate::utility::parameter::parameters;
 use crate::utility::sequence::{self, integer, restart};
 use crate::words::{Parsed, Words};
 use sqlparser::tokenizer::Token;
@@ -15,7 +15,7 @@ use sqlparser::tokenizer::Token;
 /// Reads from behind ALTER on.
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<AlterTableOperation> {
     parser.take("column");
-    let column_name = parser.name()?;
+    let column_name = parser.parse_identifier()?;
 
     Ok(if parser.take_any(&["type", "set data type"]) {
         AlterTableOperation::SetType(ColumnType {
@@ -59,7 +59,7 @@ fn storage(parser: &mut Parser<'_>, column: Ident) -> Parsed<Option<StorageChang
     } else if *parser.ahead(1) == Token::LParen && parser.take("set") {
         StorageChange::Options(column, parameters(parser)?)
     } else if parser.take("reset") {
-        StorageChange::ResetOptions(column, reset_parameters(parser)?)
+        StorageChange::ResetOptions(column, parameters(parser)?)
     } else {
         return Ok(None);
     }))

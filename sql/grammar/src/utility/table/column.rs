@@ -15,7 +15,7 @@ use sqlparser::tokenizer::Token;
 
 /// `a int NOT NULL DEFAULT 0`; without a type `a WITH OPTIONS NOT NULL`.
 pub(super) fn definition(parser: &mut Parser<'_>, has_type: bool) -> Parsed<ColumnDef> {
-    let name = parser.name()?;
+    let name = parser.parse_identifier()?;
     let data_type = has_type.then(|| parser.parse_data_type()).transpose()?;
     if !has_type {
         parser.take("with options");
@@ -36,7 +36,7 @@ pub(super) fn definition(parser: &mut Parser<'_>, has_type: bool) -> Parsed<Colu
 
 fn option(parser: &mut Parser<'_>, column: &Ident) -> Parsed<Option<ColumnOption>> {
     ignored::column_options(parser)?;
-    let name = parser.clause("constraint", Words::name)?;
+    let name = parser.clause("constraint", Parser::parse_identifier)?;
 
     Ok(Some(if parser.take("not null") {
         ColumnOption::NotNull
@@ -45,7 +45,7 @@ fn option(parser: &mut Parser<'_>, column: &Ident) -> Parsed<Option<ColumnOption
     } else if parser.take("default") {
         ColumnOption::Default(parser.parse_default_expr()?)
     } else if parser.take("collate") {
-        ColumnOption::Collation(parser.qualified_name()?)
+        ColumnOption::Collation(parser.parse_object_name()?)
     } else if parser.take("comment") {
         ColumnOption::Comment(parser.string()?)
     } else if parser.take("generated") {
@@ -123,7 +123,7 @@ pub(super) fn identity(parser: &mut Parser<'_>) -> Parsed<IdentityDef> {
             }
 
             // `pg_dump` writes SEQUENCE NAME, so that the sequence is called as before.
-            options.push(match parser.clause("sequence name", Words::qualified_name)? {
+            options.push(match parser.clause("sequence name", Parser::parse_object_name)? {
                 Some(name) => SequenceOption::Name(name),
                 None => sequence::option(parser)?,
             });

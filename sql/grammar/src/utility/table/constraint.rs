@@ -16,7 +16,7 @@ use sqlparser::tokenizer::Token;
 
 /// A constraint of a table, if one is next; true for NOT VALID.
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<(TableConstraint, bool)>> {
-    let name = parser.clause("constraint", Words::name)?;
+    let name = parser.clause("constraint", Parser::parse_identifier)?;
 
     // A column may be called `exclude`.
     let may_exclude =
@@ -24,7 +24,9 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<(TableConstraint, b
     let mut constraint = if parser.take("check") {
         let expr = parser.parenthesized(Parser::parse_expr)?;
         TableConstraint::Check(CheckConstraint { name, expr, no_inherit: false })
-    } else if let Some(columns) = parser.clause("foreign key", Words::name_list)? {
+    } else if let Some(columns) = parser
+        .clause("foreign key", |parser| parser.parenthesized_list(Parser::parse_identifier))?
+    {
         references(parser, name, columns)?
     } else if may_exclude && parser.take("exclude") {
         exclusion(parser, name)?
@@ -111,7 +113,12 @@ pub(super) fn key(
     let is_primary = parser.need_one(&[("primary key", true), ("unique", false)])?;
     let deferral = Deferral::default();
     if column.is_none() && parser.take("using index") {
-        let using = ConstraintUsingIndex { name, is_primary, index_name: parser.name()?, deferral };
+        let using = ConstraintUsingIndex {
+            name,
+            is_primary,
+            index_name: parser.parse_identifier()?,
+            deferral,
+        };
         return Ok(TableConstraint::UsingIndex(using));
     }
 
@@ -136,7 +143,7 @@ fn index_storage(parser: &mut Parser<'_>) -> Parsed<Vec<StorageParameter>> {
 fn exclusion(parser: &mut Parser<'_>, name: Option<Ident>) -> Parsed<TableConstraint> {
     Ok(TableConstraint::Exclude(ExcludeConstraint {
         name,
-        method: parser.clause("using", Words::name)?,
+        method: parser.clause("using", Parser::parse_identifier)?,
         elements: parser.parenthesized_list(|parser| {
             let element = index::element(parser)?;
             parser.need("with")?;
@@ -156,8 +163,8 @@ pub(super) fn references(
     columns: Vec<Ident>,
 ) -> Parsed<TableConstraint> {
     parser.need("references")?;
-    let foreign_table = parser.qualified_name()?;
-    let referred_columns = parser.optional_list(Words::name)?;
+    let foreign_table = parser.parse_object_name()?;
+    let referred_columns = parser.optional_list(Parser::parse_identifier)?;
 
     let (mut match_kind, mut on_update, mut on_delete) = (None, None, None);
     loop {
@@ -202,7 +209,7 @@ fn action(parser: &mut Parser<'_>, is_delete: bool) -> Parsed<(ReferentialAction
     }
 
     let action = parser.need_one(&[("set null", SetNull), ("set default", SetDefault)])?;
-    let columns = parser.optional_list(Words::name)?;
+    let columns = parser.optional_list(Parser::parse_identifier)?;
     if is_delete || columns.is_empty() {
         return Ok((action, columns));
     }

@@ -23,9 +23,18 @@ use sqlparser::tokenizer::Token;
 
 /// Reads from behind TABLE on.
 pub(super) fn create(parser: &mut Parser<'_>, modifiers: Modifiers) -> Parsed<Utility> {
+    let if_not_exists = parser.take("if not exists");
+
+    // A partition, and a table without a list of columns, may be called like a reserved word.
+    let behind = parser.end_of_name(0);
+    let name = match parser.is_end_ahead(behind) || parser.is_ahead(behind, "partition") {
+        true => parser.parse_object_name()?,
+        false => parser.qualified_name()?,
+    };
+    ignored::table_clauses(parser)?;
     let table = NewTable {
-        if_not_exists: parser.take("if not exists"),
-        name: parser.qualified_name()?,
+        if_not_exists,
+        name,
         temporary: modifiers.temporary,
         unlogged: modifiers.unlogged,
         options: Vec::new(),
@@ -72,10 +81,10 @@ fn defined(parser: &mut Parser<'_>, table: NewTable) -> Parsed<CreateTable> {
 
     if create.row_type.is_some() {
         parser.optional_list(|parser| element(parser, &mut create, false))?;
-    } else if let Some(parent) = parser.clause("partition of", Words::qualified_name)? {
+    } else if let Some(parent) = parser.clause("partition of", Parser::parse_object_name)? {
         parser.optional_list(|parser| element(parser, &mut create, false))?;
         create.partition_of = Some((parent, partition::bound(parser)?));
-    } else if !ignored::source(parser)? {
+    } else if !ignored::source(parser)? && !parser.is_end_ahead(0) {
         possibly_empty_list(parser, |parser| element(parser, &mut create, true))?;
         if parser.take("inherits") {
             create.inherits = parser.parenthesized_list(Words::qualified_name)?;
@@ -96,6 +105,11 @@ fn element(parser: &mut Parser<'_>, create: &mut CreateTable, has_types: bool) -
         // The table is empty: every row satisfies a constraint that is NOT VALID.
         create.constraints.push(constraint);
     } else {
+        // Unlike in ALTER TABLE, a reserved word is no name.
+        let start = parser.index();
+        parser.name()?;
+        parser.rewind(start);
+
         let column = column::definition(parser, has_types)?;
         if column.options.iter().any(needs_parentheses) {
             return parser.unexpected();
