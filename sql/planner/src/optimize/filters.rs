@@ -17,7 +17,7 @@
 //! large; for a LIMIT, which would let other rows pass; and for EXCEPT: values that are equal there may differ for the
 //! condition (`1.0` and `1.00` as text).
 
-use super::leakproof::is_leakproof_for;
+use super::leakproof::{is_leakproof, is_leakproof_for};
 use super::ors::restriction;
 use super::reduce_outer_joins::{reduce_outer_joins, reduced_kind};
 use plan::expr::parts::{replace, stays_small};
@@ -95,7 +95,11 @@ fn push_aggregate(mut aggregation: Aggregation, predicates: Vec<Expr>) -> Logica
 /// The plan needs the barrier no more: what may not pass it stands above now.
 fn push_barrier(mut input: LogicalPlan, predicates: Vec<Expr>) -> LogicalPlan {
     let hidden = input.column_set();
-    let passes = |part: &Expr| is_leakproof_for(part, &hidden);
+    let takes_values = !predicates.iter().all(is_leakproof) && is_checked_by_scans(&input);
+    let passes = |part: &Expr| match takes_values {
+        true => is_leakproof_for(part, &hidden),
+        false => is_leakproof(part),
+    };
     let (mut down, up) = split(predicates, passes);
     down.extend(up.iter().filter_map(|part| restriction(part, &passes)));
 
@@ -112,6 +116,29 @@ fn push_barrier(mut input: LogicalPlan, predicates: Vec<Expr>) -> LogicalPlan {
         }
     });
     rel.filter(Expr::and(up))
+}
+
+/// True if scans alone hide the rows behind a barrier, and so can check later conditions last. Below a join,
+/// `secret = 7 AND a = 1 / $1` would tell by its error that there is such a row.
+fn is_checked_by_scans(input: &LogicalPlan) -> bool {
+    let mut is_plain = true;
+    input.visit(&mut |rel| {
+        is_plain &= match rel {
+            LogicalPlan::Get(_) | LogicalPlan::Project { .. } | LogicalPlan::Extend { .. } => true,
+            LogicalPlan::Filter { predicate, .. } => !predicate.has_volatile(),
+            LogicalPlan::SetOp(op) => op.is_union_all(),
+            _ => false,
+        };
+    });
+
+    if is_plain {
+        push(input.clone(), Vec::new()).visit(&mut |rel| {
+            if let LogicalPlan::Filter { input, .. } = rel {
+                is_plain &= matches!(**input, LogicalPlan::Get(_));
+            }
+        });
+    }
+    is_plain
 }
 
 fn each_filter(rel: &mut LogicalPlan, change: &dyn Fn(&mut LogicalPlan, &mut Expr)) {
