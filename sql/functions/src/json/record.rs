@@ -95,6 +95,9 @@ fn populate_record(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum
 /// Whether `jsonb_populate_record` would succeed.
 fn is_valid_record(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     check_row_type(args, context, "jsonb_populate_record")?;
+    if matches!(args, [Datum::Null, Datum::Null]) {
+        return Ok(Datum::Null);
+    }
     Ok(Datum::Bool(crate::input::soft_error(populate_record(args, context))?.is_none()))
 }
 
