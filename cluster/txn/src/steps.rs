@@ -2,7 +2,6 @@
 
 use crate::client::TxnClient;
 use crate::moves::MOVE_WAIT;
-use base::KvResult;
 use base::api::admin::{ChangeReplicasRequest, TransferLeaderRequest};
 use base::api::admin::{MergeRequest, MergeStep};
 use base::api::stats::SplitBy;
@@ -11,15 +10,17 @@ use base::api::{RangeOp, RangeRequest};
 use base::codec::Needs;
 use base::codec::Since;
 use base::placement::{Action, Step};
-use base::{NodeId, RangeId};
+use base::{KvError, KvResult, NodeId, RangeId};
 
 impl TxnClient {
     /// Takes a step. False if there was nothing to do.
     ///
-    /// It is asked once, of the leader and under the epoch with which it was planned. A repetition could
-    /// meet other voters than the plan has seen.
+    /// It is asked under the epoch with which it was planned. Under a later one it could meet other voters than the plan
+    /// has seen.
     pub async fn carry_out(&self, step: Step) -> KvResult<bool> {
-        let Step { range, epoch, leader, action } = step;
+        let Step { range, epoch, mut leader, action } = step;
+        let removes_leader =
+            matches!(&action, Action::Change { remove, .. } if remove.contains(&leader));
         let (body, wait) = match action {
             Action::Change { add, remove } => {
                 (RangeOp::ChangeReplicas(ChangeReplicasRequest { add, remove }), MOVE_WAIT)
@@ -50,7 +51,15 @@ impl TxnClient {
 
         let request =
             RangeRequest { range, epoch, txn: None, timeout_ms: wait.as_millis() as u64, body };
-        let response = self.core.env.transport.send_range(leader, request).await?;
+        let transport = &self.core.env.transport;
+        let response = match transport.send_range(leader, request.clone()).await {
+            // It has handed over first. If the step ended here, a later round could move the leader back.
+            Err(KvError::NotLeader { leader: Some(successor), .. }) if removes_leader => {
+                leader = successor.node;
+                transport.send_range(leader, request).await?
+            }
+            answer => answer?,
+        };
         self.note_change(&response, leader).await;
         Ok(true)
     }

@@ -3,8 +3,9 @@
 use super::script::{PROXY, Script, Verdict, get, key, lock, require};
 use crate::trap::{Moment, Step};
 use crate::workload::number;
-use base::KvResult;
 use base::api::lock::LockStrength;
+use base::placement::{self, Action};
+use base::{KvResult, NodeId};
 use futures::future::{Either, join, select, try_join_all};
 use std::pin::pin;
 
@@ -27,6 +28,16 @@ pub(super) async fn commit_across_a_transfer(script: Script) -> Verdict {
 pub(super) async fn commit_across_a_merge(script: Script) -> Verdict {
     script.split(2).await;
     commit_across(&script, async { script.merge(2).await.expect("a merge") }).await
+}
+
+pub(super) async fn step_that_removes_the_leader(script: Script) -> Verdict {
+    let (before, leader) = (script.range_of(1).await, NodeId(1));
+    let action = Action::Change { add: vec![NodeId(PROXY)], remove: vec![leader] };
+    let step = placement::Step { range: before.range, epoch: before.epoch, leader, action };
+    let outcome = script.client(PROXY).carry_out(step).await;
+
+    let is_gone = script.range_of(1).await.voters().all(|voter| voter != leader);
+    require(outcome == Ok(true) && is_gone, format!("the step has ended with {outcome:?}"))
 }
 
 /// Row 1 is a parent, and row 3 its child.

@@ -138,6 +138,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         nodes::election_after_a_missed_split => None,
         leases::read_at_a_deposed_leader => Some(Bug::LeaderLeaseIgnored),
         leaders::commit_across_a_transfer => Some(Bug::NewLeaderForgetsReads),
+        leaders::step_that_removes_the_leader => None,
         leaders::commit_across_a_merge => Some(Bug::MergeForgetsReads),
         leaders::transfer_after_a_failed_one => Some(Bug::StaleLocksInherited),
         leaders::merge_with_a_lagging_replica => Some(Bug::MergeDoesNotWait),
