@@ -169,11 +169,16 @@ impl Binder<'_> {
             return Ok(());
         }
         let mut computed = std::mem::take(&mut self.computed);
+        let mut quals = std::mem::take(&mut self.accesses.get_mut().security_quals);
         let mut assigner = Assigner::new(self, false);
         assigner.rel(rel)?;
 
         // Indexed expressions are compared with those of the statement.
         computed.iter_mut().try_for_each(|(expr, _)| assigner.expr(expr).map(|_| ()))?;
+
+        // The conditions of policies are not in the plan yet.
+        quals.iter_mut().try_for_each(|qual| assigner.expr(&mut qual.condition).map(|_| ()))?;
+        self.accesses.get_mut().security_quals = quals;
         self.computed = computed;
         Ok(())
     }
