@@ -5,6 +5,7 @@ use crate::own::{self, role_name};
 use crate::source::{Items, ScanRequest, source};
 use base::BoxFuture;
 use catalog::Sequence;
+use catalog::acl::right;
 use sql::deparse::sql_names::schema_name;
 use sql::resolve::statement_context::StatementContext;
 use sql::routine::functions::sequence::state;
@@ -43,8 +44,11 @@ fn counted<'a>(
     Box::pin(async move {
         let mut out = Vec::new();
         for sequence in objects.into_iter().filter_map(own::as_sequence) {
+            let is_read =
+                reads_last && view.need_of(sequence.oid, right::USAGE | right::SELECT).is_ok();
+
             // Each counter is a request to its range.
-            let counter = if reads_last { state(view, &sequence).await? } else { Vec::new() };
+            let counter = if is_read { state(view, &sequence).await? } else { Vec::new() };
             let last = match counter.concat().as_slice() {
                 // There is no last value before the first `nextval`.
                 [Datum::Int8(last), _, Datum::Bool(true)] => Some(*last),
