@@ -3,6 +3,7 @@
 //! No answer rests on a protection. A range refuses what lies below its safe point, whoever has asked to keep it.
 
 use super::MetaService;
+use crate::state::decimal;
 use base::meta_api::{GC_PROTECTION_MS, GC_RETENTION_MS, PROTECTED};
 use base::zoo::Bug;
 use base::{MonoTime, NodeId, Timestamp};
@@ -45,7 +46,7 @@ impl MetaService {
         self.view.read(|state| {
             let later = state.settings.range(PROTECTED.to_owned()..);
             let protected = later.take_while(|(name, _)| name.starts_with(PROTECTED));
-            let protected = protected.filter_map(|(_, value)| parse(value)).map(Timestamp);
+            let protected = protected.filter_map(|(_, value)| decimal(value)).map(Timestamp);
             protected.filter(|ts| *ts >= oldest).min().unwrap_or(Timestamp::MAX)
         })
     }
@@ -55,10 +56,6 @@ impl MetaService {
     }
 
     fn millis(&self, setting: &str) -> Option<u64> {
-        parse(&self.setting(setting)?)
+        decimal(&self.setting(setting)?)
     }
-}
-
-fn parse(digits: &[u8]) -> Option<u64> {
-    str::from_utf8(digits).ok()?.parse().ok()
 }

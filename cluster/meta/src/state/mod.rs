@@ -9,10 +9,11 @@ mod removal;
 
 use crate::command::{Applied, Command};
 use crate::range_map::RangeMap;
+use crate::roster;
 use crate::state::pairs::{Change, id_key, lease_epoch_pair, node_key, put, tag, tagged};
 use base::codec::Blob;
-use base::meta_api::{CATALOG_VERSION, IdKind, LeaseEpoch};
-use base::{ClusterId, NodeDescriptor, NodeId, RemovedNode, Timestamp, layout};
+use base::meta_api::{CATALOG_VERSION, IdKind, LeaseEpoch, PROTECTED};
+use base::{ClusterId, NodeDescriptor, NodeId, RemovedNode, Timestamp, Version, layout};
 use std::collections::BTreeMap;
 
 /// Longest name and value of a setting.
@@ -158,6 +159,9 @@ impl MetaState {
         if name == CATALOG_VERSION && version(value.as_ref()) < self.catalog_version() {
             return (Applied::Done, Vec::new());
         }
+        if value.as_ref().is_some_and(|value| self.lowers_protection(&name, value)) {
+            return (Applied::Done, Vec::new());
+        }
 
         let key = tagged(tag::SETTING, name.as_bytes());
         let change = match value {
@@ -174,6 +178,14 @@ impl MetaState {
         (Applied::Done, vec![change])
     }
 
+    /// True for a late request of a job's earlier run. Below the safe point, the protection would count as lost.
+    fn lowers_protection(&self, name: &str, value: &Blob) -> bool {
+        name.starts_with(PROTECTED)
+            && self.settings.get(name).is_some_and(|old| decimal(value) < decimal(old))
+            // Replicas with an earlier program apply it.
+            && roster::active_version(&self.settings) >= Version::INTEGRITY
+    }
+
     /// The epoch of a node's lease.
     pub(crate) fn lease_epoch(&self, node: NodeId) -> LeaseEpoch {
         self.lease_epochs.get(&node).copied().unwrap_or_default()
@@ -183,6 +195,11 @@ impl MetaState {
     pub(crate) fn catalog_version(&self) -> u64 {
         version(self.settings.get(CATALOG_VERSION))
     }
+}
+
+/// The value of a numeric setting.
+pub(crate) fn decimal(digits: &[u8]) -> Option<u64> {
+    str::from_utf8(digits).ok()?.parse().ok()
 }
 
 /// Decodes the catalog version; a missing or malformed value counts as 0.
