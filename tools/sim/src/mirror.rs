@@ -14,6 +14,7 @@ use catalog::wire::Wire;
 use jobs::{Claim, Job, JobError, JobResult, Order, Runner, Worker, protection, rows};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use txn::{Isolation, TxnClient, TxnScan};
 
@@ -158,6 +159,8 @@ pub(crate) async fn insist(clients: &Clients, id: Option<u64>, order: Order) {
 
 /// Pauses the job now and then, often for longer than history is kept.
 pub(crate) async fn disturb(clients: Clients, id: u64, end: u64) {
+    // The final checks pause the job too, so they wait for this.
+    clients.running.fetch_add(1, Ordering::Relaxed);
     let world = clients.world().clone();
     while world.now() < end {
         world.sleep(world.between(Duration::ZERO, Duration::from_secs(6))).await;
@@ -167,13 +170,11 @@ pub(crate) async fn disturb(clients: Clients, id: u64, end: u64) {
         }
 
         let resumed = give(&clients, id, Order::Resume).await;
-        // After the storm the final check resumes it, too.
-        if paused.zip(resumed).is_some_and(|(paused, resumed)| paused != resumed)
-            && world.now() < end
-        {
+        if paused.zip(resumed).is_some_and(|(paused, resumed)| paused != resumed) {
             clients.violation("a paused job has committed".into());
         }
     }
+    clients.running.fetch_sub(1, Ordering::Relaxed);
 }
 
 /// No client works any more. A commit that was under way may still come, so a difference has to last.
