@@ -141,11 +141,13 @@ impl Roster {
         minimums.fold(self.active.max(self.asked), Ord::max)
     }
 
-    /// False while the version rises, or may be about to: the founder of a new cluster may be among
-    /// the nodes that have said nothing yet.
+    /// False while the version rises, or may be about to: the founder of a new cluster, node 1, may not
+    /// have registered or said anything yet.
     pub fn is_settled(&self) -> bool {
-        let is_complete = || self.counted().all(|member| member.standing.is_some());
-        self.target() == self.active && (self.active > Version::FIRST || is_complete())
+        let is_founder = |member: &Member| member.status.descriptor.node == NodeId(1);
+        let is_complete = self.members.iter().any(is_founder)
+            && self.counted().all(|member| member.standing.is_some());
+        self.target() == self.active && (self.active > Version::FIRST || is_complete)
     }
 
     /// The highest version below which no node can go back.
