@@ -3,7 +3,8 @@
 //! Expected results are recorded from PostgreSQL 15, never typed:
 //! `UPDATE=1 cargo test --release -p sharddb-server --test cluster -- slt::record` starts one, runs the
 //! files there and rewrites their results. Each file gets a database of its own.
-//! Those in the folder `newer` are recorded from PostgreSQL 18, whose programs `PG18_BIN` names.
+//! Those in the folders `newer` and `v18` are recorded from PostgreSQL 18, whose programs `PG18_BIN` names. Those in `v18`
+//! run with `sharddb.postgres_version = 18`.
 
 mod copies;
 mod crossed;
@@ -178,10 +179,18 @@ async fn open(url: String) -> Result<Connection, SqlFailure> {
     Ok(Connection(client))
 }
 
+fn is_in(folder: &str, file: &Path) -> bool {
+    file.parent().is_some_and(|own| own.ends_with(folder))
+}
+
 /// A fresh database for one file; returns its URL.
-async fn fresh_database(url: &str, name: &str) -> String {
-    let admin = open(url.to_owned()).await.expect("connects").0;
-    for sql in [format!("DROP DATABASE IF EXISTS {name}"), format!("CREATE DATABASE {name}")] {
+async fn fresh_database(url: &str, file: &Path) -> String {
+    let (admin, name) =
+        (open(url.to_owned()).await.expect("connects").0, format!("slt_{}", stem(file)));
+    let made = [format!("DROP DATABASE IF EXISTS {name}"), format!("CREATE DATABASE {name}")];
+    let version = is_in("v18", file)
+        .then(|| format!("ALTER DATABASE {name} SET sharddb.postgres_version = 18"));
+    for sql in made.into_iter().chain(version) {
         admin.simple_query(&sql).await.unwrap_or_else(|e| panic!("{sql}: {e:?}"));
     }
     let (server, _) = url.rsplit_once('/').expect("URL with a database");
@@ -192,7 +201,7 @@ async fn run_all(url: &str, files: Vec<PathBuf>) {
     let mut failures = Vec::new();
     for file in files {
         let stem = stem(&file);
-        let url = fresh_database(url, &format!("slt_{stem}")).await;
+        let url = fresh_database(url, &file).await;
         let mut runner = Runner::new(|| open(url.clone()));
         // `onlyif sharddb`: what PostgreSQL lacks, such as splitting a table.
         runner.add_label("sharddb");
@@ -253,7 +262,7 @@ async fn record() {
     let newer = Postgres::start_18();
     for file in files() {
         let stem = stem(&file);
-        let is_newer = file.parent().is_some_and(|folder| folder.ends_with("newer"));
+        let is_newer = is_in("newer", &file) || is_in("v18", &file);
         let Some(postgres) = (if is_newer { newer.as_ref() } else { Some(&postgres) }) else {
             assert!(std::env::var_os("FILES").is_none(), "recording {stem} needs PG18_BIN");
             continue;
@@ -261,7 +270,7 @@ async fn record() {
 
         // Recording keeps an expectation that matches, and a bare one always does.
         records(&file);
-        let url = fresh_database(&postgres.url(), &format!("slt_{stem}")).await;
+        let url = fresh_database(&postgres.url(), &file).await;
         let mut runner = Runner::new(|| open(url.clone()));
         runner
             .update_test_file(

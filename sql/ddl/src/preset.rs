@@ -43,7 +43,7 @@ impl Ddl<'_> {
                 ..DbRoleSetting::default()
             },
         };
-        self.change_settings(&mut preset.settings, change, database != 0)?;
+        self.change_settings(&mut preset.settings, change, Some(database))?;
 
         // A list without settings is not kept.
         match old {
@@ -58,12 +58,12 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// SET and RESET in a list of settings that are kept: those of a function, a database, a role.
+    /// SET and RESET in a list of settings that are kept: those of a function (`None`), of a database, or of all (0).
     pub(super) fn change_settings(
         &mut self,
         settings: &mut Vec<Setting>,
         change: &FunctionOption,
-        is_of_database: bool,
+        database: Option<Oid>,
     ) -> SqlResult<()> {
         let (name, value) = match change {
             // RESET ALL.
@@ -88,8 +88,13 @@ impl Ddl<'_> {
 
         // The value is checked as SET does it, and the session stays as it is.
         check_may_set(&name, self.view().is_superuser)?;
-        let mut trial = self.shared.guc.lock().clone();
-        trial.set(&name, Some(&value), false)?;
+        if database.is_some() && name.eq_ignore_ascii_case(types::PostgresVersion::PARAMETER) {
+            guc::check(&name, &value)?;
+        } else {
+            let mut trial = self.shared.guc.lock().clone();
+            trial.set(&name, Some(&value), false)?;
+        }
+        let is_of_database = database.is_some_and(|oid| oid != 0);
         if !is_of_database || !name.eq_ignore_ascii_case(DbRoleSetting::LEADER_ZONE) {
             sql::state::identity::warn_if_ignored(self.shared, &name, Some(&value));
         }

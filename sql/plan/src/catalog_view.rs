@@ -70,6 +70,10 @@ pub trait CatalogView: Send + Sync {
     fn has_revised_stems(&self) -> bool {
         false
     }
+    /// The version of PostgreSQL that the session answers as.
+    fn postgres_version(&self) -> types::PostgresVersion {
+        types::PostgresVersion::default()
+    }
     /// Fails while nodes of the last release may be in the cluster, which lack a feature.
     fn require_upgrade(&self, _feature: &str) -> SqlResult<()> {
         Ok(())

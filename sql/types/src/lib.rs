@@ -86,7 +86,8 @@ pub use registry::{
     without_drafts,
 };
 pub use settings::{
-    ByteaOutput, DateOrder, DateStyle, IntervalStyle, Names, ObjectNames, Settings, TimeZone,
+    ByteaOutput, DateOrder, DateStyle, IntervalStyle, Names, ObjectNames, PostgresVersion,
+    Settings, TimeZone,
 };
 pub use snapshot::Snapshot;
 pub use sql_type::SqlType;

@@ -88,7 +88,7 @@ fn run_all(mode: Mode, files: Vec<PathBuf>) {
 #[tokio::main(flavor = "current_thread")]
 async fn passes(mode: Mode, file: &Path) -> bool {
     let (cluster, database) = (start(mode).await, format!("slt_{}", stem(file)));
-    let url = fresh_database(&cluster.url(mode.nodes - 1), &database).await;
+    let url = fresh_database(&cluster.url(mode.nodes - 1), file).await;
     let report = |failures: Vec<String>| {
         failures.iter().for_each(|failure| println!("{}: {failure}", stem(file)));
         failures.is_empty()

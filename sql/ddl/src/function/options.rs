@@ -42,7 +42,7 @@ impl Ddl<'_> {
             FunctionOption::Rows(rows) => function.rows = Some(expected_rows(function, rows)?),
             // A function runs with these parameters, and its caller keeps its own.
             FunctionOption::Set(..) | FunctionOption::SetCurrent(_) | FunctionOption::Reset(_) => {
-                self.change_settings(&mut function.settings, option, false)?;
+                self.change_settings(&mut function.settings, option, None)?;
             }
             FunctionOption::Support(name) => {
                 self.function_of(name, &[oid::INTERNAL])?;

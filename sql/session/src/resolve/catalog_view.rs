@@ -73,6 +73,10 @@ impl CatalogView for StatementContext {
         types::ObjectNames::has_revised_stems(self)
     }
 
+    fn postgres_version(&self) -> types::PostgresVersion {
+        self.version
+    }
+
     fn require_upgrade(&self, feature: &str) -> SqlResult<()> {
         if self.shared.engine.client().active_version() >= base::Version::INTEGRITY {
             return Ok(());

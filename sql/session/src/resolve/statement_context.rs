@@ -14,11 +14,14 @@ use base::zoo::Bug;
 use catalog::acl::right;
 use catalog::{CatalogSnapshot, Oid, PG_CATALOG, PendingStatistics, Statistics};
 use std::sync::{Arc, OnceLock};
+use types::PostgresVersion;
 
 /// What binder and executor see of the catalog and of the session.
 pub struct StatementContext {
     pub shared: Arc<SessionState>,
     pub catalog: Arc<CatalogSnapshot>,
+    /// The version of PostgreSQL that the session answers as.
+    pub version: PostgresVersion,
     /// Schemas to look into, in order; `pg_catalog` is among them.
     pub path: Vec<Oid>,
     /// The same by name, as `search_path` says it.
@@ -95,6 +98,7 @@ impl StatementContext {
         let is_superuser = is_superuser_role(&catalog, role);
         let acting = OnceLock::new();
         let mut view = StatementContext {
+            version: shared.postgres_version(),
             shared,
             catalog,
             path,
@@ -153,6 +157,7 @@ impl StatementContext {
         StatementContext {
             shared: self.shared.clone(),
             catalog: self.catalog.clone(),
+            version: self.version,
             path: self.path.clone(),
             path_names: self.path_names.clone(),
             transition: self.transition.clone(),

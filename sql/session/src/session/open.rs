@@ -7,7 +7,7 @@ use crate::monitor::counters::Counter;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::cancel::CancelToken;
 use crate::state::engine::Engine;
-use crate::state::guc::Guc;
+use crate::state::guc::{Guc, INHERITED};
 use crate::state::session_state::{SessionState, oldest_superuser};
 use crate::transaction::State;
 use base::BoxFuture;
@@ -28,7 +28,7 @@ impl Engine {
     }
 
     /// Starts a session for the server's own work. It needs no login: it is that of the oldest superuser, whatever the
-    /// role or the database allow, and of their settings it has only the search path, on which functions may rely.
+    /// role or the database allow, and of their settings it has only the [`INHERITED`] ones.
     pub fn connect_internally(self: &Arc<Engine>, database: &str) -> SqlResult<Session> {
         self.connect_with(self.catalog().current(), database)
     }
@@ -49,9 +49,25 @@ impl Engine {
 
         let usual = login::parameters(&catalog, role, database.oid, &params)?;
         let mut guc = Guc::new(role.oid, &role.name, true);
-        guc.set_initial("search_path", usual.get("search_path").unwrap_or_default())?;
+        for name in INHERITED {
+            guc.set_initial(name, usual.get(name).unwrap_or_default())?;
+        }
         Session::start(self.clone(), &catalog, (role, database), params, guc)
     }
+}
+
+/// Nodes of the last release answer only as PostgreSQL 15. That release stored any value of the setting, so it must not keep
+/// a session out: the answer is a warning.
+fn hold_version_back(engine: &Engine, guc: &mut Guc) -> SqlResult<Option<SqlError>> {
+    if !guc.postgres_version().is_18()
+        || engine.client().active_version() >= base::Version::INTEGRITY
+    {
+        return Ok(None);
+    }
+    guc.set_initial(types::PostgresVersion::PARAMETER, "15")?;
+    guc.take_reports();
+    let message = "the server answers as PostgreSQL 15 until the cluster's upgrade is complete";
+    Ok(Some(crate::transaction::misplaced::warning(sqlstate::WARNING, message)))
 }
 
 fn no_database(name: &str) -> SqlError {
@@ -88,8 +104,9 @@ impl Session {
         catalog: &Arc<CatalogSnapshot>,
         (role, database): (&Role, &Database),
         params: ConnectParams,
-        guc: Guc,
+        mut guc: Guc,
     ) -> SqlResult<Session> {
+        let held_back = hold_version_back(&engine, &mut guc)?;
         let cancel = Arc::new(CancelToken::default());
         let info = engine.register(&params, role.oid, database.oid, cancel);
         info.activity.lock().application_name = guc.get("application_name").unwrap_or("").into();
@@ -101,7 +118,7 @@ impl Session {
         });
 
         let warnings = shared.guc.lock().warnings();
-        warnings.into_iter().for_each(|warning| shared.notice(warning));
+        warnings.into_iter().chain(held_back).for_each(|warning| shared.notice(warning));
         shared.count_in_database(Counter::Sessions);
         Ok(Session::of(shared, catalog))
     }

@@ -3,7 +3,7 @@
 
 use super::cancel::{CancelToken, out_of_memory};
 use super::engine::Engine;
-use super::guc::{ExtraChecks, Guc, Identity};
+use super::guc::{ExtraChecks, Guc, INHERITED, Identity};
 use super::listed_cursors::ListedCursors;
 use super::listed_session::SessionInfo;
 use super::notify::{Inbox, Pending};
@@ -302,7 +302,7 @@ impl SessionState {
         let role = oldest_superuser(catalog)?;
         let mut guc = Guc::new(role.oid, &role.name, true);
         let settings = catalog.db_role_settings(settings_of).flat_map(|own| &own.settings);
-        for setting in settings.filter(|own| own.name == "search_path") {
+        for setting in settings.filter(|own| INHERITED.contains(&own.name.as_str())) {
             guc.set_initial(&setting.name, &setting.value)?;
         }
 
@@ -342,6 +342,11 @@ impl SessionState {
             reads_former_labels: known.reads_former_labels,
             ..now.clone()
         })
+    }
+
+    /// The version of PostgreSQL that it answers as.
+    pub fn postgres_version(&self) -> types::PostgresVersion {
+        self.guc.lock().postgres_version()
     }
 
     /// Who the session is, and as whom it acts.

@@ -1,8 +1,10 @@
 //! The settings of a session that change how values are read and shown.
 
 mod time_zone;
+mod version;
 
 pub use time_zone::TimeZone;
+pub use version::PostgresVersion;
 
 use crate::locale::FormatLocale;
 use crate::oid::Oid;
@@ -40,6 +42,8 @@ pub struct Settings {
     pub lc_monetary: FormatLocale,
     pub lc_numeric: FormatLocale,
     pub lc_time: FormatLocale,
+    /// The session's. Shards and stored texts have the default, so no immutable function may take its result from it.
+    pub version: PostgresVersion,
 }
 
 /// Names of the objects of a catalog.
@@ -120,6 +124,7 @@ impl Default for Settings {
             lc_monetary: FormatLocale::default(),
             lc_numeric: FormatLocale::default(),
             lc_time: FormatLocale::default(),
+            version: PostgresVersion::default(),
         }
     }
 }

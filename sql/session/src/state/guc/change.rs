@@ -52,6 +52,16 @@ pub(super) fn checked(key: &str, name: &str, value: &str) -> SqlResult<String> {
     }
 }
 
+/// Fails for a parameter that only the start of a session can set.
+pub(super) fn check_not_fixed(key: &str) -> SqlResult<()> {
+    if parameter(key).is_none_or(|found| found.context != Context::Backend) {
+        return Ok(());
+    }
+    let message = format!("parameter \"{key}\" cannot be set after connection start");
+    Err(SqlError::new(sqlstate::CANT_CHANGE_RUNTIME_PARAM, message)
+        .with_hint("Use ALTER DATABASE ... SET, and connect again."))
+}
+
 pub(super) fn changeable(key: &str, name: &str) -> SqlResult<()> {
     let Some(parameter) = parameter(key) else {
         // Names with a dot belong to applications.
@@ -72,7 +82,7 @@ pub(super) fn changeable(key: &str, name: &str) -> SqlResult<()> {
     };
     match parameter.context {
         // For SET, `set_parameter` has checked the role.
-        Context::User | Context::Superuser => Ok(()),
+        Context::User | Context::Superuser | Context::Backend => Ok(()),
         Context::Internal => refuse(""),
         Context::Postmaster => refuse(" without restarting the server"),
         Context::Sighup => refuse(" now"),

@@ -11,7 +11,7 @@ use std::hash::{Hash, Hasher};
 use std::time::Duration;
 use txn::Isolation;
 use types::locale::FormatLocale;
-use types::{ByteaOutput, DateOrder, DateStyle, Settings, TimeZone};
+use types::{ByteaOutput, DateOrder, DateStyle, PostgresVersion, Settings, TimeZone};
 
 /// Parsed values of the parameters that the session acts on.
 #[derive(Clone, Debug)]
@@ -217,6 +217,7 @@ fn type_settings(guc: &Guc) -> Settings {
         lc_monetary: FormatLocale::named(text("lc_monetary")).unwrap_or_default(),
         lc_numeric: FormatLocale::named(text("lc_numeric")).unwrap_or_default(),
         lc_time: FormatLocale::named(text("lc_time")).unwrap_or_default(),
+        version: PostgresVersion::parse(text(PostgresVersion::PARAMETER)).unwrap_or_default(),
         reads_former_labels: false,
         ..Settings::default()
     }

@@ -40,7 +40,10 @@ use catalog::Oid;
 use change::{WITH_OIDS, changeable, check_without_oids, checked, unrecognized};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use types::SqlResult;
+use types::{PostgresVersion, SqlResult};
+
+/// What the server's own sessions take from the settings of a database, because functions may rely on it.
+pub(crate) const INHERITED: [&str; 2] = ["search_path", PostgresVersion::PARAMETER];
 
 /// Values that differ from the defaults, by name in lower case.
 type Values = Arc<BTreeMap<String, String>>;
@@ -106,7 +109,12 @@ impl Guc {
         &self.derived
     }
 
-    /// Grows with every change of the search path and of the role that the session acts as.
+    /// The version of PostgreSQL that the session answers as.
+    pub fn postgres_version(&self) -> PostgresVersion {
+        self.derived.types.version
+    }
+
+    /// Grows with every change of the version, of the search path and of the role that the session acts as.
     pub(crate) fn path_version(&self) -> u64 {
         self.path_version
     }
@@ -157,6 +165,7 @@ impl Guc {
         if key == WITH_OIDS {
             return check_without_oids(value);
         }
+        change::check_not_fixed(&key)?;
         let new = match value {
             Some(value) if key == "datestyle" => {
                 // What it does not say stays as it is.
@@ -194,6 +203,11 @@ impl Guc {
     pub(crate) fn set_initial(&mut self, name: &str, value: &str) -> SqlResult<()> {
         let key = name.to_ascii_lowercase();
         let value = checked(&key, name, value)?;
+        if key == PostgresVersion::PARAMETER {
+            let version = PostgresVersion::parse(&value).unwrap_or_default();
+            self.store_initial("server_version".to_owned(), version.text().to_owned());
+            self.store_initial("server_version_num".to_owned(), version.number().to_owned());
+        }
         self.store_initial(key, value);
         Ok(())
     }
@@ -278,6 +292,7 @@ impl Guc {
             (self.derived.types.transaction_timestamp, self.derived.types.statement_timestamp);
         let next = Derived::of(self);
         if (&next.search_path, next.identity) != (&self.derived.search_path, self.derived.identity)
+            || next.types.version != self.derived.types.version
         {
             self.path_version += 1;
         }

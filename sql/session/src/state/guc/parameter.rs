@@ -41,6 +41,8 @@ pub enum Kind {
 pub(crate) enum Context {
     User,
     Superuser,
+    /// Any role, when a session begins.
+    Backend,
     /// Only with the configuration file.
     Sighup,
     /// Only at start.
@@ -145,6 +147,7 @@ impl Parameter {
         match self.context {
             Context::User => "user",
             Context::Superuser => "superuser",
+            Context::Backend => "backend",
             Context::Sighup => "sighup",
             Context::Postmaster => "postmaster",
             Context::Internal => "internal",
