@@ -85,6 +85,9 @@ pub enum KvError {
     /// The commit's ticket is fenced or has expired, or another transaction has used it. Nothing was committed.
     #[error("the ticket of a forwarded transaction is no longer valid")]
     TicketRefused { is_used: bool, needs: crate::codec::Needs<{ crate::Version::INTEGRITY.0 }> },
+    /// [`KvError::DiskFull`] that names the node.
+    #[error("the disk of node {} is full", node.0)]
+    NodeDiskFull { node: NodeId, needs: crate::codec::Needs<{ crate::Version::INTEGRITY.0 }> },
 }
 
 impl KvError {

@@ -224,6 +224,37 @@ pub struct NodeCondition {
     pub zone: String,
     /// It has found damage in its files.
     pub is_damaged: bool,
+    pub disk: Since<{ Version::INTEGRITY.0 }, DiskState>,
+}
+
+/// How a node's disk is doing (`docs/decisions/0080-sick-disks-and-overload.md`).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub enum DiskState {
+    #[default]
+    Healthy,
+    /// Less than twice the reserve is free. The node gets no more replicas.
+    Low,
+    /// Less than the reserve is free. The node sheds its leaders and its replicas.
+    Full,
+    /// A write or a sync hangs, or did a moment ago. The node sheds its leaders.
+    Stalled,
+}
+
+impl DiskState {
+    /// False if other nodes should lead in this one's place.
+    pub fn can_lead(self) -> bool {
+        matches!(self, DiskState::Healthy | DiskState::Low)
+    }
+
+    /// As views and commands show it.
+    pub fn name(self) -> &'static str {
+        match self {
+            DiskState::Healthy => "healthy",
+            DiskState::Low => "low",
+            DiskState::Full => "full",
+            DiskState::Stalled => "stalled",
+        }
+    }
 }
 
 /// A leader's report about its range.

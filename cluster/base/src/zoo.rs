@@ -242,6 +242,16 @@ pub enum Bug {
     FragmentOverwritesChange,
     /// A repeated request of a writing fragment does not report the rows that its first copy has written.
     RepeatedFragmentSkipsRows,
+    /// The recovery of a cluster drops the entries that a survivor has logged and not applied.
+    RecoverySkipsLog,
+    /// After the recovery of a cluster, replicas that lag can outvote the best one.
+    RecoveryKeepsLaggards,
+    /// The recovery of a cluster trusts the ids and counters of a replica that may lag.
+    RecoveryReusesIds,
+    /// A leader fills the full disks on which its majority rests.
+    FullFollowersIgnored,
+    /// A transaction that holds locks waits for admission.
+    LockHolderQueues,
 }
 
 #[cfg(feature = "zoo")]

@@ -136,8 +136,11 @@ impl Node {
     /// Collects the numbers for a heartbeat, and reports of the ranges that have changed.
     fn measure(&self, memory: &mut Memory) -> NodeHeartbeat {
         let (usage, found) = (self.host.disk_usage(), memory.survey.round(&self.store));
-        let condition =
-            NodeCondition { zone: self.zone.clone(), is_damaged: self.disk.is_damaged() };
+        let condition = NodeCondition {
+            zone: self.zone.clone(),
+            is_damaged: self.disk.is_damaged(),
+            disk: Since::default(),
+        };
         let calls = self.client.take_calls();
         let calls = Since(if self.client.active_version() >= Version::INTEGRITY {
             calls

@@ -143,7 +143,7 @@ impl From<KvError> for Refusal {
     fn from(error: KvError) -> Refusal {
         let status = match &error {
             KvError::SnapshotTooOld { .. } => StatusCode::GONE,
-            KvError::DiskFull => StatusCode::INSUFFICIENT_STORAGE,
+            KvError::DiskFull | KvError::NodeDiskFull { .. } => StatusCode::INSUFFICIENT_STORAGE,
             KvError::TooLarge { .. } => StatusCode::PAYLOAD_TOO_LARGE,
             KvError::Fatal(_) | KvError::Ambiguous(_) => StatusCode::INTERNAL_SERVER_ERROR,
             // All other errors may be gone when the caller tries again.

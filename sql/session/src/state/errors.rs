@@ -257,6 +257,11 @@ pub fn from_kv(error: KvError, catalog: &CatalogSnapshot) -> SqlError {
         KvError::DiskFull => {
             SqlError::new(sqlstate::DISK_FULL, "could not write: no space left on device")
         }
+        KvError::NodeDiskFull { node, .. } => {
+            let message = format!("could not write: no space left on device of node {}", node.0);
+            SqlError::new(sqlstate::DISK_FULL, message)
+                .with_hint("Free space there, or add a node.")
+        }
         KvError::TooLarge { .. } => {
             SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "row is too big").with_detail(message)
         }
