@@ -114,7 +114,8 @@ fn cluster_settings_are_listed() {
     });
     assert_eq!(documented_names("Cluster settings"), names.collect());
 
-    let seconds = declared("cluster/meta/src", "gc_retention: Duration::from_secs(", ")");
+    let seconds =
+        declared("cluster/base/src", "GC_RETENTION_DEFAULT: Duration = Duration::from_secs(", ")");
     assert_eq!(documented("Cluster settings", 1)["gc.retention_ms"], format!("{seconds}000"));
 }
 

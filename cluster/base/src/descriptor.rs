@@ -169,6 +169,14 @@ pub struct NodeDescriptor {
     pub is_proxy: bool,
 }
 
+impl NodeDescriptor {
+    /// The names of its roles.
+    pub fn roles(&self) -> Vec<&'static str> {
+        let roles = [(self.is_meta, "meta"), (self.is_shard, "shard"), (self.is_proxy, "proxy")];
+        roles.into_iter().filter_map(|(has, name)| has.then_some(name)).collect()
+    }
+}
+
 /// The SHA-256 digest of a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Fingerprint(pub [u8; 32]);

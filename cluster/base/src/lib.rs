@@ -28,6 +28,7 @@ mod span_set;
 mod striped;
 mod timestamp;
 mod transport;
+pub mod units;
 mod version;
 pub mod zoo;
 

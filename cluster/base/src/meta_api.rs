@@ -12,9 +12,12 @@ use std::time::Duration;
 
 /// The setting that says for how many milliseconds superseded versions are kept, in decimal digits.
 pub const GC_RETENTION_MS: &str = "gc.retention_ms";
+pub const GC_RETENTION_DEFAULT: Duration = Duration::from_secs(3600);
 
 /// The setting that says for how many milliseconds at most a protected timestamp keeps versions.
 pub const GC_PROTECTION_MS: &str = "gc.protection_ms";
+/// Three days, so that a weekend is survived.
+pub const GC_PROTECTION_DEFAULT_MS: u64 = 3 * 24 * 3_600_000;
 
 /// The prefix of the settings that hold protected timestamps, in decimal digits. The safe point does not pass them.
 pub const PROTECTED: &str = ".protected.";
@@ -82,6 +85,8 @@ pub enum MetaRequest {
     ReportColocation(ColocationReport),
     /// The colocation groups of these tables. Answers [`MetaResponse::Memberships`].
     Memberships(Vec<TableKeys>, Needs<{ Version::INTEGRITY.0 }>),
+    /// Adds an event, unless it is a repetition. Answers [`MetaResponse::Done`].
+    RecordEvent(Box<crate::placement::Event>, Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.

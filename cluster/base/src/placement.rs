@@ -1,7 +1,8 @@
 //! What the cluster does to its ranges by itself: its settings, its steps, and their record.
 
+use crate::codec::Since;
 use crate::colocation::CutRequest;
-use crate::{NodeId, RangeId, SpanSet};
+use crate::{NodeId, RangeId, SpanSet, Version};
 use bincode::{Decode, Encode};
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -128,16 +129,58 @@ impl fmt::Display for Action {
 /// The settings of meta whose names begin so hold an [`Event`] each.
 pub const EVENTS: &str = ".event.";
 
-/// A step that has ended.
+/// A step that has ended, or a change of a node, a role or a setting.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Event {
     /// Counts the events of the cluster.
     pub id: u64,
-    /// The wall time of meta's leader, in milliseconds since 1970.
+    /// The wall time of the node that has reported it, in milliseconds since 1970.
     pub at_millis: u64,
     pub range: RangeId,
     pub action: String,
     pub reason: String,
     /// Why it has failed, if it has.
     pub error: Option<String>,
+    pub kind: Since<{ Version::INTEGRITY.0 }, EventKind>,
+}
+
+impl Event {
+    /// An event without a range. Meta assigns its id.
+    pub fn new(kind: EventKind, at_millis: u64, action: String, reason: String) -> Event {
+        Event {
+            id: 0,
+            at_millis,
+            range: RangeId::META,
+            action,
+            reason,
+            error: None,
+            kind: Since(kind),
+        }
+    }
+
+    /// The range that it concerns, if any.
+    pub fn range(&self) -> Option<RangeId> {
+        (self.kind.0 == EventKind::Range).then_some(self.range)
+    }
+}
+
+/// What an event concerns.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub enum EventKind {
+    #[default]
+    Range,
+    Node,
+    Role,
+    Setting,
+}
+
+impl EventKind {
+    pub fn name(self) -> &'static str {
+        match self {
+            EventKind::Range => "range",
+            EventKind::Node => "node",
+            EventKind::Role => "role",
+            EventKind::Setting => "setting",
+        }
+    }
 }

@@ -1,7 +1,7 @@
 //! Settings of the meta service.
 
 use base::ClusterId;
-use base::meta_api::LEASE_DURATION;
+use base::meta_api::{GC_RETENTION_DEFAULT, LEASE_DURATION};
 use std::time::Duration;
 
 /// Settings of the meta service. Times are monotonic.
@@ -33,7 +33,7 @@ impl MetaConfig {
             first_nodes: 0,
             oracle_window: Duration::from_secs(3),
             heartbeat_timeout: LEASE_DURATION,
-            gc_retention: Duration::from_secs(3600),
+            gc_retention: GC_RETENTION_DEFAULT,
             wait_expiry: Duration::from_secs(10),
         }
     }

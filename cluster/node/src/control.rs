@@ -93,6 +93,15 @@ pub enum ControlRequest {
     /// For the node's [`ddl::SortService`].
     SortEntries(Needs<{ Version::INTEGRITY.0 }>, base::codec::Blob),
     ParallelJoin(Needs<{ Version::INTEGRITY.0 }>, executor::parallel::JoinRequest),
+    /// The caller is reached at this address.
+    Announce(Needs<{ Version::INTEGRITY.0 }>, String),
+    /// Asks for the process's own view of the cluster, and for its part of a support bundle.
+    Inspect {
+        with_diagnostics: bool,
+        needs: Needs<{ Version::INTEGRITY.0 }>,
+    },
+    /// Asks for the tables and values of range bounds.
+    DescribeKeys(Needs<{ Version::INTEGRITY.0 }>, Vec<base::Key>),
 }
 
 impl ControlRequest {
@@ -150,6 +159,10 @@ pub enum ControlResponse {
     Delegated(Needs<{ Version::INTEGRITY.0 }>, sql::delegation::Response),
     SortedEntries(Needs<{ Version::INTEGRITY.0 }>, base::codec::Blob),
     ParallelJoin(Needs<{ Version::INTEGRITY.0 }>, Box<executor::parallel::JoinResponse>),
+    /// In JSON, so that it can gain fields without a cluster version.
+    Report(Needs<{ Version::INTEGRITY.0 }>, String),
+    /// `None` for a key of no known table.
+    DescribedKeys(Needs<{ Version::INTEGRITY.0 }>, Vec<Option<String>>),
 }
 
 /// One of the nodes with which a cluster began.

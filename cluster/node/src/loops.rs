@@ -32,6 +32,11 @@ impl Node {
         loops.spawn("clock_samples", meta.clone(), |meta, reporter| {
             meta.keep_clock_samples(move |outcome| reporter.report(outcome))
         });
+        let every = self.intervals.node_events;
+        loops.spawn("node_events", meta.clone(), move |meta, reporter| {
+            meta.keep_node_events(every, move |outcome| reporter.report(outcome))
+        });
+
         if let Some(every) = self.intervals.placement {
             loops.spawn(
                 "placement",

@@ -101,12 +101,23 @@ impl Node {
             }
             ControlRequest::SplitKey { key } => self.split_key(&key).await,
             ControlRequest::SplitTable { table, at } => self.split_table(table, at).await,
-            ControlRequest::Hello | ControlRequest::Claim { .. } => {
-                Ok(ControlResponse::Failed("only the host answers discovery".into()))
+            ControlRequest::DescribeKeys(needs, keys) => {
+                Ok(ControlResponse::DescribedKeys(needs, self.describe_keys(&keys)))
+            }
+            ControlRequest::Hello
+            | ControlRequest::Claim { .. }
+            | ControlRequest::Announce(..)
+            | ControlRequest::Inspect { .. } => {
+                Ok(ControlResponse::Failed("only the host answers this request".into()))
             }
         };
 
         outcome.unwrap_or_else(|error| ControlResponse::Failed(error.to_string()))
+    }
+
+    fn describe_keys(&self, keys: &[Key]) -> Vec<Option<String>> {
+        let catalog = self.engine.as_ref().map(|engine| engine.catalog().current());
+        keys.iter().map(|key| system_views::describe_key(catalog.as_ref()?, key)).collect()
     }
 
     async fn transactions(&self, at: base::Timestamp) -> ControlResponse {

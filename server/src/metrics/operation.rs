@@ -71,6 +71,7 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::ReportSplit { .. } => "report_split",
         MetaRequest::ReportColocation(_) => "report_colocation",
         MetaRequest::Memberships(..) => "memberships",
+        MetaRequest::RecordEvent(..) => "record_event",
 
         MetaRequest::GetSettings { .. } => "get_settings",
         MetaRequest::SetSetting { .. } => "set_setting",

@@ -81,7 +81,7 @@ async fn settings_are_validated() {
     }
     let shown = "SELECT value FROM sharddb.settings WHERE name = 'gc.retention_ms'";
     client
-        .simple_query("SELECT sharddb.set_setting('gc.retention_ms', '90000')")
+        .simple_query("SELECT sharddb.set_setting('gc.retention_ms', '1.5min')")
         .await
         .expect("set");
     assert_eq!(value(&client, shown).await, "90000");
@@ -89,7 +89,7 @@ async fn settings_are_validated() {
         .simple_query("SELECT sharddb.set_setting('gc.retention_ms', 'default')")
         .await
         .expect("reset");
-    assert!(client.query(shown, &[]).await.expect("shown").is_empty());
+    assert_eq!(value(&client, &format!("{shown} AND NOT is_set")).await, "3600000");
 }
 
 /// A range without writes is not collected again: that would keep idle ranges awake.

@@ -31,6 +31,7 @@ mod view_text;
 mod writable;
 
 pub use provider::Provider;
+pub use sharddb::describe_key;
 pub(crate) use source::ScanRequest;
 
 use catalog::{Descriptor, INFORMATION_SCHEMA, Oid, PG_CATALOG, SHARDDB, Table, View};

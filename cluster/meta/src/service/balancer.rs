@@ -1,11 +1,9 @@
 //! The loop that carries out what placement decides, on the leader of meta, and records it.
 
 use super::MetaService;
-use crate::command::Command;
 use crate::placement::{Pending, Reason, plan};
 use crate::roster;
-use base::codec::{from_message, to_message};
-use base::placement::{Action, EVENTS, Event, Step};
+use base::placement::{Action, Event, EventKind, Step};
 use base::{BoxFuture, KvError, KvResult, MonoTime, RangeId, Version};
 use futures::StreamExt;
 use futures::future::{Either, select};
@@ -24,9 +22,6 @@ const REST_AFTER_FAILURE: Duration = Duration::from_secs(5);
 /// A cluster at rest waits so many times as long as it takes to plan a round.
 const IDLE_SHARE: u32 = 500;
 const IDLE_MAX: Duration = Duration::from_secs(10);
-
-/// How many events are kept.
-const EVENTS_MAX: u64 = 1_000;
 
 /// What has become of the latest step of a range.
 enum Stage {
@@ -166,24 +161,10 @@ impl MetaService {
             Err(error) => Some(error.to_string()),
         };
 
-        let id = 1 + self.view.read(|state| {
-            let later = state.settings.range(EVENTS.to_owned()..);
-            let events = later.take_while(|(name, _)| name.starts_with(EVENTS));
-            let events = events.filter_map(|(_, value)| from_message::<Event>(value).ok());
-            events.map(|event| event.id).max().unwrap_or(0)
-        });
         let (action, reason) = (step.action.to_string(), reason.to_string());
-        let event = Event {
-            id,
-            at_millis: self.clock.wall_millis(),
-            range: step.range,
-            action,
-            reason,
-            error,
-        };
+        let event = Event::new(EventKind::Range, self.clock.wall_millis(), action, reason);
 
         // If this process leads no more, the step goes unrecorded.
-        let (name, value) = (format!("{EVENTS}{}", id % EVENTS_MAX), to_message(&event));
-        let _ = self.propose(Command::SetSetting { name, value: Some(value.into()) }).await;
+        let _ = self.record_event(Event { range: step.range, error, ..event }).await;
     }
 }

@@ -9,6 +9,7 @@ mod clock_samples;
 mod cluster;
 mod colocation;
 mod counts;
+mod events;
 mod layout;
 mod leases;
 mod removal;
@@ -52,6 +53,8 @@ pub struct MetaService {
     colocation: Mutex<colocation::ColocationTerm>,
     /// The running reservation of a timestamp window, with its term.
     reserving: Mutex<Option<(u64, Joint)>>,
+    /// Held while an event gets its id and is stored.
+    recording: futures::lock::Mutex<()>,
     this: Weak<MetaService>,
 }
 
@@ -82,6 +85,7 @@ impl MetaService {
             leading: Mutex::new(leading),
             colocation: Mutex::default(),
             reserving: Mutex::new(None),
+            recording: Default::default(),
             this: this.clone(),
         })
     }
@@ -153,6 +157,9 @@ impl MetaService {
             MetaRequest::DrainNode { node, is_draining, .. } => self.drain(node, is_draining).await,
             MetaRequest::ReportColocation(report) => Ok(self.hear_colocation(term, report)),
             MetaRequest::Memberships(tables, _) => Ok(self.memberships(&tables)),
+            MetaRequest::RecordEvent(event, _) => {
+                self.record_event(*event).await.map(|()| MetaResponse::Done)
+            }
             // `execute` answers these two itself.
             MetaRequest::Timestamps { .. } | MetaRequest::Leader => {
                 Err(KvError::Fatal("answered before".into()))

@@ -4,12 +4,9 @@
 
 use super::MetaService;
 use crate::state::decimal;
-use base::meta_api::{GC_PROTECTION_MS, GC_RETENTION_MS, PROTECTED};
+use base::meta_api::{GC_PROTECTION_DEFAULT_MS, GC_PROTECTION_MS, GC_RETENTION_MS, PROTECTED};
 use base::zoo::Bug;
 use base::{MonoTime, NodeId, Timestamp};
-
-/// The default of `gc.protection_ms`: three days, so that a weekend is survived.
-const PROTECTION_MS: u64 = 3 * 24 * 3_600_000;
 
 /// The default retention while a disk is nearly full.
 const SHORT_RETENTION_MS: u64 = 60_000;
@@ -25,7 +22,7 @@ impl MetaService {
         let back = |millis: u64| Timestamp::new(drawn.saturating_sub(millis), 0);
         let mut limit = back(self.retention_millis(now));
         if !self.lacks_space(now) && !Bug::ProtectionIgnored.is_planted() {
-            let oldest = back(self.millis(GC_PROTECTION_MS).unwrap_or(PROTECTION_MS));
+            let oldest = back(self.millis(GC_PROTECTION_MS).unwrap_or(GC_PROTECTION_DEFAULT_MS));
             limit = limit.min(self.lowest_protected(oldest));
         }
 

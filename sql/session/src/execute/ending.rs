@@ -5,6 +5,7 @@ use super::storage_checks::secure_reads;
 use crate::locks::advisory;
 use crate::locks::fence::Fences;
 use crate::monitor::counters::Counter;
+use crate::monitor::events;
 use crate::portal::cursors;
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::language::NestedReader;
@@ -166,6 +167,7 @@ pub(crate) fn commit<'a>(
         }
         let (token, clock) = (shared.cancel.clone(), shared.engine.clock().clone());
 
+        let actions = events::actions(shared, &changes);
         let committed = txn.commit_unless(interruption(&token, &clock)).await;
         if let Some(shadow) = &shared.shadow {
             shadow.after_commit(&committed);
@@ -185,6 +187,9 @@ pub(crate) fn commit<'a>(
                 let changed_at = at.filter(|_| has_ddl).map(|at| (draw, at));
                 tell_others(shared, changed_at, is_read_only).await;
                 release_fences(fences).await;
+                if !actions.is_empty() {
+                    events::record(shared, actions).await;
+                }
                 Ok(())
             }
             Err(error) => {

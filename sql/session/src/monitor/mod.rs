@@ -2,6 +2,7 @@
 //! all of them.
 
 pub mod counters;
+pub(crate) mod events;
 pub(crate) mod fingerprint;
 pub mod sessions;
 pub mod statements;

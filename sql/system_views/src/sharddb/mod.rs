@@ -13,6 +13,8 @@ mod settings;
 mod statements;
 mod waits;
 
+pub use ranges::describe_key;
+
 use super::source::Source;
 
 /// Their shapes: see [`super::shape`].
@@ -21,8 +23,8 @@ sharddb nodes 13101 v 0 0 node_id:20 rpc_address:25 sql_address:25 http_address:
 replicas:20 leaders:20 bytes:20 leads_meta:16 zone:25 is_draining:16 is_damaged:16
 sharddb ranges 13102 v 0 0 range_id:20 start_key:25 end_key:25 database_name:25 table_name:25 \
 index_name:25 leader:20 replicas:1016 learners:1016 epoch:20 bytes:20
-sharddb settings 13103 v 0 0 name:25 value:25
-sharddb events 13104 v 0 0 event_id:20 time:1184 range_id:20 action:25 reason:25 error:25
+sharddb settings 13103 v 0 0 name:25 value:25 default_value:25 is_set:16
+sharddb events 13104 v 0 0 event_id:20 time:1184 range_id:20 action:25 reason:25 error:25 kind:25
 sharddb jobs 13105 v 0 0 job_id:20 kind:25 description:25 state:25 node_id:20 progress:701 bytes_done:20 \
 as_of:1184 created:1184 finished:1184 error:25
 sharddb statements 13106 v 0 0 role_id:26 database_id:26 query_id:20 query:25 sample:25 calls:20 rows:20 total_ms:701 \

@@ -14,7 +14,7 @@ source! {
         rpc_address => text(&found.descriptor.rpc_addr),
         sql_address => text(&found.descriptor.sql_addr),
         http_address => text(&found.descriptor.http_addr),
-        roles => text(roles(found)),
+        roles => text(found.descriptor.roles().join(",")),
         is_live => yes(found.is_live),
         replicas => int8(found.replicas),
         leaders => int8(found.leaders),
@@ -37,11 +37,4 @@ fn nodes<'a>(
             _ => Ok(Vec::new()),
         }
     })
-}
-
-fn roles(found: &NodeStatus) -> String {
-    let node = &found.descriptor;
-    let roles = [(node.is_meta, "meta"), (node.is_shard, "shard"), (node.is_proxy, "proxy")];
-    let roles: Vec<&str> = roles.iter().filter(|(is, _)| *is).map(|(_, name)| *name).collect();
-    roles.join(",")
 }

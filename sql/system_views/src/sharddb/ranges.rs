@@ -5,7 +5,7 @@ use crate::pg_catalog::may_read;
 use crate::source::{Items, ScanRequest, source};
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::{BoxFuture, Key, ReplicaKind, layout};
-use catalog::{PG_READ_ALL_STATS, Table};
+use catalog::{CatalogSnapshot, PG_READ_ALL_STATS, Table};
 use sql::resolve::statement_context::StatementContext;
 use sql::state::errors;
 use std::sync::Arc;
@@ -83,10 +83,21 @@ fn shown_key(view: &StatementContext, key: &Key) -> String {
 }
 
 fn readable(view: &StatementContext, key: &Key) -> Option<String> {
-    let (storage, id, rest) = layout::split_key(key)?;
-
     // Some keys belong to no table, such as those of the catalog.
-    let table = named_table(view, storage)?;
+    let table = named_table(view, layout::table_of(key)?)?;
+    let is_out_of_reach = view.is_in_other_database(table.oid)
+        || !view.may_use(table.schema)
+        || view.shared.is_in_past();
+    key_text(table, key, view.is_superuser || (!is_out_of_reach && may_read(view, table)))
+}
+
+/// A range bound as a superuser sees it; `None` if it is no key of a known index.
+pub fn describe_key(catalog: &CatalogSnapshot, key: &Key) -> Option<String> {
+    key_text(catalog.table_by_storage(layout::table_of(key)?)?, key, true)
+}
+
+fn key_text(table: &Table, key: &Key, with_values: bool) -> Option<String> {
+    let (_, id, rest) = layout::split_key(key)?;
     let columns = match table.index(id) {
         Some(index) => &index.columns,
         // The primary index has no descriptor.
@@ -95,10 +106,7 @@ fn readable(view: &StatementContext, key: &Key) -> Option<String> {
     };
 
     let mut shown = format!("/{}/{id}", table.name);
-    let is_out_of_reach = view.is_in_other_database(table.oid)
-        || !view.may_use(table.schema)
-        || view.shared.is_in_past();
-    if !view.is_superuser && (is_out_of_reach || !may_read(view, table)) {
+    if !with_values {
         return Some(shown);
     }
 

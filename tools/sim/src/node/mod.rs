@@ -231,6 +231,7 @@ fn intervals(theme: Theme) -> Intervals {
         idle_jobs: if theme.has_jobs() { usual.idle_jobs } else { seldom },
         placement: theme.places().then_some(placement::ROUND),
         colocation: usual.colocation.filter(|_| theme.places()),
+        node_events: usual.node_events,
         upgrade_delay: None,
     }
 }

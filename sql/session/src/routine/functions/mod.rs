@@ -8,7 +8,7 @@ mod inspect;
 mod leader_of;
 mod locks;
 pub mod sequence;
-mod settings;
+pub mod settings;
 mod user_defined;
 
 pub(crate) use user_defined::{host_function, own_settings};
