@@ -7,28 +7,29 @@ use std::cmp::Ordering;
 
 /// Merges two sequences that are sorted in the same direction. An own change replaces the row with
 /// the same key, or hides it if the change is a deletion. All own changes must lie within the span
-/// that was read.
+/// that was read. It is lazy, so a few rows cost little beside many changes.
 pub(crate) fn merge<'a>(
     rows: Vec<(Key, Bytes)>,
     own: impl Iterator<Item = (&'a Key, &'a Change)>,
     reverse: bool,
-) -> Vec<(Key, Bytes)> {
-    let mut merged = Vec::with_capacity(rows.len());
-    let mut rows = rows.into_iter().peekable();
-    for (key, change) in own {
-        let order = |row: &Key| if reverse { key.cmp(row) } else { row.cmp(key) };
-        while let Some(row) = rows.next_if(|(row, _)| order(row) == Ordering::Less) {
-            merged.push(row);
-        }
+) -> impl Iterator<Item = (Key, Bytes)> {
+    let (mut rows, mut own) = (rows.into_iter().peekable(), own.peekable());
+    std::iter::from_fn(move || {
+        while let Some(&(key, change)) = own.peek() {
+            match rows.peek().map(|(row, _)| if reverse { key.cmp(row) } else { row.cmp(key) }) {
+                Some(Ordering::Less) => break,
+                // The own change takes the place of the row.
+                Some(Ordering::Equal) => drop(rows.next()),
+                _ => {}
+            }
 
-        // The own change takes the place of the row.
-        rows.next_if(|(row, _)| row == key);
-        if let Some(value) = change.value() {
-            merged.push((key.clone(), value.clone()));
+            own.next();
+            if let Some(value) = change.value() {
+                return Some((key.clone(), value.clone()));
+            }
         }
-    }
-    merged.extend(rows);
-    merged
+        rows.next()
+    })
 }
 
 /// Runs a plan fragment over rows on this node. Returns its output, and true if it needs no more
@@ -36,13 +37,13 @@ pub(crate) fn merge<'a>(
 pub(crate) fn run_fragment(
     pushdown: &dyn Pushdown,
     fragment: &[u8],
-    rows: &[(Key, Bytes)],
+    rows: impl Iterator<Item = (Key, Bytes)>,
 ) -> KvResult<(Bytes, bool)> {
     let mut run = pushdown.start(fragment)?;
     let mut is_done = false;
     for (key, value) in rows {
         // The fragment has enough rows, for example because of a LIMIT.
-        if run.push(key, value)? == RowFlow::Done {
+        if run.push(&key, &value)? == RowFlow::Done {
             is_done = true;
             break;
         }
@@ -76,8 +77,8 @@ mod tests {
         let pairs = || own.iter().map(|(key, change)| (key, change));
         let ahead: Vec<(Key, Bytes)> = rows.iter().map(row).collect();
         let back: Vec<(Key, Bytes)> = rows.iter().rev().map(row).collect();
-        assert_eq!(show(merge(ahead, pairs(), false)), forward);
-        let mut reversed = merge(back, pairs().rev(), true);
+        assert_eq!(show(merge(ahead, pairs(), false).collect()), forward);
+        let mut reversed: Vec<_> = merge(back, pairs().rev(), true).collect();
         reversed.reverse();
         assert_eq!(show(reversed), forward);
     }

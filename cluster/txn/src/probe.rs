@@ -101,7 +101,7 @@ impl Txn {
         }
         let visibility = self.visibility();
         let mut own = spans.iter().flat_map(|span| self.buffer.range(span, visibility)).peekable();
-        Ok(Some(if own.peek().is_some() { merge(rows, own, false) } else { rows }))
+        Ok(Some(if own.peek().is_some() { merge(rows, own, false).collect() } else { rows }))
     }
 
     /// Sends the spans to their ranges.

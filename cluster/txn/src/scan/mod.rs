@@ -102,7 +102,10 @@ impl Txn {
         let plan = ReadPlan { at: ReadAt::Snapshot(copy.ts) };
         let mut page = TxnScanPage::default();
         let resume = loop {
-            let part = self.scanner(plan).in_copy(&request, copy)?;
+            let part = self
+                .scanner(plan)
+                .past_deleted(&request, page.rows_read)
+                .in_copy(&request, copy)?;
             if copy.is_shared {
                 self.note_read(&request_part(&request, part.resume.as_ref()));
             }
@@ -127,7 +130,7 @@ impl Txn {
         let mut backoff = Backoff::default();
         loop {
             let plan = self.plan_read(&request.span, 1).await?;
-            let scanner = self.scanner(plan);
+            let scanner = self.scanner(plan).past_deleted(&request, page.rows_read);
             let part = match scanner.one_range(&request).await {
                 Ok(part) => part,
                 Err(Failed::Recut { .. }) => {
@@ -206,7 +209,15 @@ impl Txn {
 
     fn scanner(&self, plan: ReadPlan) -> Scanner<'_> {
         let (buffer, visibility) = (&self.buffer, self.visibility());
-        Scanner { core: &self.core, buffer, visibility, sending: self.reading(), plan, parts: 0 }
+        Scanner {
+            core: &self.core,
+            buffer,
+            visibility,
+            sending: self.reading(),
+            plan,
+            parts: 0,
+            deleted: 0,
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::{PAGE_BYTES, touch};
 use crate::backoff::Backoff;
-use crate::buffer::{Visibility, WriteBuffer};
+use crate::buffer::{Change, Visibility, WriteBuffer};
 use crate::client::Core;
 use crate::merge::{merge, run_fragment};
 use crate::meta_client::mismatch;
@@ -17,6 +17,9 @@ use base::{Key, KvResult, RowFlow, Span};
 /// A fragment over a copy looks at the time after so many rows, unless they may take long.
 const ROWS_BETWEEN_CHECKS: usize = 1_024;
 
+/// Further deletions may lie far off, so a page expects no more than so many times the rows before it.
+const DELETED_GROWTH: usize = 32;
+
 /// Scans at one snapshot.
 pub(super) struct Scanner<'a> {
     pub(super) core: &'a Core,
@@ -26,6 +29,8 @@ pub(super) struct Scanner<'a> {
     pub(super) plan: ReadPlan,
     /// Parts into which ranges are asked to cut what they leave unread.
     pub(super) parts: u32,
+    /// Rows beyond the limit that are read because the transaction has deleted them.
+    pub(super) deleted: u64,
 }
 
 impl Scanner<'_> {
@@ -69,7 +74,7 @@ impl Scanner<'_> {
                     span: request.span.clone(),
                     reverse: request.reverse,
                     at: self.plan.at(attempt),
-                    limit_rows: request.limit_rows,
+                    limit_rows: self.limit_rows(request, is_merged),
                     limit_bytes,
                     fragment: fragment.clone().map(Into::into),
                     parts: self.parts,
@@ -109,7 +114,10 @@ impl Scanner<'_> {
                 bytes += key.len() + value.len();
             }
 
-            if is_late || part.rows_read == request.limit_rows || bytes as u64 >= limit_bytes {
+            if is_late
+                || part.rows_read == self.limit_rows(request, is_merged)
+                || bytes as u64 >= limit_bytes
+            {
                 part.resume =
                     stored.next().map(|_| rest_behind(&request.span, request.reverse, key));
                 break;
@@ -131,30 +139,57 @@ impl Scanner<'_> {
         // Own changes behind the last row belong to a later page.
         let covered = request_part(request, part.resume.as_ref());
         let rows = std::mem::take(&mut part.rows);
-        let own = self.buffer.range(&covered, self.visibility);
-        part.rows =
-            if request.reverse { merge(rows, own.rev(), true) } else { merge(rows, own, false) };
-        self.cut_to_limit(request, &mut part);
+        let mut merged =
+            merge(rows, self.changes(&covered, request.reverse), request.reverse).peekable();
+        if is_merged && part.resume.is_some() && merged.peek().is_none() {
+            return Ok(part);
+        }
 
-        if let Some(fragment) = &request.fragment {
-            let pushdown = &*self.core.env.pushdown;
-            let rows = std::mem::take(&mut part.rows);
-            let (output, is_done) = run_fragment(pushdown, fragment, &rows)?;
-            part.output = Some(output);
-            part.resume = part.resume.filter(|_| !is_done);
+        // Merging may make more rows than were asked for: the rest is left for the next page.
+        let limit = if request.limit_rows == 0 { usize::MAX } else { request.limit_rows as usize };
+        let (mut last, mut is_done) = (None, false);
+        let page = merged.by_ref().take(limit).inspect(|(key, _)| last = Some(key.clone()));
+        match &request.fragment {
+            None => part.rows = page.collect(),
+            Some(fragment) => {
+                let (output, has_enough) = run_fragment(&*self.core.env.pushdown, fragment, page)?;
+                (part.output, is_done) = (Some(output), has_enough);
+            }
+        }
+
+        if is_done {
+            part.resume = None;
+        } else if let Some(last) = last.filter(|_| merged.peek().is_some()) {
+            part.resume = Some(rest_behind(&request.span, request.reverse, &last));
         }
         Ok(part)
     }
 
-    /// Merging may have made more rows than were asked for: the rest is left for the next page.
-    fn cut_to_limit(&self, request: &TxnScan, part: &mut Part) {
-        let limit = request.limit_rows as usize;
-        if limit == 0 || part.rows.len() <= limit {
-            return;
+    /// Own changes in the order of a scan.
+    fn changes<'s>(
+        &'s self,
+        span: &'s Span,
+        reverse: bool,
+    ) -> impl Iterator<Item = (&'s Key, &'s Change)> {
+        let mut own = self.buffer.range(span, self.visibility);
+        std::iter::from_fn(move || if reverse { own.next_back() } else { own.next() })
+    }
+
+    fn limit_rows(&self, request: &TxnScan, is_merged: bool) -> u64 {
+        let is_longer = is_merged && request.limit_rows > 0;
+        request.limit_rows.saturating_add(if is_longer { self.deleted } else { 0 })
+    }
+
+    /// For the rest of a scan whose rows so far were all deleted by the transaction, as at the head of a queue.
+    pub(super) fn past_deleted(mut self, request: &TxnScan, rows_read: u64) -> Self {
+        if rows_read > 0 && request.limit_rows > 0 {
+            let own = self.changes(&request.span, request.reverse);
+            let deleted = own
+                .take(rows_read as usize * DELETED_GROWTH)
+                .take_while(|(_, change)| change.value().is_none());
+            self.deleted = deleted.count() as u64;
         }
-        part.rows.truncate(limit);
-        let Some((last, _)) = part.rows.last() else { return };
-        part.resume = Some(rest_behind(&request.span, request.reverse, last));
+        self
     }
 }
 
