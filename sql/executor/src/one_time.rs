@@ -46,11 +46,9 @@ impl Cx<'_> {
     fn asks_for_row(&self, expr: &Expr) -> bool {
         expr.any(&|e| match &e.kind {
             ExprKind::Slot(_) => true,
-            ExprKind::Awaited { at, .. } => match self.state.plan.awaited.get(*at) {
-                Some(Awaited::Query(sub)) => sub.is_volatile,
-                // The session may have something to do for each row.
-                _ => true,
-            },
+            ExprKind::Awaited { at, .. } => {
+                self.state.plan.awaited.get(*at).is_none_or(Awaited::is_volatile)
+            }
             _ => is_volatile(e),
         })
     }

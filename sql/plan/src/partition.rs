@@ -32,6 +32,19 @@ impl Partitions {
     /// The partitions of a table; `None` when it is not partitioned.
     pub fn of(table: &Table, children: &[Arc<Table>]) -> SqlResult<Option<Partitions>> {
         let Some(key) = table.partition_key.clone() else { return Ok(None) };
+        let mut bounds = Vec::with_capacity(children.len());
+        for (place, child) in children.iter().enumerate() {
+            let Some(bound) = &child.bound else { continue };
+            bounds.push((place, Bound::new(bound, &key)?));
+        }
+        Ok(Some(Partitions::of_bounds(key, bounds)))
+    }
+
+    /// Some partitions, each with its place.
+    pub(crate) fn of_bounds(
+        key: PartitionKey,
+        bounds: impl IntoIterator<Item = (usize, Bound)>,
+    ) -> Partitions {
         let mut out = Partitions {
             key,
             ranges: Vec::new(),
@@ -40,9 +53,8 @@ impl Partitions {
             hashed: Vec::new(),
             default: None,
         };
-        for (place, child) in children.iter().enumerate() {
-            let Some(bound) = &child.bound else { continue };
-            match Bound::new(bound, &out.key)? {
+        for (place, bound) in bounds {
+            match bound {
                 Bound::Default => out.default = Some(place),
                 Bound::Range { from, to } => out.ranges.push((from, to, place)),
                 Bound::List { values, has_null } => {
@@ -58,7 +70,7 @@ impl Partitions {
         out.ranges.sort_by(|(a, _, _), (b, _, _)| compare_edges(a, b, key));
         let ty = first_type(key);
         out.values.sort_by(|(a, _), (b, _)| compare::cmp_as(ty, a, b));
-        Ok(Some(out))
+        out
     }
 
     /// The places of all partitions in the order of what they hold, the default one last.
@@ -266,7 +278,7 @@ fn compare_edges(a: &[Edge], b: &[Edge], key: &PartitionKey) -> Ordering {
 #[derive(Debug)]
 pub struct Limits {
     pub(crate) key: PartitionKey,
-    bound: Bound,
+    pub(crate) bound: Bound,
     /// For the default partition: what the others hold.
     siblings: Option<Arc<Partitions>>,
 }

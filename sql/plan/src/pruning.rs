@@ -184,6 +184,19 @@ impl KeyTest {
         })
     }
 
+    /// The value that a part has to equal.
+    pub(crate) fn only_value(&self, wanted: usize) -> Option<&Expr> {
+        match self {
+            KeyTest::All(tests) => tests.iter().find_map(|test| test.only_value(wanted)),
+            KeyTest::Compare { part, symbol: "=", values, is_array: false, .. }
+                if *part == wanted && values.len() == 1 =>
+            {
+                values.first()
+            }
+            _ => None,
+        }
+    }
+
     /// Whether a node of one of its values passes a test.
     pub fn any(&self, test: &dyn Fn(&Expr) -> bool) -> bool {
         deep(|| match self {

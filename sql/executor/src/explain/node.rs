@@ -159,7 +159,7 @@ impl Maker<'_> {
             Op::Limit { input, .. } => self.over(node, "Limit", &[input]),
             Op::Distinct { input, is_grouped: true, .. } => self.over(node, "Unique", &[input]),
             Op::Distinct { input, on, .. } => self.distinct(node, input, on),
-            Op::Append { inputs, order, merges: true } => {
+            Op::Append { inputs, order, merges: true, .. } => {
                 let mut out = self.over_all(node, "Merge Append", inputs);
                 out.details.push(("Sort Key", self.sort_keys(order, node)));
                 out

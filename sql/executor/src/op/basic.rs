@@ -7,8 +7,7 @@ use crate::one_time::Rest;
 use crate::state::Cx;
 use plan::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use plan::eval::{Env, eval_scalar, eval_scalars};
-use plan::expr::ExprKind;
-use plan::physical::{Op, PhysicalPlan, Scan};
+use plan::physical::{Op, PhysicalPlan, prunable};
 use std::slice::from_ref;
 use types::{Datum, SqlResult};
 
@@ -148,10 +147,16 @@ impl Step for AppendOp {
     }
 
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        let Op::Append { inputs, .. } = &node.op else { return mismatch() };
-        while let (Some(operator), Some(input)) =
-            (self.inputs.get_mut(self.at), inputs.get(self.at))
-        {
+        let Op::Append { inputs, partitions, .. } = &node.op else { return mismatch() };
+        loop {
+            if !self.has_begun {
+                self.at = partitions.next_input(inputs, self.at, &cx.state.env());
+            }
+            let (Some(operator), Some(input)) = (self.inputs.get_mut(self.at), inputs.get(self.at))
+            else {
+                return Ok(None);
+            };
+
             // After an error the scan decides for itself.
             let is_pruned = match prunable(input).filter(|_| !self.has_begun) {
                 Some(scan) => matches!(cx.evaluate(|env| scan.is_pruned(env)).await, Ok(true)),
@@ -163,23 +168,5 @@ impl Step for AppendOp {
             }
             (self.at, self.has_begun) = (self.at + 1, false);
         }
-        Ok(None)
-    }
-}
-
-/// The scan of a partition without whose rows an input does nothing, if it can be pruned without a wait.
-fn prunable(mut node: &PhysicalPlan) -> Option<&Scan> {
-    loop {
-        node = match &node.op {
-            Op::Project { input, .. } | Op::Filter { input, .. } => input,
-            Op::Update(update) => &update.input,
-            Op::Delete(delete) => &delete.input,
-            Op::Scan(scan) if !scan.partition.is_empty() => {
-                let waits =
-                    scan.is_pruned_by(&|part| matches!(part.kind, ExprKind::Awaited { .. }));
-                return (!waits).then_some(&**scan);
-            }
-            _ => return None,
-        };
     }
 }

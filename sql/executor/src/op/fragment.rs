@@ -80,7 +80,7 @@ pub(super) fn with_values(expr: &Expr, env: &Env<'_>) -> SqlResult<Expr> {
     let mut failed = None;
     expr.rewrite(&mut |e| {
         // Shards know neither parameters nor the rows around a subquery, nor the session.
-        if is_from_outside(e) || is_known_before(e) {
+        if failed.is_none() && (is_from_outside(e) || is_known_before(e)) {
             match eval_scalar(e, env) {
                 Ok(value) => e.kind = ExprKind::Const(value),
                 Err(error) => failed = Some(error),

@@ -122,15 +122,18 @@ impl<T: Step> Operator for T {
 
 /// Starts an operator.
 pub fn build(node: &PhysicalPlan) -> Box<dyn Operator> {
-    // Most partitions may be pruned when the statement runs.
-    let inner = deep(|| match node.op {
-        Op::Append { .. } => build_over(node, &mut build_later),
-        _ => build_over(node, &mut build),
-    });
-    Box::new(CountingOp { join_size: parallel::size(node), ..CountingOp::new(inner) })
+    Box::new(CountingOp { join_size: parallel::size(node), ..CountingOp::new(build_inner(node)) })
 }
 
-/// The same at its first step.
+fn build_inner(node: &PhysicalPlan) -> Box<dyn Operator> {
+    // Most partitions may be pruned when the statement runs.
+    deep(|| match node.op {
+        Op::Append { .. } => build_over(node, &mut build_later),
+        _ => build_over(node, &mut build),
+    })
+}
+
+/// Starts an operator at its first step.
 fn build_later(node: &PhysicalPlan) -> Box<dyn Operator> {
     Box::new(CountingOp {
         inner: None,
@@ -270,7 +273,7 @@ impl CountingOp {
         {
             self.inner = Some(gather);
         }
-        let inner = self.inner.get_or_insert_with(|| deep(|| build_over(node, &mut build)));
+        let inner = self.inner.get_or_insert_with(|| build_inner(node));
         inner.next_in(&mut self.frame, node, cx)
     }
 

@@ -16,7 +16,6 @@ mod writing;
 use super::fragment::fragment;
 use super::limit::bounds;
 use super::{Operator, Step, mismatch, search};
-use crate::awaited::waits;
 use crate::errors::{ExecError, ExecResult};
 use crate::host::TableUse;
 use crate::keys::{KeyBuffer, KeySet, put_index_prefix, resolve};
@@ -307,18 +306,26 @@ impl Step for ScanOp {
         let Op::Scan(scan) = &node.op else { return mismatch() };
         if self.plan.is_none() {
             // A subquery may want no rows at all for the row around it.
-            if let Some(filter) = &scan.filter
-                && (matches!(cx.rest_of(filter).await?, Rest::Never)
-                    || has_pending_effect(filter, cx)
-                        && !Box::pin(is_reached(filter, node, scan, cx)).await?)
-            {
-                self.plan = Some(Work::default());
-                return Ok(None);
+            if let Some(filter) = &scan.filter {
+                let is_needless = match (cx.rest_of(filter).await?, pending_effect(filter, cx)) {
+                    (Rest::Never, _) => true,
+                    (_, Some(front)) => !Box::pin(is_reached(front, node, scan, cx)).await?,
+                    (_, None) => false,
+                };
+                if is_needless {
+                    self.plan = Some(Work::default());
+                    return Ok(None);
+                }
             }
-            let runtime_filters = cx.state.runtime_filters.of_scan(node.id);
-            let started = cx.evaluate(|env| self.start(node, scan, &runtime_filters, env)).await;
+
+            let (runtime_filters, mut asked) = (cx.state.runtime_filters.of_scan(node.id), None);
+            let start = |env: &Env<'_>| {
+                self.start(node, scan, &runtime_filters, env)
+                    .inspect_err(|_| asked = env.answers.asked())
+            };
+            let started = cx.evaluate(start).await;
             if let Err(error) = started {
-                Box::pin(check(error, node, scan, cx)).await?;
+                Box::pin(check(error, asked, node, scan, cx)).await?;
                 self.plan = Some(Work::default());
                 return Ok(None);
             }
@@ -801,42 +808,48 @@ impl ScanOp {
 /// Classes of errors that stem from values: too many rows of a subquery, data, RAISE.
 const OF_VALUES: [&str; 3] = ["21", "22", "P0"];
 
-/// Gives the error back if a row gets to what has failed.
+/// Gives the error back if a row gets to the subquery that has failed. The conditions in front of it include those of policies.
 async fn check(
     error: ExecError,
+    subquery: Option<usize>,
     node: &PhysicalPlan,
     scan: &Scan,
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
-    let Some(filter) = scan.filter.as_ref().filter(|filter| is_of_value(&error) && waits(filter))
+    let filter = scan.filter.as_ref().filter(|_| is_of_value(&error));
+    let Some(front) = filter.and_then(|filter| in_front_of(filter, &|at| Some(at) == subquery))
     else {
         return Err(error);
     };
 
-    if is_reached(filter, node, scan, cx).await? { Err(error) } else { Ok(()) }
+    if is_reached(front, node, scan, cx).await? { Err(error) } else { Ok(()) }
 }
 
-/// Whether a condition has a subquery with effects that has not run yet.
-fn has_pending_effect(filter: &Expr, cx: &Cx<'_>) -> bool {
+/// The conditions in front of the first subquery with effects that has not run yet.
+fn pending_effect<'e>(filter: &'e Expr, cx: &Cx<'_>) -> Option<&'e [Expr]> {
     let awaited = &cx.state.plan.awaited;
     let is_pending = |at: usize| {
         matches!(&awaited[at], Awaited::Query(sub) if sub.has_effects) && !cx.state.answers.has(at)
     };
-    !awaited.is_empty()
-        && filter.any(&|e| matches!(e.kind, ExprKind::Awaited { at, .. } if is_pending(at)))
+    if awaited.is_empty() { None } else { in_front_of(filter, &is_pending) }
 }
 
-/// Whether a row passes the conditions in front of the first subquery.
+fn in_front_of<'e>(filter: &'e Expr, is_meant: &dyn Fn(usize) -> bool) -> Option<&'e [Expr]> {
+    let is_subquery = |e: &Expr| matches!(e.kind, ExprKind::Awaited { at, .. } if is_meant(at));
+    let parts = and_parts(filter);
+    parts.iter().position(|part| part.any(&is_subquery)).map(|at| &parts[..at])
+}
+
+/// Whether a row passes some conditions.
 async fn is_reached(
-    filter: &Expr,
+    front: &[Expr],
     node: &PhysicalPlan,
     scan: &Scan,
     cx: &mut Cx<'_>,
 ) -> ExecResult<bool> {
-    let parts = and_parts(filter);
-    let front: Vec<Expr> = parts.iter().take_while(|part| !waits(part)).cloned().collect();
+    let has_effect = scan.filter.iter().any(|filter| pending_effect(filter, cx).is_some());
     let bare = Scan {
-        filter: (!front.is_empty()).then(|| Expr::and(front)),
+        filter: (!front.is_empty()).then(|| Expr::and(front.to_vec())),
         local_filter: None,
         emit: Vec::new(),
         row_key: false,
@@ -845,7 +858,7 @@ async fn is_reached(
         top: None,
         lock: None,
         first_rows: Some(FILTERED_ROWS_MIN),
-        search: scan.search.clone().filter(|_| has_pending_effect(filter, cx)),
+        search: scan.search.clone().filter(|_| has_effect),
         partition: Vec::new(),
         skip: None,
         ..scan.clone()

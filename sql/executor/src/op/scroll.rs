@@ -7,6 +7,7 @@ use super::with::WithOp;
 use super::{Operator, Step, build, build_over, mismatch};
 use crate::deep::Deep;
 use crate::errors::ExecResult;
+use crate::one_time::Rest;
 use crate::spill::Store;
 use crate::state::Cx;
 use plan::batch::{Batch, BatchBuilder};
@@ -109,6 +110,12 @@ struct ComputingOp {
 impl Step for ComputingOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Some(input) = self.bare.as_ref().or(node.inputs().pop()) else { return mismatch() };
+        if let Op::Filter { predicate, .. } = &node.op
+            && matches!(cx.rest_of(predicate).await?, Rest::Never)
+        {
+            return Ok(None);
+        }
+
         while let Some(row) = Deep::new(Box::pin(self.input.next(input, cx))).await? {
             let row = match &node.op {
                 Op::Project { exprs, .. } => Batch::new(cx.columns(exprs, &row).await?, 1),

@@ -266,7 +266,7 @@ fn take_operator(
             let mut inputs =
                 (0..take_varint(rest)?).map(|_| input()).collect::<Result<Vec<_>, _>>()?;
             inputs.reverse();
-            Op::Append { inputs, order: Vec::new(), merges: false }
+            Op::Append { inputs, order: Vec::new(), merges: false, partitions: Default::default() }
         }
         _ => return Err(CodecError("stage: kind of operator")),
     })

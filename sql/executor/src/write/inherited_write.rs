@@ -89,6 +89,11 @@ impl InheritedWriteOp {
 }
 
 impl Step for InheritedWriteOp {
+    fn reset(&mut self) -> bool {
+        self.returned = None;
+        self.input.reset()
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::InheritedWrite(plan) = &node.op else { return mismatch() };
         if self.returned.is_none() {

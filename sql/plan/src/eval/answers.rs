@@ -130,6 +130,11 @@ impl Answers {
         self.missing.lock().take()
     }
 
+    /// What that question is about.
+    pub fn asked(&self) -> Option<usize> {
+        self.missing.lock().as_ref().map(|question| question.at)
+    }
+
     /// The next row gets answers of its own.
     pub fn forget(&mut self, answered: &[usize]) {
         for at in answered {

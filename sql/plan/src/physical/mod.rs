@@ -1,11 +1,13 @@
 //! Physical plans: operators over slots, ready to run. Built once, shared by all executions.
 
 mod lock;
+mod partition_lookup;
 mod scan;
 mod tree;
 mod write;
 
 pub use lock::{LockTarget, Recheck, RecheckedTable};
+pub use partition_lookup::{PartitionLookups, prunable};
 pub use scan::{
     ColumnFacts, IndexSearch, KeyColumn, KeyRange, KeySpec, NEAREST, PartialAggregate,
     PartitionTest, Scan, ScanColumn, SearchFor, SearchTest, SkipScan, TopRows, key_columns,
@@ -177,6 +179,8 @@ pub enum Op {
         calls: Vec<WindowNode>,
         is_sorted: bool,
         presorted: Vec<SortSlot>,
+        /// No more rows are needed once this slot of the output is above the bound.
+        run_condition: Option<Box<(usize, Expr)>>,
     },
     /// The input and set-returning functions. A scalar among them is computed for each row, and once more when the sets end.
     ProjectSet { input: Box<PhysicalPlan>, calls: Vec<(FunctionSource, Vec<Expr>)> },
@@ -203,7 +207,12 @@ pub enum Op {
     Distinct { input: Box<PhysicalPlan>, on: Vec<usize>, is_grouped: bool },
     /// One input after the other. Each input, and the whole, is in this `order`; `merges`: to that end the
     /// inputs are interleaved.
-    Append { inputs: Vec<PhysicalPlan>, order: Vec<SortSlot>, merges: bool },
+    Append {
+        inputs: Vec<PhysicalPlan>,
+        order: Vec<SortSlot>,
+        merges: bool,
+        partitions: PartitionLookups,
+    },
     /// UNION, INTERSECT, EXCEPT.
     SetOp { kind: SetOpKind, all: bool, left: Box<PhysicalPlan>, right: Box<PhysicalPlan> },
     /// WITH RECURSIVE.

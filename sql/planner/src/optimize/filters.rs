@@ -17,12 +17,13 @@
 //! large; for a LIMIT, which would let other rows pass; and for EXCEPT: values that are equal there may differ for the
 //! condition (`1.0` and `1.00` as text).
 
-use super::leakproof::{is_leakproof, is_leakproof_for};
+use super::barrier::push_barrier;
 use super::ors::restriction;
 use super::reduce_outer_joins::{reduce_outer_joins, reduced_kind};
 use plan::expr::parts::{replace, stays_small};
 use plan::expr::{ColId, Expr, ExprKind, SubqueryKind};
 use plan::logical::{Aggregation, Cte, JoinKind, LogicalPlan, SetOp, SetOpKind, WindowCall};
+use plan::volatility::has_effect;
 use plan::walk::deep;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -90,62 +91,6 @@ fn push_aggregate(mut aggregation: Aggregation, predicates: Vec<Expr>) -> Logica
     });
     *aggregation.input = push(aggregation.input.take(), down);
     LogicalPlan::Aggregate(aggregation).filter(Expr::and(up))
-}
-
-/// The plan needs the barrier no more: what may not pass it stands above now.
-fn push_barrier(mut input: LogicalPlan, predicates: Vec<Expr>) -> LogicalPlan {
-    let hidden = input.column_set();
-    let takes_values = !predicates.iter().all(is_leakproof) && is_checked_by_scans(&input);
-    let passes = |part: &Expr| match takes_values {
-        true => is_leakproof_for(part, &hidden),
-        false => is_leakproof(part),
-    };
-    let (mut down, up) = split(predicates, passes);
-    down.extend(up.iter().filter_map(|part| restriction(part, &passes)));
-
-    // The barrier's own conditions get their final order now, and all others stay behind them.
-    each_filter(&mut input, &|_, predicate| {
-        if let ExprKind::And(parts) = &mut predicate.kind {
-            parts.sort_by_cached_key(|part| (part.waits(), part.price()));
-        }
-    });
-    let mut rel = push(input, down);
-    each_filter(&mut rel, &|input, _| {
-        if let LogicalPlan::Get(get) = input {
-            get.is_guarded = true;
-        }
-    });
-    rel.filter(Expr::and(up))
-}
-
-/// True if scans alone hide the rows behind a barrier, and so can check later conditions last. Below a join,
-/// `secret = 7 AND a = 1 / $1` would tell by its error that there is such a row.
-fn is_checked_by_scans(input: &LogicalPlan) -> bool {
-    let mut is_plain = true;
-    input.visit(&mut |rel| {
-        is_plain &= match rel {
-            LogicalPlan::Get(_) | LogicalPlan::Project { .. } | LogicalPlan::Extend { .. } => true,
-            LogicalPlan::Filter { predicate, .. } => !predicate.has_volatile(),
-            LogicalPlan::SetOp(op) => op.is_union_all(),
-            _ => false,
-        };
-    });
-
-    if is_plain {
-        push(input.clone(), Vec::new()).visit(&mut |rel| {
-            if let LogicalPlan::Filter { input, .. } = rel {
-                is_plain &= matches!(**input, LogicalPlan::Get(_));
-            }
-        });
-    }
-    is_plain
-}
-
-fn each_filter(rel: &mut LogicalPlan, change: &dyn Fn(&mut LogicalPlan, &mut Expr)) {
-    if let LogicalPlan::Filter { input, predicate } = rel {
-        change(input, predicate);
-    }
-    deep(|| rel.inputs_mut(&mut |input| each_filter(input, change)));
 }
 
 fn push_distinct(input: LogicalPlan, on: Vec<ColId>, predicates: Vec<Expr>) -> LogicalPlan {
@@ -330,6 +275,15 @@ impl Sides {
         (uses(&self.left_columns), uses(&self.right_columns))
     }
 
+    /// False for `owner = me()`, whose one value may be a key.
+    fn waits_for_left_row(&self, condition: &Expr) -> bool {
+        let varies = |part: &Expr| {
+            matches!(part.kind, ExprKind::Host(..) | ExprKind::Subquery(_))
+                && (has_effect(part) || self.used(part).0)
+        };
+        condition.waits_for_each_row() && condition.any(&varies)
+    }
+
     /// What a condition over both sides asks of one of them.
     fn restriction(&self, condition: &Expr, side: (bool, bool)) -> Option<Expr> {
         restriction(condition, &|part| self.used(part) == side)
@@ -369,7 +323,7 @@ impl Sides {
         match (kind, used) {
             (JoinKind::Full, _) => self.up.push(part),
             // A subquery that runs for every row had better see the few that the join leaves.
-            (JoinKind::Semi | JoinKind::Anti, _) if part.waits_for_each_row() => {
+            (JoinKind::Semi | JoinKind::Anti, _) if self.waits_for_left_row(&part) => {
                 self.up.push(part);
             }
             (_, (true, false)) => self.left.push(part),

@@ -3,6 +3,7 @@
 use functions::postgres;
 use plan::expr::parts::keeps_bytes;
 use plan::expr::{Callee, ColId, Expr, ExprKind};
+use plan::logical::Get;
 use plan::volatility::has_effect;
 use plan::walk::deep;
 use std::collections::BTreeSet;
@@ -18,6 +19,11 @@ pub fn is_leakproof(condition: &Expr) -> bool {
 pub(super) fn is_leakproof_for(condition: &Expr, hidden: &BTreeSet<ColId>) -> bool {
     is_leakproof(condition)
         || (!condition.columns().is_disjoint(hidden) && keeps_secret(condition, hidden))
+}
+
+/// Whether a condition on a table may be checked before those in front of it.
+pub(crate) fn may_go_first(condition: &Expr, get: &Get) -> bool {
+    if get.is_guarded { cannot_fail(condition) } else { is_leakproof(condition) }
 }
 
 fn keeps_secret(expr: &Expr, hidden: &BTreeSet<ColId>) -> bool {
@@ -72,7 +78,7 @@ pub fn leaks(expr: &Expr) -> bool {
     }
 }
 
-/// True for casts that take every value: between texts, and to wider integers.
+/// True for casts that take every value: between texts, to wider integers, and from a row's key to its `ctid`.
 fn takes_all_values(from: Oid, to: Oid) -> bool {
     let is_text = |ty: Oid| matches!(ty, oid::TEXT | oid::VARCHAR | oid::NAME | oid::BPCHAR);
     let width = |ty: Oid| match ty {
@@ -81,5 +87,7 @@ fn takes_all_values(from: Oid, to: Oid) -> bool {
         oid::INT8 => 3,
         _ => 0,
     };
-    (is_text(from) && is_text(to)) || (width(from) > 0 && width(from) < width(to))
+    (from, to) == (oid::BYTEA, oid::TID)
+        || (is_text(from) && is_text(to))
+        || (width(from) > 0 && width(from) < width(to))
 }

@@ -1,5 +1,6 @@
 //! Rewrites of logical plans: constants, WITH queries, subqueries, predicates, join order.
 
+mod barrier;
 mod constants;
 pub mod cte;
 mod decorrelate;
@@ -9,6 +10,7 @@ mod filters;
 mod indexed_expressions;
 mod join_order;
 mod leakproof;
+mod nested_exists;
 mod ors;
 mod partial_columns;
 mod postpone_projection;
@@ -20,13 +22,16 @@ mod selectivity;
 mod shared_effects;
 mod unnest;
 
+pub(crate) use barrier::{is_guarded, is_indexed};
 pub use constants::constant_error;
 pub(crate) use distinct::groups;
 pub use estimate::{default_selectivity, estimate, expected_rows, table_rows, whole_rows};
 pub(crate) use estimate::{is_analyzed, partners};
 pub(crate) use join_order::orders_by_start;
+pub(crate) use leakproof::may_go_first;
 pub use leakproof::{is_leakproof, leaks};
 pub(crate) use restrict::restrict;
+pub(crate) use run_condition::run_condition;
 pub use selectivity::{is_skewed, restriction_selectivity, selectivity};
 pub use unnest::decorrelate_lateral;
 

@@ -2,6 +2,7 @@
 //!
 //! The plan's own conditions stay where they are: those above a security barrier must not pass it.
 
+use super::barrier::{is_guarded, precomputed};
 use super::join_order::reorder;
 use super::leakproof::cannot_fail;
 use plan::expr::parts::replace;
@@ -11,19 +12,39 @@ use plan::walk::deep;
 
 /// The rows of a plan that satisfy conditions which only compare values, and tell equal values not apart.
 pub(crate) fn restrict(mut rel: LogicalPlan, conditions: Vec<Expr>) -> LogicalPlan {
-    let own = rel.column_set();
+    let (own, is_hiding) = (rel.column_set(), hides_above_scans(&rel));
+    let (mut one_time, mut above) = (Vec::new(), Vec::new());
     for condition in conditions {
         // What may fail must not see rows that the plan leaves out.
         let mut is_safe = true;
         condition.children(&mut |operand| {
             is_safe &= cannot_fail(operand) || operand.columns().is_disjoint(&own)
         });
+        if is_safe && is_hiding && !cannot_fail(&condition) {
+            let values = precomputed(&condition, &rel);
+            is_safe = values.is_some();
+            one_time.extend(values.into_iter().flatten());
+        }
+
         match is_safe {
             true => add(&mut rel, condition),
-            false => rel = rel.filter(condition),
+            false => above.push(condition),
         }
     }
-    reorder(rel)
+    reorder(rel).filter(Expr::and(one_time)).filter(Expr::and(above))
+}
+
+/// Whether a join or a condition above the scans may belong to a security barrier.
+fn hides_above_scans(rel: &LogicalPlan) -> bool {
+    let mut found = false;
+    rel.visit(&mut |rel| {
+        let drops_rows = match rel {
+            LogicalPlan::Filter { input, .. } => !matches!(**input, LogicalPlan::Get(_)),
+            other => matches!(other, LogicalPlan::Join { .. } | LogicalPlan::ProjectSet { .. }),
+        };
+        found = found || drops_rows && is_guarded(rel);
+    });
+    found
 }
 
 fn add(rel: &mut LogicalPlan, condition: Expr) {

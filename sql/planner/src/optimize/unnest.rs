@@ -12,6 +12,7 @@
 
 use super::decorrelate::{Askers, decorrelate};
 use super::estimate::estimate;
+use super::nested_exists;
 use plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use plan::logical::{JoinKind, LogicalPlan};
 use plan::volatility::is_pure;
@@ -143,7 +144,7 @@ struct SemiJoin {
 /// `[NOT] EXISTS` or `IN` as a join. Conditions that tie the subquery to its surroundings move into
 /// the join's condition; `None` if some cannot. `given` are the columns of the other side.
 fn join_subquery(kind: JoinKind, sub: &Subquery, given: &BTreeSet<ColId>) -> Option<SemiJoin> {
-    let (rel, test) = match &sub.kind {
+    let (mut rel, test) = match &sub.kind {
         SubqueryKind::Any(test) => (sub.rel.clone(), Expr::clone(test)),
         _ => (without_output(sub.rel.clone()), Expr::bool(true)),
     };
@@ -154,7 +155,12 @@ fn join_subquery(kind: JoinKind, sub: &Subquery, given: &BTreeSet<ColId>) -> Opt
     }
 
     let mut pulled = Vec::new();
-    let right = if outer.is_empty() { rel } else { pull(rel, &outer, &mut pulled) };
+    let right = if outer.is_empty() {
+        rel
+    } else {
+        nested_exists::flatten(&mut rel, &outer);
+        pull(rel, &outer, &mut pulled)
+    };
 
     pulled.push(test);
     let is_free = right.free_columns().is_disjoint(given);

@@ -189,7 +189,13 @@ impl PhysicalPlanner<'_> {
         }
 
         let presorted = sort_slots(&presorted, &layout)?;
-        let op = Op::Window { input: Box::new(input), calls: lowered, is_sorted, presorted };
+        let op = Op::Window {
+            input: Box::new(input),
+            calls: lowered,
+            is_sorted,
+            presorted,
+            run_condition: None,
+        };
         Ok(self.node(op, columns, rows))
     }
 

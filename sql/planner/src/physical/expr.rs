@@ -75,7 +75,15 @@ impl PhysicalPlanner<'_> {
             Arc::make_mut(&mut function).volatility = Volatility::Volatile;
         }
         self.is_read_only = false;
-        ExprKind::Awaited { at: self.add_awaited(Awaited::Call(function)), args, once: false }
+
+        // Copies of a call that reads no row share their answers, so a value that was computed ahead is not computed again.
+        let address = Arc::as_ptr(&function).addr();
+        let is_shared = function.volatility != Volatility::Volatile
+            && !args.iter().any(|arg| arg.any(&|e| e.as_slot().is_some()));
+        let known = self.shared_calls.get(&address).copied().filter(|_| is_shared);
+        let at = known.unwrap_or_else(|| self.add_awaited(Awaited::Call(function)));
+        self.shared_calls.extend(is_shared.then_some((address, at)));
+        ExprKind::Awaited { at, args, once: false }
     }
 
     /// Adds something that expressions wait for, and returns its number.

@@ -1,9 +1,12 @@
 //! WHERE and other conditions on rows.
 
-use super::{NeededColumns, PhysicalPlanner, with_read};
+use super::goal::driven_fraction;
+use super::{NeededColumns, PhysicalPlanner, place, with_read};
+use crate::optimize::{expected_rows, run_condition};
 use functions::Volatility;
 use plan::catalog_view::HostFunction;
-use plan::expr::{Expr, ExprKind};
+use plan::eval::values::integer;
+use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{Get, LogicalPlan};
 use plan::physical::{Op, PhysicalPlan};
 use types::SqlResult;
@@ -35,10 +38,37 @@ impl PhysicalPlanner<'_> {
         let below = with_read(needed, &parts);
         let input = match input {
             LogicalPlan::Rows(host) => self.host_rows(host, &parts, &below, rows)?,
-            input => self.rel(input, &below)?,
+            input => match run_condition(&input, &parts) {
+                Some((column, bound)) => self.bounded_window(input, column, bound, &below)?,
+                None => self.rel(input, &below)?,
+            },
         };
 
         self.filter_node(input, parts, rows)
+    }
+
+    /// A window that stops once a column has passed a bound.
+    fn bounded_window(
+        &mut self,
+        mut window: LogicalPlan,
+        column: ColId,
+        bound: Expr,
+        needed: &NeededColumns,
+    ) -> SqlResult<PhysicalPlan> {
+        let rows = bound.as_const().and_then(integer).map(|rows| rows as f64);
+        if let Some(rows) = rows.or_else(|| expected_rows(Some(&bound), None))
+            && driven_fraction(&window).is_none()
+        {
+            window = self.for_first_rows(window, rows + 1.0, needed);
+        }
+
+        let mut node = self.rel(window, needed)?;
+        if let (Op::Window { run_condition, .. }, Some(slot)) =
+            (&mut node.op, place(&node.columns, column))
+        {
+            *run_condition = Some(Box::new((slot, self.expr(bound, &[])?)));
+        }
+        Ok(node)
     }
 
     /// Conditions on the rows of a stored table.

@@ -7,7 +7,7 @@ use super::merge_join::{is_merge_pipeline, is_worth_sorting};
 use super::probe::{Outer, Probe};
 use super::search::searched_for_each;
 use super::{NeededColumns, PhysicalPlanner, with_read};
-use crate::optimize::{decorrelate_lateral, estimate};
+use crate::optimize::{decorrelate_lateral, estimate, is_indexed};
 use plan::expr::parts::read_by;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
 use plan::logical::{JoinKind, LogicalPlan};
@@ -112,12 +112,17 @@ impl PhysicalPlanner<'_> {
             Expr::and(parts.clone()),
         ));
 
-        // Bounds can lead to an index. Beside other conditions they wait, as these may keep them from failing.
+        // Bounds can lead to an index. Without one, or beside other conditions, they wait: no pair may get to them.
+        let side_of = |arg: &Expr| usize::from(!columns.is_left(arg));
+        let has_index = |arg: &Expr| {
+            let column = arg.without_label().uncast().as_column();
+            column.is_some_and(|column| is_indexed(&*sides[side_of(arg)], column))
+        };
         let is_bound = |part: &Expr| {
             columns.comparison(part).is_some_and(|symbol| symbol != "=" && turned(symbol).is_some())
+                && part.as_binary().is_some_and(|(_, a, b)| has_index(a) || has_index(b))
         };
         let has_only_bounds = parts.iter().chain(&waiting).all(is_bound);
-        let side_of = |arg: &Expr| usize::from(!columns.is_left(arg));
         let sizes = [estimate(&*sides[0]), estimate(&*sides[1])];
         let is_few = sizes.map(|rows| rows <= pairs);
 

@@ -12,7 +12,7 @@ use super::probe::POINT_ROWS;
 use super::scan::best_access;
 use super::subquery::read_ctes;
 use super::{NeededColumns, PhysicalPlanner, with_read};
-use crate::optimize::{estimate, is_leakproof, table_rows};
+use crate::optimize::{estimate, may_go_first, table_rows};
 use plan::expr::Expr;
 use plan::logical::{Get, LogicalPlan};
 use plan::physical::{Op, PhysicalPlan};
@@ -123,7 +123,7 @@ impl PhysicalPlanner<'_> {
 
         // What could fail may rely on the others to leave out the rows for which it does.
         let (own, rest): (Vec<Expr>, Vec<Expr>) =
-            parts.iter().cloned().partition(|part| !is_tied(part) && is_leakproof(part));
+            parts.iter().cloned().partition(|part| !is_tied(part) && may_go_first(part, get));
         let rel = LogicalPlan::Get(Get { goal: None, ..get.clone() }).filter(Expr::and(own));
         self.is_worth_keeping(&rel).then_some((rel, rest))
     }

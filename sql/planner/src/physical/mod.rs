@@ -165,9 +165,11 @@ pub(crate) struct PhysicalPlanner<'a> {
     /// How many operators and rows of VALUES it has begun to lower.
     steps: usize,
     awaited: Vec<Awaited>,
-    /// Scalar subqueries by their output and the columns they depend on: an expression that was
+    /// Scalar and array subqueries by their output and the columns they depend on: an expression that was
     /// copied keeps one plan.
     shared: BTreeMap<(Vec<ColId>, BTreeSet<ColId>), usize>,
+    /// The same for calls that are not volatile, by the address of their function.
+    shared_calls: BTreeMap<usize, usize>,
     is_read_only: bool,
     /// See [`Plan::rechecks_rows`]. A write runs again anyway.
     rechecks_rows: bool,
@@ -198,6 +200,7 @@ impl<'a> PhysicalPlanner<'a> {
             steps: 0,
             awaited: Vec::new(),
             shared: BTreeMap::new(),
+            shared_calls: BTreeMap::new(),
             is_read_only: true,
             rechecks_rows: false,
             writes_aside: false,

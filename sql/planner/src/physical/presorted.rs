@@ -72,7 +72,7 @@ impl Walk {
                 self.left(&mut join.left, &below(keys, |slot| Some(join.emit[slot])))
             }
             Op::Append { order, .. } if !order.is_empty() => common(order, keys),
-            Op::Append { inputs, order, merges } => {
+            Op::Append { inputs, order, merges, .. } => {
                 let sorted =
                     inputs.iter_mut().map(|input| self.node(input, keys)).min().unwrap_or(0);
                 if self.binds {

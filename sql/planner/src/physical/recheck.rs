@@ -12,6 +12,7 @@
 use super::join::Sides;
 use super::nearest::is_search;
 use super::{NeededColumns, PhysicalPlanner, place, with_read};
+use crate::optimize::is_guarded;
 use plan::expr::parts::replace;
 use plan::expr::{Callee, ColId, Expr, ExprKind};
 use plan::logical::{Cte, Get, JoinKind, LogicalPlan, SetOp};
@@ -82,8 +83,8 @@ impl RecheckPlanner<'_, '_> {
             LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } => {
                 self.projection(input, exprs, is_project, keys, needed)
             }
-            LogicalPlan::Join { kind: JoinKind::Semi, right, lateral: false, .. }
-                if !is_pure(right) =>
+            LogicalPlan::Join { kind: JoinKind::Semi, left, right, on, lateral: false }
+                if !is_pure(right) || keeps_match(left, right, on) =>
             {
                 self.semi_join(rel, keys, needed)
             }
@@ -166,7 +167,7 @@ impl RecheckPlanner<'_, '_> {
         Some(LogicalPlan::Join { kind: *kind, left, right, on: on.clone(), lateral: *lateral })
     }
 
-    /// `IN` over a subquery with effects, which must not run again. The row has to match the same row of it as before.
+    /// As in PostgreSQL, the subquery of IN or EXISTS does not run again: the row has to match the same row of it as before.
     fn semi_join(
         &mut self,
         rel: &mut LogicalPlan,
@@ -279,6 +280,13 @@ impl RecheckPlanner<'_, '_> {
         self.planner.outer.insert(id, outer);
         (Expr::column(id, ty), outer)
     }
+}
+
+/// True for a semi join by equalities. That of a policy is no join in PostgreSQL, and any row of it may match.
+fn keeps_match(left: &LogicalPlan, right: &LogicalPlan, on: &Expr) -> bool {
+    let sides = Sides::new(left, right);
+    !is_guarded(left)
+        && on.and_parts().iter().all(|part| sides.is_equality(part) && !part.has_volatile())
 }
 
 fn locks_inside_with(rel: &LogicalPlan) -> bool {

@@ -5,7 +5,7 @@ use super::keys::Conditions;
 use super::search::SearchConditions;
 use super::skip_scan::scan_paths;
 use super::{NeededColumns, PhysicalPlanner, bitmap, place, search, with_read};
-use crate::optimize::{is_leakproof, selectivity, table_rows, whole_rows};
+use crate::optimize::{may_go_first, selectivity, table_rows, whole_rows};
 use base::layout::PRIMARY_INDEX;
 use plan::expr::parts::read_by;
 use plan::expr::{ColId, Expr};
@@ -101,7 +101,7 @@ impl PhysicalPlanner<'_> {
         let row_key = get.row_key.filter(|k| needed.contains(k) || decode.contains(k));
         layout.extend(row_key);
 
-        let (pushed, local) = self.split_filter(rest, &layout, table_rows(get.rows()))?;
+        let (pushed, local) = self.split_filter(rest, &layout, &get)?;
         let keys = self.lower_keys(found.spec, outer_layout)?;
         if let Some(skip) = &mut skip {
             skip.keys = self.lower_keys(std::mem::take(&mut skip.keys), outer_layout)?;
@@ -161,10 +161,10 @@ impl PhysicalPlanner<'_> {
         &mut self,
         parts: Vec<Expr>,
         layout: &[ColId],
-        rows: f64,
+        get: &Get,
     ) -> SqlResult<(Option<Expr>, Option<Expr>)> {
-        self.input_rows = rows;
-        let silent: Vec<bool> = parts.iter().map(is_leakproof).collect();
+        self.input_rows = table_rows(get.rows());
+        let silent: Vec<bool> = parts.iter().map(|part| may_go_first(part, get)).collect();
         let lowered = self.exprs(parts, layout)?;
 
         // A condition that is checked here may keep rows from those behind it: of them, only what cannot fail may

@@ -33,7 +33,7 @@ impl PhysicalPlanner<'_> {
                 only.columns = op.columns;
                 return Ok(only);
             }
-            Op::Append { inputs, order: Vec::new(), merges: false }
+            Op::Append { inputs, order: Vec::new(), merges: false, partitions: Default::default() }
         } else {
             let (left, right) = (Box::new(left), Box::new(right));
             Op::SetOp { kind: op.kind, all: op.all, left, right }

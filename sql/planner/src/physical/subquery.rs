@@ -28,7 +28,8 @@ impl PhysicalPlanner<'_> {
             free.iter().map(|c| (*c, Expr::column(*c, self.ty(*c)))).collect();
 
         let shared = (columns.clone(), free.clone());
-        if let (SubqueryKind::Scalar, Some(at)) = (&kind, self.shared.get(&shared)) {
+        let is_value = matches!(kind, SubqueryKind::Scalar | SubqueryKind::Array);
+        if is_value && let Some(at) = self.shared.get(&shared) {
             let at = *at;
             return self.refer(expr, at, args, layout);
         }
@@ -66,7 +67,6 @@ impl PhysicalPlanner<'_> {
         let (names, operands): (Vec<ColId>, Vec<Expr>) = operands.into_iter().unzip();
         let operands = self.exprs(operands, &both)?;
         both.extend(names.iter().chain(&wanted));
-        let is_scalar = matches!(kind, SubqueryKind::Scalar);
         let kind = self.sub_plan_kind(kind, ty, args.len() + operands.len(), &both)?;
         let plan = SubPlan {
             node,
@@ -81,7 +81,7 @@ impl PhysicalPlanner<'_> {
         let at = self.add_awaited(Awaited::Query(Box::new(plan)));
 
         // Copies of the expression can use the same plan.
-        if is_scalar {
+        if is_value {
             self.shared.insert(shared, at);
         }
         self.refer(expr, at, args, layout)

@@ -82,6 +82,7 @@ impl Drop for Wait {
 /// Tables that a transaction uses. The definitions of those that it writes to stay as they are until
 /// its end.
 pub struct Pins {
+    /// In the order of their tables: a statement may use thousands of partitions.
     pins: Vec<Pin>,
     info: Arc<TransactionInfo>,
     /// The epoch of the first pin for writes or row locks. It stays when a fence takes the place of the pin.
@@ -98,7 +99,8 @@ impl Pins {
         if pin.lock() >= TableLock::RowShare {
             self.write_epoch.get_or_insert(pin.epoch());
         }
-        self.pins.push(pin);
+        let at = self.pins.partition_point(|other| other.table() <= pin.table());
+        self.pins.insert(at, pin);
     }
 
     /// The transaction writes to a table before a fence that waits for its earlier pins. A revocation ends that wait.
@@ -118,7 +120,8 @@ impl Pins {
 
     /// The pins on a table.
     pub fn on(&self, table: Oid) -> impl Iterator<Item = &Pin> {
-        self.pins.iter().filter(move |pin| pin.table() == table)
+        let from = self.pins.partition_point(|pin| pin.table() < table);
+        self.pins[from..].iter().take_while(move |pin| pin.table() == table)
     }
 
     /// The tables that the transaction uses.

@@ -214,7 +214,7 @@ impl Transaction {
 
     /// True when it uses the table already in this way, or in one that keeps more others out.
     pub(crate) fn has_pinned(&self, table: Oid, lock: TableLock) -> bool {
-        self.pins.iter().any(|pin| pin.table() == table && pin.lock() >= lock)
+        self.pins.on(table).any(|pin| pin.lock() >= lock)
     }
 
     /// The locks that it holds on a table, as pins or fences.

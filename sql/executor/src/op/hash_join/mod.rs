@@ -11,6 +11,7 @@ pub(crate) use probe::join_batch;
 pub(super) use runtime_filter::{is_left_first, tell_left, tell_right};
 
 use super::join::needs_partner;
+use super::scan::is_of_value;
 use super::{Operator, Step, mismatch};
 use crate::errors::ExecResult;
 use crate::state::{Cx, State};
@@ -18,7 +19,7 @@ use build::BuildSide;
 use partitions::{Parts, Side};
 use plan::batch::Batch;
 use plan::expr::{Expr, ExprKind};
-use plan::physical::{HashJoin, Op, PhysicalPlan};
+use plan::physical::{Awaited, HashJoin, Op, PhysicalPlan};
 use plan::volatility::is_volatile;
 use probe::{Probe, probe};
 use std::collections::VecDeque;
@@ -126,7 +127,12 @@ impl HashJoinOp {
         let known = cx.state.tables.get(&id).map(|table| Right::Held(table.anew()));
         let table = match known {
             Some(table) => table,
-            None => self.build(id, plan, cx).await?,
+            None => match self.build(id, plan, cx).await {
+                Err(error) if is_of_value(&error) && self.is_needless(plan, cx).await? => {
+                    return Ok(None);
+                }
+                built => built?,
+            },
         };
         if let Right::Held(built) = &table {
             // The right rows of one batch say nothing of later left rows. For those of another stage the gateway tells.
@@ -136,6 +142,24 @@ impl HashJoinOp {
             self.left_done = built.rows().rows == 0 && needs_partner(plan.kind);
         }
         Ok(Some(table))
+    }
+
+    /// True if a right side that has failed need not have been read, since there are no left rows.
+    async fn is_needless(&mut self, plan: &HashJoin, cx: &mut Cx<'_>) -> ExecResult<bool> {
+        let is_stable =
+            |awaited: &Awaited| matches!(awaited, Awaited::Call(_)) && !awaited.is_volatile();
+        let only_reads = |node: &PhysicalPlan| match &node.op {
+            Op::Scan(scan) => scan.lock.is_none(),
+            other => matches!(other, Op::Project { .. }),
+        };
+        if self.left_done
+            || !plan.kind.starts_from_left_rows()
+            || !cx.state.plan.awaited.iter().all(is_stable)
+            || !plan.right.descendants().all(only_reads)
+        {
+            return Ok(false);
+        }
+        Ok(Box::pin(self.left.next(&plan.left, cx)).await?.is_none())
     }
 
     /// Reads the right side, and the left one as well if the right one has no room.
@@ -183,6 +207,7 @@ impl HashJoinOp {
         while let Some(batch) = self.right.next(&plan.right, cx).await? {
             right.push(&plan.right_keys, &batch, cx.state).await?;
         }
+        self.left_done = true;
         Parts::new(plan, &mut self.left, right, cx).await
     }
 }

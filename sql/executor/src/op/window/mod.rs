@@ -18,6 +18,7 @@ use frame::RangeKeys;
 use function::{Numbers, only_counts};
 use functions::vector::Vector;
 use plan::batch::{BATCH_ROWS, Batch, null_column};
+use plan::eval::values::integer;
 use plan::eval::{BatchRow, Env, eval_batch, eval_row};
 use plan::expr::equal::same_expr;
 use plan::expr::{Expr, ExprKind};
@@ -41,6 +42,8 @@ pub(super) struct WindowOp {
     counter: Option<Counter>,
     /// The same for calls that do more than count.
     stream: Option<Stream>,
+    /// The run condition holds for no later row.
+    is_past_bound: bool,
 }
 
 /// Numbers sorted rows. It needs only the row before, so partitions take no memory.
@@ -66,12 +69,34 @@ impl Counter {
 
 impl WindowOp {
     pub(super) fn new(input: Box<dyn Operator>) -> WindowOp {
-        WindowOp { input, last: None, counter: None, stream: None }
+        WindowOp { input, last: None, counter: None, stream: None, is_past_bound: false }
     }
 }
 
 impl Step for WindowOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        let Op::Window { run_condition, .. } = &node.op else { return mismatch() };
+        if self.is_past_bound {
+            return Ok(None);
+        }
+        let Some(batch) = self.next_batch(node, cx).await? else { return Ok(None) };
+
+        if let (Some((slot, bound)), Some(last)) =
+            (run_condition.as_deref(), batch.rows.checked_sub(1))
+        {
+            let bound = cx.evaluate(|env| plan::eval::eval_scalar(bound, env)).await?;
+            self.is_past_bound = integer(&batch.columns[*slot].get(last)) > integer(&bound);
+        }
+        Ok(Some(batch))
+    }
+}
+
+impl WindowOp {
+    async fn next_batch(
+        &mut self,
+        node: &PhysicalPlan,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Batch>> {
         let Op::Window { input, calls, is_sorted, .. } = &node.op else { return mismatch() };
         if *is_sorted && !calls.iter().all(only_counts) {
             let stream =
@@ -93,9 +118,7 @@ impl Step for WindowOp {
         let is_single = cx.state.is_paced(node.id) || cx.state.plan.row_by_row;
         last.next(calls, is_single, cx).await
     }
-}
 
-impl WindowOp {
     async fn run_stages(
         &mut self,
         node: &PhysicalPlan,
