@@ -62,10 +62,31 @@ impl Ddl<'_> {
         let view = self.view();
         let Some(stored) = checked_condition(&view.catalog, partition) else { return Ok(()) };
         let condition = expression(&view, &stored, Some(partition), false);
-        let name = view.display_name(partition.oid);
-        let sql = format!("SELECT 1 FROM {name} WHERE NOT ({condition}) LIMIT 1");
-        let schema = self.schema_name(partition);
-        self.expect_no_rows(&sql, |_| row_out_of_bounds(&schema, &partition.name)).await
+        self.expect_none_in_leaves(partition, &format!("NOT ({condition})"), row_out_of_bounds)
+            .await
+    }
+
+    /// Reads each leaf by its own name: a scan from above is pruned by the very bounds that are in question.
+    pub(super) async fn expect_none_in_leaves(
+        &mut self,
+        table: &Arc<Table>,
+        condition: &str,
+        violation: fn(&str, &str) -> SqlError,
+    ) -> SqlResult<()> {
+        let mut left = vec![table.clone()];
+        while let Some(table) = left.pop() {
+            self.fence(table.oid).await?;
+            let view = self.view();
+            if table.is_partitioned() {
+                left.extend(children_of(&view.catalog, &table).cloned());
+                continue;
+            }
+
+            let (name, schema) = (view.display_name(table.oid), self.schema_name(&table));
+            let sql = format!("SELECT 1 FROM {name} WHERE {condition} LIMIT 1");
+            self.expect_no_rows(&sql, |_| violation(&schema, &table.name)).await?;
+        }
+        Ok(())
     }
 }
 

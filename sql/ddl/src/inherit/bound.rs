@@ -131,10 +131,7 @@ impl Ddl<'_> {
         };
 
         let condition = expression(&view, &stored, Some(default), false);
-        let name = view.display_name(default.oid);
-        let sql = format!("SELECT 1 FROM {name} WHERE {condition} LIMIT 1");
-        let schema = self.schema_name(default);
-        self.expect_no_rows(&sql, |_| row_in_default(&schema, &default.name)).await
+        self.expect_none_in_leaves(default, &condition, row_in_default).await
     }
 }
 
