@@ -83,6 +83,7 @@ impl KeyBuffer {
         let (spec, table) = (&scan.keys, &scan.table);
         let has_one_prefix = spec.union.is_empty()
             && spec.row.is_none()
+            && !spec.is_tid_range
             && spec.equal.iter().all(KeyColumn::has_one_value)
             && table.scattered_over(scan.index, spec.equal.len()) == 0;
         if !has_one_prefix {
@@ -224,6 +225,10 @@ pub(crate) fn resolve<R: Row + ?Sized>(
     let mut spans = Vec::with_capacity(prefixes.len());
     match &spec.range {
         None => spans.extend(prefixes.into_iter().map(|p| Span::prefix(p.into()))),
+        Some(range) if spec.is_tid_range => {
+            let wanted = tid_span(range, row, env)?;
+            spans.extend(prefixes.into_iter().map(|p| Span::prefix(p.into()).intersect(&wanted)));
+        }
         Some(range) => {
             if let Some((low, high)) = bounds(range, row, env)? {
                 let mut buffer = KeyBuffer::default();
@@ -302,6 +307,22 @@ fn named_rows<R: Row + ?Sized>(
     let mut keys = equal_values(wanted, row, env)?.into_iter().filter_map(own).collect();
     sort(&mut keys);
     Ok(KeySet::Points(keys))
+}
+
+/// The keys of the rows between bounds on `ctid`.
+fn tid_span<R: Row + ?Sized>(range: &KeyRange, row: &R, env: &Env<'_>) -> SqlResult<Span> {
+    let mut span = Span::new(Key::MIN, Key::max());
+    for (at, (bound, _)) in range.low.iter().chain(&range.high).enumerate() {
+        match (eval_row(bound, row, env)?, at < range.low.len()) {
+            (Datum::Bytea(tid), true) if types::tid::precedes_rows(&tid) => {}
+            (Datum::Bytea(tid), true) => span.start = span.start.max(Key(tid)),
+            (Datum::Bytea(tid), false) if !types::tid::precedes_rows(&tid) => {
+                span.end = span.end.min(Key(tid).after())
+            }
+            _ => span.end = Key::MIN,
+        }
+    }
+    Ok(span)
 }
 
 fn sort(keys: &mut Vec<Key>) {

@@ -195,7 +195,7 @@ pub fn format(value: &Datum, ty: SqlType, settings: &Settings, out: &mut String)
 /// Types that are kept as bytes.
 fn format_stored(value: &[u8], type_oid: Oid, settings: &Settings, out: &mut String) {
     match type_oid {
-        oid::TID => tid::format(value, out),
+        oid::TID => tid::format(value, settings, out),
         oid::HSTORE => hstore::format(value, out),
         oid::INET | oid::CIDR => inet::format(value, type_oid, out),
         oid::MACADDR | oid::MACADDR8 => macaddr::format(value, out),

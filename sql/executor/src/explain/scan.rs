@@ -73,7 +73,11 @@ impl Maker<'_> {
         }
 
         if !scan.condition.is_empty() {
-            let label = if scan.keys.row.is_some() { "TID Cond" } else { "Index Cond" };
+            let label = if scan.keys.row.is_some() || scan.keys.is_tid_range {
+                "TID Cond"
+            } else {
+                "Index Cond"
+            };
             out.details.push((label, joined(&scan.condition)));
         }
 
@@ -197,6 +201,9 @@ fn scan_name(scan: &Scan) -> &'static str {
     if scan.keys.row.is_some() {
         return "Tid Scan";
     }
+    if scan.keys.is_tid_range {
+        return "Tid Range Scan";
+    }
     if scan.search.is_some() {
         return "Bitmap Heap Scan";
     }
@@ -219,7 +226,7 @@ fn scan_suffix(scan: &Scan) -> String {
     } else {
         format!("{} {}", table.name, scan.alias)
     };
-    if matches!(scan_name(scan), "Seq Scan" | "Tid Scan" | "Bitmap Heap Scan") {
+    if matches!(scan_name(scan), "Seq Scan" | "Tid Scan" | "Tid Range Scan" | "Bitmap Heap Scan") {
         return format!(" on {named}");
     }
     let index =

@@ -167,6 +167,8 @@ pub struct KeySpec {
     pub equal: Vec<KeyColumn>,
     /// Bounds on the next column.
     pub range: Option<KeyRange>,
+    /// They are bounds on `ctid` instead, and all inclusive.
+    pub is_tid_range: bool,
     /// `equal` covers all columns of a unique key: at most one row for each combination.
     pub unique: bool,
     /// Instead of all that: whole keys of rows, as `ctid` shows them.

@@ -25,6 +25,7 @@ pub fn fold_expr(expr: &mut Expr, settings: &Settings) {
 
 /// Folds one node whose operands are folded.
 pub fn fold_node(expr: &mut Expr, settings: &Settings) {
+    super::ctid_text::compare_as_tid(expr);
     match &mut expr.kind {
         // `a AND true` is `a`, and `a AND false` is false.
         ExprKind::And(parts) => {

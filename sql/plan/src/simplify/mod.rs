@@ -1,5 +1,6 @@
 //! What can be said of an expression without rows: its constant value, what implies it, where NULL rules it out.
 
+mod ctid_text;
 pub mod fold;
 mod implied;
 pub mod nulls;

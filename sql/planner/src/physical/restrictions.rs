@@ -8,7 +8,7 @@ use plan::bounds::is_time;
 pub(crate) use plan::bounds::key_compatible;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
 use plan::logical::Get;
-use plan::physical::{KeyColumn, KeySpec};
+use plan::physical::{KeyColumn, KeyRange, KeySpec};
 use schema::descriptor::IndexColumn;
 use schema::descriptor::Table;
 use std::collections::BTreeSet;
@@ -96,14 +96,7 @@ pub fn restrictions<'e>(
 /// A condition that names rows by their keys: `ctid = …`, `ctid IN (…)`, WHERE CURRENT OF.
 pub(super) fn by_row_key(get: &Get, parts: &[Expr], own: &BTreeSet<ColId>) -> Option<IndexMatch> {
     let row_key = get.row_key?;
-    let is_key = |expr: &Expr| {
-        // `ctid` is the row's key as another type.
-        let column = match &expr.kind {
-            ExprKind::Cast { arg, .. } if expr.ty.oid == oid::TID => arg,
-            _ => expr,
-        };
-        column.as_column() == Some(row_key)
-    };
+    let is_key = |expr: &Expr| is_row_key(expr, row_key);
     let known = |expr: &Expr| is_known(expr, own) && !expr.columns().contains(&row_key);
 
     parts.iter().enumerate().find_map(|(part, expr)| {
@@ -133,6 +126,43 @@ pub(super) fn by_row_key(get: &Get, parts: &[Expr], own: &BTreeSet<ColId>) -> Op
         let share = points as f64 / table_rows(get.rows());
         Some(IndexMatch { spec, used: vec![part], exact: vec![part], share, points })
     })
+}
+
+fn is_row_key(expr: &Expr, row_key: ColId) -> bool {
+    // `ctid` is the row's key as another type.
+    let column = match &expr.kind {
+        ExprKind::Cast { arg, .. } if expr.ty.oid == oid::TID => arg,
+        _ => expr,
+    };
+    column.as_column() == Some(row_key)
+}
+
+/// Bounds on `ctid`, by which tools read a table in parts.
+pub(super) fn by_tid_range(get: &Get, parts: &[Expr]) -> Option<IndexMatch> {
+    let (row_key, mut found) = (get.row_key?, IndexMatch::default());
+    let own = get.own_columns().into_iter().chain([row_key]).collect();
+    let (mut low, mut high) = (Vec::new(), Vec::new());
+    for (at, part) in parts.iter().enumerate() {
+        let (symbol, value) = match part.as_binary() {
+            Some((op, key, value)) if is_row_key(key, row_key) => (Some(op.symbol), value),
+            Some((op, value, key)) if is_row_key(key, row_key) => (turned(op.symbol), value),
+            _ => continue,
+        };
+        match symbol.filter(|_| is_known(value, &own)) {
+            Some(">" | ">=") => low.push((value.clone(), true)),
+            Some("<" | "<=") => high.push((value.clone(), true)),
+            _ => continue,
+        }
+
+        let is_page =
+            matches!(value.as_const(), Some(Datum::Bytea(tid)) if types::tid::is_page(tid));
+        found.used.push(at);
+        found.exact.extend(is_page.then_some(at));
+    }
+
+    let range = Some(KeyRange { ty: SqlType::new(oid::TID), direction: Direction::Asc, low, high });
+    found.spec = KeySpec { range, is_tid_range: true, ..KeySpec::default() };
+    (!found.used.is_empty()).then_some(found)
 }
 
 /// The values that columns have to equal one of, by the columns' positions.

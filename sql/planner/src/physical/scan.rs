@@ -2,6 +2,7 @@
 
 use super::access_path::{AccessPath, cheapest};
 use super::keys::Conditions;
+use super::restrictions::by_tid_range;
 use super::search::SearchConditions;
 use super::skip_scan::scan_paths;
 use super::{NeededColumns, PhysicalPlanner, bitmap, place, search, with_read};
@@ -49,14 +50,27 @@ impl PhysicalPlanner<'_> {
         let aimed = get.goal.and_then(|goal| {
             scan_paths(&get, &parts, &read).into_iter().find(|path| path.index == goal.index)
         });
-        let (access, search) =
+        let (mut access, search) =
             aimed.map_or_else(|| best_access(&get, &parts, &read), |path| (path, None));
+        if access.index == PRIMARY_INDEX
+            && access.found.spec.is_full()
+            && access.skip.is_none()
+            && search.is_none()
+            && let Some(found) = by_tid_range(&get, &parts)
+        {
+            access.found = found;
+        }
 
         let search = search.map(|found| self.index_search(&get, &parts, found)).transpose()?;
         let partition = self.partition_tests(&get, &parts)?;
         let facts = Conditions::new(&get, &parts).facts();
         let (scan, columns, rows) = self.build_scan(get, parts, access, needed, &[])?;
-        let scan = Scan { search: search.map(Box::new), partition, facts, ..scan };
+
+        // A reader may resume behind the last `ctid` that it has got.
+        let ordered = scan.keys.is_tid_range
+            && scan.emit.contains(&scan.columns.len())
+            && scan.table.buckets(PRIMARY_INDEX) == 0;
+        let scan = Scan { search: search.map(Box::new), partition, facts, ordered, ..scan };
         Ok(self.node(Op::Scan(Box::new(scan)), columns, rows))
     }
 

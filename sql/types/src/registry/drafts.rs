@@ -8,10 +8,11 @@
 //! ```
 //!
 //! A connection applies the drafts of its session each time it polls a statement. A fragment applies those that
-//! came with it.
+//! came with it. Input and output of `tid` find the session's aliases in the same way.
 
 use super::defined::{self, Definition, Known};
 use crate::oid::Oid;
+use crate::tid::TidAliases;
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,6 +35,7 @@ struct Inner {
     /// Most transactions change no type. Their lookups take no lock here.
     has_source: AtomicBool,
     state: Mutex<State>,
+    tid_aliases: TidAliases,
 }
 
 #[derive(Default)]
@@ -74,6 +76,15 @@ impl Drafts {
     pub fn apply<T>(&self, work: impl FnOnce() -> T) -> T {
         let _outer = Outer(APPLIED.replace(Some(self.clone())));
         work()
+    }
+
+    /// Those of the work that this thread does now.
+    pub(crate) fn applied() -> Option<Drafts> {
+        APPLIED.with_borrow(Option::clone)
+    }
+
+    pub fn tid_aliases(&self) -> &TidAliases {
+        &self.0.tid_aliases
     }
 
     fn find(&self, oid: Oid) -> Option<&'static Known> {

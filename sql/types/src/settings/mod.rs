@@ -39,6 +39,8 @@ pub struct Settings {
     pub reads_former_labels: bool,
     /// `xmloption`: a text has to be a document to become `xml`.
     pub xml_is_document: bool,
+    /// The text of a long `tid` is an alias, as its binary form always is.
+    pub uses_tid_aliases: bool,
     pub lc_monetary: FormatLocale,
     pub lc_numeric: FormatLocale,
     pub lc_time: FormatLocale,
@@ -120,6 +122,7 @@ impl Default for Settings {
             names: None,
             reads_former_labels: true,
             xml_is_document: false,
+            uses_tid_aliases: false,
 
             lc_monetary: FormatLocale::default(),
             lc_numeric: FormatLocale::default(),
