@@ -49,7 +49,7 @@ pub use record::UnknownFields;
 pub use row_encoder::{RowEncoder, stored_columns};
 pub use snapshot::{
     CatalogSnapshot, INFORMATION_SCHEMA, PG_CATALOG, PG_TOAST, POSTGRES_DATABASE, POSTGRES_ROLE,
-    PUBLIC, Relation, SHARDDB,
+    PUBLIC, Relation, SHARDDB, SystemObjects, split_stored_path, stored_path,
 };
 pub use statistics::{
     ColumnStatistics, Combinations, CommonTuple, CommonValue, JointStatistics, Statistics,

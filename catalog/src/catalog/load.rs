@@ -221,9 +221,11 @@ fn changed_fences(
     fences
 }
 
-pub(super) fn with_builtin(objects: Vec<Descriptor>, builtin: &[Descriptor]) -> CatalogSnapshot {
+pub(super) fn with_builtin(
+    objects: Vec<Descriptor>,
+    builtin: &Arc<schema::SystemObjects>,
+) -> CatalogSnapshot {
     let schemas = bootstrap::builtin_schemas().map(|s| Descriptor::Schema(Arc::new(s)));
     let roles = builtin_roles::builtin_roles().map(Descriptor::from);
-    let builtin = builtin.iter().cloned();
-    CatalogSnapshot::new(objects.into_iter().chain(schemas).chain(roles).chain(builtin))
+    CatalogSnapshot::with_system(objects.into_iter().chain(schemas).chain(roles), builtin)
 }

@@ -37,7 +37,7 @@ use history::History;
 use lease::Lease;
 use load::{LoadedCatalog, with_builtin};
 use parking_lot::{Mutex, RwLock};
-use schema::descriptor::{Descriptor, Oid};
+use schema::descriptor::Oid;
 use schema::map::Map;
 use schema::{CatalogSnapshot, Statistics};
 use std::sync::Arc;
@@ -49,7 +49,7 @@ pub struct Catalog {
     client: TxnClient,
     clock: Arc<dyn Clock>,
     broadcast: Arc<dyn CatalogBroadcast>,
-    builtin: Vec<Descriptor>,
+    builtin: Arc<schema::SystemObjects>,
     current: RwLock<LoadedCatalog>,
     /// Id of the current snapshot, to be compared without a lock.
     current_id: AtomicU64,
@@ -80,7 +80,7 @@ impl Catalog {
         client: TxnClient,
         clock: Arc<dyn Clock>,
         broadcast: Arc<dyn CatalogBroadcast>,
-        builtin: Vec<Descriptor>,
+        builtin: Arc<schema::SystemObjects>,
     ) -> Arc<Catalog> {
         let snapshot = Arc::new(with_builtin(Vec::new(), &builtin));
 

@@ -13,24 +13,22 @@ use sql::access::refused;
 use sql::common::missing::no_object;
 use sql::common::names::fold;
 use sql::depend::{Address, EXTENSION};
-use sql::extensions::{AVAILABLE, Available, PLPGSQL, available_named};
+use sql::extensions::{AVAILABLE, Available, PLPGSQL, Update, available_named};
 use sql::state::errors::name_taken;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
-/// There is one release of each extension, so no other version can be had.
-fn check_release(available: &Available, create: &CreateExtension) -> SqlResult<()> {
-    let name = available.name;
-    if let Some(version) = &create.version
-        && version != available.release
-    {
+/// The update that leads to the wanted release; `None` for the first release.
+fn update_to(available: &Available, version: &str) -> SqlResult<Option<Update>> {
+    let (name, update) = (available.name, available.update().filter(|own| own.release == version));
+    if update.is_none() && version != available.release {
         let message = format!(
             "extension \"{name}\" has no installation script nor update path for version \
              \"{version}\""
         );
         return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     }
-    Ok(())
+    Ok(update)
 }
 
 impl Ddl<'_> {
@@ -48,9 +46,9 @@ impl Ddl<'_> {
         }
 
         let available = available_named(&name).ok_or_else(|| not_available(&name))?;
-        check_release(available, create)?;
-
         let view = self.view();
+        let release = create.version.as_deref().unwrap_or(available.default_release(view.version));
+        let update = update_to(available, release)?;
 
         // PostgreSQL trusts all of these extensions, so the right to create in the database is
         // enough.
@@ -84,7 +82,11 @@ impl Ddl<'_> {
         };
         let oid = extension.oid;
         self.create(extension.into()).await?;
-        self.run_script(available.script, &schema.name, oid).await
+        self.run_script(available.script, &schema.name, oid).await?;
+        match update {
+            Some(update) => self.apply_update(oid, &update).await,
+            None => Ok(()),
+        }
     }
 
     /// The schema of an extension that another one needs. CASCADE installs it.
@@ -131,6 +133,7 @@ impl Ddl<'_> {
                 _ => _ = Box::pin(inner.statement(&parsed.ast)).await?,
             }
         }
+        self.view_version = u64::MAX;
         Ok(())
     }
 
@@ -195,15 +198,17 @@ impl Ddl<'_> {
 
         match (change, &found) {
             (ExtensionChange::Update(release), Some(found)) => {
-                self.update_extension(&name, &found.release, release.as_deref())
+                self.update_extension(found, release.as_deref()).await
             }
             (ExtensionChange::SetSchema(schema), Some(found)) => {
                 self.move_extension(found, &fold(schema)).await
             }
             // This one is a part of the server.
-            (ExtensionChange::Update(release), None) if name == PLPGSQL.name => {
-                self.update_extension(&name, PLPGSQL.release, release.as_deref())
-            }
+            (ExtensionChange::Update(release), None) if name == PLPGSQL.name => self.keep_release(
+                &name,
+                PLPGSQL.release,
+                release.as_deref().unwrap_or(PLPGSQL.release),
+            ),
             (ExtensionChange::SetSchema(_), None) if name == PLPGSQL.name => {
                 let message = format!("extension \"{name}\" does not support SET SCHEMA");
                 Err(SqlError::not_supported(message))
@@ -212,10 +217,46 @@ impl Ddl<'_> {
         }
     }
 
-    /// There is one release of each extension, so UPDATE finds it installed.
-    fn update_extension(&self, name: &str, installed: &str, wanted: Option<&str>) -> SqlResult<()> {
-        let newest = available_named(name).map_or(installed, |available| available.release);
-        let wanted = wanted.unwrap_or(newest);
+    async fn update_extension(&mut self, found: &Extension, wanted: Option<&str>) -> SqlResult<()> {
+        let available = available_named(&found.name).filter(|own| own.release == found.release);
+        let version = self.view().version;
+        let wanted =
+            wanted.or(available.map(|own| own.default_release(version))).unwrap_or(&found.release);
+        match available.and_then(Available::update).filter(|update| update.release == wanted) {
+            Some(update) => self.apply_update(found.oid, &update).await,
+            None => self.keep_release(&found.name, &found.release, wanted),
+        }
+    }
+
+    async fn apply_update(&mut self, extension: Oid, update: &Update) -> SqlResult<()> {
+        let old = self.lock(extension).await?;
+        let mut new = old.clone();
+        if let Descriptor::Extension(own) = &mut new {
+            update.release.clone_into(&mut Arc::make_mut(own).release);
+        }
+        self.replace(&old, new).await?;
+
+        // A part of an extension cannot be dropped alone.
+        let view = self.view();
+        let is_dropped =
+            |own: &&Descriptor| is_part_of(own, extension) && update.dropped.contains(&own.name());
+        let dropped: Vec<Oid> =
+            view.catalog.referencing(extension).filter(is_dropped).map(Descriptor::oid).collect();
+        for oid in dropped {
+            let member = self.lock(oid).await?;
+            let mut free = member.clone();
+            free.header_mut()
+                .dependencies
+                .retain(|needed| needed.kind != DependencyKind::Extension);
+            self.replace(&member, free).await?;
+        }
+
+        let schema = view.catalog.schema(old.header().schema).map_or("", |own| &own.name);
+        self.run_script(update.script, schema, extension).await
+    }
+
+    /// UPDATE where no update applies.
+    fn keep_release(&self, name: &str, installed: &str, wanted: &str) -> SqlResult<()> {
         if wanted == installed {
             let message =
                 format!("version \"{installed}\" of extension \"{name}\" is already installed");

@@ -41,7 +41,7 @@ impl Ddl<'_> {
         table.materialized = Some(Materialized {
             query,
             // Names in the query mean the same with every REFRESH.
-            search_path: self.view().path_names.clone(),
+            search_path: self.view().stored_path(),
             sources: bound.sources,
             is_populated,
             ..Materialized::default()

@@ -6,7 +6,7 @@ use super::type_kinds::type_list;
 use super::{Ddl, is_missing};
 use catalog::acl::right;
 use catalog::{Descriptor, Header, Oid, Operator};
-use functions::postgres::{Proc, procs};
+use functions::postgres::{Proc, procs_in};
 use grammar::ast::{CreateOperator, DataType, DropOperator, ObjectName, OperatorOption};
 use sql::common::names::parts;
 use sql::depend::{Address, OPERATOR};
@@ -94,7 +94,7 @@ impl Ddl<'_> {
 
         // Built-in functions are in `pg_catalog`, which a name without a schema reaches too.
         let is_builtin = |proc: &&Proc| proc.name == simple && proc.arg_types == arguments;
-        let found = procs().iter().find(is_builtin);
+        let found = procs_in(view.version).find(is_builtin);
         let found = found.filter(|_| reaches_built_in(schema));
         found.map(|proc| (proc.oid, proc.returns)).ok_or_else(|| {
             let message = format!("function {name}({}) does not exist", type_list(arguments));

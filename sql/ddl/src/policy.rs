@@ -238,7 +238,7 @@ impl Ddl<'_> {
             return Err(SqlError::internal("a condition is not one"));
         };
         let (query, bound): (String, BoundView) = self.bind_view(&query)?;
-        let search_path = self.view().path_names.clone();
+        let search_path = self.view().stored_path();
         let sources = bound.sources;
         Ok(Some(Condition { query, search_path, sources, unknown: UnknownFields::default() }))
     }

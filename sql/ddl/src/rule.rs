@@ -357,7 +357,7 @@ impl Ddl<'_> {
         let edits: Vec<_> = places.filter_map(|(place, what)| kept_as(text, place, what)).collect();
         let condition = Condition {
             query: grammar::with_operators(spliced(text, &edits), &bound.uses.operators),
-            search_path: self.view().path_names.clone(),
+            search_path: self.view().stored_path(),
             sources: std::mem::take(&mut bound.uses.sources),
             unknown: UnknownFields::default(),
         };

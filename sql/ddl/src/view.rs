@@ -37,7 +37,7 @@ impl Ddl<'_> {
         let mut view = View {
             header: Header::new(0, schema.oid, name.clone()),
             query,
-            search_path: self.view().path_names.clone(),
+            search_path: self.view().stored_path(),
             columns,
             sources: bound.sources,
             operators: bound.operators,

@@ -3,7 +3,8 @@
 
 Usage: record.py [psql arguments]     (a running PostgreSQL 15 with a fresh database)
 
-With PostgreSQL 18 it writes only `pg_proc_18.txt`: the functions that 15 lacks, or has without the names of their arguments.
+With PostgreSQL 18 it writes only `*_18.txt`: the functions that 15 lacks, or has without the names of their arguments,
+and their aggregates, casts and comments.
 
 The first line of a file names the columns, separated by tabs; `name=value` gives the value that
 most rows have. A row leaves such a value empty and ends after its last other value. `\\N` is NULL,
@@ -67,10 +68,10 @@ def expression(column, type_name):
     return f"{column}::oid" if type_name == "regproc" else column
 
 
-def record(relation: str, condition: str, suffix: str = "") -> None:
+def record(relation: str, condition: str, suffix: str = "", oid: str = "oid") -> None:
     attributes = f"select attname, format_type(atttypid, -1) from pg_attribute where attrelid = '{relation}'::regclass and attnum > 0 order by attnum"
     columns = [line.split("|") for line in psql(attributes).splitlines()]
-    wanted = ", ".join(expression(name, ty) for name, ty in columns)
+    wanted = ", ".join(oid if name == "oid" else expression(name, ty) for name, ty in columns)
     text = psql(f"copy (select {wanted} from {relation} where {condition} order by {columns[0][0]}) to stdout")
     rows = [[value or "\\E" for value in line.split("\t")] for line in text.splitlines()]
 
@@ -91,17 +92,24 @@ def record_newer_functions() -> None:
     rows = [usual | {name: value for name, value in zip(usual, line.split("\t")) if value} for line in lines]
     has_names = {(row["proname"], row["proargtypes"].replace("\\E", "")): row["proargnames"] != "\\N" for row in rows}
 
-    # SQL cannot call a function that takes `internal`, nor an aggregate with named arguments.
+    # SQL cannot call a function that takes `internal`, nor an aggregate with named arguments. But `pg_aggregate` names some.
     callable_ones = psql(
         "select oid, proname, proargtypes, proargnames is not null and prokind = 'f' from pg_proc "
-        f"where oid < {FIRST_OF_INITDB} and 'internal'::regtype <> all (proargtypes)"
+        f"where oid < {FIRST_OF_INITDB} and ('internal'::regtype <> all (proargtypes) "
+        "or oid in (select aggtransfn from pg_aggregate where aggfnoid::text like '%json%'))"
     )
     wanted = [
         oid
         for oid, name, types, is_named in (line.split("|") for line in callable_ones.splitlines())
         if (name, types) not in has_names or (is_named == "t" and not has_names[name, types])
     ]
-    record("pg_proc", f"oid in ({', '.join(wanted)})", "_18")
+    oids = ", ".join(wanted)
+    record("pg_proc", f"oid in ({oids})", "_18")
+    record("pg_aggregate", f"aggfnoid::oid in ({oids})", "_18")
+    record("pg_description", f"classoid = 'pg_proc'::regclass and objoid in ({oids})", "_18")
+
+    # Each version numbers its casts anew, so these move behind those of 15.
+    record("pg_cast", f"castfunc in ({oids})", "_18", oid="oid::int + 1000 as oid")
 
 
 def record_unaccent():

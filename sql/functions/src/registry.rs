@@ -125,8 +125,9 @@ static INDEX: LazyLock<Index> = LazyLock::new(|| {
     for function in all_functions() {
         index.functions.entry(function.name).or_default().push(function);
 
-        // These are found by name alone, where the binder checks that all nodes know them.
+        // Stored definitions go on to mean the function that has an OID in PostgreSQL 15.
         if function.is_newer() {
+            index.by_oid.entry(function.oid()).or_insert(function);
             continue;
         }
         index.by_oid.insert(function.oid(), function);

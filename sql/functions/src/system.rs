@@ -11,13 +11,10 @@ use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
 
-/// The version of PostgreSQL whose behaviour is spoken, for clients that look at the number.
-pub const POSTGRES_VERSION: &str = "15.0";
-
-fn version(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+fn version(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     text_result(format!(
-        "PostgreSQL {POSTGRES_VERSION} (ShardDB {}) on {}-{}",
-        env!("CARGO_PKG_VERSION"),
+        "PostgreSQL {} on {}-{}",
+        context.settings.version.text(),
         std::env::consts::ARCH,
         std::env::consts::OS
     ))

@@ -70,7 +70,7 @@ pub trait CatalogView: Send + Sync {
     fn has_revised_stems(&self) -> bool {
         false
     }
-    /// The version of PostgreSQL that the session answers as.
+    /// The version of PostgreSQL that the session answers as; in a stored query, that of its making.
     fn postgres_version(&self) -> types::PostgresVersion {
         types::PostgresVersion::default()
     }

@@ -15,6 +15,7 @@ pub(super) fn empty(column: &Column) -> Datum {
         oid::INT8 => Datum::Int8(0),
         oid::FLOAT4 => Datum::Float4(0.0),
         oid::FLOAT8 => Datum::Float8(0.0),
+        oid::NUMERIC => Datum::Numeric(Arc::new(types::Numeric::ZERO)),
         oid::OID | oid::REGPROC | oid::XID => Datum::Oid(0),
         _ if !column.is_not_null => Datum::Null,
         oid::CHAR => Datum::Char(0),

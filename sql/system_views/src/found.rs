@@ -21,9 +21,11 @@ pub(super) fn ask(
         (function, [Datum::Text(text)]) if function.starts_with("to_reg") => {
             let reg_type = reg_type_of(function)?;
 
-            // `to_regclass('t')` is NULL for a missing table, but a text that is no name is an error.
+            // `to_regclass('t')` is NULL for a missing table, but a text that is no name is an error before version 16.
             if let Some(problem) = reg::syntax_problem(reg_type, text) {
-                return Some(Err(problem));
+                let is_soft = view.version.is_18()
+                    && (problem.code != types::sqlstate::SYNTAX_ERROR || reg_type == oid::REGTYPE);
+                return Some(if is_soft { Ok(Datum::Null) } else { Err(problem) });
             }
             Some(Ok(view.reg_oid(reg_type, text).map_or(Datum::Null, Datum::Oid)))
         }

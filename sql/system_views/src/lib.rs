@@ -36,11 +36,11 @@ pub(crate) use source::ScanRequest;
 
 use catalog::{Descriptor, INFORMATION_SCHEMA, Oid, PG_CATALOG, SHARDDB, Table, View};
 use rustc_hash::FxHashMap;
-use shape::{RelationSchema, SHAPES};
+use shape::{RelationSchema, shapes, version_of};
 use source::{ScanResult, Source};
 use sql::resolve::statement_context::StatementContext;
 use std::sync::{Arc, LazyLock};
-use types::{Datum, SqlResult};
+use types::{Datum, PostgresVersion, SqlResult};
 
 /// Where rows come from, by the relation's OID.
 static SOURCES: LazyLock<FxHashMap<Oid, &dyn Source>> = LazyLock::new(|| {
@@ -51,7 +51,7 @@ static SOURCES: LazyLock<FxHashMap<Oid, &dyn Source>> = LazyLock::new(|| {
         (SHARDDB, sharddb::SOURCES),
     ];
     let mut out = FxHashMap::default();
-    for table in SHAPES.values().map(|shape| &shape.table) {
+    for table in shapes(PostgresVersion::V18).values().map(|shape| &shape.table) {
         let of_schema = schemas.iter().filter(|(schema, _)| *schema == table.schema);
         let mut sources = of_schema.flat_map(|(_, sources)| sources.iter());
         if let Some(source) = sources.find(|source| source.name() == table.name) {
@@ -78,9 +78,9 @@ pub(crate) fn estimate(view: &StatementContext, table: &Table) -> u64 {
 }
 
 /// Descriptors of all of them, and of the types that their columns have.
-pub(crate) fn objects() -> Vec<Descriptor> {
+pub(crate) fn objects(version: PostgresVersion) -> Vec<Descriptor> {
     let types = domains::domains().into_iter().map(|ty| Descriptor::Type(Arc::new(ty)));
-    let mut objects: Vec<_> = SHAPES.values().map(descriptor).chain(types).collect();
+    let mut objects: Vec<_> = shapes(version).values().map(descriptor).chain(types).collect();
     objects.sort_by_key(Descriptor::oid);
     objects
 }
@@ -98,12 +98,14 @@ fn descriptor(shape: &RelationSchema) -> Descriptor {
 fn is_queried(view: &View) -> bool {
     /// Views of things that this server has not, and of functions without code.
     const EMPTY: &[&str] = &[
+        "pg_aios",
         "pg_backend_memory_contexts",
         "pg_config",
         "pg_file_settings",
         "pg_ident_file_mappings",
         "pg_replication_origin_status",
         "pg_shmem_allocations",
+        "pg_shmem_allocations_numa",
         "pg_timezone_abbrevs",
     ];
     let is_empty = view.schema == PG_CATALOG
@@ -114,22 +116,22 @@ fn is_queried(view: &View) -> bool {
 /// All rows of a relation of `pg_catalog` that this process can make by itself, for the functions that
 /// such views are made of.
 pub(crate) fn own_rows(view: &StatementContext, name: &str) -> Vec<Vec<Datum>> {
-    let Some(table) = catalog_table(name) else { return Vec::new() };
+    let Some(table) = catalog_table(view, name) else { return Vec::new() };
     let columns: Vec<usize> = (0..table.columns.len()).collect();
     read(view, table, &columns)
 }
 
 /// The same of some columns, in this order.
 fn own_columns(view: &StatementContext, name: &str, columns: &[&str]) -> Vec<Vec<Datum>> {
-    let Some(table) = catalog_table(name) else { return Vec::new() };
+    let Some(table) = catalog_table(view, name) else { return Vec::new() };
     let place = |name: &&str| table.columns.iter().position(|column| column.name == *name);
     let columns: Vec<usize> = columns.iter().filter_map(place).collect();
     read(view, table, &columns)
 }
 
 /// A relation of `pg_catalog` by its name.
-fn catalog_table(name: &str) -> Option<&'static Arc<Table>> {
-    let mut tables = SHAPES.values().map(|shape| &shape.table);
+fn catalog_table(view: &StatementContext, name: &str) -> Option<&'static Arc<Table>> {
+    let mut tables = shapes(view.version).values().map(|shape| &shape.table);
     tables.find(|table| table.schema == PG_CATALOG && table.name == name)
 }
 
@@ -147,7 +149,11 @@ pub(crate) async fn rows(
     wanted: &ScanRequest<'_>,
 ) -> SqlResult<Vec<Vec<Datum>>> {
     let Some(source) = SOURCES.get(&wanted.table.oid) else { return Ok(Vec::new()) };
-    match source.rows(view, wanted) {
+
+    // A stored query reads the relation as it is in the version of its making.
+    let other = version_of(wanted.table).filter(|version| *version != view.version);
+    let other = other.map(|version| view.under(version));
+    match source.rows(other.as_ref().unwrap_or(view), wanted) {
         ScanResult::Rows(rows) => Ok(rows),
         ScanResult::Later(rows) => rows.await,
     }

@@ -3,18 +3,21 @@
 use super::size::size;
 use super::{ScanRequest, describe, estimate, objects, own_rows, rows};
 use base::BoxFuture;
-use catalog::{Descriptor, Table};
+use catalog::{SystemObjects, Table};
 use executor::WantedRows;
 use sql::resolve::statement_context::StatementContext;
 use sql::state::system_views::SystemViews;
+use std::sync::{Arc, LazyLock};
 use types::{Datum, SqlResult};
 
 /// The system views for an [`sql::Engine`].
 pub struct Provider;
 
 impl SystemViews for Provider {
-    fn objects(&self) -> Vec<Descriptor> {
-        objects()
+    fn objects(&self) -> Arc<SystemObjects> {
+        static ALL: LazyLock<Arc<SystemObjects>> =
+            LazyLock::new(|| Arc::new(SystemObjects::new(objects)));
+        ALL.clone()
     }
 
     fn estimate(&self, view: &StatementContext, table: &Table) -> u64 {

@@ -10,7 +10,8 @@
 //! arrays of them, and columns with the OIDs of their types; `!` is NOT NULL. An index is its name,
 //! OID, kind (`p` for the primary key, `u` for unique) and columns.
 //!
-//! `definitions.txt` has the queries of those that are views in PostgreSQL.
+//! `definitions.txt` has the queries of those that are views in PostgreSQL. `shapes_18.txt` and
+//! `definitions_18.txt` have what version 18 adds or replaces.
 
 use catalog::acl::{AclKind, EVERYBODY, right};
 use catalog::{
@@ -19,7 +20,7 @@ use catalog::{
 };
 use rustc_hash::FxHashMap;
 use std::sync::{Arc, LazyLock};
-use types::{Direction, SqlType};
+use types::{Direction, PostgresVersion, SqlType};
 
 /// The role that reads all statistics.
 const PG_READ_ALL_STATS: Oid = 3375;
@@ -32,27 +33,52 @@ pub(super) struct RelationSchema {
     pub(super) view: Option<Arc<View>>,
 }
 
-/// The queries of PostgreSQL's views by schema and name (`pg_catalog pg_rules`).
-static DEFINITIONS: LazyLock<FxHashMap<&str, &str>> = LazyLock::new(|| {
-    let all = include_str!("definitions.txt").trim_start_matches("= ").split("\n= ");
-    all.filter_map(|view| view.split_once('\n')).collect()
-});
+type Shapes = FxHashMap<Oid, RelationSchema>;
 
-/// All of them by OID.
-pub(super) static SHAPES: LazyLock<FxHashMap<Oid, RelationSchema>> = LazyLock::new(|| {
+/// The queries of PostgreSQL's views by schema and name (`pg_catalog pg_rules`).
+type Definitions = FxHashMap<&'static str, &'static str>;
+
+/// All those of a version, by OID.
+pub(super) fn shapes(version: PostgresVersion) -> &'static Shapes {
+    static ALL: LazyLock<[Shapes; 2]> = LazyLock::new(|| PostgresVersion::ALL.map(read));
+    &ALL[version as usize]
+}
+
+/// The version whose columns a relation has; `None` if both have the same.
+pub(super) fn version_of(table: &Table) -> Option<PostgresVersion> {
+    let has = |version| {
+        shapes(version).get(&table.oid).is_some_and(|own| own.table.row_type == table.row_type)
+    };
+    match PostgresVersion::ALL.map(has) {
+        [true, false] => Some(PostgresVersion::V15),
+        [false, true] => Some(PostgresVersion::V18),
+        _ => None,
+    }
+}
+
+fn read(version: PostgresVersion) -> Shapes {
+    // Later entries replace earlier ones.
+    let newer = |text: &'static str| if version.is_18() { text } else { "" };
+    let files = [include_str!("definitions.txt"), newer(include_str!("definitions_18.txt"))];
+    let views =
+        files.into_iter().flat_map(|file| file.trim_start_matches("= ").trim_end().split("\n= "));
+    let definitions: Definitions = views.filter_map(|view| view.split_once('\n')).collect();
+
     let mut shapes: Vec<RelationSchema> = Vec::new();
-    for line in include_str!("shapes.txt").lines().chain(super::sharddb::SHAPES.lines()) {
+    let files =
+        [include_str!("shapes.txt"), super::sharddb::SHAPES, newer(include_str!("shapes_18.txt"))];
+    for line in files.into_iter().flat_map(str::lines) {
         match line.strip_prefix("+ ") {
             Some(index) => {
                 if let Some(shape) = shapes.last_mut() {
                     add_index(Arc::make_mut(&mut shape.table), index);
                 }
             }
-            None => shapes.extend(relation(line)),
+            None => shapes.extend(relation(line, &definitions, version)),
         }
     }
     shapes.into_iter().map(|shape| (shape.table.oid, shape)).collect()
-});
+}
 
 /// True for virtual relations that are views in PostgreSQL.
 pub(super) fn is_view(table: &Table) -> bool {
@@ -61,11 +87,17 @@ pub(super) fn is_view(table: &Table) -> bool {
 
 /// The view that a virtual relation is in PostgreSQL.
 pub(super) fn view_of(table: &Table) -> Option<&'static Arc<View>> {
-    let shape = SHAPES.get(&table.oid).filter(|_| table.kind == TableKind::Virtual);
-    shape?.view.as_ref()
+    if table.kind != TableKind::Virtual {
+        return None;
+    }
+    shapes(version_of(table).unwrap_or_default()).get(&table.oid)?.view.as_ref()
 }
 
-fn relation(line: &str) -> Option<RelationSchema> {
+fn relation(
+    line: &str,
+    definitions: &Definitions,
+    version: PostgresVersion,
+) -> Option<RelationSchema> {
     // The line has the schema, the name, the OID, `v` for a view, and the OIDs of the row type and
     // its arrays. The columns follow as `name:type`, with `!` for NOT NULL.
     let mut words = line.split(' ');
@@ -88,7 +120,7 @@ fn relation(line: &str) -> Option<RelationSchema> {
         table.next_column += 1;
     }
 
-    let view = is_view.then(|| Arc::new(view(&table, line)));
+    let view = is_view.then(|| Arc::new(view(&table, line, definitions, version)));
     Some(RelationSchema { table: Arc::new(table), view })
 }
 
@@ -100,7 +132,7 @@ fn column(id: ColumnId, word: &str) -> Option<Column> {
 }
 
 /// A relation as the view that it is in PostgreSQL.
-fn view(table: &Table, line: &str) -> View {
+fn view(table: &Table, line: &str, definitions: &Definitions, version: PostgresVersion) -> View {
     /// The OID of the rule of PostgreSQL's views is so much higher than their own.
     const TO_RULE: Oid = 3;
 
@@ -113,8 +145,8 @@ fn view(table: &Table, line: &str) -> View {
     let hides_rows = table.name.starts_with("pg_stats");
     View {
         header: table.header.clone(),
-        query: DEFINITIONS.get(&*key).copied().unwrap_or_default().to_owned(),
-        search_path: vec!["pg_catalog".to_owned()],
+        query: definitions.get(&*key).copied().unwrap_or_default().to_owned(),
+        search_path: catalog::stored_path(&["pg_catalog".to_owned()], version),
         columns: columns.collect(),
         row_type: table.row_type,
         array_type: table.array_type,
@@ -151,7 +183,10 @@ fn privileges(name: &str) -> Vec<AclItem> {
         return acl;
     }
     let grantee = match name {
-        "pg_shmem_allocations" | "pg_backend_memory_contexts" => PG_READ_ALL_STATS,
+        "pg_aios"
+        | "pg_shmem_allocations"
+        | "pg_shmem_allocations_numa"
+        | "pg_backend_memory_contexts" => PG_READ_ALL_STATS,
         _ => EVERYBODY,
     };
 
@@ -192,10 +227,12 @@ mod tests {
     fn every_line_is_read() {
         let lines = include_str!("shapes.txt").lines().filter(|line| !line.starts_with('+'));
         let own = crate::sharddb::SHAPES.lines();
-        assert_eq!(SHAPES.len(), lines.count() + own.count());
-        let class = &SHAPES[&1259].table;
+        let [old, new] = PostgresVersion::ALL.map(shapes);
+        assert_eq!((new.len() - old.len(), new[&1259].table.columns.len()), (5, 34));
+        assert_eq!(old.len(), lines.count() + own.count());
+        let class = &old[&1259].table;
         assert_eq!((&*class.name, class.columns.len(), class.indexes.len()), ("pg_class", 33, 3));
-        for shape in SHAPES.values() {
+        for shape in old.values().chain(new.values()) {
             let has_query = shape.view.as_ref().is_none_or(|view| !view.query.is_empty());
             assert!(has_query || shape.table.schema == SHARDDB, "{}", shape.table.name);
         }
@@ -203,13 +240,15 @@ mod tests {
 
     #[test]
     fn no_two_things_have_one_oid() {
-        let mut known = std::collections::BTreeSet::new();
-        for RelationSchema { table, view } in SHAPES.values() {
+        let mut known = std::collections::BTreeMap::new();
+        for RelationSchema { table, view } in
+            PostgresVersion::ALL.into_iter().flat_map(|version| shapes(version).values())
+        {
             let rule = view.as_ref().map_or(0, |view| view.rule_oid);
             let indexes = table.all_indexes().map(|index| index.oid);
             let all = [table.oid, table.row_type, table.array_type, rule].into_iter();
             for oid in all.chain(indexes).filter(|oid| *oid != 0) {
-                assert!(known.insert(oid), "{} has {oid} too", table.name);
+                assert_eq!(*known.entry(oid).or_insert(&table.name), &table.name, "{oid}");
             }
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! A relation is a file: what its rows are made of (a Rust value each), and how each column follows
 //! from that. Columns that are not listed are false, 0, empty or NULL. Only the columns that a query
-//! reads are computed.
+//! reads are computed. One list has the columns of all versions; an `int4` also does for a `smallint`.
 //!
 //! ```ignore
 //! source! {
@@ -16,11 +16,12 @@
 use super::cell::empty;
 use super::describe::as_text;
 use super::one_of::OneOf;
+use super::shape::shapes;
 use base::BoxFuture;
 use catalog::{Oid, Table};
 use sql::resolve::statement_context::StatementContext;
 use std::sync::OnceLock;
-use types::{Datum, SqlResult};
+use types::{Datum, PostgresVersion, SqlResult, oid};
 
 /// What a query reads of a relation.
 pub(crate) struct ScanRequest<'a> {
@@ -112,13 +113,15 @@ pub(super) enum Items<I> {
 /// How the value of a column follows from what the row is made of.
 pub(super) type Cell<I> = fn(&I, &StatementContext) -> Datum;
 
+type Cells<I> = Vec<Option<Cell<I>>>;
+
 /// A relation with its columns: see [`source!`].
 pub(super) struct Relation<I: 'static> {
     name: &'static str,
     items: Items<I>,
     cells: &'static [(&'static str, Cell<I>)],
-    /// For each column of the relation its cell; found at the first use.
-    by_position: OnceLock<Vec<Option<Cell<I>>>>,
+    /// By version, for each column of the relation its cell; found at the first use.
+    by_position: [OnceLock<Cells<I>>; 2],
 }
 
 impl<I> Relation<I> {
@@ -127,7 +130,7 @@ impl<I> Relation<I> {
         items: Items<I>,
         cells: &'static [(&'static str, Cell<I>)],
     ) -> Relation<I> {
-        Relation { name, items, cells, by_position: OnceLock::new() }
+        Relation { name, items, cells, by_position: [OnceLock::new(), OnceLock::new()] }
     }
 
     fn fill(
@@ -136,7 +139,8 @@ impl<I> Relation<I> {
         view: &StatementContext,
         wanted: &ScanRequest<'_>,
     ) -> Vec<Vec<Datum>> {
-        let by_position = self.by_position.get_or_init(|| self.match_columns(wanted.table));
+        let by_position = self.by_position[view.version as usize]
+            .get_or_init(|| self.match_columns(wanted.table));
         let cells: Vec<Result<Cell<I>, Datum>> = wanted
             .columns
             .iter()
@@ -154,13 +158,17 @@ impl<I> Relation<I> {
         let is_wanted =
             |item: &&I| tests.iter().all(|(cell, values)| values.may_be(&cell(item, view)));
         let row = |item: &I| cells.iter().map(|cell| value(item, cell)).collect();
-        items.iter().filter(is_wanted).map(row).collect()
+        narrowed(items.iter().filter(is_wanted).map(row).collect(), wanted)
     }
 
-    fn match_columns(&self, table: &Table) -> Vec<Option<Cell<I>>> {
+    fn match_columns(&self, table: &Table) -> Cells<I> {
+        let versions = PostgresVersion::ALL.map(|version| shapes(version).get(&table.oid));
         for (name, _) in self.cells {
             debug_assert!(
-                table.column_named(name.trim_start_matches("r#")).is_some(),
+                versions
+                    .iter()
+                    .flatten()
+                    .any(|own| own.table.column_named(name.trim_start_matches("r#")).is_some()),
                 "{}.{name}",
                 self.name
             );
@@ -170,6 +178,19 @@ impl<I> Relation<I> {
         };
         table.columns.iter().map(|column| cell(&column.name).map(|(_, cell)| *cell)).collect()
     }
+}
+
+/// Some columns of the type `integer` have become `smallint` in version 18.
+fn narrowed(mut rows: Vec<Vec<Datum>>, wanted: &ScanRequest<'_>) -> Vec<Vec<Datum>> {
+    let is_small = |place: &usize| wanted.table.columns[wanted.columns[*place]].ty.oid == oid::INT2;
+    for place in (0..wanted.columns.len()).filter(is_small) {
+        for row in &mut rows {
+            if let Datum::Int4(number) = row[place] {
+                row[place] = Datum::Int2(number.try_into().unwrap_or(i16::MAX));
+            }
+        }
+    }
+    rows
 }
 
 impl<I: Send + Sync> Source for Relation<I> {

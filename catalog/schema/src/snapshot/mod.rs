@@ -2,6 +2,10 @@
 //! one takes its place. A transaction that has changed the catalog sees a private one. The next
 //! value is made from the last one by its changes, and shares the rest with it ([`Map`]).
 
+mod versions;
+
+pub use versions::{SystemObjects, split_stored_path, stored_path};
+
 use crate::descriptor::{
     Cast, Database, DbRoleSetting, Descriptor, EventTrigger, Extension, Function, Index, Object,
     Oid, Operator, Publication, Role, SYSTEM, Schema, Sequence, Table, TableKind, TypeBody, View,
@@ -55,6 +59,7 @@ pub struct CatalogSnapshot {
     column_types: Map<(Oid, Oid), ()>,
     /// See [`CatalogSnapshot::unnoted`].
     unnoted: Map<Oid, ()>,
+    versions: versions::Versions,
 }
 
 static NEXT_ID: AtomicU64 = AtomicU64::new(1);
@@ -131,7 +136,8 @@ impl CatalogSnapshot {
 
     /// The object with this OID, or with a part that has it: an index, a constraint, a default.
     pub fn object_with(&self, oid: Oid) -> Option<&Descriptor> {
-        self.object(oid).or_else(|| self.object(*self.parts.get(&oid)?))
+        let own = self.object(oid).or_else(|| self.object(*self.parts.get(&oid)?));
+        own.or_else(|| self.versions.relation_with_type(oid))
     }
 
     /// An object of one kind.
@@ -475,7 +481,7 @@ impl CatalogSnapshot {
     ) -> CatalogSnapshot {
         let mut next = self.with_changes(changes);
         next.base_id = next.id;
-        next
+        next.aligned()
     }
 
     /// What a transaction sees that has changed some objects (`Some`) and dropped others (`None`).
@@ -495,11 +501,18 @@ impl CatalogSnapshot {
             next.surroundings = NEXT_ID.fetch_add(1, Ordering::Relaxed);
         }
 
-        // Two passes: a name may move from one object to another.
-        changes.iter().for_each(|(oid, _)| next.remove(**oid));
-        changes.iter().filter_map(|(_, object)| (*object).clone()).for_each(|o| next.add(o));
+        next.apply(&changes);
+        if let Some(twin) = next.versions.twin_mut() {
+            twin.apply(&changes);
+        }
         next.renew();
-        next
+        next.aligned()
+    }
+
+    fn apply(&mut self, changes: &[(&Oid, &Option<Descriptor>)]) {
+        // Two passes: a name may move from one object to another.
+        changes.iter().for_each(|(oid, _)| self.remove(**oid));
+        changes.iter().filter_map(|(_, object)| (*object).clone()).for_each(|o| self.add(o));
     }
 
     /// True when two snapshots are known to differ in their fences at most.
@@ -513,13 +526,13 @@ impl CatalogSnapshot {
         let fences = committed.fences.clone();
         let mut next = CatalogSnapshot { base_id: committed.base_id, fences, ..self.clone() };
         next.renew();
-        next
+        next.aligned()
     }
 
     /// With the fences that stand.
     pub fn with_fences(mut self, fences: Map<Oid, Vec<Fence>>) -> CatalogSnapshot {
         self.fences = fences;
-        self
+        self.aligned()
     }
 
     fn renew(&mut self) {

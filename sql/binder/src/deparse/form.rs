@@ -172,8 +172,8 @@ impl Printer<'_> {
         if let ExprKind::Const(value) = &expr.kind {
             return self.constant(value, expr.ty, Label::Always);
         }
-        if super::expr::plain_column(expr, &self.written.forms).is_some() {
-            return self.expr(expr, true);
+        if let Some(column) = super::expr::plain_column(expr, &self.written.forms) {
+            return self.sort_column(column);
         }
 
         let is_call = match &expr.kind {

@@ -75,6 +75,8 @@ struct Printer<'a> {
     used: Vec<Vec<String>>,
     /// At this depth of queries columns stand without their table.
     bare_level: usize,
+    /// The outputs of the query at that depth: their names, and the columns that they simply show.
+    bare_outputs: Vec<(String, Option<ColId>)>,
     /// Everything stands in one line.
     is_flat: bool,
 }
@@ -93,6 +95,7 @@ impl<'a> Printer<'a> {
             inner: FxHashMap::default(),
             used: Vec::new(),
             bare_level: usize::MAX,
+            bare_outputs: Vec::new(),
             is_flat: false,
         }
     }
@@ -188,8 +191,11 @@ pub(crate) fn view(
     style: &Style<'_>,
 ) -> String {
     let mut printer = Printer::new(written, style);
-    // PostgreSQL keeps these names for the row that a rule is about.
-    printer.used.push(vec!["old".to_owned(), "new".to_owned()]);
+    match style.settings.version.is_18() {
+        true => printer.unqualify(query, names),
+        // PostgreSQL 15 keeps these names for the row that a rule is about.
+        false => printer.used.push(vec!["old".to_owned(), "new".to_owned()]),
+    }
     printer.query(query, Some(names), true);
     printer.out
 }

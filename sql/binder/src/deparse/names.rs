@@ -2,7 +2,8 @@
 //! means the wrong one.
 
 use super::Printer;
-use super::tree::{Form, FromItem, Reference};
+use super::expr::plain_column;
+use super::tree::{Body, Form, FromItem, Query, Reference};
 use plan::expr::ColId;
 use std::collections::VecDeque;
 
@@ -15,6 +16,34 @@ impl Printer<'_> {
             self.name_item(item, &mut aliases);
         }
         self.name_columns(from, aliases);
+    }
+
+    /// If the query of a view has a single table reference, its columns stand without that.
+    pub(super) fn unqualify(&mut self, query: &Query, names: &[String]) {
+        match &query.body {
+            Body::Select(select) if matches!(select.from[..], [FromItem::Reference(_)]) => {
+                let shown =
+                    select.outputs.iter().map(|(_, own)| plain_column(own, &self.written.forms));
+                self.bare_outputs = names.iter().cloned().zip(shown).collect();
+            }
+            Body::Values(..) => {}
+            _ => return,
+        }
+        self.bare_level = self.used.len() + 1;
+    }
+
+    /// A column in ORDER BY or DISTINCT ON, where its bare name might mean another output.
+    pub(super) fn sort_column(&mut self, column: ColId) {
+        let name = match self.written.forms.get(&column) {
+            Some(Form::System(_, name, _)) => name.clone(),
+            _ => self.own_name(column),
+        };
+        let outer = self.bare_level;
+        if self.bare_outputs.iter().any(|(own, shown)| *own == name && *shown != Some(column)) {
+            self.bare_level = usize::MAX;
+        }
+        self.column(column, false);
+        self.bare_level = outer;
     }
 
     pub(super) fn leave_level(&mut self) {

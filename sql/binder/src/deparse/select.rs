@@ -99,7 +99,11 @@ impl Printer<'_> {
         if !select.groups.is_empty() {
             self.clause(" GROUP BY ", 1);
             self.out.push_str(if select.has_distinct_sets { "DISTINCT " } else { "" });
+
+            // Here a column goes before an output of its name.
+            let outputs = std::mem::take(&mut self.bare_outputs);
             self.list(&select.groups, |printer, group| printer.group(group));
+            self.bare_outputs = outputs;
         }
         if let Some(having) = &select.having {
             self.clause(" HAVING ", 0);
@@ -183,12 +187,13 @@ impl Printer<'_> {
 
         // VALUES has no place for names of columns, so PostgreSQL selects from it as from a table.
         self.out.push_str("SELECT ");
+        let table = if self.used.len() == self.bare_level { "" } else { "\"*VALUES*\"." };
 
         for (at, name) in names.unwrap_or_default().iter().enumerate() {
             if at > 0 {
                 self.out.push_str(", ");
             }
-            let mut text = format!("\"*VALUES*\".{}", default(at));
+            let mut text = format!("{table}{}", default(at));
             if *name != default(at) {
                 text.push_str(&format!(" AS {}", quoted(name)));
             }

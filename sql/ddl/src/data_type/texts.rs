@@ -217,7 +217,7 @@ impl Text<'_> {
             NameScope::Query(query) => &query.search_path,
             NameScope::Rule { search_path, .. } => search_path,
             NameScope::Body(function) => &function.search_path,
-            _ => &view.path_names,
+            _ => &view.stored_path(),
         };
         let (catalog, settings) = (view.with_search_path(path), Settings::default());
         let context = BindContext::new(self.text.as_str(), &*catalog, &settings);

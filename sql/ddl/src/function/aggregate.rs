@@ -9,7 +9,7 @@ use catalog::{
     Aggregate, Dependency, Descriptor, Function, FunctionKind, FunctionVolatility, Header, Oid,
     Parallel, Parameter, ParameterMode,
 };
-use functions::postgres::procs;
+use functions::postgres::procs_in;
 use grammar::ast::{DataType, Ident, ObjectName};
 use grammar::function_reference;
 use grammar::utility::aggregate::{AggregateValue, CreateAggregate};
@@ -330,7 +330,7 @@ impl Ddl<'_> {
         let written = written.map(|found| (found.oid, found.argument_types(), found.returns));
 
         let is_builtin = reaches_built_in(schema.as_deref());
-        let named = procs().iter().filter(|proc| is_builtin && proc.name == simple);
+        let named = procs_in(view.version).filter(|proc| is_builtin && proc.name == simple);
         written.chain(named.map(|proc| (proc.oid, proc.arg_types.to_vec(), proc.returns))).collect()
     }
 

@@ -69,7 +69,7 @@ impl Ddl<'_> {
                 function.is_sql_body = true;
 
                 // Names in such a body mean what they meant when it was written.
-                function.search_path = self.view().path_names.clone();
+                function.search_path = self.view().stored_path();
                 let locator = Locator::new(self.sql);
                 let text = self.sql.get(locator.byte(span.start)..locator.byte(span.end));
                 text.unwrap_or_default().to_owned()

@@ -6,7 +6,7 @@ use crate::drop::plain_name;
 use crate::messages::not_of_kind;
 use crate::schema::existing_schema;
 use catalog::{Descriptor, Function, FunctionKind, Oid, Relation, TypeBody};
-use functions::postgres::{Proc, procs};
+use functions::postgres::{Proc, procs_in};
 use grammar::ast::{Ident, ObjectName};
 use grammar::utility::function::{FunctionName, RoutineKind};
 use grammar::utility::grant::{GrantKind, GrantTarget};
@@ -141,7 +141,7 @@ impl Ddl<'_> {
         let is_meant = |proc: &&Proc| {
             *proc.name == plain && types.as_ref().is_none_or(|types| *types == proc.arg_types)
         };
-        let mut found = procs().iter().filter(is_meant);
+        let mut found = procs_in(self.view().version).filter(is_meant);
         match (found.next(), found.next()) {
             (Some(_), Some(_)) => {
                 let message = format!("function name \"{}\" is not unique", name.name);

@@ -8,7 +8,7 @@ mod properties;
 mod relation;
 
 pub use leakproof::{is_leakproof, is_leakproof_operator};
-pub use proc::{Declared, Proc, ProcKind, newer_procs, proc_by_oid, procs};
+pub use proc::{Declared, Proc, ProcKind, newer_procs, proc_by_oid, proc_in, procs, procs_in};
 pub use properties::{
     cast_calls, is_hashable_operator, is_immutable_cast, is_immutable_function,
     is_immutable_operator,

@@ -6,7 +6,7 @@ use crate::Volatility;
 use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::LazyLock;
-use types::Oid;
+use types::{Oid, PostgresVersion};
 
 /// A function, aggregate, window function or procedure of PostgreSQL.
 pub struct Proc {
@@ -87,11 +87,24 @@ pub fn newer_procs() -> &'static [Proc] {
     &NEWER
 }
 
+/// Those that a definition can name in a version. Each OID is there once, as [`proc_by_oid`] finds it.
+pub fn procs_in(version: PostgresVersion) -> impl Iterator<Item = &'static Proc> {
+    let newer = if version.is_18() { newer_procs() } else { &[] };
+    procs().iter().chain(newer.iter().filter(|proc| find(procs(), proc.oid).is_none()))
+}
+
 /// One of either list.
 pub fn proc_by_oid(oid: Oid) -> Option<&'static Proc> {
-    let find =
-        |all: &'static [Proc]| all.get(all.binary_search_by_key(&oid, |proc| proc.oid).ok()?);
-    find(procs()).or_else(|| find(newer_procs()))
+    find(procs(), oid).or_else(|| find(newer_procs(), oid))
+}
+
+/// The same as `pg_proc` shows it in a version.
+pub fn proc_in(version: PostgresVersion, oid: Oid) -> Option<&'static Proc> {
+    find(newer_procs(), oid).filter(|_| version.is_18()).or_else(|| proc_by_oid(oid))
+}
+
+fn find(all: &'static [Proc], oid: Oid) -> Option<&'static Proc> {
+    all.get(all.binary_search_by_key(&oid, |proc| proc.oid).ok()?)
 }
 
 /// A row while it is read.

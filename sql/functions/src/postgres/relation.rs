@@ -25,6 +25,7 @@ files! {
     "pg_proc" "pg_operator" "pg_aggregate" "pg_cast" "pg_type" "pg_range" "pg_language" "pg_am"
     "pg_opclass" "pg_opfamily" "pg_amop" "pg_amproc" "pg_conversion" "pg_ts_config"
     "pg_ts_config_map" "pg_ts_dict" "pg_ts_parser" "pg_ts_template" "pg_description" "pg_proc_18"
+    "pg_aggregate_18" "pg_cast_18" "pg_description_18"
 }
 
 /// The built-in rows of a relation of `pg_catalog`; `None` where none are recorded.

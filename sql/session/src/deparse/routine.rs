@@ -8,7 +8,7 @@ use crate::resolve::stored::{expression, unprinted, with_style};
 use binder::{BindContext, Parameters, print_body_statement};
 use catalog::{Function, FunctionKind, FunctionVolatility, Parallel, Setting};
 use functions::Volatility;
-use functions::postgres::{Proc, ProcKind, proc_by_oid};
+use functions::postgres::{Proc, ProcKind, proc_by_oid, proc_in};
 use grammar::body_parts;
 use plan::CatalogView;
 use plan::expr::{Expr, ExprKind};
@@ -40,7 +40,7 @@ struct Parameter {
 pub fn find(view: &StatementContext, oid: Oid) -> Option<Routine> {
     match view.catalog.function(oid) {
         Some(function) => Some(Routine::from(function)),
-        None => proc_by_oid(oid).map(Routine::from),
+        None => proc_in(view.version, oid).map(Routine::from),
     }
 }
 
@@ -379,7 +379,7 @@ fn listed_names(list: &str) -> Vec<String> {
 /// The body of a function; as it was written, if it has a form that cannot be printed.
 pub fn shown_body(view: &StatementContext, function: &Function) -> String {
     printed(view, function).unwrap_or_else(|_| match function.written_body.as_str() {
-        _ if view.path_names != function.search_path => {
+        _ if view.stored_path() != function.search_path => {
             unprinted(view, &function.body, &function.sources)
         }
         // Earlier programs kept the body as it was.

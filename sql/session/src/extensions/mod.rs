@@ -1,5 +1,9 @@
 //! The available extensions: their scripts, and the operator classes that they bring.
 
+mod updates;
+
+pub use updates::Update;
+
 use catalog::IndexMethod::{Bloom, Btree, Gin, Gist, Hash, Hnsw, Ivfflat};
 use catalog::{IndexMethod, Oid};
 use types::oid::*;

@@ -31,6 +31,8 @@ pub enum Counter {
     /// Milliseconds since 1970. These two are not added up.
     LastVacuum,
     LastAnalysis,
+    /// When the last transaction with a scan began, in microseconds since 2000. Not added up either.
+    LastScan,
 }
 
 /// From this size on, those of objects that are gone are forgotten whenever it has doubled.
@@ -53,8 +55,7 @@ impl Counters {
     fn add(&mut self, (object, counter, count): (Oid, u8, u64)) {
         if count > 0 {
             let known = self.counts.entry((object, counter)).or_default();
-            let is_time =
-                counter == Counter::LastVacuum as u8 || counter == Counter::LastAnalysis as u8;
+            let is_time = (Counter::LastVacuum as u8..=Counter::LastScan as u8).contains(&counter);
             *known = if is_time { count.max(*known) } else { known.saturating_add(count) };
         }
     }
@@ -115,6 +116,11 @@ impl SessionState {
                     (index.unwrap_or(scan.table.oid), index.map_or(0, |_| rows));
                 self.count(&[
                     (object, Counter::Scans, scans),
+                    (
+                        object,
+                        Counter::LastScan,
+                        self.transaction.began().max(0) as u64 * scans.min(1),
+                    ),
                     (object, Counter::RowsRead, rows),
                     (self.database, Counter::RowsRead, rows),
                     (self.database, Counter::RowsFetched, fetched),

@@ -219,6 +219,12 @@ impl Statement {
         }))
     }
 
+    /// Types of its columns; `None` if it returns no rows.
+    pub fn result_types(&self) -> Option<Vec<Oid>> {
+        let planned = self.shared.planned.read();
+        Some(planned.as_ref()?.fields.as_ref()?.iter().map(|field| field.ty.oid).collect())
+    }
+
     /// Types of its parameters, as far as they are known.
     pub fn param_types(&self) -> Vec<Oid> {
         let planned = self.shared.planned.read();

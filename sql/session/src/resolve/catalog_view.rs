@@ -215,8 +215,9 @@ impl CatalogView for StatementContext {
     }
 
     fn with_search_path(&self, search_path: &[String]) -> Arc<dyn CatalogView> {
-        let names = search_path.to_vec();
-        let mut view = StatementContext::new(self.shared.clone(), self.catalog.clone(), names);
+        let (names, version) = catalog::split_stored_path(search_path);
+        let (shared, catalog) = (self.shared.clone(), self.catalog.clone());
+        let mut view = StatementContext::of_version(shared, catalog, names.to_vec(), version);
         view.notes.clone_from(&self.notes);
         Arc::new(view)
     }
@@ -235,7 +236,8 @@ impl StatementContext {
         let plain = |ty: Oid| types::plain_type(SqlType::new(ty)).oid;
         let (source, target) = (plain(source), plain(target));
         let Some(found) = self.catalog.cast(self.shared.database, source, target) else {
-            let is_row = is_row_of(&self.catalog, source, target);
+            let is_row =
+                is_row_of(&self.catalog, source, target) || is_twin(&self.catalog, source, target);
             return is_row.then_some(UserCast {
                 context: CastContext::Implicit,
                 function: None,
@@ -274,6 +276,21 @@ fn is_row_of(catalog: &CatalogSnapshot, source: Oid, target: Oid) -> bool {
             || parents.any(|parent| {
                 parent.row_type == target || is_row_of(catalog, parent.row_type, target)
             }))
+}
+
+/// True for the row types that one system relation has in the two versions.
+fn is_twin(catalog: &CatalogSnapshot, source: Oid, target: Oid) -> bool {
+    let relation = |ty: Oid| {
+        let table = Table::of(catalog.object_with(ty)?)?;
+        (table.row_type == ty).then_some(table.oid)
+    };
+    let is_twin = source != target
+        && [source, target].iter().all(|ty| types::is_defined(*ty) && *ty <= types::BUILT_IN_MAX)
+        && relation(source).is_some_and(|own| relation(target) == Some(own));
+    if is_twin {
+        catalog.define_rows(target);
+    }
+    is_twin
 }
 
 // Operators that users have made.

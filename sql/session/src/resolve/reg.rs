@@ -5,7 +5,7 @@ use crate::common::quote;
 use crate::deparse::routine;
 use catalog::{Descriptor, Oid, PG_CATALOG, TypeBody};
 use functions::all_operators;
-use functions::postgres::{Proc, proc_by_oid, procs};
+use functions::postgres::{Proc, newer_procs, proc_in, procs};
 use grammar::ast::Expr;
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -142,14 +142,19 @@ static BUILTINS: LazyLock<HashMap<&str, Vec<&Proc>>> = LazyLock::new(|| {
 /// A function by its name alone; `None` when there are several.
 pub(crate) fn function(view: &StatementContext, text: &str) -> Option<Oid> {
     let builtin = builtins_named(text).iter().map(|proc| proc.oid);
-    only(builtin.chain(written(view, text, None)))
+    let mut found = builtin.chain(written(view, text, None)).peekable();
+    match found.peek() {
+        Some(_) => only(found),
+        None => only(newer_named(view, text).map(|proc| proc.oid)),
+    }
 }
 
 /// A function by its name and arguments: `f(integer, text)`.
 fn function_with_arguments(view: &StatementContext, text: &str) -> Option<Oid> {
     let (name, args) = signature(view, text)?;
     let builtin = builtins_named(name).iter().filter(|proc| proc.arg_types == args);
-    builtin.map(|proc| proc.oid).chain(written(view, name, Some(&args))).next()
+    let found = builtin.map(|proc| proc.oid).chain(written(view, name, Some(&args))).next();
+    found.or_else(|| Some(newer_named(view, name).find(|proc| proc.arg_types == args)?.oid))
 }
 
 /// Whether a name alone means more than one built-in function.
@@ -180,7 +185,7 @@ fn function_name(view: &StatementContext, oid: Oid) -> Option<String> {
             let schema = view.catalog.schema(function.schema)?.name.to_string();
             (schema, function.name.to_string())
         }
-        None => ("pg_catalog".to_owned(), proc_by_oid(oid)?.name.to_owned()),
+        None => ("pg_catalog".to_owned(), proc_in(view.version, oid)?.name.to_owned()),
     };
     let name = quote::identifier(&name);
 
@@ -209,6 +214,12 @@ fn signature<'t>(view: &StatementContext, text: &'t str) -> Option<(&'t str, Vec
 fn builtins_named(text: &str) -> &'static [&'static Proc] {
     let found = built_in_name(text).and_then(|name| BUILTINS.get(name.as_str()));
     found.map_or(&[], Vec::as_slice)
+}
+
+/// Those that version 18 adds. As in a call, they give way to those of users.
+fn newer_named(view: &StatementContext, text: &str) -> impl Iterator<Item = &'static Proc> {
+    let name = built_in_name(text).filter(|_| view.version.is_18());
+    newer_procs().iter().filter(move |proc| name.as_deref() == Some(proc.name))
 }
 
 /// The one OID; `None` if there are several.

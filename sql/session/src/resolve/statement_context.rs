@@ -20,7 +20,7 @@ use types::PostgresVersion;
 pub struct StatementContext {
     pub shared: Arc<SessionState>,
     pub catalog: Arc<CatalogSnapshot>,
-    /// The version of PostgreSQL that the session answers as.
+    /// The version of PostgreSQL that the session answers as, or under which a stored query was made.
     pub version: PostgresVersion,
     /// Schemas to look into, in order; `pg_catalog` is among them.
     pub path: Vec<Oid>,
@@ -90,7 +90,17 @@ impl StatementContext {
         catalog: Arc<CatalogSnapshot>,
         path_names: Vec<String>,
     ) -> StatementContext {
-        let identity = shared.identity();
+        let version = shared.postgres_version();
+        StatementContext::of_version(shared, catalog, path_names, version)
+    }
+
+    pub(super) fn of_version(
+        shared: Arc<SessionState>,
+        catalog: Arc<CatalogSnapshot>,
+        path_names: Vec<String>,
+        version: PostgresVersion,
+    ) -> StatementContext {
+        let (identity, catalog) = (shared.identity(), catalog.under(version));
         let role = identity.current;
 
         let path = resolved(&shared, &catalog, role, &path_names);
@@ -98,7 +108,7 @@ impl StatementContext {
         let is_superuser = is_superuser_role(&catalog, role);
         let acting = OnceLock::new();
         let mut view = StatementContext {
-            version: shared.postgres_version(),
+            version,
             shared,
             catalog,
             path,
@@ -174,6 +184,20 @@ impl StatementContext {
             notes: None,
             constraint_plans: ConstraintPlans::default(),
         }
+    }
+
+    /// The same view with the system relations of a version.
+    pub fn under(&self, version: PostgresVersion) -> StatementContext {
+        StatementContext {
+            version,
+            catalog: self.catalog.clone().under(version),
+            ..self.without_notes()
+        }
+    }
+
+    /// The search path and the version, to be stored with a query.
+    pub fn stored_path(&self) -> Vec<String> {
+        catalog::stored_path(&self.path_names, self.version)
     }
 
     /// The same view for another role.

@@ -2,14 +2,15 @@
 
 use crate::resolve::statement_context::StatementContext;
 use base::BoxFuture;
-use catalog::{Descriptor, Table};
+use catalog::{SystemObjects, Table};
 use executor::WantedRows;
+use std::sync::Arc;
 use types::{Datum, SqlResult};
 
 /// The relations without stored rows, and the functions that describe the catalog.
 pub trait SystemViews: Sync {
     /// Descriptors of the relations, and of the types that their columns have.
-    fn objects(&self) -> Vec<Descriptor>;
+    fn objects(&self) -> Arc<SystemObjects>;
 
     /// About how many rows a relation has.
     fn estimate(&self, view: &StatementContext, table: &Table) -> u64;

@@ -64,7 +64,7 @@ pub(crate) fn on_object(
 /// What PostgreSQL says of its own objects: catalogs and texts by the object's OID.
 static BUILT_IN: LazyLock<FxHashMap<Oid, Vec<(Oid, &'static str)>>> = LazyLock::new(|| {
     let mut out: FxHashMap<Oid, Vec<(Oid, &str)>> = FxHashMap::default();
-    for row in recorded("pg_description").into_iter().flatten() {
+    for row in ["pg_description", "pg_description_18"].into_iter().filter_map(recorded).flatten() {
         // The columns are `objoid`, `classoid`, `objsubid` and `description`.
         let [Some(object), Some(class), _, Some(text)] = row.as_slice() else { continue };
         let (Ok(object), Ok(class)) = (object.parse(), class.parse()) else { continue };

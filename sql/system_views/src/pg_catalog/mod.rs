@@ -59,8 +59,10 @@ pub(super) mod pg_stat_activity;
 mod pg_stat_all_indexes;
 mod pg_stat_all_tables;
 mod pg_stat_bgwriter;
+mod pg_stat_checkpointer;
 mod pg_stat_database;
 mod pg_stat_gssapi;
+mod pg_stat_io;
 mod pg_stat_progress_copy;
 mod pg_stat_progress_create_index;
 mod pg_stat_replication;
@@ -92,6 +94,7 @@ mod pg_ts_dict;
 mod pg_type;
 mod pg_user;
 mod pg_views;
+mod pg_wait_events;
 pub(crate) mod recorded;
 
 pub(crate) use pg_namespace::schemas;
@@ -157,8 +160,10 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_stat_all_indexes::SOURCE,
     &pg_stat_all_tables::SOURCE,
     &pg_stat_bgwriter::SOURCE,
+    &pg_stat_checkpointer::SOURCE,
     &pg_stat_database::SOURCE,
     &pg_stat_gssapi::SOURCE,
+    &pg_stat_io::SOURCE,
     &pg_stat_ssl::SOURCE,
     &pg_stat_user_indexes::SOURCE,
     &pg_stat_user_tables::SOURCE,
@@ -178,4 +183,5 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_trigger::SOURCE,
     &pg_user::SOURCE,
     &pg_views::SOURCE,
+    &pg_wait_events::SOURCE,
 ];

@@ -1,4 +1,4 @@
-//! `pg_available_extension_versions`: of each extension there is one.
+//! `pg_available_extension_versions`.
 
 use super::pg_extension::extensions;
 use crate::cell::{text, yes};
@@ -12,9 +12,14 @@ source! {
     "pg_available_extension_versions",
     Items::Now(|view, wanted| {
         let made = extensions(view, wanted);
-        let is_made = |name: &str| made.iter().any(|made| made.name == name);
-        let all = AVAILABLE.iter().chain([&PLPGSQL]);
-        all.map(|found| (found.name, found.release, found.comment, is_made(found.name))).collect()
+        let mut rows = Vec::new();
+        for found in AVAILABLE.iter().chain([&PLPGSQL]) {
+            for release in found.releases(view.version) {
+                let is_made = made.iter().any(|made| made.name == found.name && made.release == release);
+                rows.push((found.name, release, found.comment, is_made));
+            }
+        }
+        rows
     }),
     |found: VersionRow, view| {
         name => text(found.0),

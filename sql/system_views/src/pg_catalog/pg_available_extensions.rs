@@ -18,7 +18,10 @@ source! {
             made.iter().find(|made| made.name == name).map(|made| made.release.clone())
         };
         let all = AVAILABLE.iter().chain([&PLPGSQL]);
-        all.map(|found| (found.name, found.release, found.comment, release(found.name))).collect()
+        all.map(|found| {
+            (found.name, found.default_release(view.version), found.comment, release(found.name))
+        })
+        .collect()
     }),
     |found: ExtensionRow, view| {
         name => text(found.0),

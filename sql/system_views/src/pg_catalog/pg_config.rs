@@ -2,7 +2,6 @@
 
 use crate::cell::text;
 use crate::source::{Items, ScanRequest, source};
-use functions::POSTGRES_VERSION;
 use sql::resolve::statement_context::StatementContext;
 
 /// The names that PostgreSQL has, in its order.
@@ -36,7 +35,7 @@ source! {
     "pg_config", Items::Now(names), |name: &'static str, view| {
         name => text(name),
         setting => match *name {
-            "VERSION" => text(format!("PostgreSQL {POSTGRES_VERSION}")),
+            "VERSION" => text(format!("PostgreSQL {}", view.version.text())),
             _ => text("not recorded"),
         },
     }

@@ -17,6 +17,10 @@ source! {
             let types = found.1.param_types();
             array(oid::REGTYPE, types.iter().map(|ty| id(*ty)).collect())
         },
+        result_types => match found.1.result_types() {
+            Some(types) => array(oid::REGTYPE, types.into_iter().map(id).collect()),
+            None => Datum::Null,
+        },
         from_sql => yes(found.1.is_from_sql),
     }
 }

@@ -1,7 +1,7 @@
 //! `pg_stat_all_indexes`.
 
 use super::pg_index::{IndexRow, indexes};
-use super::pg_stat_all_tables::{Counted, with_counters};
+use super::pg_stat_all_tables::{Counted, last_scan, with_counters};
 use crate::cell::{id, int8, text};
 use crate::source::{Cell, Items, Relation};
 use sql::deparse::sql_names::schema_name;
@@ -22,6 +22,7 @@ pub(super) const CELLS: &[(&str, Cell<Row>)] = &[
     ("relname", |row, _| text(&row.0.table.name)),
     ("indexrelname", |row, _| text(&row.0.index().name)),
     ("idx_scan", |row, _| int8(row.1.get(row.0.index().oid, Counter::Scans))),
+    ("last_idx_scan", |row, _| last_scan(&row.1, [row.0.index().oid])),
     ("idx_tup_read", |row, _| int8(row.1.get(row.0.index().oid, Counter::RowsRead))),
     ("idx_tup_fetch", |row, _| int8(row.1.get(row.0.index().oid, Counter::RowsRead))),
 ];

@@ -5,7 +5,7 @@ use crate::own;
 use crate::shape::is_view;
 use crate::source::{Cell, Items, Relation, ScanRequest};
 use base::BoxFuture;
-use catalog::Table;
+use catalog::{Oid, Table};
 use sql::deparse::sql_names::schema_name;
 use sql::monitor::counters::{self, Counter, Counters};
 use sql::resolve::statement_context::StatementContext;
@@ -27,6 +27,8 @@ pub(super) const CELLS: &[(&str, Cell<Row>)] = &[
     ("schemaname", |row, view| text(schema_name(view, row.0.schema))),
     ("relname", |row, _| text(&row.0.name)),
     ("seq_scan", |row, _| count(row, Counter::Scans)),
+    ("last_seq_scan", |row, _| last_scan(&row.1, [row.0.oid])),
+    ("last_idx_scan", |row, _| last_scan(&row.1, row.0.indexes.iter().map(|index| index.oid))),
     ("seq_tup_read", |row, _| count(row, Counter::RowsRead)),
     ("idx_scan", |row, _| of_indexes(row, Counter::Scans)),
     ("idx_tup_fetch", |row, _| of_indexes(row, Counter::RowsRead)),
@@ -46,6 +48,12 @@ fn count((table, counters): &Row, counter: Counter) -> Datum {
 
 fn time((table, counters): &Row, counter: Counter) -> Datum {
     Some(counters.get(table.oid, counter)).filter(|millis| *millis > 0).map_or(Datum::Null, moment)
+}
+
+pub(super) fn last_scan(counters: &Counters, objects: impl IntoIterator<Item = Oid>) -> Datum {
+    let last = objects.into_iter().map(|object| counters.get(object, Counter::LastScan)).max();
+    last.filter(|micros| *micros > 0)
+        .map_or(Datum::Null, |micros| Datum::Timestamptz(micros as i64))
 }
 
 fn of_indexes((table, counters): &Row, counter: Counter) -> Datum {

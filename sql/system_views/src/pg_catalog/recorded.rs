@@ -7,24 +7,24 @@ use crate::source::{ScanRequest, ScanResult, Source, ascending};
 use functions::postgres::recorded;
 use sql::resolve::statement_context::StatementContext;
 use std::sync::OnceLock;
-use types::{Datum, Settings, SqlType, oid};
+use types::{Datum, PostgresVersion, Settings, SqlType, oid};
 
 /// A relation with recorded rows.
 pub(super) struct Builtin {
     name: &'static str,
     /// The rows of objects that users have made.
     written: Option<&'static dyn Source>,
-    /// All columns of the recorded rows; made when they are first read.
-    rows: OnceLock<Vec<Vec<Datum>>>,
+    /// All columns of the recorded rows, by version; made when they are first read.
+    rows: [OnceLock<Vec<Vec<Datum>>>; 2],
 }
 
 const fn builtin(name: &'static str) -> Builtin {
-    Builtin { name, written: None, rows: OnceLock::new() }
+    Builtin { name, written: None, rows: [OnceLock::new(), OnceLock::new()] }
 }
 
 /// One that lists objects of users, too.
 const fn with_written(name: &'static str, written: &'static dyn Source) -> Builtin {
-    Builtin { name, written: Some(written), rows: OnceLock::new() }
+    Builtin { name, written: Some(written), rows: [OnceLock::new(), OnceLock::new()] }
 }
 
 static PG_PROC: Builtin = with_written("pg_proc", &pg_proc::SOURCE);
@@ -74,9 +74,21 @@ pub(crate) const SOURCES: &[&dyn Source] = &[
 ];
 
 impl Builtin {
-    /// The recorded rows as values of the relation's columns.
-    fn read(&self, wanted: &ScanRequest<'_>) -> Vec<Vec<Datum>> {
-        let Some(recorded) = recorded(self.name) else { return Vec::new() };
+    /// The rows of a version. One of 18 replaces the one of 15 that has its key.
+    fn of_version(&self, version: PostgresVersion, wanted: &ScanRequest<'_>) -> Vec<Vec<Datum>> {
+        let mut rows = Builtin::read(self.name, wanted);
+        if version.is_18() {
+            let newer = Builtin::read(&format!("{}_18", self.name), wanted);
+            rows.retain(|row| number(&row[0]).is_none_or(|key| rows_with(&newer, key).is_empty()));
+            rows.extend(newer);
+            rows.sort_by_key(|row| number(&row[0]));
+        }
+        rows
+    }
+
+    /// The rows of a file as values of the relation's columns.
+    fn read(file: &str, wanted: &ScanRequest<'_>) -> Vec<Vec<Datum>> {
+        let Some(recorded) = recorded(file) else { return Vec::new() };
         let settings = Settings::default();
         let columns = &wanted.table.columns;
         let places: Vec<Option<usize>> =
@@ -111,7 +123,8 @@ impl Source for Builtin {
         wanted: &'a ScanRequest<'a>,
     ) -> ScanResult<'a> {
         // These rows are the same for all sessions, so they are read once.
-        let all = self.rows.get_or_init(|| self.read(wanted));
+        let all =
+            self.rows[view.version as usize].get_or_init(|| self.of_version(view.version, wanted));
         let tests = wanted.equal.iter().map(|(at, values)| (*at, OneOf::new(values)));
         let tests: Vec<(usize, OneOf<'_>)> = tests.collect();
         let is_wanted =

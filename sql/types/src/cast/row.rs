@@ -32,10 +32,12 @@ pub(super) fn cast_array(
 /// What a row of a table has for one above it, which may have fewer columns, in another order.
 fn named_fields(record: &Record, to: SqlType) -> Option<Record> {
     let wanted = fields_of(to.oid)?.fields.iter();
-    let named = |wanted: &Field| record.fields().find(|(own, _)| own.name == wanted.name);
-    let found = wanted.map(named).collect::<Option<Vec<_>>>()?;
-    let (fields, values) =
-        found.into_iter().map(|(field, value)| (field.clone(), value.clone())).unzip();
+    let named = |wanted: &Field| match record.fields().find(|(own, _)| own.name == wanted.name) {
+        Some((field, value)) => Some((field.clone(), value.clone())),
+        // A system relation has other columns in each version of PostgreSQL.
+        None => (to.oid <= crate::BUILT_IN_MAX).then(|| (wanted.clone(), Datum::Null)),
+    };
+    let (fields, values) = wanted.map(named).collect::<Option<Vec<_>>>()?.into_iter().unzip();
     Some(Record { row_type: Arc::new(RowType { fields }), values })
 }
 

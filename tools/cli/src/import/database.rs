@@ -1,9 +1,9 @@
-//! The target's database gets the locale, the owner and the privileges of the source's.
+//! The target's database gets the version, the locale, the owner and the privileges of the source's.
 
-use super::connect;
+use super::{connect, connect_with};
 use crate::exit::print_line;
 use crate::remote::{Address, Connection, identifier, literal};
-use types::{SqlResult, sqlstate};
+use types::{PostgresVersion, SqlResult, sqlstate};
 
 const OWN: &str = "pg_database d WHERE datname = current_database()";
 
@@ -30,6 +30,26 @@ pub(super) async fn create(source: &mut Connection, to: &Address) -> SqlResult<O
         connection.query(&create).await?;
     }
     Ok(Some(Created { connection, name }))
+}
+
+/// A session that answers as the next version at or above the source's, and that version unless the database has it
+/// already. A setting of the database itself stays.
+pub(super) async fn connect_in_version_of(
+    source: u32,
+    to: &Address,
+) -> SqlResult<(Connection, Option<&'static str>)> {
+    let (name, wanted) = (PostgresVersion::PARAMETER, if source > 15 { "18" } else { "15" });
+    let is_settled = format!(
+        "SELECT starts_with(current_setting('server_version_num'), '{wanted}') OR EXISTS ( \
+           SELECT FROM pg_db_role_setting, unnest(setconfig) item, {OWN} AND d.oid = setdatabase AND setrole = 0 AND starts_with(item, '{name}='))"
+    );
+
+    let mut target = connect(to).await?;
+    if target.value(&is_settled).await? == "t" {
+        return Ok((target, None));
+    }
+    target.close().await;
+    Ok((connect_with(to, &[(name, wanted)]).await?, Some(wanted)))
 }
 
 impl Created {

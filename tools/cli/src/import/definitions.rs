@@ -1,6 +1,6 @@
 //! Runs the source's definitions here, in a transaction that has the savepoint `trial`.
 
-use super::dump::{masked, translate};
+use super::dump::masked;
 use super::{Import, is_transient};
 use crate::exit::{Failure, print_line};
 use std::collections::BTreeMap;
@@ -17,15 +17,7 @@ impl Import {
         for statement in statements {
             let head = statement.split(" PASSWORD ").next().and_then(|text| text.lines().next());
             let head = head.unwrap_or_default().trim_end_matches([' ', '(']);
-            let mut refusal = self.try_out(statement).await?;
-            if refusal.is_some()
-                && let Some(translation) = translate(statement)
-            {
-                refusal = self.try_out(&translation.sql).await?;
-                for note in translation.notes.iter().filter(|_| refusal.is_none()) {
-                    print_line(&format!("note: {head}: {note}"));
-                }
-            }
+            let refusal = self.try_out(statement).await?;
             let Some(error) =
                 refusal.filter(|error| !may_exist || error.code != sqlstate::DUPLICATE_OBJECT)
             else {

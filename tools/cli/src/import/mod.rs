@@ -77,6 +77,8 @@ struct Import {
     target: Connection,
     /// The major version of the source.
     version: u32,
+    /// The `sharddb.postgres_version` that the target has to get.
+    new_version: Option<&'static str>,
     /// Of the subscription.
     name: String,
     skips_unsupported: bool,
@@ -92,7 +94,12 @@ struct Standing {
 }
 
 async fn connect(address: &Address) -> SqlResult<Connection> {
-    let mut connection = address.connect(&FORMATS, "sharddb import").await?;
+    connect_with(address, &[]).await
+}
+
+async fn connect_with(address: &Address, settings: &[(&str, &str)]) -> SqlResult<Connection> {
+    let mut connection =
+        address.connect(&[&FORMATS[..], settings].concat(), "sharddb import").await?;
     connection.lift_timeouts().await?;
     Ok(connection)
 }
@@ -129,8 +136,10 @@ pub(crate) async fn run(args: &ImportArgs) -> Result<(), Failure> {
     }
 
     let created = database::create(&mut source, &to).await?;
+    let (target, new_version) = database::connect_in_version_of(version, &to).await?;
     let mut import = Import {
-        target: connect(&to).await?,
+        target,
+        new_version,
         from,
         to,
         source,

@@ -2,7 +2,7 @@
 
 use super::{Import, ImportArgs, NAME, PREFIX, RELATIONS, database, dump};
 use crate::exit::{Failure, print_line};
-use crate::remote::literal;
+use crate::remote::{identifier, literal};
 use types::SqlResult;
 
 impl Import {
@@ -79,6 +79,7 @@ impl Import {
 
         let mut lacking = roles.unsupported;
         self.target.query("BEGIN; SAVEPOINT trial").await?;
+        self.set_version().await?;
         lacking.extend(self.define(&[roles.before, schema, roles.after].concat(), false).await?);
         self.pin_search_paths(true).await?;
 
@@ -86,6 +87,17 @@ impl Import {
         lacking.extend(self.define(&deferred, false).await?);
         self.target.query("ROLLBACK TO later; RELEASE later").await?;
         Ok(lacking)
+    }
+
+    async fn set_version(&mut self) -> SqlResult<()> {
+        let Some(version) = self.new_version else { return Ok(()) };
+        print_line(&format!("note: the database answers as PostgreSQL {version} here"));
+        let name = identifier(self.to.get("dbname").unwrap_or_default());
+        let parameter = types::PostgresVersion::PARAMETER;
+        self.target
+            .query(&format!("ALTER DATABASE {name} SET {parameter} = {version}"))
+            .await
+            .map(drop)
     }
 
     fn create_subscription(&self) -> String {

@@ -221,7 +221,9 @@ fn entry_of<'a>(view: &'a StatementContext, function: &'a HostFunction) -> Entry
 
     // The path comes first, so that a setting of the function counts more.
     if let Some(path) = function.code.as_ref().and_then(|code| code.search_path.as_ref()) {
-        settings.insert(0, ("search_path".to_owned(), path.join(", ")));
+        let names = catalog::split_stored_path(path).0.iter().filter(|name| !name.is_empty());
+        let names: Vec<String> = names.map(|name| crate::common::quote::identifier(name)).collect();
+        settings.insert(0, ("search_path".to_owned(), names.join(", ")));
     }
 
     // Each statement of a VOLATILE function sees what was committed before it. Those of other

@@ -208,8 +208,12 @@ fn plan(
     let parameters = parameters(function, &function.args);
 
     // A body in SQL itself was bound when it was written.
-    let is_kept = function.code.as_ref().is_some_and(|code| code.search_path.is_some());
-    let settings = Settings { reads_former_labels: is_kept, ..call.shared.settings() };
+    let path = function.code.as_ref().and_then(|code| code.search_path.as_deref());
+    let view = match path.map(catalog::split_stored_path) {
+        Some((_, version)) if version != view.version => Arc::new(view.under(version)),
+        _ => view,
+    };
+    let settings = Settings { reads_former_labels: path.is_some(), ..call.shared.settings() };
     let text = (text, function.sources());
     let fresh = plan_in_function(&view, statement, text, &function.args, parameters, &settings)?;
     let fresh = Arc::new(fresh);

@@ -1,0 +1,19 @@
+//! `pg_wait_events`: those that `pg_stat_activity` can show.
+
+use crate::cell::text;
+use crate::source::{Items, source};
+
+const EVENTS: [[&str; 3]; 4] = [
+    ["Client", "ClientRead", "Waiting to read data from the client"],
+    ["Lock", "advisory", "Waiting to acquire an advisory user lock"],
+    ["Lock", "relation", "Waiting to acquire a lock on a relation"],
+    ["Lock", "transactionid", "Waiting for a transaction to finish"],
+];
+
+source! {
+    "pg_wait_events", Items::Now(|_, _| EVENTS.to_vec()), |event: [&'static str; 3], view| {
+        r#type => text(event[0]),
+        name => text(event[1]),
+        description => text(event[2]),
+    }
+}
