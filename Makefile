@@ -13,7 +13,7 @@
 # make torture   real processes under faults, for TIME seconds (docs/reliability.md)
 # make upgrade   a rolling upgrade under load from the last release, which it builds unless OLD names its binary
 # make fuzz      a long run of the fuzzer of our parsers (docs/reliability.md)
-# make import-18 PG18_BIN=…  an import from PostgreSQL 18, whose programs are in that folder
+# make postgres-18  psql, dumps and an import against PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
 # make s3        backup and restore against a real server of S3, which micromamba installs
 # make perf-speed, -tpcc, -tpch, -trips, -growth, -endurance, -rolling, -idle, -instructions, -large, -serial   benchmarks; they take SHARDDB=binary and ARGS (docs/performance.md)
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
@@ -26,7 +26,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: large-upsert bench crossed delegated joins compose run build test check simulate fuzz torture upgrade python-lints placement import-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
+.PHONY: large-upsert bench crossed delegated joins compose run build test check simulate fuzz torture upgrade python-lints placement postgres-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -155,8 +155,8 @@ fuzz: deps rocksdb
 placement: deps rocksdb
 	cargo test $(QUICKER) --release --locked --workspace --test suite -- --ignored --nocapture a_large_cluster
 
-import-18: deps rocksdb
-	PATH="$${PG18_BIN:?}:$$PATH" cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored from_postgres_18
+postgres-18: deps rocksdb
+	.ci/with-postgres-18 cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --test-threads 1 postgres_18
 
 s3: deps rocksdb
 	.ci/s3 cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored from_s3

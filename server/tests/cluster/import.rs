@@ -6,6 +6,7 @@ use crate::common::{
 };
 use crate::past::run;
 use crate::postgres::Postgres;
+use crate::version_18::tools::{Tools, assert_same, read};
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 use tokio_postgres::Client;
@@ -263,21 +264,29 @@ async fn rows_that_are_hashed_by_an_enum_stay_in_their_partitions() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL 18: make import-18"]
-async fn newer_definitions_are_translated_or_named_from_postgres_18() {
-    let schema = "CREATE ROLE boss SUPERUSER; CREATE ROLE app CREATEROLE; GRANT boss TO app WITH SET FALSE, INHERIT FALSE;
-        CREATE TABLE s (a int, g int GENERATED ALWAYS AS (a) STORED); ALTER TABLE s REPLICA IDENTITY FULL; INSERT INTO s VALUES (1);
-        CREATE TABLE v (a int, g int GENERATED ALWAYS AS (a) VIRTUAL); ALTER TABLE v REPLICA IDENTITY FULL; INSERT INTO v VALUES (1);
-        CREATE TABLE p (id uuid DEFAULT uuidv7()); CREATE TABLE c (NOT NULL id) INHERITS (p); GRANT SELECT, MAINTAIN ON p TO app";
-    let programs = std::env::var("PG18_BIN").expect("PG18_BIN, which is also first in PATH");
-    let ends = Ends::with(Postgres::start_from(programs.as_ref()), 1, "", schema).await;
-    one_line(&fails(&ends.args(&["--check"])).1, "unsupported (2)");
+#[ignore = "make postgres-18"]
+async fn newer_definitions_arrive_unchanged_from_postgres_18() {
+    let keyless = "CREATE TABLE s (a int, g int GENERATED ALWAYS AS (a) STORED); ALTER TABLE s REPLICA IDENTITY FULL; INSERT INTO s VALUES (1);
+        CREATE TABLE v (a int, g int GENERATED ALWAYS AS (a) VIRTUAL); ALTER TABLE v REPLICA IDENTITY FULL; INSERT INTO v VALUES (1)";
+    let server = Postgres::start_18().expect("PG18_BIN, which is also first in PATH");
+    let locale = "TEMPLATE template0 LOCALE_PROVIDER builtin BUILTIN_LOCALE 'C.UTF-8'";
+    let ends = Ends::with(server, 3, locale, keyless).await;
+    for file in ["roles.sql", "schema.sql"] {
+        run(&ends.source, &read(file)).await;
+    }
+    assert!(succeeds(&ends.args(&["--check"])).contains("answers as PostgreSQL 18"));
 
-    run(&ends.source, "REVOKE boss FROM app; ALTER ROLE app NOCREATEROLE").await;
     ends.run_until("following");
-    run(&ends.source, "UPDATE s SET a = 2; UPDATE v SET a = 2").await;
+    let changes = "UPDATE s SET a = 2; UPDATE v SET a = 2; INSERT INTO customer (name) VALUES ('Bo'); SELECT raise_rates(); CALL pair_up();
+        INSERT INTO \"Shop\".item (seller, price, count) VALUES (98, 3, 5000); DELETE FROM stay; DELETE FROM room WHERE rate = 7";
+    run(&ends.source, changes).await;
     succeeds(&ends.args(&["--cut-over", "--recopy", "public.v"]));
-    let facts = "TABLE s; TABLE v; INSERT INTO c DEFAULT VALUES RETURNING substr(id::text, 15, 1);
-        SELECT attnotnull, has_table_privilege('app', 'p', 'SELECT') FROM pg_attribute WHERE attrelid = 'c'::regclass AND attnum = 1";
-    assert_eq!(rows(&ends.target().await, facts).await, rows(&ends.source, facts).await);
+
+    for (program, args) in
+        [("pg_dump", &[][..]), ("pg_dumpall", &["--roles-only", "--database=shop"])]
+    {
+        let [ours, theirs] =
+            [&ends.to, &ends.from].map(|url| Tools::of_18().dump(program, url, args));
+        assert_same(&ours, &theirs);
+    }
 }

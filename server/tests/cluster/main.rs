@@ -82,4 +82,5 @@ mod two_phase;
 mod unix_socket;
 mod upgrade;
 mod vectors;
+mod version_18;
 mod waiters;

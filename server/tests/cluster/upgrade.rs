@@ -138,6 +138,9 @@ async fn newer_functions_wait_for_the_upgrade_and_stored_stems_stay() {
     let table = "CREATE TABLE t AS SELECT to_tsvector('russian', 'ёлками') v; CREATE INDEX ON t USING gin (v)";
     client.batch_execute("CREATE DATABASE earlier").await.expect("creates");
     open("earlier").await.batch_execute(table).await.expect("fills");
+    let major = async || rows(&open("earlier").await, "SELECT substr(version(), 12, 2)").await;
+    rows(&client, "ALTER DATABASE earlier SET sharddb.postgres_version = 18").await;
+    assert_eq!(major().await, [["15"]]);
 
     cluster.roll(0, &[]).await;
     succeeds(&["cluster", "--join", &cluster.rpc_address(0), "upgrade"]);
@@ -150,6 +153,7 @@ async fn newer_functions_wait_for_the_upgrade_and_stored_stems_stay() {
         client.batch_execute(sql).await.expect(sql);
     }
 
+    assert_eq!(major().await, [["18"]]);
     open("later").await.batch_execute(table).await.expect("fills");
     for (name, stem) in [("earlier", "'ёлкам':1"), ("copied", "'ёлкам':1"), ("later", "'елк':1")]
     {

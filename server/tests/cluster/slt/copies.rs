@@ -21,10 +21,11 @@ const RELATIONS: &str = "
         AND relnamespace::regnamespace::text NOT IN ('sharddb', 'pg_catalog', 'information_schema')
         AND relname NOT LIKE 'pg\\_stat\\_statements%'";
 
-/// Answers what went wrong.
-pub(super) async fn compare(cluster: &Cluster, original: &str) -> Vec<String> {
+/// Answers what went wrong. `is_newer`: the database may have definitions that pg_dump 15 cannot write.
+pub(super) async fn compare(cluster: &Cluster, original: &str, is_newer: bool) -> Vec<String> {
     let (admin, dir) = (cluster.client(0).await, tempfile::tempdir().expect("a folder"));
     let url = |database: &str| in_database(&cluster.url(0), database);
+    rows(&admin, &format!("ALTER DATABASE {original} RESET sharddb.postgres_version")).await;
     let (script, mut failures) = (dump(&url(original)), Vec::new());
     let (queries, materialized) = queries(&url(original)).await;
     let expected = answers(&url(original), &queries).await;
@@ -51,7 +52,10 @@ pub(super) async fn compare(cluster: &Cluster, original: &str) -> Vec<String> {
             Err(error) => failures.push(format!("{copy}: {}", SqlFailure::from(error))),
         }
     }
-    failures.extend(load(&url("from_dump"), &script, dir.path()));
+    match is_newer {
+        true => copies.retain(|copy| *copy != "from_dump"),
+        false => failures.extend(load(&url("from_dump"), &script, dir.path())),
+    }
     rows(&admin, &format!("DROP DATABASE {original}")).await;
     keys::sweep(cluster, &admin).await;
 

@@ -97,7 +97,7 @@ async fn passes(mode: Mode, file: &Path) -> bool {
     let mut is_well = report(run_script(mode, &cluster, &url, file).await);
     is_well &= report(copies::check(&url).await);
     if mode.copies {
-        is_well &= report(copies::compare(&cluster, &database).await);
+        is_well &= report(copies::compare(&cluster, &database, super::is_in("v18", file)).await);
     }
     is_well
 }
