@@ -319,18 +319,14 @@ impl Binder<'_> {
     /// MERGE needs what its actions do, and no more.
     pub(crate) fn note_merged(&mut self, written: &ResultRelation) {
         let Some(access) = written.access else { return };
-        self.accesses.get_mut().list[access.table].privileges = 0;
+        let way = &mut self.accesses.get_mut().list[access.named..=access.table];
+        way.iter_mut().for_each(|access| access.privileges = 0);
     }
 
-    /// DO NOTHING tells whether a row has matched.
-    pub(crate) fn note_skipped(&mut self, written: &ResultRelation) {
+    /// An action of MERGE needs a privilege for the table, and for each view on the way to it.
+    pub(crate) fn note_action(&mut self, written: &ResultRelation, privilege: u32) {
         let Some(access) = written.access else { return };
-        self.accesses.get_mut().list[access.table].privileges |= right::SELECT;
-    }
-
-    /// An action of MERGE deletes rows.
-    pub(crate) fn note_deleted(&mut self, written: &ResultRelation) {
-        let Some(access) = written.access else { return };
-        self.accesses.get_mut().list[access.table].privileges |= right::DELETE;
+        let way = &mut self.accesses.get_mut().list[access.named..=access.table];
+        way.iter_mut().for_each(|access| access.privileges |= privilege);
     }
 }

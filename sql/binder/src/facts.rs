@@ -22,6 +22,13 @@ pub(crate) struct TableFacts {
     pub(crate) replaced: Vec<(ColId, ColId)>,
     /// The partitions that inserted rows went to, by the first column of the table reference.
     pub(crate) placed: Vec<(ColId, ColId)>,
+    /// `old` and `new` of RETURNING, by the first column of the table reference.
+    pub(crate) images: Vec<(ColId, crate::dml::RowImage)>,
+    /// The place of the RETURNING of a rule's action, if the statement that it replaces reads `old` or `new`. Its list
+    /// is then repeated for each of the two, followed by whether that row is absent.
+    pub(crate) rule_returning: Option<grammar::ast::Span>,
+    /// `merge_action()`, while the RETURNING of a MERGE is bound.
+    pub(crate) merge_action: Option<ColId>,
     /// Where the stamps of rows come from, by the columns of the table reference.
     pub(crate) stamps: Vec<(Vec<ColId>, crate::stamps::Stamp)>,
 }

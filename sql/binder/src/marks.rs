@@ -27,6 +27,9 @@ pub(crate) struct Mark {
 impl Binder<'_> {
     /// The value, or NULL where an outer join has found no row of the table reference.
     pub(crate) fn if_present(&mut self, item: &Item, value: Expr) -> Expr {
+        if let Some(image) = self.image_of(item) {
+            return null_when(image.is_absent.clone(), value);
+        }
         let first = item.first_id();
         let Some(first) = first.filter(|first| self.facts.nullable.contains(first)) else {
             return value;

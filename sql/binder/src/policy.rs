@@ -21,7 +21,7 @@ use plan::logical::{MergePolicies, PolicyCheck};
 use schema::acl::right;
 use schema::{Condition, Policy, PolicyCommand, Table};
 use std::sync::Arc;
-use types::{SqlError, SqlResult, SqlType};
+use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     /// True for texts that are written down or printed: they are bound for everybody.
@@ -171,18 +171,6 @@ impl Binder<'_> {
             Ok(vec![inner.named_below(select, &below, &numbers)?])
         })
     }
-
-    /// For statements that have no place for policies.
-    pub(crate) fn refuse_policies(&mut self, what: &str, table: &Table) -> SqlResult<()> {
-        match self.policies(table)? {
-            None => Ok(()),
-            // Going on without the policies would show rows that the role may not see.
-            Some(_) => Err(SqlError::not_supported(format!(
-                "{what} is not supported with row-level security on table \"{}\"",
-                table.name
-            ))),
-        }
-    }
 }
 
 /// What a policy asks of a row that is there, or of a new one.
@@ -234,7 +222,7 @@ impl Binder<'_> {
         command: PolicyCommand,
         old: &[(ColId, usize)],
         new: &[ColId],
-        returning: Option<&[SelectItem]>,
+        returning: Option<&ast::Returning>,
     ) -> SqlResult<Vec<PolicyCheck>> {
         // Policies name the columns of the table that the statement sees, whichever table holds
         // the row.
@@ -299,6 +287,7 @@ impl Binder<'_> {
         &mut self,
         table: &Table,
         new: &[ColId],
+        returns: bool,
     ) -> SqlResult<MergePolicies> {
         let Some(policies) = self.policies(table)? else { return Ok(MergePolicies::default()) };
         let columns = with_places(new);
@@ -312,14 +301,17 @@ impl Binder<'_> {
             inserted: checks(PolicyCommand::Insert, false)?,
         };
 
-        // PostgreSQL 15 lets MERGE insert rows that its user cannot see.
+        // Without RETURNING, MERGE may insert rows that its user cannot see.
+        if returns {
+            found.inserted.extend(self.seen(table, &policies, &columns)?);
+        }
         found.changed.extend(self.seen(table, &policies, &columns)?);
         Ok(found)
     }
 }
 
 /// RETURNING reads rows unless it has only constants.
-fn reads_rows(returning: &[SelectItem]) -> bool {
+fn reads_rows(returning: &ast::Returning) -> bool {
     let is_constant = |item: &SelectItem| {
         matches!(
             item,
@@ -327,5 +319,5 @@ fn reads_rows(returning: &[SelectItem]) -> bool {
                 | SelectItem::ExprWithAlias { expr: ast::Expr::Value(_), .. }
         )
     };
-    !returning.iter().all(is_constant)
+    !returning.items.iter().all(is_constant)
 }

@@ -36,6 +36,12 @@ impl Binder<'_> {
 
     /// A system column of a table reference; `None` when it has none of this name.
     pub(crate) fn system_column_of(&mut self, item: &Item, name: &str) -> SqlResult<Option<Expr>> {
+        if let Some(image) = self.image_of(item).cloned() {
+            return self
+                .system_column_of(&image.item, name)?
+                .map(|own| image.value(own))
+                .transpose();
+        }
         let (Some(table), Some(first)) = (item.table, item.first_id()) else {
             return Ok(None);
         };

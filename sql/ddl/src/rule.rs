@@ -9,7 +9,7 @@ use binder::notes::spliced;
 use binder::{BindContext, BoundRule, RuleOf};
 use catalog::{Condition, Oid, Relation, Rule, RuleEvent, UnknownFields};
 use grammar::Locator;
-use grammar::ast::{Dml, Expr, Firing, Ident, ObjectName, Statement};
+use grammar::ast::{Expr, Firing, Ident, ObjectName, Statement};
 use grammar::utility::rule::{CreateRule, Event, RuleAction, RuleCommand};
 use plan::{CatalogView, OutputColumn};
 use sql::common::missing::missing_relation;
@@ -183,13 +183,7 @@ fn check_relation(relation: &Relation) -> SqlResult<()> {
 }
 
 fn returns(statement: &Statement) -> bool {
-    let Statement::Dml(dml) = statement else { return false };
-    match &**dml {
-        Dml::Insert(insert) => insert.returning.is_some(),
-        Dml::Update(update) => update.returning.is_some(),
-        Dml::Delete(delete) => delete.returning.is_some(),
-        Dml::Merge(_) => false,
-    }
+    matches!(statement, Statement::Dml(dml) if dml.returning().is_some())
 }
 
 /// What a rule returns has to be a row of the relation.

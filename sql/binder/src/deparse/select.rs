@@ -18,6 +18,7 @@ impl Printer<'_> {
         let indent = self.indent;
         let from: &[_] = match &query.body {
             Body::Select(select) => &select.from,
+            Body::Write(write) => &write.from,
             _ => &[],
         };
 
@@ -26,6 +27,7 @@ impl Printer<'_> {
         self.ctes(query);
         match &query.body {
             Body::Select(select) => self.select(select, names, shows_names),
+            Body::Write(write) => self.write(write, shows_names),
             Body::Values(rows, _) => self.values(rows, names),
             Body::SetOp { .. } => self.set_operation(&query.body, names, shows_names),
         }
@@ -46,7 +48,7 @@ impl Printer<'_> {
                     self.sort_keys(&query.order);
                     self.columns = outer;
                 }
-                Body::Select(_) => self.sort_keys(&query.order),
+                Body::Select(_) | Body::Write(_) => self.sort_keys(&query.order),
             }
         }
         self.limit(query);
@@ -92,7 +94,7 @@ impl Printer<'_> {
             }
         }
 
-        self.outputs(select, names, shows_names);
+        self.outputs(&select.outputs, names, shows_names);
         self.from(&select.from);
 
         self.condition(select.filter.as_ref());
@@ -142,9 +144,14 @@ impl Printer<'_> {
         });
     }
 
-    pub(super) fn outputs(&mut self, select: &Select, names: Option<&[String]>, shows_names: bool) {
+    pub(super) fn outputs(
+        &mut self,
+        outputs: &[(String, Expr)],
+        names: Option<&[String]>,
+        shows_names: bool,
+    ) {
         let mut was_long = false;
-        for (at, (own_name, expr)) in select.outputs.iter().enumerate() {
+        for (at, (own_name, expr)) in outputs.iter().enumerate() {
             let name = names.and_then(|names| names.get(at)).unwrap_or(own_name);
             self.out.push_str(if at == 0 { " " } else { ", " });
             let text = self.apart(|printer| printer.output(expr, name, shows_names));
@@ -214,7 +221,7 @@ impl Printer<'_> {
                 if at > 0 {
                     printer.out.push(',');
                 }
-                printer.given_value(value, false);
+                printer.given_value(value);
             }
             printer.out.push(')');
         });

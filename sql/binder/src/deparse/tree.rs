@@ -102,17 +102,6 @@ pub(crate) struct Query {
     pub(crate) locks: Vec<String>,
 }
 
-impl Query {
-    /// How many columns it has.
-    pub(crate) fn width(&self) -> usize {
-        match &self.body {
-            Body::Select(select) => select.outputs.len(),
-            Body::Values(_, columns) => columns.len(),
-            Body::SetOp { columns, .. } => columns.len(),
-        }
-    }
-}
-
 /// A WITH query.
 #[derive(Clone, Debug)]
 pub(crate) struct Cte {
@@ -136,6 +125,7 @@ pub(crate) enum CtePart {
 #[derive(Clone, Debug)]
 pub(crate) enum Body {
     Select(Box<Select>),
+    Write(Box<Write>),
     Values(Vec<Vec<Expr>>, Vec<ColId>),
     SetOp { kind: SetOpKind, all: bool, left: Box<Query>, right: Box<Query>, columns: Vec<ColId> },
 }
@@ -290,60 +280,43 @@ pub(crate) struct JoinAlias {
     pub(crate) columns: Vec<(ColId, String)>,
 }
 
-// Statements of rules.
+// Statements of rules and functions.
 
-/// A statement of a rule.
+/// A statement of a rule or of a function's body.
 #[derive(Debug)]
 pub(crate) enum Action {
-    Query(Query),
-    Insert {
-        relation: Oid,
-        alias: Option<String>,
-        columns: Vec<String>,
-        /// OVERRIDING in words; empty without it.
-        overriding: &'static str,
-        source: InsertSource,
-        conflict: Option<Conflict>,
-        /// What RETURNING selects from the table.
-        returning: Option<Query>,
-    },
-    /// The names of the assigned columns, and whether they take their defaults; `query` has the values, the
-    /// target as the first table reference, and the condition.
-    Update {
-        assigned: Vec<(String, bool)>,
-        query: Query,
-        returning: Option<Query>,
-    },
-    Delete {
-        query: Query,
-        returning: Option<Query>,
-    },
-    /// NOTIFY as it is written.
-    Notify(String),
+    Query(Box<Query>),
+    /// NOTIFY or CALL, as it is written.
+    Utility(String),
 }
 
-/// ON CONFLICT.
-#[derive(Debug)]
-pub(crate) struct Conflict {
-    pub(crate) target: ConflictTarget,
-    /// DO UPDATE: as [`Action::Update`] has it, over the table and `excluded`.
-    pub(crate) update: Option<(Vec<(String, bool)>, Query)>,
+/// INSERT, UPDATE, DELETE or MERGE.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Write {
+    /// The target, then the other tables.
+    pub(crate) from: Vec<FromItem>,
+    /// The columns of `excluded`, `old` and `new`: each with the name of its row, and the same column of the target.
+    pub(crate) copies: Vec<(ColId, String, ColId)>,
+    pub(crate) parts: Vec<WritePart>,
 }
 
-/// What ON CONFLICT names.
-#[derive(Debug)]
-pub(crate) enum ConflictTarget {
-    Nothing,
-    Constraint(String),
-    /// A query over the table: its outputs are what an index holds, its condition is that of the index.
-    Index(Query),
-}
-
-/// What INSERT puts into the table.
-#[derive(Debug)]
-pub(crate) enum InsertSource {
-    Default,
-    /// The outputs of a query, and which of them stand for DEFAULT.
-    Row(Query, Vec<bool>),
-    Rows(Query),
+/// A piece of the text of a [`Write`].
+#[derive(Clone, Debug)]
+pub(crate) enum WritePart {
+    Words(String),
+    /// Words in a new line, so many columns to the right.
+    Clause(&'static str, usize),
+    Target,
+    /// The same with AS in front of its alias.
+    InsertTarget,
+    /// The other tables, if there are any, behind this word.
+    Tables(&'static str),
+    /// The present name of a column of the target.
+    Column(ColId),
+    Value(Expr),
+    /// The same with unqualified columns.
+    BareValue(Expr),
+    Collation(Arc<Collation>),
+    Query(Box<Query>),
+    Outputs(Vec<(String, Expr)>),
 }

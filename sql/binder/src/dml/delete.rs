@@ -1,6 +1,7 @@
 //! DELETE.
 
 use super::result_relation::{CommandType, ResultRelation};
+use super::returning::RowImage;
 use super::statement::DmlStatement;
 use crate::Binder;
 use crate::columns::with_places;
@@ -68,14 +69,15 @@ impl Binder<'_> {
             self.in_level(Clause::From, |b| b.delete_parts(delete, rows, item, target, outer))?;
 
         // No new row is written: the policies only decide which rows are found.
-        let returning = delete.returning.as_deref();
+        let returning = delete.returning.as_ref();
         self.write_policies(written, PolicyCommand::Delete, &found, &[], returning)?;
         self.target = written.access;
         let (mut target, _) = self.write_target(&table, &shown)?;
         written.fit(&mut target);
         let rel = LogicalPlan::Delete(Box::new(Delete { target, input, row_key, old }));
-        let returned = self.write_scope(items);
-        self.returning(rel, delete.returning.as_deref(), &returned)
+        self.returning(rel, returning, items, |_, items| {
+            Ok([RowImage::present(&items[0]), RowImage::absent(&items[0])])
+        })
     }
 
     fn delete_parts(

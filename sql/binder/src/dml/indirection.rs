@@ -21,7 +21,7 @@ use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
     /// The type of a part of a value.
-    pub(super) fn part_type(&self, ty: SqlType, steps: &[AccessExpr]) -> SqlType {
+    pub(crate) fn part_type(&self, ty: SqlType, steps: &[AccessExpr]) -> SqlType {
         let ty = if steps.is_empty() { ty } else { types::base_type(ty) };
         if let Some((AccessExpr::Field(field), rest)) = steps.split_first() {
             let fields = self.row_type(ty);

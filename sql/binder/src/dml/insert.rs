@@ -3,10 +3,12 @@
 use super::assign::assigned_twice;
 use super::indirection::taken;
 use super::result_relation::{CommandType, ResultRelation};
+use super::returning::RowImage;
 use super::rule_rows::{for_each_given, given_items, given_rows};
 use super::statement::DmlStatement;
 use super::{generated_only, has_parts, identity_only, is_default};
 use crate::Binder;
+use crate::columns::with_places;
 use crate::errors::unequal_lists;
 use crate::expr::call::{CallName, call_name};
 use crate::make::with_ctes;
@@ -69,14 +71,41 @@ impl Binder<'_> {
         let (replaced, placed) = self.told_columns(first, updates, routes.is_some());
 
         let rows = Insert { target, input, values, conflict, routes, replaced, placed };
+        let old = rows.old_columns();
         let rel = LogicalPlan::Insert(Box::new(rows));
 
         // RETURNING sees the row as the named view shows it.
         let (rel, item) = self.through(&written, rel, item, false)?;
-        let returned = self.write_scope(vec![item]);
-        let mut bound = self.returning(rel, insert.returning.as_deref(), &returned)?;
+        let mut bound =
+            self.returning(rel, insert.returning.as_ref(), vec![item], |b, items| {
+                let old = match (old.split_first(), replaced) {
+                    (Some((_, old)), Some(xmax)) => {
+                        b.replaced_row(&written, alias, old, xmax, placed)?
+                    }
+                    _ => RowImage::absent(&items[0]),
+                };
+                Ok([old, RowImage::present(&items[0])])
+            })?;
         bound.rel = with_ctes(bound.rel, ctes);
         Ok(bound)
+    }
+
+    /// The row that DO UPDATE has replaced, of its columns by position. It lay in the same partition as the new one.
+    fn replaced_row(
+        &mut self,
+        written: &ResultRelation,
+        name: String,
+        old: &[ColId],
+        xmax: ColId,
+        placed: Option<ColId>,
+    ) -> SqlResult<RowImage> {
+        let item = Item { name, ..Item::of_table(&written.table, &with_places(old)) };
+        self.facts.placed.extend(item.first_id().zip(placed));
+        let (item, computed) = self.shown(written, item)?;
+
+        let xmax = self.column_expr(xmax);
+        let zero = Expr::constant(types::Datum::Oid(0), xmax.ty);
+        Ok(RowImage { item, is_absent: self.operator("=", xmax, zero)?, computed })
     }
 
     /// What a write to the target has to do for new rows. `returns`: they are read again.
@@ -494,7 +523,7 @@ impl Binder<'_> {
         if is_default(value) {
             // An overridden value must not draw a number of its own.
             let is_overridden = matches!(overriding, Some(ast::InsertOverriding::User));
-            if is_overridden && column.identity.is_some() && !self.is_recording() {
+            if is_overridden && column.identity.is_some() {
                 return Ok(Expr::null(column.ty));
             }
             return self.inserted_default(written, position);

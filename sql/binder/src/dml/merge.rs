@@ -1,78 +1,147 @@
-//! MERGE: each row of a source meets the row of a table that matches it, or none, and the first
-//! WHEN clause that fits says what happens.
+//! MERGE: source and target are joined, and for each row of the join the first WHEN clause that fits says what happens.
 
 use super::has_parts;
 use super::inherited_write::{be_part, keep_statement_triggers};
+use super::merge_target::verb_of;
 use super::result_relation::{CommandType, ResultRelation};
+use super::returning::RowImage;
 use crate::Binder;
+use crate::columns::with_places;
 use crate::errors::syntax_error;
+use crate::make::{add_columns, null_test};
 use crate::query::{BoundQuery, Clause};
 use crate::scope::{Item, Scope, fold};
+use crate::stamps::Stamp;
 use crate::suggest::with_hidden;
 use grammar::ast::{self, MergeClauseKind, Spanned};
 use plan::expr::{ColId, Expr};
 use plan::logical::{
-    Get, JoinKind, LogicalPlan, Merge, MergeAction, MergeHolders, MergeWhen, Target,
+    Get, JoinKind, LogicalPlan, Merge, MergeAction, MergeHolders, MergeOutcome, MergePolicies,
+    MergeWhen, Target,
 };
+use schema::acl::right;
 use schema::descriptor::Table;
 use std::sync::Arc;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
+
+/// The join of source and target, and what is done with its rows.
+struct MergeJoin {
+    input: LogicalPlan,
+    source_mark: Option<ColId>,
+    clauses: Vec<MergeWhen>,
+    /// The table references of the source.
+    items: Vec<Item>,
+}
 
 impl Binder<'_> {
     pub(crate) fn merge(&mut self, merge: &ast::Merge, outer: &Scope<'_>) -> SqlResult<BoundQuery> {
-        let ast::TableRef { name, only, alias } = &merge.table;
         check_reachable(&merge.clauses)?;
-        let written = self.written(name, CommandType::Update)?;
-        check_target(&written)?;
+        if self.given.is_some() {
+            return Err(SqlError::not_supported("MERGE cannot be the action of a rule"));
+        }
+        if merge.returning.is_some() || has_clause(merge, MergeClauseKind::NotMatchedBySource) {
+            self.context.catalog.require_upgrade("MERGE with RETURNING or BY SOURCE")?;
+        }
+        let written = self.merge_target(merge)?;
+        let shown =
+            merge.table.alias.as_ref().map_or_else(|| written.name.clone(), |a| fold(&a.name));
 
-        // Which privileges are needed follows from the WHEN clauses.
-        self.note_merged(&written);
-        let table = written.table.clone();
-        let shown = alias.as_ref().map_or_else(|| written.name.clone(), |a| fold(&a.name));
-        let is_spread = !table.children.is_empty() && !only;
-
-        // If several tables hold the rows, each of them has columns of its own. Their rows are read
-        // later, by key.
-        let (rows, item, row_key, old, table_oid) = self.merged_rows(&table, &shown, is_spread)?;
-        let item = written.row_then(item);
-
-        let (input, clauses) =
-            self.in_level(Clause::From, |b| b.merge_parts(merge, (rows, item), &written, outer))?;
+        let is_only = if written.is_view() { written.is_only } else { merge.table.only };
+        let (rows, item, row_key, old, table_oid) = self.merged_rows(&written, &shown, is_only)?;
+        let (rows, old_item) = self.through(&written, rows, item, true)?;
+        let MergeJoin { input, source_mark, clauses, mut items } = self
+            .in_level(Clause::From, |b| b.merge_join(merge, (rows, &old_item), &written, outer))?;
 
         self.target = written.access;
-        let (mut target, _) = self.write_target(&table, &shown)?;
-        let holders = match table_oid {
-            Some(table_oid) => Some(self.merge_holders(&written, &mut target, table_oid)?),
-            None => None,
-        };
-        let policies = self.merge_policies(&table, &target.new)?;
-        let merge = Merge { target, input, row_key, old, clauses, holders, policies };
-        let rel = LogicalPlan::Merge(Box::new(merge));
-        Ok(BoundQuery { rel, output: Vec::new() })
+        let (mut target, item) = self.write_target(&written.table, &shown)?;
+        let policies =
+            self.merge_checks(&written, &mut target, &item, merge.returning.is_some())?;
+        let holders =
+            table_oid.map(|oid| self.merge_holders(&written, &mut target, oid)).transpose()?;
+        let outcome = self.merge_outcome(&item);
+        let write =
+            Merge { target, input, source_mark, row_key, old, clauses, holders, policies, outcome };
+
+        // `RETURNING *` shows the source first.
+        let (rel, item) =
+            self.through(&written, LogicalPlan::Merge(Box::new(write)), item, false)?;
+        items.push(item.clone());
+        self.facts.merge_action = Some(outcome.action);
+        let bound = self.returning(rel, merge.returning.as_ref(), items, |b, _| {
+            let delete = Expr::constant(Datum::Text("DELETE".into()), SqlType::TEXT);
+            let is_deleted = b.operator("=", b.column_expr(outcome.action), delete)?;
+            let is_inserted = null_test(b.column_expr(row_key), false);
+            Ok([RowImage::new(&old_item, is_inserted), RowImage::new(&item, is_deleted)])
+        });
+        self.facts.merge_action = None;
+        bound
+    }
+
+    /// What policies and views ask of the rows. `item`: the new row.
+    fn merge_checks(
+        &mut self,
+        written: &ResultRelation,
+        target: &mut Target,
+        item: &Item,
+        returns: bool,
+    ) -> SqlResult<MergePolicies> {
+        let mut policies =
+            self.as_target(written, |b| b.merge_policies(&written.table, &target.new, returns))?;
+        let (view_checks, waiting) = self.view_checks(written, item)?;
+        target.view_checks = view_checks;
+        policies.inserted.extend(waiting);
+        policies.changed.extend(self.view_checks(written, item)?.1);
+        Ok(policies)
+    }
+
+    /// The columns from which RETURNING has `merge_action()` and the system columns of the written row.
+    fn merge_outcome(&mut self, item: &Item) -> MergeOutcome {
+        let action = self.new_column("merge_action", SqlType::TEXT);
+        let placed = self.placed_column(item.first_id().unwrap_or(action));
+        let replaced = self.new_column("?replaced?", SqlType::OID);
+        self.note_stamp(item, Stamp::written(self.column_expr(replaced), 1));
+        MergeOutcome { action, placed, replaced }
     }
 
     /// The rows of the target, their names and keys, the columns by position, and the table of each
-    /// row.
+    /// row. If several tables hold them, there are no columns by position: the rows are read later, by key.
     fn merged_rows(
         &mut self,
-        table: &Arc<Table>,
+        written: &ResultRelation,
         shown: &str,
-        is_spread: bool,
+        is_only: bool,
     ) -> SqlResult<(LogicalPlan, Item, ColId, Vec<ColId>, Option<ColId>)> {
-        Ok(match is_spread {
-            true => {
-                self.refuse_policies("MERGE into several tables", table)?;
-                let (rows, item, row_key, table_oid) = self.inherited_rows(table, shown)?;
-                (rows, item, row_key, Vec::new(), Some(table_oid))
-            }
-            // One table holds them all.
-            false => {
-                let (get, item, row_key) = self.target_scan(table, shown)?;
-                let old = self.old_columns(&get.columns, table.columns.len(), table);
-                self.guard_read(table, &get.columns, false)?;
-                (LogicalPlan::Get(get), item, row_key, old, None)
-            }
-        })
+        let table = &written.table;
+        if table.is_partitioned() || !table.children.is_empty() && !is_only {
+            let (rows, item, row_key, table_oid) =
+                self.as_target(written, |b| b.inherited_rows(table, shown))?;
+            return Ok((
+                rows.filter(Expr::bool(!is_only)),
+                item,
+                row_key,
+                Vec::new(),
+                Some(table_oid),
+            ));
+        }
+
+        let (mut rows, item, mut row_key, old) = self.found_rows(written, shown)?;
+        if written.instead.is_some() {
+            row_key = self.add_mark(&mut rows);
+        }
+        let mut columns = with_places(&old);
+        columns.retain(|(_, at)| !table.columns[*at].is_dropped);
+        self.as_target(written, |b| b.guard_read(table, &columns, false))?;
+        Ok((rows, item, row_key, old, None))
+    }
+
+    /// A column that is NULL only where an outer join finds none of these rows.
+    fn add_mark(&mut self, rows: &mut LogicalPlan) -> ColId {
+        let mark = self.new_row_key();
+        add_columns(
+            rows,
+            vec![(mark, Expr::constant(Datum::Bytea(Default::default()), SqlType::BYTEA))],
+        );
+        mark
     }
 
     /// The rows of a table that several tables hold: the key of each, and the table that it lies in.
@@ -88,10 +157,11 @@ impl Binder<'_> {
         // These are the columns that all tables have. The others are read later, by the row's key.
         let columns = visible.map(|(position, (_, id))| (id, position)).collect();
         let get = Get::new(table.clone(), alias.to_owned(), columns);
+        self.guard_read(table, &get.columns, true)?;
 
         // `with_children` adds the columns for the key and the table of each row to `inherited`.
         let rel = self.with_children(get, &item)?;
-        self.note_stamp(&item, crate::stamps::Stamp::Stored);
+        self.note_stamp(&item, Stamp::Stored);
         match self.facts.inherited.last() {
             Some(rows) if item.own_columns().next().is_some() => {
                 Ok((rel, item, rows.row_key, rows.table_oid))
@@ -126,61 +196,60 @@ impl Binder<'_> {
         Ok(MergeHolders { table_oid, targets, routes })
     }
 
-    /// The source beside the table, and what is done with their rows.
-    fn merge_parts(
+    fn merge_join(
         &mut self,
         merge: &ast::Merge,
-        (table, item): (LogicalPlan, Item),
+        (table, item): (LogicalPlan, &Item),
         written: &ResultRelation,
         outer: &Scope<'_>,
-    ) -> SqlResult<(LogicalPlan, Vec<MergeWhen>)> {
-        // The scope of the source alone is kept: WHEN NOT MATCHED cannot see the target.
+    ) -> SqlResult<MergeJoin> {
         let mut sources = self.level_scope(outer);
-        let source = self.from(std::slice::from_ref(&merge.source), &mut sources)?;
+        let mut source = self.from(std::slice::from_ref(&merge.source), &mut sources)?;
         if let Some(same) = sources.items.iter().find(|source| source.name == item.name) {
             return Err(named_twice(&same.name));
         }
         let mut both = sources.clone();
-        both.items.insert(0, item);
+        both.items.insert(0, item.clone());
 
         self.enter(Clause::JoinOn);
         let on = self.condition(&merge.on, "JOIN/ON", &both)?;
 
-        // Source rows without a match matter only to WHEN NOT MATCHED.
-        let finds_none =
-            merge.clauses.iter().any(|when| when.clause_kind != MergeClauseKind::Matched);
-        let kind = if finds_none { JoinKind::Left } else { JoinKind::Inner };
-        let (left, right) = (Box::new(source), Box::new(table));
-        let mut input = LogicalPlan::Join { kind, left, right, on, lateral: false };
+        let by_source = has_clause(merge, MergeClauseKind::NotMatchedBySource);
+        let source_mark = by_source.then(|| self.add_mark(&mut source));
+        let (kind, left, right) =
+            match (by_source, has_clause(merge, MergeClauseKind::NotMatchedByTarget)) {
+                (true, true) => (JoinKind::Full, source, table),
+                (true, false) => (JoinKind::Left, table, source),
+                (false, true) => (JoinKind::Left, source, table),
+                (false, false) => (JoinKind::Inner, source, table),
+            };
+        let mut input = LogicalPlan::plain_join(kind, left, right, on);
 
         let mut clauses = Vec::with_capacity(merge.clauses.len());
         for when in &merge.clauses {
-            // Without a match there is no row of the table that the clause could read.
-            let matched = when.clause_kind == MergeClauseKind::Matched;
-            let scope = if matched { &both } else { &sources };
-            let clause = self.merge_when(when, written, scope);
+            let clause = self.merge_when(when, written, &clause_scope(when, &both));
             clauses.push(clause.map_err(|error| with_hidden(error, &both.items))?);
         }
+        if by_source {
+            self.note_nullable(&sources.items);
+        }
         self.place_marks(&mut input);
-        Ok((input, clauses))
+        Ok(MergeJoin { input, source_mark, clauses, items: sources.items })
     }
 }
 
-/// MERGE is refused for views and for relations with rules.
-fn check_target(written: &ResultRelation) -> SqlResult<()> {
-    // PostgreSQL 15 allows MERGE only for tables.
-    if written.is_view() || written.instead.is_some() {
-        return Err(cannot_merge(written, "This operation is not supported for views."));
-    }
-    if !written.table.rules.is_empty() {
-        return Err(cannot_merge(written, "MERGE is not supported for relations with rules."));
-    }
-    Ok(())
+pub(crate) fn has_clause(merge: &ast::Merge, kind: MergeClauseKind) -> bool {
+    merge.clauses.iter().any(|when| when.clause_kind == kind)
 }
 
-fn cannot_merge(written: &ResultRelation, detail: &str) -> SqlError {
-    let message = format!("cannot execute MERGE on relation \"{}\"", written.name);
-    SqlError::not_supported(message).with_detail(detail)
+/// A clause sees the sides of the join that have a row. `both` has the target first.
+pub(crate) fn clause_scope<'s>(when: &ast::MergeClause, both: &Scope<'s>) -> Scope<'s> {
+    let items = match when.clause_kind {
+        MergeClauseKind::Matched => &both.items[..],
+        MergeClauseKind::NotMatchedByTarget => &both.items[1..],
+        MergeClauseKind::NotMatchedBySource => &both.items[..1],
+    };
+    Scope { items: items.to_vec(), ..*both }
 }
 
 fn named_twice(name: &str) -> SqlError {
@@ -204,16 +273,12 @@ impl Binder<'_> {
             None => None,
         };
 
+        // DO NOTHING tells whether a row has matched.
+        self.note_action(written, verb_of(when).map_or(right::SELECT, CommandType::privilege));
         self.enter(Clause::Set);
         let action = match &when.action {
-            ast::MergeAction::DoNothing => {
-                self.note_skipped(written);
-                MergeAction::Nothing
-            }
-            ast::MergeAction::Delete => {
-                self.note_deleted(written);
-                MergeAction::Delete
-            }
+            ast::MergeAction::DoNothing => MergeAction::Nothing,
+            ast::MergeAction::Delete => MergeAction::Delete,
             ast::MergeAction::Update(assignments) => {
                 MergeAction::Update(self.assignments(assignments, written, scope)?)
             }
@@ -221,8 +286,7 @@ impl Binder<'_> {
                 MergeAction::Insert(self.merge_insert(insert, written, scope)?)
             }
         };
-        let matched = when.clause_kind == MergeClauseKind::Matched;
-        Ok(MergeWhen { matched, condition, action })
+        Ok(MergeWhen { kind: when.clause_kind, condition, action })
     }
 
     /// The value of every column of the table in a new row.
@@ -234,14 +298,18 @@ impl Binder<'_> {
     ) -> SqlResult<Vec<Expr>> {
         let overriding = insert.overriding;
         let columns = self.insert_columns(&insert.columns, written)?;
-        self.note_written(written, &columns, true);
+        written.check_defaults()?;
         // `INSERT DEFAULT VALUES`.
         let Some(values) = merge_values(insert)? else {
             return self.row_values(overriding, written, &[], Vec::new());
         };
 
         let place = || values.get(columns.len()).map_or(insert.keyword.0, |v| v.span());
+        if insert.columns.is_empty() {
+            written.check_first(values.len())?;
+        }
         self.check_width(values.len(), columns.len(), &insert.columns, place)?;
+        self.note_written(written, &columns[..values.len()], true);
 
         // `INSERT (a[1], a[2]) VALUES (…)` puts both values into one array.
         if has_parts(&insert.columns) {

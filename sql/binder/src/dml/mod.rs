@@ -11,11 +11,13 @@ mod indirection;
 mod inherited_write;
 mod insert;
 mod merge;
+mod merge_target;
 mod new_rule;
 mod on_conflict;
 mod pruning;
 mod references;
 mod result_relation;
+mod returning;
 mod routes;
 mod rule;
 mod rule_rows;
@@ -26,9 +28,11 @@ mod through;
 mod update;
 mod write_target;
 
+pub(crate) use merge::{clause_scope, has_clause};
 pub(crate) use new_rule::has_row;
 pub use new_rule::{BoundRule, RuleOf, bind_rule};
 pub(crate) use result_relation::ResultRelation;
+pub(crate) use returning::RowImage;
 pub(crate) use rule::Exception;
 pub(crate) use rule_rows::{RuleRows, for_each_given, given_items, rule_table};
 pub use simple_view::{rows_of, shown_relation, updatable_columns};
@@ -44,6 +48,7 @@ use types::{SqlError, SqlResult, sqlstate};
 impl Binder<'_> {
     pub(crate) fn dml(&mut self, dml: &Dml, scope: &Scope<'_>) -> SqlResult<BoundQuery> {
         match dml {
+            _ if self.is_recording() => self.record_write(dml, scope),
             Dml::Insert(insert) => self.insert(insert, scope),
             Dml::Update(update) => self.update(update, scope),
             Dml::Delete(delete) => self.delete(delete, scope),

@@ -31,7 +31,9 @@ pub(crate) struct ResultRelation {
     pub(super) name: String,
     /// True for one of several tables that the statement writes to.
     pub(super) is_part: bool,
+    /// For MERGE that of its first action.
     pub(super) verb: CommandType,
+    pub(super) is_merge: bool,
     /// A view whose INSTEAD OF triggers do the work: the table stands for its rows.
     pub(super) instead: Option<Arc<View>>,
     /// Views in between, the one over the table first.
@@ -309,7 +311,7 @@ impl ResultRelation {
     fn computed_in(&self, column: &str, view: &str) -> SqlError {
         SqlError::not_supported(format!(
             "cannot {} column \"{column}\" of view \"{view}\"",
-            self.verb.words(),
+            if self.is_merge { "merge into" } else { self.verb.words() },
         ))
         .with_detail("View columns that are not columns of their base relation are not updatable.")
     }

@@ -9,6 +9,7 @@
 
 use super::new_rule::reads_row;
 use super::result_relation::ResultRelation;
+use super::returning::RowImage;
 use super::rule_rows::{RuleRows, seen_as};
 use super::statement::DmlStatement;
 use super::through::spell_out;
@@ -17,7 +18,7 @@ use crate::columns::{numbered_in_table, numbered_in_view};
 use crate::errors::infinite_recursion;
 use crate::query::{BoundQuery, with_columns};
 use crate::scope::{Item, Scope, ScopeColumn};
-use grammar::ast::{Dml, SelectItem, SetExpr, Statement};
+use grammar::ast::{Dml, Returning, SetExpr, Span, Statement};
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{LogicalPlan, RuleQuery};
 use plan::{OutputColumn, Relation};
@@ -196,22 +197,32 @@ impl Binder<'_> {
         let Some(row) = row else { return Ok(BoundQuery { rel, output: Vec::new() }) };
 
         // The action returns a row of the relation, of which the statement returns what it wants.
-        let column = |((_, name), (id, output)): (&(u32, String), &(ColId, OutputColumn))| {
-            ScopeColumn::new(name.clone(), *id, output.ty)
+        let has_images = dml.returning().is_some_and(|list| self.wants_images(list));
+        let (row, images) = row.split_at(if has_images { row.len() / 3 } else { row.len() });
+        let written = ruled.is_below.then(|| self.written_for(dml, ruled)).transpose()?;
+        let item_of = |row: &[(ColId, OutputColumn)]| {
+            let columns = ruled.columns.iter().zip(row);
+            let columns =
+                columns.map(|((_, name), (id, own))| ScopeColumn::new(name.clone(), *id, own.ty));
+            Item::new(dml.alias().unwrap_or_else(|| ruled.name.clone()), columns.collect())
         };
-        let columns = ruled.columns.iter().zip(&row).map(column).collect();
-        let item = Item::new(ruled.name.clone(), columns);
+
         // Views above show it in their own way.
-        let (rel, mut item) = match ruled.is_below {
-            true => {
-                let written = self.written_for(dml, ruled)?;
-                self.through(&written, rel, item, false)?
-            }
-            false => (rel, item),
+        let (rel, item) = match &written {
+            Some(written) => self.through(written, rel, item_of(row), false)?,
+            None => (rel, item_of(row)),
         };
-        item.name = dml.alias().unwrap_or(item.name);
-        let scope = self.write_scope(vec![item]);
-        self.returning(rel, dml.returning(), &scope)
+        self.returning(rel, dml.returning(), vec![item], |binder, _| {
+            let (old, new) = images.split_at(row.len() + 1);
+            let [old, new] = [old, new].map(|image| -> SqlResult<RowImage> {
+                let (item, is_absent) =
+                    (item_of(&image[..row.len()]), binder.column_expr(image[row.len()].0));
+                let Some(written) = &written else { return Ok(RowImage::new(&item, is_absent)) };
+                let (item, computed) = binder.shown(written, item)?;
+                Ok(RowImage { item, is_absent, computed })
+            });
+            Ok([old?, new?])
+        })
     }
 }
 
@@ -414,11 +425,17 @@ impl Binder<'_> {
 
         let list = returning_of(&mut statement).filter(|list| list.is_some());
         let returns = is_wanted && list.is_some();
+        let has_images = dml.returning().is_some_and(|list| self.wants_images(list));
+        let images = list
+            .as_deref()
+            .and_then(Option::as_ref)
+            .filter(|_| has_images)
+            .map(|list| list.keyword.0);
         if let Some(list) = list.filter(|_| !is_wanted) {
             *list = None;
         }
 
-        let bound = self.rule_action((action, &statement), rows, ruled)?;
+        let bound = self.rule_action((action, &statement), rows, ruled, images)?;
         let is_query = matches!(statement, Statement::Query(_)) && event_of(&statement).is_none();
         Ok(RuleAction { bound, is_like, returns, is_query })
     }
@@ -429,6 +446,7 @@ impl Binder<'_> {
         (action, statement): (&Condition, &Statement),
         mut rows: RuleRows,
         ruled: &RelationRules,
+        rule_returning: Option<Span>,
     ) -> SqlResult<BoundQuery> {
         // Names mean what they meant when the rule was made.
         let catalog = self.context.catalog.with_search_path(&action.search_path);
@@ -440,6 +458,7 @@ impl Binder<'_> {
             inner.accesses.get_mut().acts_for = ruled.acts_for;
             rows.items = rows.items.iter().map(|item| inner.known_row(item, &numbers)).collect();
             inner.given = Some(rows);
+            inner.facts.rule_returning = rule_returning;
 
             // An action is a statement of its own, also where it replaces a query of WITH.
             inner.depth = usize::from(!matches!(statement, Statement::Query(_)));
@@ -489,7 +508,7 @@ fn event_of(statement: &Statement) -> Option<RuleEvent> {
     }
 }
 
-fn returning_of(statement: &mut Statement) -> Option<&mut Option<Vec<SelectItem>>> {
+fn returning_of(statement: &mut Statement) -> Option<&mut Option<Returning>> {
     let dml = match statement {
         Statement::Dml(dml) => dml,
         Statement::Query(query) => match &mut *query.body {

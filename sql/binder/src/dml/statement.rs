@@ -2,7 +2,7 @@
 
 use super::result_relation::CommandType;
 use crate::scope::fold;
-use grammar::ast::{self, SelectItem};
+use grammar::ast;
 use std::ops::ControlFlow;
 
 /// INSERT, UPDATE or DELETE.
@@ -30,11 +30,11 @@ impl<'a> DmlStatement<'a> {
         }
     }
 
-    pub(super) fn returning(self) -> Option<&'a [SelectItem]> {
+    pub(super) fn returning(self) -> Option<&'a ast::Returning> {
         match self {
-            DmlStatement::Insert(insert) => insert.returning.as_deref(),
-            DmlStatement::Update(update) => update.returning.as_deref(),
-            DmlStatement::Delete(delete) => delete.returning.as_deref(),
+            DmlStatement::Insert(insert) => insert.returning.as_ref(),
+            DmlStatement::Update(update) => update.returning.as_ref(),
+            DmlStatement::Delete(delete) => delete.returning.as_ref(),
         }
     }
 

@@ -2,6 +2,7 @@
 
 use super::result_relation::{CommandType, Layer, ResultRelation};
 use crate::Binder;
+use crate::access::is_on;
 use crate::columns::{column_numbers, view_numbers};
 use crate::make::extended;
 use crate::query::{Clause, OutputExpr};
@@ -52,7 +53,13 @@ impl Binder<'_> {
         for (at, layer) in written.layers.iter().enumerate() {
             let shown = self.layer(written.verb, layer, &item, &numbers)?;
             if is_filtered {
+                // The statement's own conditions must not see the rows that such a view hides.
+                let is_barrier =
+                    layer.select.selection.is_some() && is_on(&layer.view, "security_barrier");
                 rel = rel.filter(shown.predicate);
+                if is_barrier {
+                    rel = LogicalPlan::Barrier { input: Box::new(rel) };
+                }
             }
             rel = extended(rel, shown.computed);
             item = shown.item;

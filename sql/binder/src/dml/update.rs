@@ -1,6 +1,7 @@
 //! UPDATE.
 
 use super::result_relation::{CommandType, ResultRelation};
+use super::returning::RowImage;
 use super::statement::DmlStatement;
 use crate::Binder;
 use crate::columns::with_places;
@@ -8,7 +9,7 @@ use crate::make::oid_constant;
 use crate::query::{BoundQuery, Clause};
 use crate::scope::{Item, Scope, fold};
 use crate::stamps::Stamp;
-use grammar::ast::{self, SelectItem};
+use grammar::ast;
 use plan::expr::{ColId, Expr};
 use plan::logical::{LogicalPlan, Target, Update};
 use plan::routes::Routes;
@@ -71,9 +72,9 @@ impl Binder<'_> {
 
         let target = (written, row_key);
         let parts = |binder: &mut Self| binder.update_parts(update, rows, item, target, outer);
-        let (input, assignments, items) = self.in_level(Clause::From, parts)?;
+        let (input, assignments, mut items) = self.in_level(Clause::From, parts)?;
         self.target = written.access;
-        let returning = update.returning.as_deref();
+        let returning = update.returning.as_ref();
         let (target, new_item) = self.update_target(written, &shown, &found, returning)?;
 
         // A new value in the partition key may take the row to another partition, whose name is
@@ -95,10 +96,10 @@ impl Binder<'_> {
         let (rel, new_item) = self.through(written, rel, new_item, false)?;
 
         // RETURNING sees the new row first, then the tables of FROM.
-        let mut visible = vec![new_item];
-        visible.extend(items.into_iter().skip(1));
-        let returned = self.write_scope(visible);
-        self.returning(rel, update.returning.as_deref(), &returned)
+        let old_item = std::mem::replace(&mut items[0], new_item);
+        self.returning(rel, returning, items, |_, items| {
+            Ok([RowImage::present(&old_item), RowImage::present(&items[0])])
+        })
     }
 
     /// What a write to the target has to do for changed rows. `found`: the columns of a row as it
@@ -108,7 +109,7 @@ impl Binder<'_> {
         written: &ResultRelation,
         alias: &str,
         found: &[(ColId, usize)],
-        returning: Option<&[SelectItem]>,
+        returning: Option<&ast::Returning>,
     ) -> SqlResult<(Target, Item)> {
         let (mut target, new_item) = self.write_target(&written.table, alias)?;
         written.fit(&mut target);

@@ -276,7 +276,7 @@ pub(super) fn is_window(name: &str) -> bool {
 
 impl Binder<'_> {
     /// What only aggregates have, in the call of a function that is none.
-    fn check_plain_call(&self, call: &ast::Function, name: &CallName) -> SqlResult<()> {
+    pub(super) fn check_plain_call(&self, call: &ast::Function, name: &CallName) -> SqlResult<()> {
         let (distinct, star, order) = (call.distinct, call.star, &call.order_by);
 
         // The first of these is told.

@@ -35,9 +35,25 @@ impl Binder<'_> {
                     _ => Ok(None),
                 }
             }
+            "merge_action" => self.merge_action(call, name),
             "grouping" => self.grouping_call(call, name, scope).map(Some),
             _ => Ok(None),
         }
+    }
+
+    /// `merge_action()`, unless a function of a user may be meant.
+    fn merge_action(&mut self, call: &ast::Function, name: &CallName) -> SqlResult<Option<Expr>> {
+        if !call.args.is_empty() || self.has_function(name) {
+            return Ok(None);
+        }
+        self.check_plain_call(call, name)?;
+        let Some(column) = self.facts.merge_action else {
+            let message =
+                "MERGE_ACTION() can only be used in the RETURNING list of a MERGE command";
+            return Err(self.error_at(name.span, types::sqlstate::SYNTAX_ERROR, message));
+        };
+        self.use_newer(name, "merge_action", &[])?;
+        Ok(Some(self.column_expr(column)))
     }
 
     fn coalesce(&mut self, call: &ast::Function, scope: &Scope<'_>) -> SqlResult<Expr> {

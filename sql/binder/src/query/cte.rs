@@ -142,11 +142,7 @@ impl Binder<'_> {
         let mut names = BTreeSet::new();
         for cte in &with.cte_tables {
             if is_merge(&cte.query) {
-                return Err(self.error_at(
-                    cte.alias.name.span,
-                    sqlstate::FEATURE_NOT_SUPPORTED,
-                    "MERGE not supported in WITH query",
-                ));
+                self.context.catalog.require_upgrade("MERGE in WITH")?;
             }
 
             let name = fold(&cte.alias.name);

@@ -26,7 +26,7 @@ mod view;
 mod window;
 
 pub(crate) use clause::Clause;
-pub(crate) use cte::{CteEntry, is_write};
+pub(crate) use cte::CteEntry;
 pub(crate) use from::with_columns;
 pub(crate) use join::cross;
 pub(crate) use level::Level;

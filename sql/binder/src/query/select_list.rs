@@ -1,6 +1,5 @@
-//! The select list and RETURNING.
+//! The select list.
 
-use super::{BoundQuery, Clause};
 use crate::Binder;
 use crate::names::output_name;
 use crate::notes::Meaning;
@@ -8,7 +7,6 @@ use crate::scope::{Item, Scope, ScopeColumn, fold};
 use grammar::ast::{self, SelectItem, Span, Spanned};
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr, ExprKind};
-use plan::logical::LogicalPlan;
 use types::{SqlResult, sqlstate};
 
 /// One output expression of a SELECT.
@@ -140,30 +138,7 @@ impl Binder<'_> {
         if keep_unknown { Ok(bound) } else { self.decided(bound) }
     }
 
-    /// RETURNING: like a select list over the given names.
-    pub fn returning(
-        &mut self,
-        rel: LogicalPlan,
-        items: Option<&[SelectItem]>,
-        scope: &Scope<'_>,
-    ) -> SqlResult<BoundQuery> {
-        let mut rel = rel;
-        let Some(items) = items else {
-            self.place_marks(&mut rel);
-            return Ok(BoundQuery { rel, output: Vec::new() });
-        };
-
-        let outputs = self.in_level(Clause::Returning, |b| b.select_list(items, scope, false))?;
-
-        // RETURNING may name `ctid` and the like, which the scans below have to hand out.
-        self.place_marks(&mut rel);
-        let output = self.output_columns(&outputs)?;
-        let exprs =
-            output.iter().zip(outputs).map(|((id, _), output)| (*id, output.expr)).collect();
-        Ok(BoundQuery { rel: LogicalPlan::Project { input: Box::new(rel), exprs }, output })
-    }
-
-    pub(super) fn output_columns(
+    pub(crate) fn output_columns(
         &mut self,
         outputs: &[OutputExpr],
     ) -> SqlResult<Vec<(ColId, OutputColumn)>> {

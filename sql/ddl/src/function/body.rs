@@ -7,7 +7,7 @@ use crate::view::kept_as;
 use binder::Uses;
 use binder::notes::spliced;
 use catalog::{Function, Oid, ViewSource};
-use grammar::ast::{Dml, Statement};
+use grammar::ast::Statement;
 use grammar::utility::function::{Body, CreateFunction};
 use grammar::{Locator, ParsedStatement};
 use sql::access::{built_in, refused};
@@ -125,8 +125,5 @@ pub(super) fn keep_names(function: &mut Function, statements: &[ParsedStatement]
 
 /// True for a statement of a body that is printed from what it means.
 fn is_printed(parsed: &ParsedStatement) -> bool {
-    match &parsed.ast {
-        Statement::Dml(dml) => !matches!(**dml, Dml::Merge(_)),
-        other => matches!(other, Statement::Query(_)),
-    }
+    matches!(parsed.ast, Statement::Dml(_) | Statement::Query(_))
 }

@@ -408,12 +408,14 @@ impl Changes {
     /// Hands over rows that keep their keys, so that triggers of the next row see them. Others wait
     /// for the end: rows may swap their unique values.
     pub(super) fn apply_kept(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        if self.keeps_keys() { self.apply(cx) } else { Ok(()) }
+    }
+
+    /// True if no change may have to wait for that of a later row.
+    pub(super) fn keeps_keys(&self) -> bool {
         let is_kept =
             |new: &NewEntry| !matches!(new, NewEntry::Insert(..) | NewEntry::Numbered(..));
-        match !self.is_held && self.new.iter().all(is_kept) {
-            true => self.apply(cx),
-            false => Ok(()),
-        }
+        !self.is_held && self.new.iter().all(is_kept)
     }
 
     /// Before [`Changes::apply`], if triggers of later rows may have changed these and spilled.

@@ -245,10 +245,18 @@ impl Arbitration<'_> {
         Ok(false)
     }
 
-    /// The row with its `xmax` behind it, if that is wanted: 0 unless the row was there before.
+    /// The row that was just written, with what is wanted behind it: its `xmax`, which is 0 unless it was there before,
+    /// and the row that it has replaced.
     fn told(&self, mut row: Vec<Datum>, was_there: bool) -> Vec<Datum> {
+        let width = row.len();
         if self.plan.tells_replaced {
             row.push(Datum::Oid(u32::from(was_there)));
+        }
+        if self.plan.tells_old && was_there {
+            let both = &self.buffers.both;
+            row.extend(both.last().into_iter().chain(&both[..width]).cloned());
+        } else if self.plan.tells_old {
+            row.resize(row.len() + 1 + width, Datum::Null);
         }
         row
     }

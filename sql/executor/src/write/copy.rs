@@ -67,7 +67,7 @@ impl CopyWriter {
             !host.is_replica() && (may_be_own || host.is_deferred(parent.key.timing()))
         };
         let is_shared = |target: &Arc<WriteTarget>| {
-            Inserter::new(target, None, false).triggers(host).next().is_some()
+            Inserter::new(target).triggers(host).next().is_some()
                 || has_index_checks(target)
                 || target.parents.iter().any(reads_rows)
         };

@@ -82,7 +82,7 @@ impl FillWriter {
     /// Writes a row with its entries. It gets a new row id, if the table has those.
     pub async fn write(&mut self, row: Vec<Datum>, txn: &mut dyn Kv) -> ExecResult<()> {
         self.writer.row = row;
-        let to = Destination::table(Inserter::new(&self.target, None, false));
+        let to = Destination::table(Inserter::new(&self.target));
         self.writer.write(&to, &mut Cx { txn, state: &mut self.state }).await
     }
 

@@ -1,15 +1,13 @@
 //! The part of a plan that says how new rows get into one table, and which triggers hear of them.
 
-use super::row_writer::{Destination, RowWriter};
 use super::triggers::{self, TriggerOp, TriggerRow};
 use crate::errors::ExecResult;
 use crate::host::Surroundings;
 use crate::state::Cx;
 use plan::expr::Expr;
 use plan::physical::{ConflictNode, InsertNode, WriteTarget};
-use schema::{Table, Trigger};
+use schema::Trigger;
 use std::sync::Arc;
-use types::Datum;
 
 /// How rows get into one table.
 #[derive(Clone, Copy)]
@@ -18,30 +16,25 @@ pub(super) struct Inserter<'a> {
     pub(super) conflict: Option<&'a ConflictNode>,
     /// Behind each row stands its `xmax`.
     pub(super) tells_replaced: bool,
+    /// Behind that stand the stamp and the columns of the row that it has replaced.
+    pub(super) tells_old: bool,
 }
 
 impl<'a> Inserter<'a> {
-    pub(super) fn new(
-        target: &'a Arc<WriteTarget>,
-        conflict: Option<&'a ConflictNode>,
-        tells_replaced: bool,
-    ) -> Inserter<'a> {
-        Inserter { target, conflict, tells_replaced }
+    /// Without ON CONFLICT.
+    pub(super) fn new(target: &'a Arc<WriteTarget>) -> Inserter<'a> {
+        Inserter { target, conflict: None, tells_replaced: false, tells_old: false }
     }
 
     /// The way into the table that an INSERT names.
     pub(super) fn of(plan: &'a InsertNode) -> Inserter<'a> {
-        Inserter::new(&plan.target, plan.conflict.as_ref(), plan.tells_replaced)
-    }
-
-    /// Writes rows, given by their values; answers those that were inserted or updated, each with its
-    /// place among the given ones.
-    pub(super) async fn write(
-        &self,
-        rows: Vec<Vec<Datum>>,
-        cx: &mut Cx<'_>,
-    ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
-        Box::pin(RowWriter::write_all(&Destination::table(*self), rows, cx)).await
+        let InsertNode { tells_replaced, tells_old, .. } = *plan;
+        Inserter {
+            target: &plan.target,
+            conflict: plan.conflict.as_ref(),
+            tells_replaced,
+            tells_old,
+        }
     }
 
     /// The positions that DO UPDATE assigns to; `None` without it.
@@ -96,37 +89,5 @@ impl<'a> Inserter<'a> {
             return triggers::note_after(self.target, &changes, cx).await;
         }
         triggers::note_after(self.target, &[(TriggerOp::INSERT, inserted)], cx).await
-    }
-}
-
-// The hidden key of a table without a primary key.
-
-/// Numbers for the hidden key of a table without a primary key.
-pub(super) struct RowIds {
-    position: Option<usize>,
-    next: i64,
-}
-
-impl RowIds {
-    /// Fresh ones for so many rows.
-    pub(super) async fn of(table: &Table, count: usize, cx: &mut Cx<'_>) -> ExecResult<RowIds> {
-        let position = table.row_id().and_then(|column| table.position(column.id));
-        let next = match position {
-            // Only a table without a primary key numbers its rows.
-            Some(_) if count > 0 => {
-                let host = cx.state.host.clone();
-                host.row_ids(table, count as u64).await?
-            }
-            _ => 0,
-        };
-        Ok(RowIds { position, next })
-    }
-
-    /// Gives a row its number, if it needs one.
-    pub(super) fn number(&mut self, row: &mut [Datum]) {
-        if let Some(position) = self.position {
-            row[position] = Datum::Int8(self.next);
-            self.next += 1;
-        }
     }
 }

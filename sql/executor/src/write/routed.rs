@@ -9,14 +9,13 @@ use plan::routes::{Fork, LeafNode, Next, RoutesNode};
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Inserts rows of the partitioned table; answers what was written, in the order of the given rows and with
-/// their places. Triggers may leave some out.
-pub(super) async fn insert(
+/// their places. Triggers may leave some out. Behind each stands the OID of its partition.
+async fn insert(
     routes: &RoutesNode,
     rows: Vec<Vec<Datum>>,
-    tells_place: bool,
     cx: &mut Cx<'_>,
 ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
-    let to = Destination { named: None, routes: Some(routes), tells_place };
+    let to = Destination { named: None, routes: Some(routes), tells_place: true };
     Box::pin(RowWriter::write_all(&to, rows, cx)).await
 }
 
@@ -42,7 +41,7 @@ pub(super) async fn move_rows(
 
     // To the statement's triggers they are rows that were updated, not inserted.
     let seen = std::mem::take(&mut cx.state.seen);
-    let moved = insert(routes, rows, true, cx).await?;
+    let moved = insert(routes, rows, cx).await?;
     cx.state.seen = seen;
 
     let from = positions_in_root(&plan.target, routes);

@@ -28,7 +28,7 @@ const PORTION_BYTES: usize = 512 << 10;
 
 /// Row ids that are drawn at first for an unknown number of rows, and the most at a time. A draw may cost a write.
 const IDS_MIN: u64 = 1_000;
-const IDS_MAX: u64 = 100_000;
+pub(super) const IDS_MAX: u64 = 100_000;
 
 /// Where rows go.
 #[derive(Clone, Copy)]
@@ -57,8 +57,8 @@ impl<'a> Destination<'a> {
     /// The way into a partition, by its place among the leaves; without partitions, into the table.
     fn way(&self, at: usize) -> Inserter<'a> {
         let Some(leaf) = self.leaf(at) else { return self.named.expect("rows go somewhere") };
-        let tells_replaced = self.named.is_some_and(|named| named.tells_replaced);
-        Inserter::new(&leaf.target, leaf.conflict.as_ref(), tells_replaced)
+        let named = self.named.unwrap_or(Inserter::new(&leaf.target));
+        Inserter { target: &leaf.target, conflict: leaf.conflict.as_ref(), ..named }
     }
 }
 
@@ -368,7 +368,13 @@ impl Output {
         let leaf = to.leaf(leaf);
         let as_named = || {
             let Some(leaf) = leaf else { return row.to_vec() };
-            let mut row = leaf.root_row(row.to_vec());
+            let tells_old = to.named.is_some_and(|named| named.tells_old);
+            let width = if tells_old { leaf.from.positions.len() } else { 0 };
+            let (new, old) = row.split_at(row.len() - width);
+            let mut row = leaf.root_row(new.to_vec());
+            if tells_old {
+                row.extend(leaf.from.row(old));
+            }
             row.extend(to.tells_place.then_some(Datum::Oid(leaf.target.table.oid)));
             row
         };

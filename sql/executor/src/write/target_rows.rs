@@ -1,5 +1,6 @@
 //! The rows that UPDATE, DELETE and MERGE find.
 
+use super::merge::choose_clauses;
 use super::{has_triggers_before_rows, is_instead, keys_in, lock_all, lock_found, spilling};
 use crate::errors::{ExecError, ExecResult};
 use crate::op::Operator;
@@ -9,7 +10,7 @@ use base::Key;
 use base::api::lock::LockStrength;
 use base::layout::PRIMARY_INDEX;
 use plan::batch::{Batch, row_count};
-use plan::physical::{Op, PhysicalPlan, SortSlot};
+use plan::physical::{MergeNode, Op, PhysicalPlan, SortSlot};
 use std::collections::VecDeque;
 use std::slice::from_ref;
 
@@ -30,6 +31,8 @@ pub(super) struct TargetRows<'a> {
     locks: Locks,
     /// False for the rows of a view.
     has_keys: bool,
+    /// MERGE leaves out the rows that no clause acts on, before they are locked.
+    merge: Option<&'a MergeNode>,
 }
 
 enum Rest {
@@ -55,22 +58,28 @@ impl<'a> TargetRows<'a> {
     /// `node` is the plan of the input of `write`. `known` is empty.
     pub(super) async fn new(
         (input, known): (&'a mut Box<dyn Operator>, &'a mut VecDeque<Batch>),
-        (write, node): (&PhysicalPlan, &'a PhysicalPlan),
+        (write, node): (&'a PhysicalPlan, &'a PhysicalPlan),
         locks: Locks,
         cx: &mut Cx<'_>,
     ) -> ExecResult<TargetRows<'a>> {
-        let (has_keys, is_merge) = match &write.op {
-            Op::Update(update) => (!is_instead(&update.target), false),
-            Op::Delete(delete) => (!is_instead(&delete.target), false),
-            _ => (true, true),
+        let (has_keys, merge) = match &write.op {
+            Op::Update(update) => (!is_instead(&update.target), None),
+            Op::Delete(delete) => (!is_instead(&delete.target), None),
+            Op::Merge(merge) => (locks.strength.is_some(), Some(&**merge)),
+            _ => (true, None),
         };
-        let mut rows = TargetRows { known, rest: Rest::Pulled, input, node, locks, has_keys };
+        let is_merge = merge.is_some();
+        let mut rows =
+            TargetRows { known, rest: Rest::Pulled, input, node, locks, has_keys, merge };
         if cx.state.plan.row_by_row && !is_merge {
             return Ok(rows);
         }
 
         let mut bytes = 0;
-        while let Some(batch) = rows.input.next(node, cx).await? {
+        while let Some(mut batch) = rows.input.next(node, cx).await? {
+            if let Some(plan) = merge {
+                batch = Box::pin(choose_clauses(plan, batch, cx)).await?;
+            }
             cx.state.charge(batch.memory())?;
             bytes += batch.memory() + batch.rows * LOCK_BYTES;
             rows.known.push_back(batch);
@@ -141,9 +150,12 @@ impl<'a> TargetRows<'a> {
     }
 
     async fn pull(&mut self, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        match self.known.pop_front() {
-            Some(batch) => Ok(Some(batch)),
-            None => self.input.next(self.node, cx).await,
+        if let Some(batch) = self.known.pop_front() {
+            return Ok(Some(batch));
+        }
+        match (self.input.next(self.node, cx).await?, self.merge) {
+            (Some(batch), Some(plan)) => Box::pin(choose_clauses(plan, batch, cx)).await.map(Some),
+            (batch, _) => Ok(batch),
         }
     }
 

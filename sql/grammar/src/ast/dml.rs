@@ -14,6 +14,25 @@ pub enum Dml {
     Merge(Merge),
 }
 
+impl Dml {
+    pub fn returning(&self) -> Option<&Returning> {
+        let (Self::Insert(Insert { returning, .. })
+        | Self::Update(Update { returning, .. })
+        | Self::Delete(Delete { returning, .. })
+        | Self::Merge(Merge { returning, .. })) = self;
+        returning.as_ref()
+    }
+}
+
+/// `RETURNING [WITH (OLD AS o, NEW AS n)] items`
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Returning {
+    pub keyword: TokenSpan,
+    pub old: Option<Ident>,
+    pub new: Option<Ident>,
+    pub items: Vec<SelectItem>,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Insert {
     pub keyword: TokenSpan,
@@ -24,7 +43,7 @@ pub struct Insert {
     /// `None` is DEFAULT VALUES.
     pub source: Option<Box<Query>>,
     pub on_conflict: Option<OnConflict>,
-    pub returning: Option<Vec<SelectItem>>,
+    pub returning: Option<Returning>,
 }
 
 /// A column that is written to, or a part of one: `a`, `a[1:2]`, `a.x[1]`.
@@ -103,7 +122,7 @@ pub struct Update {
     pub assignments: Vec<Assignment>,
     pub from: Vec<TableWithJoins>,
     pub selection: Option<Expr>,
-    pub returning: Option<Vec<SelectItem>>,
+    pub returning: Option<Returning>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -112,7 +131,7 @@ pub struct Delete {
     pub table: TableRef,
     pub using: Vec<TableWithJoins>,
     pub selection: Option<Expr>,
-    pub returning: Option<Vec<SelectItem>>,
+    pub returning: Option<Returning>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -122,9 +141,10 @@ pub struct Merge {
     pub source: TableWithJoins,
     pub on: Box<Expr>,
     pub clauses: Vec<MergeClause>,
+    pub returning: Option<Returning>,
 }
 
-/// `WHEN [NOT] MATCHED [AND predicate] THEN action`
+/// `WHEN [NOT] MATCHED [BY SOURCE | BY TARGET] [AND predicate] THEN action`
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MergeClause {
     pub clause_kind: MergeClauseKind,
@@ -135,7 +155,8 @@ pub struct MergeClause {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MergeClauseKind {
     Matched,
-    NotMatched,
+    NotMatchedByTarget,
+    NotMatchedBySource,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

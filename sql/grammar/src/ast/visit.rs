@@ -10,6 +10,7 @@ use std::ops::ControlFlow::{self, Break, Continue};
 pub enum Node<'a> {
     Expr(&'a Expr),
     Table(&'a TableFactor),
+    Output(&'a SelectItem),
     Window(&'a WindowType),
     /// The place of a name, a literal or a keyword.
     Token(Span),
@@ -73,7 +74,7 @@ impl<T: Visit + ?Sized> Spanned for T {
             match node {
                 Node::Token(span) => whole = whole.union(&span),
                 Node::Window(_) => return Walk::Skip,
-                Node::Expr(_) | Node::Table(_) => {}
+                Node::Expr(_) | Node::Table(_) | Node::Output(_) => {}
             }
             Walk::Descend
         });
@@ -262,7 +263,7 @@ variants! { SetExpr, guard with_stack;
     Self::Dml(dml) => [dml],
 }
 variants! { Distinct; Self::On(keys) => [keys], Self::Distinct => [] }
-variants! { SelectItem;
+variants! { SelectItem, shown Node::Output;
     Self::UnnamedExpr(expr) => [expr],
     Self::ExprWithAlias { expr, alias } => [expr, alias],
     Self::QualifiedWildcard(name, star) => [name, star],
@@ -339,7 +340,8 @@ fields! {
     Assignment { target, value }
     Update { keyword, table, assignments, from, selection, returning }
     Delete { keyword, table, using, selection, returning }
-    Merge { keyword, table, source, on, clauses }
+    Merge { keyword, table, source, on, clauses, returning }
+    Returning { keyword, old, new, items }
     MergeClause { predicate, action; clause_kind }
     MergeInsert { keyword, columns, values; overriding }
     Execute { name, arguments }

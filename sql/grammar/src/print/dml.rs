@@ -4,12 +4,17 @@ use super::{clause, commas, list, separated};
 use crate::ast::{
     Assignment, AssignmentTarget, ColumnTarget, ConflictElement, ConflictTarget, Delete, Dml,
     DoUpdate, Expr, Insert, InsertOverriding, Merge, MergeAction, MergeClause, MergeClauseKind,
-    OnConflict, OnConflictAction, SelectItem, Update,
+    OnConflict, OnConflictAction, Returning, Update,
 };
 use std::fmt::{self, Display, Formatter};
 
-fn returning(f: &mut Formatter<'_>, items: Option<&[SelectItem]>) -> fmt::Result {
-    list(" RETURNING ", items.unwrap_or_default(), "").fmt(f)
+impl Display for Returning {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let old = self.old.iter().map(|alias| format!("OLD AS {alias}"));
+        let new = self.new.iter().map(|alias| format!("NEW AS {alias}"));
+        let aliases: Vec<String> = old.chain(new).collect();
+        write!(f, "RETURNING{} {}", list(" WITH (", &aliases, ")"), commas(&self.items))
+    }
 }
 
 /// What an INSERT has in common with that of MERGE.
@@ -42,7 +47,7 @@ impl Display for Insert {
         write!(f, "INSERT INTO {}{}", self.table, clause(" AS ", &self.table_alias))?;
         inserted(f, &self.columns, self.overriding, self.source.as_ref())?;
         clause(" ", &self.on_conflict).fmt(f)?;
-        returning(f, self.returning.as_deref())
+        clause(" ", &self.returning).fmt(f)
     }
 }
 
@@ -107,7 +112,7 @@ impl Display for Update {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(f, "UPDATE {} SET {}", self.table, commas(&self.assignments))?;
         write!(f, "{}{}", list(" FROM ", &self.from, ""), clause(" WHERE ", &self.selection))?;
-        returning(f, self.returning.as_deref())
+        clause(" ", &self.returning).fmt(f)
     }
 }
 
@@ -115,14 +120,15 @@ impl Display for Delete {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(f, "DELETE FROM {}{}", self.table, list(" USING ", &self.using, ""))?;
         clause(" WHERE ", &self.selection).fmt(f)?;
-        returning(f, self.returning.as_deref())
+        clause(" ", &self.returning).fmt(f)
     }
 }
 
 impl Display for Merge {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Self { keyword: _, table, source, on, clauses } = self;
-        write!(f, "MERGE INTO {table} USING {source} ON {on} {}", separated(clauses, " "))
+        let Self { keyword: _, table, source, on, clauses, returning } = self;
+        write!(f, "MERGE INTO {table} USING {source} ON {on} {}", separated(clauses, " "))?;
+        clause(" ", returning).fmt(f)
     }
 }
 
@@ -145,7 +151,8 @@ impl Display for MergeClauseKind {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Matched => "MATCHED",
-            Self::NotMatched => "NOT MATCHED",
+            Self::NotMatchedByTarget => "NOT MATCHED",
+            Self::NotMatchedBySource => "NOT MATCHED BY SOURCE",
         })
     }
 }

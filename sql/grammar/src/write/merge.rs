@@ -1,6 +1,6 @@
 //! MERGE.
 
-use super::{assign, overriding, update};
+use super::{assign, overriding, returning, update};
 use crate::ast::{Merge, MergeAction, MergeClause, MergeClauseKind, MergeInsert, TokenSpan};
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
@@ -26,16 +26,19 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Merge> {
     if clauses.is_empty() {
         return parser.unexpected();
     }
-    Ok(Merge { keyword, table, source, on, clauses })
+    Ok(Merge { keyword, table, source, on, clauses, returning: returning(parser)? })
 }
 
-/// `WHEN [NOT] MATCHED [AND condition] THEN action`.
+/// `WHEN [NOT] MATCHED [BY SOURCE | BY TARGET] [AND condition] THEN action`.
 fn clause(parser: &mut Parser<'_>) -> Parsed<MergeClause> {
     parser.need("when")?;
 
-    // PostgreSQL 15 has no `NOT MATCHED BY SOURCE`.
-    let kinds =
-        [("not matched", MergeClauseKind::NotMatched), ("matched", MergeClauseKind::Matched)];
+    let kinds = [
+        ("not matched by source", MergeClauseKind::NotMatchedBySource),
+        ("not matched by target", MergeClauseKind::NotMatchedByTarget),
+        ("not matched", MergeClauseKind::NotMatchedByTarget),
+        ("matched", MergeClauseKind::Matched),
+    ];
     let clause_kind = parser.need_one(&kinds)?;
     let predicate = parser.clause("and", Parser::parse_expr)?;
     parser.need("then")?;
@@ -49,13 +52,11 @@ fn action(parser: &mut Parser<'_>, kind: MergeClauseKind) -> Parsed<MergeAction>
         return Ok(MergeAction::DoNothing);
     }
 
-    // Rows that match are changed or deleted. For the others there is only INSERT.
-    match kind {
-        MergeClauseKind::Matched if parser.take("update set") => {
-            assign::assignments(parser).map(MergeAction::Update)
-        }
-        MergeClauseKind::Matched if parser.take("delete") => Ok(MergeAction::Delete),
-        MergeClauseKind::NotMatched if parser.take("insert") => insert(parser, keyword),
+    // Without a row of the target there is only INSERT.
+    match kind == MergeClauseKind::NotMatchedByTarget {
+        false if parser.take("update set") => assign::assignments(parser).map(MergeAction::Update),
+        false if parser.take("delete") => Ok(MergeAction::Delete),
+        true if parser.take("insert") => insert(parser, keyword),
         _ => parser.unexpected(),
     }
 }

@@ -8,7 +8,7 @@ mod merge;
 mod update;
 
 use crate::Locator;
-use crate::ast::{AccessExpr, Dml, InsertOverriding, SelectItem};
+use crate::ast::{AccessExpr, Dml, InsertOverriding, Returning, TokenSpan};
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::tokens::without_blanks;
@@ -42,8 +42,28 @@ pub(crate) fn steps(text: &str) -> SqlResult<Vec<AccessExpr>> {
     Ok(target.indirection)
 }
 
-fn returning(parser: &mut Parser<'_>) -> Parsed<Option<Vec<SelectItem>>> {
-    parser.clause("returning", crate::query::targets)
+fn returning(parser: &mut Parser<'_>) -> Parsed<Option<Returning>> {
+    if !parser.is_ahead(0, "returning") {
+        return Ok(None);
+    }
+    let keyword = TokenSpan(parser.next_token().span);
+
+    let (mut old, mut new) = (None, None);
+    if parser.take("with") {
+        parser.parenthesized_list(|parser| {
+            let place = parser.index();
+            let row = parser.need_one(&[("old", "OLD"), ("new", "NEW")])?;
+            parser.need("as")?;
+            let alias = if row == "OLD" { &mut old } else { &mut new };
+            match alias.replace(parser.name()?) {
+                Some(_) => {
+                    parser.refuse(place, &format!("{row} cannot be specified multiple times"))
+                }
+                None => Ok(()),
+            }
+        })?;
+    }
+    Ok(Some(Returning { keyword, old, new, items: crate::query::targets(parser)? }))
 }
 
 /// OVERRIDING of an INSERT, also of one in MERGE.

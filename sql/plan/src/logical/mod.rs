@@ -11,7 +11,7 @@ pub use group::{
 pub use source::{FunctionScan, FunctionSource, Get, HostRows, RowLock, ScanGoal};
 pub use write::{
     Conflict, ConflictUpdate, Delete, InheritedWrite, Insert, Merge, MergeAction, MergeHolders,
-    MergePolicies, MergeWhen, PolicyCheck, Target, Triggers, Update,
+    MergeOutcome, MergePolicies, MergeWhen, PolicyCheck, Target, Triggers, Update,
 };
 
 use crate::expr::{ColId, Expr};
@@ -83,7 +83,7 @@ pub enum LogicalPlan {
     Update(Box<Update>),
     /// DELETE; its columns are the input's.
     Delete(Box<Delete>),
-    /// MERGE. Gives no rows.
+    /// MERGE.
     Merge(Box<Merge>),
     /// UPDATE or DELETE of rows that several tables hold, with the triggers for the whole statement.
     InheritedWrite(Box<InheritedWrite>),
@@ -172,8 +172,7 @@ impl LogicalPlan {
             LogicalPlan::Update(update) => update.columns(),
             // RETURNING reads the old row, which comes from the input.
             LogicalPlan::Delete(delete) => delete.input.columns(),
-            // MERGE has no RETURNING in PostgreSQL 15.
-            LogicalPlan::Merge(_) => Vec::new(),
+            LogicalPlan::Merge(merge) => merge.columns(),
             LogicalPlan::InheritedWrite(spread) => spread.input.columns(),
         }
     }

@@ -4,6 +4,7 @@ use super::LogicalPlan;
 use crate::expr::{ColId, Expr};
 use crate::references::{ChildKey, ParentKey};
 use crate::routes::{Membership, PlaceInNamed, Routes};
+use grammar::ast::MergeClauseKind;
 use schema::descriptor::Table;
 use std::sync::Arc;
 
@@ -81,7 +82,17 @@ pub struct Insert {
 impl Insert {
     pub(super) fn columns(&self) -> Vec<ColId> {
         let new = self.target.new.iter().copied();
-        new.chain(self.replaced).chain(self.placed).collect()
+        new.chain(self.replaced).chain(self.old_columns()).chain(self.placed).collect()
+    }
+
+    /// What RETURNING can read of the row that DO UPDATE has replaced: its stamp, then its columns by position.
+    pub fn old_columns(&self) -> Vec<ColId> {
+        match self.conflict.as_ref().and_then(|conflict| conflict.update.as_ref()) {
+            Some(update) if self.replaced.is_some() => {
+                [&[update.stamp][..], &update.old[..]].concat()
+            }
+            _ => Vec::new(),
+        }
     }
 }
 
@@ -173,8 +184,10 @@ pub struct InheritedWrite {
 pub struct Merge {
     /// What is changed.
     pub target: Target,
-    /// The source's rows, each beside the row that matches it.
+    /// The join of source and target.
     pub input: LogicalPlan,
+    /// NULL for a row of the target that no row of the source matches, if the input has such rows.
+    pub source_mark: Option<ColId>,
     /// The matching row's full key; NULL without one.
     pub row_key: ColId,
     /// Columns of the matching row, by position.
@@ -185,6 +198,31 @@ pub struct Merge {
     pub holders: Option<MergeHolders>,
     /// What policies ask of the rows, over the target's new row.
     pub policies: MergePolicies,
+    pub outcome: MergeOutcome,
+}
+
+impl Merge {
+    /// The written row, which is the old one after DELETE; what became of it; and the input.
+    pub(super) fn columns(&self) -> Vec<ColId> {
+        [&self.target.new[..], &self.outcome.columns()[..], &self.input.columns()[..]].concat()
+    }
+}
+
+/// The columns that tell RETURNING what MERGE has done to a row.
+#[derive(Clone, Copy, Debug)]
+pub struct MergeOutcome {
+    /// `merge_action()`.
+    pub action: ColId,
+    /// OID of the table that holds the row.
+    pub placed: ColId,
+    /// 1 if it was updated without leaving that table, else 0.
+    pub replaced: ColId,
+}
+
+impl MergeOutcome {
+    pub fn columns(self) -> [ColId; 3] {
+        [self.action, self.placed, self.replaced]
+    }
 }
 
 /// Row-level security for each action of a MERGE.
@@ -213,9 +251,20 @@ pub struct MergeHolders {
 /// WHEN [NOT] MATCHED [AND condition] THEN action.
 #[derive(Clone, Debug)]
 pub struct MergeWhen {
-    pub matched: bool,
+    pub kind: MergeClauseKind,
     pub condition: Option<Expr>,
     pub action: MergeAction,
+}
+
+impl MergeWhen {
+    /// Whether it is for rows of the join that have these sides.
+    pub fn is_for(&self, has_source: bool, has_target: bool) -> bool {
+        match self.kind {
+            MergeClauseKind::Matched => has_source && has_target,
+            MergeClauseKind::NotMatchedByTarget => !has_target,
+            MergeClauseKind::NotMatchedBySource => !has_source,
+        }
+    }
 }
 
 /// What a clause of MERGE does.

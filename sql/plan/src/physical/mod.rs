@@ -14,7 +14,7 @@ pub use scan::{
 };
 pub use write::{
     ConflictNode, DeleteNode, InheritedMerge, InheritedWriteNode, InsertNode, MergeHolder,
-    MergeNode, MergeStep, TargetTriggers, UpdateNode, WriteTarget,
+    MergeNode, TargetTriggers, UpdateNode, WriteTarget,
 };
 
 use crate::catalog_view::{HostFunction, Relation};

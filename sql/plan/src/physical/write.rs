@@ -2,7 +2,7 @@
 
 use super::PhysicalPlan;
 use crate::expr::Expr;
-use crate::logical::{MergeAction, MergePolicies, PolicyCheck};
+use crate::logical::{MergePolicies, MergeWhen, PolicyCheck};
 use crate::references::{ChildKey, ParentKey};
 use crate::routes::{Membership, PlaceInNamed, RoutesNode};
 use schema::TriggerTiming;
@@ -68,6 +68,8 @@ pub struct InsertNode {
     pub routes: Option<Arc<RoutesNode>>,
     /// Behind each row stands its `xmax`.
     pub tells_replaced: bool,
+    /// Behind that stand the stamp and the columns of the row that it has replaced.
+    pub tells_old: bool,
     /// Behind that stands the OID of its partition.
     pub tells_place: bool,
 }
@@ -158,7 +160,7 @@ impl TargetTriggers {
 
 // MERGE.
 
-/// MERGE. Output: nothing.
+/// MERGE. Output: the written row by position, the [`crate::logical::MergeOutcome`], then the input's columns.
 #[derive(Debug)]
 pub struct MergeNode {
     pub target: Arc<WriteTarget>,
@@ -167,7 +169,12 @@ pub struct MergeNode {
     pub row_key: usize,
     /// Slots of the matching row by position (`None` for dropped columns).
     pub old: Vec<Option<usize>>,
-    pub steps: Vec<MergeStep>,
+    /// The slot that is NULL where the source has no row.
+    pub source_mark: Option<usize>,
+    /// Their expressions are over the input's slots.
+    pub clauses: Vec<MergeWhen>,
+    /// A condition has to be evaluated after the writes of the rows before.
+    pub has_volatile_conditions: bool,
     /// Set if several tables hold the rows.
     pub spread: Option<InheritedMerge>,
     /// What policies ask of the rows, over the positions of the table.
@@ -190,12 +197,4 @@ pub struct MergeHolder {
     pub target: Arc<WriteTarget>,
     /// How its rows look in the named table.
     pub place: PlaceInNamed,
-}
-
-/// A WHEN clause; its expressions are over the input's slots.
-#[derive(Debug)]
-pub struct MergeStep {
-    pub matched: bool,
-    pub condition: Option<Expr>,
-    pub action: MergeAction,
 }

@@ -325,7 +325,7 @@ impl PhysicalPlanner<'_> {
             LogicalPlan::Insert(insert) => self.insert(*insert, needed, rows),
             LogicalPlan::Update(update) => self.update(*update, needed, rows),
             LogicalPlan::Delete(delete) => self.delete(*delete, needed, rows),
-            LogicalPlan::Merge(merge) => self.merge(*merge, rows),
+            LogicalPlan::Merge(merge) => self.merge(*merge, needed, rows),
             LogicalPlan::InheritedWrite(spread) => self.inherited_write(*spread, needed, rows),
         }
     }

@@ -25,6 +25,7 @@ impl PhysicalPlanner<'_> {
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
         self.is_read_only = false;
+        let old = if_read(insert.old_columns(), returned);
         let Insert { target, input, values, conflict, routes, replaced, placed } = insert;
 
         let input = self.rel(input, &read_by(&values))?;
@@ -35,8 +36,9 @@ impl PhysicalPlanner<'_> {
             Some(conflict) => Some(self.conflict(conflict, &target.new)?),
         };
 
-        // RETURNING may ask for more than the row has: `xmax`, and the partition.
-        let columns = target.new.iter().copied().chain(replaced).chain(placed).collect();
+        // RETURNING may ask for more than the row has: `xmax`, the replaced row, and the partition.
+        let tells_old = !old.is_empty();
+        let columns = target.new.iter().copied().chain(replaced).chain(old).chain(placed).collect();
         let columns = if_read(columns, returned);
         let target = self.target(target)?;
         let tells_replaced = replaced.is_some();
@@ -46,8 +48,16 @@ impl PhysicalPlanner<'_> {
 
         self.writes += 1;
         let tells_place = placed.is_some();
-        let node =
-            InsertNode { target, input, values, conflict, routes, tells_replaced, tells_place };
+        let node = InsertNode {
+            target,
+            input,
+            values,
+            conflict,
+            routes,
+            tells_replaced,
+            tells_old,
+            tells_place,
+        };
         Ok(self.node(Op::Insert(Box::new(node)), columns, rows))
     }
 
@@ -286,11 +296,18 @@ impl PhysicalPlanner<'_> {
 // MERGE.
 
 impl PhysicalPlanner<'_> {
-    pub(super) fn merge(&mut self, merge: Merge, rows: f64) -> SqlResult<PhysicalPlan> {
+    pub(super) fn merge(
+        &mut self,
+        merge: Merge,
+        needed: &NeededColumns,
+        rows: f64,
+    ) -> SqlResult<PhysicalPlan> {
         self.is_read_only = false;
-        let Merge { target, input, row_key, old, clauses, holders, policies } = merge;
-        let mut below = NeededColumns::new();
+        let Merge { target, input, source_mark, row_key, old, clauses, holders, policies, outcome } =
+            merge;
+        let mut below: NeededColumns = self.below(&input, needed);
         below.insert(row_key);
+        below.extend(source_mark);
         below.extend(holders.iter().map(|holders| holders.table_oid));
         below.extend(&old);
 
@@ -300,11 +317,12 @@ impl PhysicalPlanner<'_> {
             when.action.exprs().into_iter().for_each(|e| e.free_columns(&mut below));
         }
         let input = self.rel(input, &below)?;
-        let mut steps = Vec::with_capacity(clauses.len());
-
-        for when in clauses {
-            steps.push(self.merge_step(when, &input.columns)?);
-        }
+        let has_volatile_conditions =
+            clauses.iter().flat_map(|when| &when.condition).any(Expr::has_volatile);
+        let clauses = clauses.into_iter().map(|when| self.merge_clause(when, &input.columns));
+        let clauses = clauses.collect::<SqlResult<_>>()?;
+        let columns = [&target.new[..], &outcome.columns()[..], &input.columns[..]].concat();
+        let source_mark = source_mark.map(|mark| key_slot(&input, mark)).transpose()?;
 
         let old = old_slots(&old, &input);
         let row_key = key_slot(&input, row_key)?;
@@ -322,11 +340,21 @@ impl PhysicalPlanner<'_> {
             None => None,
         };
         self.writes += 1;
-        let node = MergeNode { target, input, row_key, old, steps, spread, policies };
-        Ok(self.node(Op::Merge(Box::new(node)), Vec::new(), rows))
+        let node = MergeNode {
+            target,
+            input,
+            row_key,
+            old,
+            source_mark,
+            clauses,
+            has_volatile_conditions,
+            spread,
+            policies,
+        };
+        Ok(self.node(Op::Merge(Box::new(node)), if_read(columns, needed), rows))
     }
 
-    fn merge_step(&mut self, when: MergeWhen, layout: &[ColId]) -> SqlResult<MergeStep> {
+    fn merge_clause(&mut self, when: MergeWhen, layout: &[ColId]) -> SqlResult<MergeWhen> {
         let condition = self.optional_expr(when.condition, layout)?;
         let action = match when.action {
             MergeAction::Update(assignments) => {
@@ -336,7 +364,7 @@ impl PhysicalPlanner<'_> {
             // DELETE and DO NOTHING have no expressions.
             other => other,
         };
-        Ok(MergeStep { matched: when.matched, condition, action })
+        Ok(MergeWhen { kind: when.kind, condition, action })
     }
 
     fn inherited_merge(

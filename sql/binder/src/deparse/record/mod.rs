@@ -4,6 +4,7 @@
 
 mod from;
 pub(crate) mod query;
+mod write;
 
 use super::tree::{Body, Cte, DeparseInfo, Form, FromItem, Query, Special};
 use crate::Binder;

@@ -1,0 +1,418 @@
+//! INSERT, UPDATE and DELETE of one row by MERGE, in a table, a partition or a view with INSTEAD OF triggers.
+
+use crate::errors::ExecResult;
+use crate::host::TriggerEvent;
+use crate::op::mismatch;
+use crate::state::Cx;
+use crate::write::changes::Changes;
+use crate::write::row::{
+    check_policies_of, check_routed, complete, is_member, know_entries, know_replaced,
+};
+use crate::write::row_writer::IDS_MAX;
+use crate::write::triggers::{self, TriggerOp, TriggerRow};
+use crate::write::{RowChange, has_triggers_before_rows, routed, second_time, spilling};
+use base::Key;
+use base::api::lock::LockStrength;
+use plan::eval::{self, BatchRow, eval_row};
+use plan::expr::Expr;
+use plan::lock_strength::update_strength;
+use plan::logical::{MergeAction, PolicyCheck};
+use plan::physical::{MergeNode, WriteTarget};
+use plan::routes::{PlaceInNamed, RoutesNode};
+use rustc_hash::FxHashMap;
+use schema::TableKind;
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::sync::Arc;
+use types::{Datum, Oid};
+
+/// What a MERGE has done so far.
+pub(super) struct MergeWriter<'p> {
+    pub(super) plan: &'p MergeNode,
+    pub(super) routes: Option<&'p RoutesNode>,
+    /// The positions in the named table of all columns that the clauses assign to.
+    pub(super) assigned: Vec<usize>,
+    /// The tables that hold rows, and their places by OID.
+    pub(super) tables: Vec<TableChanges<'p>>,
+    places: FxHashMap<Oid, usize>,
+    /// The new rows of all tables. They are written last, so that they may take keys which other rows leave.
+    pub(super) inserts: Changes,
+    /// The rows for AFTER triggers in their order, each behind the place of its table.
+    pub(super) events: Vec<(usize, TriggerEvent, TriggerRow)>,
+    /// Rows that were updated or deleted, or would have been but for a trigger.
+    pub(super) touched: BTreeSet<Key>,
+    pub(super) affected: u64,
+    pub(super) has_triggers_before: bool,
+    /// False for a view, whose triggers do the work.
+    is_stored: bool,
+}
+
+/// What happens to the rows of one table.
+pub(super) struct TableChanges<'p> {
+    pub(super) target: &'p Arc<WriteTarget>,
+    /// How its rows look in the named table, if several hold rows.
+    place: Option<&'p PlaceInNamed>,
+    pub(super) assigned: Vec<usize>,
+    /// Updates and deletions.
+    pub(super) changes: Changes,
+    pub(super) unchecked: UncheckedRows,
+    /// The row ids that are left, and how many were drawn.
+    ids: Range<i64>,
+    drawn: u64,
+}
+
+/// Written rows that constraints between rows have not heard of.
+#[derive(Default)]
+pub(super) struct UncheckedRows {
+    pub(super) inserted: Vec<Vec<Datum>>,
+    pub(super) updated: Vec<RowChange>,
+    pub(super) deleted: Vec<Vec<Datum>>,
+    /// To another partition.
+    pub(super) moved: Vec<RowChange>,
+}
+
+/// A row of the target, as the table at this place holds it.
+pub(super) struct MatchedRow {
+    pub(super) key: Key,
+    pub(super) old: Vec<Datum>,
+    pub(super) table: usize,
+}
+
+/// The place of a table, and a row of it with the columns of the named one.
+type WrittenRow = (usize, Vec<Datum>);
+
+impl<'p> TableChanges<'p> {
+    fn new(
+        target: &'p Arc<WriteTarget>,
+        place: Option<&'p PlaceInNamed>,
+        assigned: &[usize],
+    ) -> Self {
+        let assigned = assigned.iter().filter_map(|named| position(place, *named)).collect();
+        let (changes, unchecked) = Default::default();
+        TableChanges { target, place, assigned, changes, unchecked, ids: 0..0, drawn: 0 }
+    }
+
+    fn as_named(&self, row: &[Datum]) -> Vec<Datum> {
+        self.place.map_or_else(|| row.to_vec(), |place| place.row(row))
+    }
+
+    /// A new row of the named table with the columns of this one, and its row id.
+    async fn own_row(&mut self, mut row: Vec<Datum>, cx: &mut Cx<'_>) -> ExecResult<Vec<Datum>> {
+        if let Some(place) = self.place {
+            row = place
+                .positions
+                .iter()
+                .map(|at| at.map_or(Datum::Null, |at| row[at].clone()))
+                .collect();
+        }
+        let table = &self.target.table;
+        let Some(at) = table.row_id().and_then(|id| table.position(id.id)) else { return Ok(row) };
+
+        if self.ids.is_empty() {
+            let count = self.drawn.clamp(1, IDS_MAX);
+            let first = cx.state.host.row_ids(table, count).await?;
+            (self.ids, self.drawn) = (first..first + count as i64, self.drawn + count);
+        }
+        row[at] = self.ids.next().map_or(Datum::Null, Datum::Int8);
+        Ok(row)
+    }
+}
+
+/// Where a table has a column of the named one.
+fn position(place: Option<&PlaceInNamed>, named: usize) -> Option<usize> {
+    place.map_or(Some(named), |place| place.positions.iter().position(|at| *at == Some(named)))
+}
+
+impl<'p> MergeWriter<'p> {
+    pub(super) fn new(plan: &'p MergeNode) -> Self {
+        let updates = plan.clauses.iter().filter_map(|clause| match &clause.action {
+            MergeAction::Update(assignments) => Some(assignments),
+            _ => None,
+        });
+        let assigned: Vec<usize> = updates.flatten().map(|(position, _)| *position).collect();
+        let tables: Vec<TableChanges<'p>> = match &plan.spread {
+            None => vec![TableChanges::new(&plan.target, None, &assigned)],
+            Some(spread) => spread
+                .holders
+                .iter()
+                .map(|own| TableChanges::new(&own.target, Some(&own.place), &assigned))
+                .collect(),
+        };
+
+        MergeWriter {
+            plan,
+            routes: plan.spread.as_ref().and_then(|spread| spread.routes.as_deref()),
+            assigned,
+            places: tables.iter().map(|own| own.target.table.oid).zip(0..).collect(),
+            has_triggers_before: tables.iter().any(|own| has_triggers_before_rows(own.target)),
+            tables,
+            inserts: Changes::default(),
+            events: Vec::new(),
+            touched: BTreeSet::new(),
+            affected: 0,
+            is_stored: plan.target.table.kind != TableKind::Virtual,
+        }
+    }
+
+    /// The strongest lock that a clause needs. The rows of a view take none.
+    pub(super) fn lock_strength(&self) -> Option<LockStrength> {
+        let changes_key = |own: &TableChanges<'_>| {
+            update_strength(&own.target.table, &own.assigned) == LockStrength::Exclusive
+        };
+        let is_exclusive =
+            self.has_clause(TriggerEvent::Delete) || self.tables.iter().any(changes_key);
+        self.is_stored.then_some(if is_exclusive {
+            LockStrength::Exclusive
+        } else {
+            LockStrength::NoKeyExclusive
+        })
+    }
+
+    pub(super) fn has_clause(&self, event: TriggerEvent) -> bool {
+        self.plan.clauses.iter().any(|clause| match clause.action {
+            MergeAction::Insert(_) => event == TriggerEvent::Insert,
+            MergeAction::Update(_) => event == TriggerEvent::Update,
+            MergeAction::Delete => event == TriggerEvent::Delete,
+            MergeAction::Nothing => false,
+        })
+    }
+
+    /// Carries out an action. Answers the written row and its outcome, unless a trigger has prevented it.
+    pub(super) async fn apply(
+        &mut self,
+        action: &MergeAction,
+        matched: Option<MatchedRow>,
+        here: &BatchRow<'_>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<std::vec::IntoIter<Datum>>> {
+        let (plan, found_in) = (self.plan, matched.as_ref().map(|row| row.table));
+        let (name, event, written) = match (action, &matched) {
+            (MergeAction::Insert(values), None) => {
+                let new = cx.evaluate(|env| eval::values(values, here, env)).await?;
+                (
+                    "INSERT",
+                    TriggerEvent::Insert,
+                    self.insert(new, &plan.policies.inserted, cx).await?,
+                )
+            }
+            (MergeAction::Update(assignments), Some(row)) => {
+                self.touch(row, TriggerOp::UPDATE, &plan.policies.updated, cx).await?;
+                let new = self.assign(row, assignments, here, cx).await?;
+                ("UPDATE", TriggerEvent::Update, self.update(row, new, cx).await?)
+            }
+            (MergeAction::Delete, Some(row)) => {
+                self.touch(row, TriggerOp::DELETE, &plan.policies.deleted, cx).await?;
+                ("DELETE", TriggerEvent::Delete, self.delete(row, None, cx).await?)
+            }
+            _ => return mismatch(),
+        };
+        self.show_changes(cx).await?;
+
+        let Some((at, mut row)) = written else { return Ok(None) };
+        self.affected += 1;
+        let target = self.tables[at].target;
+        if target.seen_by.is_some() {
+            let old = matched.map(|row| self.tables[row.table].as_named(&row.old));
+            let new = (event != TriggerEvent::Delete).then(|| row.clone());
+            triggers::gather(&plan.target, event, &[(old, new)], &mut cx.state.references);
+        }
+
+        let is_replaced = event == TriggerEvent::Update && found_in == Some(at);
+        row.extend([
+            Datum::Text(name.into()),
+            Datum::Oid(target.table.oid),
+            Datum::Oid(is_replaced.into()),
+        ]);
+        Ok(Some(row.into_iter()))
+    }
+
+    /// Fails if the statement has written the row already, or if policies do not let it.
+    async fn touch(
+        &mut self,
+        row: &MatchedRow,
+        op: TriggerOp<'_>,
+        checks: &[PolicyCheck],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        if !self.is_stored {
+            return Ok(());
+        }
+        self.check_untouched(&row.key, op, cx).await?;
+        if cx.txn.is_hidden(&row.key) || !self.touched.insert(row.key.clone()) {
+            let hint = "Ensure that not more than one source row matches any one target row.";
+            return Err(second_time("MERGE", hint).into());
+        }
+        if row.old.is_empty() {
+            return mismatch();
+        }
+        self.check_policies("target", checks, row.table, &row.old, cx).await
+    }
+
+    async fn check_untouched(
+        &mut self,
+        key: &Key,
+        op: TriggerOp<'_>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        spilling::recall(key, cx).await?;
+        triggers::check_untouched(key, op, cx)
+    }
+
+    /// Policies are those of the named table, whichever holds the row.
+    async fn check_policies(
+        &mut self,
+        word: &str,
+        checks: &[PolicyCheck],
+        at: usize,
+        row: &[Datum],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        if checks.is_empty() {
+            return Ok(());
+        }
+        let row = self.tables[at].as_named(row);
+        check_policies_of(word, &self.plan.target, checks, &row, cx).await
+    }
+
+    /// Completes and checks a new row of the table at this place.
+    async fn complete(
+        &mut self,
+        checks: &[PolicyCheck],
+        at: usize,
+        row: &mut [Datum],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<WrittenRow> {
+        self.check_policies("new", checks, at, row, cx).await?;
+        complete(self.tables[at].target, row, cx).await?;
+        let named = self.tables[at].as_named(row);
+        if self.plan.spread.is_some() {
+            check_routed(&self.plan.target, &named, cx).await?;
+        }
+        Ok((at, named))
+    }
+
+    fn note_event(
+        &mut self,
+        at: usize,
+        event: TriggerEvent,
+        old: Option<&[Datum]>,
+        new: Option<&[Datum]>,
+    ) {
+        if self.tables[at].target.triggers.is_some() {
+            self.events.push((at, event, (old.map(<[Datum]>::to_vec), new.map(<[Datum]>::to_vec))));
+        }
+    }
+
+    /// `new` has the columns of the named table.
+    async fn insert(
+        &mut self,
+        new: Vec<Datum>,
+        checks: &[PolicyCheck],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<WrittenRow>> {
+        let mut table = self.plan.target.table.oid;
+        if let Some(routes) = self.routes {
+            let leaf =
+                cx.evaluate(|env| routed::leaf_of(routes, &new, &mut Vec::new(), env)).await?;
+            table = routes.leaves[leaf].target.table.oid;
+        }
+        let Some(&at) = self.places.get(&table) else { return mismatch() };
+
+        let (target, new) = (self.tables[at].target, self.tables[at].own_row(new, cx).await?);
+        let new = triggers::before_row(target, TriggerOp::INSERT, None, Some(new), cx).await?;
+        let Some(mut new) = new else { return Ok(None) };
+        let written = self.complete(checks, at, &mut new, cx).await?;
+
+        if self.is_stored {
+            know_entries(target, &new, cx).await?;
+            self.inserts.insert(target, &new, &cx.state.env())?;
+            self.note_event(at, TriggerEvent::Insert, None, Some(&new));
+            self.tables[at].unchecked.inserted.push(new);
+        }
+        Ok(Some(written))
+    }
+
+    /// The row that SET makes of a matched one.
+    async fn assign(
+        &mut self,
+        row: &MatchedRow,
+        assignments: &[(usize, Expr)],
+        here: &BatchRow<'_>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Vec<Datum>> {
+        let place = self.tables[row.table].place;
+        cx.evaluate(|env| {
+            let mut new = row.old.clone();
+            for (named, expr) in assignments {
+                if let Some(at) = position(place, *named) {
+                    new[at] = eval_row(expr, here, env)?;
+                }
+            }
+            Ok(new)
+        })
+        .await
+    }
+
+    async fn update(
+        &mut self,
+        row: &MatchedRow,
+        new: Vec<Datum>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<WrittenRow>> {
+        let (plan, at, old) = (self.plan, row.table, &row.old[..]);
+        let (target, op) = (self.tables[at].target, TriggerOp::update(&self.tables[at].assigned));
+        let new = triggers::before_row(target, op, Some(old), Some(new), cx).await?;
+        let Some(mut new) = new else { return Ok(None) };
+
+        // For the triggers of partitions, a row that moves is deleted and inserted.
+        if self.routes.is_some() && !is_member(target, &new, cx).await? {
+            let named = self.tables[at].as_named(&new);
+            if Box::pin(self.delete(row, Some(new), cx)).await?.is_none() {
+                return Ok(None);
+            }
+            return Box::pin(self.insert(named, &plan.policies.changed, cx)).await;
+        }
+
+        let written = self.complete(&plan.policies.changed, at, &mut new, cx).await?;
+        if self.is_stored {
+            self.check_untouched(&row.key, TriggerOp::UPDATE, cx).await?;
+            know_replaced(target, old, &new, cx).await?;
+            let changes = &mut self.tables[at].changes;
+            changes.update(target, row.key.clone(), old, &new, &cx.state.env())?;
+            if cx.state.plan.row_by_row || self.has_triggers_before {
+                changes.hold_if_excluded(target, (old, &new[..]), cx).await?;
+            }
+            self.note_event(at, TriggerEvent::Update, Some(old), Some(&new));
+            self.tables[at].unchecked.updated.push((old.to_vec(), new));
+        }
+        Ok(Some(written))
+    }
+
+    /// `moved`: what the row becomes in another partition.
+    async fn delete(
+        &mut self,
+        row: &MatchedRow,
+        moved: Option<Vec<Datum>>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<WrittenRow>> {
+        let (at, old, target) = (row.table, &row.old[..], self.tables[row.table].target);
+        if triggers::before_row(target, TriggerOp::DELETE, Some(old), None, cx).await?.is_none() {
+            return Ok(None);
+        }
+
+        if self.is_stored {
+            self.check_untouched(&row.key, TriggerOp::DELETE, cx).await?;
+            know_entries(target, old, cx).await?;
+            self.note_event(at, TriggerEvent::Delete, Some(old), None);
+            let TableChanges { changes, unchecked, .. } = &mut self.tables[at];
+            if let Some(new) = moved {
+                changes.move_out(target, row.key.clone(), old, &cx.state.env())?;
+                unchecked.moved.push((old.to_vec(), new));
+            } else {
+                changes.delete(target, row.key.clone(), old, &cx.state.env())?;
+                unchecked.deleted.push(old.to_vec());
+            }
+        }
+        Ok(Some((at, self.tables[at].as_named(old))))
+    }
+}
