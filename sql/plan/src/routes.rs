@@ -66,7 +66,8 @@ pub struct PlaceInNamed {
 
 impl PlaceInNamed {
     pub fn new(table: &Table, named: &Table) -> PlaceInNamed {
-        let positions = table.columns.iter().map(|column| position_in(named, column)).collect();
+        let positions =
+            table.columns.iter().map(|column| position_in(named, table, column)).collect();
         PlaceInNamed { positions, width: named.columns.len() }
     }
 
@@ -83,7 +84,12 @@ impl PlaceInNamed {
 }
 
 /// Where the named table has a column of another table.
-fn position_in(named: &Table, column: &Column) -> Option<usize> {
+fn position_in(named: &Table, table: &Table, column: &Column) -> Option<usize> {
+    // RETURNING makes `ctid` of the row id. A new row always gets one of its own table.
+    if column.is_hidden && table.row_id().is_some_and(|own| own.id == column.id) {
+        return named.position(named.row_id()?.id);
+    }
+
     // Columns belong together by their names, as a partition may have them in another order.
     let is_same = |other: &Column| other.is_visible() && other.name == column.name;
     named.columns.iter().position(is_same).filter(|_| column.is_visible())

@@ -7,7 +7,7 @@
 mod aliases;
 mod packed;
 
-pub use aliases::TidAliases;
+pub use aliases::{TextAliasScope, TidAliases};
 
 use crate::{Drafts, Settings, SqlError, SqlResult, bytea, sqlstate};
 use std::cmp::Ordering;
@@ -56,11 +56,11 @@ fn from_place(page: u32, line: u16) -> SqlResult<Vec<u8>> {
     })
 }
 
-fn to_place(tid: &[u8], may_alias: bool) -> Option<(u32, u16)> {
+fn to_place(tid: &[u8], demands_alias: bool) -> Option<(u32, u16)> {
     if let [0xff, 0xff, a, b, c, d, e, f] = *tid {
         return Some((u32::from_be_bytes([a, b, c, d]), u16::from_be_bytes([e, f])));
     }
-    let alias = || Drafts::applied().filter(|_| may_alias)?.tid_aliases().alias(tid);
+    let alias = || Drafts::applied()?.tid_aliases().alias(tid, demands_alias);
     let number = packed::pack(tid).or_else(|| Some(FIRST_ALIAS + alias()?))?;
     Some(((number >> LINE_BITS) as u32, LINES.start + (number % (1 << LINE_BITS)) as u16))
 }

@@ -43,6 +43,7 @@ pub(crate) fn begin_transaction(shared: &Arc<SessionState>, started: i64) -> Box
     shared.large_objects.lock().clear();
     *shared.pending.lock() = Pending::default();
     shared.orders.lock().clear();
+    shared.drafts.tid_aliases().trim();
 
     let statement = guc.derived().types.statement_timestamp;
     guc.set_times(started, statement);

@@ -12,6 +12,8 @@ use base::api::lock::LockStrength;
 use catalog::{CatalogSnapshot, Fence, Oid, Table, TableKind, TableLock};
 pub(crate) use executor::transaction_too_large as too_large;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use types::tid::TextAliasScope;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// The first statement fixes the snapshot of a transaction that has one for all. Writing statements
@@ -32,6 +34,11 @@ pub(crate) async fn prepare_write(
     }
 
     transaction.unstarted_at = Some(transaction.txn.running_functions());
+
+    // Not within a function: a `ctid` keeps one text throughout the client's statement.
+    if planned.has_locks() && !planned.is_write() && shared.code_depth.load(Relaxed) == 0 {
+        transaction.text_aliases.get_or_insert_with(|| TextAliasScope::new(&shared.drafts));
+    }
 
     // The strongest locks first: a transaction that waits for one of them should not hold a weaker one on the table.
     let known = &planned.view.catalog;

@@ -114,6 +114,7 @@ impl Session {
             || !shared.transaction.advisory.lock().held().is_empty()
             || shared.portals.any(|portal| portal.listing.is_some())
             || shared.random.lock().is_seeded()
+            || shared.drafts.tid_aliases().is_used()
             || shared.sequences.lock().current.len() > SEQUENCES_MAX
             || shared.copy_checkpoint.lock().is_some()
     }

@@ -63,6 +63,8 @@ pub struct Transaction {
     pub pins: Pins,
     /// Tables that it has written rows to.
     pub written: BTreeSet<Oid>,
+    /// From its first SELECT … FOR UPDATE on, by which `postgres_fdw` finds the rows that it changes.
+    pub(crate) text_aliases: Option<types::tid::TextAliasScope>,
     /// Storages that it has made, for tables old and new.
     pub new_storages: Vec<u32>,
     /// Tables whose fence it has.
@@ -170,6 +172,7 @@ impl Transaction {
             savepoints: Vec::new(),
             pins: Pins::new(shared.transaction.clone()),
             written: BTreeSet::new(),
+            text_aliases: None,
             new_storages: Vec::new(),
             fences: Fences::new(shared.clone()),
             deferred: Deferred::default(),

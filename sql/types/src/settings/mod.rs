@@ -39,7 +39,7 @@ pub struct Settings {
     pub reads_former_labels: bool,
     /// `xmloption`: a text has to be a document to become `xml`.
     pub xml_is_document: bool,
-    /// The text of a long `tid` is an alias, as its binary form always is.
+    /// `sharddb.tid_aliases`: the text of a long `tid` is always an alias, as its binary form is.
     pub uses_tid_aliases: bool,
     pub lc_monetary: FormatLocale,
     pub lc_numeric: FormatLocale,

@@ -4,6 +4,7 @@
 //! its transaction ends.
 
 use super::QUARTER_BITS;
+use crate::Drafts;
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -17,7 +18,7 @@ const KEPT_BYTES: usize = 4 << 20;
 /// What an alias takes besides its key.
 const ALIAS_BYTES: usize = 100;
 
-/// It begins at random, so that aliases from before a restart stay unknown.
+/// It begins at a hash of the time, so that aliases from before a restart stay unknown.
 static COUNT: OnceLock<AtomicU64> = OnceLock::new();
 
 /// The aliases of a session.
@@ -25,6 +26,8 @@ static COUNT: OnceLock<AtomicU64> = OnceLock::new();
 pub struct TidAliases {
     node: OnceLock<u64>,
     is_used: AtomicBool,
+    /// See [`TextAliasScope`].
+    are_in_texts: AtomicBool,
     known: Mutex<Known>,
 }
 
@@ -39,8 +42,10 @@ struct Known {
 
 impl TidAliases {
     /// Without this call keys get no aliases.
-    pub fn enable(&self, node: u64, random: u64) {
-        COUNT.get_or_init(|| AtomicU64::new(random));
+    pub fn enable(&self, node: u64, millis: u64) {
+        COUNT.get_or_init(|| {
+            AtomicU64::new(millis.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (64 - COUNT_BITS))
+        });
         self.node.get_or_init(|| node % (1 << (QUARTER_BITS - COUNT_BITS)));
     }
 
@@ -48,7 +53,10 @@ impl TidAliases {
         self.is_used.load(Relaxed)
     }
 
-    pub(super) fn alias(&self, key: &[u8]) -> Option<u64> {
+    pub(super) fn alias(&self, key: &[u8], is_demanded: bool) -> Option<u64> {
+        if !is_demanded && !self.are_in_texts.load(Relaxed) {
+            return None;
+        }
         let (node, count, mut known) = (*self.node.get()?, COUNT.get()?, self.known());
         if let Some(alias) = known.by_key.get(key) {
             return Some(*alias);
@@ -89,5 +97,22 @@ impl TidAliases {
 
     fn known(&self) -> MutexGuard<'_, Known> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// While it exists, the session's texts have aliases too.
+pub struct TextAliasScope(Drafts);
+
+impl TextAliasScope {
+    pub fn new(session: &Drafts) -> TextAliasScope {
+        session.tid_aliases().are_in_texts.store(true, Relaxed);
+        TextAliasScope(session.clone())
+    }
+}
+
+impl Drop for TextAliasScope {
+    fn drop(&mut self) {
+        self.0.tid_aliases().are_in_texts.store(false, Relaxed);
+        self.0.tid_aliases().trim();
     }
 }

@@ -177,6 +177,7 @@ impl Derived {
     pub(crate) fn allows_delegation(&self) -> bool {
         self.delegation != Mode::Off
             && !self.follower_reads
+            && !self.types.uses_tid_aliases
             && self.read_at.is_none()
             && self.charset.is_none()
             && !self.strings_have_escapes
@@ -209,6 +210,7 @@ fn type_settings(guc: &Guc) -> Settings {
         date_order,
         interval_style: interval_style(text("intervalstyle")),
         extra_float_digits: text("extra_float_digits").parse().unwrap_or(1),
+        uses_tid_aliases: parse_bool(text("sharddb.tid_aliases")).unwrap_or(false),
         xml_is_document: text("xmloption") == "document",
         bytea_output: match text("bytea_output") {
             "escape" => ByteaOutput::Escape,
