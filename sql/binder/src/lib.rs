@@ -47,6 +47,7 @@ mod unknown_type;
 mod user_ordering;
 mod uses;
 mod variables;
+mod written_key;
 
 pub use coerce::can_coerce;
 pub use collations::collation_of_stored;

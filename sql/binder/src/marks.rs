@@ -9,8 +9,9 @@ use crate::errors::unsupported_system_column;
 use crate::inherit::InheritanceSet;
 use crate::make::{add_columns, null_test, null_when};
 use crate::scope::Item;
+use crate::written_key::WrittenRow;
 use plan::expr::{ColId, Expr};
-use plan::logical::{Get, LogicalPlan, Update};
+use plan::logical::{Get, LogicalPlan};
 use types::{Datum, SqlResult, SqlType};
 
 /// The column that tells that a table reference has a row.
@@ -122,17 +123,9 @@ impl Binder<'_> {
     }
 }
 
-/// True when rows stay where they are.
-fn keeps_key(update: &Update) -> bool {
-    let table = &update.target.table;
-    let key = table.primary_key().map(|index| index.columns.as_slice()).unwrap_or_default();
-    let is_key = |at: usize| key.iter().any(|part| part.column == table.columns[at].id);
-    update.moves.is_none() && !update.assignments.iter().any(|(at, _)| is_key(*at))
-}
-
 /// Looks for the table reference in the FROM clause of a query, or in what a statement changes.
 fn table_reference(rel: &mut LogicalPlan, first: ColId) -> Option<&mut LogicalPlan> {
-    if matches!(rel, LogicalPlan::Update(update) if update.target.new.contains(&first)) {
+    if WrittenRow::of(rel, first).is_some() {
         return Some(rel);
     }
 
@@ -161,13 +154,10 @@ fn place(rel: &mut LogicalPlan, mark: &Mark) -> bool {
     }
 
     // A stored row whose key has a column already gives that one; all else a constant.
-    let value = match rel {
-        LogicalPlan::Get(Get { row_key: Some(key), .. }) => Expr::column(*key, SqlType::BYTEA),
-        // The new row has the key of the old one, unless the key itself changes.
-        LogicalPlan::Update(update) if keeps_key(update) => {
-            Expr::column(update.row_key, SqlType::BYTEA)
-        }
-        LogicalPlan::Update(_) => return false,
+    let value = match (&*rel, WrittenRow::of(rel, mark.first).map(|row| row.key())) {
+        (LogicalPlan::Get(Get { row_key: Some(key), .. }), _) => Expr::column(*key, SqlType::BYTEA),
+        (_, Some(Some(key))) => key,
+        (_, Some(None)) => return false,
         _ => Expr::constant(Datum::Bytea(Default::default()), SqlType::BYTEA),
     };
     add_columns(rel, vec![(mark.column, value)]);
