@@ -31,6 +31,19 @@ pub fn put(txn: &mut Txn, changes: &mut CatalogChanges, table: Oid, mut statisti
     changes.analyse(table, Arc::new(statistics));
 }
 
+/// The newest statistics of a table, for a change of a part of them.
+pub async fn lock(
+    txn: &mut Txn,
+    changes: &CatalogChanges,
+    table: Oid,
+) -> Result<Option<Statistics>, CatalogError> {
+    if let Some(own) = changes.statistics().get(table) {
+        return Ok(Some(Statistics::clone(own)));
+    }
+    let value = crate::store::lock_key(txn, counter_key(STATISTICS_TABLE, table)).await?;
+    Ok(value.map(|value| get_field(&value)).transpose()?)
+}
+
 /// Drops those of a table that goes.
 pub(crate) fn forget(txn: &mut Txn, table: Oid) {
     txn.delete_unconditional(counter_key(STATISTICS_TABLE, table));

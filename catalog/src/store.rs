@@ -27,10 +27,16 @@ pub async fn create(
 
 /// Locks an object against other changes and reads its newest descriptor; `None` when it is gone.
 pub async fn lock(txn: &mut Txn, oid: Oid) -> Result<Option<Descriptor>, CatalogError> {
-    let locked =
-        txn.lock(vec![descriptor_key(oid)], LockStrength::Exclusive, LockWait::Block).await?.pop();
-    match locked {
-        Some(TxnLocked::Held { value: Some(value), .. }) => Ok(Some(Descriptor::decode(&value)?)),
+    let value = lock_key(txn, descriptor_key(oid)).await?;
+    Ok(value.map(|value| Descriptor::decode(&value)).transpose()?)
+}
+
+pub(crate) async fn lock_key(
+    txn: &mut Txn,
+    key: base::Key,
+) -> Result<Option<bytes::Bytes>, CatalogError> {
+    match txn.lock(vec![key], LockStrength::Exclusive, LockWait::Block).await?.pop() {
+        Some(TxnLocked::Held { value, .. }) => Ok(value),
         _ => Ok(None),
     }
 }

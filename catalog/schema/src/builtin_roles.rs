@@ -25,10 +25,25 @@ pub const PG_CHECKPOINT: Oid = 4544;
 /// this range.
 pub const PG_READ_HISTORY: Oid = 9900;
 
+/// The role that has MAINTAIN on all relations.
+pub const PG_MAINTAIN: Oid = 6337;
+
+/// The role that may take the slots of `reserved_connections`.
+pub const PG_USE_RESERVED_CONNECTIONS: Oid = 4550;
+
+/// The role that may create subscriptions in PostgreSQL.
+pub const PG_CREATE_SUBSCRIPTION: Oid = 6304;
+
+const PG_SIGNAL_AUTOVACUUM_WORKER: Oid = 6392;
+
+/// Those that PostgreSQL has added since version 15.
+pub const NEWER_ROLES: [Oid; 4] =
+    [PG_MAINTAIN, PG_USE_RESERVED_CONNECTIONS, PG_CREATE_SUBSCRIPTION, PG_SIGNAL_AUTOVACUUM_WORKER];
+
 /// The predefined roles, which are in no row: the privileges that they stand for are granted with
 /// them.
 pub fn builtin_roles() -> impl Iterator<Item = Role> {
-    const ROLES: [(Oid, &str, &[Oid]); 13] = [
+    const ROLES: [(Oid, &str, &[Oid]); 17] = [
         // OID, name, and the roles that it is a member of.
         (PG_DATABASE_OWNER, "pg_database_owner", &[]),
         (PG_READ_ALL_DATA, "pg_read_all_data", &[]),
@@ -42,6 +57,10 @@ pub fn builtin_roles() -> impl Iterator<Item = Role> {
         (4571, "pg_execute_server_program", &[]),
         (PG_SIGNAL_BACKEND, "pg_signal_backend", &[]),
         (PG_CHECKPOINT, "pg_checkpoint", &[]),
+        (PG_MAINTAIN, "pg_maintain", &[]),
+        (PG_USE_RESERVED_CONNECTIONS, "pg_use_reserved_connections", &[]),
+        (PG_CREATE_SUBSCRIPTION, "pg_create_subscription", &[]),
+        (PG_SIGNAL_AUTOVACUUM_WORKER, "pg_signal_autovacuum_worker", &[]),
         (PG_READ_HISTORY, "pg_read_history", &[]),
     ];
 

@@ -3,7 +3,7 @@
 //! Rows stay in their partitions unless the key names objects, so an enum value must hash in the copy as in the original.
 
 use crate::descriptor::{
-    BoundKind, Descriptor, Oid, PartitionStrategy, Table, Trigger, Type, TypeBody,
+    BoundKind, DdlEvent, Descriptor, Object, Oid, PartitionStrategy, Table, Trigger, Type, TypeBody,
 };
 use crate::object_columns::Parts;
 use crate::snapshot::CatalogSnapshot;
@@ -22,6 +22,13 @@ impl CatalogSnapshot {
         number: &dyn Fn(Oid) -> Oid,
         active: Version,
     ) -> SqlResult<Descriptor> {
+        if active < Version::INTEGRITY && has_newer_options(&object) {
+            return Err(SqlError::not_supported(format!(
+                "\"{}\" has options of a later release: run \"sharddb cluster upgrade\" before it is copied",
+                object.name()
+            )));
+        }
+
         match &mut object {
             Descriptor::Type(ty) => self.keep_hashes(Arc::make_mut(ty), number, active)?,
             Descriptor::Database(own) if own.has_revised_stems && active < Version::INTEGRITY => {
@@ -158,4 +165,18 @@ fn check_version(table: &Table, active: Version) -> SqlResult<()> {
         "table \"{}\" has {feature}: run \"sharddb cluster upgrade\" before it is copied",
         table.name
     )))
+}
+
+/// True for roles, privileges, event triggers and replication that older nodes would misread.
+fn has_newer_options(object: &Descriptor) -> bool {
+    match object {
+        Descriptor::Role(role) => role.has_newer_limits(),
+        Descriptor::Database(database) => {
+            database.built_in.iter().any(|own| own.class == Table::CLASS)
+        }
+        Descriptor::EventTrigger(trigger) => trigger.event == DdlEvent::Login,
+        Descriptor::Publication(publication) => publication.has_generated_columns,
+        Descriptor::Subscription(subscription) => subscription.has_newer_options(),
+        _ => false,
+    }
 }

@@ -1,15 +1,17 @@
 //! Which roles a role acts for: itself, and those that it is a member of.
 
 use crate::builtin_roles::PG_DATABASE_OWNER;
-use crate::descriptor::{Oid, Role};
-use crate::snapshot::CatalogSnapshot;
+use crate::descriptor::{Membership, Oid, Role};
+use crate::snapshot::{CatalogSnapshot, POSTGRES_ROLE};
 
 /// How far memberships count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Through {
     /// As far as roles inherit: whose privileges it has.
     Inheritance,
-    /// All of them: whom it may become by SET ROLE.
+    /// Those with the SET option: whom it may become.
+    SetRole,
+    /// All of them.
     Any,
 }
 
@@ -23,15 +25,18 @@ impl CatalogSnapshot {
         let mut at = 0;
         while let Some(role) = found.get(at).copied() {
             at += 1;
-            let known = self.role(role);
-            // A role that does not inherit has its own privileges alone.
-            if through == Through::Inheritance && known.is_some_and(|role| !role.inherits) {
-                continue;
-            }
+            let Some(known) = self.role(role) else { continue };
+            let counts = |grant: &&Membership| match through {
+                Through::Inheritance => grant.is_inherited_by(known),
+                Through::SetRole => !grant.denies_set,
+                Through::Any => true,
+            };
 
-            let granted = known.map_or(&[][..], |role| &role.memberships);
-            let implied = (role == owner).then_some(PG_DATABASE_OWNER);
-            for other in granted.iter().map(|membership| membership.role).chain(implied) {
+            let implied = (role == owner)
+                .then(|| Membership { role: PG_DATABASE_OWNER, ..Membership::default() });
+            for other in
+                known.memberships.iter().chain(&implied).filter(counts).map(|grant| grant.role)
+            {
                 if !found.contains(&other) {
                     found.push(other);
                 }
@@ -43,13 +48,43 @@ impl CatalogSnapshot {
 
     /// True when a role may grant another one: it has the ADMIN OPTION, itself or through others.
     pub fn is_admin_of(&self, member: Oid, role: Oid) -> bool {
-        let has_option = |other: &Role| {
-            other.memberships.iter().any(|found| found.role == role && found.is_admin)
-        };
-
         // `pg_database_owner` is a member of no role, so the database does not matter here.
         let own = self.roles_of(member, 0, Through::Any);
-        own.iter().filter_map(|oid| self.role(*oid)).any(|other| has_option(other))
+        own.iter().filter_map(|oid| self.role(*oid)).any(|other| other.administers(role))
+    }
+
+    /// The nearest role whose privileges a member has, and that has the ADMIN OPTION on a role.
+    pub fn best_admin(&self, member: Oid, role: Oid) -> Option<Oid> {
+        let mut own = self.roles_of(member, 0, Through::Inheritance).into_iter();
+        own.find(|oid| self.role(*oid).is_some_and(|other| other.administers(role)))
+    }
+
+    /// True when a member has, or can become a role that has, an ADMIN OPTION that is not tracked.
+    pub fn is_untracked_admin_of(&self, member: Oid, role: Oid) -> bool {
+        let own = [Through::Inheritance, Through::SetRole]
+            .into_iter()
+            .flat_map(|through| self.roles_of(member, 0, through));
+        let mut grants = own.filter_map(|oid| self.role(oid)).flat_map(|other| &other.memberships);
+        grants.any(|grant| grant.role == role && grant.is_admin && !grant.is_tracked())
+    }
+
+    /// True when `admin` would keep its ADMIN OPTION on a role if `other` lost its own.
+    pub fn is_admin_without(&self, admin: Oid, role: Oid, other: Oid) -> bool {
+        let (mut sources, mut at) = (vec![admin], 0);
+        while let Some(source) = sources.get(at).copied() {
+            at += 1;
+            let grants = self
+                .role(source)
+                .filter(|_| source != other)
+                .into_iter()
+                .flat_map(|own| &own.memberships);
+            for grant in grants.filter(|grant| grant.role == role && grant.is_admin) {
+                if !sources.contains(&grant.tracked_grantor()) {
+                    sources.push(grant.tracked_grantor());
+                }
+            }
+        }
+        other != POSTGRES_ROLE && sources.contains(&POSTGRES_ROLE)
     }
 
     /// The direct members of a role.

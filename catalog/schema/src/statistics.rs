@@ -15,10 +15,28 @@ pub struct Statistics {
     pub joint: Vec<JointStatistics>,
     /// Another number when they have changed.
     pub mark: u64,
+    /// What `pg_restore_relation_stats` and its kin were given since the last ANALYZE, for the views that show it.
+    pub restored: Vec<RestoredValue>,
+    /// The number of rows is unknown, so plans do without these statistics.
+    pub lacks_rows: bool,
     pub unknown: UnknownFields,
 }
 
-record!(Statistics { 1: rows, 2: columns, 3: joint, 4: mark });
+record!(Statistics { 1: rows, 2: columns, 3: joint, 4: mark, 5: restored, 6: lacks_rows });
+
+/// A statistic as it was given.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RestoredValue {
+    /// The id of the index or of the column that it is about; neither for the table.
+    pub index: Option<u16>,
+    pub column: Option<u32>,
+    /// Its column in `pg_class` or `pg_stats`.
+    pub name: String,
+    pub text: String,
+    pub unknown: UnknownFields,
+}
+
+record!(RestoredValue { 1: index, 2: column, 3: name, 4: text });
 
 /// Statistics of a column.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -43,7 +61,7 @@ pub struct ColumnStatistics {
 record!(ColumnStatistics { 1: column, 2: distinct, 3: nulls, 4: common, 5: bounds, 6: seen });
 
 /// Shares of a table's rows were counted in parts of this number.
-const ALL_ROWS: u32 = 1_000_000;
+pub const ALL_ROWS: u32 = 1_000_000;
 
 /// A frequent value.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -147,6 +165,13 @@ impl Statistics {
     /// A table with so many rows.
     pub fn of_rows(rows: u64) -> Statistics {
         Statistics { rows, ..Statistics::default() }
+    }
+
+    /// The text of a restored statistic.
+    pub fn restored(&self, index: Option<u16>, column: Option<u32>, name: &str) -> Option<&str> {
+        let is_meant =
+            |own: &&RestoredValue| (own.index, own.column) == (index, column) && own.name == name;
+        self.restored.iter().find(is_meant).map(|own| own.text.as_str())
     }
 
     /// What is known of a column, if it was looked at.

@@ -81,6 +81,9 @@ fn restricted(mut old: Descriptor, new: Option<&Descriptor>) -> Descriptor {
         (Descriptor::Function(old), _) if old.is_security_definer => {
             Arc::make_mut(old).header.acl = Some(Vec::new())
         }
+        (Descriptor::Database(old), Some(Descriptor::Database(new))) => {
+            Arc::make_mut(old).built_in.clone_from(&new.built_in)
+        }
         (Descriptor::Sequence(old), None) => Arc::make_mut(old).header.acl = None,
         _ => {}
     }

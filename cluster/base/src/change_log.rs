@@ -30,6 +30,8 @@ pub struct LogHeader {
     pub undone: Vec<(u64, u64)>,
     /// The tables of all [`LogEntry::Unlogged`].
     pub unlogged: Vec<u32>,
+    /// A subscription has applied the transaction.
+    pub is_replicated: bool,
     pub needs: Needs<{ Version::INTEGRITY.0 }>,
 }
 

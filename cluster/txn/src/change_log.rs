@@ -186,7 +186,12 @@ impl Txn {
     }
 
     /// Makes the log a part of the commit. No change may follow.
-    pub async fn write_log(&mut self, database: u32, xid: Option<u64>) -> KvResult<()> {
+    pub async fn write_log(
+        &mut self,
+        database: u32,
+        xid: Option<u64>,
+        is_replicated: bool,
+    ) -> KvResult<()> {
         self.log.database = database;
         self.spill_log().await?;
         let txn = self.ensure_id().await?;
@@ -195,7 +200,10 @@ impl Txn {
         let blocks = self.draw_positions(self.log.mark() + 2 * self.log.unlogged_rows).await?;
         let (undone, unlogged) = (self.log.undone.clone(), self.unlogged_tables().collect());
         let mut first = Vec::new();
-        put_frame(&LogHeader { blocks, xid, undone, unlogged, needs: Needs }, &mut first);
+        put_frame(
+            &LogHeader { blocks, xid, undone, unlogged, is_replicated, needs: Needs },
+            &mut first,
+        );
 
         // Most logs are one key.
         let mut rest = self.log.encode(usize::MAX);

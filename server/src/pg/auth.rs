@@ -28,13 +28,13 @@ const INVALID_PASSWORD: &str = "28P01";
 /// SQLSTATE of a breach of the protocol.
 const PROTOCOL_VIOLATION: &str = "08P01";
 
-/// Finds the client's rule, and asks for what that demands. `Ok`: the client is who it says.
+/// Finds the client's rule, and asks for what that demands. `Ok`: the client is who it says, with this SYSTEM_USER.
 pub(super) async fn admit(
     client: &mut Client,
     peer: Peer,
     server: &PgServer,
     startup: &Startup,
-) -> Result<(), Refusal> {
+) -> Result<Option<String>, Refusal> {
     let user = startup.user.as_str();
     let database = if startup.database.is_empty() { user } else { &startup.database };
     let (method, client_cert) = server.security.hba.decide(&Applicant {
@@ -52,8 +52,8 @@ pub(super) async fn admit(
     }
 
     // Another user's certificate is refused before it can be used to try passwords.
-    let name = certificate.and_then(|certificate| certificate.common_name);
-    if client_cert == Some(ClientCert::VerifyFull) && name.as_deref() != Some(user) {
+    let name = certificate.as_ref().and_then(|certificate| certificate.common_name.as_deref());
+    if client_cert == Some(ClientCert::VerifyFull) && name != Some(user) {
         let (code, what) = match method {
             Method::Trust => (INVALID_AUTHORIZATION, "\"trust\""),
             Method::Scram | Method::Md5 => (INVALID_PASSWORD, "password"),
@@ -68,7 +68,16 @@ pub(super) async fn admit(
         Method::Peer if peer.is_system_user(user).await => Ok(()),
         Method::Peer => Err(Refusal::Rule(fatal(INVALID_AUTHORIZATION, has_failed("Peer", user)))),
         Method::Reject => unreachable!("the rules have refused the client"),
-    }
+    }?;
+
+    let identity = match method {
+        Method::Trust => None,
+        Method::Cert => certificate.map(|own| {
+            own.subject.rsplit('/').filter(|part| !part.is_empty()).collect::<Vec<_>>().join(",")
+        }),
+        _ => Some(user.to_owned()),
+    };
+    Ok(identity.map(|identity| format!("{}:{identity}", method.keyword())))
 }
 
 /// As in PostgreSQL, being a superuser makes no member here.

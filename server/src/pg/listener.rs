@@ -1,7 +1,7 @@
 //! Accepts the connections of PostgreSQL clients, up to a limit, and ends them at shutdown.
 
 use super::connection;
-use super::connection_slots::{ConnectionSlot, ConnectionSlots};
+use super::connection_slots::{ConnectionSlot, ConnectionSlots, SlotAccess};
 use super::peer::Peer;
 use super::throttle::Throttle;
 use super::unix_socket::UnixSocket;
@@ -9,6 +9,8 @@ use crate::metrics::Metrics;
 use crate::open_files::{Gate, OpenFiles};
 use crate::security::Security;
 use crate::settings::Settings;
+use catalog::Through;
+use catalog::builtin_roles::PG_USE_RESERVED_CONNECTIONS;
 use sql::Engine;
 use std::future::poll_fn;
 use std::io;
@@ -34,7 +36,7 @@ pub(crate) struct PgServer {
     /// A secret of the process: see [`sql::auth::scram::Exchange::begin`].
     pub(super) seed: [u8; 32],
     /// What SHOW says of the server.
-    pub(super) parameters: [(&'static str, String); 6],
+    pub(super) parameters: [(&'static str, String); 7],
     slots: ConnectionSlots,
     /// Bounds all sockets, with or without a session.
     gate: Arc<Gate>,
@@ -54,12 +56,16 @@ impl PgServer {
         let hba = security.hba.clone();
         engine.show_hba_rules(move || hba.rows());
 
-        let slots =
-            ConnectionSlots::new(files.sessions, settings.superuser_reserved_connections as usize);
+        let slots = ConnectionSlots::new(
+            files.sessions,
+            settings.superuser_reserved_connections as usize,
+            settings.reserved_connections as usize,
+        );
         let parameters = [
             // The setting, or less if the process may not open as many files.
             ("max_connections", files.sessions.to_string()),
-            ("superuser_reserved_connections", slots.reserved.to_string()),
+            ("superuser_reserved_connections", slots.for_superusers.to_string()),
+            ("reserved_connections", slots.reserved.to_string()),
             ("authentication_timeout", settings.authentication_timeout_s.to_string()),
             ("port", settings.sql_port().to_string()),
             ("unix_socket_directories", settings.unix_socket_directories.join(",")),
@@ -87,8 +93,14 @@ impl PgServer {
         is_replication: bool,
     ) -> Result<ConnectionSlot, Box<ErrorFields>> {
         let catalog = self.engine.catalog().current();
-        self.slots
-            .take(!is_replication && catalog.role_named(user).is_some_and(|role| role.is_superuser))
+        let is_member = |role| {
+            catalog.roles_of(role, 0, Through::Inheritance).contains(&PG_USE_RESERVED_CONNECTIONS)
+        };
+        self.slots.take(match catalog.role_named(user).filter(|_| !is_replication) {
+            Some(role) if role.is_superuser => SlotAccess::Superuser,
+            Some(role) if is_member(role.oid) => SlotAccess::Reserved,
+            _ => SlotAccess::Ordinary,
+        })
     }
 
     /// Number of connected sessions.

@@ -67,6 +67,8 @@ pub(crate) struct Settings {
     pub max_connections: u32,
     /// So many of them are kept for superusers.
     pub superuser_reserved_connections: u32,
+    /// So many more are kept for `pg_use_reserved_connections`.
+    pub reserved_connections: u32,
     /// The memory budget of the process; 0: three quarters of what its control group or the machine has.
     pub memory_bytes: u64,
     /// Bytes of RocksDB block cache.
@@ -329,6 +331,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("login_failures_per_minute", "20"),
     ("max_connections", "1000"),
     ("superuser_reserved_connections", "3"),
+    ("reserved_connections", "0"),
     ("memory_bytes", "0"),
     ("cache_bytes", "auto"),
     ("scan_cache_bytes", "auto"),

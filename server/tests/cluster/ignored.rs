@@ -16,7 +16,7 @@ const STATEMENTS: &[(&str, Option<&str>)] = &[
     ("SET standard_conforming_strings = off; RESET ALL", Some("inside functions")),
     ("SET sharddb.leader_zone = 'a'", Some("sharddb.leader_zone")),
     ("ALTER DATABASE postgres SET sharddb.leader_zone = 'a'", None),
-    ("SET sharddb.readat = '-1s'", Some("sharddb.readat")),
+    ("SELECT set_config('sharddb.readat', '-1s', false)", Some("sharddb.readat")),
     ("SET sharddb.follower_reads = 'maybe'", Some("maybe")),
     ("SELECT set_config('lc_numeric', 'xx_YY', false)", Some("xx_YY")),
     ("ALTER DATABASE postgres SET transform_null_equals = on", Some("transform_null_equals")),

@@ -326,13 +326,7 @@ impl Ddl<'_> {
     }
 
     async fn comment_on_role(&mut self, role: &Role, text: Option<String>) -> SqlResult<()> {
-        // CREATEROLE is not enough for changes to a superuser.
-        if role.is_superuser && !self.view().is_superuser {
-            return Err(refused("must be superuser"));
-        }
-        if !self.may_create_roles() {
-            return Err(refused("must have CREATEROLE privilege"));
-        }
+        self.check_may_comment_on_role(role)?;
         self.write_comment(role.oid, text).await
     }
 }

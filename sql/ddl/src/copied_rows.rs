@@ -145,7 +145,9 @@ impl Ddl<'_> {
         self.finish_sorted(family.load, first, None).await?;
 
         for table in tables {
-            let before = self.lend_to(table.owner);
+            let before = self.shared.guc.lock().mark();
+            self.shared.guc.lock().lend_to(table.owner);
+            self.tx.changed();
             for index in &table.indexes {
                 if index.is_valid() {
                     self.validate_index(table.oid, index.oid).await?;

@@ -90,7 +90,16 @@ impl Ddl<'_> {
         }
 
         let event = event_named(&fold(event))?;
+        if event == DdlEvent::Login && !filters.is_empty() {
+            return Err(SqlError::not_supported(
+                "tag filtering is not supported for login event triggers",
+            ));
+        }
         let tags = tags(filters)?;
+        if event == DdlEvent::Login || tags.iter().any(|tag| tag == "REINDEX") {
+            plan::CatalogView::require_upgrade(&*view, "an event trigger for logins or REINDEX")?;
+        }
+
         self.check_event_trigger_name(&name)?;
         let trigger = EventTrigger {
             header: Header::new(self.new_oid().await?, 0, name),
@@ -152,6 +161,7 @@ fn event_named(name: &str) -> SqlResult<DdlEvent> {
         "ddl_command_start" => Ok(DdlEvent::CommandStart),
         "ddl_command_end" => Ok(DdlEvent::CommandEnd),
         "sql_drop" => Ok(DdlEvent::Drop),
+        "login" => Ok(DdlEvent::Login),
         "table_rewrite" => {
             Err(SqlError::not_supported("event triggers for table_rewrite are not supported"))
         }

@@ -29,7 +29,12 @@ pub(crate) async fn lock_tables(
     lock: &Lock,
 ) -> SqlResult<()> {
     let mode = mode_of(lock.mode);
-    let needed = rights_for(mode);
+    // Since PostgreSQL 16, the right to take a lock includes all weaker ones.
+    let is_weak = matches!(mode, TableLock::AccessShare | TableLock::RowShare)
+        && shared.postgres_version().is_18();
+    let needed = rights_for(mode)
+        | right::MAINTAIN
+        | if is_weak { rights_for(TableLock::RowExclusive) } else { 0 };
 
     let mut ddl = Ddl::new(shared, tx, "");
     for target in &lock.tables {

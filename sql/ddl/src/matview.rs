@@ -95,7 +95,7 @@ impl Ddl<'_> {
             let message = format!("\"{}\" is not a materialized view", table.name);
             return Err(SqlError::not_supported(message));
         };
-        self.view().need_owner(table.oid)?;
+        self.view().need_maintain(table.oid)?;
         if is_concurrent {
             self.check_concurrent(&table, materialized, with_data).await?;
         }
@@ -197,10 +197,7 @@ impl Ddl<'_> {
 
     /// Functions in expressions of a table act for its owner until they are taken back.
     pub(super) fn lend_to(&mut self, owner: Oid) -> GucMark {
-        let mut guc = self.shared.guc.lock();
-        let before = guc.mark();
-        guc.lend_to(owner);
-        drop(guc);
+        let before = self.view().begin_maintenance(owner);
         self.tx.changed();
         before
     }

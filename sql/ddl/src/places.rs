@@ -72,7 +72,8 @@ impl Ddl<'_> {
         table: &ObjectName,
         index: Option<&Ident>,
     ) -> SqlResult<()> {
-        let table = self.find_owned_stored(table)?;
+        let table = self.find_stored(table)?;
+        self.view().need_maintain(table.oid)?;
 
         // PostgreSQL moves the rows under a lock, after others that have locked the table.
         fence_wait::wait(self.shared, self.tx, table.oid, TableLock::AccessExclusive).await?;

@@ -26,7 +26,7 @@ impl Ddl<'_> {
         // As in PostgreSQL, each of several tables has a transaction: writers wait only for their own table.
         let targets = self.reindexed(reindex)?;
         let commits = targets.len() > 1 && self.tx.can_end;
-        for target in targets {
+        for &target in &targets {
             for attempt in 1.. {
                 let mut ddl = Ddl::new(self.shared, self.tx, self.sql);
                 match Box::pin(ddl.rebuild_target(target, reindex.is_concurrent)).await {
@@ -42,6 +42,20 @@ impl Ddl<'_> {
             if commits {
                 next_transaction(self.shared, self.tx, true).await?;
             }
+        }
+
+        // Event triggers are told of the indexes, whichever transaction has rebuilt them.
+        let catalog = Ddl::new(self.shared, self.tx, self.sql).view.catalog.clone();
+        self.tx.changed_apart.clear();
+        for (table, named) in targets {
+            let indexes = catalog
+                .table(table)
+                .into_iter()
+                .flat_map(|table| &table.indexes)
+                .map(|index| index.oid);
+            self.tx
+                .changed_apart
+                .extend(indexes.filter(|oid| named.is_none_or(|named| named == *oid)));
         }
         Ok(())
     }
@@ -141,7 +155,7 @@ impl Ddl<'_> {
             ReindexOf::Schema => {
                 let view = self.view();
                 let found = existing_schema(&view, &simple(&reindex.name))?;
-                view.need_owner(found.oid)
+                self.check_may_reindex_all_in(found.oid)
             }
             // REINDEX SYSTEM is about the tables of the catalog alone.
             ReindexOf::System if reindex.is_concurrent => Err(catalogs()),
@@ -150,8 +164,17 @@ impl Ddl<'_> {
                     let message = "can only reindex the currently open database";
                     return Err(SqlError::not_supported(message));
                 }
-                self.view().need_owner(self.shared.database)
+                self.check_may_reindex_all_in(self.shared.database)
             }
+        }
+    }
+
+    fn check_may_reindex_all_in(&mut self, place: Oid) -> SqlResult<()> {
+        let view = self.view();
+        if view.current().has(catalog::builtin_roles::PG_MAINTAIN) {
+            Ok(())
+        } else {
+            view.need_owner(place)
         }
     }
 
@@ -160,7 +183,7 @@ impl Ddl<'_> {
         let Relation::Index(table, oid) = &found else {
             return Err(not_of_kind(found.name(), "an index"));
         };
-        self.view().need_owner(*oid)?;
+        self.view().need_maintain(*oid)?;
 
         let Some(index) = table.index_by_oid(*oid) else { return Ok(()) };
 
@@ -181,7 +204,7 @@ impl Ddl<'_> {
         let Relation::Table(table) = &found else {
             return Err(not_of_kind(found.name(), "a table or materialized view"));
         };
-        self.view().need_owner(table.oid)?;
+        self.view().need_maintain(table.oid)?;
 
         // PostgreSQL commits after each partition, so the command cannot be a part of a
         // transaction.

@@ -88,7 +88,12 @@ impl Ddl<'_> {
                 self.create_database(name, options).await?
             }
             Utility::RenameDatabase { name, to } => self.rename_database(name, to).await?,
-            Utility::AlterDatabase { name, options } => self.alter_database(name, options).await?,
+            Utility::AlterDatabase { name, options } => {
+                self.alter_database(&crate::drop::plain_name(name), options).await?
+            }
+            Utility::UpdateDatabase { name, option } => {
+                return self.update_database(name, option).await;
+            }
             Utility::DropDatabase { name, if_exists, force } => {
                 self.drop_database(std::slice::from_ref(name), *if_exists, *force).await?
             }

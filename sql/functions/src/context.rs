@@ -65,6 +65,10 @@ pub trait FunctionEnv: Send + Sync {
     fn session_user(&self) -> String {
         self.current_user()
     }
+    /// The method and the identity by which the client has authenticated itself, if it had to.
+    fn system_user(&self) -> Option<String> {
+        None
+    }
     fn current_database(&self) -> String {
         "postgres".to_owned()
     }

@@ -28,6 +28,10 @@ fn session_user(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     text_result(context.env.session_user())
 }
 
+fn system_user(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    context.env.system_user().map_or(Ok(Datum::Null), text_result)
+}
+
 fn current_database(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     text_result(context.env.current_database())
 }
@@ -274,6 +278,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("current_role", &[], NAME, current_user).stable(),
     Function::new("user", &[], NAME, current_user).stable(),
     Function::new("session_user", &[], NAME, session_user).stable(),
+    Function::new("system_user", &[], TEXT, system_user).stable(),
     Function::new("current_database", &[], NAME, current_database).stable(),
     Function::new("current_catalog", &[], NAME, current_database).stable(),
     Function::new("current_schema", &[], NAME, current_schema).stable(),
@@ -299,6 +304,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::session("setval", &[REGCLASS, INT8], INT8),
     Function::session("setval", &[REGCLASS, INT8, BOOL], INT8),
     Function::session("lastval", &[], INT8),
+    Function::session("pg_restore_relation_stats", &[ANY], BOOL).variadic().null_aware(),
+    Function::session("pg_restore_attribute_stats", &[ANY], BOOL).variadic().null_aware(),
+    Function::session("pg_clear_relation_stats", &[TEXT, TEXT], VOID).null_aware(),
+    Function::session("pg_clear_attribute_stats", &[TEXT, TEXT, TEXT, BOOL], VOID).null_aware(),
     Function::session("pg_sequence_last_value", &[REGCLASS], INT8),
     Function::session("pg_get_sequence_data", &[REGCLASS], RECORD)
         .columns(&[("last_value", INT8), ("is_called", BOOL)]),

@@ -4,7 +4,7 @@
 use crate::{SqlError, SqlResult, sqlstate};
 
 /// Letters and names of the privileges, in the order of their bits.
-pub const RIGHTS: [(char, &str); 14] = [
+pub const RIGHTS: [(char, &str); 15] = [
     ('a', "INSERT"),
     ('r', "SELECT"),
     ('w', "UPDATE"),
@@ -19,6 +19,7 @@ pub const RIGHTS: [(char, &str); 14] = [
     ('c', "CONNECT"),
     ('s', "SET"),
     ('A', "ALTER SYSTEM"),
+    ('m', "MAINTAIN"),
 ];
 
 /// A value with its roles by name.
@@ -65,7 +66,9 @@ pub fn parse(text: &str) -> SqlResult<AclItem> {
             continue;
         }
         let bit = RIGHTS.iter().position(|(known, _)| *known == letter).ok_or_else(|| {
-            let all: String = RIGHTS.iter().map(|(letter, _)| letter).collect();
+            // The message is that of PostgreSQL 15.
+            let all: String =
+                RIGHTS.iter().map(|(letter, _)| *letter).filter(|letter| *letter != 'm').collect();
             malformed(&format!("invalid mode character: must be one of \"{all}\""))
         })?;
         last = 1 << bit;

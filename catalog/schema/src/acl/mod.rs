@@ -33,9 +33,30 @@ pub mod right {
     pub const CONNECT: u32 = 1 << 11;
     pub const SET: u32 = 1 << 12;
     pub const ALTER_SYSTEM: u32 = 1 << 13;
+    pub const MAINTAIN: u32 = 1 << 14;
 }
 
 impl AclItem {
+    /// True for an owner's item with all that PostgreSQL 15 has for tables. It includes MAINTAIN and is stored without
+    /// it, so it is the default under either version.
+    pub fn implies_maintain(&self, owner: Oid) -> bool {
+        let all = AclKind::Table.all();
+        (self.grantee, self.grantor) == (owner, owner) && self.privileges & all == all
+    }
+
+    /// The item as PostgreSQL 18 has it.
+    pub fn with_implied(self, owner: Oid) -> AclItem {
+        let implied = if self.implies_maintain(owner) { r::MAINTAIN } else { 0 };
+        AclItem { privileges: self.privileges | implied, ..self }
+    }
+
+    /// The item as it is stored.
+    pub fn without_implied(self, owner: Oid) -> AclItem {
+        let implied =
+            if self.implies_maintain(owner) { r::MAINTAIN & !self.grant_options } else { 0 };
+        AclItem { privileges: self.privileges & !implied, ..self }
+    }
+
     /// Its privileges as `aclitem` writes them: `r*w`.
     pub fn letters(&self) -> String {
         types::aclitem::letters(self.privileges, self.grant_options)
@@ -61,6 +82,11 @@ pub enum AclKind {
 
 impl AclKind {
     /// The privileges that there are.
+    pub fn grantable(self) -> u32 {
+        self.all() | if self == AclKind::Table { r::MAINTAIN } else { 0 }
+    }
+
+    /// Those that PostgreSQL 15 has.
     pub fn all(self) -> u32 {
         let columns = r::INSERT | r::SELECT | r::UPDATE | r::REFERENCES;
         match self {

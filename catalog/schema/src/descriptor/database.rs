@@ -15,7 +15,7 @@ pub struct Database {
     pub is_closed: bool,
     /// Every role that may make databases may copy it.
     pub is_template: bool,
-    /// Privileges for functions, types and languages of the system, where they were changed.
+    /// Privileges for relations, functions, types and languages of the system, where they were changed.
     pub built_in: Vec<BuiltInAcl>,
     /// What the collation `default` stands for.
     pub locale: Locale,

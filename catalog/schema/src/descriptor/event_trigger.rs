@@ -30,8 +30,10 @@ pub enum DdlEvent {
     CommandEnd,
     /// After it, if it has dropped something.
     Drop,
+    /// When a client's session begins.
+    Login,
 }
-wire_enum!(DdlEvent { CommandStart = 1, CommandEnd = 2, Drop = 3 });
+wire_enum!(DdlEvent { CommandStart = 1, CommandEnd = 2, Drop = 3, Login = 4 });
 
 impl DdlEvent {
     pub fn name(self) -> &'static str {
@@ -39,6 +41,7 @@ impl DdlEvent {
             DdlEvent::CommandStart => "ddl_command_start",
             DdlEvent::CommandEnd => "ddl_command_end",
             DdlEvent::Drop => "sql_drop",
+            DdlEvent::Login => "login",
         }
     }
 }

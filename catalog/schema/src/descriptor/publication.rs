@@ -16,9 +16,18 @@ pub struct Publication {
     pub actions: Actions,
     /// Changes of partitions are sent as those of the topmost table that is published.
     pub is_via_root: bool,
+    /// Tables without a column list are sent with their stored generated columns.
+    pub has_generated_columns: bool,
     pub unknown: UnknownFields,
 }
-record!(Publication { 1: header, 2: database, 3: has_all_tables, 4: actions, 5: is_via_root });
+record!(Publication {
+    1: header,
+    2: database,
+    3: has_all_tables,
+    4: actions,
+    5: is_via_root,
+    6: has_generated_columns
+});
 
 /// The kinds of changes that are published.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

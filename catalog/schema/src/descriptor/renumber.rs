@@ -257,7 +257,11 @@ impl Places<'_> {
     }
 
     fn role(&mut self, role: &mut Role) {
-        self.all(role.memberships.iter_mut().flat_map(|own| [&mut own.role, &mut own.grantor]));
+        self.all(
+            role.memberships
+                .iter_mut()
+                .flat_map(|own| [&mut own.role, &mut own.grantor, &mut own.oid]),
+        );
         self.all(role.settings.iter_mut().map(|setting| &mut setting.database));
         for default in &mut role.default_acls {
             self.all([&mut default.oid, &mut default.database, &mut default.schema]);

@@ -26,6 +26,16 @@ pub struct Subscription {
     pub skip_lsn: u64,
     /// 0 while it has none.
     pub job: u64,
+    /// `streaming = parallel`: shown, like `is_streaming`.
+    pub is_parallel: bool,
+    /// `origin = none`: the publisher leaves out what it has itself got by replication.
+    pub skips_replicated: bool,
+    /// The publisher keeps the slot on its standbys.
+    pub has_failover: bool,
+    /// `password_required = false`. As in PostgreSQL, it means nothing for a superuser's subscription.
+    pub waives_password: bool,
+    /// `run_as_owner = false`.
+    pub runs_as_table_owner: bool,
     pub unknown: UnknownFields,
 }
 record!(Subscription {
@@ -41,7 +51,23 @@ record!(Subscription {
     10: synchronous_commit,
     11: skip_lsn,
     12: job,
+    13: is_parallel,
+    14: skips_replicated,
+    15: has_failover,
+    16: waives_password,
+    17: runs_as_table_owner,
 });
+
+impl Subscription {
+    /// True if it has an option that PostgreSQL 15 and the last release lack.
+    pub fn has_newer_options(&self) -> bool {
+        self.is_parallel
+            || self.skips_replicated
+            || self.has_failover
+            || self.waives_password
+            || self.runs_as_table_owner
+    }
+}
 
 impl Object for Subscription {
     const CLASS: Oid = 6100;

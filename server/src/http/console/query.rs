@@ -126,7 +126,14 @@ pub(super) async fn connect(
         connection: Some([peer, peer]),
         ..ConnectParams::default()
     };
-    server.engine.connect(params).await.map_err(|error| unauthorized(&error))
+    let mut session = server.engine.connect(params).await.map_err(|error| unauthorized(&error))?;
+
+    // A login trigger may keep a role out.
+    if let Err(error) = crate::memory::statement(session.fire_login_triggers()).await {
+        session.close().await;
+        return Err(unauthorized(&error));
+    }
+    Ok(session)
 }
 
 /// Planning may call functions, so a statement is planned in a session of its author.

@@ -17,12 +17,15 @@ use std::io;
 use tokio::sync::watch;
 use wire::{CancelKey, FrontendEvent, Startup};
 
+/// What a client has asked for, and its SYSTEM_USER.
+type Authenticated = (Startup, Option<String>);
+
 /// Finds out who the client is.
 pub(super) async fn log_in(
     client: &mut Client,
     peer: Peer,
     server: &PgServer,
-) -> Result<Startup, Refusal> {
+) -> Result<Authenticated, Refusal> {
     let startup = start(client, peer, server).await?;
 
     // The version decides how all later messages are read, even a refusal.
@@ -30,8 +33,8 @@ pub(super) async fn log_in(
         client.out.negotiate_protocol_version(options);
     }
 
-    auth::admit(client, peer, server, &startup).await?;
-    Ok(startup)
+    let system_user = auth::admit(client, peer, server, &startup).await?;
+    Ok((startup, system_user))
 }
 
 /// Handles startup packets until the client asks for a session.
@@ -77,7 +80,7 @@ async fn start(client: &mut Client, peer: Peer, server: &PgServer) -> Result<Sta
 pub(super) async fn converse(
     client: &mut Client,
     server: &PgServer,
-    startup: Startup,
+    (startup, system_user): Authenticated,
     mut stop: watch::Receiver<bool>,
 ) -> io::Result<()> {
     // The end of this function frees the place for another client.
@@ -91,6 +94,7 @@ pub(super) async fn converse(
     let secret = rand::random();
     let params = ConnectParams {
         user: startup.user,
+        system_user,
         database: startup.database,
         options: startup.parameters,
         secret: Some(secret),
@@ -107,7 +111,14 @@ pub(super) async fn converse(
     session.describe_connection(&server.parameters, client.keepalive.system);
     client.set_tcp_options(session.tcp_settings());
 
-    greet(client, &session, CancelKey { process: session.process_id(), secret });
+    let notices = match memory::statement(session.fire_login_triggers()).await {
+        Ok(notices) => notices,
+        Err(error) => {
+            session.close().await;
+            return refuse(client, errors::fatal(&error)).await;
+        }
+    };
+    greet(client, &session, CancelKey { process: session.process_id(), secret }, &notices);
     client.flush().await?;
 
     let outcome = memory::session(messages(client, &mut session, &server.metrics, &mut stop)).await;
@@ -122,7 +133,7 @@ pub(super) async fn converse(
 
 /// Writes the greeting: authentication, settings, the key for cancel requests, and the first
 /// ReadyForQuery.
-fn greet(client: &mut Client, session: &Session, key: CancelKey) {
+fn greet(client: &mut Client, session: &Session, key: CancelKey, notices: &[types::SqlError]) {
     client.input.authenticated();
     client.out.authentication_ok();
     for (name, value) in session.parameters() {
@@ -134,5 +145,6 @@ fn greet(client: &mut Client, session: &Session, key: CancelKey) {
     }
 
     client.out.backend_key_data(key);
+    notices.iter().for_each(|notice| client.out.notice(&errors::fields(notice)));
     client.out.ready_for_query(status(session));
 }

@@ -99,7 +99,7 @@ impl Method {
     pub(super) const ALL: [Method; 6] =
         [Method::Trust, Method::Reject, Method::Scram, Method::Md5, Method::Cert, Method::Peer];
 
-    pub(super) fn keyword(self) -> &'static str {
+    pub(in crate::pg) fn keyword(self) -> &'static str {
         match self {
             Method::Trust => "trust",
             Method::Reject => "reject",

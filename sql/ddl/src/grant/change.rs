@@ -9,7 +9,7 @@ use catalog::{AclItem, BuiltInAcl, Descriptor, Oid, POSTGRES_ROLE, TableKind};
 use grammar::utility::grant::Grant;
 use sql::access::{acl_kind, acl_of, built_in, denied, word};
 use std::sync::Arc;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{PostgresVersion, SqlError, SqlResult, sqlstate};
 
 /// What a statement does to every list.
 #[derive(Clone, Debug)]
@@ -19,12 +19,13 @@ pub(super) struct Change {
     grant_option: bool,
     cascade: bool,
     pub(super) grantees: Vec<Oid>,
+    version: PostgresVersion,
 }
 
 impl Change {
-    pub(super) fn of(grant: &Grant, grantees: Vec<Oid>) -> Change {
+    pub(super) fn of(grant: &Grant, grantees: Vec<Oid>, version: PostgresVersion) -> Change {
         let &Grant { is_grant, grant_option, cascade, .. } = grant;
-        Change { is_grant, grant_option, cascade, grantees }
+        Change { is_grant, grant_option, cascade, grantees, version }
     }
 
     /// A list after the change of these privileges.
@@ -35,7 +36,9 @@ impl Change {
         grantor: Oid,
         privileges: u32,
     ) -> SqlResult<Vec<AclItem>> {
-        let mut acl = acl.to_vec();
+        let shown =
+            |item: &AclItem| if self.version.is_18() { item.with_implied(owner) } else { *item };
+        let mut acl: Vec<_> = acl.iter().map(shown).collect();
         for grantee in &self.grantees {
             if self.is_grant && self.grant_option && *grantee == EVERYBODY {
                 return Err(invalid("grant options can only be granted to roles"));
@@ -53,22 +56,23 @@ impl Change {
             acl = acl::changed(&acl, owner, &change).map_err(refused_change)?;
         }
 
-        Ok(acl)
+        Ok(acl.into_iter().map(|item| item.without_implied(owner)).collect())
     }
+}
+
+pub(crate) fn dependent_privileges() -> SqlError {
+    SqlError::new(sqlstate::DEPENDENT_OBJECTS_STILL_EXIST, "dependent privileges exist")
+        .with_hint("Use CASCADE to revoke them too.")
 }
 
 fn refused_change(error: AclError) -> SqlError {
     match error {
-        AclError::Dependent => {
-            let message = "dependent privileges exist";
-            SqlError::new(sqlstate::DEPENDENT_OBJECTS_STILL_EXIST, message)
-                .with_hint("Use CASCADE to revoke them too.")
-        }
+        AclError::Dependent => dependent_privileges(),
         AclError::Circular => invalid("grant options cannot be granted back to your own grantor"),
     }
 }
 
-// GRANT and REVOKE on a function or a type of the system.
+// GRANT and REVOKE on an object of the system.
 
 impl Ddl<'_> {
     /// The lists of objects of the system lie with the database.
@@ -80,19 +84,19 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let kind = built_in::kind(class);
         let privileges = wanted.for_whole(kind);
+        let old = self.lock(self.shared.database).await?;
         let view = self.view();
         let acl = view.built_in_acl(class, oid);
 
         // Built-in objects belong to the role `postgres`.
         let grantor = self.best_grantor(&acl, POSTGRES_ROLE, privileges);
         let holds_any = view.may_use_built_in(view.current(), class, oid);
-        let (word, name) = built_in::described(class, oid);
+        let (word, name) = view.described_built_in(class, oid);
         let allowed = self.allowed(change, wanted.is_all, privileges, &grantor, holds_any, &name);
         let allowed = allowed.ok_or_else(|| denied(word, &name))?;
         let acl = change.applied(&acl, POSTGRES_ROLE, grantor.role, allowed)?;
 
-        // Each database has lists of its own for the functions and types of the system.
-        let old = self.lock(self.shared.database).await?;
+        // Each database has lists of its own.
         let mut new = old.clone();
         if let Descriptor::Database(database) = &mut new {
             let list = &mut Arc::make_mut(database).built_in;
@@ -136,7 +140,7 @@ impl Ddl<'_> {
     fn holds_any(&mut self, object: &Descriptor, acl: &[AclItem], kind: AclKind) -> bool {
         let view = self.view();
         let has = |role: Oid| view.current().has(role);
-        view.held(view.current(), object, kind.all()) != 0
+        view.held(view.current(), object, kind.grantable()) != 0
             || acl::options(acl, object.header().owner, &has, kind.all()) != 0
     }
 
@@ -182,21 +186,32 @@ impl Ddl<'_> {
         wanted: &PrivilegeSet,
         change: &Change,
     ) -> SqlResult<()> {
-        let unchangeable =
-            || SqlError::not_supported("privileges of built-in objects cannot be changed");
         let oid = match target {
             Target::Object(oid) => oid,
             Target::BuiltIn(class, oid) => {
                 return self.grant_on_built_in((class, oid), wanted, change).await;
             }
             // All roles have these privileges already.
-            Target::Free => return if change.is_grant { Ok(()) } else { Err(unchangeable()) },
+            Target::Free if change.is_grant => return Ok(()),
+            Target::Free => {
+                return Err(SqlError::not_supported(
+                    "privileges of built-in objects cannot be changed",
+                ));
+            }
         };
 
-        if let Some(Descriptor::Table(table)) = self.view().catalog.object(oid)
+        let view = self.view();
+        if let Some(object @ Descriptor::Table(table)) = view.catalog.object(oid)
             && table.kind == TableKind::Virtual
         {
-            return Err(unchangeable());
+            if !wanted.columns.is_empty() {
+                return Err(SqlError::not_supported(
+                    "column privileges are not supported for system catalogs",
+                ));
+            }
+            plan::CatalogView::require_upgrade(&*view, "a privilege for a system catalog")?;
+            self.possible(object, AclKind::Table, wanted)?;
+            return self.grant_on_built_in((built_in::RELATIONS, oid), wanted, change).await;
         }
 
         let mut new = self.lock(oid).await?;
@@ -204,7 +219,7 @@ impl Ddl<'_> {
         let Some(kind) = acl_kind(&old) else {
             return Err(SqlError::internal(format!("a {} has no privileges", word(&old))));
         };
-        let whole = self.possible(&old, kind.all(), wanted)?;
+        let whole = self.possible(&old, kind, wanted)?;
 
         if whole != 0 {
             let acl = self.changed_acl(&old, (kind, whole), wanted.is_all, change)?;
@@ -235,14 +250,32 @@ impl Ddl<'_> {
         let name = object.name().to_owned();
         let allowed = self.allowed(change, is_all, whole, &grantor, holds_any, &name);
         let allowed = allowed.ok_or_else(|| denied(word(object), &name))?;
+        if !change.is_grant
+            && !change.grant_option
+            && !is_all
+            && whole & acl::right::MAINTAIN != 0
+            && change.grantees.contains(&owner)
+        {
+            self.warn(
+                sqlstate::WARNING_PRIVILEGE_NOT_REVOKED,
+                format!("the owner of \"{name}\" can always maintain it"),
+            );
+        }
         change.applied(&acl, owner, grantor.role, allowed)
     }
 
-    /// The privileges for the object as a whole, as far as it has them. `all`: those that its kind has.
-    fn possible(&self, object: &Descriptor, all: u32, wanted: &PrivilegeSet) -> SqlResult<u32> {
+    /// The privileges for the object as a whole, as far as it has them.
+    fn possible(
+        &self,
+        object: &Descriptor,
+        kind: AclKind,
+        wanted: &PrivilegeSet,
+    ) -> SqlResult<u32> {
         if wanted.is_all {
-            return Ok(all);
+            return Ok(wanted.for_whole(kind));
         }
+
+        let all = kind.grantable();
         let beyond = wanted.whole & !all;
         if beyond == 0 {
             return Ok(wanted.whole);

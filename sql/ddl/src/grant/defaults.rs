@@ -27,10 +27,22 @@ impl Ddl<'_> {
             return Err(invalid("cannot use IN SCHEMA clause when using GRANT/REVOKE ON SCHEMAS"));
         }
 
-        let wanted = wanted::of(&grant.privileges, &grant.on)?;
+        if kind == GrantKind::LargeObject {
+            plan::CatalogView::require_upgrade(
+                &*self.view,
+                "a default privilege for large objects",
+            )?;
+            if !schemas.is_empty() {
+                return Err(invalid(
+                    "cannot use IN SCHEMA clause when using GRANT/REVOKE ON LARGE OBJECTS",
+                ));
+            }
+        }
+
+        let wanted = wanted::of(grant, &self.view)?;
         let acl_kind = meant(kind);
         let privileges = wanted.for_whole(acl_kind);
-        let change = Change::of(grant, grantees.to_vec());
+        let change = Change::of(grant, grantees.to_vec(), self.view.version);
 
         // Without FOR ROLE the list is for objects of the current role.
         let owners = match owners {
@@ -41,7 +53,15 @@ impl Ddl<'_> {
         let places = self.places_meant(schemas)?;
 
         for owner in owners {
-            self.view().need_membership(owner.oid)?;
+            let view = self.view();
+            if !view.current().has(owner.oid) {
+                if view.version.is_18() {
+                    return Err(sql::access::refused(
+                        "permission denied to change default privileges",
+                    ));
+                }
+                view.need_membership(owner.oid)?;
+            }
             for schema in &places {
                 self.change_default_acl(&owner, *schema, (acl_kind, privileges), &change).await?;
             }
@@ -176,8 +196,14 @@ fn key_of(known: &DefaultAcl) -> (Oid, Oid, u8) {
 
 /// True for a list that says what holds anyway. PostgreSQL keeps none of these.
 pub(crate) fn is_usual(owner: Oid, known: &DefaultAcl) -> bool {
-    let kinds =
-        [AclKind::Table, AclKind::Sequence, AclKind::Function, AclKind::Type, AclKind::Schema];
+    let kinds = [
+        AclKind::Table,
+        AclKind::Sequence,
+        AclKind::Function,
+        AclKind::Type,
+        AclKind::Schema,
+        AclKind::LargeObject,
+    ];
     let kind = kinds.into_iter().find(|kind| letter(*kind) == known.kind);
 
     // A schema's list comes on top of the others, so it begins empty.
@@ -197,6 +223,7 @@ fn meant(kind: GrantKind) -> AclKind {
         GrantKind::Function | GrantKind::Procedure | GrantKind::Routine => AclKind::Function,
         GrantKind::Type => AclKind::Type,
         GrantKind::Schema => AclKind::Schema,
+        GrantKind::LargeObject => AclKind::LargeObject,
         _ => AclKind::Table,
     }
 }
@@ -209,10 +236,7 @@ fn letter(kind: AclKind) -> u8 {
         AclKind::Function => b'f',
         AclKind::Type => b'T',
         AclKind::Schema => b'n',
-        AclKind::Column
-        | AclKind::Database
-        | AclKind::Language
-        | AclKind::Tablespace
-        | AclKind::LargeObject => 0,
+        AclKind::Column | AclKind::Database | AclKind::Language | AclKind::Tablespace => 0,
+        AclKind::LargeObject => b'L',
     }
 }

@@ -10,6 +10,7 @@ mod large_object;
 mod target;
 mod wanted;
 
+pub(crate) use change::dependent_privileges;
 pub(crate) use defaults::is_usual;
 
 use super::Ddl;
@@ -36,8 +37,8 @@ impl Ddl<'_> {
         }
 
         let targets = self.grant_targets(&grant.on)?;
-        let wanted = wanted::of(&grant.privileges, &grant.on)?;
-        let change = Change::of(grant, grantees);
+        let wanted = wanted::of(grant, &self.view)?;
+        let change = Change::of(grant, grantees, self.view.version);
 
         // Large objects are not in the catalog, so `targets` has none of them.
         if let GrantTarget::LargeObjects(oids) = &grant.on {

@@ -1,9 +1,11 @@
 //! The privileges that a statement names.
 
 use super::invalid;
-use catalog::acl::{AclKind, right_named};
-use grammar::utility::grant::{GrantKind, GrantTarget, Privileges};
+use catalog::acl::{AclKind, right, right_named};
+use grammar::utility::grant::{Grant, GrantKind, GrantTarget, Privileges};
+use plan::CatalogView;
 use sql::common::names::fold;
+use sql::resolve::statement_context::StatementContext;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Privileges for an object as a whole, and for some of its columns.
@@ -11,6 +13,8 @@ use types::{SqlError, SqlResult, sqlstate};
 pub(super) struct PrivilegeSet {
     /// ALL: as many as there are for the object.
     pub(super) is_all: bool,
+    /// ALL includes MAINTAIN. It does not in a GRANT under version 15, which gives no more than it always has.
+    has_newer: bool,
     pub(super) whole: u32,
     pub(super) columns: Vec<(String, u32)>,
 }
@@ -18,15 +22,22 @@ pub(super) struct PrivilegeSet {
 impl PrivilegeSet {
     /// The privileges for an object of this kind as a whole.
     pub(super) fn for_whole(&self, kind: AclKind) -> u32 {
-        if self.is_all { kind.all() } else { self.whole }
+        match (self.is_all, self.has_newer) {
+            (true, true) => kind.grantable(),
+            (true, false) => kind.all(),
+            (false, _) => self.whole,
+        }
     }
 }
 
 /// What a statement asks for, if objects of the kind have it.
-pub(super) fn of(privileges: &Privileges, on: &GrantTarget) -> SqlResult<PrivilegeSet> {
-    let kind = kind_of(on);
-    let mut wanted = PrivilegeSet::default();
-    let named = match privileges {
+pub(super) fn of(grant: &Grant, view: &StatementContext) -> SqlResult<PrivilegeSet> {
+    let kind = kind_of(&grant.on);
+    let mut wanted = PrivilegeSet {
+        has_newer: view.version.is_18() || !grant.is_grant,
+        ..PrivilegeSet::default()
+    };
+    let named = match &grant.privileges {
         Privileges::All(columns) => {
             // `ALL (a, b)` means all privileges for these columns, and none for the whole table.
             wanted.is_all = columns.is_empty();
@@ -42,6 +53,9 @@ pub(super) fn of(privileges: &Privileges, on: &GrantTarget) -> SqlResult<Privile
         let name = name.value.to_ascii_lowercase();
         let right = right_of(&name)?;
         let name = name.to_uppercase();
+        if right == right::MAINTAIN {
+            view.require_upgrade("the privilege MAINTAIN")?;
+        }
 
         // `SELECT` is for the whole table, `SELECT (a)` for a column.
         if columns.is_empty() {
@@ -85,7 +99,7 @@ fn right_of(name: &str) -> SqlResult<u32> {
 fn possible(kind: GrantKind) -> (&'static str, u32) {
     match kind {
         // It may turn out to be a sequence.
-        GrantKind::Table => ("relation", AclKind::Table.all() | AclKind::Sequence.all()),
+        GrantKind::Table => ("relation", AclKind::Table.grantable() | AclKind::Sequence.all()),
         GrantKind::Sequence => ("sequence", AclKind::Sequence.all()),
         GrantKind::Schema => ("schema", AclKind::Schema.all()),
         GrantKind::Database => ("database", AclKind::Database.all()),

@@ -2,10 +2,8 @@
 
 use super::super::Ddl;
 use super::create::check_once;
-use super::for_superusers;
 use catalog::Role;
 use grammar::utility::role::{RoleName, RoleOption};
-use sql::access::refused;
 use sql::auth::md5;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -17,7 +15,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         check_once(options)?;
         let role = self.alterable_role(name)?;
-        self.check_may_alter(&role, options)?;
+        self.check_may_alter_role(&role, options)?;
 
         let mut new = Role::clone(&role);
         for option in options {
@@ -32,34 +30,6 @@ impl Ddl<'_> {
             *role = Role { header, memberships, settings, default_acls, ..new };
         })
         .await
-    }
-
-    fn check_may_alter(&mut self, role: &Role, options: &[RoleOption]) -> SqlResult<()> {
-        let view = self.view();
-        if view.is_superuser {
-            return Ok(());
-        }
-
-        let names = |found: fn(&RoleOption) -> bool| options.iter().any(found);
-        if role.is_superuser || names(|option| matches!(option, RoleOption::Superuser(_))) {
-            let what = "alter superuser roles or change superuser attribute";
-            return Err(for_superusers(what));
-        }
-        if role.can_replicate || names(|option| matches!(option, RoleOption::Replication(_))) {
-            let what = "alter replication roles or change replication attribute";
-            return Err(for_superusers(what));
-        }
-
-        if names(|option| matches!(option, RoleOption::BypassRls(_))) {
-            return Err(for_superusers("change bypassrls attribute"));
-        }
-
-        // Every role may change its own password.
-        let is_own_password = role.oid == view.role && matches!(options, [RoleOption::Password(_)]);
-        match is_own_password || self.may_create_roles() {
-            true => Ok(()),
-            false => Err(refused("permission denied")),
-        }
     }
 
     pub(super) async fn rename_role(&mut self, name: &RoleName, to: &RoleName) -> SqlResult<()> {
@@ -77,10 +47,9 @@ impl Ddl<'_> {
         let to = self.new_role_name(to)?;
         self.check_role_is_new(&to)?;
 
-        self.check_may_change_role(&role, "rename superusers")?;
-        if !self.may_create_roles() {
-            return Err(refused("permission denied to rename role"));
-        }
+        self.check_not_superuser(&role, "rename")?;
+        self.check_manages(&role, "rename", "permission denied to rename role")?;
+
         // The hash is one of the name, too.
         let is_lost = role.password.as_deref().is_some_and(md5::is_stored);
         if is_lost {

@@ -1,17 +1,16 @@
 //! CREATE ROLE.
 
 use super::super::Ddl;
-use super::for_superusers;
+use super::members::RoleGrantor;
 use crate::messages::{conflicting_options, invalid_connection_limit};
 use catalog::{Descriptor, Header, NameKind, Role};
 use functions::FunctionEnv;
-use grammar::utility::role::{RoleName, RoleOption};
-use sql::access::refused;
+use grammar::utility::role::{MembershipOptions, RoleName, RoleOption};
 use sql::auth::{md5, scram};
 use sql::state::errors::name_taken;
 use std::mem::discriminant;
 use std::sync::Arc;
-use types::{Datum, SqlResult, SqlType, sqlstate};
+use types::{Datum, Severity, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn create_role(
@@ -22,7 +21,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let name = self.new_role_name(name)?;
         check_once(options)?;
-        self.check_may_create(options)?;
+        self.check_may_create_role(options)?;
         self.check_role_is_new(&name)?;
 
         let header = Header::new(0, 0, name);
@@ -36,6 +35,7 @@ impl Ddl<'_> {
         let role = Arc::new(role);
         self.create(Descriptor::Role(role.clone())).await?;
 
+        self.grant_to_creator(&role).await?;
         self.add_memberships(&role, options).await
     }
 
@@ -53,16 +53,22 @@ impl Ddl<'_> {
                 // IN ROLE makes the new role a member, ROLE and ADMIN make others members of it.
                 RoleOption::MemberOf(groups) => {
                     for group in self.roles_named(groups)? {
-                        self.add_members(&group, std::slice::from_ref(role), None, false).await?;
+                        self.add_members(
+                            &group,
+                            std::slice::from_ref(role),
+                            None,
+                            MembershipOptions::NONE,
+                        )
+                        .await?;
                     }
                 }
                 RoleOption::Members(members) => {
                     let members = self.roles_named(members)?;
-                    self.add_members(role, &members, None, false).await?;
+                    self.add_members(role, &members, None, MembershipOptions::NONE).await?;
                 }
                 RoleOption::Admins(members) => {
                     let members = self.roles_named(members)?;
-                    self.add_members(role, &members, None, true).await?;
+                    self.add_members(role, &members, None, MembershipOptions::ADMIN).await?;
                 }
                 _ => {}
             }
@@ -70,28 +76,34 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    fn check_may_create(&mut self, options: &[RoleOption]) -> SqlResult<()> {
-        if self.view().is_superuser {
+    /// Since PostgreSQL 16 a role administers those that it has created, and may take more by `createrole_self_grant`.
+    async fn grant_to_creator(&mut self, role: &Role) -> SqlResult<()> {
+        let creator = self.role_named(&RoleName::Current)?;
+        let wanted = self
+            .shared
+            .guc
+            .lock()
+            .get("createrole_self_grant")
+            .and_then(sql::state::guc::split_names)
+            .unwrap_or_default();
+        let is_newer =
+            self.view.version.is_18() || creator.is_createrole_limited || !wanted.is_empty();
+        if creator.is_superuser || !is_newer {
             return Ok(());
         }
 
-        // `CREATE ROLE r NOSUPERUSER` asks for nothing special, so only options that are on count.
-        let wanted = |option| options.contains(&option);
-
-        if wanted(RoleOption::Superuser(true)) {
-            return Err(for_superusers("create superusers"));
-        }
-        if wanted(RoleOption::Replication(true)) {
-            return Err(for_superusers("create replication users"));
-        }
-        if wanted(RoleOption::BypassRls(true)) {
-            return Err(for_superusers("create bypassrls users"));
+        plan::CatalogView::require_upgrade(&*self.view, "createrole_self_grant")?;
+        let admin = MembershipOptions { admin: Some(true), inherit: Some(false), set: Some(false) };
+        self.store_membership(role, &creator, RoleGrantor::Tracked(catalog::POSTGRES_ROLE), admin)
+            .await?;
+        if wanted.is_empty() {
+            return Ok(());
         }
 
-        match self.may_create_roles() {
-            true => Ok(()),
-            false => Err(refused("permission denied to create role")),
-        }
+        let [inherit, set] =
+            ["inherit", "set"].map(|option| Some(wanted.iter().any(|own| own == option)));
+        let options = MembershipOptions { admin: None, inherit, set };
+        self.store_membership(role, &creator, RoleGrantor::Tracked(creator.oid), options).await
     }
 
     /// Sets what an option says of the role itself.
@@ -99,7 +111,11 @@ impl Ddl<'_> {
         match option {
             RoleOption::Superuser(on) => role.is_superuser = *on,
             RoleOption::CreateDb(on) => role.can_create_db = *on,
-            RoleOption::CreateRole(on) => role.can_create_role = *on,
+            RoleOption::CreateRole(on) => {
+                role.can_create_role = *on;
+                role.is_createrole_limited =
+                    *on && (role.is_createrole_limited || self.gives_limited_createrole()?);
+            }
             RoleOption::Inherit(on) => role.inherits = *on,
             RoleOption::Login(on) => role.can_login = *on,
             RoleOption::Replication(on) => role.can_replicate = *on,
@@ -108,7 +124,10 @@ impl Ddl<'_> {
                 role.connection_limit = connection_limit(*limit)?;
             }
             RoleOption::Password(password) => {
-                role.password = self.stored_password(password, &role.name)
+                role.password = self.stored_password(password, &role.name);
+                if role.password.as_deref().is_some_and(md5::is_stored) {
+                    self.warn_of_md5();
+                }
             }
             RoleOption::ValidUntil(until) => role.valid_until = self.end_of_validity(until)?,
             // Memberships are added once the role exists. PostgreSQL ignores SYSID.
@@ -151,7 +170,21 @@ impl Ddl<'_> {
         // 16 bytes, as in PostgreSQL. They must not follow from `setseed`.
         let view = self.view();
         let salt: Vec<u8> = (0..2).flat_map(|_| view.secret_u64().to_le_bytes()).collect();
-        Some(scram::verifier(password, &salt))
+        let iterations =
+            self.shared.guc.lock().get("scram_iterations").and_then(|text| text.parse().ok());
+        Some(scram::verifier_with(password, &salt, iterations.unwrap_or(scram::ITERATIONS)))
+    }
+
+    fn warn_of_md5(&mut self) {
+        if !self.view.version.is_18()
+            || self.shared.guc.lock().get("md5_password_warnings") != Some("on")
+        {
+            return;
+        }
+        let warning = SqlError::new(sqlstate::WARNING_DEPRECATED_FEATURE, "setting an MD5-encrypted password")
+            .with_detail("MD5 password support is deprecated and will be removed in a future release of PostgreSQL.")
+            .with_hint("Refer to the PostgreSQL documentation for details about migrating to another password type.");
+        self.tell(Severity::Warning, warning);
     }
 }
 

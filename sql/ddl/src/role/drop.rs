@@ -6,7 +6,6 @@ use super::needs::needs_of;
 use crate::messages::required_by_system;
 use catalog::Role;
 use grammar::utility::role::RoleName;
-use sql::access::refused;
 use sql::common::names::fold;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -17,14 +16,13 @@ impl Ddl<'_> {
         names: &[RoleName],
         if_exists: bool,
     ) -> SqlResult<()> {
-        if !self.may_create_roles() {
-            return Err(refused("permission denied to drop role"));
-        }
+        self.check_may_drop_roles()?;
 
         let dropped = self.roles_to_drop(names, if_exists)?;
 
         // A membership between two dropped roles keeps neither of them.
         for role in &dropped {
+            self.change_role(role, |role| role.memberships.clear()).await?;
             let members: Vec<Arc<Role>> =
                 self.view().catalog.members_of(role.oid).cloned().collect();
             for member in members {
@@ -73,7 +71,8 @@ impl Ddl<'_> {
         if role.oid == identity.session {
             return in_use("session user cannot be dropped");
         }
-        self.check_may_change_role(role, "drop superusers")?;
+        self.check_not_superuser(role, "drop")?;
+        self.check_manages(role, "drop", "permission denied to drop role")?;
 
         match role.name.starts_with("pg_") || role.oid == catalog::POSTGRES_ROLE {
             true => Err(required_by_system(&format!("role {}", role.name))),

@@ -1,6 +1,7 @@
 //! Roles: CREATE, ALTER and DROP ROLE, memberships, and who owns what.
 
 mod alter;
+mod authority;
 mod create;
 mod drop;
 mod find;
@@ -12,8 +13,7 @@ mod settings;
 
 use super::Ddl;
 use catalog::{Descriptor, Role};
-use grammar::utility::role::{RoleCommand, RoleName};
-use sql::access::refused;
+use grammar::utility::role::{MembershipOptions, RoleCommand, RoleName};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -31,27 +31,38 @@ impl Ddl<'_> {
                 let group = self.role_named(name)?;
                 let members = self.roles_named(members)?;
                 match is_drop {
-                    true => self.remove_members(&group, &members, false).await,
-                    false => self.add_members(&group, &members, None, false).await,
+                    true => {
+                        self.remove_members(
+                            &group,
+                            &members,
+                            (None, false),
+                            MembershipOptions::NONE,
+                        )
+                        .await
+                    }
+                    false => {
+                        self.add_members(&group, &members, None, MembershipOptions::NONE).await
+                    }
                 }
             }
             RoleCommand::Configure { name, database, change } => {
                 self.configure_role(name.as_ref(), database.as_ref(), change).await
             }
             RoleCommand::Drop { names, if_exists } => self.drop_roles(names, *if_exists).await,
-            RoleCommand::Grant { roles, to, is_admin, by } => {
+            RoleCommand::Grant { roles, to, options, by } => {
                 let members = self.roles_named(to)?;
                 let grantor = by.as_ref().map(|by| self.role_named(by)).transpose()?;
                 for role in self.roles_named(roles)? {
-                    self.add_members(&role, &members, grantor.as_deref(), *is_admin).await?;
+                    self.add_members(&role, &members, grantor.as_deref(), *options).await?;
                 }
                 Ok(())
             }
-            // ADMIN OPTION FOR leaves the members, but they cannot add others any more.
-            RoleCommand::Revoke { roles, from, only_admin, .. } => {
+            RoleCommand::Revoke { roles, from, options, by, cascade } => {
                 let members = self.roles_named(from)?;
+                let grantor = by.as_ref().map(|by| self.role_named(by)).transpose()?;
                 for role in self.roles_named(roles)? {
-                    self.remove_members(&role, &members, *only_admin).await?;
+                    self.remove_members(&role, &members, (grantor.as_deref(), *cascade), *options)
+                        .await?;
                 }
                 Ok(())
             }
@@ -79,25 +90,11 @@ impl Ddl<'_> {
         self.replace(&old, Descriptor::Role(Arc::new(new))).await
     }
 
-    /// True when the session's role may make and change others.
-    pub(super) fn may_create_roles(&mut self) -> bool {
-        let view = self.view();
-        view.catalog.role(view.role).is_some_and(|role| role.is_superuser || role.can_create_role)
-    }
-
     /// An existing role that ALTER ROLE can change.
     fn alterable_role(&mut self, name: &RoleName) -> SqlResult<Arc<Role>> {
         let role = self.role_named(name)?;
         Self::check_not_predefined(&role)?;
         Ok(role)
-    }
-
-    /// Only a superuser can change a superuser. `what`: the change, as the error names it.
-    fn check_may_change_role(&mut self, role: &Role, what: &str) -> SqlResult<()> {
-        match role.is_superuser && !self.view().is_superuser {
-            true => Err(for_superusers(what)),
-            false => Ok(()),
-        }
     }
 
     /// PostgreSQL's own roles stay as they are.
@@ -112,9 +109,4 @@ impl Ddl<'_> {
 /// `role name "pg_x" is reserved`.
 fn reserved(name: &str) -> SqlError {
     SqlError::new(sqlstate::RESERVED_NAME, format!("role name \"{name}\" is reserved"))
-}
-
-/// `must be superuser to …`.
-fn for_superusers(what: &str) -> SqlError {
-    refused(format!("must be superuser to {what}"))
 }

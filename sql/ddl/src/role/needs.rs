@@ -1,6 +1,7 @@
 //! Why a role cannot be dropped: what it owns and what it may use.
 
 use catalog::{AclItem, DefaultAcl, Descriptor, Oid, Role};
+use sql::access::built_in::RELATIONS;
 use sql::depend::{Address, Graph, POLICY, describe};
 use sql::resolve::statement_context::StatementContext;
 use std::collections::BTreeMap;
@@ -32,8 +33,24 @@ pub(super) fn needs_of(view: &StatementContext, role: Oid) -> Vec<String> {
         }
     }
 
+    // Privileges for the system's relations are kept with the databases.
+    for database in view.catalog.databases() {
+        for own in
+            database.built_in.iter().filter(|own| own.class == RELATIONS && names(&own.acl, role))
+        {
+            if database.oid == view.shared.database {
+                let name =
+                    describe(view, &graph, Address::new(own.class, own.oid)).unwrap_or_default();
+                lines.push(((own.oid, 0), format!("privileges for {name}")));
+            } else {
+                *elsewhere.entry(database.oid).or_default() += 1;
+            }
+        }
+    }
+
     // Default privileges are kept with the roles.
     lines.extend(view.catalog.roles().flat_map(|other| of_defaults(view, other, role)));
+    lines.extend(view.catalog.roles().flat_map(|member| of_grants(view, member, role)));
     lines.sort();
 
     let mut out: Vec<String> = lines.into_iter().map(|(_, line)| line).collect();
@@ -96,6 +113,18 @@ pub(super) fn database_of(view: &StatementContext, object: &Descriptor) -> Optio
     }
 }
 
+/// The memberships of a member that depend on a grantor.
+fn of_grants(view: &StatementContext, member: &Role, grantor: Oid) -> Vec<Line> {
+    let line = |grant: &catalog::Membership| {
+        let role = view.role_name(grant.role);
+        (
+            (grant.oid, 0),
+            format!("privileges for membership of role {} in role {role}", member.name),
+        )
+    };
+    member.memberships.iter().filter(|grant| grant.tracked_grantor() == grantor).map(line).collect()
+}
+
 /// What a role has to do with the default privileges of another one.
 fn of_defaults(view: &StatementContext, other: &Role, role: Oid) -> Vec<Line> {
     let line = |default: &DefaultAcl| {
@@ -118,6 +147,7 @@ fn described(view: &StatementContext, role: &Role, default: &DefaultAcl) -> Stri
         b'S' => "sequences",
         b'f' => "functions",
         b'T' => "types",
+        b'L' => "large objects",
         _ => "schemas",
     };
     let mut out = format!("default privileges on new {kind} belonging to role {}", role.name);

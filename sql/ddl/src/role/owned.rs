@@ -36,6 +36,8 @@ impl Ddl<'_> {
         self.check_acts_for(&roles, "drop")?;
         for role in &roles {
             self.take_privileges(role.oid).await?;
+            self.revoke_grants_by(role.oid).await?;
+            self.take_built_in_privileges(role.oid).await?;
         }
 
         // DROP OWNED leaves databases alone.
@@ -89,6 +91,25 @@ impl Ddl<'_> {
         }
 
         self.take_defaults(role).await
+    }
+
+    /// Those for objects of the system, which lie with the database.
+    async fn take_built_in_privileges(&mut self, role: Oid) -> SqlResult<()> {
+        let database = self.view().catalog.database(self.shared.database).cloned();
+        if role == catalog::POSTGRES_ROLE
+            || database.is_none_or(|database| database.built_in.is_empty())
+        {
+            return Ok(());
+        }
+
+        let old = self.lock(self.shared.database).await?;
+        let mut new = old.clone();
+        if let Descriptor::Database(database) = &mut new {
+            for own in &mut Arc::make_mut(database).built_in {
+                own.acl = without(&own.acl, catalog::POSTGRES_ROLE, role);
+            }
+        }
+        if new == old { Ok(()) } else { self.replace(&old, new).await }
     }
 
     /// Defaults for what the role would make, and for what others will.

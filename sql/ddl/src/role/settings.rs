@@ -1,14 +1,12 @@
 //! ALTER ROLE … SET: parameters that sessions of a role begin with.
 
 use super::super::Ddl;
-use super::for_superusers;
 use crate::preset::kept_name;
 use catalog::{Oid, Role, RoleSetting};
 use grammar::ast::Ident;
 use grammar::utility::PresetOf;
 use grammar::utility::function::FunctionOption;
 use grammar::utility::role::RoleName;
-use sql::access::refused;
 use sql::common::names::{fold, parts};
 use sql::state::guc;
 use sql::state::identity::check_may_set;
@@ -24,7 +22,12 @@ impl Ddl<'_> {
         // `ALTER ROLE ALL SET …` names no role.
         let Some(name) = name else {
             if !self.view().is_superuser {
-                return Err(for_superusers("alter settings globally"));
+                let detail = "Only roles with the SUPERUSER attribute may alter settings globally.";
+                return Err(self.role_refusal(
+                    "must be superuser to alter settings globally",
+                    "alter setting",
+                    detail.to_owned(),
+                ));
             }
             let of = PresetOf { is_system: false, database: database.cloned() };
             return self.change_preset(&of, change).await;
@@ -68,10 +71,10 @@ impl Ddl<'_> {
     }
 
     fn check_may_configure(&mut self, role: &Role) -> SqlResult<()> {
-        self.check_may_change_role(role, "alter superusers")?;
-        match role.oid == self.view().role || self.may_create_roles() {
+        self.check_not_superuser(role, "alter")?;
+        match role.oid == self.view().role {
             true => Ok(()),
-            false => Err(refused("permission denied")),
+            false => self.check_manages(role, "alter", "permission denied"),
         }
     }
 

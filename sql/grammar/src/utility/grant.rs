@@ -4,7 +4,7 @@ use super::Utility;
 use super::domain::cascade;
 use super::function::RoutineKind;
 use super::grant_target::{MANY, rest, target};
-use super::role::{RoleCommand, RoleName, role_name};
+use super::role::{MembershipOptions, RoleCommand, RoleName, role_name};
 use crate::ast::Ident;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -62,15 +62,22 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     let grant_option = !is_grant && parser.take("grant option for");
     let privileges = privileges(parser)?;
     parser.need("on")?;
-    let kind = parser.need_one(MANY)?;
+    let kind = if parser.take("large objects") {
+        GrantKind::LargeObject
+    } else {
+        parser.need_one(MANY)?
+    };
     let on = GrantTarget::Future { kind, owners, schemas };
     rest(parser, is_grant, grant_option, privileges, on).map(|grant| Some(Utility::Grant(grant)))
 }
 
 fn grant(parser: &mut Parser<'_>, is_grant: bool) -> Parsed<Utility> {
     // Only a membership has an ADMIN OPTION: `REVOKE ADMIN OPTION FOR a FROM b`.
-    if !is_grant && parser.take("admin option for") {
-        return members(parser, false, true, Vec::new());
+    if !is_grant && !parser.is_ahead(0, "grant") && parser.is_ahead(1, "option") {
+        let mut options = MembershipOptions::NONE;
+        *membership_option(parser, &mut options)? = Some(false);
+        parser.need("option for")?;
+        return members(parser, false, options, Vec::new());
     }
     let grant_option = !is_grant && parser.take("grant option for");
     let privileges = privileges(parser)?;
@@ -83,7 +90,12 @@ fn grant(parser: &mut Parser<'_>, is_grant: bool) -> Parsed<Utility> {
         if grant_option || names.iter().any(|(_, columns)| !columns.is_empty()) {
             return parser.unexpected();
         }
-        return members(parser, is_grant, false, names.into_iter().map(|(name, _)| name).collect());
+        return members(
+            parser,
+            is_grant,
+            MembershipOptions::NONE,
+            names.into_iter().map(|(name, _)| name).collect(),
+        );
     }
     let on = target(parser)?;
     rest(parser, is_grant, grant_option, privileges, on).map(Utility::Grant)
@@ -93,7 +105,7 @@ fn grant(parser: &mut Parser<'_>, is_grant: bool) -> Parsed<Utility> {
 fn members(
     parser: &mut Parser<'_>,
     is_grant: bool,
-    only_admin: bool,
+    mut options: MembershipOptions,
     names: Vec<Ident>,
 ) -> Parsed<Utility> {
     let mut roles: Vec<RoleName> = names.into_iter().map(RoleName::Named).collect();
@@ -104,15 +116,37 @@ fn members(
 
     parser.need(if is_grant { "to" } else { "from" })?;
     let others = parser.list(role_name)?;
-    let is_admin = is_grant && parser.take("with admin option");
+    if is_grant && parser.take("with") {
+        parser.list(|parser| {
+            let option = membership_option(parser, &mut options)?;
+            *option =
+                Some(parser.need_one(&[("option", true), ("true", true), ("false", false)])?);
+            Ok(())
+        })?;
+    }
+
     let by = granted_by(parser)?;
     Ok(Utility::Role(match is_grant {
-        true => RoleCommand::Grant { roles, to: others, is_admin, by },
+        true => RoleCommand::Grant { roles, to: others, options, by },
         false => {
             let cascade = cascade(parser);
-            RoleCommand::Revoke { roles, from: others, only_admin, by, cascade }
+            RoleCommand::Revoke { roles, from: others, options, by, cascade }
         }
     }))
+}
+
+/// Reads the name of an option, and answers the place for its value.
+fn membership_option<'o>(
+    parser: &mut Parser<'_>,
+    options: &'o mut MembershipOptions,
+) -> Parsed<&'o mut Option<bool>> {
+    let at = parser.index();
+    match parser.label()?.folded().as_str() {
+        "admin" => Ok(&mut options.admin),
+        "inherit" => Ok(&mut options.inherit),
+        "set" => Ok(&mut options.set),
+        other => parser.refuse(at, &format!("unrecognized role option \"{other}\"")),
+    }
 }
 
 fn privileges(parser: &mut Parser<'_>) -> Parsed<Privileges> {

@@ -12,6 +12,7 @@ impl Utility {
             Utility::Vacuum { .. } => "ANALYZE",
             Utility::AlterSequence { .. } | Utility::RenameSequence { .. } => "ALTER SEQUENCE",
             Utility::CreateDatabase { .. } => "CREATE DATABASE",
+            Utility::UpdateDatabase { .. } => "UPDATE",
             Utility::RenameDatabase { .. } | Utility::AlterDatabase { .. } => "ALTER DATABASE",
             Utility::DropDatabase { .. } => "DROP DATABASE",
             Utility::Refresh { .. } => "REFRESH MATERIALIZED VIEW",

@@ -1,12 +1,13 @@
-//! Privileges for what is built in: functions, types and languages. Every role may use them, but for some
-//! functions that read files of the server, show its state, or change it. GRANT and REVOKE change that for a
+//! Privileges for what is built in: relations, functions, types and languages. Every role may use them, but for some
+//! that hold secrets, read files of the server, show its state, or change it. GRANT and REVOKE change that for a
 //! database.
 
 use super::{EffectiveRole, denied};
 use crate::resolve::statement_context::StatementContext;
 use catalog::acl::{AclKind, EVERYBODY, right};
-use catalog::{AclItem, Oid, POSTGRES_ROLE};
+use catalog::{AclItem, Descriptor, Oid, POSTGRES_ROLE, TableKind};
 use functions::postgres::proc_by_oid;
+use std::borrow::Cow;
 use types::SqlResult;
 
 /// The role of those who watch a server.
@@ -80,6 +81,7 @@ const RESTRICTED: &[(Oid, Option<Oid>)] = &[
 
 /// Kinds of objects of the system that have privileges, by the OID of the relation that lists them.
 pub const FUNCTIONS: Oid = 1255;
+pub const RELATIONS: Oid = 1259;
 pub const TYPES: Oid = 1247;
 pub const LANGUAGES: Oid = 2612;
 
@@ -100,7 +102,7 @@ fn language_name(oid: Oid) -> Option<&'static str> {
 }
 
 /// What it is called in messages.
-pub fn described(class: Oid, oid: Oid) -> (&'static str, String) {
+fn described(class: Oid, oid: Oid) -> (&'static str, String) {
     match class {
         FUNCTIONS => ("function", proc_by_oid(oid).map_or(String::new(), |p| p.name.to_owned())),
         TYPES => ("type", types::sql_name(oid)),
@@ -113,6 +115,7 @@ pub fn kind(class: Oid) -> AclKind {
     match class {
         FUNCTIONS => AclKind::Function,
         TYPES => AclKind::Type,
+        RELATIONS => AclKind::Table,
         _ => AclKind::Language,
     }
 }
@@ -145,18 +148,42 @@ fn is_restricted(function: Oid) -> bool {
 impl StatementContext {
     /// Who may do what with an object of the system.
     pub fn built_in_acl(&self, class: Oid, oid: Oid) -> Vec<AclItem> {
-        let database = self.catalog.database(self.shared.database);
-        let changed = database.into_iter().flat_map(|database| &database.built_in);
-        let mut changed = changed.filter(|known| (known.class, known.oid) == (class, oid));
-        changed.next().map_or_else(|| first_acl(class, oid), |known| known.acl.clone())
+        match self.catalog.object(oid).filter(|_| class == RELATIONS) {
+            Some(relation) => self.acl_of(relation).into_owned(),
+            None => self.changed_acl(class, oid).cloned().unwrap_or_else(|| first_acl(class, oid)),
+        }
+    }
+
+    /// The list of an object of the system, if GRANT or REVOKE has changed it in this database.
+    pub fn changed_acl(&self, class: Oid, oid: Oid) -> Option<&Vec<AclItem>> {
+        let mut changed = self.catalog.database(self.shared.database)?.built_in.iter();
+        changed.find(|known| (known.class, known.oid) == (class, oid)).map(|known| &known.acl)
+    }
+
+    /// The list of any object in this database.
+    pub fn acl_of<'a>(&'a self, object: &'a Descriptor) -> Cow<'a, [AclItem]> {
+        let is_system =
+            matches!(object, Descriptor::Table(table) if table.kind == TableKind::Virtual);
+        match is_system.then(|| self.changed_acl(RELATIONS, object.oid())).flatten() {
+            Some(changed) => Cow::Borrowed(changed),
+            None => super::acl_of(object),
+        }
+    }
+
+    /// Its kind and name, for messages.
+    pub fn described_built_in(&self, class: Oid, oid: Oid) -> (&'static str, String) {
+        let relation = self.catalog.object(oid).filter(|_| class == RELATIONS);
+        relation
+            .map_or_else(|| described(class, oid), |own| (super::word(own), own.name().to_owned()))
     }
 
     /// May a role use an object of the system?
     pub fn may_use_built_in(&self, acting: &EffectiveRole, class: Oid, oid: Oid) -> bool {
         // Each call of a function asks this, and mostly nothing was said about any.
         let database = self.catalog.database(self.shared.database);
-        let is_usual = database.is_none_or(|database| database.built_in.is_empty());
-        if is_usual && (class != FUNCTIONS || !is_restricted(oid)) {
+        let is_usual =
+            database.is_none_or(|database| database.built_in.iter().all(|own| own.class != class));
+        if is_usual && class != RELATIONS && (class != FUNCTIONS || !is_restricted(oid)) {
             return true;
         }
         acting.is_superuser

@@ -4,12 +4,12 @@
 //! by name or by OID.
 
 use super::asked_object::{AskedObject, find};
-use super::{EffectiveRole, acl_of, built_in, columns};
+use super::{EffectiveRole, built_in, columns};
 use crate::common::missing::missing_object;
 use crate::resolve::statement_context::StatementContext;
 use catalog::acl::{self, AclKind, EVERYBODY, right, right_named};
 use catalog::large_objects::LargeObject;
-use catalog::{Descriptor, Oid};
+use catalog::{Descriptor, Oid, Through};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Answers a question about privileges; `None` when the function is none of these.
@@ -126,14 +126,14 @@ fn has(
 ) -> bool {
     match is_option {
         false => view.held(acting, object, right) != 0,
-        true => acting.may_grant(&acl_of(object), object, right),
+        true => acting.may_grant(&view.acl_of(object), object, right),
     }
 }
 
 /// `SELECT, UPDATE WITH GRANT OPTION`: any of them is enough.
 fn wanted(kind: &str, text: &str) -> SqlResult<Vec<(u32, bool)>> {
     let possible = match kind {
-        "table" => AclKind::Table.all(),
+        "table" => AclKind::Table.grantable(),
         "column" | "any_column" => AclKind::Column.all(),
         "sequence" => AclKind::Sequence.all(),
         "database" => AclKind::Database.all(),
@@ -178,7 +178,7 @@ fn role_of(view: &StatementContext, role: &Datum, may_be_public: bool) -> SqlRes
     found.ok_or_else(|| missing_object("role", name))
 }
 
-/// `pg_has_role([user,] role, 'USAGE' | 'MEMBER' [WITH ADMIN OPTION])`.
+/// `pg_has_role([user,] role, 'USAGE' | 'SET' | 'MEMBER' [WITH ADMIN OPTION])`.
 fn has_role(view: &StatementContext, args: &[Datum]) -> SqlResult<Datum> {
     // Without a user, the question is about the role of the session.
     let (user, args) = match args {
@@ -196,14 +196,14 @@ fn has_role(view: &StatementContext, args: &[Datum]) -> SqlResult<Datum> {
         // PostgreSQL accepts both words for the right to grant the role to others.
         let plain = name.strip_suffix(" WITH ADMIN OPTION");
         let plain = plain.or_else(|| name.strip_suffix(" WITH GRANT OPTION"));
-        // USAGE: the role has the privileges at once. MEMBER: it has them after SET ROLE at the
-        // latest.
+        // USAGE: the role has the privileges at once. SET: it has them after SET ROLE.
         holds |= match (plain.unwrap_or(&name), plain.is_some()) {
             ("USAGE" | "MEMBER" | "SET", true) => {
                 acting.is_superuser || view.catalog.is_admin_of(user, role)
             }
             ("USAGE", false) => acting.has(role),
-            ("MEMBER" | "SET", false) => acting.is_superuser || view.is_member(user, role),
+            ("SET", false) => acting.is_superuser || view.is_member(user, role, Through::SetRole),
+            ("MEMBER", false) => acting.is_superuser || view.is_member(user, role, Through::Any),
             _ => return Err(unrecognized(privileges)),
         };
     }

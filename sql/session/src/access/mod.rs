@@ -9,6 +9,7 @@ pub mod built_in;
 mod columns;
 pub(crate) mod history;
 mod inquire;
+mod maintenance;
 mod object;
 mod policy;
 mod statement;
@@ -23,11 +24,12 @@ pub use text::{Granted, acl_value, default_value, exploded};
 
 use crate::resolve::statement_context::StatementContext;
 use catalog::acl::{self, right};
+use catalog::builtin_roles::{PG_DATABASE_OWNER, PG_MAINTAIN};
 use catalog::{
     AclItem, CatalogSnapshot, Descriptor, Oid, PG_READ_ALL_DATA, PG_WRITE_ALL_DATA, Relation,
     Schema, TableKind, Through,
 };
-use types::{SqlError, SqlResult, sqlstate};
+use types::{PostgresVersion, SqlError, SqlResult, sqlstate};
 
 /// A role with all that counts for it in a database.
 #[derive(Clone, Debug)]
@@ -75,7 +77,24 @@ impl EffectiveRole {
 impl StatementContext {
     /// Any role, as it may act in the session's database.
     pub fn acting(&self, role: Oid) -> EffectiveRole {
-        EffectiveRole::of(&self.catalog, self.shared.database, role)
+        let mut acting = EffectiveRole::of(&self.catalog, self.shared.database, role);
+
+        // Since PostgreSQL 16 an owner with NOINHERIT needs no SET ROLE for this.
+        let owner = || self.catalog.database(self.shared.database).map(|database| database.owner);
+        if self.version.is_18() && !acting.has(PG_DATABASE_OWNER) && owner() == Some(role) {
+            acting.roles.push(PG_DATABASE_OWNER);
+        }
+        acting
+    }
+
+    /// The version that the database or the cluster is set to. Unlike that of the session, no client can choose it.
+    pub fn database_version(&self) -> PostgresVersion {
+        let settings =
+            self.catalog.db_role_settings(self.shared.database).flat_map(|own| &own.settings);
+        let set = settings.filter(|own| own.name == PostgresVersion::PARAMETER).last();
+        set.filter(|_| self.shared.engine.client().active_version() >= base::Version::INTEGRITY)
+            .and_then(|own| PostgresVersion::parse(&own.value))
+            .unwrap_or_default()
     }
 
     /// The role that the session acts as.
@@ -94,7 +113,14 @@ impl StatementContext {
             return wanted;
         }
 
-        let mut held = acting.held_in(&acl_of(object), wanted);
+        let (acl, owner) = (self.acl_of(object), object.header().owner);
+        let mut held = acting.held_in(&acl, wanted);
+        if wanted & right::MAINTAIN != 0
+            && (acting.has(PG_MAINTAIN)
+                || acting.has(owner) && acl.iter().any(|item| item.implies_maintain(owner)))
+        {
+            held |= right::MAINTAIN;
+        }
 
         // Members of these roles may read or write all tables, and use all schemas.
         let reads = acting.has(PG_READ_ALL_DATA);
@@ -116,7 +142,11 @@ impl StatementContext {
 
         // Only superusers write to the system's own tables.
         let is_system = matches!(object, Descriptor::Table(t) if t.kind == TableKind::Virtual);
-        if is_system { held & (right::SELECT | right::REFERENCES | right::TRIGGER) } else { held }
+        if is_system {
+            held & (right::SELECT | right::REFERENCES | right::TRIGGER | right::MAINTAIN)
+        } else {
+            held
+        }
     }
 
     fn is_own_temporary(&self, schema: &Schema) -> bool {
@@ -185,17 +215,18 @@ impl StatementContext {
         }
     }
 
-    /// The role has to be a member of another one, which is to own something.
+    /// The role has to be able to become another one, which is to own something.
     pub fn need_membership(&self, role: Oid) -> SqlResult<()> {
-        match self.is_superuser || self.is_member(self.role, role) {
-            true => Ok(()),
-            false => Err(refused(format!("must be member of role \"{}\"", self.role_name(role)))),
+        if self.is_superuser || self.is_member(self.role, role, Through::SetRole) {
+            return Ok(());
         }
+        let is_newer = self.version.is_18() || self.is_member(self.role, role, Through::Any);
+        let what = if is_newer { "able to SET ROLE" } else { "member of role" };
+        Err(refused(format!("must be {what} \"{}\"", self.role_name(role))))
     }
 
-    /// True when a user is a member of a role, also by way of roles that it does not inherit from.
-    fn is_member(&self, user: Oid, role: Oid) -> bool {
-        self.catalog.roles_of(user, self.shared.database, Through::Any).contains(&role)
+    fn is_member(&self, user: Oid, role: Oid, through: Through) -> bool {
+        self.catalog.roles_of(user, self.shared.database, through).contains(&role)
     }
 }
 

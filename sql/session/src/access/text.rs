@@ -13,6 +13,7 @@ pub fn acl_value(view: &StatementContext, acl: Option<&Vec<AclItem>>) -> Datum {
     // The privileges of all roles have no name in front: `=r/postgres`.
     let name = |role: Oid| if role == EVERYBODY { String::new() } else { view.role_name(role) };
     let item = |item: &AclItem| {
+        let item = if view.version.is_18() { item.with_implied(item.grantor) } else { *item };
         let item = aclitem::AclItem {
             grantee: name(item.grantee),
             grantor: name(item.grantor),
@@ -67,11 +68,13 @@ impl Granted {
     }
 }
 
-/// Every privilege in a list by itself.
+/// Every privilege in a list by itself, for `information_schema`, which has no MAINTAIN.
 pub fn exploded(acl: &[AclItem]) -> Vec<Granted> {
     let of_item = |item: &AclItem| {
         let item = *item;
-        let bits = (0..RIGHTS.len()).map(|bit| 1 << bit);
+        let bits = (0..RIGHTS.len())
+            .map(|bit| 1 << bit)
+            .filter(|bit| *bit != catalog::acl::right::MAINTAIN);
         bits.filter(move |bit| item.privileges & bit != 0).map(move |privilege| Granted {
             grantor: item.grantor,
             grantee: item.grantee,

@@ -199,7 +199,10 @@ fn unknown_verifier(user: &str, seed: &[u8]) -> Verifier {
 // What is stored of a password, and the computations over it.
 
 /// How often a password is hashed.
-const ITERATIONS: u32 = 4096;
+pub const ITERATIONS: u32 = 4096;
+
+/// The most that the server computes, since hashing cannot be interrupted.
+pub(crate) const ITERATIONS_MAX: u32 = 1_000_000;
 
 type Hash = [u8; 32];
 
@@ -214,10 +217,15 @@ struct Verifier {
 
 /// The text that is kept of a password.
 pub fn verifier(password: &str, salt: &[u8]) -> String {
-    let verifier = Verifier::new(password, salt, ITERATIONS);
+    verifier_with(password, salt, ITERATIONS)
+}
+
+/// The same with the count of `scram_iterations`.
+pub fn verifier_with(password: &str, salt: &[u8], iterations: u32) -> String {
+    let verifier = Verifier::new(password, salt, iterations);
     let encode = |bytes: &[u8]| STANDARD.encode(bytes);
     format!(
-        "{MECHANISM}${ITERATIONS}:{}${}:{}",
+        "{MECHANISM}${iterations}:{}${}:{}",
         encode(salt),
         encode(&verifier.stored_key),
         encode(&verifier.server_key)
@@ -232,6 +240,7 @@ pub fn is_verifier(text: &str) -> bool {
 /// True if a text was made of this password.
 pub fn is_verifier_of(text: &str, password: &str) -> bool {
     Verifier::parse(text)
+        .filter(|known| known.iterations <= ITERATIONS_MAX)
         .is_some_and(|known| known == Verifier::new(password, &known.salt, known.iterations))
 }
 

@@ -12,6 +12,8 @@ use types::Oid;
 pub struct ConnectParams {
     /// Role, already authenticated.
     pub user: String,
+    /// SYSTEM_USER: the method and the identity of its authentication, unless it was trusted.
+    pub system_user: Option<String>,
     /// Database; empty means the user's name.
     pub database: String,
     /// Other parameters (`application_name`, `client_encoding`, `options`, …), in order.

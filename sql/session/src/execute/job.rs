@@ -59,6 +59,8 @@ pub(crate) enum Job<'a> {
     },
     /// Read on, one batch.
     Part { reading: Option<Box<Reading>>, wanted: u64 },
+    /// Run the login triggers.
+    Login,
     /// Everything else that needs a transaction.
     Command { statement: &'a Statement, params: &'a [Datum] },
 }
@@ -124,6 +126,10 @@ pub(crate) async fn work(
 
             let rows = reading.next(transaction, *wanted).await?;
             Ok(JobResult::Batch { reading, rows })
+        }
+        Job::Login => {
+            Box::pin(crate::routine::events::fire_login(shared, transaction)).await?;
+            Ok(JobResult::Tag(CommandTag::Text(String::new())))
         }
         Job::Command { statement, params } => {
             let tag = Box::pin(command(shared, transaction, statement, params, sink)).await?;

@@ -9,9 +9,10 @@ use replication::publication::published_in;
 impl Transaction {
     /// True if a slot could not tell from the versions alone what the transaction has done.
     pub(crate) fn needs_log(&self, shared: &SessionState) -> bool {
-        let has_ddl = !self.changes.is_empty();
-        let is_needed = self.txn.needs_log(|| has_ddl || self.id.lock().is_some());
-        if is_needed || !has_ddl || !self.txn.can_log() {
+        // Only a log has the transaction's descriptors and its origin.
+        let has_context = !self.changes.is_empty() || shared.is_subscriber();
+        let is_needed = self.txn.needs_log(|| has_context || self.id.lock().is_some());
+        if is_needed || !has_context || !self.txn.can_log() {
             return is_needed;
         }
 
@@ -26,6 +27,6 @@ impl Transaction {
     /// After the last change, before COMMIT or PREPARE TRANSACTION.
     pub(crate) async fn write_log(&mut self, shared: &SessionState) -> KvResult<()> {
         let xid = self.id.lock().as_ref().map(|id| id.number);
-        self.txn.write_log(shared.database, xid).await
+        self.txn.write_log(shared.database, xid, shared.is_subscriber()).await
     }
 }

@@ -1,4 +1,4 @@
-//! Event triggers: functions that run for commands that change the catalog.
+//! Event triggers: functions that run for commands that change the catalog, or at a login.
 //!
 //! ```text
 //! ddl_command_start    the command    sql_drop, if something is gone    ddl_command_end
@@ -15,6 +15,21 @@ use catalog::{
 };
 use std::sync::Arc;
 use types::{Array, Datum, Record, RowType, SqlError, SqlResult, oid, sqlstate};
+
+/// The tag that login triggers see.
+const LOGIN: &str = "LOGIN";
+const REINDEX: &str = "REINDEX";
+
+/// True if [`fire_login`] has work.
+pub(crate) fn has_login_triggers(view: &StatementContext) -> bool {
+    triggers(view, LOGIN).iter().any(|trigger| trigger.event == DdlEvent::Login)
+}
+
+/// Runs the login triggers of the session's database.
+pub(crate) async fn fire_login(shared: &Arc<SessionState>, tx: &mut Transaction) -> SqlResult<()> {
+    let triggers = triggers(&make_view(shared, Some(tx)), LOGIN);
+    fire(shared, tx, &triggers, LOGIN, EventTriggerState::default(), DdlEvent::Login).await
+}
 
 /// A command that event triggers wait for.
 pub(crate) struct Watch {
@@ -34,7 +49,7 @@ pub(crate) async fn begin(
     }
     let before = make_view(shared, Some(tx));
     let triggers = triggers(&before, tag);
-    if triggers.is_empty() {
+    if triggers.iter().all(|trigger| trigger.event == DdlEvent::Login) {
         return Ok(None);
     }
     fire(shared, tx, &triggers, tag, EventTriggerState::default(), DdlEvent::CommandStart).await?;
@@ -56,7 +71,10 @@ impl Watch {
 
         // What the command has done is the difference between the catalogs before and after it.
         let after = make_view(shared, Some(tx));
-        let mut changed = tx.changes.changed_since(&before.catalog, &after.catalog);
+        let mut changed = match tag {
+            REINDEX => Vec::new(),
+            _ => tx.changes.changed_since(&before.catalog, &after.catalog),
+        };
         changed.extend(std::mem::take(&mut tx.changed_apart));
         let named = tx.named_drops.take().unwrap_or_default();
         let dropped = dropped(&before, &after, &changed, &named);
@@ -77,9 +95,18 @@ impl Watch {
 
 /// The event triggers of the database that run for a command, by name.
 fn triggers(view: &StatementContext, tag: &str) -> Vec<Arc<EventTrigger>> {
+    if view.shared.guc.lock().get("event_triggers") == Some("off") {
+        return Vec::new();
+    }
+
+    // A trigger for all commands that was written for PostgreSQL 15 does not expect REINDEX.
+    let must_name = tag == REINDEX && !view.version.is_18() && !view.database_version().is_18();
     let is_replica = view.is_replica();
-    let runs =
-        |trigger: &&Arc<EventTrigger>| trigger.firing.fires(is_replica) && is_for(trigger, tag);
+    let runs = |trigger: &&Arc<EventTrigger>| {
+        trigger.firing.fires(is_replica)
+            && is_for(trigger, tag)
+            && !(must_name && trigger.tags.is_empty())
+    };
     view.catalog.event_triggers(view.shared.database).filter(runs).cloned().collect()
 }
 
@@ -172,6 +199,13 @@ fn commands(
     // Privileges are told without the objects.
     if ["GRANT", "REVOKE", "ALTER DEFAULT PRIVILEGES"].contains(&tag) {
         return vec![privileges_row(tag)];
+    }
+
+    if tag == REINDEX {
+        return changed
+            .iter()
+            .filter_map(|index| row_of(after, Address::new(RELATION, *index), tag))
+            .collect();
     }
 
     // What a command drops is told apart.
@@ -433,6 +467,7 @@ const OTHERS: &[&str] = &[
     "GRANT",
     "IMPORT FOREIGN SCHEMA",
     "REFRESH MATERIALIZED VIEW",
+    REINDEX,
     "REVOKE",
     "SECURITY LABEL",
     "SELECT INTO",
@@ -470,7 +505,6 @@ const SILENT_OTHERS: &[&str] = &[
     "NOTIFY",
     "PREPARE",
     "REASSIGN OWNED",
-    "REINDEX",
     "RELEASE",
     "RESET",
     "REVOKE ROLE",

@@ -57,6 +57,10 @@ impl FunctionEnv for StatementContext {
         self.role_name(self.shared.guc.lock().derived().identity.session)
     }
 
+    fn system_user(&self) -> Option<String> {
+        self.shared.guc.lock().system_user().map(str::to_owned)
+    }
+
     fn current_database(&self) -> String {
         self.shared.database_name.clone()
     }

@@ -305,7 +305,14 @@ impl Objects<'_> {
         if self.checked(before)?.is_some() {
             return Err(duplicate(oid));
         }
-        let object = LargeObject { owner: self.view.role, ..LargeObject::default() };
+        let defaults =
+            self.view.catalog.role(self.view.role).map_or(&[][..], |role| &role.default_acls);
+        let mut acl = defaults
+            .iter()
+            .find(|own| (own.database, own.kind) == (at.database, b'L'))
+            .map(|own| own.acl.clone());
+        acl.iter_mut().for_each(|acl| acl.sort_unstable_by_key(|item| item.grantee));
+        let object = LargeObject { owner: self.view.role, acl, ..LargeObject::default() };
         store::save(&mut self.transaction.txn, at, &object);
         Ok(oid)
     }

@@ -121,6 +121,9 @@ pub(super) fn parameters(
         }
     }
     set_stored(&mut guc, catalog, role, database);
+    if let Some(identity) = &params.system_user {
+        guc.set_system_user(identity.clone());
+    }
 
     // The client may ask for what its role may SET.
     let asked = |guc: &mut Guc, name: &str, value: &str| -> SqlResult<()> {
@@ -162,7 +165,7 @@ fn act_as(
     // A role can be any that the login is a member of, but the session's user only the login
     // itself.
     let may_become = match parameter {
-        "role" => catalog.roles_of(login.oid, 0, Through::Any).contains(&role.oid),
+        "role" => catalog.roles_of(login.oid, 0, Through::SetRole).contains(&role.oid),
         _ => role.oid == login.oid,
     };
 

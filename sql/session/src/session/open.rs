@@ -3,8 +3,11 @@
 use super::login;
 use super::{Session, ViewKey};
 use crate::common::api::ConnectParams;
+use crate::common::sink::NoSink;
+use crate::execute::job::Job;
 use crate::monitor::counters::Counter;
 use crate::resolve::statement_context::StatementContext;
+use crate::routine::events;
 use crate::state::cancel::CancelToken;
 use crate::state::engine::Engine;
 use crate::state::guc::{Guc, INHERITED};
@@ -75,6 +78,28 @@ fn no_database(name: &str) -> SqlError {
 }
 
 impl Session {
+    /// Runs the login triggers for a client, and answers their notices. After an error the session has to be closed.
+    #[inline(never)]
+    pub fn fire_login_triggers(&mut self) -> BoxFuture<'_, SqlResult<Vec<SqlError>>> {
+        Box::pin(async move {
+            if !events::has_login_triggers(&self.view()) {
+                return Ok(Vec::new());
+            }
+            self.note_time();
+
+            let (drafts, mut sink) = (self.drafts(), NoSink);
+            let fired = {
+                let mut work = std::pin::pin!(self.run_job(Job::Login, true, &mut sink));
+                std::future::poll_fn(|cx| drafts.apply(|| work.as_mut().poll(cx))).await
+            };
+            fired.map_err(|error| error.with_severity(Severity::Fatal))?;
+
+            let mut notices = std::mem::take(&mut *self.shared.notices.lock());
+            notices.retain(|notice| self.shared.guc.lock().derived().wants(notice.severity));
+            Ok(notices)
+        })
+    }
+
     pub(super) fn open(
         engine: Arc<Engine>,
         catalog: &Arc<CatalogSnapshot>,

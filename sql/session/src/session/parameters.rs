@@ -32,6 +32,8 @@ impl Session {
             };
         }
 
+        guc::check_known(name, value)?;
+
         // The setting would end with this statement.
         if is_local && self.is_idle() {
             self.warn_outside_block("SET LOCAL");
@@ -160,7 +162,10 @@ impl Session {
             let guc = self.shared.guc.lock();
 
             // As in PostgreSQL, SHOW ALL leaves some parameters out.
-            for parameter in guc::parameters().iter().filter(|parameter| parameter.is_listed()) {
+            for parameter in guc::parameters()
+                .iter()
+                .filter(|parameter| parameter.is_listed(guc.postgres_version()))
+            {
                 let value = guc.show(parameter.name)?;
                 sink.row(&[text(parameter.name), text(&value), text(parameter.description)])?;
             }

@@ -88,7 +88,7 @@ fn set_role(
     let role = find(catalog, name)?;
 
     // A member may become the role even if it does not inherit its privileges.
-    let members = catalog.roles_of(identity.session, shared.database, Through::Any);
+    let members = catalog.roles_of(identity.session, shared.database, Through::SetRole);
     if !is_superuser && !members.contains(&role.oid) {
         return Err(denied(format!("permission denied to set role \"{name}\"")));
     }

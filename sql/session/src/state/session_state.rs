@@ -98,6 +98,8 @@ pub struct SessionState {
     pub sizes: Mutex<(i64, Sizes)>,
     /// It has made temporary replication slots.
     pub(crate) has_slots: AtomicBool,
+    /// It applies the changes of a subscription.
+    pub(crate) is_subscriber: AtomicBool,
     pub(crate) copy_checkpoint: Mutex<Option<CopyCheckpoint>>,
     /// If it works for a session of another node.
     pub(crate) shadow: Option<Box<Shadow>>,
@@ -286,6 +288,7 @@ impl SessionState {
             notices_sent: Default::default(),
             sizes: Mutex::default(),
             has_slots: AtomicBool::new(false),
+            is_subscriber: AtomicBool::default(),
             copy_checkpoint: Mutex::default(),
             shadow: None,
         }
@@ -347,6 +350,11 @@ impl SessionState {
     /// The version of PostgreSQL that it answers as.
     pub fn postgres_version(&self) -> types::PostgresVersion {
         self.guc.lock().postgres_version()
+    }
+
+    /// True if it applies the changes of a subscription.
+    pub(crate) fn is_subscriber(&self) -> bool {
+        self.is_subscriber.load(Ordering::Relaxed)
     }
 
     /// Who the session is, and as whom it acts.

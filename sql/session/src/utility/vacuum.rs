@@ -132,15 +132,10 @@ async fn analyze_table(
     table: &Arc<Table>,
 ) -> SqlResult<()> {
     // The owner has chosen the functions in expressions of the table: they run for him.
-    let before = shared.guc.lock().mark();
-    shared.guc.lock().lend_to(table.owner);
-    let is_lent = shared.guc.lock().derived().identity.lent.is_some();
+    let before = view.begin_maintenance(table.owner);
 
-    // A view knows the role that it acts for, so another role needs another one.
-    let view = match is_lent {
-        true => Arc::new(make_view(shared, Some(tx))),
-        false => view.clone(),
-    };
+    // A view knows the role that it acts for, and its search path.
+    let view = Arc::new(make_view(shared, Some(tx)));
     let done = analyze::analyze(shared, tx, &view, table).await;
     shared.guc.lock().rollback_to(&before);
     done
@@ -186,20 +181,19 @@ fn with_partitions(view: &StatementContext, tables: Vec<Arc<Table>>) -> Vec<Arc<
     all
 }
 
-/// Owners maintain their tables, and the owner of the database all of them.
+/// The owner of the database maintains all of its tables.
 fn may_maintain(view: &StatementContext, table: &Table, done: &str) -> bool {
-    if owns_database(view) || view.need_owner(table.oid).is_ok() {
+    if view.owns_database() || view.need_maintain(table.oid).is_ok() {
         return true;
     }
-    let message =
-        format!("skipping \"{}\" --- only table or database owner can {done} it", table.name);
+    let message = match view.version.is_18() {
+        true => format!("permission denied to {done} \"{}\", skipping it", table.name),
+        false => {
+            format!("skipping \"{}\" --- only table or database owner can {done} it", table.name)
+        }
+    };
     warn(&view.shared, sqlstate::WARNING, message);
     false
-}
-
-fn owns_database(view: &StatementContext) -> bool {
-    let database = view.catalog.database(view.shared.database);
-    database.is_some_and(|database| view.current().has(database.owner))
 }
 
 /// Removes the versions of these tables that no transaction needs.

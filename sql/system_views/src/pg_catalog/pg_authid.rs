@@ -2,6 +2,7 @@
 
 use crate::cell::{id, int4, opt_text, text, texts, yes};
 use crate::source::{Items, ScanRequest, source};
+use catalog::builtin_roles::NEWER_ROLES;
 use catalog::{Oid, Role};
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
@@ -25,9 +26,20 @@ source! {
 }
 
 pub(crate) fn roles(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Arc<Role>> {
+    // Version 15 lists a newer predefined role only where a membership names it.
+    let is_listed = |role: &&Arc<Role>| {
+        view.version.is_18()
+            || !NEWER_ROLES.contains(&role.oid)
+            || view.catalog.members_of(role.oid).next().is_some()
+    };
     match wanted.oids("oid") {
-        Some(oids) => oids.iter().filter_map(|oid| view.catalog.role(*oid).cloned()).collect(),
-        None => view.catalog.roles().cloned().collect(),
+        Some(oids) => oids
+            .iter()
+            .filter_map(|oid| view.catalog.role(*oid))
+            .filter(is_listed)
+            .cloned()
+            .collect(),
+        None => view.catalog.roles().filter(is_listed).cloned().collect(),
     }
 }
 

@@ -101,7 +101,9 @@ source! {
         relforcerowsecurity => yes(matches!(relation, Relation::Table(t) if t.force_row_security)),
         relacl => acl_value(view, match relation {
             Relation::Index(..) => None,
-            other => header(other).acl.as_ref(),
+            other => view
+                .changed_acl(sql::access::built_in::RELATIONS, other.oid())
+                .or(header(other).acl.as_ref()),
         }),
         reloptions => match relation {
             Relation::Table(table) => texts(&table.options),

@@ -21,6 +21,10 @@ source! {
         datlocprovider => letter(if database.locale.icu.is_some() { 'i' } else { 'c' }),
         datistemplate => yes(database.is_template),
         datallowconn => yes(!database.is_closed),
+        dathasloginevt => yes(view
+            .catalog
+            .event_triggers(database.oid)
+            .any(|trigger| trigger.event == catalog::DdlEvent::Login)),
         datconnlimit => int4(database.connection_limit.unwrap_or(-1)),
         dattablespace => id(PG_DEFAULT),
         datcollate => text(database.locale.collate.as_deref().unwrap_or("C")),

@@ -18,7 +18,9 @@ source! {
 
 /// Roles with their defaults in the session's database.
 fn defaults(view: &StatementContext, _wanted: &ScanRequest<'_>) -> Vec<(Oid, DefaultAcl)> {
-    view.catalog.roles().flat_map(|role| of_role(role, view.shared.database)).collect()
+    // `pg_dump` 15 stops at those for large objects.
+    let all = view.catalog.roles().flat_map(|role| of_role(role, view.shared.database));
+    all.filter(|(_, default)| view.version.is_18() || default.kind != b'L').collect()
 }
 
 fn of_role(role: &Role, database: Oid) -> impl Iterator<Item = (Oid, DefaultAcl)> {

@@ -36,7 +36,11 @@ fn initial(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Initial> {
             let [Datum::Oid(object), privileges] = row.as_slice() else { continue };
             // Objects of users are not there when a database is made.
             if *object <= BUILT_IN_MAX && !matches!(privileges, Datum::Null) {
-                out.push(Initial { object: *object, class, privileges: privileges.clone() });
+                // A relation's descriptor has its list from before any GRANT.
+                let relation = view.catalog.table(*object).filter(|_| name == "pg_class");
+                let privileges = relation
+                    .map_or_else(|| privileges.clone(), |own| acl_value(view, own.acl.as_ref()));
+                out.push(Initial { object: *object, class, privileges });
             }
         }
     }

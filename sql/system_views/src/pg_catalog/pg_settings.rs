@@ -6,7 +6,7 @@ use sql::state::guc::{self, Parameter};
 use types::Datum;
 
 source! {
-    "pg_settings", Items::Now(|_, _| guc::parameters().iter().filter(|found| found.is_listed()).collect()),
+    "pg_settings", Items::Now(|view, _| guc::parameters().iter().filter(|found| found.is_listed(view.version)).collect()),
     |parameter: &'static Parameter, view| {
         name => text(parameter.name),
         setting => opt_text(value(parameter, view.shared.guc.lock().get(parameter.name))),

@@ -27,6 +27,24 @@ pub enum RoleName {
     Public(Ident),
 }
 
+/// The options of a membership that a statement gives or takes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct MembershipOptions {
+    pub admin: Option<bool>,
+    pub inherit: Option<bool>,
+    pub set: Option<bool>,
+}
+
+impl MembershipOptions {
+    pub const NONE: MembershipOptions = MembershipOptions { admin: None, inherit: None, set: None };
+    pub const ADMIN: MembershipOptions = MembershipOptions { admin: Some(true), ..Self::NONE };
+
+    /// True with an option that PostgreSQL 15 lacks.
+    pub fn is_newer(self) -> bool {
+        self.inherit.is_some() || self.set.is_some()
+    }
+}
+
 /// A statement about roles.
 #[derive(Clone, Debug, PartialEq)]
 pub enum RoleCommand {
@@ -63,14 +81,14 @@ pub enum RoleCommand {
     Grant {
         roles: Vec<RoleName>,
         to: Vec<RoleName>,
-        is_admin: bool,
+        options: MembershipOptions,
         by: Option<RoleName>,
     },
-    /// `only_admin`: ADMIN OPTION FOR.
+    /// With OPTION FOR, one of the `options` is false and the membership stays.
     Revoke {
         roles: Vec<RoleName>,
         from: Vec<RoleName>,
-        only_admin: bool,
+        options: MembershipOptions,
         by: Option<RoleName>,
         cascade: bool,
     },

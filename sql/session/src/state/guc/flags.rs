@@ -6,7 +6,9 @@ use super::parameter;
 const FLAGS: [(&str, &str); 4] = [
     (
         "EXPLAIN",
-        "constraint_exclusion cpu_index_tuple_cost cpu_operator_cost cpu_tuple_cost \
+        "debug_parallel_query enable_distinct_reordering enable_group_by_reordering \
+         enable_presorted_aggregate enable_self_join_elimination \
+         constraint_exclusion cpu_index_tuple_cost cpu_operator_cost cpu_tuple_cost \
          cursor_tuple_fraction effective_cache_size effective_io_concurrency enable_async_append \
          enable_bitmapscan enable_gathermerge enable_hashagg enable_hashjoin \
          enable_incremental_sort enable_indexonlyscan enable_indexscan enable_material \
@@ -34,12 +36,14 @@ const FLAGS: [(&str, &str); 4] = [
          server_encoding server_version server_version_num shared_memory_size \
          shared_memory_size_in_huge_pages ssl_library trace_notify trace_recovery_messages \
          trace_sort transaction_deferrable transaction_isolation transaction_read_only \
-         wal_block_size wal_consistency_checking wal_segment_size zero_damaged_pages",
+         wal_block_size wal_consistency_checking wal_segment_size zero_damaged_pages \
+         debug_io_direct debug_logical_replication_streaming debug_parallel_query huge_pages_status \
+         num_os_semaphores send_abort_for_crash send_abort_for_kill trace_connection_negotiation",
     ),
     (
         "RUNTIME_COMPUTED",
         "data_checksums data_directory_mode shared_memory_size shared_memory_size_in_huge_pages \
-         wal_segment_size",
+         wal_segment_size num_os_semaphores",
     ),
 ];
 

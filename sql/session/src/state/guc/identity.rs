@@ -16,6 +16,9 @@ const LENT: &str = "functions run for";
 /// A key of the same kind: what runs may put nothing off until another role counts again.
 const RESTRICTED: &str = "restricted";
 
+/// A key of the same kind, which never changes.
+const SYSTEM_USER: &str = "system user";
+
 /// The values of [`DEFINER`] and [`LENT`].
 pub(crate) type ActingAs = [Option<String>; 2];
 
@@ -120,6 +123,20 @@ impl Guc {
             self.change(LENT.to_owned(), Some(role_value(owner, "")), true);
         }
         self.change(RESTRICTED.to_owned(), Some("on".to_owned()), true);
+    }
+
+    /// Names without a schema mean the system's objects until the parameters go back to a mark.
+    pub(crate) fn restrict_search_path(&mut self) {
+        self.change("search_path".to_owned(), Some("pg_catalog, pg_temp".to_owned()), true);
+    }
+
+    /// How the client has authenticated itself.
+    pub(crate) fn system_user(&self) -> Option<&str> {
+        self.written(SYSTEM_USER)
+    }
+
+    pub(crate) fn set_system_user(&mut self, identity: String) {
+        self.store_initial(SYSTEM_USER.to_owned(), identity);
     }
 
     /// The session begins with another role; RESET returns to it.

@@ -5,7 +5,17 @@ use super::{Guc, parameter, parse_bool};
 use crate::transaction::misplaced::warning;
 use catalog::DbRoleSetting;
 use types::locale::FormatLocale;
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
+
+const UNKNOWN: &str = "ShardDB has no such parameter.";
+
+/// Fails for a misspelt parameter of our own. Stored settings and functions only get a warning, so they go on working.
+pub(crate) fn check_known(name: &str, value: Option<&str>) -> SqlResult<()> {
+    match value.and_then(|value| reason(&name.to_ascii_lowercase(), value)) {
+        Some(UNKNOWN) => Err(super::change::misnamed(name, "\"sharddb\" is a reserved prefix.")),
+        _ => Ok(()),
+    }
+}
 
 impl Guc {
     /// Those for the settings with which a session begins.
@@ -44,6 +54,9 @@ fn reason(name: &str, value: &str) -> Option<&'static str> {
         | "quote_all_identifiers"
         | "transform_null_equals" => (parse_bool(value) == Some(true), ONLY_DEFAULT),
         "timezone_abbreviations" => (!value.eq_ignore_ascii_case("default"), ONLY_DEFAULT),
+        "extension_control_path" | "icu_validation_level" | "output_plugin_libraries" => {
+            (!parameter(name)?.default.eq_ignore_ascii_case(value), ONLY_DEFAULT)
+        }
         "default_table_access_method" => (value != "heap", ONLY_DEFAULT),
         "default_tablespace" | "temp_tablespaces" => {
             (!["", "\"\"", "pg_default"].contains(&value), "There is only one tablespace.")
@@ -71,7 +84,7 @@ fn reason(name: &str, value: &str) -> Option<&'static str> {
             parse_integer(value, "B").is_none_or(|bytes| bytes < 0),
             "A size in bytes is required.",
         ),
-        _ => (parameter(name).is_none(), "ShardDB has no such parameter."),
+        _ => (parameter(name).is_none(), UNKNOWN),
     };
     is_ignored.then_some(reason)
 }

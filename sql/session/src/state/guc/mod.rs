@@ -27,7 +27,7 @@ pub(crate) use derived::{Derived, given_isolation, isolation};
 pub(crate) use extra::ExtraChecks;
 pub use flags::flags;
 pub(crate) use identity::{ActingAs, Identity, role_value};
-pub(crate) use ignored::warning_if_ignored;
+pub(crate) use ignored::{check_known, warning_if_ignored};
 pub(crate) use logging::{LogStatement, Logging};
 pub(crate) use parameter::Context;
 pub use parameter::{Parameter, parse_bool};
@@ -75,7 +75,10 @@ pub fn parameters() -> &'static [Parameter] {
 
 /// A parameter by name, in any case.
 pub fn parameter(name: &str) -> Option<&'static Parameter> {
-    table::TABLE.iter().find(|p| p.name.eq_ignore_ascii_case(name))
+    let lower = |byte: u8| byte.to_ascii_lowercase();
+    let at =
+        table::TABLE.binary_search_by(|p| p.name.bytes().map(lower).cmp(name.bytes().map(lower)));
+    at.ok().map(|at| &table::TABLE[at])
 }
 
 impl Guc {
@@ -251,7 +254,7 @@ impl Guc {
     pub(crate) fn reports(&self) -> Vec<(String, String)> {
         parameters()
             .iter()
-            .filter(|p| p.is_reported)
+            .filter(|p| p.is_reported_by(self.postgres_version()))
             .map(|p| (p.name.to_owned(), self.show(p.name).unwrap_or_default()))
             .collect()
     }
@@ -269,7 +272,9 @@ impl Guc {
         }
 
         // Clients keep their own copy of some parameters, such as `TimeZone`.
-        if let Some(parameter) = parameter(&key).filter(|p| p.is_reported) {
+        if let Some(parameter) =
+            parameter(&key).filter(|p| p.is_reported_by(self.postgres_version()))
+        {
             self.report(parameter.name);
         }
 

@@ -4,7 +4,7 @@ use super::change::not_boolean;
 use super::on_off;
 use super::units::{factor, parse_integer, shown_span, units};
 use std::fmt::Display;
-use types::{SqlError, SqlResult, brief_float, sqlstate};
+use types::{PostgresVersion, SqlError, SqlResult, brief_float, sqlstate};
 
 /// A configuration parameter.
 #[derive(Clone, Copy, Debug)]
@@ -18,6 +18,8 @@ pub struct Parameter {
     pub(crate) is_reported: bool,
     pub category: &'static str,
     pub description: &'static str,
+    /// The only version that lists it. SET and SHOW find it under both.
+    version: Option<PostgresVersion>,
 }
 
 /// Types of parameters.
@@ -60,10 +62,20 @@ pub(super) const fn p(
     category: &'static str,
     description: &'static str,
 ) -> Parameter {
-    Parameter { name, kind, context, default, is_reported, category, description }
+    Parameter { name, kind, context, default, is_reported, category, description, version: None }
 }
 
 impl Parameter {
+    pub(super) const fn only(self, version: PostgresVersion) -> Parameter {
+        Parameter { version: Some(version), ..self }
+    }
+
+    /// True if the client gets it as ParameterStatus.
+    pub(super) fn is_reported_by(&self, version: PostgresVersion) -> bool {
+        self.is_reported
+            || version.is_18() && matches!(self.name, "search_path" | "scram_iterations")
+    }
+
     /// Checks a value and brings it into canonical form: `on`/`off`, a number in the parameter's
     /// unit, a word of the enumeration.
     pub(crate) fn canonical(&self, value: &str) -> SqlResult<String> {
@@ -118,8 +130,10 @@ impl Parameter {
     }
 
     /// False for those that only SHOW with their name tells.
-    pub fn is_listed(&self) -> bool {
-        !self.is_role() && !matches!(self.name, "is_superuser" | "seed")
+    pub fn is_listed(&self, version: PostgresVersion) -> bool {
+        self.version.is_none_or(|only| only == version)
+            && !self.is_role()
+            && !matches!(self.name, "is_superuser" | "seed")
     }
 
     /// Type name, unit, bounds and words, as `pg_settings` shows them.

@@ -76,7 +76,8 @@ impl Guc {
 
     pub(super) fn restore(&mut self, values: Values) {
         let old = std::mem::replace(&mut self.values, values);
-        for parameter in parameters().iter().filter(|p| p.is_reported) {
+        let version = self.postgres_version();
+        for parameter in parameters().iter().filter(|p| p.is_reported_by(version)) {
             let key = parameter.name.to_ascii_lowercase();
             if old.get(&key) != self.values.get(&key) {
                 self.report(parameter.name);

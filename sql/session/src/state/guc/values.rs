@@ -26,6 +26,16 @@ pub(super) fn check(parameter: &Parameter, value: String) -> SqlResult<String> {
             Some(_) => Ok(value),
             None => Err(parameter.invalid(&value).with_detail("List syntax is invalid.")),
         },
+        "createrole_self_grant" => {
+            let names = split_names(&value)
+                .ok_or_else(|| parameter.invalid(&value).with_detail("List syntax is invalid."))?;
+            match names.iter().find(|name| !["inherit", "set"].contains(&name.as_str())) {
+                Some(name) => Err(parameter
+                    .invalid(&value)
+                    .with_detail(format!("Unrecognized key word: \"{name}\"."))),
+                None => Ok(value),
+            }
+        }
         "default_text_search_config" => {
             text_search(&value).ok_or_else(|| parameter.invalid(&value))
         }
