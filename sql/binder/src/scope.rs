@@ -126,6 +126,14 @@ impl Binder<'_> {
             return Ok(variable);
         }
 
+        // PostgreSQL 16 has reserved this word, which stays a name here.
+        if name == "system_user"
+            && ident.quote_style.is_none()
+            && let Some(call) = self.bare_word(&name)?
+        {
+            return Ok(call);
+        }
+
         self.no_column_in_default(ident)?;
         Err(with_suggestion(self.place(undefined_column(&name), ident.span), None, &name, scope))
     }

@@ -126,7 +126,7 @@ impl Binder<'_> {
     }
 
     /// Words that are calls without parentheses.
-    pub(super) fn bare_word(&mut self, word: &str) -> SqlResult<Option<Expr>> {
+    pub(crate) fn bare_word(&mut self, word: &str) -> SqlResult<Option<Expr>> {
         let called = self.called_word(word)?;
         Ok(called.map(|call| self.formed(call, || Form::Word(word.to_uppercase()))))
     }
@@ -146,6 +146,13 @@ impl Binder<'_> {
             "current_user" | "session_user" | "current_role" | "user" => {
                 let name = if word == "session_user" { word } else { "current_user" };
                 call(self, name)?
+            }
+            "system_user" => {
+                self.context.catalog.require_upgrade("SYSTEM_USER")?;
+                let Some(function) = functions::lookup(word).first().copied() else {
+                    return Ok(None);
+                };
+                self.build_call(function, &[], Vec::new())?
             }
             "current_catalog" => call(self, "current_database")?,
             "current_schema" => call(self, "current_schema")?,
