@@ -3,9 +3,10 @@
 use crate::exit::Failure;
 use crate::tls::Certificates;
 use base::api::RangeOp;
-use base::codec::{from_message, to_message};
+use base::codec::{Needs, from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{Key, NodeId, RangeId};
+use cli::report::NodeReport;
 use cli::{Control, Reply, TargetArgs, unexpected};
 use node::control::{ControlRequest, ControlResponse};
 use rpc::{Credentials, LocalIdentity, Peer, Policy, RpcConfig};
@@ -14,6 +15,8 @@ use std::time::Duration;
 
 /// Time limit for the first question. A running node answers it at once.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(2);
+/// Time limit for what a node answers by itself.
+const OWN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time limit for an operation: moving a large range can take minutes.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
@@ -60,6 +63,27 @@ impl Control for Cluster {
         Box::pin(async move {
             match self.ask(ControlRequest::Meta(request)).await? {
                 ControlResponse::Meta(response) => Ok(response),
+                _ => Err(unexpected()),
+            }
+        })
+    }
+
+    fn inspect(&self, with_diagnostics: bool) -> Reply<'_, NodeReport> {
+        Box::pin(async move {
+            let request = ControlRequest::Inspect { with_diagnostics, needs: Needs };
+            match ask(&self.peer, request, OWN_TIMEOUT).await.map_err(Failure::new)? {
+                ControlResponse::Report(_, json) => {
+                    serde_json::from_str(&json).map_err(|_| unexpected())
+                }
+                _ => Err(unexpected()),
+            }
+        })
+    }
+
+    fn describe_keys(&self, keys: Vec<Key>) -> Reply<'_, Vec<Option<String>>> {
+        Box::pin(async move {
+            match self.ask(ControlRequest::DescribeKeys(Needs, keys)).await? {
+                ControlResponse::DescribedKeys(_, texts) => Ok(texts),
                 _ => Err(unexpected()),
             }
         })

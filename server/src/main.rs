@@ -10,12 +10,14 @@
 
 mod control_client;
 mod http;
+mod log;
 mod memory;
 mod metrics;
 mod node;
 mod observe;
 mod open_files;
 mod pg;
+mod ports;
 mod security;
 mod settings;
 mod start;
@@ -39,6 +41,8 @@ const COMPUTING_MAX: usize = 4_096;
 /// for which half of it is enough: see `plan::walk`.
 const STACK: usize = 64 << 20;
 
+const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("BUILD_COMMIT"), ")");
+
 fn main() -> ExitCode {
     cli::main(&Server)
 }
@@ -47,7 +51,7 @@ struct Server;
 
 impl Daemon for Server {
     fn version(&self) -> &'static str {
-        concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("BUILD_COMMIT"), ")")
+        VERSION
     }
 
     fn runtime(&self) -> Result<Runtime, Failure> {

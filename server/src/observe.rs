@@ -1,20 +1,25 @@
-//! The state of the node for its HTTP endpoints.
+//! The state of the node for its HTTP endpoints and for commands.
+
+mod report;
 
 use crate::cli::Role;
 use crate::http::{Held, HttpState};
 use crate::metrics::{Metrics, NodeSample, ProxySample, Sample, ShardSample};
-use crate::node::{Access, Process};
+use crate::node::{Access, Peers, Process};
 use crate::pg::{PgServer, Trust};
 use crate::settings::Settings;
+use crate::tls::Certificates;
 use base::api::snapshot::{IngestRequest, SnapshotRequest, SnapshotResponse};
 use base::api::{RangeOp, RangeResponse};
 use base::codec::Blob;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::{BoxFuture, Key, KvError, KvResult, NodeId, RangeId, Span, Timestamp};
+use cli::report::NodeReport;
 use node::{Node, Reporter};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Instant;
 use txn::TxnClient;
 
 /// Size of one page of an export, in bytes.
@@ -22,13 +27,15 @@ const EXPORT_BYTES: u64 = 4 << 20;
 
 /// The state that the endpoints show. It exists before the node and until the process ends.
 pub(crate) struct Observed {
-    metrics: Arc<Metrics>,
-    is_meta: bool,
-    is_shard: bool,
-    trust: Trust,
-    token: String,
+    pub(crate) metrics: Arc<Metrics>,
+    settings: Settings,
+    certificates: Option<Arc<Certificates>>,
+    started: Instant,
+    assembled: OnceLock<(Arc<Node>, Arc<Peers>)>,
     running: OnceLock<Running>,
+    /// It is not ready, so that load balancers turn away, but may still serve.
     is_stopping: AtomicBool,
+    is_closed: AtomicBool,
 }
 
 /// The parts of a running node.
@@ -40,17 +47,27 @@ struct Running {
 
 impl Observed {
     /// The state of a starting process.
-    pub(crate) fn new(metrics: Arc<Metrics>, settings: &Settings) -> Observed {
+    pub(crate) fn new(
+        metrics: Arc<Metrics>,
+        settings: &Settings,
+        certificates: Option<Arc<Certificates>>,
+    ) -> Observed {
         Observed {
             metrics,
-            is_meta: settings.has(Role::Meta),
-            is_shard: settings.has(Role::Shard),
-            trust: settings.sql_trust,
-            token: settings.http_token.clone(),
+            settings: settings.clone(),
+            certificates,
+            started: Instant::now(),
+            assembled: OnceLock::new(),
             // Until this is set, `/ready` says that the node is starting.
             running: OnceLock::new(),
             is_stopping: AtomicBool::new(false),
+            is_closed: AtomicBool::new(false),
         }
+    }
+
+    /// Adds the node, which may have to wait for a majority before it runs.
+    pub(crate) fn set_assembled(&self, node: Arc<Node>, peers: Arc<Peers>) {
+        self.assembled.get_or_init(|| (node, peers));
     }
 
     /// Adds the running node.
@@ -79,6 +96,11 @@ impl Observed {
     /// Marks the process as stopping.
     pub(crate) fn set_stopping(&self) {
         self.is_stopping.store(true, Ordering::Release);
+    }
+
+    /// The process takes no more statements.
+    pub(crate) fn set_closed(&self) {
+        self.is_closed.store(true, Ordering::Release);
     }
 
     /// The running node, or the reason why there is none.
@@ -166,7 +188,7 @@ impl HttpState for Observed {
 
     fn metrics(&self) -> String {
         let running = self.running.get();
-        let sample = running.map_or_else(Sample::default, |r| r.sample(self.is_shard));
+        let sample = running.map_or_else(Sample::default, |r| r.sample(self.is_shard()));
         self.metrics.render(&sample)
     }
 
@@ -180,27 +202,38 @@ impl HttpState for Observed {
         if self.is_stopping.load(Ordering::Acquire) {
             return Err("the node is stopping".into());
         }
+        if self.certificates.as_ref().is_some_and(|own| own.has_expired()) {
+            return Err("the node's certificate or its authority has expired".into());
+        }
         self.running()?.ready()
     }
 
+    fn report(&self) -> NodeReport {
+        self.own_view()
+    }
+
+    fn samples(&self) -> serde_json::Value {
+        self.metrics.history.samples().iter().map(report::sample).collect()
+    }
+
     fn sql(&self) -> Option<Arc<PgServer>> {
-        self.running.get()?.server.clone().filter(|_| !self.is_stopping.load(Ordering::Acquire))
+        self.running.get()?.server.clone().filter(|_| !self.is_closed.load(Ordering::Acquire))
     }
 
     fn is_meta(&self) -> bool {
-        self.is_meta
+        self.settings.has(Role::Meta)
     }
 
     fn is_shard(&self) -> bool {
-        self.is_shard
+        self.settings.has(Role::Shard)
     }
 
     fn trust(&self) -> Trust {
-        self.trust
+        self.settings.sql_trust
     }
 
     fn token(&self) -> Option<String> {
-        Some(self.token.clone()).filter(|token| !token.is_empty())
+        Some(self.settings.http_token.clone()).filter(|token| !token.is_empty())
     }
 
     fn lookup(&self, key: Key) -> BoxFuture<'static, KvResult<RangeStatus>> {

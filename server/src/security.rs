@@ -1,19 +1,26 @@
-//! The files that decide who gets in: certificates and rules. SIGHUP reads them again.
+//! What decides who gets in. SIGHUP reads certificates and rules again; changed certificates need no signal.
 
 use crate::exit::Failure;
-use crate::pg::Hba;
+use crate::pg::{Balancer, Hba};
 use crate::settings::Settings;
 use crate::time_slices::beside_tasks;
 use crate::tls::Certificates;
 use node::Reporter;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 use tokio::signal::unix::Signal;
 use tokio::sync::Mutex;
+
+/// Time between two looks at the certificates.
+const LOOK_EVERY: Duration = Duration::from_secs(2);
+/// Time between two warnings of their end.
+const WARN_EVERY: Duration = Duration::from_secs(86_400);
 
 #[derive(Clone)]
 pub(crate) struct Security {
     pub(crate) certificates: Option<Arc<Certificates>>,
     pub(crate) hba: Arc<Hba>,
+    pub(crate) balancers: Vec<Balancer>,
 }
 
 impl Security {
@@ -27,7 +34,11 @@ impl Security {
                 certificates.require_host(host)?;
             }
         }
-        Ok(Security { certificates, hba: Arc::new(Hba::load(settings, has_tls)?) })
+        Ok(Security {
+            certificates,
+            hba: Arc::new(Hba::load(settings, has_tls)?),
+            balancers: settings.proxy_protocol_from.clone(),
+        })
     }
 
     /// Reads the files again at each signal.
@@ -58,4 +69,34 @@ fn report(what: &str, outcome: Result<(), Failure>) -> Result<(), Failure> {
         Err(failure) => tracing::error!("SIGHUP: the old {what} stay in force: {failure}"),
     }
     outcome
+}
+
+/// Reloads changed certificates. Files that are refused are tried again: their other half or their time may come.
+pub(crate) async fn watch_certificates(certificates: Arc<Certificates>, reporter: Reporter) {
+    let (mut logged, mut had_expired, mut warned) = (None, false, Instant::now());
+    loop {
+        tokio::time::sleep(LOOK_EVERY).await;
+        let reloaded = beside_tasks(|| certificates.have_changed().then(|| certificates.reload()));
+        let reloaded = reloaded.map(|outcome| outcome.map_err(|failure| failure.to_string()));
+        match &reloaded {
+            Some(Ok(())) => {
+                tracing::info!(target: "audit", "the changed certificates were reloaded")
+            }
+            Some(Err(reason)) if logged != reloaded => {
+                tracing::error!("the old certificates stay in force: {reason}")
+            }
+            _ => {}
+        }
+        logged.clone_from(&reloaded);
+
+        let has_expired = certificates.has_expired();
+        if has_expired && !had_expired {
+            tracing::error!("the node's certificate or its authority has expired");
+        } else if !has_expired && warned.elapsed() >= WARN_EVERY {
+            certificates.warn_of_expiry();
+            warned = Instant::now();
+        }
+        had_expired = has_expired;
+        reporter.report(reloaded.unwrap_or(Ok(())));
+    }
 }

@@ -53,6 +53,10 @@ pub(crate) trait HttpState: Send + Sync + 'static {
     fn health(&self) -> Result<(), String>;
     /// `Ok` while the process can serve statements; otherwise the reason in one line.
     fn ready(&self) -> Result<(), String>;
+    /// Its own view of its peers.
+    fn report(&self) -> cli::report::NodeReport;
+    /// Its recent load.
+    fn samples(&self) -> serde_json::Value;
     /// `None` unless the process serves SQL now.
     fn sql(&self) -> Option<Arc<PgServer>>;
     /// True if the process has the role meta and serves `/route`.

@@ -30,6 +30,12 @@ impl HttpState for Fake {
     fn ready(&self) -> Result<(), String> {
         self.not_ready.clone().map_or(Ok(()), Err)
     }
+    fn report(&self) -> cli::report::NodeReport {
+        Default::default()
+    }
+    fn samples(&self) -> serde_json::Value {
+        json!([])
+    }
     fn sql(&self) -> Option<Arc<PgServer>> {
         None
     }

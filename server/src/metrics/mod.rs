@@ -15,12 +15,14 @@ mod jobs;
 mod latency;
 mod loops;
 mod operation;
+mod peers;
 mod proxy;
 mod requests;
 mod sample;
 
 pub(crate) use history::History;
 pub(crate) use operation::{local_operation, meta_operation, range_operation};
+pub(crate) use peers::PeerMetrics;
 pub(crate) use proxy::Protocol;
 pub(crate) use sample::{NodeSample, ProxySample, Sample, ShardSample};
 
@@ -48,6 +50,7 @@ pub(crate) struct Metrics {
     samples: SampleMetrics,
     pub(crate) history: Arc<History>,
     pub(crate) jobs: jobs::JobMetrics,
+    pub(crate) peers: PeerMetrics,
 }
 
 impl Metrics {
@@ -62,7 +65,9 @@ impl Metrics {
         role(&mut registry, "node").register_collector(Box::new(history::ProcessorTime));
         let jobs = jobs::JobMetrics::default();
         role(&mut registry, "proxy").register_collector(Box::new(jobs.clone()));
-        Metrics { registry, proxy, shard, meta, samples, history, jobs }
+        let peers = PeerMetrics::default();
+        role(&mut registry, "node").register_collector(Box::new(peers.clone()));
+        Metrics { registry, proxy, shard, meta, samples, history, jobs, peers }
     }
 
     /// A statement has been answered; `error` is its SQLSTATE.

@@ -2,6 +2,7 @@
 
 use super::local_state::LocalState;
 use super::peers::Peers;
+use base::NodeId;
 use node::control::{ControlResponse, Identity};
 use parking_lot::Mutex;
 use std::sync::{Arc, OnceLock};
@@ -48,6 +49,15 @@ impl Admission {
             },
             None => ControlResponse::Hello { cluster: None, members: Vec::new(), nodes },
         }
+    }
+
+    /// Takes the address that another node has announced.
+    pub(crate) fn learn(&self, node: NodeId, address: &str) -> ControlResponse {
+        let Some(peers) = self.peers.get() else {
+            return ControlResponse::Failed("the node is starting".into());
+        };
+        peers.learn(node, address);
+        ControlResponse::Done
     }
 
     /// Gives an initial member its id. Only the founder, the first member, does so. Otherwise two

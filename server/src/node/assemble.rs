@@ -2,6 +2,7 @@
 
 use super::failpoint::Failpoint;
 use super::host::ProcessHost;
+use super::peer_watch::PeerWatch;
 use super::peers::Peers;
 use super::sizing::Sizing;
 use super::{Foundation, Process, replication, statistics};
@@ -39,6 +40,7 @@ impl Foundation {
             self.equip(engine, &identity);
         }
         self.handler.open(node.clone());
+        self.watch_peers(node, &peers);
 
         // If another cluster has taken over the known addresses, or this one does not let the node in,
         // waiting would never end.
@@ -49,7 +51,7 @@ impl Foundation {
         node.clone().start(life).await.map_err(Failure::new)?;
 
         if let Some(engine) = &node.engine {
-            let input = (self.metrics.jobs.clone(), node.client.clone());
+            let input = (self.observed.metrics.jobs.clone(), node.client.clone());
             self.supervisor.spawn("job_metrics", input, |(jobs, client), reporter| {
                 jobs.watch(client, reporter)
             });
@@ -68,6 +70,20 @@ impl Foundation {
         Ok(process)
     }
 
+    /// Begins before the node registers: meta may have no majority until the nodes have found each other.
+    fn watch_peers(&self, node: &Arc<Node>, peers: &Arc<Peers>) {
+        self.observed.set_assembled(node.clone(), peers.clone());
+        let watch = PeerWatch {
+            node: node.clone(),
+            peers: peers.clone(),
+            access: self.access.clone(),
+            published: self.observed.metrics.peers.clone(),
+            own_address: self.settings.advertise_rpc.clone(),
+            join: self.settings.join.clone(),
+        };
+        self.supervisor.spawn("peers", Arc::new(watch), PeerWatch::run);
+    }
+
     /// Creates the node, and starts its replication threads.
     fn process(&self, identity: &Identity, peers: &Arc<Peers>) -> Result<Process, Failure> {
         let host = Arc::new(ProcessHost {
@@ -75,7 +91,7 @@ impl Foundation {
             sessions: self.handler.sessions.get().expect("set at the start").clone(),
             access: self.access.clone(),
             disk: self.disk.clone(),
-            metrics: self.metrics.clone(),
+            metrics: self.observed.metrics.clone(),
             failpoint: Failpoint::named(&self.settings.failpoint),
         });
 
@@ -141,13 +157,13 @@ impl Foundation {
             addresses.entry(member.node).or_insert_with(|| member.address.clone());
         }
 
-        // This node may have got another address since its last start.
-        addresses.insert(identity.node, self.settings.advertise_rpc.clone());
-
         let mut meta = self.local.meta_nodes()?.unwrap_or_else(|| identity.member_ids());
         if meta.is_empty() {
             meta = self.learn_members(identity.cluster, &mut addresses).await?;
         }
+
+        // This node may have got another address since its last start.
+        addresses.insert(identity.node, self.settings.advertise_rpc.clone());
 
         let config =
             RpcConfig { pool_size: Sizing::of(&self.settings).pool_size(), ..RpcConfig::default() };

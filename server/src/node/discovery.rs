@@ -135,10 +135,17 @@ async fn look_around(
         return Ok(Next::Wait(format!("waiting for {}", missing.join(", "))));
     }
 
-    if is_member && newcomer.join.iter().min() == Some(me) {
+    let Some(founder) = newcomer.join.iter().min().filter(|lowest| *lowest != me) else {
         return Ok(Next::Found(found(newcomer)));
+    };
+
+    let mut reason = format!("waiting for the cluster to be founded by {founder}");
+    if !is_member {
+        reason += &format!(
+            "; if --join is meant to name this node, it must spell it as advertised: {me}"
+        );
     }
-    Ok(Next::Wait("waiting for the cluster to be founded".into()))
+    Ok(Next::Wait(reason))
 }
 
 /// Founds a cluster of all processes on the list. The founder is node 1, the others follow in the

@@ -1,7 +1,8 @@
 //! Passes the requests of other processes to the node.
 
 use super::admit::Admission;
-use crate::time_slices::{PageCost, in_time_slices};
+use crate::observe::Observed;
+use crate::time_slices::{PageCost, beside_tasks, in_time_slices};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::codec::{from_message, put_message_at, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
@@ -17,6 +18,7 @@ use tokio::runtime::Handle;
 /// the questions of `discovery`.
 pub(crate) struct NodeHandler {
     pub(crate) admission: Arc<Admission>,
+    observed: Arc<Observed>,
     node: OnceLock<Arc<Node>>,
     pages: Arc<PageCost>,
     /// The threads of SQL sessions.
@@ -24,9 +26,10 @@ pub(crate) struct NodeHandler {
 }
 
 impl NodeHandler {
-    pub(crate) fn new(admission: Arc<Admission>) -> NodeHandler {
+    pub(crate) fn new(admission: Arc<Admission>, observed: Arc<Observed>) -> NodeHandler {
         NodeHandler {
             admission,
+            observed,
             node: OnceLock::new(),
             pages: Arc::default(),
             sessions: OnceLock::new(),
@@ -80,11 +83,18 @@ impl Handler for NodeHandler {
 
     fn control(&self, caller: Caller, payload: Vec<u8>) -> BoxFuture<'static, Vec<u8>> {
         let (admission, node) = (self.admission.clone(), self.node.get().cloned());
+        let observed = self.observed.clone();
+
         Box::pin(async move {
             let response = match from_message::<ControlRequest>(&payload) {
                 Ok(request) if caller.cluster.is_none() && !request.is_allowed_before_joining() => {
                     ControlResponse::Failed("the caller must name the cluster first".into())
                 }
+                Ok(ControlRequest::Announce(_, address)) => admission.learn(caller.node, &address),
+                Ok(ControlRequest::Inspect { with_diagnostics, needs }) => ControlResponse::Report(
+                    needs,
+                    beside_tasks(|| observed.inspect(with_diagnostics)),
+                ),
                 Ok(request) => answer(request, &admission, node).await,
                 Err(_) => ControlResponse::Failed("the request is of another version".into()),
             };

@@ -71,32 +71,36 @@ impl Foundation {
 
         let mut is_told = false;
         loop {
-            let mut has_answer = false;
+            let mut missing = Vec::new();
             for address in &others {
-                has_answer |= self.greet(address, identity.cluster).await?.is_some();
+                missing.extend(self.greet(address, identity.cluster).await?.err());
             }
 
-            if has_answer || !must_ask {
+            if missing.len() < others.len() || !must_ask {
                 return Ok(());
             }
 
             // Say once why the start takes so long.
             if !std::mem::replace(&mut is_told, true) {
-                print_error("waiting for a node of the --join list");
+                print_error(&format!(
+                    "waiting for a node of the --join list ({})",
+                    missing.join("; ")
+                ));
             }
             self.clock.sleep(RETRY).await;
         }
     }
 
-    /// Asks the process at an address what it knows of the cluster; `None` if it does not say. Fails
+    /// Asks the process at an address what it knows of the cluster, or returns why it does not say. Fails
     /// if it belongs to another one, or does not let this node in.
-    async fn greet(&self, address: &str, own: ClusterId) -> Result<Option<Known>, Failure> {
+    async fn greet(&self, address: &str, own: ClusterId) -> Result<Result<Known, String>, Failure> {
         let ask = AskByAddress(self.rpc_identity.clone());
         match ask.ask(address, ControlRequest::Hello).await {
             Ok(ControlResponse::Hello { cluster, members, nodes }) if cluster == Some(own) => {
-                Ok(Some((members, nodes)))
+                Ok(Ok((members, nodes)))
             }
-            Ok(_) | Err(NoAnswer::Unreachable(_)) => Ok(None),
+            Ok(_) => Ok(Err(format!("{address}: it belongs to no cluster"))),
+            Err(NoAnswer::Unreachable(reason)) => Ok(Err(reason)),
             Err(NoAnswer::OtherCluster) => Err(self.other_cluster(address)),
             Err(NoAnswer::Denied(reason)) => Err(Failure::new(reason)),
         }
@@ -118,7 +122,7 @@ impl Foundation {
     ) -> Result<Vec<NodeId>, Failure> {
         loop {
             for address in &self.settings.join {
-                let Some((members, nodes)) = self.greet(address, own).await? else { continue };
+                let Ok((members, nodes)) = self.greet(address, own).await? else { continue };
 
                 // The addresses of the first members may be old, so newer ones stay.
                 let is_running = !nodes.is_empty();

@@ -18,6 +18,7 @@ mod host;
 mod identify;
 mod local_state;
 pub(crate) mod own_session;
+mod peer_watch;
 mod peers;
 pub(crate) mod recover;
 mod replication;
@@ -30,7 +31,7 @@ mod threads;
 use crate::cli::Role;
 use crate::exit::Failure;
 use crate::memory::Caches;
-use crate::metrics::Metrics;
+use crate::observe::Observed;
 use crate::open_files::OpenFiles;
 use crate::settings::Settings;
 pub(crate) use access::Access;
@@ -40,6 +41,7 @@ pub(crate) use clock::RealClock;
 use handler::NodeHandler;
 use local_state::{LocalState, failure};
 use node::{Node, Supervisor};
+pub(crate) use peers::Peers;
 use rpc::{Credentials, LocalIdentity, RpcConfig};
 use sizing::Sizing;
 use std::net::SocketAddr;
@@ -52,7 +54,7 @@ pub(crate) use threads::{EndsProcess, accepting};
 use tokio::net::TcpListener;
 
 /// Pause between attempts to reach the cluster while it starts.
-const RETRY: Duration = Duration::from_millis(20);
+const RETRY: Duration = Duration::from_millis(100);
 
 /// Time limit for a stopping node to transfer its leaders.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -75,7 +77,7 @@ struct Foundation {
     rpc_identity: Arc<LocalIdentity>,
     admission: Arc<Admission>,
     handler: Arc<NodeHandler>,
-    metrics: Arc<Metrics>,
+    observed: Arc<Observed>,
     supervisor: Arc<Supervisor>,
     temp: Arc<TempFolder>,
 }
@@ -87,13 +89,13 @@ impl Process {
         files: OpenFiles,
         rpc: TcpListener,
         credentials: Option<Arc<dyn Credentials>>,
-        metrics: Arc<Metrics>,
+        observed: Arc<Observed>,
         supervisor: Arc<Supervisor>,
         sessions: tokio::runtime::Handle,
     ) -> Result<Process, Failure> {
         let address = rpc.local_addr().map_err(|e| Failure::new(format!("cannot listen: {e}")))?;
         let foundation =
-            Foundation::open(settings, files, address, credentials, metrics, supervisor)?;
+            Foundation::open(settings, files, address, credentials, observed, supervisor)?;
         foundation.handler.sessions.get_or_init(|| sessions);
 
         // Serve other processes before this one has an identity: the first nodes of a new cluster
@@ -127,7 +129,7 @@ impl Foundation {
         files: OpenFiles,
         rpc_address: SocketAddr,
         credentials: Option<Arc<dyn Credentials>>,
-        metrics: Arc<Metrics>,
+        observed: Arc<Observed>,
         supervisor: Arc<Supervisor>,
     ) -> Result<Foundation, Failure> {
         // A wrong setting leaves the directory untouched.
@@ -160,7 +162,7 @@ impl Foundation {
         })?);
 
         let admission = Arc::new(Admission::new(local.clone()));
-        let handler = Arc::new(NodeHandler::new(admission.clone()));
+        let handler = Arc::new(NodeHandler::new(admission.clone(), observed.clone()));
         let clock = Arc::new(RealClock::new(runtime));
 
         // Set when the process has found its cluster. Until then other nodes answer only few requests.
@@ -174,7 +176,7 @@ impl Foundation {
             rpc_identity,
             admission,
             handler,
-            metrics,
+            observed,
             supervisor,
             temp,
         })

@@ -10,6 +10,7 @@ use node::control::ControlRequest;
 use parking_lot::RwLock;
 use rpc::{Pool, RpcError};
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,6 +29,8 @@ pub(crate) struct Peers {
 struct Book {
     addresses: BTreeMap<NodeId, String>,
     meta: Vec<NodeId>,
+    /// The addresses in meta's last answer.
+    listed: Vec<String>,
 }
 
 impl Peers {
@@ -44,24 +47,21 @@ impl Peers {
                 pool.set_address(*peer, address);
             }
         }
-        let book = RwLock::new(Book { addresses, meta });
+        let book = RwLock::new(Book { addresses, meta, listed: Vec::new() });
         Peers { node, pool, local, book }
     }
 
-    /// Updates the addresses from meta's list of nodes. Saves changes for the next start.
+    /// Adds the new nodes of meta's list. Its addresses of known ones may be older than ours, so they are only hints.
     pub(crate) fn update<'a>(&self, nodes: impl Iterator<Item = &'a NodeDescriptor>) {
         let mut book = self.book.write();
         let (mut is_new, mut meta) = (false, Vec::new());
+        book.listed.clear();
         for node in nodes {
-            if book.addresses.get(&node.node) != Some(&node.rpc_addr) {
-                book.addresses.insert(node.node, node.rpc_addr.clone());
+            if let Entry::Vacant(unknown) = book.addresses.entry(node.node) {
+                self.pool.set_address(node.node, unknown.insert(node.rpc_addr.clone()));
                 is_new = true;
-
-                // Requests to the own node are function calls and need no connection.
-                if node.node != self.node {
-                    self.pool.set_address(node.node, &node.rpc_addr);
-                }
             }
+            book.listed.push(node.rpc_addr.clone());
             meta.extend(node.is_meta.then_some(node.node));
         }
 
@@ -71,6 +71,37 @@ impl Peers {
         if is_new {
             self.save(&book);
         }
+    }
+
+    /// A node has named its own address.
+    pub(super) fn learn(&self, node: NodeId, address: &str) {
+        let mut book = self.book.write();
+        if node == self.node
+            || node == NodeId(0)
+            || book.addresses.get(&node).is_some_and(|known| known == address)
+        {
+            return;
+        }
+
+        if book.addresses.insert(node, address.to_owned()).is_some() {
+            tracing::info!(target: "audit", address, "node {} has a new address", node.0);
+        }
+        self.pool.set_address(node, address);
+        self.save(&book);
+    }
+
+    /// The addresses that meta has last named.
+    pub(super) fn listed(&self) -> Vec<String> {
+        self.book.read().listed.clone()
+    }
+
+    /// The last known members of the meta group.
+    pub(crate) fn meta_voters(&self) -> Vec<NodeId> {
+        self.book.read().meta.clone()
+    }
+
+    pub(super) fn pool(&self) -> &Pool {
+        &self.pool
     }
 
     fn save(&self, book: &Book) {
@@ -148,8 +179,7 @@ impl Peers {
     pub(crate) async fn refused_by_all(&self) -> Option<RpcError> {
         let hello = to_message(&ControlRequest::Hello);
         let mut refusal = None;
-        let members = self.book.read().meta.clone();
-        for node in members.into_iter().filter(|node| *node != self.node) {
+        for node in self.meta_voters().into_iter().filter(|node| *node != self.node) {
             match self.pool.call_control(node, &hello, META_TIMEOUT).await {
                 Err(error @ (RpcError::OtherCluster { .. } | RpcError::Denied { .. })) => {
                     refusal = Some(error);

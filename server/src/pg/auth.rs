@@ -17,10 +17,10 @@ use super::hba::{Applicant, ClientCert, Method};
 use super::listener::PgServer;
 use super::peer::Peer;
 use super::refusal::{INVALID_AUTHORIZATION, Refusal, fatal};
+use super::throttle::Turn;
 use catalog::Through;
 use sql::auth::md5;
 use sql::auth::scram::{Binding, Exchange, Failure, MECHANISM, MECHANISM_PLUS};
-use std::time::Instant;
 use wire::{FrontendEvent, SaslInitial, Startup};
 
 /// SQLSTATE of a wrong password.
@@ -96,7 +96,6 @@ struct Login<'a> {
 
 impl Login<'_> {
     async fn ask(&self, client: &mut Client, method: Method) -> Result<(), Refusal> {
-        self.check_rate()?;
         client.input.ask_password();
         let stored = self.server.engine.password_of(self.user);
 
@@ -113,11 +112,12 @@ impl Login<'_> {
         let salt: [u8; 4] = rand::random();
         let _ = client.out.authentication_md5(salt);
         let answer = answer(client).await?;
-        self.check_rate()?;
-        match md5::proves(stored, salt, &answer) {
-            true => Ok(()),
-            false => Err(self.refused(Failure::WrongPassword)),
+        let turn = self.await_turn(client).await?;
+        if !md5::proves(stored, salt, &answer) {
+            return Err(turn.fail(self.user));
         }
+        turn.succeed();
+        Ok(())
     }
 
     async fn by_scram(&self, client: &mut Client, stored: Option<&str>) -> Result<(), Refusal> {
@@ -144,29 +144,28 @@ impl Login<'_> {
         let _ = client.out.authentication_continue(&question);
 
         let last = answer(client).await?;
-        self.check_rate()?;
-        let proof = exchange.finish(&last).map_err(|failure| self.refused(failure))?;
+        let turn = self.await_turn(client).await?;
+        let proof = match exchange.finish(&last) {
+            Err(Failure::WrongPassword) => return Err(turn.fail(self.user)),
+            outcome => outcome.map_err(|failure| self.refused(failure))?,
+        };
+        turn.succeed();
         let _ = client.out.authentication_final(&proof);
         Ok(())
     }
 
-    /// Asked again before a proof is looked at: many connections may have begun before the first one failed.
-    fn check_rate(&self) -> Result<(), Refusal> {
-        match self.server.throttle.allows(self.peer, self.user, Instant::now()) {
-            true => Ok(()),
-            false => Err(Refusal::Rate),
+    /// A client that gives up leaves the line.
+    async fn await_turn(&self, client: &mut Client) -> Result<Turn<'_>, Refusal> {
+        tokio::select! {
+            biased;
+            turn = self.server.throttle.turn(self.peer, self.user) => turn,
+            Err(gone) = read_more(client) => Err(gone),
         }
     }
 
     fn refused(&self, failure: Failure) -> Refusal {
         let (code, message, detail) = match failure {
-            Failure::WrongPassword => {
-                self.server.throttle.count(self.peer, self.user, Instant::now());
-                return Refusal::Password(fatal(
-                    INVALID_PASSWORD,
-                    has_failed("password", self.user),
-                ));
-            }
+            Failure::WrongPassword => return wrong_password(self.user),
             Failure::Malformed(detail) => {
                 (PROTOCOL_VIOLATION, "malformed SCRAM message", Some(detail))
             }
@@ -202,7 +201,11 @@ pub(super) async fn read_more(client: &mut Client) -> Result<(), Refusal> {
     if client.read().await? { Ok(()) } else { Err(Refusal::Gone) }
 }
 
-pub(super) fn has_failed(method: &str, user: &str) -> String {
+pub(super) fn wrong_password(user: &str) -> Refusal {
+    Refusal::Password(fatal(INVALID_PASSWORD, has_failed("password", user)))
+}
+
+fn has_failed(method: &str, user: &str) -> String {
     format!("{method} authentication failed for user \"{user}\"")
 }
 

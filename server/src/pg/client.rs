@@ -48,6 +48,8 @@ pub(super) struct Client {
     /// Shared with [`Presence`].
     writer: Arc<OwnedWriteHalf>,
     tls: Option<Box<Tls>>,
+    /// The client's address, if a load balancer has named it.
+    pub(super) forwarded_for: Option<SocketAddr>,
     pub(super) keepalive: Keepalive,
     pub(super) input: Connection,
     pub(super) out: Writer,
@@ -84,6 +86,7 @@ impl Client {
             reader,
             writer: Arc::new(writer),
             tls: None,
+            forwarded_for: None,
             keepalive,
             input: Connection::new(Limits::default()),
             out: Writer::new(),
@@ -100,6 +103,11 @@ impl Client {
             is_in_pipeline: false,
             delegated_for: Duration::ZERO,
         }
+    }
+
+    /// For what comes before PostgreSQL's protocol.
+    pub(super) fn socket(&mut self) -> &mut OwnedReadHalf {
+        &mut self.reader
     }
 
     /// Carries out the handshake. What has arrived so far is its beginning, and never a message.
@@ -121,7 +129,10 @@ impl Client {
     /// The addresses of the connection: the client's, and the server's. `None` once it is lost, and
     /// for a Unix-domain socket.
     pub(super) fn ends(&self) -> Option<[SocketAddr; 2]> {
-        Some([self.reader.peer_addr().ok()?, self.reader.local_addr().ok()?])
+        Some([
+            self.forwarded_for.or_else(|| self.reader.peer_addr().ok())?,
+            self.reader.local_addr().ok()?,
+        ])
     }
 
     /// Gives the socket the options of its session.

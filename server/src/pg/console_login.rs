@@ -1,11 +1,11 @@
 //! The rules of SQL connections, for a caller of the console.
 
-use super::auth::{has_failed, is_member};
+use super::auth::{is_member, wrong_password};
 use super::hba::{Applicant, Method};
 use super::listener::PgServer;
 use super::refusal::{INVALID_AUTHORIZATION, Refusal, fatal};
+use crate::time_slices::beside_tasks;
 use std::net::IpAddr;
-use std::time::Instant;
 use types::{SqlError, SqlResult, SqlState, sqlstate};
 
 /// A verifier that no password has. It makes a role without one take as long as any other.
@@ -24,8 +24,8 @@ pub(crate) struct Caller<'a> {
 pub(crate) enum Proof<'a> {
     None,
     Password(&'a str),
-    /// The role's stored password at the time of a login. A new one ends that login.
-    Earlier(&'a str),
+    /// A login, which tells whether it was made with a stored password. A new password ends it.
+    Earlier(&'a (dyn Fn(&str) -> bool + Sync)),
 }
 
 impl PgServer {
@@ -34,13 +34,13 @@ impl PgServer {
         self.security.hba.trusts(peer)
     }
 
-    /// Answers the stored password that was proved, if one was needed. A password takes milliseconds to check.
-    pub(crate) fn admit_to_console(
+    /// Answers the stored password that was proved, if one was needed.
+    pub(crate) async fn admit_to_console(
         &self,
         caller: &Caller<'_>,
         proof: &Proof<'_>,
     ) -> SqlResult<Option<String>> {
-        self.check_caller(caller, proof).map_err(|refusal| {
+        self.check_caller(caller, proof).await.map_err(|refusal| {
             // A page asks first without a password, to learn whether it needs a form.
             if matches!(proof, Proof::Password(_)) {
                 refusal.note(caller.peer.into(), &self.metrics);
@@ -54,11 +54,8 @@ impl PgServer {
         })
     }
 
-    fn check_caller(
-        &self,
-        caller: &Caller<'_>,
-        proof: &Proof<'_>,
-    ) -> Result<Option<String>, Refusal> {
+    /// How the caller has to prove its password; `None` if it is trusted.
+    fn method_for(&self, caller: &Caller<'_>) -> Result<Option<Method>, Refusal> {
         let Caller { peer, user, database, may_be_trusted } = *caller;
         let is_encrypted = self.security.certificates.is_some();
         let applicant = Applicant {
@@ -68,38 +65,43 @@ impl PgServer {
             is_encrypted,
             is_member_of: &|role| is_member(self, user, role),
         };
-        let method = match self.security.hba.decide(&applicant)? {
-            (Method::Trust, None) if may_be_trusted => return Ok(None),
-            (Method::Cert, _) | (_, Some(_)) => {
-                return Err(Refusal::Certificate(fatal(
-                    INVALID_AUTHORIZATION,
-                    "the rules ask for a client certificate, which the console cannot check",
-                )));
-            }
-            (method, None) => method,
-        };
 
+        match self.security.hba.decide(&applicant)? {
+            (Method::Trust, None) if may_be_trusted => Ok(None),
+            (Method::Cert, _) | (_, Some(_)) => Err(Refusal::Certificate(fatal(
+                INVALID_AUTHORIZATION,
+                "the rules ask for a client certificate, which the console cannot check",
+            ))),
+            (method, None) => Ok(Some(method)),
+        }
+    }
+
+    async fn check_caller(
+        &self,
+        caller: &Caller<'_>,
+        proof: &Proof<'_>,
+    ) -> Result<Option<String>, Refusal> {
+        let Some(method) = self.method_for(caller)? else { return Ok(None) };
+        let user = caller.user;
         let stored = self
             .engine
             .password_of(user)
             .filter(|stored| method != Method::Scram || !sql::auth::md5::is_stored(stored));
-        let is_proved = match proof {
-            Proof::None => false,
-            Proof::Earlier(earlier) => stored.as_deref() == Some(earlier),
-            Proof::Password(_) if !self.throttle.allows(peer, user, Instant::now()) => {
-                return Err(Refusal::Rate);
+
+        match proof {
+            Proof::Earlier(was_made_with) if stored.as_deref().is_some_and(was_made_with) => {
+                Ok(stored)
             }
+            Proof::None | Proof::Earlier(_) => Err(wrong_password(user)),
             Proof::Password(password) => {
-                sql::auth::is_password(stored.as_deref().unwrap_or(NO_PASSWORD), user, password)
+                let turn = self.throttle.turn(caller.peer.into(), user).await?;
+                let verifier = stored.as_deref().unwrap_or(NO_PASSWORD);
+                if !beside_tasks(|| sql::auth::is_password(verifier, user, password)) {
+                    return Err(turn.fail(user));
+                }
+                turn.succeed();
+                Ok(stored)
             }
-        };
-        if !is_proved && matches!(proof, Proof::Password(_)) {
-            self.throttle.count(peer, user, Instant::now());
-        }
-        if is_proved {
-            Ok(stored)
-        } else {
-            Err(Refusal::Password(fatal("28P01", has_failed("password", user))))
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Accepts the connections of PostgreSQL clients, up to a limit, and ends them at shutdown.
 
+use super::client::Client;
 use super::connection;
 use super::connection_slots::{ConnectionSlot, ConnectionSlots, SlotAccess};
 use super::peer::Peer;
@@ -11,7 +12,10 @@ use crate::security::Security;
 use crate::settings::Settings;
 use catalog::Through;
 use catalog::builtin_roles::PG_USE_RESERVED_CONNECTIONS;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use sql::Engine;
+use std::convert::Infallible;
 use std::future::poll_fn;
 use std::io;
 use std::sync::Arc;
@@ -25,6 +29,17 @@ use wire::ErrorFields;
 /// Pause after a failed accept. The usual cause is a lack of file descriptors, which takes time to
 /// end.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+
+/// For so long clients wait for a starting node. Then they are refused, a few at a time.
+const START_PATIENCE: Duration = Duration::from_secs(5);
+const REFUSALS_MAX: usize = 16;
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Where clients connect.
+pub(crate) struct Listeners {
+    pub(crate) tcp: TcpListener,
+    pub(crate) unix: Vec<UnixSocket>,
+}
 
 /// The state that all connections share.
 pub(crate) struct PgServer {
@@ -118,15 +133,14 @@ impl PgServer {
 /// Accepts connections until the server stops. Returns when all of them have ended. Each connection
 /// is a task of its own, so a panic ends only one of them.
 pub(crate) async fn serve(
-    listener: TcpListener,
-    sockets: Vec<UnixSocket>,
+    listeners: Listeners,
     server: Arc<PgServer>,
     mut stop: watch::Receiver<bool>,
 ) {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
-            accepted = accept(&listener, &sockets) => match accepted {
+            accepted = accept(&listeners) => match accepted {
                 Ok((stream, peer)) => {
                     let entering = async { [server.pending.enter().await, server.gate.enter().await] };
                     let places = tokio::select! {
@@ -147,15 +161,35 @@ pub(crate) async fn serve(
     }
 
     // Refuse new clients at once, and wait for the present ones.
-    drop((listener, sockets));
+    drop(listeners);
     while connections.join_next().await.is_some() {}
 }
 
+/// Answers clients until the future is dropped. A start may wait for a majority without end.
+pub(crate) async fn refuse_while_starting(
+    listeners: &Listeners,
+    security: &Security,
+) -> Infallible {
+    tokio::time::sleep(START_PATIENCE).await;
+    let refuse_next = async || match accept(listeners).await {
+        Ok((stream, peer)) => {
+            let refusal = connection::turn_away(Client::new(stream), peer, security);
+            let _ = tokio::time::timeout(REFUSAL_TIMEOUT, refusal).await;
+        }
+        Err(_) => tokio::time::sleep(ACCEPT_PAUSE).await,
+    };
+
+    let mut refusals: FuturesUnordered<_> = (0..REFUSALS_MAX).map(|_| refuse_next()).collect();
+    loop {
+        refusals.next().await;
+        refusals.push(refuse_next());
+    }
+}
+
 /// The next client of any listener.
-async fn accept(tcp: &TcpListener, sockets: &[UnixSocket]) -> io::Result<(TcpStream, Peer)> {
+async fn accept(Listeners { tcp, unix }: &Listeners) -> io::Result<(TcpStream, Peer)> {
     let local = poll_fn(|context| {
-        sockets
-            .iter()
+        unix.iter()
             .map(|socket| socket.poll_accept(context))
             .find(Poll::is_ready)
             .unwrap_or(Poll::Pending)

@@ -1,52 +1,129 @@
 //! Limits the rate of wrong passwords.
 //!
-//! Each failure is a debt that time pays off, and with a minute's worth of debt no more passwords are checked. It is
-//! charged to the role at the client's address, and a tenth of it to the address as a whole. So neither an application
-//! with an old password locks out other roles behind the same router, nor one address another.
+//! Each failure is a debt that time pays off. It is charged to the role at the client's address, and a tenth of it to the
+//! address as a whole. With a minute's worth of debt, passwords wait in line until there is room for one more failure.
+//! So the right one still gets in, and no number of connections makes guessing faster.
+//!
+//! The line moves faster where the role has logged in before: there, wrong passwords mostly come from an application
+//! with an old one, behind the same router or load balancer as the others.
 
+use super::auth::wrong_password;
 use super::peer::Peer;
+use super::refusal::Refusal;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
+use tokio::sync::OwnedMutexGuard;
 
 const MINUTE: Duration = Duration::from_secs(60);
 /// An address may fail as often as so many roles.
 const ROLES_PER_ADDRESS: u32 = 10;
+/// How much faster the line moves at an address from which the role has logged in.
+const FAMILIAR_SPEEDUP: u32 = 30;
+/// A password that would wait longer is not checked.
+const WAIT_MAX: Duration = Duration::from_secs(30);
 /// Most debts that are remembered.
 const DEBTORS_MAX: usize = 16_384;
 
 /// An address, or a role at it.
 type Debtor = (Peer, Option<String>);
 
+/// What a failure costs the role at an address, and the address.
+type Charges = [(Debtor, Duration); 2];
+
 pub(super) struct Throttle {
     /// What one failure adds to the debt of a role; zero without a limit.
     cost: Duration,
     /// When each debt will be paid off.
     debts: Mutex<HashMap<Debtor, Instant>>,
+    /// When each role has last given its password at an address.
+    successes: Mutex<HashMap<Debtor, Instant>>,
+    lines: Mutex<HashMap<Debtor, Weak<tokio::sync::Mutex<()>>>>,
+}
+
+/// The permission to check one password.
+pub(super) struct Turn<'a> {
+    throttle: &'a Throttle,
+    charges: Charges,
+    is_over_limit: bool,
+    _first_in_line: OwnedMutexGuard<()>,
+}
+
+impl Turn<'_> {
+    pub(super) fn succeed(self) {
+        let ([(role, _), _], mut successes) = (self.charges, self.throttle.successes.lock());
+        if successes.len() >= DEBTORS_MAX {
+            drop_earlier_half(&mut successes);
+        }
+        successes.insert(role, Instant::now());
+    }
+
+    /// Counts a wrong password. Returns what the client is told.
+    pub(super) fn fail(self, user: &str) -> Refusal {
+        self.throttle.count(self.charges, Instant::now());
+        if self.is_over_limit { Refusal::Rate } else { wrong_password(user) }
+    }
 }
 
 impl Throttle {
     pub(super) fn new(failures_per_minute: u32) -> Throttle {
         let cost = MINUTE.checked_div(failures_per_minute).unwrap_or_default();
-        Throttle { cost, debts: Mutex::default() }
+        Throttle {
+            cost,
+            debts: Mutex::default(),
+            successes: Mutex::default(),
+            lines: Mutex::default(),
+        }
     }
 
-    /// True if one more failure is within the limits.
-    pub(super) fn allows(&self, peer: impl Into<Peer>, user: &str, now: Instant) -> bool {
-        let charges = self.charges(peer.into(), user);
-        let debts = self.debts.lock();
-        charges.iter().all(|(debtor, cost)| {
-            debts.get(debtor).is_none_or(|paid| *paid + *cost <= now + MINUTE)
+    /// Waits until a password may be checked.
+    pub(super) async fn turn(&self, peer: Peer, user: &str) -> Result<Turn<'_>, Refusal> {
+        let (mut charges, deadline) = (self.charges(peer, user), Instant::now() + WAIT_MAX);
+        let line = self.line(&charges[0].0).lock_owned();
+        let _first_in_line =
+            tokio::time::timeout(WAIT_MAX, line).await.map_err(|_| Refusal::Rate)?;
+
+        let is_over_limit = !self.delay(&charges, Instant::now()).is_zero();
+        if is_over_limit && self.successes.lock().contains_key(&charges[0].0) {
+            charges.iter_mut().for_each(|(_, cost)| *cost /= FAMILIAR_SPEEDUP);
+        }
+
+        // Other roles may add to the debt of the address meanwhile.
+        loop {
+            match self.delay(&charges, Instant::now()) {
+                delay if delay.is_zero() => {
+                    return Ok(Turn { throttle: self, charges, is_over_limit, _first_in_line });
+                }
+                delay if Instant::now() + delay > deadline => return Err(Refusal::Rate),
+                delay => tokio::time::sleep(delay).await,
+            }
+        }
+    }
+
+    fn line(&self, role: &Debtor) -> Arc<tokio::sync::Mutex<()>> {
+        let mut lines = self.lines.lock();
+        lines.get(role).and_then(Weak::upgrade).unwrap_or_else(|| {
+            let line = Arc::default();
+            lines.retain(|_, other| other.strong_count() > 0);
+            lines.insert(role.clone(), Arc::downgrade(&line));
+            line
         })
     }
 
-    /// Counts a wrong password.
-    pub(super) fn count(&self, peer: impl Into<Peer>, user: &str, now: Instant) {
-        let charges = self.charges(peer.into(), user);
+    /// The time until one more failure is within the limits.
+    fn delay(&self, charges: &Charges, now: Instant) -> Duration {
+        let debts = self.debts.lock();
+        let paid =
+            charges.iter().filter_map(|(debtor, cost)| Some(*debts.get(debtor)? + *cost)).max();
+        paid.map_or(Duration::ZERO, |paid| paid.saturating_duration_since(now + MINUTE))
+    }
+
+    fn count(&self, charges: Charges, now: Instant) {
         let mut debts = self.debts.lock();
         if debts.len() + charges.len() > DEBTORS_MAX {
-            forgive_smaller_half(&mut debts);
+            drop_earlier_half(&mut debts);
         }
         for (debtor, cost) in charges {
             let paid = debts.entry(debtor).or_insert(now);
@@ -54,7 +131,7 @@ impl Throttle {
         }
     }
 
-    fn charges(&self, peer: Peer, user: &str) -> [(Debtor, Duration); 2] {
+    fn charges(&self, peer: Peer, user: &str) -> Charges {
         // One IPv6 machine can choose among all addresses of its /64.
         let source = match peer {
             Peer::Host(IpAddr::V6(v6)) => {
@@ -69,8 +146,8 @@ impl Throttle {
     }
 }
 
-/// Makes room. Those who are locked out have the largest debts, and stay.
-fn forgive_smaller_half(debts: &mut HashMap<Debtor, Instant>) {
+/// Makes room. The largest debts and the latest successes stay.
+fn drop_earlier_half(debts: &mut HashMap<Debtor, Instant>) {
     let mut ends: Vec<Instant> = debts.values().copied().collect();
     let median = *ends.select_nth_unstable(debts.len() / 2).1;
     debts.retain(|_, paid| *paid > median);
@@ -79,6 +156,12 @@ fn forgive_smaller_half(debts: &mut HashMap<Debtor, Instant>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Throttle {
+        fn allows(&self, peer: IpAddr, user: &str, now: Instant) -> bool {
+            self.delay(&self.charges(peer.into(), user), now).is_zero()
+        }
+    }
 
     fn address(text: &str) -> IpAddr {
         text.parse().unwrap()
@@ -93,7 +176,7 @@ mod tests {
     ) -> u32 {
         let mut count = 0;
         while count < 1_000 && throttle.allows(address(peer), &user(count), now) {
-            throttle.count(address(peer), &user(count), now);
+            throttle.count(throttle.charges(address(peer).into(), &user(count)), now);
             count += 1;
         }
         count
@@ -124,7 +207,7 @@ mod tests {
         let (throttle, now) = (Throttle::new(6), Instant::now());
         failures(&throttle, "10.0.0.1", |_| "ann".into(), now);
         for n in 0..3 * DEBTORS_MAX as u32 {
-            throttle.count(IpAddr::V4(n.into()), "ann", now);
+            throttle.count(throttle.charges(IpAddr::V4(n.into()).into(), "ann"), now);
             assert!(throttle.debts.lock().len() <= DEBTORS_MAX);
         }
         assert!(!throttle.allows(address("10.0.0.1"), "ann", now));

@@ -4,9 +4,9 @@
 use crate::cli::{Role, StartArgs};
 use crate::memory::CacheSize;
 use crate::node::failpoint::{Failpoint, PANIC_IN_LOOPS};
-use crate::pg::{Auth, Trust};
+use crate::pg::{Auth, Balancer, Trust};
 use serde::Deserialize;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 
 /// All settings of a node.
@@ -63,6 +63,11 @@ pub(crate) struct Settings {
     pub max_pending_logins: u32,
     /// Most wrong passwords in a minute for one role from one address; 0: no limit.
     pub login_failures_per_minute: u32,
+    /// The load balancers whose SQL connections begin with a header of the PROXY protocol.
+    #[serde(deserialize_with = "one_or_many")]
+    pub proxy_protocol_from: Vec<Balancer>,
+    /// After a signal to stop, the node serves for so long without being ready.
+    pub stop_wait_s: u64,
     /// Most SQL connections at a time.
     pub max_connections: u32,
     /// So many of them are kept for superusers.
@@ -100,6 +105,8 @@ pub(crate) struct Settings {
     /// Names of variables that begin like those of settings, but are none.
     #[serde(skip)]
     unknown_variables: Vec<String>,
+    #[serde(skip)]
+    redacted: BTreeMap<String, String>,
 }
 
 /// How the lines of the log are written.
@@ -160,11 +167,17 @@ impl Settings {
         let given = builder.build_cloned().map_err(wrong)?;
         for (name, value) in DEFAULTS {
             builder = builder.set_default(*name, *value).map_err(wrong)?;
+            if let Some(number) =
+                given.get_string(name).ok().and_then(|text| base::units::convert(name, &text))
+            {
+                builder = builder.set_override(*name, number.to_string()).map_err(wrong)?;
+            }
         }
 
         let mut settings: Settings =
             builder.build().and_then(config::Config::try_deserialize).map_err(wrong)?;
         settings.unknown_variables = unknown_variables;
+        settings.redacted = redact(&given);
         if settings.advertise_rpc.is_empty() {
             settings.advertise_rpc.clone_from(&settings.rpc_listen);
         }
@@ -192,6 +205,11 @@ impl Settings {
             }
             _ => listen.to_owned(),
         }
+    }
+
+    /// The settings that were given, without the values of secrets.
+    pub(crate) fn redacted(&self) -> &BTreeMap<String, String> {
+        &self.redacted
     }
 
     /// The port for PostgreSQL clients.
@@ -329,6 +347,8 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("authentication_timeout_s", "60"),
     ("max_pending_logins", "1000"),
     ("login_failures_per_minute", "20"),
+    ("proxy_protocol_from", ""),
+    ("stop_wait_s", "0"),
     ("max_connections", "1000"),
     ("superuser_reserved_connections", "3"),
     ("reserved_connections", "0"),
@@ -353,6 +373,15 @@ fn is_unknown_variable(name: &str) -> bool {
     let name = name.to_lowercase();
     name.strip_prefix("sharddb_")
         .is_some_and(|name| DEFAULTS.iter().all(|(known, _)| *known != name))
+}
+
+fn redact(given: &config::Config) -> BTreeMap<String, String> {
+    let shown = |name: &str| {
+        let value = given.get::<config::Value>(name).ok()?;
+        let is_secret = ["pass", "token", "secret"].iter().any(|word| name.contains(word));
+        Some((name.to_owned(), if is_secret { "<redacted>".to_owned() } else { value.to_string() }))
+    };
+    DEFAULTS.iter().filter_map(|(name, _)| shown(name)).collect()
 }
 
 /// Reads the settings file.

@@ -110,6 +110,19 @@ fn caches_are_a_quarter_of_the_budget_unless_they_are_given() {
     let with_file = StartArgs { config: Some(file.path().into()), ..args() };
     assert_eq!(sizes(&with_file, &[]), Ok((2_147_483_648, 200_000_000)));
 
-    let refusal = sizes(&args(), &[("SHARDDB_CACHE_BYTES", "1GB")]).unwrap_err();
+    assert_eq!(sizes(&args(), &[("SHARDDB_CACHE_BYTES", "1GB")]), Ok((1 << 30, 200_000_000)));
+    let refusal = sizes(&args(), &[("SHARDDB_CACHE_BYTES", "1h")]).unwrap_err();
     assert!(refusal.contains("neither \"auto\" nor a number of bytes"), "{refusal}");
+}
+
+#[test]
+fn the_packaged_file_is_valid_with_its_examples_uncommented() {
+    let lines = include_str!("../../../dist/sharddb.toml").lines();
+    let lines: Vec<&str> = lines
+        .filter(|line| line.contains(" = "))
+        .map(|line| line.trim_start_matches("# "))
+        .collect();
+    let file = file(&lines.join("\n"));
+    let settings = load(&StartArgs { config: Some(file.path().into()), ..args() }, &[]).unwrap();
+    assert_eq!((settings.rpc_listen.as_str(), settings.join.len()), ("0.0.0.0:7433", 3));
 }

@@ -2,7 +2,7 @@
 
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
-use clap::{Args, FromArgMatches, Parser, Subcommand, ValueEnum};
+use clap::{Arg, ArgAction, Args, FromArgMatches, Parser, Subcommand, ValueEnum};
 use std::path::PathBuf;
 
 /// A PostgreSQL-compatible distributed SQL database.
@@ -15,13 +15,27 @@ pub(crate) struct Cli {
     /// The folder with ca.crt, node.crt and node.key: turns on TLS.
     #[arg(long, global = true, value_name = "DIR", env = "SHARDDB_TLS_DIR")]
     pub tls_dir: Option<PathBuf>,
+    /// See [`with_json_flag`].
+    #[arg(skip)]
+    pub json: bool,
+}
+
+/// Gives `--json` to the commands that have a result, and to their subcommands.
+pub(crate) fn with_json_flag(definition: clap::Command) -> clap::Command {
+    let flag = Arg::new("json").long("json").global(true).action(ArgAction::SetTrue);
+    let flag = flag.help("Print the result as JSON, and all else on standard error");
+    let commands = ["status", "cluster", "bench", "backup", "check"].into_iter();
+    commands.fold(definition, |all, name| all.mut_subcommand(name, |own| own.arg(flag.clone())))
 }
 
 impl Cli {
     /// Parses the command line of the process.
     pub(crate) fn read(definition: clap::Command) -> Result<Cli, clap::Error> {
         let matches = definition.try_get_matches()?;
-        let cli = Cli::from_arg_matches(&matches)?;
+        let json = matches
+            .subcommand()
+            .is_some_and(|(_, own)| matches!(own.try_get_one::<bool>("json"), Ok(Some(true))));
+        let cli = Cli { json, ..Cli::from_arg_matches(&matches)? };
 
         // The variable may be meant for other commands, but the flag is not.
         let has_flag = matches.value_source("tls_dir") == Some(ValueSource::CommandLine);
@@ -47,6 +61,8 @@ pub(crate) enum Command {
     Status(TargetArgs),
     /// Look at and change the cluster.
     Cluster(ClusterArgs),
+    /// Write the state of all nodes into one file, without rows or secrets.
+    SupportBundle(BundleArgs),
     /// Make certificates for TLS.
     #[command(subcommand)]
     Cert(CertAction),
@@ -157,12 +173,22 @@ pub struct TargetArgs {
         value_name = "H:P,…",
         value_delimiter = ',',
         default_value = "127.0.0.1:7433",
+        global = true,
         env = "SHARDDB_JOIN"
     )]
     pub join: Vec<String>,
     /// `--tls-dir`.
     #[arg(from_global)]
     pub tls_dir: Option<PathBuf>,
+}
+
+/// The arguments of `sharddb support-bundle`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct BundleArgs {
+    /// The file, which must not exist [default: sharddb-support-TIME.json].
+    pub file: Option<PathBuf>,
+    #[command(flatten)]
+    pub target: TargetArgs,
 }
 
 /// Which server runs the SQL of a command.
@@ -240,6 +266,8 @@ pub(crate) enum ClusterAction {
     Ranges,
     /// List nodes.
     Nodes,
+    /// Show which nodes reach each other. It needs no majority.
+    Peers,
 }
 
 /// Operations on certificates.

@@ -1,12 +1,13 @@
 //! `sharddb backup`. The cluster creates and restores; the other actions read the files themselves.
 
 use crate::args::ServerArgs;
-use crate::exit::{Failure, print_line};
+use crate::exit::{Failure, print_json, print_line};
 use crate::remote::{Address, literal};
 use crate::stores;
 use backup::{Archive, Layer, covered, created_roles, shown};
 use clap::{Args, Subcommand};
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
+use serde_json::json;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
@@ -111,6 +112,7 @@ pub(crate) async fn run(action: &BackupAction) -> Result<(), Failure> {
             let call = place
                 .call("backup", &format!("continuous => {continuous}, incremental => {}", !full))?;
             let (job, time) = watch(server, &call, *continuous).await?;
+            print_json(&json!({ "job": job, "as_of": time, "is_continuous": continuous }));
             print_line(&format!(
                 "backed up as of {time}{}",
                 if *continuous { format!("; job {job} goes on") } else { String::new() }
@@ -123,7 +125,9 @@ pub(crate) async fn run(action: &BackupAction) -> Result<(), Failure> {
                 "restore",
                 &format!("at => {at}, database => {database}, new_name => {new_name}"),
             )?;
-            print_line(&format!("restored as of {}", watch(server, &call, false).await?.1));
+            let (job, time) = watch(server, &call, false).await?;
+            print_json(&json!({ "job": job, "as_of": time }));
+            print_line(&format!("restored as of {time}"));
         }
 
         BackupAction::List(place) => list(&place.open().await?).await?,
@@ -132,6 +136,7 @@ pub(crate) async fn run(action: &BackupAction) -> Result<(), Failure> {
             let layers = place.open().await?.verify(|done, total| show(&bar, done, total)).await?;
             bar.finish_and_clear();
             let last = layers.last().ok_or_else(|| Failure::new("no backup was finished here"))?;
+            print_json(&json!({ "layers": layers.len(), "as_of": shown(last.time) }));
             print_line(&format!(
                 "all files are whole; layers: {}, the last as of {}",
                 layers.len(),
@@ -145,6 +150,7 @@ pub(crate) async fn run(action: &BackupAction) -> Result<(), Failure> {
                 .await?
                 .prune(now.saturating_sub(u64::from(*keep_days) * 86_400_000_000), now)
                 .await?;
+            print_json(&json!({ "layers": pruned.layers, "bytes": pruned.bytes }));
             print_line(&format!("removed layers: {}, {}", pruned.layers, HumanBytes(pruned.bytes)));
         }
     }
@@ -157,17 +163,20 @@ async fn list(archive: &Archive) -> Result<(), Failure> {
     let sized: Vec<(&Layer, u64)> = layers.iter().zip(archive.sizes(&layers).await?).collect();
     print_line(&format!("{:<31}{:<31}{:>7}{:>13}", "from", "to", "layers", "size"));
 
-    let (spans, mut next) = (covered(&layers), 0);
+    let (spans, mut next, mut chains) = (covered(&layers), 0, Vec::new());
     for chain in sized.chunk_by(|_, (next, _)| !next.is_full()) {
         next += chain.len();
         let (from, limit) = (chain[0].0.time, layers.get(next).map_or(u64::MAX, |full| full.time));
-        let (from, to) = match spans.iter().find(|span| (span.0..=span.1).contains(&from)) {
-            Some((_, to)) => (shown(from), shown(limit.min(*to))),
-            None => ("no full layer".to_owned(), String::new()),
-        };
-        let size = HumanBytes(chain.iter().map(|(_, bytes)| bytes).sum()).to_string();
+        let span = spans.iter().find(|span| (span.0..=span.1).contains(&from));
+        let (from, to) = span.map(|(_, to)| (shown(from), shown(limit.min(*to)))).unzip();
+        let bytes: u64 = chain.iter().map(|(_, bytes)| bytes).sum();
+        chains.push(json!({ "from": from, "to": to, "layers": chain.len(), "bytes": bytes }));
+
+        let (from, to) = (from.as_deref().unwrap_or("no full layer"), to.unwrap_or_default());
+        let size = HumanBytes(bytes).to_string();
         print_line(&format!("{from:<31}{to:<31}{:>7}{size:>13}", chain.len()));
     }
+    print_json(&json!({ "backups": chains }));
     Ok(())
 }
 

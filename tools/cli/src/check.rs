@@ -1,9 +1,10 @@
 //! `sharddb check`: runs `sharddb.check()` in every database.
 
 use crate::args::ServerArgs;
-use crate::exit::{Failure, print_line};
+use crate::exit::{Failure, print_json, print_line};
 use crate::remote::{Address, literal};
 use clap::Args;
+use serde_json::json;
 use types::SqlResult;
 
 const APPLICATION: &str = "sharddb check";
@@ -35,14 +36,18 @@ pub(crate) async fn run(args: &CheckArgs) -> Result<(), Failure> {
         None => open_databases(&address).await?,
     };
 
-    let (mut problems, mut unchecked) = (0, Vec::new());
+    let (mut problems, mut unchecked) = (Vec::new(), Vec::new());
     for database in &databases {
         address.set("dbname", database);
         match problems_of(&address, args.table.as_deref()).await {
             Ok(rows) if rows.is_empty() => print_line(&format!("{database}: ok")),
             Ok(rows) => {
-                problems += rows.len();
                 for row in rows {
+                    let [table, object, problem, detail] = &row;
+                    problems.push(json!({
+                        "database": database, "table_name": table, "object_name": object,
+                        "problem": problem, "detail": detail,
+                    }));
                     let parts: Vec<String> =
                         row.into_iter().filter(|part| !part.is_empty()).collect();
                     print_line(&format!(
@@ -55,7 +60,8 @@ pub(crate) async fn run(args: &CheckArgs) -> Result<(), Failure> {
         }
     }
 
-    let found = (problems > 0).then(|| format!("problems found: {problems}"));
+    print_json(&json!({ "databases": databases, "problems": problems, "errors": unchecked }));
+    let found = (!problems.is_empty()).then(|| format!("problems found: {}", problems.len()));
     let reasons: Vec<String> = found.into_iter().chain(unchecked).collect();
     if reasons.is_empty() { Ok(()) } else { Err(Failure::new(reasons.join("; "))) }
 }

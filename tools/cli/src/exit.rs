@@ -2,6 +2,10 @@
 //! non-zero exit code.
 
 use std::io::Write;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Standard output holds nothing but a result in JSON.
+static IS_JSON: AtomicBool = AtomicBool::new(false);
 
 /// The reason why a command failed, in one line.
 #[derive(Debug, thiserror::Error)]
@@ -34,18 +38,45 @@ impl From<jobs::JobError> for Failure {
     }
 }
 
-/// The first paragraph of an error text of `clap`. The rest holds tips and usage.
-pub fn first_paragraph(text: &str) -> String {
+/// The first paragraph of an error text of `clap`, and what it suggests for a typo.
+pub fn complaint(text: &str) -> String {
     let lines = text.lines().map(str::trim).take_while(|line| !line.is_empty());
-    let line = lines.collect::<Vec<_>>().join(" ");
+    let mut line = lines.collect::<Vec<_>>().join(" ");
+    let tips = text.lines().filter_map(|line| line.trim().strip_prefix("tip: "));
+    line.extend(tips.filter(|tip| tip.contains("similar")).map(|tip| format!("; {tip}")));
 
     // `print_error` writes the name of the program in this place.
     line.strip_prefix("error: ").unwrap_or(&line).to_owned()
 }
 
-/// Prints a line on standard output at once: scripts wait for it.
+pub(crate) fn set_json(is_json: bool) {
+    IS_JSON.store(is_json, Ordering::Relaxed);
+}
+
+/// Prints a line at once: scripts wait for it. It goes to standard output, unless that is kept for JSON.
 pub fn print_line(line: &str) {
-    let mut out = std::io::stdout().lock();
+    match IS_JSON.load(Ordering::Relaxed) {
+        true => write_line(std::io::stderr().lock(), line),
+        false => write_line(std::io::stdout().lock(), line),
+    }
+}
+
+/// Prints the result of a command, in the form that was asked for.
+pub(crate) fn print_result(text: &str, json: &serde_json::Value) {
+    match IS_JSON.load(Ordering::Relaxed) {
+        true => print_json(json),
+        false => print_line(text),
+    }
+}
+
+/// The same for a command that has printed its text line by line.
+pub(crate) fn print_json(json: &serde_json::Value) {
+    if IS_JSON.load(Ordering::Relaxed) {
+        write_line(std::io::stdout().lock(), &json.to_string());
+    }
+}
+
+fn write_line(mut out: impl Write, line: &str) {
     // If the reader has closed the pipe, the server goes on.
     let _ = writeln!(out, "{line}").and_then(|()| out.flush());
 }
@@ -65,6 +96,6 @@ mod tests {
         let text = "error: invalid value 'x' for '--roles <ROLES>'\n  [possible values: meta]\n\n\
                     For more information, try '--help'.\n";
         let line = "invalid value 'x' for '--roles <ROLES>' [possible values: meta]";
-        assert_eq!(first_paragraph(text), line);
+        assert_eq!(complaint(text), line);
     }
 }

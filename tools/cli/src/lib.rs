@@ -18,6 +18,7 @@ pub mod exit;
 pub mod import;
 mod migrate;
 pub mod remote;
+pub mod report;
 pub mod signals;
 pub mod stores;
 pub mod tls;
@@ -57,6 +58,7 @@ pub fn main(daemon: &dyn Daemon) -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return misused(&error),
     };
+    exit::set_json(cli.json);
     match run(&cli.command, daemon) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => fail(&failure.to_string()),
@@ -64,7 +66,7 @@ pub fn main(daemon: &dyn Daemon) -> ExitCode {
 }
 
 fn definition(daemon: &dyn Daemon) -> clap::Command {
-    Cli::command().version(daemon.version())
+    args::with_json_flag(Cli::command().version(daemon.version()))
 }
 
 fn run(command: &Command, daemon: &dyn Daemon) -> Result<(), Failure> {
@@ -74,6 +76,7 @@ fn run(command: &Command, daemon: &dyn Daemon) -> Result<(), Failure> {
         Command::Demo(args) => runtime.block_on(demo::run(args)),
         Command::Status(args) => runtime.block_on(admin::status(args, daemon)),
         Command::Cluster(args) => runtime.block_on(admin::cluster(args, daemon)),
+        Command::SupportBundle(args) => runtime.block_on(admin::bundle::run(args, daemon)),
         Command::Cert(CertAction::Create(args)) => cert::create(args),
         Command::Bench(args) => runtime.block_on(bench::run(args)),
         Command::Backup(action) => runtime.block_on(backups::run(action)),
@@ -108,7 +111,7 @@ fn misused(error: &clap::Error) -> ExitCode {
         | ErrorKind::DisplayVersion
         | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => error.exit(),
         _ => {
-            exit::print_error(&exit::first_paragraph(&error.to_string()));
+            exit::print_error(&exit::complaint(&error.to_string()));
             ExitCode::from(USAGE)
         }
     }

@@ -53,7 +53,8 @@ impl StopSignal {
         match &mut self.orphaned {
             Some(orphaned) => tokio::select! {
                 _ = signals => {}
-                _ = orphaned => {}
+                // A receiver must not be polled again.
+                _ = orphaned => self.orphaned = None,
             },
             None => drop(signals.await),
         }

@@ -53,6 +53,8 @@ impl MetaService {
     }
 
     async fn record_nodes(&self, term: u64) -> KvResult<()> {
+        // Until a request has prepared the term, the heartbeats are those of an earlier one.
+        self.in_term(term, |_| ())?;
         let recorded = self.decoded::<NodeStatus>(RECORDED).into_iter();
         let mut recorded: BTreeMap<NodeId, NodeStatus> =
             recorded.map(|own| (own.descriptor.node, own)).collect();
@@ -132,6 +134,11 @@ fn changes(before: Option<&NodeStatus>, now: &NodeStatus) -> Vec<Change> {
     }
     if old.roles() != now.descriptor.roles() {
         found.push(("changed roles", format!("from {} to {roles}", old.roles().join(", "))));
+    }
+
+    let disks = [before, now].map(|own| own.condition.0.disk.0.name());
+    if disks[0] != disks[1] {
+        found.push(("changed disk state", format!("from {} to {}", disks[0], disks[1])));
     }
 
     let began = |holds: fn(&NodeStatus) -> bool| !holds(before) && holds(now);

@@ -85,6 +85,11 @@ impl Peer {
         &self.address
     }
 
+    /// The id that the process has named in its handshake; 0 if it has none.
+    pub async fn server_node(&self, timeout: Duration) -> Result<NodeId, RpcError> {
+        Ok(self.requests[0].session(Instant::now() + timeout).await?.server_node())
+    }
+
     /// Sends a request to a range. The request's own timeout limits its waits inside the range, for
     /// example for a lock. The time to transfer and evaluate it is added here.
     pub async fn call_range(&self, request: &RangeRequest) -> KvResult<RangeResponse> {

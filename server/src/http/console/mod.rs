@@ -1,8 +1,9 @@
-//! The web console: its files, and the two requests that its page makes. All that it shows comes from SQL.
+//! The web console: its files, and the requests that its page makes. All but the node's view of its peers comes from SQL.
 //!
 //! **No other site's page can use it.** A request has to name this server as its origin, there are no cookies, and trust
 //! holds only under a host name that no one else's DNS can give to this address.
 
+mod logins;
 mod query;
 
 use super::guard::{header, is_own_name};
@@ -13,14 +14,11 @@ use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use parking_lot::Mutex;
+use logins::Logins;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
-use sha2::{Digest, Sha256};
-use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use types::SqlError;
 
@@ -50,10 +48,6 @@ const HEADERS: [(HeaderName, &str); 4] = [
     (header::CACHE_CONTROL, "no-store"),
 ];
 
-/// How long a login lasts, and how many a role has at most.
-const LOGIN_TIME: Duration = Duration::from_secs(12 * 3600);
-const LOGINS_MAX: usize = 100;
-
 /// Most bytes of a request from a caller that has not logged in.
 const ANONYMOUS_BYTES_MAX: usize = 64 << 10;
 
@@ -61,14 +55,7 @@ struct Console {
     node: Arc<dyn HttpState>,
     /// The threads of SQL sessions.
     sessions: Handle,
-    /// By the digest of their tokens.
-    logins: Mutex<HashMap<[u8; 32], Login>>,
-}
-
-struct Login {
-    user: String,
-    stored_password: String,
-    begun: Instant,
+    logins: Logins,
 }
 
 /// Who a request is of.
@@ -87,12 +74,15 @@ fn name<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
 }
 
 pub(super) fn router(node: Arc<dyn HttpState>, sessions: Handle) -> Router {
-    let console = Arc::new(Console { node, sessions, logins: Mutex::default() });
+    let console = Arc::new(Console { node, sessions, logins: Logins::default() });
     let limit = axum::middleware::map_request_with_state(console.clone(), limit_anonymous);
+    let refresh = axum::middleware::map_request_with_state(console.clone(), refresh_login);
     let requests = Router::new()
         .route("/console/login", post(log_in).layer(DefaultBodyLimit::max(ANONYMOUS_BYTES_MAX)))
         .route("/console/logout", post(log_out))
-        .route("/console/query", post(query::run).layer(limit));
+        .route("/console/query", post(query::run).layer(limit))
+        .route("/console/peers", post(peers).layer(DefaultBodyLimit::max(ANONYMOUS_BYTES_MAX)))
+        .route_layer(refresh);
 
     let all = FILES.into_iter().fold(requests, |router, (path, kind, bytes)| {
         router.route(path, get(async move || ([(header::CONTENT_TYPE, kind)], bytes)))
@@ -102,6 +92,15 @@ pub(super) fn router(node: Arc<dyn HttpState>, sessions: Handle) -> Router {
     all.layer(with_headers).with_state(console)
 }
 
+/// A login may have begun or ended on another node.
+async fn refresh_login(State(console): State<Arc<Console>>, request: Request) -> Request {
+    let token = token(request.headers()).map(str::to_owned);
+    if let Some((token, server)) = token.zip(console.node.sql()) {
+        console.logins.refresh(&server.engine, &token).await;
+    }
+    request
+}
+
 /// The role is named in the body, so that is read before the caller is known.
 async fn limit_anonymous(
     State(console): State<Arc<Console>>,
@@ -109,7 +108,7 @@ async fn limit_anonymous(
     mut request: Request,
 ) -> Request {
     let has_login =
-        token(request.headers()).is_some_and(|token| console.logins.lock().contains_key(&token));
+        token(request.headers()).is_some_and(|token| console.logins.get(token).is_some());
     if !has_login
         && !console.node.sql().is_some_and(|server| server.trusts(peer.ip().to_canonical()))
     {
@@ -139,24 +138,23 @@ impl Console {
     }
 
     /// The rules are asked at each request.
-    fn admit(
+    async fn admit(
         &self,
         peer: SocketAddr,
         headers: &HeaderMap,
         who: &Credentials,
     ) -> Result<(Arc<PgServer>, Option<String>), Refusal> {
-        let (server, logins) = (self.server(headers)?, self.logins.lock());
-        let login = token(headers)
-            .and_then(|token| logins.get(&token))
-            .filter(|login| login.user == who.user && login.begun.elapsed() < LOGIN_TIME);
-        let earlier = login.map(|login| login.stored_password.clone());
-        drop(logins);
+        let server = self.server(headers)?;
+        let login = token(headers).and_then(|token| Some((token, self.logins.get(token)?)));
+        let was_made_with = |stored: &str| {
+            login.as_ref().is_some_and(|(token, own)| own.is_of(token, &who.user, stored))
+        };
 
         let proof = who
             .password
             .as_deref()
             .map(Proof::Password)
-            .or(earlier.as_deref().map(Proof::Earlier))
+            .or(login.is_some().then_some(Proof::Earlier(&was_made_with)))
             .unwrap_or(Proof::None);
         let may_be_trusted = header(headers, header::HOST).is_some_and(is_own_name);
         let caller = Caller {
@@ -165,14 +163,14 @@ impl Console {
             database: &who.database,
             may_be_trusted,
         };
-        let proved = crate::time_slices::beside_tasks(|| server.admit_to_console(&caller, &proof))
-            .map_err(|error| unauthorized(&error))?;
+        let proved =
+            server.admit_to_console(&caller, &proof).await.map_err(|error| unauthorized(&error))?;
         Ok((server, proved))
     }
 }
 
-fn token(headers: &HeaderMap) -> Option<[u8; 32]> {
-    Some(Sha256::digest(header(headers, header::AUTHORIZATION)?.strip_prefix("Bearer ")?).into())
+fn token(headers: &HeaderMap) -> Option<&str> {
+    header(headers, header::AUTHORIZATION)?.strip_prefix("Bearer ")
 }
 
 fn unauthorized(error: &SqlError) -> Refusal {
@@ -185,25 +183,13 @@ async fn log_in(
     headers: HeaderMap,
     Json(who): Json<Credentials>,
 ) -> Result<Json<Value>, Refusal> {
-    let (server, proved) = console.admit(peer, &headers, &who)?;
+    let (server, proved) = console.admit(peer, &headers, &who).await?;
     query::connect(&server, peer, &who, true).await?.close().await;
     let Some(stored_password) = proved.filter(|_| who.password.is_some()) else {
         return Ok(Json(json!({ "node": console.node.node().0 })));
     };
 
-    let (token, mut logins) =
-        (const_hex::encode(rand::random::<[u8; 32]>()), console.logins.lock());
-    let mut own: Vec<Instant> =
-        logins.values().filter(|login| login.user == who.user).map(|login| login.begun).collect();
-    own.sort_unstable();
-    let oldest = own.iter().rev().nth(LOGINS_MAX - 1).copied();
-    logins.retain(|_, login| {
-        login.begun.elapsed() < LOGIN_TIME && (login.user != who.user || Some(login.begun) > oldest)
-    });
-    logins.insert(
-        Sha256::digest(&token).into(),
-        Login { user: who.user, stored_password, begun: Instant::now() },
-    );
+    let token = console.logins.create(&server.engine, &who.user, &stored_password).await;
     Ok(Json(json!({ "node": console.node.node().0, "token": token })))
 }
 
@@ -211,7 +197,37 @@ async fn log_out(
     State(console): State<Arc<Console>>,
     headers: HeaderMap,
 ) -> Result<impl IntoResponse, Refusal> {
-    console.server(&headers)?;
-    token(&headers).and_then(|token| console.logins.lock().remove(&token));
+    let server = console.server(&headers)?;
+    if let Some(token) = token(&headers)
+        && !console.logins.end(&server.engine, token).await
+    {
+        let reason = "the login cannot be ended on other nodes: meta does not answer";
+        return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, reason.into()));
+    }
     Ok(Json(json!({})))
+}
+
+/// The node's own view. Like `sharddb.nodes`, it is for every role that may log in.
+async fn peers(
+    State(console): State<Arc<Console>>,
+    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    headers: HeaderMap,
+    Json(who): Json<Credentials>,
+) -> Result<Json<Value>, Refusal> {
+    let node = &console.node;
+    let is_trusted =
+        node.trust().admits(peer.ip()) && header(&headers, header::HOST).is_some_and(is_own_name);
+    match console.server(&headers) {
+        // A node that is starting knows no roles, so only an address can be let in.
+        Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, _)) if is_trusted => {}
+        _ => {
+            let (server, _) = console.admit(peer, &headers, &who).await?;
+            query::connect(&server, peer, &who, true).await?.close().await;
+        }
+    }
+
+    // While the node is ready, the page has the load of all nodes from SQL.
+    let report = node.report();
+    let samples = if report.not_ready.is_some() { node.samples() } else { json!([]) };
+    Ok(Json(json!({ "report": report, "samples": samples })))
 }

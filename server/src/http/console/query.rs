@@ -170,7 +170,7 @@ pub(super) async fn run(
     headers: HeaderMap,
     Json(request): Json<Request>,
 ) -> Result<Json<Answer>, Refusal> {
-    let (server, _) = console.admit(peer, &headers, &request.who)?;
+    let (server, _) = console.admit(peer, &headers, &request.who).await?;
     let permit = server
         .admit(&request.who.user, false)
         .map_err(|fields| Refusal(StatusCode::SERVICE_UNAVAILABLE, fields.message.to_string()))?;

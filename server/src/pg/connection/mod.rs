@@ -14,11 +14,13 @@ use super::client::Client;
 use super::dispatch::{Next, dispatch, status};
 use super::listener::PgServer;
 use super::peer::Peer;
+use super::proxy_protocol;
 use super::refusal::Refusal;
 use crate::metrics::{Metrics, Protocol};
 use crate::open_files::Place;
 use client_watch::{Watch, time_slices_of};
 use sql::{Session, TxnStatus};
+pub(super) use startup::turn_away;
 use startup::{converse, log_in};
 use std::io;
 use std::pin::{Pin, pin};
@@ -40,14 +42,17 @@ const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) async fn run(
     stream: TcpStream,
     [mut pending, mut place]: [Place; 2],
-    peer: Peer,
+    mut peer: Peer,
     server: Arc<PgServer>,
     stop: watch::Receiver<bool>,
 ) {
     let mut client = Client::new(stream);
     let mut stopping = stop.clone();
     let limit = server.authentication_timeout;
-    let login = tokio::time::timeout(limit, log_in(&mut client, peer, &server));
+    let login = tokio::time::timeout(limit, async {
+        peer = proxy_protocol::origin(&mut client, peer, &server.security.balancers).await?;
+        log_in(&mut client, peer, &server).await
+    });
     let logged_in = tokio::select! {
         logged_in = login => logged_in.unwrap_or(Err(Refusal::Timeout)),
         () = pending.evicted() => Err(Refusal::Evicted),

@@ -8,12 +8,15 @@ use crate::pg::dispatch::status;
 use crate::pg::errors;
 use crate::pg::listener::PgServer;
 use crate::pg::peer::Peer;
-use crate::pg::refusal::Refusal;
+use crate::pg::proxy_protocol;
+use crate::pg::refusal::{Refusal, fatal};
 use crate::pg::tls::Negotiation;
+use crate::security::Security;
 use crate::tls::HANDSHAKE_RECORD;
 use sql::monitor::Question;
-use sql::{Charset, ConnectParams, Session};
+use sql::{Charset, ConnectParams, Engine, Session};
 use std::io;
+use std::sync::Arc;
 use tokio::sync::watch;
 use wire::{CancelKey, FrontendEvent, Startup};
 
@@ -26,7 +29,7 @@ pub(super) async fn log_in(
     peer: Peer,
     server: &PgServer,
 ) -> Result<Authenticated, Refusal> {
-    let startup = start(client, peer, server).await?;
+    let startup = start(client, peer, &server.security, Some(&server.engine)).await?;
 
     // The version decides how all later messages are read, even a refusal.
     if let Some(options) = &startup.negotiate {
@@ -37,10 +40,30 @@ pub(super) async fn log_in(
     Ok((startup, system_user))
 }
 
+/// Tells a client that the node is still starting.
+pub(in crate::pg) async fn turn_away(
+    mut client: Client,
+    peer: Peer,
+    security: &Security,
+) -> Result<(), Refusal> {
+    proxy_protocol::origin(&mut client, peer, &security.balancers).await?;
+    start(&mut client, peer, security, None).await?;
+
+    let mut fields = fatal("57P03", "the database system is starting up");
+    fields.hint =
+        Some("The node's log and `sharddb status` say what it is waiting for.".to_owned());
+    Ok(refuse(&mut client, *fields).await?)
+}
+
 /// Handles startup packets until the client asks for a session.
-async fn start(client: &mut Client, peer: Peer, server: &PgServer) -> Result<Startup, Refusal> {
+async fn start(
+    client: &mut Client,
+    peer: Peer,
+    security: &Security,
+    engine: Option<&Arc<Engine>>,
+) -> Result<Startup, Refusal> {
     // As in PostgreSQL, there is no TLS on a Unix-domain socket.
-    let mut certificates = server.security.certificates.as_deref().filter(|_| !peer.is_local());
+    let mut certificates = security.certificates.as_deref().filter(|_| !peer.is_local());
 
     // No startup packet is so long that it would begin with this byte.
     auth::read_more(client).await?;
@@ -66,7 +89,10 @@ async fn start(client: &mut Client, peer: Peer, server: &PgServer) -> Result<Sta
             // A request to cancel is all that its connection is for.
             Some(FrontendEvent::Cancel(key)) => {
                 // A wrong key has no effect and gets no answer, so keys cannot be guessed.
-                server.engine.ask(Question::Cancel { pid: key.process, secret: key.secret }).await;
+                engine
+                    .ok_or(Refusal::Gone)?
+                    .ask(Question::Cancel { pid: key.process, secret: key.secret })
+                    .await;
                 return Err(Refusal::Gone);
             }
             Some(FrontendEvent::Startup(startup)) => return Ok(startup),

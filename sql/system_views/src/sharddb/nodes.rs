@@ -23,6 +23,7 @@ source! {
         zone => text(&found.condition.0.zone),
         is_draining => yes(found.is_draining.0),
         is_damaged => yes(found.condition.0.is_damaged),
+        disk_state => text(found.condition.0.disk.0.name()),
     }
 }
 

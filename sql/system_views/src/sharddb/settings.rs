@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use types::SqlResult;
 
 #[derive(Default)]
-pub(super) struct Values {
+pub(crate) struct Values {
     stored: Option<String>,
     default: Option<String>,
 }

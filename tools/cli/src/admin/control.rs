@@ -2,6 +2,7 @@
 //! binary encodes them.
 
 use crate::exit::Failure;
+use crate::report::NodeReport;
 use base::api::RangeOp;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, Key, NodeId, RangeId};
@@ -13,6 +14,10 @@ pub type Reply<'a, T> = BoxFuture<'a, Result<T, Failure>>;
 pub trait Control: Send + Sync {
     /// Sends a request to the leader of the meta group.
     fn meta(&self, request: MetaRequest) -> Reply<'_, MetaResponse>;
+    /// The node's own view. Nodes of earlier releases have none.
+    fn inspect(&self, with_diagnostics: bool) -> Reply<'_, NodeReport>;
+    /// The table and the values of each key, if the node knows them.
+    fn describe_keys(&self, keys: Vec<Key>) -> Reply<'_, Vec<Option<String>>>;
     /// Sends a request to the leader of a range.
     fn admin(&self, range: RangeId, op: RangeOp) -> Reply<'_, ()>;
     /// Moves a replica, and returns the node that lost it.

@@ -1,11 +1,12 @@
 //! `sharddb cluster upgrade`, `drain` and `remove`.
 
 use super::{Cluster, show};
-use crate::exit::{Failure, print_line};
+use crate::exit::{Failure, print_line, print_result};
 use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{NodeId, Version};
 use meta::Roster;
+use serde_json::json;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -33,7 +34,10 @@ pub(super) async fn upgrade(cluster: &Cluster) -> Result<(), Failure> {
         let reason = format!("version {version} waits for {late}, and follows without a command");
         return Err(Failure::new(reason));
     }
-    print_line(&format!("the cluster is at version {}", roster.active));
+    print_result(
+        &format!("the cluster is at version {}", roster.active),
+        &json!({ "version": roster.active.0 }),
+    );
     Ok(())
 }
 
@@ -41,7 +45,10 @@ pub(super) async fn upgrade(cluster: &Cluster) -> Result<(), Failure> {
 fn no_upgrade(roster: &Roster) -> Result<(), Failure> {
     let active = roster.active;
     if roster.nodes_with(|versions| versions.max > active).is_empty() {
-        print_line(&format!("the cluster is at version {active} already"));
+        print_result(
+            &format!("the cluster is at version {active} already"),
+            &json!({ "version": active.0 }),
+        );
         return Ok(());
     }
     let old = show::node_list(&roster.nodes_with(|versions| versions.max <= active));
@@ -55,7 +62,10 @@ pub(super) async fn drain(cluster: &Cluster, node: NodeId) -> Result<(), Failure
     loop {
         let held = set_draining(cluster, node, true).await?;
         if held == 0 {
-            print_line(&format!("node {} is drained", node.0));
+            print_result(
+                &format!("node {} is drained", node.0),
+                &json!({ "node": node.0, "is_draining": true }),
+            );
             return Ok(());
         }
         if held != told && Instant::now() >= next_report {
@@ -70,7 +80,10 @@ pub(super) async fn drain(cluster: &Cluster, node: NodeId) -> Result<(), Failure
 pub(super) async fn cancel_drain(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
     check_version(cluster).await?;
     set_draining(cluster, node, false).await?;
-    print_line(&format!("node {} takes replicas again", node.0));
+    print_result(
+        &format!("node {} takes replicas again", node.0),
+        &json!({ "node": node.0, "is_draining": false }),
+    );
     Ok(())
 }
 
@@ -100,7 +113,10 @@ pub(super) async fn remove(cluster: &Cluster, node: NodeId) -> Result<(), Failur
     cluster.meta(MetaRequest::RemoveNode { node, needs: Needs }).await?;
     let is_gone = |roster: &Roster| roster.members.iter().all(|m| m.status.descriptor.node != node);
     wait_until(cluster, is_gone).await?;
-    print_line(&format!("node {} is removed", node.0));
+    print_result(
+        &format!("node {} is removed", node.0),
+        &json!({ "node": node.0, "is_removed": true }),
+    );
     Ok(())
 }
 

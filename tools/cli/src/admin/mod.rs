@@ -1,41 +1,44 @@
 //! `sharddb status` and `sharddb cluster …`: shows and changes a cluster by asking one of its
 //! nodes.
 
+pub(crate) mod bundle;
 pub(crate) mod control;
 mod membership;
+mod overview;
 mod show;
+mod status;
+mod survey;
+
+pub(crate) use status::status;
 
 use crate::Daemon;
-use crate::args::{ClusterAction, ClusterArgs, TargetArgs};
-use crate::exit::{Failure, print_line};
+use crate::args::{ClusterAction, ClusterArgs};
+use crate::exit::{Failure, print_result};
 use base::api::RangeOp;
 use base::api::admin::TransferLeaderRequest;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::{Key, KvError, NodeId, RangeId};
 use control::{Control, unexpected};
 use meta::Roster;
+use overview::Overview;
+use serde_json::json;
+use survey::Survey;
 
 /// A cluster, reached through one of its nodes.
 type Cluster = dyn Control;
-
-/// Shows nodes, ranges and leaders.
-pub(crate) async fn status(args: &TargetArgs, daemon: &dyn Daemon) -> Result<(), Failure> {
-    let cluster = &*daemon.connect(args).await?;
-    let roster = cluster.roster().await?;
-    print_line(&show::nodes(&roster));
-    print_line("");
-    print_line(&show::ranges(&cluster.ranges().await?));
-    for remark in show::remarks(&roster) {
-        print_line(&format!("\n{remark}"));
-    }
-    Ok(())
-}
 
 /// Carries out one cluster operation.
 pub(crate) async fn cluster(args: &ClusterArgs, daemon: &dyn Daemon) -> Result<(), Failure> {
     let cluster = &*daemon.connect(&args.target).await?;
     match &args.action {
-        ClusterAction::Nodes => print_line(&show::nodes(&cluster.roster().await?)),
+        ClusterAction::Nodes => {
+            let roster = cluster.roster().await?;
+            print_result(&show::nodes(&roster), &json!({ "nodes": overview::nodes_json(&roster) }));
+        }
+        ClusterAction::Peers => {
+            let survey = Survey::take(&args.target, daemon, false).await;
+            print_result(&survey.text(), &json!(survey));
+        }
         ClusterAction::Drain { node, cancel: false } => {
             membership::drain(cluster, NodeId(*node)).await?
         }
@@ -44,7 +47,13 @@ pub(crate) async fn cluster(args: &ClusterArgs, daemon: &dyn Daemon) -> Result<(
         }
         ClusterAction::Remove { node } => membership::remove(cluster, NodeId(*node)).await?,
         ClusterAction::Upgrade => membership::upgrade(cluster).await?,
-        ClusterAction::Ranges => print_line(&show::ranges(&cluster.ranges().await?)),
+        ClusterAction::Ranges => {
+            let overview = Overview::read(cluster).await?;
+            print_result(
+                &overview.ranges_text(&Key::to_string),
+                &json!({ "ranges": overview.ranges_json(&Key::to_string) }),
+            );
+        }
         // Without the values of a primary key, the first argument is a key in hex.
         ClusterAction::Split { key_or_table, at } if at.is_empty() => {
             split_at_key(cluster, key_or_table).await?;
@@ -59,7 +68,10 @@ pub(crate) async fn cluster(args: &ClusterArgs, daemon: &dyn Daemon) -> Result<(
             let (range, target) = (RangeId(*range), NodeId(*node));
             let op = RangeOp::TransferLeader(TransferLeaderRequest { target });
             cluster.admin(range, op).await?;
-            print_line(&format!("range {} is led by node {}", range.0, target.0));
+            print_result(
+                &format!("range {} is led by node {}", range.0, target.0),
+                &json!({ "range": range.0, "leader": target.0 }),
+            );
         }
     }
 
@@ -69,7 +81,10 @@ pub(crate) async fn cluster(args: &ClusterArgs, daemon: &dyn Daemon) -> Result<(
 /// Splits a table before the row with these primary key values.
 async fn split_table(cluster: &Cluster, table: &str, at: &[String]) -> Result<(), Failure> {
     cluster.split_table(table.to_owned(), at.to_vec()).await?;
-    print_line(&format!("table {table} is split at ({})", at.join(", ")));
+    print_result(
+        &format!("table {table} is split at ({})", at.join(", ")),
+        &json!({ "table": table, "at": at }),
+    );
     Ok(())
 }
 
@@ -77,13 +92,15 @@ async fn split_table(cluster: &Cluster, table: &str, at: &[String]) -> Result<()
 async fn split_at_key(cluster: &Cluster, text: &str) -> Result<(), Failure> {
     let key = hex(text)
         .ok_or_else(|| Failure::new("split takes a key in hex, or a table and key values"))?;
-    match cluster.split_key(key.clone()).await? {
-        Some((left, right)) => print_line(&format!(
-            "range {} is split at {key}; the right side is range {}",
-            left.0, right.0
-        )),
-        None => print_line(&format!("a range starts at {key} already")),
-    }
+    let halves = cluster.split_key(key.clone()).await?.map(|(left, right)| (left.0, right.0));
+    let text = match halves {
+        Some((left, right)) => {
+            format!("range {left} is split at {key}; the right side is range {right}")
+        }
+        None => format!("a range starts at {key} already"),
+    };
+    let (left, right) = halves.unzip();
+    print_result(&text, &json!({ "key": key.to_string(), "left": left, "right": right }));
     Ok(())
 }
 
@@ -95,7 +112,10 @@ async fn move_range(
     from: Option<NodeId>,
 ) -> Result<(), Failure> {
     let from = cluster.move_replica(range, to, from).await?;
-    print_line(&format!("range {} moved from node {} to node {}", range.0, from.0, to.0));
+    print_result(
+        &format!("range {} moved from node {} to node {}", range.0, from.0, to.0),
+        &json!({ "range": range.0, "from": from.0, "to": to.0 }),
+    );
     Ok(())
 }
 

@@ -1,12 +1,12 @@
-//! Formats nodes and ranges as tables for the terminal.
+//! Formats tables for the terminal.
 
 use base::NodeId;
-use base::meta_api::{NodeStatus, RangeStatus};
+use base::meta_api::NodeStatus;
 use meta::{Member, Roster};
 
 /// A table with one line for each node.
 pub(super) fn nodes(roster: &Roster) -> String {
-    let header = "node state rpc sql http roles replicas leaders MiB versions tls zone";
+    let header = "node state rpc sql http roles replicas leaders MiB versions tls zone disk";
     table(&header.split(' ').collect::<Vec<_>>(), roster.members.iter().map(node))
 }
 
@@ -41,39 +41,30 @@ pub(super) fn node_list(nodes: &[NodeId]) -> String {
     format!("{} {}", if ids.len() == 1 { "node" } else { "nodes" }, ids.join(", "))
 }
 
-/// A table with one line for each span of a range.
-pub(super) fn ranges(ranges: &[RangeStatus]) -> String {
-    let header = ["range", "leader", "replicas", "epoch", "MiB", "start", "end"];
-    table(&header, RangeStatus::by_span(ranges).iter().map(range))
-}
-
 fn node(Member { status, standing }: &Member) -> Vec<String> {
     let node = &status.descriptor;
-    let roles = [
-        // The star marks the leader of the meta group.
-        (node.is_meta, if status.leads_meta { "meta*" } else { "meta" }),
-        (node.is_shard, "shard"),
-        (node.is_proxy, "proxy"),
-    ];
+    // The star marks the leader of the meta group.
+    let roles =
+        node.roles().join(",").replace("meta", if status.leads_meta { "meta*" } else { "meta" });
 
-    let roles: Vec<&str> = roles.iter().filter(|(has, _)| *has).map(|(_, name)| *name).collect();
     vec![
         node.node.0.to_string(),
         state(status).to_owned(),
         node.rpc_addr.clone(),
         node.sql_addr.clone(),
         node.http_addr.clone(),
-        roles.join(","),
+        roles,
         status.replicas.to_string(),
         status.leaders.to_string(),
         mebibytes(status.bytes),
         standing.map_or("-".into(), |own| own.versions.to_string()),
         standing.map_or("-", |own| if own.certificate.is_some() { "yes" } else { "no" }).into(),
         if status.condition.0.zone.is_empty() { "-" } else { &status.condition.0.zone }.into(),
+        if status.is_live { status.condition.0.disk.0.name() } else { "-" }.into(),
     ]
 }
 
-fn state(status: &NodeStatus) -> &'static str {
+pub(super) fn state(status: &NodeStatus) -> &'static str {
     let states = [
         (!status.is_live, "dead"),
         (status.condition.0.is_damaged, "damaged"),
@@ -82,26 +73,17 @@ fn state(status: &NodeStatus) -> &'static str {
     states.iter().find(|(holds, _)| *holds).map_or("live", |(_, name)| name)
 }
 
-fn range(status: &RangeStatus) -> Vec<String> {
-    let descriptor = &status.descriptor;
-    let replicas: Vec<String> = descriptor.replicas.iter().map(|r| r.node.0.to_string()).collect();
-    vec![
-        descriptor.range.0.to_string(),
-        status.leader.map_or("-".to_owned(), |node| node.0.to_string()),
-        replicas.join(","),
-        descriptor.epoch.to_string(),
-        mebibytes(status.bytes),
-        descriptor.spans[0].start.to_string(),
-        descriptor.spans[0].end.to_string(),
-    ]
+/// `1,2,3`.
+pub(super) fn ids(ids: &[u64]) -> String {
+    ids.iter().map(u64::to_string).collect::<Vec<_>>().join(",")
 }
 
-fn mebibytes(bytes: u64) -> String {
+pub(super) fn mebibytes(bytes: u64) -> String {
     format!("{:.1}", bytes as f64 / f64::from(1 << 20))
 }
 
 /// Aligns the cells in columns, each as wide as its widest cell.
-fn table(header: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
+pub(super) fn table(header: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
     let mut lines: Vec<Vec<String>> = vec![header.iter().map(|h| (*h).to_owned()).collect()];
     lines.extend(rows);
     let widths: Vec<usize> = (0..header.len())

@@ -9,7 +9,7 @@ mod tpcc;
 mod workload;
 
 use crate::args::{BenchArgs, Workload};
-use crate::exit::{Failure, print_line};
+use crate::exit::{Failure, print_json, print_line};
 use client::{Client, Work};
 use report::Report;
 use std::sync::Arc;
@@ -65,6 +65,10 @@ pub(crate) async fn run(args: &BenchArgs) -> Result<(), Failure> {
 
     let elapsed = start.elapsed();
     print_line(&report.render(elapsed));
+    print_json(
+        &report
+            .json(elapsed, script.is_none().then(|| progress.new_orders.load(Ordering::Relaxed))),
+    );
     if script.is_none() {
         let orders = progress.new_orders.load(Ordering::Relaxed) as f64;
         print_line(&format!("new orders/min: {:.0}", orders * 60.0 / elapsed.as_secs_f64()));

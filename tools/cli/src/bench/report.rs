@@ -54,6 +54,20 @@ impl Report {
         self.latencies.len()
     }
 
+    pub(super) fn json(&self, elapsed: Duration, new_orders: Option<u64>) -> serde_json::Value {
+        let at = |quantile: f64| self.latencies.value_at_quantile(quantile) as f64 / 1e3;
+        serde_json::json!({
+            "seconds": elapsed.as_secs_f64(),
+            "requests": self.requests(),
+            "new_orders": new_orders,
+            "mean_ms": self.latencies.mean() / 1e3,
+            "p50_ms": at(0.50),
+            "p95_ms": at(0.95),
+            "p99_ms": at(0.99),
+            "errors": self.errors,
+        })
+    }
+
     pub(super) fn render(&self, elapsed: Duration) -> String {
         let rate = self.requests() as f64 / elapsed.as_secs_f64().max(f64::MIN_POSITIVE);
         let millis = |micros: f64| format!("{:.3} ms", micros / 1_000.0);

@@ -1,7 +1,7 @@
 //! Checks that the files of a folder belong together, and makes a configuration for each port.
 
 use super::Description;
-use super::files::{self, AUTHORITIES, CERTIFICATE, KEY, invalid};
+use super::files::{self, AUTHORITIES, CLIENT_AUTHORITIES, invalid};
 use super::node_verifier::NodeVerifier;
 use crate::exit::Failure;
 use rustls::client::{Resumption, verify_server_name};
@@ -14,7 +14,8 @@ use rustls::server::{
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{
-    ALL_VERSIONS, CertificateError, ClientConfig, Error, ServerConfig, SupportedProtocolVersion,
+    ALL_VERSIONS, CertificateError, ClientConfig, Error, RootCertStore, ServerConfig,
+    SupportedProtocolVersion,
 };
 use std::path::Path;
 use std::sync::Arc;
@@ -34,23 +35,34 @@ pub struct Configs {
     pub description: Description,
     /// When the first certificate of the chain up to the authority ends, in seconds since 1970.
     pub(super) end: i64,
+    /// Of the files before they were read.
+    pub(super) digest: [u8; 32],
 }
 
 impl Configs {
     pub(super) fn read(dir: &Path) -> Result<Configs, Failure> {
-        let provider = provider();
-        let (authorities_path, path) = (dir.join(AUTHORITIES), dir.join(CERTIFICATE));
+        let (provider, digest, [name, key_name]) =
+            (provider(), files::digest(dir), files::of_node(dir));
+        let (authorities_path, path) = (dir.join(AUTHORITIES), dir.join(name));
         let authorities = files::certificates(&authorities_path)?;
         let roots = Arc::new(files::roots(&authorities_path, &authorities)?);
-        let nodes = NodeVerifier { roots, algorithms: provider.signature_verification_algorithms };
+        let (of_users, users) = user_authorities(dir)?;
+        let chain = files::certificates(&path)?;
+
+        let (shared, user_authorities): (Vec<_>, Vec<_>) =
+            of_users.into_iter().partition(|own| authorities.contains(own));
+        let takes_any_usage = shared.is_empty()
+            || Description::of(&chain[0]).is_some_and(|own| own.is_for_servers.is_none());
+        let algorithms = provider.signature_verification_algorithms;
+        let nodes = NodeVerifier { roots, algorithms, takes_any_usage, user_authorities };
 
         // What other nodes would refuse is refused here, where the file can be named.
-        let chain = files::certificates(&path)?;
         let described = check_chain(&chain, &nodes).map_err(|reason| invalid(&path, reason))?;
         let end = end_of(&described, &authorities).map_err(|e| invalid(&authorities_path, e))?;
 
-        let key = certified(chain.clone(), &dir.join(KEY), &provider)?;
-        let builder = Builder { provider, key: Arc::new(key.into()) };
+        let key = certified(chain.clone(), &dir.join(key_name), name, &provider)?;
+        let builder =
+            Builder { provider, key: Arc::new(key.into()), users: Arc::new(users), digest };
         let (certificate, description) = (chain[0].clone(), described[0].clone());
         builder.configs(nodes, certificate, description, end).map_err(|error| invalid(dir, error))
     }
@@ -68,6 +80,16 @@ pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 
+/// The authorities of SQL clients: those of the nodes, unless they have their own.
+fn user_authorities(dir: &Path) -> Result<(Vec<CertificateDer<'static>>, RootCertStore), Failure> {
+    // A broken link is an error, not the absence of the file.
+    let has_own = dir.join(CLIENT_AUTHORITIES).symlink_metadata().is_ok();
+    let path = dir.join(if has_own { CLIENT_AUTHORITIES } else { AUTHORITIES });
+    let authorities = files::certificates(&path)?;
+    let roots = files::roots(&path, &authorities)?;
+    Ok((authorities, roots))
+}
+
 fn check_chain(
     chain: &[CertificateDer<'static>],
     nodes: &NodeVerifier,
@@ -75,7 +97,7 @@ fn check_chain(
     let described: Option<Vec<_>> = chain.iter().map(|der| Description::of(der)).collect();
     let described = described.ok_or("damaged certificate")?;
     described.iter().try_for_each(Description::check_time)?;
-    if !described[0].is_of_node() {
+    if !nodes.is_of_node(&described[0]) {
         return Err(
             "not a node's certificate: it needs the extended key usage serverAuth, and a DNS \
                     name or IP address as subject alternative name"
@@ -104,10 +126,11 @@ fn end_of(chain: &[Description], authorities: &[CertificateDer<'_>]) -> Result<i
 fn certified(
     chain: Vec<CertificateDer<'static>>,
     path: &Path,
+    certificate_name: &str,
     provider: &CryptoProvider,
 ) -> Result<CertifiedKey, Failure> {
     CertifiedKey::from_der(chain, files::key(path)?, provider).map_err(|error| match error {
-        Error::InconsistentKeys(_) => invalid(path, format!("not the key of {CERTIFICATE}")),
+        Error::InconsistentKeys(_) => invalid(path, format!("not the key of {certificate_name}")),
         _ => invalid(path, "not a key of RSA (2048 to 4096 bits), ECDSA (P-256, P-384) or Ed25519"),
     })
 }
@@ -117,6 +140,9 @@ fn certified(
 struct Builder {
     provider: Arc<CryptoProvider>,
     key: Arc<SingleCertAndKey>,
+    /// The authorities of SQL clients.
+    users: Arc<RootCertStore>,
+    digest: [u8; 32],
 }
 
 impl Builder {
@@ -134,7 +160,7 @@ impl Builder {
         rpc_client.resumption = Resumption::disabled();
 
         let users =
-            WebPkiClientVerifier::builder_with_provider(nodes.roots.clone(), self.provider.clone());
+            WebPkiClientVerifier::builder_with_provider(self.users.clone(), self.provider.clone());
         let users = users.allow_unauthenticated().build();
         let users = users.map_err(|error| Error::General(error.to_string()))?;
 
@@ -146,6 +172,7 @@ impl Builder {
             http: self.server(ALL_VERSIONS, Arc::new(NoClientAuth), Some(b"http/1.1"))?,
             description,
             end,
+            digest: self.digest,
         })
     }
 

@@ -17,8 +17,8 @@ pub struct Description {
     pub common_name: Option<String>,
     /// The DNS names and IP addresses.
     pub hosts: Vec<String>,
-    /// It names the usage serverAuth.
-    pub is_for_servers: bool,
+    /// Whether serverAuth is among its extended key usages; `None` if it names none.
+    pub is_for_servers: Option<bool>,
     pub start: ASN1Time,
     pub end: ASN1Time,
     /// The channel binding `tls-server-end-point` (RFC 5929). Signatures such as Ed25519 have none.
@@ -40,16 +40,11 @@ impl Description {
             serial: certificate.serial.to_string(),
             common_name: common_name.and_then(|name| name.as_str().ok()).map(str::to_owned),
             hosts: names.filter_map(host).collect(),
-            is_for_servers: usage.is_some_and(|usage| usage.value.server_auth),
+            is_for_servers: usage.map(|usage| usage.value.server_auth),
             start: certificate.validity().not_before,
             end: certificate.validity().not_after,
             end_point: end_point(&certificate, der),
         })
-    }
-
-    /// True for a node's certificate. Those of SQL users come from the same authority, and must not pass.
-    pub fn is_of_node(&self) -> bool {
-        self.is_for_servers && !self.hosts.is_empty()
     }
 
     /// Fails outside of the time of validity.

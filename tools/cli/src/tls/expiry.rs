@@ -11,6 +11,10 @@ use x509_parser::time::ASN1Time;
 const WARNING_DAYS: i64 = 30;
 
 impl Certificates {
+    pub fn has_expired(&self) -> bool {
+        self.current().end < ASN1Time::now().timestamp()
+    }
+
     pub fn warn_of_expiry(&self) {
         let days = (self.current().end - ASN1Time::now().timestamp()) / 86_400;
         if days < WARNING_DAYS {

@@ -4,6 +4,7 @@ use crate::exit::Failure;
 use rustls::RootCertStore;
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use sha2::{Digest, Sha256};
 use std::fmt::Display;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -11,6 +12,27 @@ use std::path::{Path, PathBuf};
 pub(crate) const AUTHORITIES: &str = "ca.crt";
 pub(crate) const CERTIFICATE: &str = "node.crt";
 pub(crate) const KEY: &str = "node.key";
+pub(super) const CLIENT_AUTHORITIES: &str = "client-ca.crt";
+
+/// The names of the node's certificate and key: ours, or else those of a Kubernetes secret.
+pub(super) fn of_node(dir: &Path) -> [&'static str; 2] {
+    match !dir.join(CERTIFICATE).exists() && dir.join("tls.crt").exists() {
+        true => ["tls.crt", "tls.key"],
+        false => [CERTIFICATE, KEY],
+    }
+}
+
+/// It changes with the contents of a node's files. Their times do not tell that behind symbolic links.
+pub(super) fn digest(dir: &Path) -> [u8; 32] {
+    let mut all = Sha256::new();
+    for name in of_node(dir).into_iter().chain([AUTHORITIES, CLIENT_AUTHORITIES]) {
+        let file = Some(dir.join(name)).filter(|path| path.is_file());
+        all.update(Sha256::digest(
+            file.and_then(|path| std::fs::read(path).ok()).unwrap_or_default(),
+        ));
+    }
+    all.finalize().into()
+}
 
 /// The files of a SQL user's certificate and key.
 pub(crate) fn of_user(dir: &Path, user: &str) -> (PathBuf, PathBuf) {

@@ -3,8 +3,9 @@
 //! | file | holds |
 //! |---|---|
 //! | `ca.crt` | the authorities that are trusted |
-//! | `node.crt` | the node's certificate, then any intermediate ones |
-//! | `node.key` | its key |
+//! | `client-ca.crt` | optional: those that are trusted for SQL clients instead |
+//! | `node.crt` or `tls.crt` | the node's certificate, then any intermediate ones |
+//! | `node.key` or `tls.key` | its key |
 
 mod configs;
 mod description;
@@ -57,7 +58,7 @@ impl Certificates {
         let hosts = configs.description.hosts.join(", ");
         let reason =
             format!("other nodes reach this one at {host}, but the certificate is for {hosts}");
-        Err(files::invalid(&self.dir.join(files::CERTIFICATE), reason))
+        Err(files::invalid(&self.dir.join(files::of_node(&self.dir)[0]), reason))
     }
 
     /// Reads the files again. After a failure the old contents stay.
@@ -66,6 +67,11 @@ impl Certificates {
         self.check_host(&configs)?;
         *self.configs.write() = configs;
         Ok(())
+    }
+
+    /// True if the files are not those in force.
+    pub fn have_changed(&self) -> bool {
+        files::digest(&self.dir) != self.current().digest
     }
 
     /// What a new connection uses.

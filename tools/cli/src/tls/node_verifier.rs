@@ -18,6 +18,16 @@ use std::sync::Arc;
 pub(super) struct NodeVerifier {
     pub(super) roots: Arc<RootCertStore>,
     pub(super) algorithms: WebPkiSupportedAlgorithms,
+    /// Whether a certificate without extended key usages passes. Where users share the nodes' authority, it may be a user's.
+    pub(super) takes_any_usage: bool,
+    /// They sign only users, even if an authority of the nodes has signed them.
+    pub(super) user_authorities: Vec<CertificateDer<'static>>,
+}
+
+impl NodeVerifier {
+    pub(super) fn is_of_node(&self, certificate: &Description) -> bool {
+        certificate.is_for_servers.unwrap_or(self.takes_any_usage) && !certificate.hosts.is_empty()
+    }
 }
 
 impl ClientCertVerifier for NodeVerifier {
@@ -37,7 +47,11 @@ impl ClientCertVerifier for NodeVerifier {
         verify_server_cert_signed_by_trust_anchor(&parsed, roots, intermediates, now, algorithms)?;
 
         // A certificate that names no usage at all has passed so far.
-        match Description::of(certificate).is_some_and(|description| description.is_of_node()) {
+        let is_of_user = self
+            .user_authorities
+            .iter()
+            .any(|own| intermediates.iter().any(|shown| shown[..] == own[..]));
+        match !is_of_user && Description::of(certificate).is_some_and(|own| self.is_of_node(&own)) {
             true => Ok(ClientCertVerified::assertion()),
             false => Err(CertificateError::InvalidPurpose.into()),
         }

@@ -82,6 +82,10 @@ impl Session {
         self.cluster
     }
 
+    pub(crate) fn server_node(&self) -> NodeId {
+        self.server.node
+    }
+
     pub(crate) fn is_closed(&self) -> bool {
         self.link.is_closed()
     }

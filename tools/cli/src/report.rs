@@ -1,0 +1,46 @@
+//! What a node says of itself and its peers. It needs no majority for that.
+
+use serde::{Deserialize, Serialize};
+
+/// One node's view. It holds no rows, keys or secrets.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub struct NodeReport {
+    /// 0 early in its start.
+    pub node: u64,
+    pub address: String,
+    pub version: String,
+    pub uptime_s: u64,
+    /// Why `/ready` fails, if it does.
+    pub not_ready: Option<String>,
+    pub reaches_meta: bool,
+    /// As it has last heard of them.
+    pub meta_voters: Vec<u64>,
+    pub peers: Vec<PeerReport>,
+    pub replicas: Vec<ReplicaReport>,
+    /// Its part of a support bundle.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub diagnostics: Option<serde_json::Value>,
+}
+
+/// The outcome of the last greeting of another node.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub struct PeerReport {
+    pub node: u64,
+    pub address: String,
+    /// Why it is unreachable, if it is.
+    pub error: Option<String>,
+    /// For how long it has been reachable, or unreachable.
+    pub since_s: u64,
+    pub round_trip_us: Option<u64>,
+}
+
+/// A replica on the node.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub struct ReplicaReport {
+    pub range: u64,
+    pub epoch: u64,
+    pub voters: Vec<u64>,
+}
