@@ -5,6 +5,7 @@
 //! DIR/store/   RocksDB
 //! DIR/log/     the write-ahead log, from format 6 on
 //! DIR/SYNCED   how far the log was synced
+//! DIR/DAMAGED  the first damage that was found, if any
 //! DIR/temp/    temporary files of statements, which the server makes
 //! ```
 //!

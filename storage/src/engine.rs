@@ -10,6 +10,7 @@ use crate::snapshot::Source;
 use crate::sorted_files::{Entries, SortedFiles};
 use crate::{DiskUsage, Durability, EngineOptions, Iter, Keyspace, Room, Snapshot};
 use crate::{StorageError, StorageResult, WriteBatch};
+use base::meta_api::DiskState;
 use base::{Span, SpanSet};
 use bytes::Bytes;
 use std::path::Path;
@@ -175,7 +176,7 @@ impl Engine {
         !self.damage_log().is_empty()
     }
 
-    /// The damage that reads and compactions have found since the store was opened.
+    /// The damage that reads and compactions have found, also before the store was opened.
     pub fn damage(&self) -> Option<Damage> {
         self.damage_log().summary()
     }
@@ -208,9 +209,32 @@ impl Engine {
     pub fn check_room(&self, wanted: Room) -> Result<(), StorageError> {
         let has_room = match &self.inner {
             Inner::Rocks(engine) => engine.has_room(wanted),
-            Inner::Memory(engine) => engine.has_room(),
+            Inner::Memory(engine) => engine.has_room(wanted),
         };
         if has_room { Ok(()) } else { Err(StorageError::DiskFull) }
+    }
+
+    /// How the free space compares with the reserve. It asks the file system.
+    pub fn space(&self) -> DiskState {
+        match &self.inner {
+            Inner::Rocks(engine) => engine.space(),
+            Inner::Memory(engine) if engine.has_room(Room::Growth) => DiskState::Healthy,
+            Inner::Memory(_) => DiskState::Full,
+        }
+    }
+
+    /// Verifies the checksums of about so many bytes of entries, without caching them. Returns the key to go on from.
+    pub fn verify(
+        &self,
+        keyspace: Keyspace,
+        from: &[u8],
+        bytes: usize,
+    ) -> StorageResult<Option<Vec<u8>>> {
+        match &self.inner {
+            Inner::Rocks(engine) => engine.verify(keyspace, from, bytes),
+            // It has no checksums.
+            Inner::Memory(_) => Ok(None),
+        }
     }
 
     /// Estimates the size of the keys and values in `[lower, upper)`.

@@ -40,6 +40,8 @@ uninhabited!(RocksEngine {
     fn damage_log(self: &Self) -> &DamageLog;
     fn is_behind(self: &Self) -> bool;
     fn disk(self: &Self) -> DiskUsage;
+    fn space(self: &Self) -> base::meta_api::DiskState;
+    fn verify(self: &Self, Keyspace, &[u8], usize) -> StorageResult<Option<Vec<u8>>>;
     fn has_room(self: &Self, Room) -> bool;
     fn approximate_bytes(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
     fn bytes_in_files(self: &Self, Keyspace, &[u8], &[u8]) -> u64;

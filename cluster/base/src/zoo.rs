@@ -250,8 +250,6 @@ pub enum Bug {
     RecoveryReusesIds,
     /// A leader fills the full disks on which its majority rests.
     FullFollowersIgnored,
-    /// A transaction that holds locks waits for admission.
-    LockHolderQueues,
 }
 
 #[cfg(feature = "zoo")]

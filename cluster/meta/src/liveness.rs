@@ -3,7 +3,7 @@
 //! It lives in memory only. A new leader has heard no heartbeats yet, so it waits for one timeout
 //! before it treats any node as dead.
 
-use base::meta_api::NodeHeartbeat;
+use base::meta_api::{DiskState, NodeHeartbeat};
 use base::{MonoTime, NodeId, RangeId, Timestamp};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,6 +23,8 @@ pub(crate) struct Liveness {
     heartbeats: BTreeMap<NodeId, NodeHeartbeat>,
     /// When each node was first heard after a silence.
     returned: BTreeMap<NodeId, MonoTime>,
+    /// Since when these nodes have told that their disks stall.
+    stalled: BTreeMap<NodeId, MonoTime>,
     /// The last reported size of each range and its spans. Sizes change all the time, so they are not replicated.
     bytes: BTreeMap<RangeId, (u64, Vec<u64>)>,
     /// The highest safe point announced; it never goes back.
@@ -39,6 +41,12 @@ impl Liveness {
     pub(crate) fn hear(&mut self, heartbeat: &NodeHeartbeat, now: MonoTime) {
         for report in &heartbeat.leads {
             self.bytes.insert(report.descriptor.range, (report.bytes, report.span_bytes.0.clone()));
+        }
+
+        if heartbeat.condition.0.as_ref().is_some_and(|own| own.disk.0 == DiskState::Stalled) {
+            self.stalled.entry(heartbeat.node).or_insert(now);
+        } else {
+            self.stalled.remove(&heartbeat.node);
         }
 
         // The reports go into the RangeMap; keeping them here as well would only take memory.
@@ -64,6 +72,10 @@ impl Liveness {
     ) -> Option<Duration> {
         let is_heard = now.since(*self.heard.get(&node)?) < timeout.min(SILENCE);
         self.returned.get(&node).filter(|_| is_heard).map(|returned| now.since(*returned))
+    }
+
+    pub(crate) fn stalled_for(&self, node: NodeId, now: MonoTime) -> Duration {
+        self.stalled.get(&node).map_or(Duration::ZERO, |since| now.since(*since))
     }
 
     /// The node has started anew.

@@ -21,6 +21,7 @@ use parking_lot::Mutex;
 use shard::raft::{RaftError, RaftHandle, RaftNotify, RaftWorkers};
 use shard::{Store, StoreEnv};
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use txn::{TxnClient, TxnEnv};
 
 /// What a node is made of, besides its host.
@@ -53,6 +54,8 @@ pub struct Node {
     /// Runs the tasks of parallel joins.
     pub joins: Arc<Worker>,
     pub sorts: Arc<ddl::SortService>,
+    /// The wall time at which the scrub has last ended a pass; 0 for never.
+    pub scrubbed_millis: AtomicU64,
     pub supervisor: Arc<Supervisor>,
 
     /// They run the transactions that other nodes delegate.
@@ -166,6 +169,7 @@ fn connect(
         watermark: GcWatermark::default(),
         meta_contact: MetaContact::default(),
         others: Mutex::default(),
+        scrubbed_millis: AtomicU64::new(0),
         shadows: sql::Shadows::default(),
     });
     if let Some(engine) = &node.engine {

@@ -41,6 +41,8 @@ pub struct Intervals {
     pub colocation: Option<Duration>,
     /// How long all nodes must have known a version before this one begins the upgrade; `None`: never.
     pub upgrade_delay: Option<Duration>,
+    /// `None` turns the scrub off.
+    pub scrub: Option<crate::ScrubPace>,
 }
 
 impl Default for Intervals {
@@ -54,6 +56,7 @@ impl Default for Intervals {
             placement: None,
             colocation: Some(Duration::from_secs(1)),
             upgrade_delay: None,
+            scrub: None,
         }
     }
 }

@@ -103,6 +103,7 @@ impl Node {
                 self.watermark.update(safe_point, drawn, gc_retention_ms);
                 self.release_stale_locks(memory, &nodes);
                 self.see_delegates(&nodes);
+                self.store.disks().see_nodes(self.id, &nodes);
                 self.see_join_workers(&nodes);
 
                 // Sizes are in the memory of meta's leader alone.
@@ -136,11 +137,14 @@ impl Node {
     /// Collects the numbers for a heartbeat, and reports of the ranges that have changed.
     fn measure(&self, memory: &mut Memory) -> NodeHeartbeat {
         let (usage, found) = (self.host.disk_usage(), memory.survey.round(&self.store));
-        let condition = NodeCondition {
+        let mut condition = NodeCondition {
             zone: self.zone.clone(),
             is_damaged: self.disk.is_damaged(),
-            disk: Since::default(),
+            ..NodeCondition::default()
         };
+        if self.client.active_version() >= Version::INTEGRITY {
+            condition.disk.0 = self.store.disks().own();
+        }
         let calls = self.client.take_calls();
         let calls = Since(if self.client.active_version() >= Version::INTEGRITY {
             calls

@@ -1,6 +1,8 @@
 //! The background loops of a node, by the names under which `sharddb.background_loops` shows them.
 
-use crate::{Node, Reporter, colocation, delegation, gc, heartbeat, roster, table_cache};
+use crate::{
+    Node, Reporter, colocation, delegation, disk_watch, gc, heartbeat, roster, scrub, table_cache,
+};
 use jobs::Runner;
 use sql::Engine;
 use std::sync::Arc;
@@ -22,6 +24,12 @@ impl Node {
         });
         loops.spawn("heartbeat", self.clone(), heartbeat::run);
         loops.spawn("gc", self.clone(), gc::run);
+        loops.spawn("disk_watch", self.clone(), disk_watch::run);
+        if let Some(pace) = self.intervals.scrub {
+            loops.spawn("scrub", self.clone(), move |node, reporter| {
+                scrub::run(node, pace, reporter)
+            });
+        }
         if let Some(engine) = &self.engine {
             loops.spawn("lease", engine.clone(), |engine, reporter| {
                 engine.keep_lease(move |outcome| reporter.report(outcome))

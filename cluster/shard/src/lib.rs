@@ -18,6 +18,7 @@ mod cleanup_pace;
 pub mod command;
 mod conflict;
 mod cut;
+mod disks;
 mod env;
 mod eval;
 mod locks;
@@ -28,6 +29,7 @@ pub mod sequencer;
 mod store;
 mod survey;
 
+pub use disks::Disks;
 pub use env::{Coordinator, Lookup, Oracle, Route, StoreConfig, StoreEnv, WaitReporter};
 pub use locks::counts::LockWaits;
 pub use store::{Collection, Store};

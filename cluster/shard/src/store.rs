@@ -23,6 +23,7 @@
 use crate::admission::Admission;
 use crate::call::Call;
 use crate::conflict::commits::Commits;
+use crate::disks::{self, Disks};
 use crate::env::StoreEnv;
 use crate::eval;
 use crate::eval::stats::Detail;
@@ -92,6 +93,7 @@ impl Store {
             announced: Default::default(),
             fragment_rows: Default::default(),
             admission: Admission::default(),
+            disks: Disks::default(),
             cleanup_pace: Default::default(),
             is_stopping: Default::default(),
             ingested_keys: Default::default(),
@@ -146,6 +148,24 @@ impl Store {
         }
     }
 
+    /// What it knows of its own disk and those of the other nodes.
+    pub fn disks(&self) -> &Disks {
+        &self.ranges.env.disks
+    }
+
+    /// Tries once to hand each range with its row locks to one of these nodes.
+    pub async fn shed_to(&self, successors: &[NodeId]) {
+        let mut handovers = Vec::new();
+        for call in self.ranges.all().iter().map(Call::own).filter(Call::leads_by_name) {
+            let range = call.replica.replication.descriptor();
+            let fit: Vec<NodeId> =
+                range.voters().filter(|node| successors.contains(node)).collect();
+            let turn = (range.range.0 as usize).checked_rem(fit.len());
+            handovers.extend(turn.map(|turn| (call, Some(fit[turn]))));
+        }
+        hand_over_each(handovers).await;
+    }
+
     /// False if there was nothing to hand over.
     async fn hand_over_once(&self) -> bool {
         let mut calls: Vec<Call> = self.ranges.all().iter().map(Call::own).collect();
@@ -153,14 +173,8 @@ impl Store {
             call.leads_by_name() && call.replica.replication.descriptor().voters().count() > 1
         });
         let has_ranges = !calls.is_empty();
-
-        let handovers =
-            futures::stream::iter(calls).for_each_concurrent(HANDOVERS_MAX, |call| async move {
-                if let Err(error) = hand_over(&call, None).await {
-                    tracing::debug!(range = %call.replica.range, %error, "not handed over");
-                }
-            });
-        handovers.await;
+        let handovers = calls.into_iter().map(|call| (call, None)).collect();
+        hand_over_each(handovers).await;
         has_ranges
     }
 
@@ -280,7 +294,10 @@ impl ReplicaSet {
         if timeout_ms > 0 {
             call.deadline = call.now() + Duration::from_millis(timeout_ms);
         }
-        Box::pin(eval::run(call, body).map_err(move |error| retry_if_damaged(&replica, error)))
+        Box::pin(eval::run(call, body).map_err(move |error| match error {
+            KvError::DiskFull => disks::refusal(&replica),
+            error => retry_if_damaged(&replica, error),
+        }))
     }
 
     pub(crate) fn replica(&self, range: RangeId) -> Option<Arc<Replica>> {
@@ -329,6 +346,18 @@ impl ReplicaSet {
         }
         by_start.extend(new.iter().map(|span| (span.start.clone(), range)));
     }
+}
+
+async fn hand_over_each(handovers: Vec<(Call, Option<NodeId>)>) {
+    let each = futures::stream::iter(handovers).for_each_concurrent(
+        HANDOVERS_MAX,
+        |(call, target)| async move {
+            if let Err(error) = hand_over(&call, target).await {
+                tracing::debug!(range = %call.replica.range, %error, "not handed over");
+            }
+        },
+    );
+    each.await;
 }
 
 /// Turns an error from this node's damaged store into one that is retried, if another replica can lead.

@@ -15,6 +15,11 @@ impl Group {
         self.held_back.get_or_insert(0);
     }
 
+    /// Ends [`Group::avoid_leading`].
+    pub fn accept_leading(&mut self) {
+        self.held_back = None;
+    }
+
     /// True for a transfer of leadership that this replica does not want.
     pub(super) fn declines(&self, message: &Message) -> bool {
         self.held_back.is_some() && message.get_msg_type() == MessageType::MsgTimeoutNow

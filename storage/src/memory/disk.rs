@@ -26,6 +26,7 @@ struct State {
     synced: usize,
     opening: u64,
     is_full: bool,
+    is_in_reserve: bool,
     fails_sync: bool,
     ignores_syncs: bool,
 }
@@ -61,6 +62,15 @@ impl MemDisk {
     /// Makes every write fail for lack of space, or allows writes again.
     pub fn set_full(&self, is_full: bool) {
         self.0.lock().is_full = is_full;
+    }
+
+    /// Leaves only the reserve free, or all space again.
+    pub fn set_in_reserve(&self, is_in_reserve: bool) {
+        self.0.lock().is_in_reserve = is_in_reserve;
+    }
+
+    pub(crate) fn is_in_reserve(&self) -> bool {
+        self.0.lock().is_in_reserve
     }
 
     /// Makes the next sync fail.

@@ -6,7 +6,7 @@ mod disk;
 mod table;
 
 use crate::damage::DamageLog;
-use crate::{DiskUsage, Durability, Keyspace, StorageResult, WriteBatch};
+use crate::{DiskUsage, Durability, Keyspace, Room, StorageResult, WriteBatch};
 use bytes::Bytes;
 pub use disk::MemDisk;
 use parking_lot::RwLock;
@@ -66,8 +66,8 @@ impl MemEngine {
         DiskUsage { used_bytes: all as u64, free_bytes: self.disk.free_bytes() }
     }
 
-    pub(crate) fn has_room(&self) -> bool {
-        self.disk.free_bytes() > 0
+    pub(crate) fn has_room(&self, wanted: Room) -> bool {
+        self.disk.free_bytes() > 0 && (wanted == Room::CleanUp || !self.disk.is_in_reserve())
     }
 
     pub(crate) fn approximate_bytes(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> u64 {

@@ -21,6 +21,7 @@ use crate::cursor::Reach;
 use crate::damage::DamageLog;
 use crate::{BatchOp, DiskUsage, Durability, EngineOptions, Keyspace, Room};
 use crate::{StorageError, StorageResult, WriteBatch, directory};
+use base::meta_api::DiskState;
 use bytes::Bytes;
 use database::Database;
 use errors::{read_error, sync_error, write_error};
@@ -44,6 +45,9 @@ const SPACE_CHECK_BYTES: u64 = 1 << 20;
 
 /// The folder of the data directory in which table files wait for their ingestion.
 const INCOMING: &str = "incoming";
+
+/// The file of the data directory that tells of damage.
+const DAMAGED: &str = "DAMAGED";
 
 /// An open RocksDB.
 pub(crate) struct RocksEngine {
@@ -75,6 +79,7 @@ impl RocksEngine {
         };
         let db = Recovery { path, store: &store, options, listener: &listener, synced }.run()?;
         let db = Arc::new(Database::new(db, listener));
+        db.damage_log().keep_in(path.join(DAMAGED));
 
         let log = has_log
             .then(|| Log::open(path, &db, synced.logged, options.log_segment_bytes))
@@ -209,6 +214,41 @@ impl RocksEngine {
 
         // Clean-up frees space, so it may go on when other writes must stop.
         has_reserve || (wanted == Room::CleanUp && free >= self.reserve_bytes / 2)
+    }
+
+    pub(crate) fn space(&self) -> DiskState {
+        match self.free_bytes().unwrap_or(u64::MAX) {
+            free if free < self.reserve_bytes => {
+                // Another program may have taken it.
+                self.unchecked_bytes.store(0, Ordering::Relaxed);
+                DiskState::Full
+            }
+            free if free / 2 < self.reserve_bytes => DiskState::Low,
+            _ => DiskState::Healthy,
+        }
+    }
+
+    pub(crate) fn verify(
+        &self,
+        keyspace: Keyspace,
+        from: &[u8],
+        bytes: usize,
+    ) -> StorageResult<Option<Vec<u8>>> {
+        let mut options = rocksdb::ReadOptions::default();
+        options.fill_cache(false);
+        options.set_total_order_seek(true);
+        let mut iter = self.db.raw_iterator_cf_opt(column(&self.db, keyspace), options);
+
+        let mut read = 0;
+        iter.seek(from);
+        while let Some((key, value)) = iter.item() {
+            if read >= bytes {
+                return Ok(Some(key.to_vec()));
+            }
+            read += key.len() + value.len();
+            iter.next();
+        }
+        iter.status().map(|()| None).map_err(|error| self.db.read_error(error))
     }
 
     pub(crate) fn approximate_bytes(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> u64 {

@@ -25,6 +25,7 @@ pub struct NodeView {
     pub health: Health,
     pub is_draining: bool,
     pub is_damaged: bool,
+    pub is_full: bool,
     /// It has the role shard.
     pub holds_ranges: bool,
     /// It has the role meta.
@@ -38,7 +39,7 @@ pub enum Health {
     Live,
     /// Heard for a few seconds only. It may be catching up, in the midst of a rolling restart.
     Starting,
-    /// Not heard, but expected back.
+    /// Not heard, or its disk stalls, but expected back.
     Silent,
     /// Away for too long, or another node has taken its address.
     Dead,
@@ -54,6 +55,7 @@ impl NodeView {
         let reasons = [
             (self.health == Health::Dead, Reason::Dead(self.id)),
             (self.is_damaged, Reason::Damaged(self.id)),
+            (self.is_full, Reason::Full(self.id)),
             (self.is_draining, Reason::Draining(self.id)),
         ];
         reasons.into_iter().find_map(|(holds, reason)| holds.then_some(reason))
@@ -153,6 +155,7 @@ impl Goal {
 pub enum Reason {
     Dead(NodeId),
     Damaged(NodeId),
+    Full(NodeId),
     Draining(NodeId),
     TooFew {
         has: usize,
@@ -189,6 +192,7 @@ impl fmt::Display for Reason {
         match self {
             Reason::Dead(node) => write!(f, "node {} is dead", node.0),
             Reason::Damaged(node) => write!(f, "node {} is damaged", node.0),
+            Reason::Full(node) => write!(f, "the disk of node {} is full", node.0),
             Reason::Draining(node) => write!(f, "node {} is draining", node.0),
             Reason::TooFew { has, wanted } | Reason::TooMany { has, wanted } => {
                 write!(f, "{has} of {wanted} replicas")

@@ -8,7 +8,7 @@ use crate::placement::{Goal, Health, Layout, NodeView, RangeView};
 use crate::roster;
 use crate::state::MetaState;
 use base::codec::{Blob, Needs};
-use base::meta_api::MetaResponse;
+use base::meta_api::{DiskState, MetaResponse};
 use base::placement::{
     LOAD_WINDOW_MS, NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES,
     RANGE_MAX_COLOCATED_BYTES, RANGE_MAX_LOAD, REPAIR_AFTER_MS, REPLICATION_FACTOR,
@@ -104,7 +104,10 @@ impl MetaService {
         // Once nodes tell their zones, one that has not must get no replicas.
         let is_known =
             condition.is_some() || roster::active_version(&state.settings) < Version::REPAIR;
+        let disk = condition.map(|own| own.disk.0).unwrap_or_default();
         let health = match liveness.up_for(id, now, timeout).filter(|_| is_known) {
+            Some(_) if liveness.stalled_for(id, now) > patience => Health::Dead,
+            Some(_) if disk == DiskState::Stalled => Health::Silent,
             Some(time) if time < SETTLING => Health::Starting,
             Some(_) => Health::Live,
             None if liveness.is_live(id, now, timeout) => Health::Silent,
@@ -120,9 +123,12 @@ impl MetaService {
             health: if state.removed.contains_key(&id) { Health::Dead } else { health },
             is_draining: state.settings.contains_key(&drain_setting(id)),
             is_damaged: condition.is_some_and(|own| own.is_damaged),
+            is_full: disk == DiskState::Full,
             holds_ranges: descriptor.is_some_and(|own| own.is_shard),
             holds_meta: descriptor.is_some_and(|own| own.is_meta),
-            free_bytes: heartbeat.map_or(0, |last| last.free_bytes),
+            free_bytes: heartbeat
+                .filter(|_| disk == DiskState::Healthy)
+                .map_or(0, |last| last.free_bytes),
         }
     }
 

@@ -88,6 +88,7 @@ impl Model {
             health: Health::Live,
             is_draining: false,
             is_damaged: false,
+            is_full: false,
             holds_ranges: true,
             holds_meta: false,
             free_bytes: 1 << 40,

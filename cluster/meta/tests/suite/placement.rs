@@ -34,6 +34,7 @@ impl Model {
             health: Health::Live,
             is_draining: false,
             is_damaged: false,
+            is_full: false,
             holds_ranges: true,
             holds_meta: true,
             free_bytes: 1 << 40,

@@ -13,7 +13,7 @@ use base::api::load::LoadRequest;
 use base::codec::Needs;
 use base::zoo::Bug;
 use base::{KvError, KvResult, Span, Timestamp};
-use storage::{Keyspace, Room, mvcc};
+use storage::{Keyspace, mvcc};
 
 /// Rows get a file from this fraction of `command_bytes_max` on.
 const FILE_FRACTION: usize = 8;
@@ -21,7 +21,7 @@ const FILE_FRACTION: usize = 8;
 pub(super) async fn run(call: &Call, request: LoadRequest) -> KvResult<Option<Timestamp>> {
     let (LoadRequest { rows, ts: requested, empty_since, .. }, replica) = (request, &call.replica);
     rows.validate().map_err(|error| KvError::Fatal(error.to_string()))?;
-    replica.env.engine.check_room(Room::Growth)?;
+    crate::disks::check_room(call)?;
     admit(call, rows.bytes.len()).await;
 
     let term = call.leading().await?;

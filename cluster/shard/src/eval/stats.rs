@@ -29,6 +29,10 @@ pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse>
     }
 
     if call.epoch != 0 {
+        let disk = call.replica.env.disks.own();
+        if !disk.can_lead() {
+            return Err(base::KvError::Unavailable(format!("its disk is {}", disk.name())));
+        }
         call.replica.replication.expedite();
     }
 

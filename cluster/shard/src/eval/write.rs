@@ -8,7 +8,6 @@ use base::api::{Write, WriteCondition, WriteOp};
 use base::layout::{self, FIRST_USER_OID};
 use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp, TxnId};
-use storage::Room;
 use storage::mvcc::{self, Intent, Version};
 
 /// The newest committed version of a row, without its value.
@@ -237,7 +236,7 @@ pub(super) fn check_disk<'a>(
     writes: impl IntoIterator<Item = &'a Write>,
 ) -> KvResult<()> {
     if writes.into_iter().any(grows) {
-        call.replica.env.engine.check_room(Room::Growth)?;
+        crate::disks::check_room(call)?;
     }
     Ok(())
 }

@@ -4,6 +4,8 @@
 //! compacted. They still vote and store the log, so the groups tolerate as many failures as before.
 //! Where no other replica takes over, the damaged one goes on and serves what it can read:
 //! checksums keep it from giving a wrong answer.
+//!
+//! A node whose disk is full or stalls does the same while that lasts, in the groups with a voter that is better off.
 
 use crate::raft::raft_loop::RaftLoop;
 use base::MonoTime;
@@ -12,14 +14,23 @@ use base::MonoTime;
 const DOUBLINGS_MAX: u32 = 6;
 
 impl RaftLoop {
-    /// Hands groups over, if the store is damaged.
+    /// Hands groups over, if the store is damaged or the disk is sick.
     pub(crate) fn tick_damage(&mut self, now: MonoTime) {
-        if !self.engine.is_damaged() {
+        let (is_damaged, successors) =
+            (self.engine.is_damaged(), self.core.successors.lock().clone());
+        let is_shedding = is_damaged || !successors.is_empty();
+        if !std::mem::replace(&mut self.is_shedding, is_shedding) && !is_shedding {
             return;
         }
 
         for range in self.groups.ranges() {
             let Some(slot) = self.groups.get_mut(range) else { continue };
+            if !is_damaged
+                && !slot.shared.descriptor().voters().any(|node| successors.contains(&node))
+            {
+                slot.group.accept_leading();
+                continue;
+            }
             slot.group.avoid_leading();
             if !slot.can_be_handed_over() || self.ticks < slot.succession.next_round {
                 continue;

@@ -11,6 +11,7 @@ use crate::raft::stats::{GroupView, RaftStats, StatsBoard};
 use base::peer_api::PeerMessage;
 use base::{BoxFuture, KvResult, NodeId, RangeDescriptor, RangeId};
 use consensus::{MetaGroup, StateMachine};
+use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use storage::Engine;
@@ -23,6 +24,8 @@ pub(crate) struct HandleCore {
     /// First replicas that no applier knows yet. Meanwhile no snapshot may take their keys.
     pub(crate) bootstraps: AtomicUsize,
     pub(crate) stats: Arc<StatsBoard>,
+    /// See [`RaftHandle::shed_to`].
+    pub(crate) successors: Mutex<Vec<NodeId>>,
     pub(crate) command_bytes_max: usize,
     pub(crate) proposals_max: usize,
     pub(crate) proposal_bytes_max: usize,
@@ -39,6 +42,26 @@ pub(crate) struct Partition {
     pub(crate) loop_stalled: AtomicBool,
     /// True while the applier waits because the disk is full.
     pub(crate) applier_stalled: AtomicBool,
+    pub(crate) log_writes: WriteCounter,
+    pub(crate) data_writes: WriteCounter,
+}
+
+/// Counts the starts and the ends of one writer's writes, so it is odd during one.
+#[derive(Default)]
+pub(crate) struct WriteCounter(AtomicU64);
+
+impl WriteCounter {
+    pub(crate) fn count<T>(&self, write: impl FnOnce() -> T) -> T {
+        let before = self.0.load(Ordering::Relaxed);
+        self.0.store(before + 1, Ordering::Relaxed);
+        let result = write();
+        self.0.store(before + 2, Ordering::Relaxed);
+        result
+    }
+
+    fn running(&self) -> Option<u64> {
+        Some(self.0.load(Ordering::Relaxed)).filter(|count| count % 2 == 1)
+    }
 }
 
 impl HandleCore {
@@ -53,6 +76,8 @@ impl HandleCore {
             synced: AtomicU64::new(0),
             loop_stalled: AtomicBool::new(false),
             applier_stalled: AtomicBool::new(false),
+            log_writes: WriteCounter::default(),
+            data_writes: WriteCounter::default(),
         };
 
         HandleCore {
@@ -61,6 +86,7 @@ impl HandleCore {
             directory: Directory::default(),
             bootstraps: AtomicUsize::new(0),
             stats: Arc::default(),
+            successors: Mutex::default(),
             command_bytes_max: config.command_bytes_max,
             proposals_max: config.proposals_max,
             proposal_bytes_max: config.proposal_bytes_max,
@@ -155,6 +181,21 @@ impl RaftHandle {
             future
         }));
         Box::pin(async move { drains.await.into_iter().collect() })
+    }
+
+    /// From now on this node avoids leading the groups in which one of these nodes votes.
+    pub fn shed_to(&self, successors: Vec<NodeId>) {
+        *self.core.successors.lock() = successors;
+    }
+
+    /// For each user of the disk, the number of the write or sync that it waits for now.
+    pub fn disk_waits(&self) -> Vec<Option<u64>> {
+        let waits = self.core.partitions.iter().flat_map(|own| {
+            let synced = own.synced.load(Ordering::Acquire);
+            let sync = (synced < own.written.load(Ordering::Acquire)).then_some(synced);
+            [sync, own.log_writes.running(), own.data_writes.running()]
+        });
+        waits.collect()
     }
 
     /// True while a Raft loop waits for a sync.

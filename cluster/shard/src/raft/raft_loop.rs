@@ -55,6 +55,8 @@ pub struct RaftLoop {
     pub(crate) incoming: IncomingSnapshots,
     pub(crate) peers: Peers,
     pub(crate) drain: Option<Drain>,
+    /// At the last tick, groups were told to avoid leading.
+    pub(crate) is_shedding: bool,
     /// Further writes for the next batch.
     pub(crate) batch: WriteBatch,
     /// Tasks for the applier. They are passed on once in each round.
@@ -105,6 +107,7 @@ impl RaftLoop {
             incoming: IncomingSnapshots::default(),
             peers: Peers::default(),
             drain: None,
+            is_shedding: false,
 
             batch: WriteBatch::new(),
             round: Round::default(),
@@ -209,7 +212,8 @@ impl RaftLoop {
     fn finish_round(&mut self, now: MonoTime) -> Result<(), RaftError> {
         if !self.batch.is_empty() {
             tracing::trace!(target: "statement", "RaftLoop::finish_round");
-            self.is_disk_full = !self.engine.write_if_room(&self.batch, Durability::Buffered)?;
+            let write = || self.engine.write_if_room(&self.batch, Durability::Buffered);
+            self.is_disk_full = !self.shared().log_writes.count(write)?;
             if self.is_disk_full {
                 return Ok(());
             }

@@ -54,6 +54,7 @@ pub(crate) struct Env {
     /// Rows that writing fragments have reported.
     pub(crate) fragment_rows: AtomicU64,
     pub(crate) admission: Admission,
+    pub(crate) disks: crate::Disks,
     pub(crate) cleanup_pace: crate::cleanup_pace::CleanupPace,
     /// The node is handing its ranges over, and takes none back.
     pub(crate) is_stopping: AtomicBool,

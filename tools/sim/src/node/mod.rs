@@ -233,5 +233,6 @@ fn intervals(theme: Theme) -> Intervals {
         colocation: usual.colocation.filter(|_| theme.places()),
         node_events: usual.node_events,
         upgrade_delay: None,
+        scrub: None,
     }
 }

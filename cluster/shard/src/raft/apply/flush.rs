@@ -69,8 +69,9 @@ impl Applier {
     /// Writes a batch. If the disk is full, keeps it for later.
     pub(super) fn write(&mut self, mut batch: WriteBatch) -> Result<(), RaftError> {
         let durability = if self.must_sync { Durability::Synced } else { Durability::Buffered };
+        let writes = &self.core.partitions[self.partition].data_writes;
         if (self.must_sync || !batch.is_empty())
-            && !self.engine.write_if_room(&batch, durability)?
+            && !writes.count(|| self.engine.write_if_room(&batch, durability))?
         {
             // Answers and events wait as well: the changes that they report are not visible yet.
             self.stalled = Some(batch);
