@@ -62,6 +62,11 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations: {summary: "A continuous backup is more than five minutes behind."}
+      - alert: ShardDBScheduledBackupOverdue
+        expr: time() - max by (schedule) (sharddb_backup_due_timestamp_seconds) > 6 * 3600
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "The verified backup of schedule {{ $labels.schedule }} is six hours late."}
       - alert: ShardDBJobRetrying
         expr: max by (kind) (sharddb_jobs{state="retrying"}) > 0
         for: 5m
@@ -77,6 +82,11 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations: {summary: "A replication slot is {{ $labels.state }}."}
+      - alert: ShardDBReplicationSlotBehind
+        expr: max by (slot) (sharddb_replication_slot_lag_seconds) > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Slot {{ $labels.slot }} is over an hour behind, and holds back garbage collection."}
       - alert: ShardDBBackgroundLoopPanicked
         expr: increase(sharddb_background_loop_panics_total[15m]) > 0
         for: 0m

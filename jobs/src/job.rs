@@ -36,6 +36,10 @@ pub struct Job {
     pub finished: u64,
     /// SQLSTATE and message of the error that has ended it, or that it tries to get over.
     pub error: Option<(String, String)>,
+    /// A backup can restore each moment from this time to `as_of`. Since cluster version 7, like `due`.
+    pub restorable_from: u64,
+    /// When the next run of a schedule is due. It stays in the past until that run has succeeded.
+    pub due: u64,
     pub unknown: UnknownFields,
 }
 record!(Job {
@@ -54,6 +58,8 @@ record!(Job {
     13: created,
     14: finished,
     15: error,
+    16: restorable_from,
+    17: due,
 });
 
 /// Where a job stands.

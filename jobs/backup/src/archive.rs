@@ -280,6 +280,11 @@ impl Header {
     }
 }
 
+/// A URL without what may be secret.
+pub fn public_url(url: &str) -> &str {
+    url.split('?').next().unwrap_or_default()
+}
+
 fn derive(key: &[u8], message: &[u8]) -> Bytes {
     Bytes::copy_from_slice(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), message).as_ref())
 }

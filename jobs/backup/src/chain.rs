@@ -100,6 +100,12 @@ impl Archive {
         Ok((self.chain_to(&layers, at).await?, time))
     }
 
+    /// The start of the span of [`covered`] that has the time of a layer.
+    pub(crate) async fn restorable_from(&self, time: u64) -> JobResult<u64> {
+        let spans = covered(&self.layers().await?);
+        Ok(spans.iter().find(|(_, to)| *to >= time).map_or(time, |(from, _)| time.min(*from)))
+    }
+
     /// Names the manifest that is missing, if one is.
     pub(crate) async fn chain_to(&self, layers: &[Layer], at: Timestamp) -> JobResult<Chain> {
         let reached = match Chain::to(layers, at) {

@@ -25,6 +25,9 @@ use types::sqlstate;
 /// Time from one layer of a continuous backup to the next.
 const INTERVAL: Duration = Duration::from_secs(3);
 
+/// Time until a continuous backup looks again how far back its place reaches, which pruning changes.
+const SURVEY_INTERVAL: Duration = Duration::from_secs(600);
+
 /// The system tables that a backup has. Names follow from descriptors; locks, jobs and slots belong to their cluster.
 const SYSTEM_TABLES: [u32; 6] = [
     DESCRIPTOR_TABLE,
@@ -105,6 +108,7 @@ async fn make(env: &Env, claim: &Claim, backup: &Backup) -> JobResult<()> {
         layer = full;
         lists.extend(more);
     }
+    survey(claim, &archive, &layer).await?;
     let complete = |job: &mut jobs::Job| {
         job.checkpoint.clear();
         (job.as_of, job.total) = (layer.time, job.done);
@@ -117,19 +121,35 @@ async fn make(env: &Env, claim: &Claim, backup: &Backup) -> JobResult<()> {
             break;
         }
     }
-    if !backup.is_continuous {
-        return Ok(());
-    }
+    if backup.is_continuous { keep_up(env, claim, archive, layer).await } else { Ok(()) }
+}
 
+/// Adds layers until the run ends.
+async fn keep_up(env: &Env, claim: &Claim, archive: Archive, mut layer: Layer) -> JobResult<()> {
     let clock = claim.client.clock();
     let (mut begun, mut scrubber) = (clock.now(), Scrubber::default());
+    let mut surveyed = begun;
     loop {
         clock.sleep(INTERVAL.saturating_sub(clock.now().since(begun))).await;
         begun = clock.now();
         archive.check_header(env.stores.cluster()).await?;
         scrubber.step(&archive, &layer).await?;
         layer = follow(env, claim, &archive, &layer).await?;
+
+        if begun.since(surveyed) >= SURVEY_INTERVAL {
+            surveyed = begun;
+            survey(claim, &archive, &layer).await?;
+        }
     }
+}
+
+/// Notes in the job how far back from a layer its place can be restored.
+async fn survey(claim: &Claim, archive: &Archive, layer: &Layer) -> JobResult<()> {
+    if claim.client.active_version() < Version::INTEGRITY {
+        return Ok(());
+    }
+    let from = archive.restorable_from(layer.time).await?;
+    claim.save(|job| job.restorable_from = from).await
 }
 
 /// Chooses the next layer, and starts its parts.

@@ -24,15 +24,17 @@ mod manifest;
 mod reader;
 mod restore;
 mod rows;
+mod schedule;
 mod scrub;
 mod store;
 mod upkeep;
 
-pub use archive::{Archive, Location};
+pub use archive::{Archive, Location, public_url};
 pub use chain::{covered, shown};
 pub use create::Backup;
 pub use manifest::Layer;
 pub use restore::{PendingRestore, Rebuilder, Restore, created_roles, displaced_oids};
+pub use schedule::Schedule;
 pub use store::{Listed, MemoryStore, Store, Stores};
 pub use upkeep::Pruned;
 
@@ -44,6 +46,7 @@ use std::sync::Arc;
 /// The kinds of jobs, as `sharddb.jobs` shows them.
 pub const BACKUP: &str = "backup";
 pub const RESTORE: &str = "restore";
+pub const SCHEDULE: &str = "backup schedule";
 
 /// The kinds of their parts.
 const EXPORT: &str = "backup export";
@@ -65,7 +68,9 @@ pub fn register(
     rebuilder: Arc<dyn Rebuilder>,
 ) {
     let env = Arc::new(Env { stores, catalog, rebuilder });
-    [BACKUP, EXPORT, RESTORE, LOAD].into_iter().for_each(|kind| runner.register(kind, env.clone()));
+    [BACKUP, EXPORT, RESTORE, LOAD, SCHEDULE]
+        .into_iter()
+        .for_each(|kind| runner.register(kind, env.clone()));
 }
 
 impl Worker for Env {
@@ -75,6 +80,7 @@ impl Worker for Env {
             BACKUP => Box::pin(create::run(env, claim)),
             EXPORT => Box::pin(export::run_part(env, claim)),
             RESTORE => Box::pin(restore::run(env, claim)),
+            SCHEDULE => Box::pin(schedule::run(env, claim)),
             _ => Box::pin(restore::run_part(env, claim)),
         }
     }

@@ -56,7 +56,8 @@ impl Store for MemoryStore {
         let listed = |(name, bytes): (&String, &Bytes)| Listed {
             name: name.clone(),
             bytes: bytes.len() as u64,
-            modified: 0,
+            // It has no clock, and no file shall count as an old orphan.
+            modified: u64::MAX,
         };
         Box::pin(async move {
             Ok(self

@@ -45,8 +45,18 @@ impl Archive {
     /// Reads everything, and fails with the name of the first file that is missing or damaged. `progress` is told the
     /// bytes so far and in all.
     pub async fn verify(&self, progress: impl Fn(u64, u64)) -> JobResult<Vec<Layer>> {
+        self.verify_from(0, progress).await
+    }
+
+    /// The same for the layers from a time on.
+    pub(crate) async fn verify_from(
+        &self,
+        time: u64,
+        progress: impl Fn(u64, u64),
+    ) -> JobResult<Vec<Layer>> {
         let layers = self.layers_to_end().await?;
-        for (at, layer) in layers.iter().enumerate() {
+        let first = layers.iter().take_while(|layer| layer.time < time).count();
+        for (at, layer) in layers.iter().enumerate().skip(first) {
             if !layer.is_full()
                 && !layers[..at].iter().rev().any(|before| before.upto >= layer.after)
             {
@@ -54,7 +64,7 @@ impl Archive {
             }
         }
 
-        let files = self.files(&layers).await?.into_iter().flatten();
+        let files = self.files(&layers[first..]).await?.into_iter().flatten();
         let files: BTreeMap<String, u64> = files.map(|file| (file.name, file.bytes)).collect();
         let (mut done, total) = (0, files.values().sum());
         let read = |(name, bytes): (String, u64)| async move {

@@ -15,7 +15,8 @@ use txn::TxnClient;
 /// Time between two readings. A request for metrics does not wait for the cluster.
 const EVERY: Duration = Duration::from_secs(5);
 
-const KINDS: [&str; 4] = [backup::BACKUP, backup::RESTORE, subscription::JOB, jobs::INDEX_BUILD];
+const KINDS: [&str; 5] =
+    [backup::BACKUP, backup::SCHEDULE, backup::RESTORE, subscription::JOB, jobs::INDEX_BUILD];
 const MICROS: u64 = 1_000_000;
 
 /// The last reading.
@@ -115,9 +116,16 @@ impl Collector for JobMetrics {
         let newest = backups.clone().map(|job| job.as_of).max().unwrap_or(0);
         let slowest =
             backups.filter(|job| !job.state.is_final()).map(|job| job.as_of).min().unwrap_or(0);
-        let times = [("newest", newest), ("continuous", slowest)]
+        let schedules =
+            jobs.iter().filter(|job| job.kind == backup::SCHEDULE && !job.state.is_final());
+        let verified = schedules.clone().map(|job| job.as_of).min().unwrap_or(0);
+        let times = [("newest", newest), ("continuous", slowest), ("verified", verified)]
             .map(|(which, time)| series(&[("backup", which)], time / MICROS));
         put("backup_timestamp_seconds", "The last moment that a backup can restore.", &times)?;
+        let due: Vec<Series> = schedules
+            .map(|job| series(&[("schedule", &job.id.to_string())], job.due / MICROS))
+            .collect();
+        put("backup_due_timestamp_seconds", "When the next verified full backup is due.", &due)?;
 
         let counts = ["active", "inactive", "lost"].map(|name| {
             series(

@@ -281,6 +281,11 @@ async fn the_dashboard_and_the_alerts_name_metrics_that_exist() {
         .collect();
     assert!(names.len() > 20);
     for name in names {
-        assert!(metrics.contains(&format!("\n{name}{{")), "{name}");
+        // These have a series for each schedule or slot, and there is none.
+        let is_empty =
+            ["sharddb_backup_due_timestamp_seconds", "sharddb_replication_slot_lag_seconds"]
+                .contains(&name);
+        let line = if is_empty { format!("\n# TYPE {name} ") } else { format!("\n{name}{{") };
+        assert!(metrics.contains(&line), "{name}");
     }
 }

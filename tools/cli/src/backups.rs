@@ -4,7 +4,7 @@ use crate::args::ServerArgs;
 use crate::exit::{Failure, print_json, print_line};
 use crate::remote::{Address, literal};
 use crate::stores;
-use backup::{Archive, Layer, covered, created_roles, shown};
+use backup::{Archive, Layer, SCHEDULE, covered, created_roles, shown};
 use clap::{Args, Subcommand};
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
 use serde_json::json;
@@ -30,6 +30,22 @@ pub(crate) enum BackupAction {
         /// Write all rows, so that older layers can be pruned.
         #[arg(long)]
         full: bool,
+        #[command(flatten)]
+        server: ServerArgs,
+    },
+    /// Have the cluster write, verify and prune full backups at intervals. The first begins at once.
+    Schedule {
+        #[command(flatten)]
+        place: Place,
+        /// The time between two full backups.
+        #[arg(long, value_name = "INTERVAL", default_value = "1 day")]
+        full_every: String,
+        /// How far back moments stay restorable, such as "14 days" [default: for ever].
+        #[arg(long, value_name = "INTERVAL")]
+        keep: Option<String>,
+        /// The time from which the intervals are counted [default: now].
+        #[arg(long, value_name = "TIME")]
+        origin: Option<String>,
         #[command(flatten)]
         server: ServerArgs,
     },
@@ -118,6 +134,14 @@ pub(crate) async fn run(action: &BackupAction) -> Result<(), Failure> {
                 if *continuous { format!("; job {job} goes on") } else { String::new() }
             ));
         }
+        BackupAction::Schedule { place, full_every, keep, origin, server } => {
+            let [every, keep, origin] =
+                [Some(full_every), keep.as_ref(), origin.as_ref()].map(nullable);
+            let options = format!("full_every => {every}, keep => {keep}, origin => {origin}");
+            let (job, time) =
+                watch(server, &place.call("schedule_backup", &options)?, true).await?;
+            print_line(&format!("backed up and verified as of {time}; job {job} goes on"));
+        }
         BackupAction::Restore { place, at, database, new_name, server } => {
             let [at, database, new_name] =
                 [at, database, new_name].map(|text| nullable(text.as_ref()));
@@ -203,14 +227,14 @@ async fn watch(
     let mut connection = address.connect(&[], "sharddb backup").await?;
     let job = connection.value(call).await?;
     let look = format!(
-        "SELECT state, bytes_done, (bytes_done / nullif(progress, 0))::int8, as_of, error, description FROM sharddb.jobs WHERE job_id = {}",
+        "SELECT state, bytes_done, (bytes_done / nullif(progress, 0))::int8, as_of, error, description, kind FROM sharddb.jobs WHERE job_id = {}",
         literal(&job)
     );
 
     let (bar, mut seen) = (bar(), tokio::time::Instant::now());
     loop {
         match connection.rows(&look).await.map(|mut rows| rows.pop().unwrap_or_default()) {
-            Ok([state, done, total, time, error, description]) => {
+            Ok([state, done, total, time, error, description, kind]) => {
                 seen = tokio::time::Instant::now();
                 show(&bar, done.parse().unwrap_or(0), total.parse().unwrap_or(0));
                 bar.set_message(if state == "paused" { state.clone() } else { error.clone() });
@@ -221,6 +245,9 @@ async fn watch(
                         print_line(&format!("note: {roles}"));
                     }
                     return Ok((job, time));
+                }
+                if kind == SCHEDULE && !error.is_empty() {
+                    return Err(Failure::new(format!("{error}; job {job} will try again")));
                 }
                 if !["running", "paused", "reverting"].contains(&state.as_str()) {
                     return Err(Failure::new(if error.is_empty() {

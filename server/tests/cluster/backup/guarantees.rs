@@ -109,6 +109,44 @@ async fn a_continuous_backup_reports_a_lost_folder_and_replaces_a_lost_file() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_schedule_outlives_its_node_and_prunes_only_after_verifying() {
+    let (mut cluster, dir) = (Cluster::start(3).await, tempfile::tempdir().expect("a folder"));
+    let (client, place) = (cluster.client(0).await, url_of(dir.path()));
+    let schedule = |options: &str| format!("SELECT sharddb.schedule_backup('{place}', {options})");
+    for bad in ["'0'", "NULL", "'2 years'", "keep => '-1 day'"] {
+        assert_eq!(failure(&client, &schedule(bad)).await, "22023", "{bad}");
+    }
+
+    run(&client, TABLE).await;
+    let job = value(&cluster.client(1).await, &schedule("origin => '2020-01-01 03:00+00'")).await;
+    assert_eq!(of_job(&client, &job, "(next_run AT TIME ZONE 'UTC')::time").await, "03:00:00");
+    let first = largest(files(dir.path()));
+    run(&client, "DELETE FROM t WHERE i % 2 = 0").await;
+    flip_a_bit(&first);
+    let (_, output) =
+        fails(&["backup", "schedule", &place, "--keep", "0", "--url", &cluster.url(0)]);
+    assert!(output.contains("damaged") && first.exists(), "{output}");
+
+    flip_a_bit(&first);
+    assert_eq!(value(&client, &schedule("'1 s', keep => '1 hour'")).await, job);
+    assert!(first.exists());
+    run(&client, &schedule("'1 s', keep => '0', detached => true")).await;
+    cluster.kill(1);
+    run(&client, "DELETE FROM t WHERE i > 1000").await;
+    let is_pruned = format!("restorable_from > '{}'", moment(&client).await);
+    eventually("a run on another node", async || of_job(&client, &job, &is_pruned).await == "t")
+        .await;
+    assert_eq!(restored(&cluster, &place, "copy", &[]).await, "500");
+
+    let metric =
+        format!("sharddb_backup_due_timestamp_seconds{{role=\"proxy\",schedule=\"{job}\"}}");
+    eventually(&metric, async || {
+        http(cluster.nodes[0].http, "GET /metrics", "").expect("answers").1.contains(&metric)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn many_ranges_are_restored_to_a_moment_before_a_full_layer() {
     let (cluster, dir) = (Cluster::start(3).await, tempfile::tempdir().expect("a folder"));
     let (client, place) = (cluster.client(0).await, url_of(dir.path()));

@@ -23,6 +23,8 @@ source! {
         created => time(job.created),
         finished => time(job.finished),
         error => opt_text(job.error.as_ref().map(|(_, message)| message)),
+        restorable_from => time(job.restorable_from),
+        next_run => time(if job.state.is_final() { 0 } else { job.due }),
     }
 }
 

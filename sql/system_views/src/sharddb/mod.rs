@@ -26,7 +26,7 @@ index_name:25 leader:20 replicas:1016 learners:1016 epoch:20 bytes:20
 sharddb settings 13103 v 0 0 name:25 value:25 default_value:25 is_set:16
 sharddb events 13104 v 0 0 event_id:20 time:1184 range_id:20 action:25 reason:25 error:25 kind:25
 sharddb jobs 13105 v 0 0 job_id:20 kind:25 description:25 state:25 node_id:20 progress:701 bytes_done:20 \
-as_of:1184 created:1184 finished:1184 error:25
+as_of:1184 created:1184 finished:1184 error:25 restorable_from:1184 next_run:1184
 sharddb statements 13106 v 0 0 role_id:26 database_id:26 query_id:20 query:25 sample:25 calls:20 rows:20 total_ms:701 \
 min_ms:701 max_ms:701 mean_ms:701 stddev_ms:701 evictions:20 mean_round_trips:701 commits:20 distributed_share:701
 sharddb samples 13107 v 0 0 node_id:20 time:1184 seconds:701 statements:20 errors:20 median_ms:701 p99_ms:701 \

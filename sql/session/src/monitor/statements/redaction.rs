@@ -11,7 +11,7 @@ pub(crate) fn redacted(sql: &str) -> String {
     if has_secret(sql) { Fingerprint::of(sql, true).text } else { sql.to_owned() }
 }
 
-/// True for a call of `sharddb.backup` or `sharddb.restore`, a URL with a key, `PASSWORD '…'` and `CONNECTION '…'`. The
+/// True for a call of `sharddb.backup` or its kin, a URL with a key, `PASSWORD '…'` and `CONNECTION '…'`. The
 /// text may be cut or invalid.
 pub(crate) fn has_secret(sql: &str) -> bool {
     sql.contains("secret_access_key=") || search(sql, DEPTH_MAX)
@@ -34,10 +34,12 @@ fn search(mut rest: &str, depth: usize) -> bool {
                     || inner.is_some_and(|inner| depth > 0 && search(inner, depth - 1))
             }
             // The schema may come from the search path. A table may have the same name.
-            _ if own == "(" && is_any(before[2], &["backup", "restore"]) => match before[1] {
-                "." => is_any(before[0], &["sharddb"]),
-                word => !is_any(word, &["into", "table", "copy", "references"]),
-            },
+            _ if own == "(" && is_any(before[2], &["backup", "schedule_backup", "restore"]) => {
+                match before[1] {
+                    "." => is_any(before[0], &["sharddb"]),
+                    word => !is_any(word, &["into", "table", "copy", "references"]),
+                }
+            }
             _ => false,
         };
         if is_secret {

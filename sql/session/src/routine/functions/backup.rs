@@ -1,21 +1,25 @@
-//! `sharddb.backup`, `sharddb.restore`, and the orders for jobs. A job goes on when its statement ends.
+//! `sharddb.backup`, `sharddb.schedule_backup`, `sharddb.restore`, and the orders for jobs. A job goes on when its statement ends.
 
 use super::{id_arg, text_arg, void};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::engine::Engine;
-use backup::{Archive, BACKUP, Backup, RESTORE, Restore};
+use backup::{Archive, BACKUP, Backup, RESTORE, Restore, SCHEDULE, Schedule, public_url};
 use base::BoxFuture;
 use bytes::Bytes;
 use catalog::record::get_field;
 use catalog::wire::Wire;
 use jobs::{Job, JobError, JobResult, JobState, Order, rows};
-use plan::catalog_view::HostFunction;
+use plan::catalog_view::{CatalogView, HostFunction};
 use replication::{EPOCH_MICROS, subscription};
+use std::ops::RangeInclusive;
 use txn::Spawned;
-use types::{Datum, Oid, Severity, SqlError, SqlType, oid, sqlstate};
+use types::{Datum, Oid, Settings, Severity, SqlError, SqlType, oid, sqlstate};
 
 /// Longest name of a database, in bytes.
 const NAME_BYTES_MAX: usize = 63;
+
+/// The periods that a schedule may have, in microseconds.
+const PERIODS: RangeInclusive<i128> = 1_000_000..=366 * 86_400_000_000;
 
 /// Their declarations.
 pub(super) fn all() -> Vec<HostFunction> {
@@ -44,6 +48,14 @@ pub(super) fn all() -> Vec<HostFunction> {
             &[("continuous", oid::BOOL, "false"), ("incremental", oid::BOOL, "true")],
         ),
         declare(
+            "schedule_backup",
+            &[
+                ("full_every", oid::INTERVAL, "'1 day'::pg_catalog.interval"),
+                ("keep", oid::INTERVAL, "NULL"),
+                ("origin", oid::TIMESTAMPTZ, "NULL"),
+            ],
+        ),
+        declare(
             "restore",
             &[
                 ("at", oid::TIMESTAMPTZ, "NULL"),
@@ -65,9 +77,24 @@ fn optional(args: &[Datum], at: usize) -> Option<String> {
     text_arg(args, at).ok().map(str::to_owned)
 }
 
-/// A URL without what may be secret.
-fn shown(url: &str) -> &str {
-    url.split('?').next().unwrap_or_default()
+/// In microseconds since 1970.
+fn time_arg(arg: &Datum) -> Option<u64> {
+    let Datum::Timestamptz(time) = arg else { return None };
+    Some(time.saturating_add(EPOCH_MICROS).max(0) as u64)
+}
+
+async fn open_to_write(
+    engine: &Engine,
+    url: &str,
+    passphrase: Option<String>,
+) -> JobResult<Archive> {
+    if passphrase.as_ref().is_some_and(String::is_empty) {
+        return Err(invalid("the passphrase must not be empty"));
+    }
+
+    let (stores, url) = (engine.stores()?.clone(), url.to_owned());
+    let open = async move { Archive::open_to_write(&*stores, &url, passphrase.as_deref()).await };
+    opened(engine, Box::pin(open)).await
 }
 
 pub(super) async fn backup(view: &StatementContext, args: &[Datum]) -> JobResult<Datum> {
@@ -77,18 +104,8 @@ pub(super) async fn backup(view: &StatementContext, args: &[Datum]) -> JobResult
     else {
         return Err(invalid("url, continuous and incremental must not be null"));
     };
-    if passphrase.as_ref().is_some_and(String::is_empty) {
-        return Err(invalid("the passphrase must not be empty"));
-    }
 
-    let (stores, own_url) = (engine.stores()?.clone(), url.clone());
-    let archive = opened(
-        engine,
-        Box::pin(
-            async move { Archive::open_to_write(&*stores, &own_url, passphrase.as_deref()).await },
-        ),
-    )
-    .await?;
+    let archive = open_to_write(engine, &url, passphrase).await?;
     let backup = Backup {
         location: archive.location(&url),
         is_continuous: *is_continuous,
@@ -97,7 +114,7 @@ pub(super) async fn backup(view: &StatementContext, args: &[Datum]) -> JobResult
     };
 
     let description =
-        format!("{}{}", shown(&url), if *is_continuous { ", continuous" } else { "" });
+        format!("{}{}", public_url(&url), if *is_continuous { ", continuous" } else { "" });
     let id = match restart(engine, &archive, &backup).await? {
         Some(running) => running,
         None => start(engine, BACKUP, description, backup.to_bytes()).await?,
@@ -138,6 +155,85 @@ async fn restart(engine: &Engine, archive: &Archive, backup: &Backup) -> JobResu
     Ok(Some(running.id))
 }
 
+pub(super) async fn schedule(view: &StatementContext, args: &[Datum]) -> JobResult<Datum> {
+    view.require_upgrade("a backup schedule")?;
+    let engine = &view.shared.engine;
+    let url = optional(args, 0).ok_or_else(|| invalid("url must not be null"))?;
+    let micros = |at: usize| match &args[at] {
+        Datum::Interval(interval) => Some(interval.span_micros().min(i64::MAX.into())),
+        _ => None,
+    };
+    let period = micros(1).filter(|period| PERIODS.contains(period));
+    let period =
+        period.ok_or_else(|| invalid("full_every must be between 1 second and 366 days"))?;
+    let retention = micros(2).map(u64::try_from).transpose();
+    let retention = retention.map_err(|_| invalid("keep must not be negative"))?;
+
+    let archive = open_to_write(engine, &url, optional(args, 4)).await?;
+    archive.check_writable().await?;
+    let now = engine.clock().wall_micros();
+    let schedule = Schedule {
+        location: archive.location(&url),
+        period: period as u64,
+        origin: time_arg(&args[3]).unwrap_or(now),
+        retention,
+        ..Schedule::default()
+    };
+
+    let text =
+        |at: usize| types::text::to_string(&args[at], SqlType::INTERVAL, &Settings::default());
+    let kept = retention.map(|_| format!(", keep {}", text(2))).unwrap_or_default();
+    let description = format!("{}, full every {}{kept}", public_url(&url), text(1));
+    let id = put_schedule(engine, &schedule, description, now).await?;
+    if !matches!(args[5], Datum::Bool(true)) {
+        let job =
+            jobs::wait(engine.client(), id, |job| job.as_of > 0 || job.error.is_some()).await?;
+        if job.as_of == 0 {
+            let error = job.failure();
+            return Err(JobError::new(
+                error.code(),
+                format!("{error}; schedule {id} will try again"),
+            ));
+        }
+    }
+    Ok(Datum::Int8(id as i64))
+}
+
+/// A place has one schedule. Another call replaces its options, and makes a run due.
+async fn put_schedule(
+    engine: &Engine,
+    schedule: &Schedule,
+    description: String,
+    due: u64,
+) -> JobResult<u64> {
+    let (client, kind, argument) = (engine.client(), SCHEDULE.to_owned(), schedule.to_bytes());
+    let new = Job { kind, description, argument, due, ..Job::default() };
+    let is_same = |job: &Job| {
+        job.kind == SCHEDULE
+            && job.state != JobState::Reverting
+            && get_field(&job.argument)
+                .is_ok_and(|own: Schedule| own.location.is_same_place(&schedule.location))
+    };
+
+    // No job has the id 0: its lock makes concurrent calls take turns.
+    let mut txn = rows::begin(client);
+    rows::lock(&mut txn, 0, 0).await?;
+    let id = match rows::active(client).await?.into_iter().find(is_same) {
+        Some(Job { id, .. }) => {
+            let replace = |job: &mut Job| {
+                *job = Job { id, node: job.node, created: job.created, ..new };
+                Ok(())
+            };
+            jobs::give(client, &mut txn, id, Order::Resume, replace).await?;
+            id
+        }
+        None => jobs::create(client, &mut txn, new).await?,
+    };
+    txn.commit().await?;
+    engine.jobs().round().await;
+    Ok(id)
+}
+
 pub(super) async fn restore(view: &StatementContext, args: &[Datum]) -> JobResult<Datum> {
     let (engine, url) =
         (&view.shared.engine, optional(args, 0).ok_or_else(|| invalid("url must not be null"))?);
@@ -150,18 +246,14 @@ pub(super) async fn restore(view: &StatementContext, args: &[Datum]) -> JobResul
         }
         _ => {}
     }
-    let time = if let Datum::Timestamptz(time) = args[1] {
-        Some(time.saturating_add(EPOCH_MICROS).max(0) as u64)
-    } else {
-        None
-    };
+    let time = time_arg(&args[1]);
 
     let store = engine.stores()?.open(&url)?;
     let archive =
         opened(engine, Box::pin(async move { Archive::open(store, passphrase.as_deref()).await }))
             .await?;
     let description =
-        [shown(&url)].into_iter().chain(database.as_deref()).collect::<Vec<_>>().join(", ");
+        [public_url(&url)].into_iter().chain(database.as_deref()).collect::<Vec<_>>().join(", ");
     let restore = Restore {
         location: archive.location(&url),
         time,

@@ -148,6 +148,7 @@ pub(crate) async fn call(
         "count_versions" => inspect::count(view, &args, |counts| counts.versions).await,
         "count_intents" => inspect::count(view, &args, |counts| counts.intents).await,
         "backup" => Box::pin(backup::backup(view, &args)).await.map_err(from_job),
+        "schedule_backup" => Box::pin(backup::schedule(view, &args)).await.map_err(from_job),
         "restore" => Box::pin(backup::restore(view, &args)).await.map_err(from_job),
         "pause_job" => Box::pin(backup::order(view, &args, Order::Pause)).await.map_err(from_job),
         "resume_job" => Box::pin(backup::order(view, &args, Order::Resume)).await.map_err(from_job),

@@ -33,11 +33,15 @@ impl Stores for Place {
 /// A database that is being restored, and the rows that it must have.
 pub(crate) type Copies = Vec<(String, BTreeSet<u64>)>;
 
-/// Starts a continuous backup, and makes copies until then.
+/// Starts a continuous backup, at times a schedule that prunes all it may, and makes copies until then.
 pub(crate) async fn make_copies(clients: Clients, end: u64) -> Copies {
     let (world, mut copies) = (clients.world().clone(), Copies::new());
     run(&clients, "SELECT sharddb.backup('', continuous => true, detached => true)".to_owned())
         .await;
+    if world.chance(0.4) {
+        let call = "SELECT sharddb.schedule_backup('', '15 s', keep => '0', detached => true)";
+        run(&clients, call.to_owned()).await;
+    }
     for attempt in (1..).take_while(|_| world.now() < end) {
         world.sleep(world.between(Duration::ZERO, Duration::from_secs(8))).await;
         copies.extend(copy(&clients, format!("copy_{attempt}")).await);

@@ -1,0 +1,161 @@
+//! The job that looks after a place. In each period it has a full layer written, verifies what is new, and prunes.
+//!
+//! **Nothing is pruned before a newer full layer has been read back**, nor while another job may depend on old layers.
+
+use crate::archive::is_damage;
+use crate::{Archive, BACKUP, Backup, Env, Location, RESTORE, Restore, public_url};
+use base::Clock;
+use catalog::UnknownFields;
+use catalog::record::{get_field, record};
+use catalog::wire::Wire;
+use jobs::{Claim, Job, JobResult, rows};
+use std::time::Duration;
+
+/// Microseconds from a failed run to the next attempt, unless the period is shorter.
+const RETRY: u64 = 600_000_000;
+
+/// The wall clock may be set during a sleep.
+const SLEEP_MAX: Duration = Duration::from_secs(60);
+
+/// The argument of the job. Times are microseconds.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Schedule {
+    pub location: Location,
+    /// Runs are due at `origin` plus a multiple of this.
+    pub period: u64,
+    pub origin: u64,
+    /// Without it, nothing is pruned.
+    pub retention: Option<u64>,
+    pub unknown: UnknownFields,
+}
+record!(Schedule { 1: location, 2: period, 3: origin, 4: retention });
+
+impl Schedule {
+    fn next_after(&self, time: u64) -> u64 {
+        let period = self.period.max(1);
+        let elapsed = (i128::from(time) - i128::from(self.origin)).rem_euclid(period.into());
+        time.saturating_add(period - elapsed as u64)
+    }
+}
+
+/// The checkpoint.
+#[derive(Clone, Debug, Default, PartialEq)]
+struct Progress {
+    /// When to begin the next attempt, and its backup job once it has begun.
+    next: u64,
+    backup: u64,
+    /// Layers up to this time are not verified again, so that old damage does not stop the pruning for ever.
+    checked: u64,
+    unknown: UnknownFields,
+}
+record!(Progress { 1: next, 2: backup, 3: checked });
+
+pub(crate) async fn run(env: Env, claim: Claim) -> JobResult<()> {
+    let schedule: Schedule = get_field(&claim.job.argument)?;
+    let (mut progress, clock) = (claim.job.checkpoint::<Progress>()?, claim.client.clock());
+    loop {
+        if progress.backup == 0 {
+            sleep_until(&**clock, progress.next).await;
+            start_backup(&claim, &schedule, &mut progress).await?;
+        }
+
+        let outcome = match jobs::wait(&claim.client, progress.backup, |_| false).await {
+            Ok(backup) => match tend(&env, &claim, &schedule, &mut progress, backup.as_of).await {
+                Err(error) if error.is_transient() => return Err(error),
+                other => other.map(|from| (from, backup.as_of)),
+            },
+            Err(error) => Err(error),
+        };
+
+        let now = clock.wall_micros();
+        (progress.backup, progress.next) = (0, schedule.next_after(now));
+        if let Err(error) = &outcome {
+            tracing::warn!(job = claim.job.id, %error, "a scheduled backup has failed");
+            progress.next = progress.next.min(now + RETRY);
+        }
+        let record = |job: &mut Job| {
+            job.checkpoint = progress.to_bytes();
+            match &outcome {
+                Ok(span) => ((job.restorable_from, job.as_of), job.due) = (*span, progress.next),
+                Err(error) => job.note(error),
+            }
+        };
+        claim.save(record).await?;
+    }
+}
+
+async fn sleep_until(clock: &dyn Clock, time: u64) {
+    while let left @ 1.. = time.saturating_sub(clock.wall_micros()) {
+        clock.sleep(SLEEP_MAX.min(Duration::from_micros(left))).await;
+    }
+}
+
+/// The backup job commits with the checkpoint that names it, so an attempt has exactly one.
+async fn start_backup(
+    claim: &Claim,
+    schedule: &Schedule,
+    progress: &mut Progress,
+) -> JobResult<()> {
+    let backup = Backup { location: schedule.location.clone(), is_full: true, ..Backup::default() };
+    let job = Job {
+        kind: BACKUP.to_owned(),
+        description: format!("{}, by schedule {}", public_url(&backup.location.url), claim.job.id),
+        argument: backup.to_bytes(),
+        ..Job::default()
+    };
+
+    let mut txn = rows::begin(&claim.client);
+    progress.backup = jobs::create(&claim.client, &mut txn, job).await?;
+    claim.save_in(&mut txn, |job| job.checkpoint = progress.to_bytes()).await?;
+    txn.commit().await?;
+    Ok(())
+}
+
+/// Verifies and prunes after the full layer of this time. Returns the earliest moment that leads up to it.
+async fn tend(
+    env: &Env,
+    claim: &Claim,
+    schedule: &Schedule,
+    progress: &mut Progress,
+    time: u64,
+) -> JobResult<u64> {
+    let archive = Archive::at(&*env.stores, &schedule.location).await?;
+    let verified = archive.verify_from(time.min(progress.checked + 1), |_, _| {}).await;
+    if verified.as_ref().err().is_none_or(is_damage) {
+        progress.checked = time;
+    }
+    verified?;
+
+    if let Some(retention) = schedule.retention
+        && !rows::active(&claim.client).await?.iter().any(|job| uses(job, &schedule.location))
+    {
+        // The schedule may have been cancelled, or given a longer retention.
+        claim.fence().await?;
+        archive.prune(time.saturating_sub(retention), time).await?;
+    }
+    archive.restorable_from(time).await
+}
+
+/// True for a job that may read old layers of a place, or reuse their files.
+fn uses(job: &Job, place: &Location) -> bool {
+    match job.kind.as_str() {
+        RESTORE => {
+            get_field(&job.argument).is_ok_and(|own: Restore| own.location.is_same_place(place))
+        }
+        BACKUP if job.as_of == 0 || !job.checkpoint.is_empty() => {
+            get_field(&job.argument).is_ok_and(|own: Backup| own.location.is_same_place(place))
+        }
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn runs_keep_their_phase_on_both_sides_of_the_origin() {
+        let schedule = Schedule { period: 10, origin: 53, ..Schedule::default() };
+        assert_eq!([0, 52, 53, 99].map(|time| schedule.next_after(time)), [3, 53, 63, 103]);
+    }
+}
