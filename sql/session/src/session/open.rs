@@ -121,6 +121,10 @@ impl Session {
         let serves_client = !params.is_replication() && !params.is_untracked;
         let mut session = Session::start(engine, catalog, (&role, database), params, guc)?;
         session.gateway.serves_client = serves_client;
+        if serves_client {
+            let SessionState { drafts, engine, .. } = &*session.shared;
+            drafts.tid_aliases().enable(engine.node().0, engine.clock().wall_millis());
+        }
         Ok(session)
     }
 
