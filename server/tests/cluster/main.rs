@@ -20,6 +20,7 @@ mod common;
 mod compare;
 mod compute;
 mod concurrent_index;
+mod ctid;
 mod damage;
 mod databases;
 mod ddl;
