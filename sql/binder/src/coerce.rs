@@ -184,7 +184,7 @@ impl Binder<'_> {
         condition.ok_or_else(|| self.not_boolean(from, what))
     }
 
-    fn cannot_cast(&self, from: SqlType, to: SqlType) -> SqlError {
+    pub(crate) fn cannot_cast(&self, from: SqlType, to: SqlType) -> SqlError {
         let (from, to) = (self.type_name(from), self.type_name(to));
         SqlError::new(sqlstate::CANNOT_COERCE, format!("cannot cast type {from} to {to}"))
     }
@@ -204,7 +204,7 @@ impl Binder<'_> {
     }
 
     /// A type as messages call it: without its schema if the session finds it so.
-    fn type_name(&self, ty: SqlType) -> String {
+    pub(crate) fn type_name(&self, ty: SqlType) -> String {
         match ty.oid > types::BUILT_IN_MAX {
             true => types::type_in_sight(ty.oid, self.context.settings),
             false => ty.name(),

@@ -21,6 +21,7 @@ mod expr;
 mod facts;
 mod fields;
 mod inherit;
+mod json;
 mod kept_condition;
 pub mod kept_places;
 mod make;

@@ -39,6 +39,7 @@ fn name_of(expr: &Expr) -> Option<(String, u8)> {
             }
         }
         Expr::Xml(xml) => name_of(&xml.to_call()),
+        Expr::Json(json) => strong(&json.name()?.to_ascii_lowercase()),
         Expr::Nested(inner) | Expr::Collate { expr: inner, .. } => name_of(inner),
         // `a::text` is called `a`, and `'1'::text` is called `text`.
         Expr::Cast { expr, data_type, .. } => match name_of(expr) {

@@ -148,6 +148,10 @@ pub(super) fn parser_error(
             let culprit = parser.culprit(index);
             near(locator, semicolon.filter(|_| culprit.token == Token::EOF).unwrap_or(culprit))
         }
+        ParseError::InvalidValue(index, message) => {
+            let error = SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message);
+            locator.placed(error, parser.token_at(index).span.start)
+        }
         ParseError::Refused(index, message) => {
             let error = SqlError::new(sqlstate::SYNTAX_ERROR, message);
             locator.placed(error, parser.token_at(index).span.start)

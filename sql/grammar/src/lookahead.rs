@@ -18,6 +18,8 @@ pub(crate) trait Lookahead {
     fn is_number_next(&self) -> bool;
     /// The place behind a name that begins at this place. The name may have a schema.
     fn end_of_name(&self, places: usize) -> usize;
+    /// The place behind this token, or behind its partner if it opens a parenthesis.
+    fn end_of_parentheses(&self, places: usize) -> usize;
     /// Where the next token stands in the text.
     fn next_span(&self) -> Span;
 }
@@ -50,6 +52,22 @@ impl Lookahead for Parser<'_> {
             end += 2;
         }
         end
+    }
+
+    fn end_of_parentheses(&self, mut places: usize) -> usize {
+        let mut depth = 0usize;
+        loop {
+            depth = match self.ahead(places) {
+                Token::LParen => depth + 1,
+                Token::RParen => depth.saturating_sub(1),
+                Token::EOF => 0,
+                _ => depth,
+            };
+            places += 1;
+            if depth == 0 {
+                return places;
+            }
+        }
     }
 
     fn next_span(&self) -> Span {

@@ -1,80 +1,103 @@
-//! Numbers end where a blank, a sign or a bracket follows: `123abc` is an error, not a number and a
-//! name.
+//! Numeric constants. They end where a blank, a sign or a bracket follows: `123abc` is an error, not a number and a name.
 
 use crate::locate::Locator;
-use sqlparser::tokenizer::{Token, TokenWithSpan};
-use types::{SqlError, SqlResult, sqlstate};
+use sqlparser::tokenizer::{Location, Token, TokenWithSpan};
+use types::digits::{run_length, split_radix};
+use types::{Settings, SqlError, SqlResult, SqlType, sqlstate};
 
-/// Refuses letters right behind a number or the number of a parameter.
-pub(crate) fn check(locator: &Locator<'_>, tokens: &[TokenWithSpan]) -> SqlResult<()> {
-    for (at, token) in tokens.iter().enumerate() {
-        let text = match &token.token {
-            Token::Number(text, is_long) => {
-                let behind = letters_behind(tokens.get(at + 1), *is_long);
-                let sign = exponent_sign(behind, tokens.get(at + 2));
-                let text = format!("{text}{behind}{sign}");
-                junk(&text, number_length(&text)).map(|near| ("numeric literal", near.to_owned()))
+/// Refuses letters right behind a number or the number of a parameter. `1_000` and `0x1F` become plain decimal digits, which
+/// are all that the grammar and stored texts know.
+pub(crate) fn normalize(
+    sql: &str,
+    locator: &Locator<'_>,
+    tokens: &mut [TokenWithSpan],
+) -> SqlResult<()> {
+    let mut tokens = tokens.iter_mut().peekable();
+    while let Some(TokenWithSpan { token, span }) = tokens.next() {
+        let is_suspect = match token {
+            Token::Number(text, has_suffix) => {
+                make_decimal(text).map_err(|error| locator.placed(error, span.start))?;
+                *has_suffix
+                    || tokens.peek().is_some_and(|next| matches!(next.token, Token::Word(_)))
             }
-            // `$1` is a parameter, `$1a` is an error.
-            Token::Placeholder(text) if text[1..].starts_with(|c: char| c.is_ascii_digit()) => {
-                junk(text, 1 + digits(&text[1..])).map(|near| ("parameter", near.to_owned()))
-            }
-            _ => None,
+            Token::Placeholder(text) => !text.bytes().skip(1).all(|byte| byte.is_ascii_digit()),
+            _ => false,
         };
-        let Some((what, near)) = text else { continue };
-        let message = format!("trailing junk after {what} at or near \"{near}\"");
-        let error = SqlError::new(sqlstate::SYNTAX_ERROR, message);
-        return Err(locator.placed(error, token.span.start));
-    }
 
+        if is_suspect {
+            check(sql, locator, span.start)?;
+        }
+    }
     Ok(())
 }
 
-/// The letters right behind a number, from the token that follows it.
-fn letters_behind(next: Option<&TokenWithSpan>, is_long: bool) -> &str {
-    // The tokenizer makes a word of the letters behind a number, and drops an `L`.
-    match next.map(|next| &next.token) {
-        // A name in quotes may stand right behind a number: `SELECT 1"a"`.
-        Some(Token::Word(word)) if word.quote_style.is_none() => &word.value,
-        _ if is_long => "L",
-        _ => "",
+fn make_decimal(text: &mut String) -> SqlResult<()> {
+    if split_radix(text).0 != 10 {
+        let settings = Settings::default();
+        let value = types::text::parse(SqlType::NUMERIC, text, &settings)?;
+        *text = types::text::to_string(&value, SqlType::NUMERIC, &settings);
+    } else if text.contains('_') {
+        text.retain(|c| c != '_');
     }
+    Ok(())
 }
 
-/// The sign behind these letters if they begin an exponent.
-fn exponent_sign(letters: &str, next: Option<&TokenWithSpan>) -> &'static str {
-    // In `1e+a` the sign still belongs to what should be an exponent.
-    match (letters, next.map(|next| &next.token)) {
-        ("e" | "E", Some(Token::Plus)) => "+",
-        ("e" | "E", Some(Token::Minus)) => "-",
-        _ => "",
-    }
+/// Fails if a malformed number or parameter begins at this place.
+pub(crate) fn check(sql: &str, locator: &Locator<'_>, start: Location) -> SqlResult<()> {
+    let Some((problem, near)) = sql.get(locator.byte(start)..).and_then(problem) else {
+        return Ok(());
+    };
+    let error = SqlError::new(sqlstate::SYNTAX_ERROR, format!("{problem} at or near \"{near}\""));
+    Err(locator.placed(error, start))
 }
 
-/// The text with the name that follows a number of this length in it, if there is one.
-fn junk(text: &str, length: usize) -> Option<&str> {
-    let next = text[length..].chars().next()?;
-    (next.is_alphabetic() || next == '_').then_some(text)
-}
+/// What is wrong with the number that a text begins with, and the text to show for it.
+fn problem(text: &str) -> Option<(&'static str, &str)> {
+    let (problem, length) = match text.as_bytes() {
+        [b'$', digits @ ..] if digits.first()?.is_ascii_digit() => (
+            "trailing junk after parameter",
+            1 + digits.iter().take_while(|byte| byte.is_ascii_digit()).count(),
+        ),
+        [b'0'..=b'9', ..] | [b'.', b'0'..=b'9', ..] => {
+            ("trailing junk after numeric literal", number_length(text))
+        }
+        _ => return None,
+    };
 
-fn digits(text: &str) -> usize {
-    text.bytes().take_while(u8::is_ascii_digit).count()
+    let rest = &text[length..];
+    let junk = match rest.as_bytes() {
+        // The sign belongs to what should be an exponent.
+        [b'e' | b'E', b'+' | b'-', ..] => 2,
+        _ => rest
+            .find(|c: char| c.is_ascii() && !c.is_alphanumeric() && c != '_')
+            .unwrap_or(rest.len()),
+    };
+    let near = &text[..length + junk];
+    let problem = match split_radix(near) {
+        (16, "" | "_") => "invalid hexadecimal integer",
+        (8, "" | "_") => "invalid octal integer",
+        (2, "" | "_") => "invalid binary integer",
+        _ => problem,
+    };
+    (junk > 0).then_some((problem, near))
 }
 
 /// Bytes of the number that a text begins with.
-fn number_length(text: &str) -> usize {
-    let mut end = digits(text);
-    if text[end..].starts_with('.') {
-        end += 1 + digits(&text[end + 1..]);
+pub(crate) fn number_length(text: &str) -> usize {
+    let digits = |from: usize, radix| run_length(&text.as_bytes()[from..], radix);
+    let (radix, _) = split_radix(text);
+    if radix != 10 && digits(2, radix) > 0 {
+        return 2 + digits(2, radix);
     }
-    if let Some(exponent) = text[end..].strip_prefix(['e', 'E']) {
-        let sign = usize::from(exponent.starts_with(['+', '-']));
-        let length = digits(&exponent[sign..]);
 
-        // Without digits behind it the letter is no exponent: `1e`.
-        if length > 0 {
-            end += 1 + sign + length;
-        }
+    // `1..10` is a range of PL/pgSQL.
+    let mut end = digits(0, 10);
+    if text[end..].starts_with('.') && !text[end..].starts_with("..") {
+        end += 1 + digits(end + 1, 10);
     }
-    end
+
+    // Without digits behind it the letter is no exponent: `1e`.
+    let Some(exponent) = text[end..].strip_prefix(['e', 'E']) else { return end };
+    let from = end + 1 + usize::from(exponent.starts_with(['+', '-']));
+    if digits(from, 10) > 0 { from + digits(from, 10) } else { end }
 }

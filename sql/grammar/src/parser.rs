@@ -12,6 +12,8 @@ pub(crate) enum ParseError {
     Unexpected(usize),
     /// A syntax error at this token, with a message of its own.
     Refused(usize, String),
+    /// The same for a word that is none of the allowed values (22023).
+    InvalidValue(usize, String),
     /// Valid syntax that is not supported.
     Unsupported(String),
     TooDeep,

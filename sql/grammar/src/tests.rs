@@ -21,7 +21,7 @@ fn numbers_end_before_letters() {
     for (sql, near) in [
         ("select 123abc", "123abc"),
         ("select 0x0o", "0x0o"),
-        ("select 1_2", "1_2"),
+        ("select 1__2", "1__2"),
         ("select 0.0e", "0.0e"),
     ] {
         let message = format!("trailing junk after numeric literal at or near \"{near}\"");

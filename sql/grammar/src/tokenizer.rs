@@ -15,7 +15,7 @@ pub(crate) fn tokenize(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenW
     }
 
     // The tokenizer takes `1a` as a number and a word, which PostgreSQL refuses.
-    numbers::check(locator, &tokens)?;
+    numbers::normalize(sql, locator, &mut tokens)?;
     Ok(tokens)
 }
 
@@ -53,6 +53,7 @@ fn pieces(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWithSpan>> {
             // The closing quote does not belong to the body.
             (Token::EscapedStringLiteral(text), error.location, body.end + 1)
         } else {
+            numbers::check(sql, locator, tokens.last().map_or(start, |last| last.span.end))?;
             return Err(locate::tokenizer_error(locator, &error));
         };
 

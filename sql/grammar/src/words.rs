@@ -141,7 +141,7 @@ impl Words for Parser<'_> {
     fn bare_label(&mut self) -> Option<Ident> {
         let token = self.token_at(self.index());
         let Token::Word(word) = &token.token else { return None };
-        if !is_bare_label(word) {
+        if !is_bare_label(word) || (self.is_ahead(0, "format") && self.is_ahead(1, "json")) {
             return None;
         }
         let label = ident(word, token.span);

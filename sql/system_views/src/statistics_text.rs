@@ -1,7 +1,6 @@
 //! CREATE STATISTICS written back as SQL.
 
 use catalog::{Oid, StatisticsExpression, StatisticsObject, Table};
-use grammar::ast::Expr;
 use sql::deparse::index_text::column_list;
 use sql::deparse::sql_names::with_schema;
 use sql::depend::describe::statistics_object;
@@ -53,7 +52,7 @@ fn shown_expression(
 
     // All but calls of functions stand in parentheses.
     let parsed = grammar::parse_expression(&text);
-    if matches!(parsed, Ok(Expr::Function(_) | Expr::Xml(_))) { text } else { format!("({text})") }
+    if parsed.is_ok_and(|expr| expr.looks_like_call()) { text } else { format!("({text})") }
 }
 
 /// ` (ndistinct, mcv)`: the kinds of statistics that an object asks for.

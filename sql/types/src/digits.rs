@@ -1,7 +1,7 @@
 //! Digits as PostgreSQL reads them from version 16 on: `1_000`, `0x1F`, `0o17`, `0b101`.
 
 /// The radix that a text's prefix names, and what follows the prefix.
-pub(crate) fn split_radix(text: &str) -> (u32, &str) {
+pub fn split_radix(text: &str) -> (u32, &str) {
     match text.as_bytes() {
         [b'0', b'x' | b'X', ..] => (16, &text[2..]),
         [b'0', b'o' | b'O', ..] => (8, &text[2..]),
@@ -11,7 +11,7 @@ pub(crate) fn split_radix(text: &str) -> (u32, &str) {
 }
 
 /// The length of the digits at the start of a text. Single underscores may stand between them, and behind a prefix.
-pub(crate) fn run_length(text: &[u8], radix: u32) -> usize {
+pub fn run_length(text: &[u8], radix: u32) -> usize {
     let is_digit = |at: usize| text.get(at).is_some_and(|byte| char::from(*byte).is_digit(radix));
     let mut end = 0;
     while is_digit(end)

@@ -18,7 +18,7 @@ pub mod collation;
 pub mod compare;
 pub mod datetime;
 mod datum;
-mod digits;
+pub mod digits;
 mod domain;
 mod enums;
 mod error;

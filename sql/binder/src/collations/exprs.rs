@@ -67,6 +67,9 @@ impl Assigner<'_, '_> {
             ExprKind::Call(Callee::Function(function), _) if std::ptr::eq(*function, &COLLATED) => {
                 return self.written(expr);
             }
+            ExprKind::Call(callee, args) if functions::sql_json::is_construct(callee.name()) => {
+                self.all(args).map(|_| Derived::Nothing)?
+            }
             ExprKind::Subquery(subquery) => {
                 self.rel(&mut subquery.rel)?;
                 let gives_rows =

@@ -124,6 +124,9 @@ impl Assigner<'_, '_> {
         for column in &scan.columns {
             let derived = match self.binder.meta(*column).collation {
                 Some(own) if own != 0 => Derived::Implicit(own),
+                _ if functions::sql_json::is_construct(scan.source.name()) => {
+                    self.of_type(self.binder.meta(*column).ty)
+                }
                 _ if has_fields => Derived::Nothing,
                 _ => derived,
             };

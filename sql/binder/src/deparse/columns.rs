@@ -100,7 +100,9 @@ impl Printer<'_> {
         let is_listed = match &reference.source {
             Source::Relation(..) => is_changed,
             Source::Function { .. } | Source::Functions { .. } => true,
-            Source::Cte(_) | Source::Query { .. } => reference.has_column_names || is_changed,
+            Source::Cte(_) | Source::Query { .. } | Source::JsonTable(_) => {
+                reference.has_column_names || is_changed
+            }
         };
         if let Some(first) = first {
             let names = out.iter().map(|column| column.name.clone()).filter(|_| is_listed);

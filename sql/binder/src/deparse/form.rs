@@ -29,6 +29,11 @@ impl Printer<'_> {
             Form::Grouping(args) => self.words("GROUPING", args),
             // For example `a AT TIME ZONE b`, which is a call in the plan.
             Form::Special(special, args) => self.special(*special, args),
+            Form::IsJson { value, item_type, unique_keys } => {
+                self.json_predicate(value, *item_type, *unique_keys)
+            }
+            Form::JsonConstructor(constructor) => self.json_constructor(constructor),
+            Form::JsonQuery(query) => self.json_query(query),
             Form::Word(word) => self.out.push_str(word),
             // `CASE a WHEN 1 …`, for which the plan has `a = 1`.
             Form::Case { operand, whens, otherwise } => {
@@ -105,6 +110,10 @@ impl Printer<'_> {
                 self.operand(zone);
                 self.out.push(')');
             }
+            (Special::AtTimeZone, [time]) => self.in_parentheses(|printer| {
+                printer.operand(time);
+                printer.out.push_str(" AT LOCAL");
+            }),
             (Special::Extract, [field, source]) => {
                 self.out.push_str("EXTRACT(");
                 if let ExprKind::Const(Datum::Text(field)) = &field.kind {
@@ -186,6 +195,7 @@ impl Printer<'_> {
                         | Form::Window { .. }
                         | Form::Set(..)
                         | Form::Special(..)
+                        | Form::JsonConstructor(_)
                 )
             ),
             _ => false,

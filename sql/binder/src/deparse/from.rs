@@ -59,6 +59,10 @@ impl Printer<'_> {
                 // A query in FROM must have a name.
                 is_named = true;
             }
+            Source::JsonTable(table) => {
+                self.json_table(table);
+                is_named |= self.lists_columns(reference) || name != reference.name;
+            }
             Source::Function { calls, .. } if self.xml_table(calls) => {
                 self.alias(&name, true);
                 return self.column_names(reference);

@@ -19,6 +19,7 @@ pub(crate) mod definition;
 mod expr;
 mod form;
 mod from;
+mod json;
 mod layout;
 mod names;
 pub(crate) mod record;

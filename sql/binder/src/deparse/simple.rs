@@ -56,7 +56,7 @@ impl Printer<'_> {
     fn shape<'e>(&'e self, expr: &'e Expr) -> Shape<'e> {
         match &expr.kind {
             ExprKind::Column(id, _) => match self.written.forms.get(id) {
-                Some(Form::Unknown { .. }) => Shape::Test,
+                Some(Form::Unknown { .. } | Form::IsJson { .. }) => Shape::Test,
                 Some(Form::Operator(symbol, args, _)) => Shape::Operator(symbol, args.len() == 2),
                 Some(Form::Rows(_) | Form::AnyAll(..) | Form::Collate(..)) => Shape::Other,
                 _ => Shape::Closed,

@@ -1,5 +1,7 @@
 //! A query as it was written, with every expression bound.
 
+use crate::json;
+use grammar::ast::JsonItemType;
 use plan::expr::{ColId, Expr};
 use plan::logical::{AggregateCall, FunctionSource, JoinKind, SetOpKind, SortKey, WindowCall};
 use rustc_hash::FxHashMap;
@@ -64,6 +66,12 @@ pub(crate) enum Form {
     Merged(String),
     /// All columns of a table reference as one value, by one of them.
     Row(ColId, SqlType),
+    /// `a IS JSON`.
+    IsJson { value: Expr, item_type: JsonItemType, unique_keys: bool },
+    /// JSON_OBJECT and its kin.
+    JsonConstructor(json::Constructor),
+    /// JSON_EXISTS, JSON_VALUE or JSON_QUERY.
+    JsonQuery(Box<json::Query>),
 }
 
 /// Calls with a syntax of their own.
@@ -218,6 +226,7 @@ pub(crate) enum Source {
         /// `AS t(a int, b text)`.
         definitions: Vec<ColumnDefinition>,
     },
+    JsonTable(Box<json::Table>),
     /// ROWS FROM.
     Functions {
         functions: Vec<RowSource>,

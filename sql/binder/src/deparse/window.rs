@@ -22,6 +22,11 @@ impl Printer<'_> {
             self.out.push('*');
         }
         self.exprs(&call.args);
+        self.over(call, window, frame);
+    }
+
+    /// What follows the arguments, from their closing parenthesis on.
+    pub(super) fn over(&mut self, call: &WindowCall, window: Option<&str>, frame: FrameForm) {
         self.filter(call.filter.as_ref());
         self.out.push_str(") OVER ");
 

@@ -63,8 +63,13 @@ impl Printer<'_> {
             ("xml.parse", [value, kind]) => {
                 self.xml_around(&format!("XMLPARSE({} ", form(kind)), value, " STRIP WHITESPACE)")
             }
-            ("xml.serialize", [value, kind]) => {
-                self.xml_around(&format!("XMLSERIALIZE({} ", form(kind)), value, " AS text)")
+            ("xml.serialize", [value, kind, indent @ ..]) => {
+                let end = match indent {
+                    [] if self.style.settings.version.is_18() => " AS text NO INDENT)",
+                    [] => " AS text)",
+                    _ => " AS text INDENT)",
+                };
+                self.xml_around(&format!("XMLSERIALIZE({} ", form(kind)), value, end)
             }
             ("xml.is_document", [value]) => self.test(value, " IS DOCUMENT"),
             ("xmlexists", [path, document]) => {

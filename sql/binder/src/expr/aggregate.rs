@@ -44,7 +44,10 @@ impl Binder<'_> {
     ) -> SqlResult<Expr> {
         let parts = |binder: &mut Self| binder.aggregate_parts(call, name, is_written, scope);
         let (bound, function) = self.in_clause(Clause::AggregateArgument, parts)?;
-        Ok(value_of(self.place_aggregate(call, name, scope, bound)?, function))
+        Ok(value_of(
+            self.place_aggregate(!call.within_group.is_empty(), name, scope, bound)?,
+            function,
+        ))
     }
 
     /// What the plan computes for an aggregate, and what is left to do.
@@ -89,9 +92,7 @@ impl Binder<'_> {
             }
             false => (self.resolve_aggregate(name, args, star)?, None),
         };
-        let filter = self.in_clause(Clause::Filter, |binder| {
-            call.filter.as_ref().map(|filter| binder.condition(filter, "FILTER", scope)).transpose()
-        })?;
+        let filter = self.aggregate_filter(call.filter.as_deref(), scope)?;
         if let Some(function) = &over_rows {
             self.note_called(function.oid);
         }
@@ -122,7 +123,17 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn aggregate_order(
+    pub(crate) fn aggregate_filter(
+        &mut self,
+        filter: Option<&ast::Expr>,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Option<Expr>> {
+        self.in_clause(Clause::Filter, |binder| {
+            filter.map(|filter| binder.condition(filter, "FILTER", scope)).transpose()
+        })
+    }
+
+    pub(crate) fn aggregate_order(
         &mut self,
         items: &[ast::OrderByExpr],
         scope: &Scope<'_>,
@@ -134,7 +145,7 @@ impl Binder<'_> {
     pub fn sort_item(&mut self, item: &ast::OrderByExpr, scope: &Scope<'_>) -> SqlResult<SortKey> {
         let expr = self.expr(&item.expr, scope)?;
         self.check_order(expr.ty, item.expr.span())?;
-        Ok(SortOrder::of(item).key(self.decided(expr)?))
+        Ok(SortOrder::of(item)?.key(self.decided(expr)?))
     }
 
     /// Fails if an aggregate with DISTINCT orders by something else than its arguments.
@@ -162,7 +173,7 @@ impl Binder<'_> {
 pub(super) type ResolvedAggregate = (&'static Aggregate, Vec<Expr>, SqlType);
 
 impl Binder<'_> {
-    pub(super) fn resolve_aggregate(
+    pub(crate) fn resolve_aggregate(
         &mut self,
         name: &CallName,
         args: Vec<Expr>,
@@ -228,9 +239,9 @@ impl Binder<'_> {
 
 impl Binder<'_> {
     /// Makes an aggregate a column of the query that it belongs to.
-    fn place_aggregate(
+    pub(crate) fn place_aggregate(
         &mut self,
-        call: &ast::Function,
+        is_ordered_set: bool,
         name: &CallName,
         scope: &Scope<'_>,
         aggregate: AggregateCall,
@@ -249,7 +260,6 @@ impl Binder<'_> {
         }
         let ty = aggregate.ty;
         let column = self.new_column(&name.name, ty);
-        let is_ordered_set = !call.within_group.is_empty();
         self.record_form(column, || Form::Aggregate { call: aggregate.clone(), is_ordered_set });
         if let Some(level) = self.levels.get_mut(owner) {
             level.aggregates.push((column, aggregate));

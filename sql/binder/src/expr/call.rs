@@ -20,6 +20,9 @@ use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 impl Binder<'_> {
     pub(super) fn function(&mut self, call: &ast::Function, scope: &Scope<'_>) -> SqlResult<Expr> {
         let name = call_name(&call.name)?;
+        if let Some(aggregate) = self.json_aggregate_call(call, &name, scope)? {
+            return Ok(aggregate);
+        }
         if let Some(over) = &call.over {
             return self.window_call(call, &name, over, scope);
         }
@@ -75,7 +78,12 @@ impl Binder<'_> {
 
     /// Resolves and builds a call of a scalar, set-returning or session function.
     pub(crate) fn call(&mut self, name: &CallName, args: impl Into<Args>) -> SqlResult<Expr> {
-        let resolved = match self.resolve_call(name, args.into())? {
+        let args = args.into();
+        if let Some(construct) = self.json_call(name, &args)? {
+            return Ok(construct);
+        }
+
+        let resolved = match self.resolve_call(name, args)? {
             Meaning::Call(resolved) => resolved,
             Meaning::Cast(cast) => return Ok(cast),
         };
@@ -178,9 +186,16 @@ pub(crate) struct SortOrder {
 }
 
 impl SortOrder {
-    pub(crate) fn of(item: &ast::OrderByExpr) -> SortOrder {
+    pub(crate) fn of(item: &ast::OrderByExpr) -> SqlResult<SortOrder> {
+        if let Some(ast::OrderBySort::Using(operator)) = &item.sort {
+            let message =
+                format!("operator {} is not a valid ordering operator", operator.symbol());
+            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message).with_hint(
+                "Ordering operators must be \"<\" or \">\" members of btree operator families.",
+            ));
+        }
         let desc = matches!(item.sort, Some(ast::OrderBySort::Desc));
-        SortOrder { desc, nulls_first: item.nulls_first.unwrap_or(desc) }
+        Ok(SortOrder { desc, nulls_first: item.nulls_first.unwrap_or(desc) })
     }
 
     pub(crate) fn key(self, expr: Expr) -> SortKey {
@@ -206,6 +221,11 @@ impl CallName {
     /// A name without a schema.
     pub(crate) fn plain(name: &str, span: Span) -> CallName {
         CallName { schema: None, name: name.to_owned(), span, end: span, oid: None }
+    }
+
+    /// A function of `pg_catalog` that a construct stands for. It has no place in the text.
+    pub(crate) fn built_in(name: &str) -> CallName {
+        CallName { schema: Some("pg_catalog".to_owned()), ..CallName::plain(name, Span::empty()) }
     }
 
     /// The name of the function with this OID. `shown`: what errors call it.
@@ -276,7 +296,7 @@ pub(super) fn is_window(name: &str) -> bool {
 
 impl Binder<'_> {
     /// What only aggregates have, in the call of a function that is none.
-    pub(super) fn check_plain_call(&self, call: &ast::Function, name: &CallName) -> SqlResult<()> {
+    pub(crate) fn check_plain_call(&self, call: &ast::Function, name: &CallName) -> SqlResult<()> {
         let (distinct, star, order) = (call.distinct, call.star, &call.order_by);
 
         // The first of these is told.
@@ -290,7 +310,7 @@ impl Binder<'_> {
         };
 
         // One that does not exist is missed first.
-        if !self.has_function(name) {
+        if !self.has_function(name) && crate::json::construct_named(name).is_none() {
             // Without a star, the call fails later, when its arguments are known.
             return match star {
                 true => {

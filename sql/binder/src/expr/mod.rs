@@ -114,7 +114,8 @@ impl Binder<'_> {
             A::ValueFunction { name, precision: None } => {
                 self.bare_word(&name.folded())?.ok_or_else(|| self.unsupported(ast))
             }
-            A::AtTimeZone { timestamp, time_zone } => {
+            A::AtTimeZone { timestamp, time_zone: None } => self.at_local(timestamp, scope),
+            A::AtTimeZone { timestamp, time_zone: Some(time_zone) } => {
                 self.phrase(("timezone", Special::AtTimeZone), &[time_zone, timestamp], ast, scope)
             }
             A::Position { expr, r#in } => {
@@ -132,7 +133,8 @@ impl Binder<'_> {
             A::Trim { trim_where, trim_what, expr, trim_characters } => {
                 self.trim(*trim_where, trim_what.as_deref(), expr, trim_characters, scope)
             }
-            A::Xml(xml) => self.expr(&xml.to_call(), scope),
+            A::Xml(xml) => self.xml(xml, scope),
+            A::Json(json) => self.json(json, scope),
         }
     }
 

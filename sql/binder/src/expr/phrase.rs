@@ -1,5 +1,6 @@
 //! Functions with words between their arguments: `position(a IN b)`, `a AT TIME ZONE b`.
 
+use super::call::CallName;
 use crate::deparse::tree::Special;
 use crate::make::int4;
 use crate::scope::{Scope, fold};
@@ -19,6 +20,19 @@ impl Binder<'_> {
     ) -> SqlResult<Expr> {
         let call = self.named_call(function, args, whole.span(), scope)?;
         Ok(self.special(call, form))
+    }
+
+    pub(super) fn at_local(&mut self, value: &ast::Expr, scope: &Scope<'_>) -> SqlResult<Expr> {
+        let bound = self.expr(value, scope)?;
+        let call = self.call(&CallName::built_in("timezone"), vec![bound])?;
+        Ok(self.special(call, Special::AtTimeZone))
+    }
+
+    pub(super) fn xml(&mut self, xml: &ast::XmlExpr, scope: &Scope<'_>) -> SqlResult<Expr> {
+        if matches!(xml.kind, ast::XmlKind::Serialize { indent: true, .. }) {
+            self.context.catalog.require_upgrade("XMLSERIALIZE with INDENT")?;
+        }
+        self.expr(&xml.to_call(), scope)
     }
 
     pub(super) fn extract(

@@ -92,7 +92,7 @@ impl Binder<'_> {
     }
 
     /// What a call means.
-    pub(super) fn resolve_call(&mut self, name: &CallName, mut args: Args) -> SqlResult<Meaning> {
+    pub(crate) fn resolve_call(&mut self, name: &CallName, mut args: Args) -> SqlResult<Meaning> {
         // Drivers write `{? = call f(?)}` with a parameter for the result, which is no argument.
         if args.names.is_empty() {
             args.values
@@ -142,7 +142,7 @@ impl Binder<'_> {
     }
 
     /// Whether a function or aggregate of a user, or a function of PostgreSQL 15, takes the arguments.
-    pub(super) fn has_candidate(&self, name: &CallName, args: &Args) -> bool {
+    pub(crate) fn has_candidate(&self, name: &CallName, args: &Args) -> bool {
         let candidates = self.candidates(self.functions_named(name), args);
         self.choose(&signatures_of(&candidates), &args.types()) != Choice::None
     }

@@ -42,7 +42,7 @@ impl Binder<'_> {
         Err(self.parenthesis_before(error, query.span()))
     }
 
-    pub(super) fn scalar_subquery(
+    pub(crate) fn scalar_subquery(
         &mut self,
         query: &ast::Query,
         scope: &Scope<'_>,

@@ -3,10 +3,9 @@
 use super::join::cross;
 use super::relation::too_many_names;
 use crate::Binder;
-use crate::errors::syntax_error;
 use crate::scope::{Item, Scope, ScopeColumn, fold};
 use crate::suggest::with_hidden;
-use crate::syntax::aliased;
+use crate::syntax::{alias_columns, aliased};
 use grammar::ast::{self, TableFactor};
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr};
@@ -72,6 +71,7 @@ impl Binder<'_> {
             }
             TableFactor::Function(functions) => self.function_table(functions, scope),
             TableFactor::XmlTable(table) => self.function_table(&table.to_call(), scope),
+            TableFactor::JsonTable(table) => self.json_table(table, scope),
             TableFactor::Derived { lateral, subquery, alias } => {
                 self.derived_table(*lateral, subquery, alias.as_ref(), scope)
             }
@@ -145,15 +145,9 @@ impl Binder<'_> {
         alias: Option<&ast::TableAlias>,
         scope: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
-        let Some(alias) = alias else {
-            let (what, example) = match subquery.body.as_ref() {
-                ast::SetExpr::Values(_) => ("VALUES", "VALUES"),
-                _ => ("subquery", "SELECT"),
-            };
-            let message = format!("{what} in FROM must have an alias");
-            return Err(syntax_error(message)
-                .with_hint(format!("For example, FROM ({example} ...) [AS] foo.")));
-        };
+        if alias.is_none() {
+            self.context.catalog.require_upgrade("a subquery without an alias")?;
+        }
 
         // Without LATERAL, the subquery sees the queries around it, but no other item of this FROM.
         let rows = scope.items.iter().filter(|item| is_row_of_rule(item)).cloned().collect();
@@ -166,7 +160,8 @@ impl Binder<'_> {
         };
         let bound = self.query(subquery, &inner);
         let bound = bound.map_err(|error| with_hidden(error, &scope.items))?;
-        let item = output_item(&fold(&alias.name), &alias.columns, &bound.output)?;
+        let name = alias.map(|alias| fold(&alias.name)).unwrap_or_default();
+        let item = output_item(&name, alias_columns(alias), &bound.output)?;
         self.record_derived(lateral, alias, &item);
         Ok((bound.rel, vec![item]))
     }

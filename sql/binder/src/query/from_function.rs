@@ -227,7 +227,9 @@ impl Binder<'_> {
         scope: &Scope<'_>,
     ) -> SqlResult<Args> {
         match source.function() {
-            Some(call) => self.arguments(call, name, scope),
+            Some(call) => {
+                self.check_plain_call(call, name).and_then(|()| self.arguments(call, name, scope))
+            }
             None => self.expr(&source.call, scope).map(|value| vec![value].into()),
         }
     }

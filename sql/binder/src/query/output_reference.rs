@@ -12,7 +12,6 @@ use plan::OutputColumn;
 use plan::expr::equal::same_expr;
 use plan::expr::{ColId, Expr};
 use plan::logical::LogicalPlan;
-use std::fmt::Display;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// Where a sort key comes from.
@@ -33,14 +32,10 @@ impl Binder<'_> {
     ) -> SqlResult<Vec<(Place, SortOrder)>> {
         let mut keys = Vec::with_capacity(order.len());
         for item in order {
-            if let Some(ast::OrderBySort::Using(operator)) = &item.sort {
-                return Err(no_ordering_operator(operator.symbol()));
-            }
-
             // A key is an output by name or number, or any expression over the input.
             let place = self.place_of(&item.expr, outputs, named, "ORDER BY", scope)?;
             self.check_order(self.type_at(&place), item.expr.span())?;
-            keys.push((place, SortOrder::of(item)));
+            keys.push((place, SortOrder::of(item)?));
         }
 
         Ok(keys)
@@ -187,12 +182,6 @@ impl Binder<'_> {
 }
 
 /// The error for `ORDER BY a USING operator`.
-fn no_ordering_operator(operator: impl Display) -> SqlError {
-    let message = format!("operator {operator} is not a valid ordering operator");
-    SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
-        .with_hint("Ordering operators must be \"<\" or \">\" members of btree operator families.")
-}
-
 // Output columns that ORDER BY, GROUP BY or DISTINCT ON name, or give the numbers of.
 
 impl Binder<'_> {
@@ -214,7 +203,7 @@ impl Binder<'_> {
 
             // For example, values of the type json have no order.
             self.check_order(expr.ty, item.expr.span())?;
-            keys.push(SortOrder::of(item).key(expr));
+            keys.push(SortOrder::of(item)?.key(expr));
         }
 
         self.record_clause(|query| query.order.clone_from(&keys));

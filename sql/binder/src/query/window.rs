@@ -32,6 +32,19 @@ impl Binder<'_> {
         over: &WindowType,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
+        let (column, over_rows) = self
+            .over_window(name, over, scope, |binder| binder.window_function(call, name, scope))?;
+        Ok(value_of(column, over_rows))
+    }
+
+    /// The column of a call over a window, and whatever else `function` has made while it bound the call.
+    pub(crate) fn over_window<T>(
+        &mut self,
+        name: &CallName,
+        over: &WindowType,
+        scope: &Scope<'_>,
+        function: impl FnOnce(&mut Self) -> SqlResult<(WindowedFunction, T)>,
+    ) -> SqlResult<(Expr, T)> {
         let clause = self.clause();
         if !clause.allows_windows() {
             let code = match clause {
@@ -43,11 +56,13 @@ impl Binder<'_> {
 
         // A window function may not stand in the arguments of another one: the clause tells them
         // so.
-        let bound =
-            self.in_clause(Clause::WindowArgument, |b| b.window_parts(call, name, over, scope));
+        let bound = self.in_clause(Clause::WindowArgument, |binder| {
+            let (called, rest) = function(binder)?;
+            binder.window_parts(called, name, over, scope).map(|call| (call, rest))
+        });
         let frame = frame_form(&self.window_spec(over)?);
 
-        let (bound, over_rows) = bound?;
+        let (bound, rest) = bound?;
         let (column, ty) = (bound.column, bound.ty);
         self.record_form(column, || Form::Window {
             call: bound.clone(),
@@ -63,20 +78,17 @@ impl Binder<'_> {
         if let Some(level) = self.levels.last_mut() {
             level.windows.push(bound);
         }
-        Ok(value_of(Expr::column(column, ty), over_rows))
+        Ok((Expr::column(column, ty), rest))
     }
 
-    /// What the plan computes for the call, and what is left to do for an aggregate.
+    /// What the plan computes for the call.
     fn window_parts(
         &mut self,
-        call: &ast::Function,
+        (function, args, filter, ty): WindowedFunction,
         name: &CallName,
         over: &WindowType,
         scope: &Scope<'_>,
-    ) -> SqlResult<(WindowCall, OverRows)> {
-        let (called, over_rows) = self.window_function(call, name, scope)?;
-        let (function, args, filter, ty) = called;
-
+    ) -> SqlResult<WindowCall> {
         // Functions that return sets are allowed in PARTITION BY and ORDER BY, not in arguments.
         self.enter(Clause::WindowKeys);
         let spec = self.window_spec(over)?;
@@ -85,8 +97,7 @@ impl Binder<'_> {
         self.enter(Clause::WindowArgument);
         let frame = self.frame(spec.window_frame.as_ref(), &order, scope)?;
         let column = self.new_column(&name.name, ty);
-        let call = WindowCall { column, function, args, filter, partition, order, frame, ty };
-        Ok((call, over_rows))
+        Ok(WindowCall { column, function, args, filter, partition, order, frame, ty })
     }
 
     /// The function of the call with its arguments, FILTER and type, and what is left to do for an
@@ -105,11 +116,21 @@ impl Binder<'_> {
         }
 
         let (aggregate, over_rows) = self.aggregate_parts(call, name, is_written, scope)?;
-        if let Some(message) = refused_over(call, &name.name, &aggregate) {
+        Ok((self.windowed(aggregate, !call.within_group.is_empty(), name)?, over_rows))
+    }
+
+    /// An aggregate as a window function.
+    pub(crate) fn windowed(
+        &self,
+        aggregate: AggregateCall,
+        is_ordered_set: bool,
+        name: &CallName,
+    ) -> SqlResult<WindowedFunction> {
+        if let Some(message) = refused_over(is_ordered_set, &name.name, &aggregate) {
             return Err(self.error_at(name.span, sqlstate::FEATURE_NOT_SUPPORTED, message));
         }
         let function = WindowFunction::Aggregate(aggregate.function);
-        Ok(((function, aggregate.args, aggregate.filter, aggregate.ty), over_rows))
+        Ok((function, aggregate.args, aggregate.filter, aggregate.ty))
     }
 
     fn partition_keys(
@@ -146,8 +167,8 @@ impl Binder<'_> {
 }
 
 /// Why an aggregate is refused with OVER: PostgreSQL looks at the rows of a window in the window's order alone.
-fn refused_over(call: &ast::Function, name: &str, aggregate: &AggregateCall) -> Option<String> {
-    Some(if !call.within_group.is_empty() {
+fn refused_over(is_ordered_set: bool, name: &str, aggregate: &AggregateCall) -> Option<String> {
+    Some(if is_ordered_set {
         format!("OVER is not supported for ordered-set aggregate {name}")
     } else if aggregate.distinct {
         "DISTINCT is not implemented for window functions".to_owned()

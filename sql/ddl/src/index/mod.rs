@@ -286,11 +286,7 @@ impl Ddl<'_> {
 
         // The name tells definitions whether the expression needs parentheses.
         let shown = expression_text(&self.view(), &text, Some(table), false)?;
-        let shown = if matches!(expr, Expr::Function(_) | Expr::Xml(_)) {
-            shown
-        } else {
-            format!("({shown})")
-        };
+        let shown = if expr.looks_like_call() { shown } else { format!("({shown})") };
         Ok(table.add_computed(&shown, ty, text))
     }
 

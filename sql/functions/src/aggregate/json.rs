@@ -3,14 +3,14 @@
 use super::offload::Offloaded;
 use super::room::Buffer;
 use super::{gathering, start};
-use crate::errors::{invalid_parameter, null_not_allowed};
-use crate::json::{jsonb_at, key_at, write_json};
+use crate::errors::invalid_parameter;
+use crate::json::{duplicate_key, jsonb_at, key_at, null_object_key, write_json};
 use crate::native::{jsonb as jsonb_result, text as text_result};
 use crate::{AggState, Aggregate, EvalContext};
 use std::collections::HashSet;
 use std::sync::Arc;
 use types::oid::*;
-use types::{Datum, Jsonb, SqlError, SqlResult, jsonb, sqlstate};
+use types::{Datum, Jsonb, SqlResult, jsonb};
 
 /// Bytes that a value takes, roughly.
 fn weight(value: &Jsonb) -> usize {
@@ -111,17 +111,15 @@ struct JsonObject<const STRICT: bool, const UNIQUE: bool> {
 
 impl<const STRICT: bool, const UNIQUE: bool> AggState for JsonObject<STRICT, UNIQUE> {
     fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
-        if (STRICT || UNIQUE) && matches!(args[0], Datum::Null) {
-            return Err(null_not_allowed("null value not allowed for object key"));
+        if matches!(args[0], Datum::Null) && (STRICT || UNIQUE || context.settings.version.is_18())
+        {
+            return Err(null_object_key());
         }
         let key = member_key(args, context)?;
         if UNIQUE {
             self.key_bytes += 2 * size_of::<Arc<str>>() + key.len();
             if !self.keys.insert(key.clone()) {
-                let mut error = duplicate_key();
-                error.message.push_str(": ");
-                jsonb::escape(&key, &mut error.message);
-                return Err(error);
+                return Err(duplicate_key(Some(&key)));
             }
         }
 
@@ -153,10 +151,6 @@ impl<const STRICT: bool, const UNIQUE: bool> AggState for JsonObject<STRICT, UNI
     }
 }
 
-fn duplicate_key() -> SqlError {
-    SqlError::new(sqlstate::DUPLICATE_JSON_OBJECT_KEY_VALUE, "duplicate JSON object key value")
-}
-
 #[derive(Default)]
 struct JsonbObject<const STRICT: bool, const UNIQUE: bool> {
     has_rows: bool,
@@ -186,7 +180,7 @@ impl<const STRICT: bool, const UNIQUE: bool> AggState for JsonbObject<STRICT, UN
         let mut object = Jsonb::object(self.members.clone());
         if let Jsonb::Object(members) = &mut object {
             if UNIQUE && members.len() < self.members.len() {
-                return Err(duplicate_key());
+                return Err(duplicate_key(None));
             }
             // As in PostgreSQL, the null of JSON goes too.
             members.retain(|(_, value)| !(STRICT && matches!(value, Jsonb::Null)));

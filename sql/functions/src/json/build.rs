@@ -3,12 +3,12 @@
 use super::convert::{is_text, to_jsonb_value};
 use super::jsonb_text;
 use super::write::write_json;
-use crate::errors::invalid_parameter;
+use crate::errors::{invalid_parameter, null_not_allowed};
 use crate::native::{array_of, jsonb as jsonb_result, text as text_result};
 use crate::{EvalContext, Function};
 use std::sync::Arc;
 use types::oid::*;
-use types::{Datum, Jsonb, Settings, SqlError, SqlResult, SqlType, jsonb};
+use types::{Datum, Jsonb, Settings, SqlError, SqlResult, SqlType, jsonb, sqlstate};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -32,7 +32,7 @@ fn to_jsonb(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     jsonb_result(jsonb_at(args, 0, context)?)
 }
 
-fn to_json(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+pub(super) fn to_json(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let mut out = String::new();
     write_json(&args[0], context.arg_type(0, &args[0]), context.settings, &mut out)?;
     text_result(out)
@@ -82,13 +82,13 @@ fn jsonb_build_object(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Dat
     jsonb_result(Jsonb::object(members.collect::<SqlResult<_>>()?))
 }
 
-fn jsonb_build_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+pub(super) fn jsonb_build_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let values = (0..args.len()).map(|at| jsonb_at(args, at, context));
     jsonb_result(Jsonb::Array(values.collect::<SqlResult<_>>()?))
 }
 
 /// json keeps the order and the duplicates of its keys.
-fn json_build_object(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+pub(super) fn json_build_object(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     even(args, "json_build_object")?;
     let mut out = String::from("{");
     for pair in 0..args.len() / 2 {
@@ -99,7 +99,11 @@ fn json_build_object(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datu
 
         // `jsonb_build_object` has another message, which is in `key_text`.
         if matches!(args[k], Datum::Null) {
-            return Err(null_key(k));
+            return Err(if context.settings.version.is_18() {
+                null_object_key()
+            } else {
+                null_key(k)
+            });
         }
 
         let key = key_at(args, k, context)?;
@@ -113,12 +117,27 @@ fn json_build_object(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datu
     text_result(out)
 }
 
+/// Only functions of `json` name the key.
+pub(crate) fn duplicate_key(key: Option<&str>) -> SqlError {
+    let mut message = "duplicate JSON object key value".to_owned();
+    if let Some(key) = key {
+        message.push_str(": ");
+        jsonb::escape(key, &mut message);
+    }
+    SqlError::new(sqlstate::DUPLICATE_JSON_OBJECT_KEY_VALUE, message)
+}
+
+/// What functions of `json` report since PostgreSQL 16.
+pub(crate) fn null_object_key() -> SqlError {
+    null_not_allowed("null value not allowed for object key")
+}
+
 fn null_key(at: usize) -> SqlError {
     invalid_parameter(format!("argument {} cannot be null", at + 1))
         .with_hint("Object keys should be text.")
 }
 
-fn json_build_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+pub(super) fn json_build_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let mut out = String::from("[");
     for (at, arg) in args.iter().enumerate() {
         if at > 0 {

@@ -13,6 +13,7 @@ mod pairs;
 mod path;
 mod query;
 mod record;
+pub mod sql_json;
 mod typed;
 mod write;
 
@@ -20,7 +21,7 @@ use super::errors::invalid_parameter;
 use super::{Function, Operator};
 
 pub use assign::JSONB_ASSIGN;
-pub(super) use build::{jsonb_at, key_at};
+pub(super) use build::{duplicate_key, jsonb_at, key_at, null_object_key};
 pub(super) use write::write_json;
 
 pub(super) const FUNCTIONS: &[&[Function]] = &[
@@ -34,6 +35,7 @@ pub(super) const FUNCTIONS: &[&[Function]] = &[
     expand::FUNCTIONS,
     query::FUNCTIONS,
     record::FUNCTIONS,
+    sql_json::FUNCTIONS,
 ];
 
 pub(super) const OPERATORS: &[&[Operator]] = &[

@@ -1,13 +1,13 @@
 //! `jsonb_path_query` and its kin: functions and operators that take a `jsonpath`.
 
-use super::path::{Goal, can_be_silent, find};
+use super::path::{Goal, Item, can_be_silent, find, parsed};
 use crate::errors::invalid_parameter;
 use crate::native::{Native, jsonb as jsonb_result, jsonb_of, text_of};
 use crate::set_rows::one_column;
 use crate::{EvalContext, Function, Operator, SetRows};
 use std::sync::Arc;
 use types::oid::*;
-use types::{Datum, Jsonb, Oid, Settings, SqlError, SqlResult, jsonpath, sqlstate};
+use types::{Datum, Jsonb, Oid, Settings, SqlError, SqlResult, sqlstate};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -25,7 +25,7 @@ fn search(
     is_silent: bool,
     session: Option<&Settings>,
 ) -> SqlResult<PathResult> {
-    let path = jsonpath::parse(text_of(&args[1])?)?;
+    let path = parsed(text_of(&args[1])?)?;
     // An operator has no place for variables.
     let is_operator = is_silent && args.len() == 2;
     let none = if is_operator { Jsonb::Null } else { Jsonb::Object(Vec::new()) };
@@ -37,12 +37,14 @@ fn search(
 
     let is_silent = is_silent || asks_for_silence(args)?;
     let mut items = Vec::new();
-    let error = match find(&path, jsonb_of(&args[0])?, variables, session, goal, &mut items) {
-        Ok(()) => None,
-        // A lax search is content with what it has found before.
-        Err(error) if can_be_silent(&error) && is_silent => Some(error),
-        Err(error) => return Err(error),
-    };
+    let error =
+        match find(&path, jsonb_of(&args[0])?, (variables, &[][..]), session, goal, &mut items) {
+            Ok(()) => None,
+            // A lax search is content with what it has found before.
+            Err(error) if can_be_silent(&error) && is_silent => Some(error),
+            Err(error) => return Err(error),
+        };
+    let items = items.into_iter().map(Item::into_json).collect::<SqlResult<_>>()?;
     Ok(PathResult { items, error })
 }
 

@@ -19,7 +19,7 @@ pub(super) fn name_key(error: SqlError, key: &str) -> SqlError {
 
 const EXPECTED_ARRAY: &str = "expected JSON array";
 
-fn expected_array() -> SqlError {
+pub(super) fn expected_array() -> SqlError {
     SqlError::new(sqlstate::INVALID_TEXT_REPRESENTATION, EXPECTED_ARRAY)
 }
 

@@ -1,5 +1,6 @@
 //! Functions that make XML. The grammar turns XMLELEMENT and its kin into calls of those whose names begin with `xml.`.
 
+mod indent;
 mod mapping;
 mod path;
 mod xpath;
@@ -246,8 +247,11 @@ fn root(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     text(out + rest)
 }
 
+/// The value, whether it must be a document, and perhaps INDENT.
 fn serialize(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    match matches!(args[1], Datum::Bool(false)) || xml::is_well_formed(text_of(&args[0])?, true) {
+    let (value, is_document) = (text_of(&args[0])?, matches!(args[1], Datum::Bool(true)));
+    match !is_document || xml::is_well_formed(value, true) {
+        true if args.len() > 2 => text(indent::indented(value, is_document)?),
         true => Ok(args[0].clone()),
         false => Err(SqlError::new(sqlstate::NOT_AN_XML_DOCUMENT, "not an XML document")),
     }
@@ -272,6 +276,7 @@ const BUILDERS: &[Function] = &[
         xml::parse(text_of(&args[0])?, matches!(args[1], Datum::Bool(true)))
     }),
     Function::new("xml.serialize", &[XML, BOOL], TEXT, serialize),
+    Function::new("xml.serialize", &[XML, BOOL, BOOL], TEXT, serialize),
     Function::new("xml.is_document", &[XML], BOOL, |args, _| check(args, true)),
     Function::new("xml_is_well_formed", &[TEXT], BOOL, |args, context| {
         check(args, context.settings.xml_is_document)

@@ -1,7 +1,8 @@
 //! Scalar expressions and operators.
 
 use super::{
-    DataType, Function, Ident, ObjectName, Query, Span, TokenSpan, Value, ValueWithSpan, XmlExpr,
+    DataType, Function, Ident, JsonExpr, ObjectName, Query, Span, TokenSpan, Value, ValueWithSpan,
+    XmlExpr,
 };
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -92,7 +93,8 @@ pub enum Expr {
     },
     AtTimeZone {
         timestamp: Box<Expr>,
-        time_zone: Box<Expr>,
+        /// `None` is AT LOCAL.
+        time_zone: Option<Box<Expr>>,
     },
 
     /// A call. As in PostgreSQL, NORMALIZE, IS NORMALIZED, COLLATION FOR and SUBSTRING … SIMILAR are calls too.
@@ -130,6 +132,7 @@ pub enum Expr {
         overlay_for: Option<Box<Expr>>,
     },
     Xml(Box<XmlExpr>),
+    Json(Box<JsonExpr>),
 
     /// The span reaches from CASE to END.
     Case {
@@ -160,6 +163,12 @@ impl Expr {
     /// A literal that has no place in the text.
     pub fn value(value: Value) -> Self {
         Expr::Value(value.with_span(Span::empty()))
+    }
+
+    /// Whether it is written like a call, and so needs no parentheses as the key of an index.
+    pub fn looks_like_call(&self) -> bool {
+        matches!(self, Expr::Function(_) | Expr::Xml(_))
+            || matches!(self, Expr::Json(json) if matches!(**json, JsonExpr::Query(_)))
     }
 
     /// `CAST(self AS data_type)`

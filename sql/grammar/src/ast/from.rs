@@ -1,6 +1,6 @@
 //! The items of FROM.
 
-use super::{DataType, Expr, Ident, ObjectName, Query, TokenSpan, XmlTable};
+use super::{DataType, Expr, Ident, JsonTable, ObjectName, Query, TokenSpan, XmlTable};
 
 /// A table with what is joined to it, from left to right.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,6 +21,7 @@ pub enum TableFactor {
     Derived { lateral: bool, subquery: Box<Query>, alias: Option<TableAlias> },
     Function(FunctionTable),
     XmlTable(Box<XmlTable>),
+    JsonTable(Box<JsonTable>),
     NestedJoin { table_with_joins: Box<TableWithJoins>, alias: Option<TableAlias> },
 }
 

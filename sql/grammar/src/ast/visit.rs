@@ -206,6 +206,7 @@ variants! { Expr, shown Node::Expr, rewritten rewrite, guard with_stack;
     Self::Overlay { expr, overlay_what, overlay_from, overlay_for } =>
         [expr, overlay_what, overlay_from, overlay_for],
     Self::Xml(xml) => [xml],
+    Self::Json(json) => [json],
     Self::Case { span, operand, conditions, else_result } => [span, operand, conditions, else_result],
     Self::Row { keyword, items } => [keyword, items],
     Self::Array(array) => [array],
@@ -253,6 +254,28 @@ fields! {
     XmlNamedValue { value; name, explicit }
 }
 
+// SQL/JSON.
+
+variants! { JsonExpr;
+    Self::Predicate(predicate) => [predicate],
+    Self::Constructor(constructor) => [constructor],
+    Self::ArraySubquery(array) => [array],
+    Self::Query(query) => [query],
+}
+fields! {
+    JsonPredicate { value; negated, item_type, unique_keys }
+    JsonArgument { value; format }
+    JsonConstructor { keyword, args, order_by, filter, over; kind, absent_on_null, unique_keys, returning }
+    JsonArraySubquery { keyword, query; format, returning }
+    JsonQuery { keyword, document, path, passing, clauses; kind, returning }
+    JsonVariable { value, name }
+    JsonQueryClauses { on_empty, on_error; wrapper, omit_quotes }
+    JsonBehavior { keyword, default; kind }
+    JsonTable { keyword, document, passing, root, on_error, alias; lateral }
+    JsonTablePath { path, name, columns, nested }
+    JsonTableColumn { name, path, clauses; returning, exists }
+}
+
 // Queries.
 
 variants! { SetExpr, guard with_stack;
@@ -280,6 +303,7 @@ variants! { TableFactor, shown Node::Table, guard with_stack;
     Self::Derived { subquery, alias, .. } => [subquery, alias],
     Self::Function(table) => [table],
     Self::XmlTable(table) => [table],
+    Self::JsonTable(table) => [table],
     Self::NestedJoin { table_with_joins, alias } => [table_with_joins, alias],
 }
 variants! { JoinConstraint;

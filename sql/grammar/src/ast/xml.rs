@@ -43,6 +43,7 @@ pub enum XmlKind {
         is_document: bool,
         value: Expr,
         data_type: DataType,
+        indent: bool,
     },
     IsDocument(Expr),
 }
@@ -101,8 +102,11 @@ impl XmlExpr {
                 let head = [value, version.unwrap_or(Expr::value(Value::Null))].into_iter();
                 call("xml.root", head.chain(standalone.map(boolean)).collect())
             }
-            XmlKind::Serialize { is_document, value, data_type } => {
-                call("xml.serialize", vec![value, boolean(Some(is_document))]).cast(data_type)
+            XmlKind::Serialize { is_document, value, data_type, indent } => {
+                let args = [value, boolean(Some(is_document))]
+                    .into_iter()
+                    .chain(indent.then(|| boolean(Some(true))));
+                call("xml.serialize", args.collect()).cast(data_type)
             }
             XmlKind::IsDocument(value) => call("xml.is_document", vec![value]),
         }

@@ -9,7 +9,11 @@ use sqlparser::tokenizer::Token;
 /// A call behind the function's name.
 pub(crate) fn read(parser: &mut Parser<'_>, name: ObjectName) -> Parsed<Function> {
     let call = without_clauses(parser, name)?;
+    with_clauses(parser, call)
+}
 
+/// Adds what follows the arguments.
+pub(super) fn with_clauses(parser: &mut Parser<'_>, call: Function) -> Parsed<Function> {
     // `percentile_cont(0.5) WITHIN GROUP (ORDER BY a)`
     let within_group = match parser.take("within group") {
         true => parser.parenthesized(order_by)?,
@@ -22,7 +26,7 @@ pub(crate) fn read(parser: &mut Parser<'_>, name: ObjectName) -> Parsed<Function
 }
 
 /// `count(*) FILTER (WHERE a > 0)`
-fn filter(parser: &mut Parser<'_>) -> Parsed<Option<Box<Expr>>> {
+pub(super) fn filter(parser: &mut Parser<'_>) -> Parsed<Option<Box<Expr>>> {
     Ok(match parser.is_ahead(0, "filter") && *parser.ahead(1) == Token::LParen {
         true => {
             parser.advance_token();
@@ -36,7 +40,7 @@ fn filter(parser: &mut Parser<'_>) -> Parsed<Option<Box<Expr>>> {
 }
 
 /// `sum(a) OVER w`, `sum(a) OVER (ORDER BY b)`
-fn over(parser: &mut Parser<'_>) -> Parsed<Option<WindowType>> {
+pub(super) fn over(parser: &mut Parser<'_>) -> Parsed<Option<WindowType>> {
     Ok(if !parser.take("over") {
         None
     } else if *parser.ahead(0) == Token::LParen {
@@ -70,7 +74,7 @@ pub(crate) fn without_clauses(parser: &mut Parser<'_>, name: ObjectName) -> Pars
 }
 
 /// `[VARIADIC] [name =>] value`; `:=` is the older spelling of `=>`.
-fn argument(parser: &mut Parser<'_>) -> Parsed<FunctionArg> {
+pub(super) fn argument(parser: &mut Parser<'_>) -> Parsed<FunctionArg> {
     let variadic = parser.take("variadic");
     let mut name = None;
     if matches!(parser.ahead(1), Token::RArrow | Token::Assignment) {

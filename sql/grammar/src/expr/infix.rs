@@ -33,9 +33,12 @@ pub(crate) fn read(parser: &mut Parser<'_>, left: Expr, precedence: u8) -> Parse
             parser.advance_token();
             Ok(Expr::Collate { expr: Box::new(left), collation: parser.parse_object_name()? })
         }
+        Keyword::AT if parser.take("at local") => {
+            Ok(Expr::AtTimeZone { timestamp: Box::new(left), time_zone: None })
+        }
         Keyword::AT => {
             parser.need("at time zone")?;
-            let time_zone = Box::new(parser.parse_subexpr(precedence)?);
+            let time_zone = Some(Box::new(parser.parse_subexpr(precedence)?));
             Ok(Expr::AtTimeZone { timestamp: Box::new(left), time_zone })
         }
         // `a < b < c` has no meaning.

@@ -2,6 +2,7 @@
 
 mod call;
 pub(crate) mod infix;
+pub(crate) mod json;
 pub(crate) mod operator;
 pub(crate) mod precedence;
 mod predicate;

@@ -37,7 +37,7 @@ pub(crate) fn of_next(parser: &Parser<'_>) -> u8 {
             Keyword::OVERLAPS => LIKE,
             // Without a parenthesis the word is an alias: `SELECT a operator`.
             Keyword::OPERATOR if *parser.ahead(1) == Token::LParen => OPERATOR,
-            Keyword::AT if parser.is_ahead(1, "time") => AT,
+            Keyword::AT if parser.is_ahead(1, "time") || parser.is_ahead(1, "local") => AT,
             Keyword::COLLATE => COLLATE,
             Keyword::NoKeyword if word.value.eq_ignore_ascii_case("isnull") => IS,
             _ => NONE,

@@ -31,6 +31,9 @@ pub(super) fn is_predicate(parser: &mut Parser<'_>, left: Box<Expr>) -> Parsed<E
         return Ok(Expr::Is { expr: left, test, negated });
     }
 
+    if parser.take("json") {
+        return Ok(super::json::predicate(parser, *left, negated));
+    }
     if parser.take("distinct") {
         parser.need("from")?;
         // The right side ends at AND: `a IS DISTINCT FROM b AND c`.

@@ -27,6 +27,9 @@ pub(super) fn read(
     if is_call && let Some(call) = super::xml::read(parser)? {
         return Ok(Some(call));
     }
+    if is_call && let Some(call) = super::json::read(parser)? {
+        return Ok(Some(call));
+    }
 
     let expr = match keyword {
         Keyword::CASE => case(parser)?,

@@ -95,7 +95,9 @@ fn parse(parser: &mut Parser<'_>) -> Parsed<XmlKind> {
 fn serialize(parser: &mut Parser<'_>) -> Parsed<XmlKind> {
     let (is_document, value) = (parser.need_one(FORMS)?, parser.parse_expr()?);
     parser.need("as")?;
-    Ok(XmlKind::Serialize { is_document, value, data_type: parser.parse_data_type()? })
+    let data_type = parser.parse_data_type()?;
+    let indent = !parser.take("no indent") && parser.take("indent");
+    Ok(XmlKind::Serialize { is_document, value, data_type, indent })
 }
 
 fn instruction(parser: &mut Parser<'_>) -> Parsed<XmlKind> {

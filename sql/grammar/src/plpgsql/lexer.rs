@@ -178,22 +178,7 @@ impl Lexer<'_> {
 
     /// A number; two periods behind it are a range: `1..10`.
     fn number(&mut self) -> Kind {
-        self.take_digits();
-        // `1..10` is a range between two numbers.
-        if self.rest().starts_with('.') && !self.rest().starts_with("..") {
-            self.at += 1;
-            self.take_digits();
-        }
-
-        let rest = self.rest().as_bytes();
-        // Without digits behind it the letter begins a word.
-        if matches!(rest.first(), Some(b'e' | b'E')) {
-            let sign = usize::from(matches!(rest.get(1), Some(b'+' | b'-')));
-            if rest.get(1 + sign).is_some_and(u8::is_ascii_digit) {
-                self.at += 1 + sign;
-                self.take_digits();
-            }
-        }
+        self.at += crate::numbers::number_length(self.rest());
         Kind::Number
     }
 

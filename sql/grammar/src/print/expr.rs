@@ -65,7 +65,8 @@ fn expression(f: &mut Formatter<'_>, expr: &Expr) -> fmt::Result {
             CastKind::DoubleColon => write!(f, "{expr}::{data_type}"),
         },
         Expr::Collate { expr, collation } => write!(f, "{expr} COLLATE {collation}"),
-        Expr::AtTimeZone { timestamp, time_zone } => {
+        Expr::AtTimeZone { timestamp, time_zone: None } => write!(f, "{timestamp} AT LOCAL"),
+        Expr::AtTimeZone { timestamp, time_zone: Some(time_zone) } => {
             write!(f, "{timestamp} AT TIME ZONE {time_zone}")
         }
 
@@ -90,6 +91,7 @@ fn expression(f: &mut Formatter<'_>, expr: &Expr) -> fmt::Result {
             write!(f, "OVERLAY({expr} PLACING {new} FROM {from}{})", clause(" FOR ", length))
         }
         Expr::Xml(xml) => xml.to_call().fmt(f),
+        Expr::Json(json) => json.fmt(f),
 
         Expr::Case { span: _, operand, conditions, else_result } => {
             let (operand, otherwise) = (clause(" ", operand), clause(" ELSE ", else_result));

@@ -1,13 +1,14 @@
 //! From trees back to SQL, with `Display`. The catalog stores this text, so:
 //!
 //! * it parses to an equal tree, except that SQL/XML comes back as the calls that it stands for;
-//! * the last release can read it;
+//! * the last release can read it, if it knows the syntax at all;
 //! * scalar expressions keep the spelling of that release, whose nodes compare stored texts byte by byte.
 
 mod call;
 mod data_type;
 mod dml;
 mod expr;
+mod json;
 mod query;
 
 use crate::ast::{Ident, ObjectName, Statement, Value, ValueWithSpan};

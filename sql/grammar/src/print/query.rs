@@ -218,6 +218,7 @@ impl Display for TableFactor {
             }
             Self::Function(table) => table.fmt(f),
             Self::XmlTable(table) => table.to_call().fmt(f),
+            Self::JsonTable(table) => table.fmt(f),
             Self::NestedJoin { table_with_joins, alias } => {
                 write!(f, "({table_with_joins}){}", clause(" AS ", alias))
             }

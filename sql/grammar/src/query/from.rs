@@ -161,6 +161,9 @@ pub(crate) fn relation(parser: &mut Parser<'_>) -> Parsed<TableRef> {
 
 /// `[AS] name [(columns)]`.
 pub(crate) fn alias(parser: &mut Parser<'_>) -> Parsed<Option<TableAlias>> {
+    if parser.are_ahead(0, "format json") {
+        return Ok(None);
+    }
     let explicit = parser.take("as");
     // Without AS, a word that is no name belongs to the next clause.
     let name = match parser.name() {

@@ -1,10 +1,11 @@
 //! Functions in FROM, ROWS FROM, and what stands behind them.
 
 use super::from::alias;
+use super::json_table;
 use crate::ast::{
     Expr, FunctionTable, Ident, RowSource, TableAlias, TableAliasColumnDef, TableFactor, TokenSpan,
 };
-use crate::expr::{call_without_clauses, prefix, special, xml};
+use crate::expr::{call_without_clauses, json, prefix, special, xml};
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -20,6 +21,10 @@ pub(super) fn is_function(parser: &Parser<'_>) -> bool {
 
 /// `f(…) [WITH ORDINALITY] [alias]`.
 pub(super) fn function(parser: &mut Parser<'_>, lateral: bool) -> Parsed<TableFactor> {
+    if json_table::is_next(parser) {
+        return json_table::read(parser, lateral)
+            .map(|table| TableFactor::JsonTable(Box::new(table)));
+    }
     if parser.is_ahead(0, "xmltable") {
         return xml::table(parser).map(|table| TableFactor::XmlTable(Box::new(table)));
     }
@@ -38,6 +43,9 @@ fn call(parser: &mut Parser<'_>) -> Parsed<Expr> {
     // `SELECT * FROM CAST('a' AS text)` takes the value as a table of one row.
     if special::is_in_from(parser) {
         return special::in_from(parser);
+    }
+    if let Some(call) = json::without_clauses(parser)? {
+        return Ok(call);
     }
 
     let is_name = prefix::is_function(parser) || *parser.ahead(1) == Token::LParen;

@@ -3,6 +3,7 @@
 mod from;
 mod function;
 mod group;
+mod json_table;
 mod sample;
 mod select;
 mod tail;
@@ -54,6 +55,16 @@ pub(crate) fn is_next(parser: &Parser<'_>) -> bool {
         }
     }
     true
+}
+
+/// Whether a query without parentheses around it is next, where an expression may stand too.
+pub(crate) fn is_next_bare(parser: &Parser<'_>) -> bool {
+    if is_next(parser) {
+        let end = parser.end_of_parentheses(0);
+        return *parser.ahead(end) != Token::RParen && continues_query(parser, end);
+    }
+    parser.is_any_ahead(0, &["select", "with", "table"])
+        || (parser.is_ahead(0, "values") && *parser.ahead(1) == Token::LParen)
 }
 
 /// Whether a query in parentheses may be followed by what stands here, as part of a larger query.

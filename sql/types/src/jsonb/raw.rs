@@ -3,6 +3,7 @@
 use super::lexer::{Lexer, Token};
 use super::parser::{check_value, elements as each_element, members as each_member};
 use crate::SqlResult;
+use std::collections::HashSet;
 
 /// True if the text is an array.
 pub fn is_array(text: &str) -> bool {
@@ -56,6 +57,28 @@ pub fn element(text: &str, place: i64) -> SqlResult<Option<&str>> {
     let pieces = elements(text)?;
     let at = if place < 0 { place + pieces.len() as i64 } else { place };
     Ok(usize::try_from(at).ok().and_then(|at| pieces.get(at).copied()))
+}
+
+/// False if an object at any depth has a key twice. The text has been checked, so its depth is limited.
+pub fn has_unique_keys(text: &str) -> SqlResult<bool> {
+    let (mut lexer, mut is_unique) = (Lexer::new(text, true), true);
+    lexer.advance()?;
+    compare_keys(&mut lexer, &mut is_unique)?;
+    Ok(is_unique)
+}
+
+fn compare_keys(lexer: &mut Lexer<'_>, is_unique: &mut bool) -> SqlResult<()> {
+    match lexer.token() {
+        Token::OpenBracket => each_element(lexer, |lexer| compare_keys(lexer, is_unique)),
+        Token::OpenBrace => {
+            let mut keys = HashSet::new();
+            each_member(lexer, |lexer, key| {
+                *is_unique &= keys.insert(key);
+                compare_keys(lexer, is_unique)
+            })
+        }
+        _ => lexer.advance(),
+    }
 }
 
 /// The text without white space and without members that are null. `in_arrays`: nor such elements.

@@ -14,6 +14,9 @@ use plan::logical::JoinKind;
 use schema::{Sequence, Table, View};
 use types::SqlResult;
 
+/// The name that is printed for a subquery without an alias.
+const UNNAMED_SUBQUERY: &str = "unnamed_subquery";
+
 impl Binder<'_> {
     /// A table reference. `own`: the names that its columns have without the query, if not those that
     /// it shows.
@@ -112,12 +115,17 @@ impl Binder<'_> {
     pub(crate) fn record_derived(
         &mut self,
         is_lateral: bool,
-        alias: &ast::TableAlias,
+        alias: Option<&ast::TableAlias>,
         item: &Item,
     ) {
         let Some(query) = self.recorder.as_mut().and_then(Recorder::pop_query) else { return };
         let query = Box::new(query);
-        self.record_reference(|| Source::Query { query, is_lateral }, Some(alias), item, None);
+        self.record_reference(
+            || Source::Query { query, is_lateral },
+            alias,
+            item,
+            Some((UNNAMED_SUBQUERY, &[])),
+        );
     }
 
     /// Joins the last two items of FROM.

@@ -6,7 +6,7 @@ use types::datetime::template::Moment;
 use types::{Jsonb, Numeric, SqlResult};
 
 #[derive(Clone, Debug)]
-pub(super) enum Item<'a> {
+pub(crate) enum Item<'a> {
     /// A part of the document, of the variables or of the path itself.
     Part(&'a Jsonb),
     Made(Jsonb),
@@ -16,7 +16,7 @@ pub(super) enum Item<'a> {
 
 impl<'a> Item<'a> {
     /// The JSON value; a moment has none.
-    pub(super) fn json(&self) -> Option<&Jsonb> {
+    pub(crate) fn json(&self) -> Option<&Jsonb> {
         match self {
             Item::Part(value) => Some(value),
             Item::Made(value) => Some(value),
@@ -32,7 +32,7 @@ impl<'a> Item<'a> {
     }
 
     /// The value as the caller gets it. A moment becomes a text.
-    pub(super) fn into_json(self) -> SqlResult<Jsonb> {
+    pub(crate) fn into_json(self) -> SqlResult<Jsonb> {
         Ok(match self {
             Item::Part(value) => value.clone(),
             Item::Made(value) => value,

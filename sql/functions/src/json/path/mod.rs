@@ -11,10 +11,15 @@ mod moment;
 mod step;
 
 use crate::long_work::Steps;
-use item::Item;
-use std::cell::Cell;
+pub(super) use item::Item;
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::sync::Arc;
+use types::datetime::template::Moment;
 use types::jsonpath::{Arithmetic, JsonPath, Path, Step};
-use types::{Jsonb, Numeric, Settings, SqlError, SqlResult, SqlState, numeric, sqlstate};
+use types::{
+    Jsonb, Numeric, ParseCache, Settings, SqlError, SqlResult, SqlState, numeric, sqlstate,
+};
 
 /// What the caller of a search needs.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -23,19 +28,39 @@ pub(super) enum Goal {
     Existence,
 }
 
+/// Longer paths are not kept: no memory budget counts the cache.
+const CACHED_BYTES_MAX: usize = 1024;
+
+/// A `jsonpath` is kept as text, and all rows of a query have the same few.
+pub(super) fn parsed(text: &str) -> SqlResult<Rc<JsonPath>> {
+    thread_local! {
+        static PATHS: RefCell<ParseCache<JsonPath>> = const { RefCell::new(ParseCache::new()) };
+    }
+    match text.len() {
+        ..=CACHED_BYTES_MAX => {
+            PATHS.with_borrow_mut(|paths| paths.get(text, types::jsonpath::parse))
+        }
+        _ => types::jsonpath::parse(text).map(Rc::new),
+    }
+}
+
+/// Variables that are dates or times, which no document can hold.
+pub(super) type Moments = [(Arc<str>, Moment)];
+
 /// Finds values. What was found before an error is in `out`. With a session, times of different zones
 /// can be compared.
-pub(super) fn find(
-    path: &JsonPath,
-    document: &Jsonb,
-    variables: &Jsonb,
-    session: Option<&Settings>,
+pub(super) fn find<'a>(
+    path: &'a JsonPath,
+    document: &'a Jsonb,
+    (variables, moments): (&'a Jsonb, &'a Moments),
+    session: Option<&'a Settings>,
     goal: Goal,
-    out: &mut Vec<Jsonb>,
+    out: &mut Vec<Item<'a>>,
 ) -> SqlResult<()> {
     let search = Search {
         document,
         variables,
+        moments,
         session,
         is_strict: path.is_strict,
         // `.keyvalue()` shows numbers of objects. Those that the path makes begin here.
@@ -43,18 +68,11 @@ pub(super) fn find(
         steps: Steps::default(),
     };
 
-    let mut items = Vec::new();
     let place = Place { current: &Item::Part(document), last: 0 };
-    let found = match goal {
-        Goal::Values => search.items(&path.root, place, &mut items),
-        Goal::Existence => search.witnesses(&path.root, place, &mut items),
-    };
-
-    // Also after an error, because the caller may ignore it.
-    for item in items {
-        out.push(item.into_json()?);
+    match goal {
+        Goal::Values => search.items(&path.root, place, out),
+        Goal::Existence => search.witnesses(&path.root, place, out),
     }
-    found
 }
 
 /// Number of the first object that a path makes; the document is 0 and the variables are 1.
@@ -68,6 +86,7 @@ pub(super) fn can_be_silent(error: &SqlError) -> bool {
 struct Search<'a> {
     document: &'a Jsonb,
     variables: &'a Jsonb,
+    moments: &'a Moments,
     session: Option<&'a Settings>,
     is_strict: bool,
     objects_made: Cell<i64>,
@@ -100,7 +119,10 @@ impl<'a> Search<'a> {
             Path::Current => place.current.clone(),
             Path::Last => Item::Made(Jsonb::Number(Numeric::from(place.last))),
             Path::Value(value) => Item::Part(value),
-            Path::Variable(name) => Item::Part(self.variable(name)?),
+            Path::Variable(name) => match self.moments.iter().find(|(own, _)| own == name) {
+                Some((_, moment)) => Item::Moment(*moment),
+                None => Item::Part(self.variable(name)?),
+            },
             Path::Step(inner, step) => {
                 let mut items = Vec::new();
                 // Values that were found before an error still take the step, because the caller

@@ -37,11 +37,7 @@ pub fn parse_exactly(input: &str, template: &str) -> SqlResult<Moment> {
     // `FF3` in the template rounds the value to three digits.
     let digits = found.precision.map_or(6, |digits| digits as i32);
 
-    let parts = |part: Part| {
-        tokens
-            .iter()
-            .any(|token| matches!(token, Token::Field { field, .. } if part_of(*field) == part))
-    };
+    let parts = |part| has_part(&tokens, part);
 
     // Computed only where the type has both parts: other types must not fail here.
     let local = || {
@@ -68,6 +64,17 @@ pub fn parse_exactly(input: &str, template: &str) -> SqlResult<Moment> {
         (false, true, false) => Ok(Moment::Time(round_time(clock, digits))),
         (false, false, _) => Err(misfit("datetime format is not dated and not timed")),
     }
+}
+
+/// Whether the values of a template have a time zone.
+pub fn has_zone(template: &str) -> bool {
+    has_part(&tokens_of(template), Part::Zone)
+}
+
+fn has_part(tokens: &[Token], part: Part) -> bool {
+    tokens
+        .iter()
+        .any(|token| matches!(token, Token::Field { field, .. } if part_of(*field) == part))
 }
 
 fn check_separators(tokens: &[Token]) -> SqlResult<()> {

@@ -9,6 +9,6 @@ mod tokens;
 mod write;
 mod write_date;
 
-pub use exact::{Moment, parse_exactly};
+pub use exact::{Moment, has_zone, parse_exactly};
 pub use read::{to_date, to_timestamp};
 pub use write::{to_char_interval, to_char_timestamp, to_char_timestamptz};
