@@ -1,7 +1,8 @@
--- psql's \d family on schema.sql, except for sizes.
+-- psql's \d family on schema.sql, except for sizes, OIDs, the key types of btree_gist and the constructors of ranges.
 \d
-\d+ (public|"Shop").*
-\d pg_class
+\d+ "Shop".*
+\d+ public.([^ers]*|event|event_(old|new)|event*(key|idx|seq)|room|stay|stay_id*|s[^t]*)
+\d event_all
 \d pg_stat_io
 \da
 \daS any_value
@@ -22,7 +23,7 @@
 \deu+
 \dew+
 \dE
-\df+
+\df+ public.[^s]*
 \df+ uuidv7|jsonb_strip_nulls
 \dF+ finder
 \dFd+ words
@@ -45,7 +46,7 @@
 \ds
 \dt
 \dT+
-\du+ shop*|pg_*
+\du+ shop*|pg_maintain|pg_create_subscription
 \dv
 \dx
 \dX

@@ -87,7 +87,11 @@ pub fn no_such_object(catalog: &dyn plan::CatalogView, reg_type: Oid, text: &str
     // A missing schema is told before a missing object.
     if let Some(end) = unquoted(text, '.') {
         let schema = folded_name(&text[..end]);
-        if reg_type != oid::REGOPERATOR && !catalog.schema_exists(&schema) {
+
+        // Since version 16 it is the object that is missing, unless that is a type.
+        let blames_schema = reg_type == oid::REGTYPE
+            || reg_type != oid::REGOPERATOR && !catalog.postgres_version().is_18();
+        if blames_schema && !catalog.schema_exists(&schema) {
             return undefined_schema(&schema);
         }
     }

@@ -47,7 +47,7 @@ pub fn index_definition(
     out
 }
 
-/// An index by its OID: the whole statement, or the element of its key with this number.
+/// An index by its OID: the whole statement, or its column with this number.
 pub fn index_part(
     view: &StatementContext,
     oid: Oid,
@@ -58,8 +58,9 @@ pub fn index_part(
     match element {
         None | Some(0) => Some(index_definition(view, table, index, pretty)),
         Some(number) => {
-            let key = index.columns.get(usize::try_from(number - 1).ok()?)?;
-            Some(key_name(view, table, table.column(key.column)?, pretty))
+            let keys = index.columns.iter().map(|key| &key.column);
+            let column = keys.chain(&index.include).nth(usize::try_from(number - 1).ok()?)?;
+            Some(key_name(view, table, table.column(*column)?, pretty))
         }
     }
 }

@@ -51,6 +51,9 @@ fn condition(catalog: &CatalogSnapshot, partition: &Table, is_hashed: bool) -> O
         conditions.extend(condition_of(catalog, &parent, &lower, (partition, is_hashed)));
         lower = (*parent).clone();
     }
+
+    // PostgreSQL begins with the topmost table.
+    conditions.reverse();
     (!conditions.is_empty()).then(|| conditions.join(" AND "))
 }
 

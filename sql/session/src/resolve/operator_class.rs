@@ -13,6 +13,8 @@ struct OperatorClass {
     method: Oid,
     name: String,
     input: Oid,
+    /// The type that PostgreSQL stores in the index; 0 for that of the values.
+    key: Oid,
     is_default: bool,
     /// The extension that brings it; empty for PostgreSQL's own.
     extension: &'static str,
@@ -25,8 +27,13 @@ static CLASSES: LazyLock<Vec<OperatorClass>> = LazyLock::new(|| {
         .zip(extensions::FIRST..);
     let mut out = own_classes();
     out.extend(of_extensions.map(|((extension, (method, name, input, is_default)), oid)| {
+        let key = match name {
+            "gin_trgm_ops" | "gin__int_ops" => oid::INT4,
+            "gin_hstore_ops" => oid::TEXT,
+            _ => 0,
+        };
         let (method, name) = (method.oid(), name.to_owned());
-        OperatorClass { oid, method, name, input, is_default, extension }
+        OperatorClass { oid, method, name, input, key, is_default, extension }
     }));
     out
 });
@@ -34,7 +41,7 @@ static CLASSES: LazyLock<Vec<OperatorClass>> = LazyLock::new(|| {
 /// PostgreSQL's own.
 fn own_classes() -> Vec<OperatorClass> {
     let Some(rows) = recorded("pg_opclass") else { return Vec::new() };
-    let places = ["oid", "opcmethod", "opcname", "opcintype", "opcdefault"];
+    let places = ["oid", "opcmethod", "opcname", "opcintype", "opcdefault", "opckeytype"];
     let places: Vec<usize> = places.iter().filter_map(|name| rows.column(name)).collect();
     let class = |row: Vec<functions::postgres::Value>| {
         let text = |place: usize| row[places[place]].as_deref().unwrap_or_default();
@@ -43,6 +50,7 @@ fn own_classes() -> Vec<OperatorClass> {
             method: text(1).parse().unwrap_or_default(),
             name: text(2).to_owned(),
             input: text(3).parse().unwrap_or_default(),
+            key: text(5).parse().unwrap_or_default(),
             is_default: text(4) == "t",
             extension: "",
         }
@@ -126,6 +134,21 @@ pub fn default_class(method: IndexMethod, ty: SqlType) -> Oid {
     let classes = CLASSES.iter().filter(|class| class.method == method.oid() && class.is_default);
     let place = |class: &&OperatorClass| inputs.iter().position(|input| *input == class.input);
     classes.filter(|class| place(class).is_some()).min_by_key(place).map_or(0, |class| class.oid)
+}
+
+/// The type that `pg_attribute` shows for a key column of an index. `class`: 0 for the default one.
+pub fn key_type(method: IndexMethod, class: Oid, ty: SqlType) -> SqlType {
+    let class = match method {
+        IndexMethod::Btree => return ty,
+        IndexMethod::Hash => return SqlType::INT4,
+        _ if class == 0 => default_class(method, ty),
+        _ => class,
+    };
+    match CLASSES.iter().find(|known| known.oid == class).map_or(0, |known| known.key) {
+        oid::ANYELEMENT => types::element_of(ty.oid).map_or(ty, SqlType::new),
+        key if key == 0 || key == ty.oid => ty,
+        key => SqlType::new(key),
+    }
 }
 
 /// A type and those for which it may stand without any conversion, the nearest first.

@@ -58,6 +58,7 @@ struct Objects<'a> {
 impl Objects<'_> {
     async fn call(mut self, name: &str, args: &[Datum]) -> SqlResult<Datum> {
         let number = |at: usize| int_arg(args, at);
+        self.check_read_only(name, args)?;
 
         Ok(match name {
             "has_largeobject_privilege" => {
@@ -101,6 +102,19 @@ impl Objects<'_> {
             }
             _ => return Err(self.no_files(name)),
         })
+    }
+
+    /// PostgreSQL 15 lets a read-only transaction change large objects.
+    fn check_read_only(&self, name: &str, args: &[Datum]) -> SqlResult<()> {
+        let mode = match name {
+            _ if !self.transaction.is_read_only || !self.view.version.is_18() => return Ok(()),
+            "lo_open" if int_arg(args, 1)? & WRITE != 0 => "INV_WRITE",
+            "lo_creat" | "lo_create" | "lo_unlink" | "lo_from_bytea" | "lo_put" | "lowrite"
+            | "lo_truncate" | "lo_truncate64" => "",
+            _ => return Ok(()),
+        };
+        let message = format!("cannot execute {name}({mode}) in a read-only transaction");
+        Err(SqlError::new(sqlstate::READ_ONLY_SQL_TRANSACTION, message))
     }
 
     async fn create_from(&mut self, args: &[Datum]) -> SqlResult<Oid> {

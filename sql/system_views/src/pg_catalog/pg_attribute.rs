@@ -6,6 +6,7 @@ use crate::source::{Items, ScanRequest, source};
 use catalog::{Column, ColumnId, Descriptor, Identity, Oid, Table, View};
 use sql::access::acl_value;
 use sql::deparse::index_text::index_column_names;
+use sql::resolve::operator_class::key_type;
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
 use types::SqlType;
@@ -44,7 +45,13 @@ impl Attribute {
         match &self.of {
             AttributeOwner::Table(table, place) => table.columns[*place].ty,
             AttributeOwner::Index(table, column, _) => {
-                table.column(*column).map_or(SqlType::TEXT, |c| c.ty)
+                let (ty, place) = (
+                    table.column(*column).map_or(SqlType::TEXT, |c| c.ty),
+                    self.number as usize - 1,
+                );
+                let index =
+                    table.index_by_oid(self.relation).filter(|own| place < own.columns.len());
+                index.map_or(ty, |index| key_type(index.method, index.class(place), ty))
             }
             AttributeOwner::View(view, place) => view.columns[*place].ty,
             AttributeOwner::Sequence(place) => SEQUENCE[*place].1,
