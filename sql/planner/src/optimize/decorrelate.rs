@@ -208,7 +208,7 @@ fn uncorrelated(rel: LogicalPlan, askers: Askers<'_>) -> Option<(LogicalPlan, Ve
     // value.
     let is_free = rel.free_columns().is_empty()
         && ties.iter().any(|tie| is_equality(tie, &outer))
-        && !ties.iter().any(Expr::waits);
+        && ties.iter().all(|tie| may_join(tie, &outer));
 
     // With an index, each run of the subquery reads few rows, so a single run pays only for many of
     // them.
@@ -238,6 +238,11 @@ fn read_rows(rel: &LogicalPlan) -> f64 {
     let mut rows = if let LogicalPlan::Get(get) = rel { table_rows(get.rows()) } else { 0.0 };
     rel.inputs(&mut |input| rows += read_rows(input));
     rows
+}
+
+/// False if a condition would wait for each pair of rows. The calls in an equality are made for the rows of one side.
+pub(super) fn may_join(part: &Expr, outer: &BTreeSet<ColId>) -> bool {
+    !part.waits() || is_equality(part, outer) && !part.has_subquery() && !part.has_volatile()
 }
 
 /// `outer value = inner value`.

@@ -10,7 +10,7 @@
 //! subquery that still depends on the row around it, as one that counts may do: it would run for each row,
 //! and in its expression it runs once for equal values.
 
-use super::decorrelate::{Askers, decorrelate};
+use super::decorrelate::{Askers, decorrelate, may_join};
 use super::estimate::estimate;
 use super::nested_exists;
 use plan::expr::{ColId, Expr, ExprKind, Subquery, SubqueryKind};
@@ -86,7 +86,7 @@ pub fn decorrelate_lateral(
 
     // The right side still needs the left row, or has to run for each of them: then the join stays as it was
     // written.
-    if is_tied || !is_pure(&right) || conditions.iter().any(Expr::waits) {
+    if is_tied || !is_pure(&right) || !conditions.iter().all(|part| may_join(part, &outer)) {
         let on = conditions.swap_remove(0);
         return LogicalPlan::Join { kind, left, right, on, lateral: true };
     }

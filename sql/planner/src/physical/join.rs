@@ -112,28 +112,26 @@ impl PhysicalPlanner<'_> {
             Expr::and(parts.clone()),
         ));
 
-        // Bounds can lead to an index. Without one, or beside other conditions, they wait: no pair may get to them.
+        // Other comparisons can lead to an index. Without one, or beside other conditions, they wait: no pair may get to them.
         let side_of = |arg: &Expr| usize::from(!columns.is_left(arg));
         let has_index = |arg: &Expr| {
             let column = arg.without_label().uncast().as_column();
             column.is_some_and(|column| is_indexed(&*sides[side_of(arg)], column))
         };
-        let is_bound = |part: &Expr| {
-            columns.comparison(part).is_some_and(|symbol| symbol != "=" && turned(symbol).is_some())
-                && part.as_binary().is_some_and(|(_, a, b)| has_index(a) || has_index(b))
-        };
+        let is_bound = |part: &Expr| columns.searched_operands(part).into_iter().any(has_index);
         let has_only_bounds = parts.iter().chain(&waiting).all(is_bound);
         let sizes = [estimate(&*sides[0]), estimate(&*sides[1])];
         let is_few = sizes.map(|rows| rows <= pairs);
 
         waiting.retain_mut(|part| {
             let is_key = (has_only_bounds || columns.is_equality(part)) && !has_effect(part);
-            let ExprKind::Call(_, args) = &mut part.kind else { return true };
+            let mut args = Vec::new();
+            part.children_mut(&mut |arg| args.push(arg));
             if !is_key || args.iter().any(|arg| arg.waits() && !is_few[side_of(arg)]) {
                 return true;
             }
 
-            for arg in args.iter_mut().filter(|arg| arg.waits()) {
+            for arg in args.into_iter().filter(|arg| arg.waits()) {
                 let side = &mut *sides[side_of(arg)];
                 *side = self.compute_below(side.take(), std::iter::once(arg));
             }
@@ -383,9 +381,33 @@ impl Sides {
     /// The symbol of an operator that has an operand from each side.
     pub(super) fn comparison(&self, part: &Expr) -> Option<&'static str> {
         let (op, a, b) = part.as_binary()?;
-        let apart = (self.is_left(a) && !self.is_right(a) && self.is_right(b) && !self.is_left(b))
-            || (self.is_right(a) && !self.is_left(a) && self.is_left(b) && !self.is_right(b));
-        apart.then_some(op.symbol)
+        self.are_apart(a, b).then_some(op.symbol)
+    }
+
+    fn are_apart(&self, a: &Expr, b: &Expr) -> bool {
+        (self.is_left(a) && !self.is_right(a) && self.is_right(b) && !self.is_left(b))
+            || (self.is_right(a) && !self.is_left(a) && self.is_left(b) && !self.is_right(b))
+    }
+
+    /// The operands that an index could search by values of the other side, in a condition that is no plain equality.
+    fn searched_operands<'e>(&self, part: &'e Expr) -> Vec<&'e Expr> {
+        let searches = |symbol: &str| {
+            symbol != "=" && turned(symbol).is_some() || matches!(symbol, "&&" | "@>" | "<@" | "@@")
+        };
+        match &part.kind {
+            ExprKind::Call(_, args) if self.comparison(part).is_some_and(searches) => {
+                args.iter().collect()
+            }
+            ExprKind::AnyAll { arg, array, all: false, .. } if self.are_apart(arg, array) => {
+                vec![&**arg]
+            }
+            ExprKind::InList { arg, list, negated: false, .. }
+                if list.iter().all(|item| self.are_apart(arg, item)) =>
+            {
+                vec![&**arg]
+            }
+            _ => Vec::new(),
+        }
     }
 
     /// The conditions that a hash table can decide, and all others.

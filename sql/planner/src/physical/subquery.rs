@@ -20,7 +20,7 @@ impl PhysicalPlanner<'_> {
         let ty = expr.ty;
         let old = std::mem::replace(&mut expr.kind, ExprKind::Param(0));
         let ExprKind::Subquery(sub) = old else { return Err(SqlError::internal("no subquery")) };
-        let Subquery { mut kind, rel, columns, .. } = *sub;
+        let Subquery { mut kind, rel, columns, .. } = self.with_computed_keys(*sub);
 
         // What it depends on: columns of the rows around it, then the operands of its test.
         let free = rel.free_columns();
@@ -85,6 +85,25 @@ impl PhysicalPlanner<'_> {
             self.shared.insert(shared, at);
         }
         self.refer(expr, at, args, layout)
+    }
+
+    /// The test of a decorrelated EXISTS cannot wait, so its calls over the subquery's rows become columns of these.
+    fn with_computed_keys(&mut self, mut sub: Subquery) -> Subquery {
+        let SubqueryKind::Any(test) = &mut sub.kind else { return sub };
+        let own = sub.columns.iter().copied().collect();
+        let parts: Vec<&mut Expr> = match &mut **test {
+            Expr { kind: ExprKind::And(parts), .. } => parts.iter_mut().collect(),
+            single => vec![single],
+        };
+
+        let mut keys = Vec::new();
+        for part in parts.into_iter().filter(|part| part.as_equality().is_some()) {
+            part.children_mut(&mut |operand| keys.push(operand));
+        }
+        keys.retain(|key| key.waits() && !key.has_volatile() && key.reads_only(&own));
+        sub.rel = self.compute_below(sub.rel.take(), keys.iter_mut().map(|key| &mut **key));
+        sub.columns.extend(keys.iter().filter_map(|key| key.as_column()));
+        sub
     }
 
     /// The plan of a subquery, and where it finds the values of the columns around it.
