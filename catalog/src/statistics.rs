@@ -13,6 +13,8 @@ use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;
 use txn::{Txn, TxnScan};
 
+pub use schema::statistics::{ALL_ROWS, RestoredValue, share_of};
+
 /// Sets the statistics of a table with the transaction's commit.
 pub fn put(txn: &mut Txn, changes: &mut CatalogChanges, table: Oid, mut statistics: Statistics) {
     let mut value = Vec::new();

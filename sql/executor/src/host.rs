@@ -171,6 +171,10 @@ pub trait Host: Send + Sync {
         let message = format!("trigger \"{}\" cannot run here", firing.trigger.name);
         Box::pin(async move { Err(SqlError::internal(message).into()) })
     }
+    /// The role for which a trigger that is queued now is to run; `None` for whichever counts then.
+    fn trigger_role(&self) -> Option<Oid> {
+        None
+    }
     /// The session as it acts for a role from now on; `None` if it does so already.
     fn acting_for(&self, _role: Oid) -> Option<Acting> {
         None

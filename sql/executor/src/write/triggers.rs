@@ -273,7 +273,10 @@ async fn note_each(
                 continue;
             }
 
+            // A constraint trigger may wait for the end of the transaction.
+            let is_deferred = cx.state.host.is_deferred(trigger.constraint_timing());
             let event = Event::Fired {
+                role: queued_role(is_deferred, cx),
                 target: target.clone(),
                 number: at,
                 event: trigger_op.event,
@@ -281,13 +284,15 @@ async fn note_each(
                 new: new.as_deref().map(|row| triggers.record(row)),
                 tables: tables.clone(),
             };
-
-            // A constraint trigger may wait for the end of the transaction.
-            let is_deferred = cx.state.host.is_deferred(trigger.constraint_timing());
             cx.state.references.note(event, is_deferred);
         }
     }
     Ok(())
+}
+
+/// The role can have changed by the time that a deferred trigger runs, or one that a foreign key's action has queued.
+fn queued_role(is_deferred: bool, cx: &Cx<'_>) -> Option<types::Oid> {
+    (is_deferred || cx.state.references.is_action).then(|| cx.state.host.trigger_role()).flatten()
 }
 
 /// True if a trigger sees all rows of the statement at once.
@@ -310,7 +315,8 @@ async fn note_statement(
         if holds(condition, None, None, width, cx).await? {
             let (target, tables) = (target.clone(), tables.clone());
             let (event, old, new) = (trigger_op.event, None, None);
-            cx.state.references.now(Event::Fired { target, number, event, old, new, tables });
+            let role = queued_role(false, cx);
+            cx.state.references.now(Event::Fired { role, target, number, event, old, new, tables });
         }
     }
     Ok(())

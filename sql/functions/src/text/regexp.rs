@@ -34,6 +34,11 @@ fn is_match(args: Args<'_>, case_insensitive: bool) -> SqlResult<bool> {
     compile(text_of(&args[1])?, flags)?.is_match(text_of(&args[0])?)
 }
 
+/// `text ~ pattern`.
+pub fn regex_matches(text: &str, pattern: &str) -> SqlResult<bool> {
+    compile(pattern, Flags::default())?.is_match(text)
+}
+
 fn matches(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Bool(is_match(args, false)?))
 }

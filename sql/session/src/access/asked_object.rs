@@ -30,8 +30,18 @@ pub(super) fn find<'v>(
         _ => return Ok(None),
     };
 
-    // Something else may have the OID of a language.
-    if let Some(found) = view.catalog.object(oid).filter(|_| kind != "language") {
+    // OIDs of the system are unique only within their kind.
+    let is_of_kind = |found: &&Descriptor| match found {
+        Descriptor::Database(_) => kind == "database",
+        Descriptor::Schema(_) => kind == "schema",
+        Descriptor::Function(_) => kind == "function",
+        Descriptor::Type(_) => matches!(kind, "type" | "table"),
+        Descriptor::Table(_) | Descriptor::View(_) | Descriptor::Sequence(_) => {
+            matches!(kind, "table" | "sequence" | "column" | "any_column")
+        }
+        _ => false,
+    };
+    if let Some(found) = view.catalog.object(oid).filter(is_of_kind) {
         let is_sequence = matches!(found, Descriptor::Sequence(_));
         if kind == "sequence" && !is_sequence {
             let message = format!("\"{}\" is not a sequence", found.name());

@@ -126,7 +126,11 @@ fn put_off(
     transaction: &mut Transaction,
     deferred: Deferred,
 ) -> SqlResult<()> {
-    if !deferred.is_empty() && shared.identity().is_restricted {
+    // A subscription defers all constraints.
+    if !deferred.is_empty()
+        && shared.identity().is_restricted
+        && (!shared.is_subscriber() || deferred.fires_in_replica())
+    {
         let message = "cannot fire deferred trigger within security-restricted operation";
         return Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message));
     }

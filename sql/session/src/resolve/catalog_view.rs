@@ -149,7 +149,7 @@ impl CatalogView for StatementContext {
         if let Some(notes) = &self.notes {
             notes.statistics(table.oid, found.as_ref().map(|found| found.mark));
         }
-        found
+        found.filter(|found| !found.lacks_rows)
     }
 
     fn virtual_rows(&self, table: &Table) -> u64 {

@@ -273,7 +273,7 @@ impl StatementContext {
 
     /// How many rows a table has, if ANALYZE has counted them.
     pub fn counted_rows(&self, table: Oid) -> Option<u64> {
-        Some(self.statistics_of(table)?.rows)
+        Some(self.statistics_of(table).filter(|found| !found.lacks_rows)?.rows)
     }
 
     /// A number that changes with the statistics of a table.

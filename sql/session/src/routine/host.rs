@@ -1,6 +1,6 @@
 //! The session as the executor sees it: functions with side effects, virtual tables, numbers.
 
-use super::{functions, language, large_objects, transaction_functions, user_ordering};
+use super::{functions, language, large_objects, statistics, transaction_functions, user_ordering};
 use crate::delegation::reserve::Counter;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::{acting_owner, errors};
@@ -49,6 +49,9 @@ impl Host for StatementContext {
             false if transaction_functions::has(&function.name) => Box::pin(async move {
                 transaction_functions::call(self, &function.name, &args, txn).await
             }),
+            false if statistics::has(&function.name) => {
+                Box::pin(async move { statistics::call(self, &function.name, &args, txn).await })
+            }
             false if user_ordering::has(function) => {
                 Box::pin(async move { user_ordering::call(self, &function.name, &args, txn).await })
             }
@@ -74,6 +77,9 @@ impl Host for StatementContext {
             {
                 Box::pin(async move { Err(error.into()) })
             }
+            false if statistics::has(&function.name) => Box::pin(async move {
+                Ok(vec![vec![statistics::call(self, &function.name, &args, txn).await?]])
+            }),
             false if large_objects::has(&function.name) => Box::pin(async move {
                 Ok(vec![vec![large_objects::call(self, &function.name, &args, txn).await?]])
             }),
@@ -179,6 +185,10 @@ impl Host for StatementContext {
         txn: &'a mut dyn Kv,
     ) -> BoxFuture<'a, ExecResult<Option<Arc<Record>>>> {
         Box::pin(language::fire(self, firing, txn))
+    }
+
+    fn trigger_role(&self) -> Option<Oid> {
+        self.database_version().is_18().then_some(self.role)
     }
 
     fn acting_for(&self, role: Oid) -> Option<Acting> {

@@ -6,5 +6,6 @@ pub mod functions;
 mod host;
 pub mod language;
 pub mod large_objects;
+mod statistics;
 mod transaction_functions;
 pub(crate) mod user_ordering;

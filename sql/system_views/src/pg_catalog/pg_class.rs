@@ -34,8 +34,12 @@ source! {
             _ => 0,
         }),
         relfilenode => id(storage_of(relation)),
-        relpages => int4(pages(row_count(view, relation))),
-        reltuples => Datum::Float4(row_count(view, relation) as f32),
+        relpages => int4(restored(view, relation, "relpages").unwrap_or_else(|| pages(row_count(view, relation)))),
+        reltuples => Datum::Float4(
+            restored(view, relation, "reltuples").unwrap_or_else(|| row_count(view, relation) as f32),
+        ),
+        relallvisible => Datum::Int4(restored(view, relation, "relallvisible").unwrap_or(0)),
+        relallfrozen => Datum::Int4(restored(view, relation, "relallfrozen").unwrap_or(0)),
         relhasindex => yes(matches!(relation, Relation::Table(t) if t.all_indexes().next().is_some())),
         relpersistence => letter(match relation {
             Relation::Table(t) | Relation::Index(t, _) if t.kind == TableKind::Temporary => 't',
@@ -196,6 +200,20 @@ fn row_count(view: &StatementContext, relation: &Relation) -> i64 {
         Relation::Sequence(_) => 1,
         Relation::View(_) => 0,
     }
+}
+
+/// What `pg_restore_relation_stats` was given.
+fn restored<T: std::str::FromStr>(
+    view: &StatementContext,
+    relation: &Relation,
+    name: &str,
+) -> Option<T> {
+    let (table, index) = match relation {
+        Relation::Table(table) => (table, None),
+        Relation::Index(table, oid) => (table, Some(table.index_by_oid(*oid)?.id)),
+        _ => return None,
+    };
+    view.statistics_of(table.oid)?.restored(index, None, name)?.parse().ok()
 }
 
 fn pages(rows: i64) -> i64 {

@@ -29,6 +29,15 @@ impl StatsRow {
         self.column().map_or(SqlType::TEXT, |column| column.ty)
     }
 
+    /// What `pg_restore_attribute_stats` was given, or else what ANALYZE has found. Values of the column stay texts.
+    fn restored_or(&self, name: &str, ty: types::Oid, analysed: Datum) -> Datum {
+        let text = self.statistics.restored(None, Some(self.known().column), name);
+        text.and_then(|text| {
+            types::text::parse(SqlType::new(ty), text, &types::Settings::default()).ok()
+        })
+        .unwrap_or(analysed)
+    }
+
     /// True when the column is visible and one of these.
     fn is_among(&self, columns: &[u32]) -> bool {
         self.column().is_some_and(|column| column.is_visible() && columns.contains(&column.id))
@@ -40,13 +49,20 @@ source! {
         schemaname => opt_text(view.catalog.schema(found.table.schema).map(|schema| &schema.name)),
         tablename => text(&found.table.name),
         attname => opt_text(found.column().map(|column| &column.name)),
-        inherited => yes(false),
-        null_frac => Datum::Float4(found.known().share_of_nulls() as f32),
-        avg_width => int4(width(found.ty())),
-        n_distinct => distinct(found.known(), found.statistics.rows),
-        most_common_vals => common_values(found.known(), found.ty()),
-        most_common_freqs => common_shares(found.known()),
-        histogram_bounds => bounds(found.known(), found.ty()),
+        inherited => yes(found.table.is_partitioned()),
+        null_frac => found.restored_or("null_frac", oid::FLOAT4, Datum::Float4(found.known().share_of_nulls() as f32)),
+        avg_width => found.restored_or("avg_width", oid::INT4, int4(width(found.ty()))),
+        n_distinct => found.restored_or("n_distinct", oid::FLOAT4, distinct(found.known(), found.statistics.rows)),
+        most_common_vals => found.restored_or("most_common_vals", oid::TEXT_ARRAY, common_values(found.known(), found.ty())),
+        most_common_freqs => found.restored_or("most_common_freqs", oid::FLOAT4_ARRAY, common_shares(found.known())),
+        histogram_bounds => found.restored_or("histogram_bounds", oid::TEXT_ARRAY, bounds(found.known(), found.ty())),
+        correlation => found.restored_or("correlation", oid::FLOAT4, Datum::Null),
+        most_common_elems => found.restored_or("most_common_elems", oid::TEXT_ARRAY, Datum::Null),
+        most_common_elem_freqs => found.restored_or("most_common_elem_freqs", oid::FLOAT4_ARRAY, Datum::Null),
+        elem_count_histogram => found.restored_or("elem_count_histogram", oid::FLOAT4_ARRAY, Datum::Null),
+        range_length_histogram => found.restored_or("range_length_histogram", oid::TEXT_ARRAY, Datum::Null),
+        range_empty_frac => found.restored_or("range_empty_frac", oid::FLOAT4, Datum::Null),
+        range_bounds_histogram => found.restored_or("range_bounds_histogram", oid::TEXT_ARRAY, Datum::Null),
     }
 }
 

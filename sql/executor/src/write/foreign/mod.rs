@@ -59,6 +59,7 @@ pub(super) enum Event {
     Left { target: Arc<WriteTarget>, number: usize, left: Vec<RemovedKey> },
     /// A trigger runs.
     Fired {
+        role: Option<Oid>,
         target: Arc<WriteTarget>,
         number: usize,
         event: TriggerEvent,
@@ -103,6 +104,16 @@ impl Event {
         match self {
             Event::Stored(stored) => stored.templates().any(|own| own.concerns(table)),
             _ => self.target().is_some_and(|target| target.table.oid == table),
+        }
+    }
+
+    fn fires_in_replica(&self) -> bool {
+        match self {
+            Event::Stored(stored) => stored.templates().any(|own| own.fires_in_replica()),
+            Event::Fired { target, number, .. } => {
+                trigger_at(target, *number).is_some_and(|own| own.firing.fires(true))
+            }
+            _ => false,
         }
     }
 
@@ -189,7 +200,7 @@ pub struct References {
     /// These are checked before all events.
     parents: Option<Box<ParentChecks>>,
     /// The statement is the action of a foreign key, so all of this goes to the queue of another one.
-    is_action: bool,
+    pub(super) is_action: bool,
     now: VecDeque<Event>,
     spool: Spool,
     later: Deferred,
@@ -337,6 +348,11 @@ impl Deferred {
         self.events.iter().any(|event| event.concerns(table))
     }
 
+    /// Whether a trigger waits that runs under `session_replication_role = replica`.
+    pub fn fires_in_replica(&self) -> bool {
+        self.events.iter().any(|event| event.fires_in_replica())
+    }
+
     /// Looks at all of it now.
     pub async fn check(self, txn: &mut dyn Kv, context: Context) -> ExecResult<()> {
         // Actions are never deferred, so nothing is left to wait for.
@@ -434,12 +450,14 @@ impl<'a> QueueRun<'a> {
                         let more = self.settle_left(&target, number, left).await?;
                         noted.extend(more);
                     }
-                    Event::Fired { target, number, event, old, new, tables } => {
+                    Event::Fired { role, target, number, event, old, new, tables } => {
                         let Some(trigger) = trigger_at(&target, number) else { continue };
                         let firing =
                             Firing { old, new, tables, ..Firing::new(&target, trigger, event) };
 
-                        let host = self.host.clone();
+                        let acting = role.and_then(|role| self.host.acting_for(role));
+                        let host =
+                            acting.as_ref().map_or(&self.host, |acting| &acting.host).clone();
                         host.fire(&firing, self.txn).await?;
                     }
                 }

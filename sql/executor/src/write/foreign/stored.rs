@@ -194,10 +194,10 @@ impl Event {
                     Event::Left { left: other, number: same, .. },
                 ) => number == same && left.first().map(action) == other.first().map(action),
                 (
-                    Event::Fired { event, tables, .. },
-                    Event::Fired { event: same, tables: other, .. },
+                    Event::Fired { role, event, tables, .. },
+                    Event::Fired { role: same_role, event: same, tables: other, .. },
                 ) => {
-                    event == same
+                    (role, event) == (same_role, same)
                         && Arc::ptr_eq(&tables.old, &other.old)
                         && Arc::ptr_eq(&tables.new, &other.new)
                 }
