@@ -7,9 +7,26 @@ use types::{SqlError, SqlResult, sqlstate};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     IdentifySystem,
-    CreateSlot { name: String, is_temporary: bool, plugin: String, snapshot: SnapshotUse },
-    DropSlot { name: String, waits: bool },
-    Start { slot: String, from: Lsn, options: Vec<(String, String)> },
+    CreateSlot {
+        name: String,
+        is_temporary: bool,
+        plugin: String,
+        snapshot: SnapshotUse,
+        has_failover: bool,
+    },
+    AlterSlot {
+        name: String,
+        has_failover: Option<bool>,
+    },
+    DropSlot {
+        name: String,
+        waits: bool,
+    },
+    Start {
+        slot: String,
+        from: Lsn,
+        options: Vec<(String, String)>,
+    },
 }
 
 /// What becomes of the snapshot at which a slot begins.
@@ -27,6 +44,7 @@ impl Command {
         let command = match words.bare().as_str() {
             "identify_system" => Command::IdentifySystem,
             "create_replication_slot" => words.create()?,
+            "alter_replication_slot" => words.alter()?,
             "drop_replication_slot" => {
                 Command::DropSlot { name: words.name()?, waits: words.take("wait") }
             }
@@ -52,6 +70,19 @@ fn syntax_error() -> SqlError {
     SqlError::new(sqlstate::SYNTAX_ERROR, "syntax error")
 }
 
+/// Takes FAILOVER and TWO_PHASE out of the options of a slot, and answers the first.
+fn take_failover(options: &mut Vec<(String, String)>) -> SqlResult<Option<bool>> {
+    let mut take = |wanted: &str| {
+        let Some(at) = options.iter().position(|(name, _)| name == wanted) else { return Ok(None) };
+        match options.remove(at).1.as_str() {
+            "" | "true" | "on" | "1" => Ok(Some(true)),
+            "false" | "off" | "0" => Ok(Some(false)),
+            _ => Err(syntax_error()),
+        }
+    };
+    if take("two_phase")? == Some(true) { Err(two_phase()) } else { take("failover") }
+}
+
 /// What is still unread.
 #[derive(Clone, Copy)]
 struct Words<'a>(&'a str);
@@ -66,18 +97,27 @@ impl Words<'_> {
 
         // Before version 15 they stood without parentheses.
         options.extend(std::iter::from_fn(|| Some((self.name().ok()?, String::new()))));
-        let mut snapshot = SnapshotUse::Export;
+        let (has_failover, mut snapshot) =
+            (take_failover(&mut options)?.unwrap_or(false), SnapshotUse::Export);
         for (name, value) in &options {
             snapshot = match (name.as_str(), value.as_str()) {
                 ("export_snapshot", _) | ("snapshot", "export") => SnapshotUse::Export,
                 ("use_snapshot", _) | ("snapshot", "use") => SnapshotUse::Use,
                 ("noexport_snapshot", _) | ("snapshot", "nothing") => SnapshotUse::Nothing,
-                ("two_phase", "false" | "off" | "0") => snapshot,
-                ("two_phase", _) => return Err(two_phase()),
                 _ => return Err(syntax_error()),
             };
         }
-        Ok(Command::CreateSlot { name, is_temporary, plugin, snapshot })
+        Ok(Command::CreateSlot { name, is_temporary, plugin, snapshot, has_failover })
+    }
+
+    fn alter(&mut self) -> SqlResult<Command> {
+        let (name, mut options) = (self.name()?, self.options()?);
+        let has_failover = take_failover(&mut options)?;
+        if options.is_empty() {
+            Ok(Command::AlterSlot { name, has_failover })
+        } else {
+            Err(syntax_error())
+        }
     }
 
     fn start(&mut self) -> SqlResult<Command> {
@@ -151,6 +191,7 @@ mod tests {
             name: "S".into(),
             is_temporary: true,
             plugin: "p".into(),
+            has_failover: false,
             snapshot,
         };
         assert_eq!(parse("SELECT 1"), Ok(None));

@@ -17,6 +17,7 @@ pub struct Membership {
     pub entry: Option<Arc<PublishedTable>>,
     /// Another reason why it is published lets all rows pass.
     pub is_unfiltered: bool,
+    has_generated_columns: bool,
 }
 
 /// The publications of a database, by OID.
@@ -77,6 +78,7 @@ impl Membership {
             sent_as: sent_as.clone(),
             entry,
             is_unfiltered: is_implied(sent_as),
+            has_generated_columns: publication.has_generated_columns,
         })
     }
 
@@ -88,8 +90,10 @@ impl Membership {
     /// The columns of `sent_as` that are sent.
     pub fn columns(&self) -> impl Iterator<Item = &Column> {
         let listed = self.entry.as_ref().map_or(&[][..], |entry| &entry.columns);
-        let all = self.sent_as.visible_columns().filter(|column| column.generated.is_none());
-        all.filter(move |column| listed.is_empty() || listed.contains(&column.id))
+        self.sent_as.visible_columns().filter(move |column| match listed {
+            [] => column.generated.is_none() || self.has_generated_columns,
+            _ => listed.contains(&column.id),
+        })
     }
 }
 

@@ -46,9 +46,20 @@ pub struct Slot {
     pub owner: Option<SessionId>,
     pub holder: Option<Holder>,
     pub statistics: SlotStatistics,
+    /// Shown, and of no other use: every slot outlives the loss of a node.
+    pub has_failover: bool,
     pub unknown: UnknownFields,
 }
-record!(Slot { 1: name, 2: id, 3: database, 4: confirmed, 5: owner, 6: holder, 7: statistics });
+record!(Slot {
+    1: name,
+    2: id,
+    3: database,
+    4: confirmed,
+    5: owner,
+    6: holder,
+    7: statistics,
+    8: has_failover
+});
 
 /// The counters of `pg_stat_replication_slots`.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -174,6 +185,7 @@ pub async fn create(client: &TxnClient, mut slot: Slot, plugin: &str) -> JobResu
         let message = "replication slots cannot be made before the cluster's upgrade is complete";
         return Err(JobError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
     }
+    check_failover(client, &slot)?;
     if list(client).await?.len() >= SLOTS_MAX {
         return Err(JobError::new(
             sqlstate::CONFIGURATION_LIMIT_EXCEEDED,
@@ -229,6 +241,35 @@ async fn lock_free(
         txn.rollback().await;
         client.clock().sleep(LOOK).await;
     }
+}
+
+fn check_failover(client: &TxnClient, slot: &Slot) -> JobResult<()> {
+    if slot.has_failover && slot.owner.is_some() {
+        return Err(SqlError::not_supported(
+            "cannot enable failover for a temporary replication slot",
+        )
+        .into());
+    }
+    if slot.has_failover && client.active_version() < Version::INTEGRITY {
+        let message = "failover cannot be enabled before the cluster's upgrade is complete";
+        return Err(JobError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+    }
+    Ok(())
+}
+
+/// ALTER_REPLICATION_SLOT. It waits until the slot is free.
+pub async fn alter(
+    client: &TxnClient,
+    name: &str,
+    own: &SessionId,
+    has_failover: Option<bool>,
+) -> JobResult<()> {
+    let (mut txn, mut slot) = lock_free(client, name, own, true).await?;
+    slot.has_failover = has_failover.unwrap_or(slot.has_failover);
+    check_failover(client, &slot)?;
+    txn.put(key(name), slot.to_bytes());
+    txn.commit().await?;
+    Ok(())
 }
 
 /// Drops a slot.

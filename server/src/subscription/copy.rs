@@ -60,7 +60,8 @@ impl Attempt<'_> {
                 claim,
                 checkpoint: checkpoint.clone(),
             }));
-            let outcome = self.copy_rows(publisher, &name, &entries).await;
+            self.act_for_owner_of(Some(table));
+            let outcome = self.copy_rows(publisher, (table, &name), &entries).await;
             self.session.set_copy_checkpoint(None);
             copied =
                 outcome.map_err(|error| told(error, &format!("in the first copy of {name}")))?;
@@ -77,7 +78,7 @@ impl Attempt<'_> {
     async fn copy_rows(
         &mut self,
         publisher: &mut Connection,
-        name: &str,
+        (table, name): (&Table, &str),
         entries: &[Value],
     ) -> SqlResult<u64> {
         // It is no longer published.
@@ -89,17 +90,10 @@ impl Attempt<'_> {
         }
 
         let class = format!("{}::pg_catalog.regclass", literal(name));
-        let stored = format!(
-            "SELECT attname FROM pg_attribute WHERE attrelid = {class} AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum"
-        );
-        let mut columns = publisher.column(&stored).await?;
-        columns.retain(|column| {
-            first["attnames"]
-                .as_array()
-                .is_none_or(|listed| listed.iter().any(|name| name == column))
-        });
+        let columns = published_columns(publisher, &class, table, first).await?;
+        let has_generated = columns.iter().any(|[_, generated]| !generated.is_empty());
         let columns =
-            columns.iter().map(|column| identifier(column)).collect::<Vec<_>>().join(", ");
+            columns.iter().map(|[column, _]| identifier(column)).collect::<Vec<_>>().join(", ");
 
         // A publication without a filter has all rows.
         let filters: Option<Vec<&str>> =
@@ -112,7 +106,7 @@ impl Attempt<'_> {
         let list = if columns.is_empty() { String::new() } else { format!("({columns})") };
 
         // To plan a query, the publisher reads the functions in indexes, which may rely on a search path.
-        let rows = match kind == "r" && filter.is_empty() {
+        let rows = match kind == "r" && filter.is_empty() && !has_generated {
             true => format!("{name} {list}"),
             false => format!("(SELECT {columns} FROM {only} {name} {filter})"),
         };
@@ -126,6 +120,27 @@ impl Attempt<'_> {
         .await?;
         Ok(client.copied)
     }
+}
+
+/// The names of the columns to copy, each with its `attgenerated` at the publisher.
+async fn published_columns(
+    publisher: &mut Connection,
+    class: &str,
+    table: &Table,
+    entry: &Value,
+) -> SqlResult<Vec<[String; 2]>> {
+    // Before version 18 a publisher may list generated columns that it does not send.
+    let query = format!(
+        "SELECT attname, attgenerated FROM pg_attribute WHERE attrelid = {class} AND attnum > 0 AND NOT attisdropped \
+         AND (attgenerated = '' OR current_setting('server_version_num')::int >= 180000) ORDER BY attnum"
+    );
+    let mut columns: Vec<[String; 2]> = publisher.rows(&query).await?;
+    columns.retain(|[name, generated]| {
+        let is_computed_here = table.column_named(name).is_some_and(|own| own.generated.is_some());
+        entry["attnames"].as_array().is_none_or(|listed| listed.iter().any(|own| own == name))
+            && (generated.is_empty() || !is_computed_here)
+    });
+    Ok(columns)
 }
 
 /// A table's rows of `pg_publication_tables`.

@@ -109,7 +109,8 @@ impl Run {
         };
         self.claim.save(read).await?;
 
-        let session = self.engine.connect(self.login()).await?;
+        let mut session = self.engine.connect(self.login()).await?;
+        session.become_subscriber();
         let mut attempt = Attempt { run: self, session, progress: checkpoint? };
         let outcome = async {
             attempt.copy_tables().await?;
@@ -164,6 +165,17 @@ impl Run {
 }
 
 impl Attempt<'_> {
+    /// With `run_as_owner = false`, the statements that follow run for the owner of their table. Without a table they
+    /// run for that of the subscription.
+    fn act_for_owner_of(&mut self, table: Option<&catalog::Table>) {
+        if self.run.subscription.runs_as_table_owner {
+            let catalog = self.run.engine.catalog().current();
+            let owner =
+                table.and_then(|table| catalog.role(table.owner)).filter(|role| !role.is_superuser);
+            self.session.apply_as(owner.map(|role| role.oid));
+        }
+    }
+
     async fn run_sql(&mut self, sql: &str) -> SqlResult<()> {
         Box::pin(self.session.simple_query(&sql.into(), &mut OwnClient::default())).await
     }

@@ -55,10 +55,11 @@ impl Attempt<'_> {
         let names: Vec<String> =
             subscription.publications.iter().map(|name| quoted(name)).collect();
         let command = format!(
-            "START_REPLICATION SLOT {} LOGICAL {received} (proto_version '1', publication_names {}{})",
+            "START_REPLICATION SLOT {} LOGICAL {received} (proto_version '1', publication_names {}{}{})",
             quoted(subscription.slot.as_deref().unwrap_or_default()),
             literal(&names.join(",")),
-            if subscription.is_binary { ", binary 'true'" } else { "" }
+            if subscription.is_binary { ", binary 'true'" } else { "" },
+            if subscription.skips_replicated { ", origin 'none'" } else { "" }
         );
         let mut publisher = remote::publisher(&subscription.connection, &subscription.name).await?;
         publisher.begin_copy(&command).await?;
@@ -166,6 +167,7 @@ impl Stream<'_, '_> {
             Some(txn) => run.claim.save_in(txn, checkpoint).await?,
             None => return run.claim.save(checkpoint).await,
         }
+        self.attempt.act_for_owner_of(None);
         Ok(self.attempt.run_sql("COMMIT").await?)
     }
 
@@ -195,6 +197,10 @@ impl Stream<'_, '_> {
             | Message::Delete { relation, .. } => self.target(*relation).await?,
             _ => None,
         };
+
+        if let Some(target) = &relation {
+            self.attempt.act_for_owner_of(Some(&target.table));
+        }
 
         match (message, relation) {
             (Message::Begin { commit, .. }, _) => self.current = Some(commit),
@@ -291,6 +297,11 @@ impl Stream<'_, '_> {
 
         let catalog = self.attempt.run.engine.catalog().current();
         let sql = truncate::statement(&catalog, &tables, tables.len() < relations.len(), restarts);
+        // One statement empties the tables of all owners, so it runs for one whose code it may call.
+        let has_code = |table: &&Arc<catalog::Table>| {
+            table.triggers.iter().any(|own| !own.is_for_rows && own.firing.fires(true))
+        };
+        self.attempt.act_for_owner_of(tables.iter().find(has_code).map(|table| &**table));
         self.attempt.run_sql(&sql).await
     }
 

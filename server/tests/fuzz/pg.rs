@@ -15,7 +15,7 @@ use network::Network;
 fn rules_file() {
     crate::runner::fuzz("rules", Vec::new(), &|_, bytes| {
         let text = String::from_utf8_lossy(bytes);
-        let rules = match parse::rules(&text, true) {
+        let rules = match parse::rules(&text, true, &|_, _| Ok(Vec::new())) {
             Ok(rules) => rules,
             Err((line, _)) => {
                 assert!((1..=text.lines().count()).contains(&line), "an error names its line");
@@ -33,7 +33,7 @@ fn rules_file() {
                 is_member_of: &|_| true,
             };
             assert!(
-                rules.iter().all(|rule| rule.row().kind != "hostssl" || !rule.matches(&applicant))
+                rules.iter().all(|rule| rule.row(1).kind != "hostssl" || !rule.matches(&applicant))
             );
         }
         !rules.is_empty()

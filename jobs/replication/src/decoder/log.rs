@@ -51,7 +51,7 @@ impl LogReader {
             let (header, size) = header_of(chunk)?;
             self.rest.advance(size);
             self.undone = header.undone.into();
-            output.identify(header.blocks, header.xid);
+            output.identify(header.blocks, header.xid, header.is_replicated);
         }
 
         while let Some((entry, size)) = read_frame(&self.rest)? {

@@ -49,6 +49,8 @@ pub struct Options {
     pub database: Oid,
     pub publications: Vec<String>,
     pub is_binary: bool,
+    /// `origin = none`: transactions that a subscription has applied are left out.
+    pub skips_replicated: bool,
 }
 
 /// What the decoder needs of a session.

@@ -31,6 +31,8 @@ pub(super) struct Output {
     positions: Positions,
     /// A transaction without published changes is not sent.
     has_begun: bool,
+    /// The consumer wants nothing of the transaction's origin.
+    is_skipped: bool,
     pub messages: Vec<(Lsn, Message)>,
     pub statistics: SlotStatistics,
 }
@@ -79,6 +81,7 @@ impl Output {
             xid: 0,
             positions: Positions::default(),
             has_begun: false,
+            is_skipped: false,
             messages: Vec::new(),
             statistics: SlotStatistics::default(),
         }
@@ -92,13 +95,20 @@ impl Output {
                 .push((end, Message::Commit { commit: Lsn(self.commit.0), end, time: self.time }));
         }
         (self.commit, self.time, self.positions) = (commit, time, Positions::default());
+        self.is_skipped = false;
 
         // The numbers below 3 are special in PostgreSQL.
         self.xid = ((commit.0 ^ commit.0 >> 32) as u32).max(3);
     }
 
     /// Takes what the header of the transaction's log says.
-    pub(super) fn identify(&mut self, blocks: Vec<Timestamp>, xid: Option<u64>) {
+    pub(super) fn identify(
+        &mut self,
+        blocks: Vec<Timestamp>,
+        xid: Option<u64>,
+        is_replicated: bool,
+    ) {
+        self.is_skipped = is_replicated && self.options.skips_replicated;
         self.positions.blocks = blocks;
         self.xid = xid.map_or(self.xid, |xid| xid as u32);
     }
@@ -246,6 +256,9 @@ impl Output {
     }
 
     fn route(&mut self, table: &Arc<Table>) -> SqlResult<Option<Arc<Route>>> {
+        if self.is_skipped {
+            return Ok(None);
+        }
         if let Some(known) = self.routes.get(&table.oid) {
             return Ok(known.clone());
         }

@@ -2,6 +2,7 @@
 //! format of `pg_hba.conf`, or from its short forms `sql_trust` and `sql_auth`. The first rule that matches decides.
 
 mod fields;
+mod files;
 mod network;
 mod parse;
 mod rule;
@@ -79,25 +80,23 @@ impl Hba {
 
     /// The rows of `pg_hba_file_rules`.
     pub(super) fn rows(&self) -> Vec<HbaRule> {
-        self.rules.read().iter().map(Rule::row).collect()
+        self.rules.read().iter().zip(1..).map(|(rule, number)| rule.row(number)).collect()
     }
 }
 
 fn read(path: &Path, has_tls: bool) -> Result<Vec<Rule>, Failure> {
-    let name = path.display();
-    let text = std::fs::read(path).map_err(|e| Failure::new(format!("cannot read {name}: {e}")))?;
-
-    // Comments may be in any encoding.
-    match parse::rules(&String::from_utf8_lossy(&text), has_tls) {
-        Ok(rules) if rules.is_empty() => Err(Failure::new(format!("{name} contains no entries"))),
-        Ok(rules) => Ok(rules),
-        Err((line, reason)) => Err(Failure::new(format!("{name}, line {line}: {reason}"))),
+    match files::rules(path, has_tls, 0).map_err(Failure::new)? {
+        rules if rules.is_empty() => {
+            Err(Failure::new(format!("{} contains no entries", path.display())))
+        }
+        rules => Ok(rules),
     }
 }
 
 fn short_form(settings: &Settings) -> Vec<Rule> {
     let (trust, auth) = (settings.sql_trust, settings.sql_auth);
     let rule = |network, method| Rule {
+        file: None,
         line: None,
         transport: Transport::Any,
         databases: vec![Name::All],

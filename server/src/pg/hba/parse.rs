@@ -12,16 +12,29 @@ const UNSUPPORTED_METHODS: [&str; 8] =
 /// The fields of a line that have not been read.
 type Fields = std::vec::IntoIter<Vec<Word>>;
 
+/// Answers the rules for a directive, such as `include`, and the path behind it.
+type Includer<'a> = &'a dyn Fn(&str, &str) -> Result<Vec<Rule>, String>;
+
 /// The rules of a file, or the number of the first wrong line and what is wrong with it.
-pub(super) fn rules(text: &str, has_tls: bool) -> Result<Vec<Rule>, (usize, String)> {
+pub(super) fn rules(
+    text: &str,
+    has_tls: bool,
+    include: Includer<'_>,
+) -> Result<Vec<Rule>, (usize, String)> {
     let mut rules = Vec::new();
     for (number, line) in fields::lines(text) {
-        let fields = fields::fields(&line).map_err(|reason| (number, reason))?;
-        if !fields.is_empty() {
-            let rule = rule(number, fields.into_iter(), has_tls);
-            rules.push(rule.map_err(|reason| (number, reason))?);
+        let placed = |reason: String| (number, reason);
+        let fields = fields::fields(&line).map_err(placed)?;
+        if let [first, second] = &fields[..]
+            && let ([directive], [path]) = (&first[..], &second[..])
+            && ["include", "include_if_exists", "include_dir"].contains(&directive.text.as_str())
+        {
+            rules.extend(include(&directive.text, &path.text).map_err(placed)?);
+        } else if !fields.is_empty() {
+            rules.push(rule(number, fields.into_iter(), has_tls).map_err(placed)?);
         }
     }
+
     Ok(rules)
 }
 
@@ -47,7 +60,16 @@ fn rule(line: usize, mut fields: Fields, has_tls: bool) -> Result<Rule, String> 
         }
         client_cert = Some(ClientCert::VerifyFull);
     }
-    Ok(Rule { line: Some(line), transport, databases, users, network, method, client_cert })
+    Ok(Rule {
+        file: None,
+        line: Some(line),
+        transport,
+        databases,
+        users,
+        network,
+        method,
+        client_cert,
+    })
 }
 
 fn list(fields: &mut Fields, what: &str) -> Result<Vec<Word>, String> {
@@ -93,8 +115,10 @@ fn user(word: Word) -> Result<Name, String> {
 
 fn name(Word { text, is_quoted }: Word) -> Result<Name, String> {
     // From PostgreSQL 16 on, quotes do not keep a slash from beginning a regular expression.
-    if text.starts_with('/') {
-        return Err(format!("regular expressions are not supported: \"{text}\""));
+    if let Some(pattern) = text.strip_prefix('/') {
+        functions::regex_matches("", pattern)
+            .map_err(|error| format!("{}: \"{pattern}\"", error.message))?;
+        return Ok(Name::Pattern(pattern.to_owned()));
     }
     if text.starts_with('@') && !is_quoted {
         return Err(format!("files of names are not supported: \"{text}\""));

@@ -16,6 +16,7 @@ pub(in crate::pg) struct Applicant<'a> {
 
 #[derive(Debug)]
 pub(super) struct Rule {
+    pub(super) file: Option<String>,
     pub(super) line: Option<usize>,
     pub(super) transport: Transport,
     pub(super) databases: Vec<Name>,
@@ -53,6 +54,8 @@ impl Transport {
 pub(super) enum Name {
     All,
     Exact(String),
+    /// A regular expression.
+    Pattern(String),
     /// The database that is called like the user.
     SameUser,
     /// The databases that are called like a role of the user.
@@ -62,8 +65,10 @@ pub(super) enum Name {
 }
 
 impl Name {
-    fn matches(&self, name: &str, applicant: &Applicant<'_>) -> bool {
+    /// `in_doubt`: the answer if a regular expression is too complex for the name.
+    fn matches(&self, name: &str, applicant: &Applicant<'_>, in_doubt: bool) -> bool {
         match self {
+            Name::Pattern(pattern) => functions::regex_matches(name, pattern).unwrap_or(in_doubt),
             Name::All => true,
             Name::Exact(exact) => exact == name,
             Name::SameUser => applicant.user == name,
@@ -76,6 +81,7 @@ impl Name {
         match self {
             Name::All => "all".into(),
             Name::Exact(name) => name.clone(),
+            Name::Pattern(pattern) => format!("/{pattern}"),
             Name::SameUser => "sameuser".into(),
             Name::SameRole => "samerole".into(),
             Name::Members(role) => format!("+{role}"),
@@ -132,13 +138,17 @@ impl Rule {
 
     pub(super) fn matches(&self, applicant: &Applicant<'_>) -> bool {
         let excluded = if applicant.is_encrypted { Transport::Clear } else { Transport::Tls };
+        let rejects = self.method == Method::Reject;
         self.transport != excluded
             && self.covers(applicant.peer)
-            && self.databases.iter().any(|name| name.matches(applicant.database, applicant))
-            && self.users.iter().any(|name| name.matches(applicant.user, applicant))
+            && self
+                .databases
+                .iter()
+                .any(|name| name.matches(applicant.database, applicant, rejects))
+            && self.users.iter().any(|name| name.matches(applicant.user, applicant, rejects))
     }
 
-    pub(super) fn row(&self) -> HbaRule {
+    pub(super) fn row(&self, number: usize) -> HbaRule {
         let (address, netmask) = match self.network {
             Network::All => ("all".to_owned(), None),
             Network::Masked { address, mask } => (address.to_string(), Some(mask.to_string())),
@@ -149,6 +159,8 @@ impl Rule {
         });
 
         HbaRule {
+            number,
+            file: self.file.clone(),
             line: self.line,
             kind: self.transport.keyword(),
             databases: self.databases.iter().map(Name::text).collect(),

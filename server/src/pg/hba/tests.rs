@@ -1,5 +1,9 @@
 use super::*;
 
+fn parsed(text: &str, has_tls: bool) -> Result<Vec<Rule>, (usize, String)> {
+    parse::rules(text, has_tls, &|_, path| Err(format!("cannot read {path}")))
+}
+
 /// The line of the first rule that matches `address|user|database`, or 0. Only ann is a member of staff.
 fn line_for(text: &str, client: &str, is_encrypted: bool) -> usize {
     let [peer, user, database] = client.split('|').collect::<Vec<_>>()[..] else { panic!() };
@@ -10,7 +14,7 @@ fn line_for(text: &str, client: &str, is_encrypted: bool) -> usize {
         is_encrypted,
         is_member_of: &|role| role == user || (user, role) == ("ann", "staff"),
     };
-    let rules = parse::rules(text, true).unwrap();
+    let rules = parsed(text, true).unwrap();
     rules.iter().find(|rule| rule.matches(&applicant)).map_or(0, |rule| rule.line.unwrap())
 }
 
@@ -76,7 +80,7 @@ fn what_is_wrong_or_not_supported_is_refused_with_its_line() {
         ("host all all all peer", "only supported on local sockets"),
         ("local all all all trust", "invalid authentication method \"all\""),
         ("hostgssenc all all all trust", "hostgssenc is not supported"),
-        ("include other.conf", "invalid connection type \"include\""),
+        ("include other.conf", "cannot read other.conf"),
         ("host,hostssl all all all trust", "multiple values specified for connection type"),
         ("host", "end-of-line before database specification"),
         ("host all", "end-of-line before role specification"),
@@ -88,7 +92,7 @@ fn what_is_wrong_or_not_supported_is_refused_with_its_line() {
             "physical replication is not supported; logical replication matches its database",
         ),
         ("host @names all all trust", "files of names are not supported"),
-        ("host all \"/^a\" all reject", "regular expressions are not supported"),
+        ("host all \"/^(a\" all reject", "invalid regular expression"),
         ("host \"all all all trust", "unterminated quotes"),
         ("host all all localhost trust", "host names, samehost and samenet are not supported"),
         ("host all all ::ffff:10.0.0.1/128 reject", "must be written as an IPv4 address"),
@@ -106,9 +110,9 @@ fn what_is_wrong_or_not_supported_is_refused_with_its_line() {
         ("host all all all trust reject", "not in name=value format: reject"),
     ] {
         let (number, reason) =
-            parse::rules(&format!("host all all all md5\r\n{line}"), true).unwrap_err();
+            parsed(&format!("host all all all md5\r\n{line}"), true).unwrap_err();
         assert!(number == 2 && reason.contains(expected), "{line}: {number} {reason}");
     }
 
-    assert!(parse::rules("hostssl all all all md5", false).unwrap_err().1.contains("tls_dir"));
+    assert!(parsed("hostssl all all all md5", false).unwrap_err().1.contains("tls_dir"));
 }

@@ -9,6 +9,7 @@ use grammar::ast::Ident;
 use grammar::utility::replication::{Options, Published, Side};
 use replication::publication::table_entries;
 use sql::access::refused;
+use sql::resolve::statement_context::StatementContext;
 use sql::state::guc::{boolean_option, split_names};
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -33,7 +34,7 @@ impl Ddl<'_> {
             actions: Actions { insert: true, update: true, delete: true, truncate: true },
             ..Publication::default()
         };
-        set_options(&mut publication, options)?;
+        set_options(&view, &mut publication, options)?;
         self.create(publication.clone().into()).await?;
         self.publish_first(&publication, objects.unwrap_or_default()).await
     }
@@ -48,7 +49,7 @@ impl Ddl<'_> {
             return Err(SqlError::internal("no publication"));
         };
         let mut new = Publication::clone(known);
-        set_options(&mut new, options)?;
+        set_options(&self.view, &mut new, options)?;
 
         let catalog = self.view().catalog.clone();
         for entry in table_entries(&catalog, new.oid) {
@@ -69,15 +70,32 @@ impl Ddl<'_> {
     }
 }
 
-fn set_options(publication: &mut Publication, options: &Options) -> SqlResult<()> {
+fn set_options(
+    view: &StatementContext,
+    publication: &mut Publication,
+    options: &Options,
+) -> SqlResult<()> {
     for (name, value) in folded(options)? {
         match name.as_str() {
             "publish" => publication.actions = actions(required(&name, value)?)?,
+            "publish_generated_columns" => {
+                plan::CatalogView::require_upgrade(view, &name)?;
+                publication.has_generated_columns = is_stored(&name, value.unwrap_or_default())?;
+            }
             "publish_via_partition_root" => publication.is_via_root = boolean_option(&name, value)?,
             _ => return Err(wrong(format!("unrecognized publication parameter: \"{name}\""))),
         }
     }
     Ok(())
+}
+
+fn is_stored(name: &str, value: &str) -> SqlResult<bool> {
+    match value.to_ascii_lowercase().as_str() {
+        "stored" => Ok(true),
+        "none" => Ok(false),
+        _ => Err(wrong(format!("invalid value for publication parameter \"{name}\": \"{value}\""))
+            .with_detail("Valid values are \"none\" and \"stored\".")),
+    }
 }
 
 fn actions(list: &str) -> SqlResult<Actions> {

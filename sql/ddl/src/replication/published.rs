@@ -255,6 +255,13 @@ impl Ddl<'_> {
         view.need_owner(table.oid)?;
         let filter = named.filter.map(|filter| self.row_filter(table, filter)).transpose()?;
         let columns = column_list(table, named.columns)?;
+        if columns
+            .iter()
+            .filter_map(|id| table.column(*id))
+            .any(|column| column.generated.is_some())
+        {
+            plan::CatalogView::require_upgrade(&*view, "a generated column in a publication")?;
+        }
         let entry = PublishedTable {
             publication: publication.oid,
             table: table.oid,
@@ -354,9 +361,6 @@ fn column_list(table: &Table, names: &[Ident]) -> SqlResult<Vec<ColumnId>> {
                 return wrong(sqlstate::INVALID_COLUMN_REFERENCE, "cannot use system");
             }
             None => return Err(missing_column(&name, &table.name)),
-            Some(column) if column.generated.is_some() => {
-                return wrong(sqlstate::INVALID_COLUMN_REFERENCE, "cannot use generated");
-            }
             Some(column) if ids.contains(&column.id) => {
                 return wrong(sqlstate::DUPLICATE_OBJECT, "duplicate");
             }

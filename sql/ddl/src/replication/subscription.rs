@@ -33,7 +33,11 @@ impl Ddl<'_> {
         options: &Options,
     ) -> SqlResult<()> {
         let (database, connection) = (self.shared.database, connection.to_owned());
+        let is_18 = self.view.version.is_18();
         let mut new = Subscription {
+            is_streaming: is_18,
+            is_parallel: is_18,
+            runs_as_table_owner: is_18,
             database,
             connection,
             slot: Some(fold(name)),
@@ -42,12 +46,11 @@ impl Ddl<'_> {
         };
         let mut flags = set_options(&mut new, options, &[SETTABLE, INITIAL].concat())?;
         flags.settle(new.slot.is_some())?;
+        new.has_failover = flags.given("failover").unwrap_or(false);
         if flags.is_on("create_slot") {
             self.check_outside_block("CREATE SUBSCRIPTION ... WITH (create_slot = true)")?;
         }
-        if !self.view().is_superuser {
-            return Err(refused("must be superuser to create subscriptions"));
-        }
+        self.check_may_subscribe()?;
 
         new.header =
             Header::new(self.new_oid().await?, 0, self.free_name(Side::Subscription, name)?);
@@ -59,7 +62,12 @@ impl Ddl<'_> {
             None
         };
         if refresh.is_none() {
-            let message = "tables were not subscribed, you will have to run ALTER SUBSCRIPTION ... REFRESH PUBLICATION to subscribe the tables";
+            let message = match is_18 {
+                true => "subscription was created, but is not connected",
+                false => {
+                    "tables were not subscribed, you will have to run ALTER SUBSCRIPTION ... REFRESH PUBLICATION to subscribe the tables"
+                }
+            };
             self.warn(sqlstate::WARNING, message.into());
         }
         self.restart_job(&mut new, refresh).await?;
@@ -67,10 +75,13 @@ impl Ddl<'_> {
 
         // Last, since a rollback does not take it back.
         if let Some(slot) = new.slot.as_ref().filter(|_| flags.is_on("create_slot")) {
-            let command = format!(
-                "CREATE_REPLICATION_SLOT {} LOGICAL pgoutput NOEXPORT_SNAPSHOT",
-                quoted(slot)
-            );
+            let options = if new.has_failover {
+                "(SNAPSHOT 'nothing', FAILOVER)"
+            } else {
+                "NOEXPORT_SNAPSHOT"
+            };
+            let command =
+                format!("CREATE_REPLICATION_SLOT {} LOGICAL pgoutput {options}", quoted(slot));
             let created = self.shared.engine.publishers()?.run(&new.connection, &command).await;
             created.map_err(|error| {
                 of_publisher(
@@ -87,13 +98,52 @@ impl Ddl<'_> {
         Ok(())
     }
 
+    fn check_may_subscribe(&mut self) -> SqlResult<()> {
+        let view = self.view();
+        match view.current().has(catalog::builtin_roles::PG_CREATE_SUBSCRIPTION) {
+            _ if view.is_superuser => Ok(()),
+            true => {
+                Err(SqlError::not_supported("subscriptions of non-superusers are not supported"))
+            }
+            false => Err(refused("must be superuser to create subscriptions")),
+        }
+    }
+
+    /// Changes the option of the publisher's slot too.
+    async fn set_failover(
+        &mut self,
+        subscription: &mut Subscription,
+        is_on: bool,
+    ) -> SqlResult<()> {
+        if subscription.is_enabled {
+            return Err(not_now("cannot set option \"failover\" for enabled subscription"));
+        }
+        let Some(slot) = &subscription.slot else {
+            return Err(not_now(
+                "cannot set option \"failover\" for a subscription that does not have a slot name",
+            ));
+        };
+        self.check_outside_block("ALTER SUBSCRIPTION ... SET (failover)")?;
+        plan::CatalogView::require_upgrade(&*self.view, "failover")?;
+
+        let command = format!("ALTER_REPLICATION_SLOT {} (FAILOVER {is_on})", quoted(slot));
+        let altered =
+            self.shared.engine.publishers()?.run(&subscription.connection, &command).await;
+        let what = format!("could not alter replication slot \"{slot}\"");
+        altered.map_err(|error| of_publisher(&what, sqlstate::PROTOCOL_VIOLATION, error))?;
+        subscription.has_failover = is_on;
+        Ok(())
+    }
+
     pub(super) async fn set_subscription(
         &mut self,
         name: &Ident,
         options: &Options,
     ) -> SqlResult<()> {
         let (old, mut new) = self.lock_subscription(name).await?;
-        set_options(&mut new, options, SETTABLE)?;
+        if let Some(is_on) = set_options(&mut new, options, SETTABLE)?.given("failover") {
+            self.set_failover(&mut new, is_on).await?;
+        }
         if new.is_enabled && new.slot.is_none() {
             return Err(not_now("cannot set slot_name = NONE for enabled subscription"));
         }
@@ -251,6 +301,13 @@ impl Ddl<'_> {
         subscription: &mut Subscription,
         refresh: Option<Refresh>,
     ) -> SqlResult<()> {
+        if subscription.has_newer_options() {
+            plan::CatalogView::require_upgrade(
+                &*self.view,
+                "a subscription option of PostgreSQL 16 or later",
+            )?;
+        }
+
         let (client, txn) = (self.shared.engine.client(), &mut self.tx.txn);
         let description = format!("{}, {}", subscription.name, self.shared.database_name);
         let change = |job: &mut Job| {

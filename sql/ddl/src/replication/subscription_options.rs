@@ -9,10 +9,19 @@ use std::collections::BTreeMap;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// What ALTER SUBSCRIPTION … SET takes, and what CREATE takes besides.
-pub(super) const SETTABLE: &[&str] =
-    &["slot_name", "synchronous_commit", "binary", "streaming", "disable_on_error"];
-pub(super) const INITIAL: &[&str] =
-    &["connect", "enabled", "create_slot", "copy_data", "two_phase"];
+pub(super) const SETTABLE: &[&str] = &[
+    "slot_name",
+    "synchronous_commit",
+    "binary",
+    "streaming",
+    "disable_on_error",
+    "origin",
+    "failover",
+    "password_required",
+    "run_as_owner",
+    "two_phase",
+];
+pub(super) const INITIAL: &[&str] = &["connect", "enabled", "create_slot", "copy_data"];
 
 /// The options that say what the statement does.
 pub(super) struct Flags(BTreeMap<String, bool>);
@@ -21,6 +30,10 @@ impl Flags {
     /// All of them are on unless they are given.
     pub(super) fn is_on(&self, name: &str) -> bool {
         self.0.get(name).copied().unwrap_or(true)
+    }
+
+    pub(super) fn given(&self, name: &str) -> Option<bool> {
+        self.0.get(name).copied()
     }
 
     /// Turns off what `connect = false` and `slot_name = NONE` exclude.
@@ -73,7 +86,17 @@ pub(super) fn set_options(
             }
 
             "binary" => subscription.is_binary = flag()?,
-            "streaming" => subscription.is_streaming = flag()?,
+            "streaming" => {
+                subscription.is_parallel =
+                    value.is_some_and(|value| value.eq_ignore_ascii_case("parallel"));
+                subscription.is_streaming = subscription.is_parallel || flag()?;
+            }
+            "origin" => {
+                subscription.skips_replicated =
+                    sql::logical::skips_replicated(required(&name, value)?)?
+            }
+            "password_required" => subscription.waives_password = !flag()?,
+            "run_as_owner" => subscription.runs_as_table_owner = !flag()?,
             "disable_on_error" => subscription.disables_on_error = flag()?,
             "two_phase" if flag()? => return Err(replication::command::two_phase()),
             "lsn" => subscription.skip_lsn = position(required(&name, value)?)?,

@@ -78,7 +78,13 @@ impl Ddl<'_> {
                     is_known = changed == *known;
                     if !is_known {
                         let grantor = if known.is_tracked() { known.grantor } else { grantor };
-                        *known = Membership { grantor, ..changed };
+                        let is_promoted =
+                            !known.is_tracked() && changed.is_admin && !known.is_admin;
+                        *known = Membership {
+                            grantor,
+                            oid: if is_promoted { oid } else { known.oid },
+                            ..changed
+                        };
                     }
                 }
                 None => {

@@ -57,7 +57,10 @@ pub struct ClientCertificate {
 /// A row of `pg_hba_file_rules`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HbaRule {
+    /// Its place among all rules, from 1.
+    pub number: usize,
     /// `None` for a rule that comes from no file.
+    pub file: Option<String>,
     pub line: Option<usize>,
     pub kind: &'static str,
     pub databases: Vec<String>,

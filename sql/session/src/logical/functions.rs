@@ -52,10 +52,26 @@ pub(crate) fn all() -> Vec<HostFunction> {
             ..declare(name, &args, &columns)
         }
     };
-    let create = [slot, ("plugin", oid::NAME), ("temporary", oid::BOOL), ("twophase", oid::BOOL)];
+    let create = [
+        slot,
+        ("plugin", oid::NAME),
+        ("temporary", oid::BOOL),
+        ("twophase", oid::BOOL),
+        ("failover", oid::BOOL),
+    ];
+    let published = [
+        ("pubid", oid::OID),
+        ("relid", oid::OID),
+        ("attrs", oid::INT2VECTOR),
+        ("qual", oid::PG_NODE_TREE),
+    ];
     vec![
         HostFunction {
             defaults: vec!["false".into(); 2],
+            ..declare(CREATE, &create[..4], &[slot, ("lsn", oid::PG_LSN)])
+        },
+        HostFunction {
+            defaults: vec!["false".into(); 3],
             ..declare(CREATE, &create, &[slot, ("lsn", oid::PG_LSN)])
         },
         HostFunction::new("pg_catalog", DROP, &[oid::NAME], SqlType::new(oid::VOID)),
@@ -68,11 +84,12 @@ pub(crate) fn all() -> Vec<HostFunction> {
         },
         HostFunction {
             returns_set: true,
-            ..declare(
-                TABLES,
-                &[("pubname", oid::TEXT)],
-                &[("relid", oid::OID), ("attrs", oid::INT2VECTOR), ("qual", oid::PG_NODE_TREE)],
-            )
+            ..declare(TABLES, &[("pubname", oid::TEXT)], &published[1..])
+        },
+        HostFunction {
+            returns_set: true,
+            variadic: true,
+            ..declare(TABLES, &[("pubname", oid::TEXT)], &published)
         },
         HostFunction::new("pg_catalog", IDENTITY, &[oid::REGCLASS], SqlType::new(oid::REGCLASS)),
     ]
@@ -83,6 +100,15 @@ pub(crate) fn has(name: &str) -> bool {
     [CREATE, DROP, ADVANCE, GET, PEEK, RESET, TABLES, IDENTITY].contains(&name)
 }
 
+/// False for a declaration that belongs to the other version.
+pub(crate) fn exists_in(function: &HostFunction, version: types::PostgresVersion) -> bool {
+    match function.name.as_str() {
+        CREATE => (function.args.len() == 5) == version.is_18(),
+        TABLES => function.variadic == version.is_18(),
+        _ => true,
+    }
+}
+
 /// A value of `pg_lsn`.
 pub fn lsn(position: Lsn) -> Datum {
     Datum::Int8(types::lsn::from_bits(position.0))
@@ -90,11 +116,13 @@ pub fn lsn(position: Lsn) -> Datum {
 
 pub(crate) async fn call(
     view: &StatementContext,
-    function: &str,
+    declared: &HostFunction,
     args: &[Datum],
 ) -> SqlResult<Rows> {
+    let function = declared.name.as_str();
     match (function, &args[0]) {
-        (TABLES, Datum::Text(name)) => return published_tables(view, name),
+        (TABLES, Datum::Array(names)) => return published_tables(view, &names.values, true),
+        (TABLES, _) => return published_tables(view, args, declared.variadic),
         (RESET, name) => return reset_statistics(view, name).await.map_err(errors::from_job),
         (IDENTITY, Datum::Oid(table)) => {
             let index =
@@ -111,7 +139,8 @@ pub(crate) async fn call(
             "slot name and options must not be null",
         )),
     };
-    let (name, is_on) = (text(&args[0])?, |at: usize| matches!(args[at], Datum::Bool(true)));
+    let (name, is_on) =
+        (text(&args[0])?, |at: usize| matches!(args.get(at), Some(Datum::Bool(true))));
     let upto = if let Some(Datum::Int8(position)) = args.get(1) {
         Lsn(types::lsn::to_bits(*position))
     } else {
@@ -121,7 +150,8 @@ pub(crate) async fn call(
     match function {
         CREATE if is_on(3) => Err(replication::command::two_phase()),
         CREATE => {
-            let at = create_slot(&view.shared, &name, &text(&args[1])?, is_on(2)).await?;
+            let at =
+                create_slot(&view.shared, &name, &text(&args[1])?, (is_on(2), is_on(4))).await?;
             Ok(vec![vec![args[0].clone(), lsn(Lsn::behind(at))]])
         }
         DROP => {
@@ -151,21 +181,40 @@ pub(crate) async fn call(
     }
 }
 
-fn published_tables(view: &StatementContext, name: &str) -> SqlResult<Rows> {
-    let found =
-        publication::of_database(&view.catalog, view.shared.database).find(|own| own.name == name);
-    let found = found.ok_or_else(|| missing_object("publication", name))?;
-    let row = |own: Membership| {
-        let is_listed = own.entry.as_ref().is_some_and(|entry| !entry.columns.is_empty());
-        let numbers =
-            vector(oid::INT2, own.columns().map(|column| Datum::Int2(column.attnum)).collect());
-        vec![
+/// `is_newer`: since PostgreSQL 16 the rows name their publications, and always list their columns.
+fn published_tables(view: &StatementContext, names: &[Datum], is_newer: bool) -> SqlResult<Rows> {
+    let mut tables = Vec::new();
+    for name in names {
+        let Datum::Text(name) = name else { continue };
+        let found = publication::of_database(&view.catalog, view.shared.database)
+            .find(|own| own.name == **name);
+        let found = found.ok_or_else(|| missing_object("publication", name))?;
+        tables.extend(
+            publication::tables(&view.catalog, found).into_iter().map(|own| (found.oid, own)),
+        );
+    }
+
+    // A partition is sent as the topmost table that any of the publications has.
+    let listed: std::collections::BTreeSet<Oid> =
+        tables.iter().map(|(_, own)| own.sent_as.oid).collect();
+    tables.retain(|(_, own)| {
+        publication::with_ancestors(&view.catalog, &own.sent_as)
+            .skip(1)
+            .all(|above| !listed.contains(&above.oid))
+    });
+
+    let row = |(publication, own): (Oid, Membership)| -> Vec<Datum> {
+        let numbers: Vec<_> = own.columns().map(|column| Datum::Int2(column.attnum)).collect();
+        let is_listed = is_newer && !numbers.is_empty()
+            || own.entry.as_ref().is_some_and(|entry| !entry.columns.is_empty());
+        let values = [
             Datum::Oid(own.sent_as.oid),
-            if is_listed { numbers } else { Datum::Null },
+            if is_listed { vector(oid::INT2, numbers) } else { Datum::Null },
             own.filter().map_or(Datum::Null, |filter| Datum::Text(filter.into())),
-        ]
+        ];
+        is_newer.then_some(Datum::Oid(publication)).into_iter().chain(values).collect()
     };
-    Ok(publication::tables(&view.catalog, found).into_iter().map(row).collect())
+    Ok(tables.into_iter().map(row).collect())
 }
 
 /// Of one slot, or of all for NULL.

@@ -46,12 +46,40 @@ pub(crate) async fn create_slot(
     shared: &SessionState,
     name: &str,
     plugin: &str,
-    is_temporary: bool,
+    (is_temporary, has_failover): (bool, bool),
 ) -> SqlResult<Timestamp> {
     let owner = is_temporary.then(|| session_id(shared));
     shared.has_slots.fetch_or(is_temporary, std::sync::atomic::Ordering::Relaxed);
-    let slot = Slot { name: name.to_owned(), database: shared.database, owner, ..Slot::default() };
+    let slot = Slot {
+        name: name.to_owned(),
+        database: shared.database,
+        owner,
+        has_failover,
+        ..Slot::default()
+    };
     Ok(slot::create(shared.engine.client(), slot, plugin).await.map_err(errors::from_job)?.ts())
+}
+
+pub(crate) async fn alter_slot(
+    shared: &SessionState,
+    name: &str,
+    has_failover: Option<bool>,
+) -> SqlResult<()> {
+    slot::alter(shared.engine.client(), name, &session_id(shared), has_failover)
+        .await
+        .map_err(errors::from_job)
+}
+
+/// True for `origin = none`.
+pub fn skips_replicated(origin: &str) -> SqlResult<bool> {
+    match origin.to_ascii_lowercase().as_str() {
+        "none" => Ok(true),
+        "any" => Ok(false),
+        _ => Err(SqlError::new(
+            sqlstate::INVALID_PARAMETER_VALUE,
+            format!("unrecognized origin value: \"{origin}\""),
+        )),
+    }
 }
 
 pub(crate) async fn drop_slot(shared: &SessionState, name: &str, waits: bool) -> SqlResult<()> {
@@ -116,7 +144,9 @@ fn plugin_options(shared: &SessionState, given: &[(String, String)]) -> SqlResul
                 options.publications = crate::state::guc::split_names(value).unwrap_or_default()
             }
             "binary" => options.is_binary = flag()?,
+            "origin" => options.skips_replicated = skips_replicated(value)?,
             // Both only permit: transactions are sent at their commit, and applications cannot emit messages.
+            "streaming" if value.eq_ignore_ascii_case("parallel") => {}
             "streaming" | "messages" => _ = flag()?,
             "two_phase" if flag()? => return Err(replication::command::two_phase()),
             "two_phase" => {}
@@ -124,9 +154,15 @@ fn plugin_options(shared: &SessionState, given: &[(String, String)]) -> SqlResul
         }
     }
 
-    if !(1..=3).contains(&version) {
+    if options.skips_replicated
+        && shared.engine.client().active_version() < base::Version::INTEGRITY
+    {
+        let message = "origin = none cannot be used before the cluster's upgrade is complete";
+        return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+    }
+    if !(1..=4).contains(&version) {
         return Err(SqlError::not_supported(format!(
-            "client sent proto_version={version} but we only support protocol 1 to 3"
+            "client sent proto_version={version} but we only support protocol 1 to 4"
         )));
     }
     if options.publications.is_empty() {

@@ -3,7 +3,7 @@
 use super::Session;
 use crate::common::sink::{Field, RowSink};
 use crate::logical::sender::Sender;
-use crate::logical::{create_slot, drop_slot};
+use crate::logical::{alter_slot, create_slot, drop_slot};
 use crate::state::cancel::interruptible;
 use crate::state::errors;
 use crate::state::session_state::CopyCheckpoint;
@@ -86,9 +86,10 @@ impl Session {
                 self.answer(["systemid", "timeline", "xlogpos", "dbname"], row, sink)?;
                 sink.complete("IDENTIFY_SYSTEM");
             }
-            Command::CreateSlot { name, is_temporary, plugin, snapshot } => {
+            Command::CreateSlot { name, is_temporary, plugin, snapshot, has_failover } => {
                 self.check_place_for(snapshot)?;
-                let at = create_slot(&self.shared, &name, &plugin, is_temporary).await?;
+                let at =
+                    create_slot(&self.shared, &name, &plugin, (is_temporary, has_failover)).await?;
                 let identifier = shared_snapshot::export_slot(&self.shared, at);
                 if snapshot == SnapshotUse::Use {
                     self.import_snapshot(&identifier).await?;
@@ -104,6 +105,10 @@ impl Session {
                     sink,
                 )?;
                 sink.complete("CREATE_REPLICATION_SLOT");
+            }
+            Command::AlterSlot { name, has_failover } => {
+                alter_slot(&self.shared, &name, has_failover).await?;
+                sink.complete("ALTER_REPLICATION_SLOT");
             }
             Command::DropSlot { name, waits } => {
                 drop_slot(&self.shared, &name, waits).await?;
@@ -149,6 +154,17 @@ impl Session {
             names.iter().zip(&row).map(|(name, value)| Field::computed(name, ty(value))).collect();
         sink.begin_rows(&fields, &[], &self.settings(), true);
         sink.row(&row)
+    }
+
+    /// From now on its transactions count as replicated, for consumers with `origin = none`.
+    pub fn become_subscriber(&mut self) {
+        self.gateway.serves_client = false;
+        self.shared.is_subscriber.store(true, std::sync::atomic::Ordering::Relaxed);
+    }
+
+    /// A subscriber acts for the owner of a table, or for itself again.
+    pub fn apply_as(&mut self, owner: Option<catalog::Oid>) {
+        self.shared.guc.lock().confine_to(owner);
     }
 
     /// The transaction of the open block, for a checkpoint that is to commit with it.

@@ -357,6 +357,16 @@ impl SessionState {
         self.is_subscriber.load(Ordering::Relaxed)
     }
 
+    /// Fails while a subscriber acts for a table's owner, whose code must leave nothing that other roles would then use.
+    pub(crate) fn check_not_confined(&self, command: &str) -> SqlResult<()> {
+        if self.is_subscriber() && self.identity().is_restricted {
+            return Err(crate::access::refused(format!(
+                "cannot execute {command} within security-restricted operation"
+            )));
+        }
+        Ok(())
+    }
+
     /// Who the session is, and as whom it acts.
     pub(crate) fn identity(&self) -> Identity {
         self.guc.lock().derived().identity

@@ -111,6 +111,9 @@ impl Command<'_> {
         code: Code,
     ) -> SqlResult<String> {
         self.check_allowed(code)?;
+        if classify(self.0) == Class::Ddl {
+            shared.check_not_confined(&self.0.tag())?;
+        }
 
         match self.0 {
             Statement::Session(command) => {

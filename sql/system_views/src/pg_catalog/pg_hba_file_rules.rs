@@ -9,6 +9,8 @@ source! {
     "pg_hba_file_rules",
     Items::Now(|view, _| view.shared.engine.hba_rules.get().map_or_else(Vec::new, |list| list())),
     |rule: HbaRule, view| {
+        rule_number => int4(rule.number),
+        file_name => opt_text(rule.file.as_ref()),
         line_number => rule.line.map_or(Datum::Null, int4),
         type => text(rule.kind),
         database => texts(&rule.databases),

@@ -1,6 +1,6 @@
 //! `pg_publication`: the publications of the database.
 
-use crate::cell::{id, text, yes};
+use crate::cell::{id, letter, text, yes};
 use crate::source::{Items, source};
 use catalog::Publication;
 use replication::publication::of_database;
@@ -19,5 +19,6 @@ source! {
         pubdelete => yes(publication.actions.delete),
         pubtruncate => yes(publication.actions.truncate),
         pubviaroot => yes(publication.is_via_root),
+        pubgencols => letter(if publication.has_generated_columns { 's' } else { 'n' }),
     }
 }

@@ -13,7 +13,10 @@ source! {
         pubname => text(&found.0),
         schemaname => text(schema_name(view, found.1.sent_as.schema)),
         tablename => text(&found.1.sent_as.name),
-        attnames => array(oid::NAME, names(&found.1).map(text).collect()),
+        attnames => array(oid::NAME, match view.version.is_18() {
+            true => found.1.columns().map(|column| text(&column.name)).collect(),
+            false => names(&found.1).map(text).collect(),
+        }),
         rowfilter => {
             let table = Some(&*found.1.sent_as);
             opt_text(found.1.filter().map(|filter| expression(view, filter, table, false)))
@@ -29,7 +32,7 @@ fn tables(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<(String, Membersh
     .collect()
 }
 
-/// Without a column list PostgreSQL names generated columns too, which it does not send.
+/// Without a column list PostgreSQL 15 names generated columns too, which it does not send.
 fn names(membership: &Membership) -> impl Iterator<Item = &String> {
     let listed = membership.entry.as_ref().map_or(&[][..], |entry| &entry.columns);
     let columns = membership.sent_as.visible_columns();

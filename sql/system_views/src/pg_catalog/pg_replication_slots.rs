@@ -26,6 +26,8 @@ source! {
         confirmed_flush_lsn => lsn(Lsn::behind(found.0.confirmed)),
         wal_status => text(if found.1 { "lost" } else { "reserved" }),
         safe_wal_size => Datum::Null,
+        invalidation_reason => opt_text(found.1.then_some("wal_removed")),
+        failover => yes(found.0.has_failover),
     }
 }
 

@@ -18,6 +18,8 @@ source! {
         subid => id(found.0.oid),
         subname => text(&found.0.name),
         pid => if_working(found, int4(found.1.id % (1 << 31))),
+        worker_type => if_working(found, text("apply")),
+        leader_pid => Datum::Null,
         relid => Datum::Null,
         received_lsn => if_working(found, lsn(Lsn(found.2.applied))),
         last_msg_send_time => if_working(found, moment(found.2.heard / 1000)),

@@ -76,9 +76,14 @@ impl Import {
         Ok(array(here.iter().map(|[name, _]| name).collect::<BTreeSet<_>>()))
     }
 
+    async fn is_target_18(&mut self) -> SqlResult<bool> {
+        Ok(self.target.value("SHOW server_version_num").await?.starts_with("18"))
+    }
+
     async fn creations(&mut self, is_new: &str) -> SqlResult<String> {
-        // Since PostgreSQL 16, CREATEROLE reaches only the roles that its holder administers.
-        let is_limited = format!("({} AND NOT rolsuper)", self.version >= 16);
+        // Since PostgreSQL 16, CREATEROLE reaches only the roles that its holder administers. Here that takes version 18.
+        let would_widen = self.version >= 16 && !self.is_target_18().await?;
+        let is_limited = format!("({would_widen} AND NOT rolsuper)");
         let flag = |(column, word): &(&str, &str)| {
             let unless = if *column == "createrole" { is_limited.as_str() } else { "false" };
             format!("CASE WHEN rol{column} AND NOT {unless} THEN '{word}' ELSE 'NO{word}' END")
@@ -99,21 +104,27 @@ impl Import {
     }
 
     fn memberships(&self, is_new: &str, stronger: &str) -> String {
-        let (sets, inherits) = if self.version >= 16 {
-            ("set_option", "inherit_option")
-        } else {
-            ("true", "r.rolinherit")
+        // A grantor that exists here may lack the ADMIN OPTION.
+        let (options, order) = match self.version >= 16 {
+            true => (
+                format!(
+                    "' WITH ADMIN ' || admin_option || ', INHERIT ' || inherit_option || ', SET ' || set_option \
+                     || coalesce((SELECT format(' GRANTED BY %I', r.rolname) FROM pg_roles r WHERE r.oid = grantor AND r.oid <> 10 AND {is_new}), '')"
+                ),
+                "ORDER BY grantor <> 10, admin_option DESC, m.oid",
+            ),
+            false => {
+                ("CASE WHEN admin_option THEN ' WITH ADMIN OPTION' ELSE '' END".to_owned(), "")
+            }
         };
+
         format!(
-            "SELECT CASE WHEN obstacle IS NULL THEN head || admin END, head || obstacle FROM ( \
-               SELECT format('GRANT %I TO %I', g.rolname, r.rolname) AS head, \
-                 CASE WHEN bool_or(admin_option) THEN ' WITH ADMIN OPTION' ELSE '' END AS admin, \
-                 CASE WHEN r.rolsuper THEN NULL \
-                   WHEN NOT bool_or({sets}) OR bool_or({inherits}) <> r.rolinherit \
-                   THEN upper(' with set ' || bool_or({sets}) || ', inherit ' || bool_or({inherits})) || ': a membership has no such options here' \
-                   WHEN g.rolname = ANY {stronger} THEN ': the granted role exists here with more rights' END AS obstacle \
-               FROM pg_auth_members JOIN pg_roles g ON g.oid = roleid JOIN pg_roles r ON r.oid = member WHERE {is_new} \
-               GROUP BY g.rolname, r.rolname, r.rolinherit, r.rolsuper) grants"
+            "SELECT CASE WHEN NOT is_stronger THEN head || {options} END, \
+               CASE WHEN is_stronger THEN head || ': the granted role exists here with more rights' END \
+             FROM pg_auth_members m JOIN pg_roles g ON g.oid = roleid JOIN pg_roles r ON r.oid = member, \
+               LATERAL (SELECT format('GRANT %I TO %I', g.rolname, r.rolname) AS head, \
+                 NOT r.rolsuper AND g.rolname = ANY {stronger} AS is_stronger) parts \
+             WHERE {is_new} {order}"
         )
     }
 }

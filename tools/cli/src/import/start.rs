@@ -104,7 +104,7 @@ impl Import {
         let (connection, publications) =
             (literal(&self.from.to_string()), self.publications().join(", "));
         format!(
-            "CREATE SUBSCRIPTION {} CONNECTION {connection} PUBLICATION {publications} WITH (create_slot = false)",
+            "CREATE SUBSCRIPTION {} CONNECTION {connection} PUBLICATION {publications} WITH (create_slot = false, run_as_owner = true)",
             self.name
         )
     }

@@ -73,8 +73,11 @@ pub(crate) fn named(
     schema: Option<&str>,
     name: &str,
 ) -> Vec<Arc<HostFunction>> {
-    let is_named =
-        |f: &&Arc<HostFunction>| f.name == name && schema.unwrap_or("pg_catalog") == f.schema;
+    let is_named = |f: &&Arc<HostFunction>| {
+        f.name == name
+            && schema.unwrap_or("pg_catalog") == f.schema
+            && slots::exists_in(f, view.version)
+    };
     let mut out: Vec<_> = FUNCTIONS.iter().filter(is_named).cloned().collect();
     user_defined::add_named(view, schema, name, &mut out);
     out
@@ -158,7 +161,7 @@ pub(crate) async fn call(
             Ok(slots::lsn(Lsn(now.map_err(|error| from_job(error.into()))?.0)))
         }
         name if slots::has(name) => {
-            let rows = Box::pin(slots::call(view, name, &args)).await?;
+            let rows = Box::pin(slots::call(view, function, &args)).await?;
             Ok(one_value(function, rows.into_iter().next().unwrap_or_default()))
         }
         other => match locks::call(view, other, &args).await {
@@ -179,11 +182,12 @@ pub(crate) async fn call_rows(
     }
     let is_leader_of = function.name == leader_of::NAME;
     match is_leader_of || slots::has(&function.name) {
+        true if function.strict && has_null(&args) && function.returns_set => Ok(Vec::new()),
         true if function.strict && has_null(&args) => {
             Ok(vec![vec![Datum::Null; function.columns.len().max(1)]])
         }
         true if is_leader_of => Ok(vec![Box::pin(leader_of::call(view, &args)).await?]),
-        true => Box::pin(slots::call(view, &function.name, &args)).await,
+        true => Box::pin(slots::call(view, function, &args)).await,
         false => Ok(vec![columns_of(function, call(view, function, args).await?)]),
     }
 }

@@ -35,6 +35,7 @@ impl NestedReader<'_> {
     ) -> BoxFuture<'a, SqlResult<Option<ResultSet>>> {
         Box::pin(async move {
             self.shared.require_gateway()?;
+            self.shared.check_not_confined(&parsed.ast.tag())?;
 
             match &parsed.ast {
                 Session(Prepare { name, data_types, statement }) => {

@@ -96,7 +96,7 @@ fn check_unused(given: &mut Arguments<'_>, (name, ty): (&str, SqlType), settings
         ),
     }
 
-    if types::type_by_oid(ty.oid).is_none_or(|info| info.category != b'R') {
+    if types::type_by_oid(ty.oid).is_none_or(|info| info.category != 'R') {
         given.reject(
             &[LENGTHS[0], LENGTHS[1], "range_bounds_histogram"],
             format!("column \"{name}\" is not a range type"),

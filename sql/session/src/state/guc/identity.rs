@@ -130,6 +130,22 @@ impl Guc {
         self.change("search_path".to_owned(), Some("pg_catalog, pg_temp".to_owned()), true);
     }
 
+    /// The session is a restricted operation of a role, or ceases to be one. What was set under the last role is undone.
+    pub(crate) fn confine_to(&mut self, role: Option<Oid>) {
+        if oid_of(self.written(DEFINER)) == role {
+            return;
+        }
+        let mut values = (*self.initial).clone();
+        if let Some(role) = role {
+            values.extend([
+                (DEFINER.to_owned(), role_value(role, "")),
+                (RESTRICTED.to_owned(), on_off(true)),
+            ]);
+        }
+        self.before_local.clear();
+        self.restore(values.into());
+    }
+
     /// How the client has authenticated itself.
     pub(crate) fn system_user(&self) -> Option<&str> {
         self.written(SYSTEM_USER)
