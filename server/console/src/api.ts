@@ -102,3 +102,9 @@ export async function query<Row>(sql: string, options?: Options): Promise<Row[]>
   if (answer.error) throw new Error(answer.error.message);
   return (answer.results[0]?.rows ?? []).map(([row]) => JSON.parse(row ?? "null") as Row);
 }
+
+/** What the node says of itself and its peers. It needs no majority for that. */
+export function ownView<View>(signal: AbortSignal): Promise<View> {
+  const { user, database } = savedLogin() ?? { user: "postgres", database: "postgres" };
+  return post<View>("peers", { user, database }, signal);
+}

@@ -12,6 +12,7 @@ export interface Node {
   is_live: boolean;
   is_draining: boolean;
   is_damaged: boolean;
+  disk_state: string;
   leads_meta: boolean;
   replicas: number;
   leaders: number;

@@ -13,6 +13,7 @@ import { Sessions } from "./pages/sessions";
 import { Sql } from "./pages/sql";
 import { Statements } from "./pages/statements";
 import { NodeName } from "./parts";
+import { Peers, useOwnView } from "./peers";
 import "./style.css";
 
 const PAGES = { Overview, Ranges, Statements, Sessions, Data, Jobs, Events, SQL: Sql };
@@ -73,6 +74,20 @@ function Console({ login, leave }: { login: Login; leave: () => void }): JSX.Ele
   );
 }
 
+/** The node serves no SQL, perhaps because it still waits for the others. */
+function Unavailable({ reason }: { reason: string }): JSX.Element {
+  const own = useOwnView().data;
+  return (
+    <div class="login unavailable">
+      <Failure>
+        <span>{reason}</span>
+        <button onClick={() => location.reload()}>Try again</button>
+      </Failure>
+      {own && <Peers report={own.report} />}
+    </div>
+  );
+}
+
 function App(): JSX.Element {
   const [state, setState] = useState<Login | Error | "form">();
   useEffect(() => {
@@ -88,16 +103,7 @@ function App(): JSX.Element {
       </p>
     );
   if (state === "form") return <LoginForm done={setState} />;
-  if (state instanceof Error) {
-    return (
-      <div class="login">
-        <Failure>
-          <span>{state.message}</span>
-          <button onClick={() => location.reload()}>Try again</button>
-        </Failure>
-      </div>
-    );
-  }
+  if (state instanceof Error) return <Unavailable reason={state.message} />;
   return <Console login={state} leave={() => void logOut().then(() => setState("form"))} />;
 }
 

@@ -285,4 +285,15 @@ test("a role logs in with its password, and sees only its own", async () => {
   await page.getByLabel("Password").waitFor();
 });
 
+test("without a majority, a new page shows whom the node reaches", async () => {
+  [1, 3].forEach((at) => nodes[at].process.kill("SIGKILL"));
+  await eventually("the outage", async () => (await fetch(`http://${address(0)}/ready`)).status === 503);
+  await page.evaluate(() => window.sessionStorage.clear());
+  await page.reload();
+  await see(/It reaches 1 of the \d voters of meta/);
+  await see(`127.0.0.1:${nodes[1].ports.rpc}: connection refused`);
+  await see("Statements a second");
+  await shoot("outage");
+});
+
 test("the page has had no error, and has asked no other host", () => assert.deepEqual(problems, []));

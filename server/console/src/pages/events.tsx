@@ -7,7 +7,8 @@ import { Card, type Column, Table } from "../parts";
 interface Event {
   event_id: number;
   time: string;
-  range_id: number;
+  kind: string;
+  range_id: number | null;
   action: string;
   reason: string;
   error: string | null;
@@ -15,7 +16,7 @@ interface Event {
 
 const COLUMNS: Column<Event>[] = [
   { title: "Time", cell: (event) => moment(event.time) },
-  { title: "Range", cell: (event) => event.range_id || "meta" },
+  { title: "Subject", cell: (event) => (event.range_id === 0 ? "meta" : `${event.kind} ${event.range_id ?? ""}`) },
   { title: "Action", cell: (event) => event.action },
   { title: "Reason", wide: true, cell: (event) => <span title={event.reason}>{event.reason}</span> },
 ];
@@ -26,14 +27,14 @@ export function Events(): JSX.Element {
     2000,
   );
   return (
-    <Card title="What the cluster has done by itself">
+    <Card title="Changes of ranges, nodes, roles and settings">
       <Loaded live={live}>
         {(all) => (
           <Table
             columns={COLUMNS}
             rows={all}
             id={(event) => event.event_id}
-            empty="No range has been split, moved or repaired yet."
+            empty="Nothing has been recorded yet."
             below={(event) => event.error && <span class="problem">{event.error}</span>}
           />
         )}

@@ -6,6 +6,7 @@ import { bytes, count, duration } from "../format";
 import { type Node, type Placement, health } from "../health";
 import { Loaded, useLive } from "../live";
 import { Badge, Card, Choice, type Column, NodeName, Table, figure } from "../parts";
+import { Peers, useOwnView } from "../peers";
 
 interface Sample {
   node: number;
@@ -39,6 +40,8 @@ const SPANS = {
 function state(node: Node): JSX.Element {
   if (!node.is_live) return <Badge tone="bad">down</Badge>;
   if (node.is_damaged) return <Badge tone="bad">damaged</Badge>;
+  if (node.disk_state !== "healthy")
+    return <Badge tone={node.disk_state === "low" ? "warn" : "bad"}>disk {node.disk_state}</Badge>;
   return node.is_draining ? <Badge tone="warn">draining</Badge> : <Badge tone="good">up</Badge>;
 }
 
@@ -90,6 +93,20 @@ export function Overview(): JSX.Element {
     processor_seconds / seconds AS cores, memory_bytes AS memory, disk_bytes AS disk FROM sharddb.samples WHERE ${SPANS[span]}`;
   const samples = useLive((signal) => query<Sample>(load, { signal }), 5000, [span]);
 
+  // Without meta no query is answered, so only this node's own view and load can be shown.
+  const view = useOwnView<Omit<Sample, "node"> & { seconds: number }>();
+  const own = view.error === undefined ? view.data : undefined;
+  if (own && !own.report.reaches_meta) {
+    const recent = own.samples.filter((sample) => sample.seconds < 60);
+    return (
+      <>
+        <Peers report={own.report} />
+        <h2>Load of this node</h2>
+        <Charts samples={recent.map((sample) => ({ ...sample, node: own.report.node }))} />
+      </>
+    );
+  }
+
   return (
     <>
       <Loaded live={cluster}>
@@ -110,6 +127,7 @@ export function Overview(): JSX.Element {
           );
         }}
       </Loaded>
+      {own && <Peers report={own.report} />}
       <div class="tools">
         <h2>Load</h2>
         <Choice label="Time" value={span} options={["15 min", "1 h", "6 h"]} set={setSpan} />
