@@ -24,6 +24,7 @@ fn wrong_flags() {
         (&["--no-such-flag"][..], "--no-such-flag"),
         (&["--roles", "nonsense"], "nonsense"),
         (&["--data-dir"], "--data-dir"),
+        (&["--data-dri", "x"], "a similar argument exists: '--data-dir'"),
     ] {
         let (code, text) = start(args);
         one_line(&text, needle);
@@ -39,6 +40,7 @@ fn wrong_flags() {
         one_line(&text, needle);
         assert_eq!(code, 1, "{text}");
     }
+    one_line(&fails(&["stauts"]).1, "'status'");
     one_line(&fails(&["no-such-command"]).1, "no-such-command");
     let file = tempfile::NamedTempFile::new().expect("file");
     std::fs::write(file.path(), "log = \"sharddb=loud\"\n").expect("writes");

@@ -19,6 +19,8 @@ pub(crate) struct Node {
     pub(crate) rpc: u16,
     pub(crate) http: u16,
     pub(crate) dir: PathBuf,
+    /// A command that runs the program, which follows its arguments.
+    pub(crate) wrapper: Vec<String>,
     join: Vec<String>,
     roles: Option<&'static str>,
     child: Option<Child>,
@@ -86,6 +88,11 @@ impl Cluster {
         self.client(i).await;
     }
 
+    /// Waits until the log of node `i` has a text.
+    pub(crate) async fn logs(&self, i: usize, text: &str) {
+        eventually(text, async || self.nodes[i].log().contains(text)).await;
+    }
+
     /// The RPC address of node `i`.
     pub(crate) fn rpc_address(&self, i: usize) -> String {
         format!("127.0.0.1:{}", self.nodes[i].rpc)
@@ -138,7 +145,16 @@ impl Cluster {
 
 impl Node {
     fn new(dir: PathBuf, ports: [u16; 3], join: Vec<String>, roles: Option<&'static str>) -> Node {
-        Node { sql: ports[0], rpc: ports[1], http: ports[2], dir, join, roles, child: None }
+        Node {
+            sql: ports[0],
+            rpc: ports[1],
+            http: ports[2],
+            dir,
+            wrapper: Vec::new(),
+            join,
+            roles,
+            child: None,
+        }
     }
 
     /// The `--join` list for the next start.
@@ -159,6 +175,10 @@ impl Node {
             .open(self.dir.with_extension("log"))
             .expect("log file");
         let mut command = sharddb();
+        if let Some((wrapper, args)) = self.wrapper.split_first() {
+            command = Command::new(wrapper);
+            command.args(args).arg(sharddb().get_program());
+        }
         command
             .arg("start")
             // Plans must not change because a test is slow.
@@ -282,6 +302,12 @@ pub(crate) fn succeeds(args: &[&str]) -> String {
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{args:?}: {error}");
     String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+/// Runs `sharddb` with `--json`; returns whether it has succeeded, and its whole standard output.
+pub(crate) fn json_of(args: &[&str]) -> (bool, serde_json::Value) {
+    let output = sharddb().args(args).arg("--json").output().expect("sharddb runs");
+    (output.status.success(), serde_json::from_slice(&output.stdout).unwrap_or_default())
 }
 
 /// A complaint is one line that names what is wrong.

@@ -6,7 +6,7 @@ use crate::tls::support::{Secured, ready, receive, refusal, send_startup, socket
 use serde_json::{Value, json};
 use std::io::{Read, Write};
 
-const PASSWORDS_ONLY: [(&str, &str); 2] =
+pub(crate) const PASSWORDS_ONLY: [(&str, &str); 2] =
     [("SHARDDB_SQL_TRUST", "none"), ("SHARDDB_SQL_AUTH", "scram")];
 
 fn url(cluster: &Cluster, node: usize, password: &str) -> String {
@@ -56,7 +56,7 @@ async fn the_first_password_does_not_replace_a_later_one() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn after_wrong_passwords_a_role_must_wait_at_that_address() {
+async fn wrong_passwords_are_limited_and_the_right_one_still_gets_in() {
     let settings = [("SHARDDB_FIRST_PASSWORD", "p"), ("SHARDDB_LOGIN_FAILURES_PER_MINUTE", "1")];
     let node = Secured::start("host all all all md5", &settings).await;
     let client = node.connect("password=p").await.expect("connects");
@@ -64,11 +64,17 @@ async fn after_wrong_passwords_a_role_must_wait_at_that_address() {
     node.connect("user=ann password=a").await.expect("connects");
 
     assert!(refusal(node.connect("user=ann password=wrong").await).starts_with("28P01"));
-    let limited = refusal(node.connect("user=ann password=a").await);
+    let limited = refusal(node.connect("user=ann password=wrong").await);
     assert_eq!(limited, "28000 too many failed logins from this address");
+    node.connect("user=ann password=a").await.expect("the right password");
     node.connect("password=p").await.expect("another role");
 
-    assert_eq!((node.failed_logins("password"), node.failed_logins("rate")), (Some(1), Some(1)));
+    // Where a role has never logged in, the next guess would have to wait for a minute.
+    client.batch_execute("CREATE ROLE bob LOGIN PASSWORD 'b'").await.expect("a role");
+    assert!(refusal(node.connect("user=bob password=wrong").await).starts_with("28P01"));
+    assert_eq!(refusal(node.connect("user=bob password=b").await), limited);
+
+    assert_eq!((node.failed_logins("password"), node.failed_logins("rate")), (Some(2), Some(2)));
     let log = node.cluster.nodes[0].log();
     assert!(log.contains("password authentication failed for user \"ann\""), "{log}");
 }
@@ -105,8 +111,11 @@ async fn the_oldest_pending_login_makes_room_and_sessions_do_not_count() {
 
 /// The whole answer to a request of the console's page.
 fn post(cluster: &Cluster, path: &str, token: &str, body: &Value) -> String {
-    let mut stream =
-        std::net::TcpStream::connect(("127.0.0.1", cluster.nodes[0].http)).expect("connects");
+    post_to(cluster.nodes[0].http, path, token, body)
+}
+
+pub(crate) fn post_to(port: u16, path: &str, token: &str, body: &Value) -> String {
+    let mut stream = std::net::TcpStream::connect(("127.0.0.1", port)).expect("connects");
     let (body, mut answer) = (body.to_string(), String::new());
     let request = format!(
         "POST /console/{path} HTTP/1.0\r\nHost: 127.0.0.1\r\nOrigin: http://127.0.0.1\r\nAuthorization: Bearer {token}\r\n\

@@ -3,6 +3,7 @@
 #![expect(clippy::disallowed_methods, reason = "real processes run in real time")]
 
 mod access_paths;
+mod addresses;
 mod advisory_locks;
 mod allocations;
 mod atomic_commit;
@@ -10,9 +11,11 @@ mod auto_analyze;
 mod background_loops;
 mod backup;
 mod bad_start;
+mod balancer;
 mod bank;
 mod bench;
 mod cached_tables;
+mod cert_manager;
 mod check;
 mod column_blocks;
 mod commands;
@@ -25,6 +28,7 @@ mod damage;
 mod databases;
 mod ddl;
 mod delegation;
+mod diagnosis;
 mod disk_full;
 mod fence_batch;
 mod follower_reads;

@@ -29,6 +29,15 @@ async fn the_only_line_says_where_sql_is_served() {
     assert_eq!(text, format!("ready: postgresql://postgres@127.0.0.1:{sql}/postgres\n"));
 }
 
+#[tokio::test]
+async fn a_list_that_spells_the_own_address_differently_is_explained() {
+    let mut cluster = Cluster::plan(&[None]);
+    let port = cluster.nodes[0].rpc;
+    cluster.nodes[0].set_join(vec![format!("localhost:{port}")]);
+    cluster.restart(0);
+    cluster.logs(0, &format!("must spell it as advertised: 127.0.0.1:{port}")).await;
+}
+
 /// Starts a node while no other one answers, then the only node of another cluster. The first one
 /// must end with one line.
 async fn is_refused(own: &mut Cluster, node: usize, mut other: Cluster) {
@@ -38,7 +47,9 @@ async fn is_refused(own: &mut Cluster, node: usize, mut other: Cluster) {
     other.restart(0);
     assert_eq!(own.ended(node).await.code(), Some(1));
     let log = own.nodes[node].log();
-    let said = log[before..].lines().filter(|line| !line.contains("waiting for"));
+    let said = log[before..]
+        .lines()
+        .filter(|line| !line.contains("waiting for") && !line.contains("WARN"));
     one_line(&said.collect::<Vec<_>>().join("\n"), "another cluster");
 }
 

@@ -194,3 +194,25 @@ fn a_reload_takes_only_what_a_start_would_take() {
     certificates.reload().unwrap();
     assert_ne!(certificates.certificate(), first);
 }
+
+#[tokio::test]
+async fn an_authority_of_users_signs_no_nodes() {
+    let root = authority("root");
+    let users =
+        CertifiedIssuer::signed_by(authority_params("users"), KeyPair::generate().unwrap(), &root)
+            .unwrap();
+    let dir = folder(&root.pem(), &signed(&node(), &root));
+    fs::write(dir.path().join("client-ca.crt"), users.pem()).unwrap();
+    let own = Certificates::load(dir.path()).unwrap();
+
+    let (certificate, key) = signed(&node(), &users);
+    let user =
+        Certificates::load(folder(&root.pem(), &(certificate + &users.pem(), key)).path()).unwrap();
+    assert!(!admits(&own, user.client()).await);
+
+    let without_usages = client(&root, Some(signed(&params(&["db2"], &[]), &root)));
+    assert!(admits(&own, without_usages.clone()).await);
+    fs::write(dir.path().join("client-ca.crt"), root.pem()).unwrap();
+    own.reload().unwrap();
+    assert!(!admits(&own, without_usages).await, "it may be a user's now");
+}
