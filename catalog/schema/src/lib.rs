@@ -4,6 +4,7 @@
 pub mod acl;
 pub mod buckets;
 pub mod builtin_roles;
+mod chosen_names;
 pub mod colocation;
 mod copied;
 mod definitions;
@@ -27,6 +28,7 @@ pub use builtin_roles::{
     PG_CHECKPOINT, PG_DATABASE_OWNER, PG_READ_ALL_DATA, PG_READ_ALL_STATS, PG_SIGNAL_BACKEND,
     PG_WRITE_ALL_DATA,
 };
+pub use chosen_names::{free_name, object_name};
 pub use descriptor::{
     AclItem, Actions, Aggregate, Attribute, BaseBody, BoundKind, BoundValue, BuiltInAcl, Cast,
     CastApplies, Check, CheckOption, CodedBody, Collation, Column, ColumnId, CompositeBody,
@@ -34,13 +36,13 @@ pub use descriptor::{
     Descriptor, DomainBody, DomainCheck, EnumBody, EventTrigger, Extension, ForeignKey,
     ForeignKeyAction, Function, FunctionKind, FunctionVolatility, Header, Identity, Index,
     IndexColumn, IndexMethod, IndexState, Label, Locale, Mapping, Materialized, Membership,
-    MultirangeBody, Object, Oid, OnCommit, Operator, OperatorClass, OwnedBy, Parallel, Parameter,
-    ParameterMode, PartComment, PartitionBound, PartitionKey, PartitionKeyPart, PartitionStrategy,
-    Policy, PolicyCommand, Publication, PublishedSchema, PublishedTable, RangeBody, Role,
-    RoleSetting, Rule, RuleEvent, SYSTEM, Schema, SearchConfiguration, SearchDictionary, Sequence,
-    Setting, SourceColumn, StatisticsExpression, StatisticsObject, Subscription, Table, TableKind,
-    Timing, Trigger, TriggerFiring, TriggerTiming, Type, TypeBody, Unknown, View, ViewColumn,
-    ViewSource,
+    MultirangeBody, NotNull, NotNullConstraint, NotNullSyntax, Object, Oid, OnCommit, Operator,
+    OperatorClass, OwnedBy, Parallel, Parameter, ParameterMode, PartComment, PartitionBound,
+    PartitionKey, PartitionKeyPart, PartitionStrategy, Policy, PolicyCommand, Publication,
+    PublishedSchema, PublishedTable, RangeBody, Role, RoleSetting, Rule, RuleEvent, SYSTEM, Schema,
+    SearchConfiguration, SearchDictionary, Sequence, Setting, SourceColumn, StatisticsExpression,
+    StatisticsObject, Subscription, Table, TableKind, Timing, Trigger, TriggerFiring,
+    TriggerTiming, Type, TypeBody, Unknown, View, ViewColumn, ViewSource,
 };
 pub use fence::{Fence, FenceOwner};
 pub use membership::Through;

@@ -48,6 +48,7 @@ mod unknown_type;
 mod user_ordering;
 mod uses;
 mod variables;
+mod virtual_columns;
 mod written_key;
 
 pub use coerce::can_coerce;
@@ -115,6 +116,8 @@ pub struct Binder<'a> {
     facts: TableFacts,
     /// Columns that tell whether a table reference has a row: see `marks`.
     marks: Vec<marks::Mark>,
+    /// The expressions of the virtual generated columns of all table references.
+    virtual_columns: virtual_columns::Substitutes,
     /// The partitions of partitioned tables that were looked at, by the table's OID.
     partitions: Vec<(Oid, Arc<Partitions>)>,
     /// Where literals of undecided type stand, by the address of their text.
@@ -195,6 +198,7 @@ impl<'a> Binder<'a> {
             row_types: Vec::new(),
             facts: TableFacts::default(),
             marks: Vec::new(),
+            virtual_columns: Default::default(),
             partitions: Vec::new(),
             literals: rustc_hash::FxHashMap::default(),
             notes: None,

@@ -60,6 +60,7 @@ impl<'a> Binder<'a> {
         self.apply_collations(&mut rel)?;
         self.add_security_quals(&mut rel);
         self.apply_user_orderings(&mut rel);
+        self.expand_virtual_columns(&mut rel);
         self.settle_params()?;
 
         let (accesses, functions) = self.accesses.get_mut().take();

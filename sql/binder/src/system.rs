@@ -98,7 +98,7 @@ impl Binder<'_> {
         Some(self.column_expr(column))
     }
 
-    /// Expressions that are kept with a table read its own columns. Only checks may ask which table it is.
+    /// Expressions that are kept with a table read its own columns. Some may ask which table it is.
     fn check_kept(&self, name: &str) -> SqlResult<()> {
         let Some(stored) = self.stored_clause() else { return Ok(()) };
 
@@ -109,7 +109,7 @@ impl Binder<'_> {
                 sqlstate::INVALID_COLUMN_REFERENCE,
                 format!("system column \"{name}\" reference in check constraint is invalid"),
             ),
-            Stored::Generated => (
+            Stored::Generated if name != "tableoid" => (
                 sqlstate::INVALID_COLUMN_REFERENCE,
                 format!("cannot use system column \"{name}\" in column generation expression"),
             ),

@@ -80,6 +80,8 @@ pub fn bind_part(
     let column = binder.new_column("value", ty);
     let mut rel = LogicalPlan::Project { input: Box::new(below), exprs: vec![(column, whole)] };
     binder.apply_collations(&mut rel)?;
+    binder.add_security_quals(&mut rel);
+    binder.expand_virtual_columns(&mut rel);
     let meta = OutputColumn::computed("value".to_owned(), ty);
 
     // Expressions in the target, such as subscripts, may need privileges too.

@@ -98,9 +98,8 @@ impl Ddl<'_> {
                 Step::One(Op::Source { column_name, change }) => {
                     self.change_source(table, column_name, change, alter.only).await?
                 }
-                Step::One(Op::AlterConstraint { name, deferral }) => {
-                    let modes = (deferral.is_deferrable, deferral.initially_deferred);
-                    self.alter_constraint(table, &fold(name), modes).await?
+                Step::One(Op::AlterConstraint { name, change }) => {
+                    Box::pin(self.alter_constraint(table, &fold(name), *change, alter.only)).await?
                 }
                 Step::One(Op::RowType(of)) => self.set_row_type(table, of.as_ref()).await?,
                 Step::One(Op::FireTrigger(firing, choice)) => {
@@ -154,6 +153,11 @@ impl Ddl<'_> {
     async fn set_unlogged(&mut self, oid: catalog::Oid, unlogged: bool) -> SqlResult<()> {
         let invalid = |message| Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
         let old = self.lock_table(oid).await?;
+
+        if old.is_partitioned() && self.view.version.is_18() {
+            let action = if unlogged { "SET UNLOGGED" } else { "SET LOGGED" };
+            return Err(unsupported_for("partitioned tables", action_refused(action, &old.name)));
+        }
 
         // PostgreSQL writes no WAL for temporary tables, so neither form says anything about them.
         if old.kind == TableKind::Temporary {
@@ -238,7 +242,7 @@ impl Ddl<'_> {
                 self.drop_column(oid, &fold(column_name), *if_exists, *cascade, is_only).await
             }
             Op::AlterColumn { column_name, op } => {
-                self.alter_column(oid, &fold(column_name), op).await
+                self.alter_column(oid, &fold(column_name), op, is_only).await
             }
             Op::RenameColumn { from, to } => self.rename_column(oid, &fold(from), fold(to)).await,
 
@@ -365,6 +369,7 @@ fn action(operation: &AlterTableOperation) -> Option<&'static str> {
     Some(match operation {
         Op::Source { change, .. } => match change {
             SourceChange::DropExpression { .. } => "ALTER COLUMN ... DROP EXPRESSION",
+            SourceChange::SetExpression(_) => "ALTER COLUMN ... SET EXPRESSION",
             SourceChange::DropIdentity { .. } => "ALTER COLUMN ... DROP IDENTITY",
             SourceChange::AlterIdentity { .. } => "ALTER COLUMN ... SET",
         },

@@ -7,14 +7,15 @@ use super::columns::{check_not_inside, is_made_of};
 use super::inherit::inherited_columns;
 use super::rename::column_exists;
 use super::rewrite::{Changed, RowChange, changed, contains_nulls};
-use super::table_facts::{has_no_nulls, is_computed_from, is_in_primary_key};
+use super::table_facts::is_computed_from;
 use super::type_kinds::default_of_domain;
-use catalog::{ColumnId, Descriptor, Identity, Index, Oid, Sequence, StatisticsObject, Table};
+use catalog::{
+    Column, ColumnId, Descriptor, Identity, Index, Oid, Sequence, StatisticsObject, Table,
+};
 use executor::{Kv, RowExpr};
 use grammar::ast::{AlterColumnOperation, ColumnDef, IdentityDef};
 use sql::common::names::fold;
 use sql::common::place::unplaced;
-use sql::common::quote;
 use sql::depend::Address;
 use sql::execute::internal;
 use sql::resolve::stored::{self, expression_text, is_volatile, next_value_of};
@@ -28,14 +29,19 @@ impl Ddl<'_> {
         oid: Oid,
         name: &str,
         operation: &AlterColumnOperation,
+        is_only: bool,
     ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let column = old.column_named(name).ok_or_else(|| missing_column(name, &old.name))?;
         let position = old.position(column.id).unwrap_or_default();
-        check_alterable(&old, column, operation)?;
+        if let AlterColumnOperation::AddIdentity(_) = operation {
+            self.check_identity_change(&old, "add identity to a column", is_only)?;
+        }
+        let inherited = self.inherited_identity(&old, column).filter(|_| self.view.version.is_18());
+        check_alterable(&old, inherited.as_ref().unwrap_or(column), operation)?;
 
         match operation {
-            AlterColumnOperation::SetNotNull => self.set_not_null(oid, position).await,
+            AlterColumnOperation::SetNotNull => self.set_not_null(&old, position, is_only).await,
             AlterColumnOperation::DropNotNull => self.drop_not_null(&old, position).await,
             AlterColumnOperation::SetDefault(value) => {
                 let mut table = (*old).clone();
@@ -44,9 +50,7 @@ impl Ddl<'_> {
             }
             // From now on the default of the column's domain counts, if there is one.
             AlterColumnOperation::DropDefault => {
-                let mut table = (*old).clone();
-                table.columns[position].default = None;
-                self.replace_table(&old, table).await.map(|_| ())
+                self.change_column(&old, position, |column| column.default = None).await
             }
             AlterColumnOperation::AddIdentity(identity) => {
                 self.add_identity(&old, position, identity).await
@@ -54,16 +58,22 @@ impl Ddl<'_> {
         }
     }
 
-    async fn drop_not_null(&mut self, old: &Arc<Table>, position: usize) -> SqlResult<()> {
-        let column = &old.columns[position];
-
-        if let Some(place) = identifying_key(old, column.id) {
-            let message = format!("column \"{}\" is in {place}", column.name);
-            return Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
-        }
+    /// Changes one column of a locked table, and no row.
+    pub(super) async fn change_column(
+        &mut self,
+        old: &Arc<Table>,
+        position: usize,
+        change: impl FnOnce(&mut Column),
+    ) -> SqlResult<()> {
         let mut table = (**old).clone();
-        table.columns[position].is_not_null = false;
+        change(&mut table.columns[position]);
         self.replace_table(old, table).await.map(|_| ())
+    }
+
+    /// See [`Table::with_inherited_identity`].
+    fn inherited_identity(&mut self, table: &Table, column: &Column) -> Option<Column> {
+        let view = self.view();
+        table.with_inherited_identity(column, |oid| view.catalog.table(oid).cloned())
     }
 
     /// ADD GENERATED … AS IDENTITY.
@@ -84,42 +94,11 @@ impl Ddl<'_> {
         self.replace_table(old, table).await?;
         self.create(Descriptor::Sequence(Arc::new(sequence))).await
     }
-
-    pub(super) async fn set_not_null(&mut self, oid: Oid, position: usize) -> SqlResult<()> {
-        // No session may write a NULL while the rows are read.
-        self.fence(oid).await?;
-        let old = self.lock_table(oid).await?;
-
-        let column = &old.columns[position];
-        if !has_no_nulls(&old, column) {
-            let sql = format!(
-                "SELECT 1 FROM ONLY {} WHERE {} IS NULL LIMIT 1",
-                self.view().display_name(oid),
-                quote::identifier(&column.name)
-            );
-            let schema = self.schema_name(&old);
-            self.expect_no_rows(&sql, |_| contains_nulls(&schema, &old, &column.name)).await?;
-        }
-
-        let mut table = (*old).clone();
-        table.columns[position].is_not_null = true;
-        self.replace_table(&old, table).await.map(|_| ())
-    }
 }
 
 /// A type as SQL text.
 pub(super) fn type_text(ty: SqlType) -> String {
     types::format_type(ty.oid, ty.typmod)
-}
-
-/// The key of a column that keeps it NOT NULL, as the error names it.
-fn identifying_key(table: &Table, column: ColumnId) -> Option<&'static str> {
-    // Such keys identify rows, so none of their columns may be NULL.
-    if is_in_primary_key(table, column) {
-        return Some("a primary key");
-    }
-    let mut indexes = table.indexes.iter().filter(|index| index.has_column(column));
-    indexes.any(|index| index.is_replica_identity).then_some("index used as replica identity")
 }
 
 // ALTER TABLE … ADD COLUMN.
@@ -142,6 +121,12 @@ impl Ddl<'_> {
     /// rules have no part in this.
     pub(super) async fn fill_rows(&mut self, old: &Arc<Table>, new: &Arc<Table>) -> SqlResult<()> {
         let Some(column) = new.columns.last() else { return Ok(()) };
+        if column.is_virtual {
+            return self.validate_not_null(new, column).await;
+        }
+
+        let inherited = self.inherited_identity(new, column);
+        let column = inherited.as_ref().unwrap_or(column);
         let view = self.view();
         let text = match (&column.generated, &column.default, column.sequence) {
             (Some(stored), ..) => expression_text(&view, stored, Some(old), false)?,
@@ -197,6 +182,9 @@ impl Ddl<'_> {
         check_not_inside(&old.name, old.row_type, plan.column.ty)?;
         let mut table = (*old).clone();
         let position = self.place_column(&mut table, plan.column.clone())?;
+        if self.is_constraint(&plan.column.not_null) {
+            self.check_not_null_name(&old, &plan.column.not_null.name)?;
+        }
         let constraints = plan.constraints.clone();
 
         // Names of new sequences, which the catalog does not show yet.
@@ -259,14 +247,16 @@ impl Ddl<'_> {
         let column = table.columns[position].clone();
 
         // SERIAL, identity and generated columns have another value in each row.
-        let is_computed = column.generated.is_some() || !sequences.is_empty();
+        let is_computed = column.generated.is_some()
+            || !sequences.is_empty()
+            || self.inherited_identity(table, &column).is_some();
 
         // Without a default of its own the column takes that of its domain.
         let of_domain = types::domain_of(column.ty.oid).and_then(|domain| domain.default.as_ref());
         let default = column.default.as_ref().or(of_domain);
 
         // Columns of other tables that hold rows of this one would lack the new value.
-        if default.is_some() || is_computed {
+        if (default.is_some() || is_computed) && !column.is_virtual {
             self.check_rows_not_stored(old)?;
         }
 
@@ -288,11 +278,7 @@ impl Ddl<'_> {
     }
 
     /// The rows have NULL in the new column, if they may.
-    async fn leave_without_value(
-        &mut self,
-        old: &Arc<Table>,
-        column: &catalog::Column,
-    ) -> SqlResult<()> {
+    async fn leave_without_value(&mut self, old: &Arc<Table>, column: &Column) -> SqlResult<()> {
         if types::domain_of(column.ty.oid).is_some() {
             // The domain says whether the rows can have NULL there.
             let (ty, table) = (type_text(column.ty), self.view().display_name(old.oid));
@@ -337,7 +323,7 @@ impl Ddl<'_> {
     }
 
     /// A NOT NULL column without a value for existing rows needs that there are none.
-    async fn forbid_nulls(&mut self, old: &Arc<Table>, column: &catalog::Column) -> SqlResult<()> {
+    async fn forbid_nulls(&mut self, old: &Arc<Table>, column: &Column) -> SqlResult<()> {
         if !column.is_not_null {
             return Ok(());
         }
@@ -433,7 +419,8 @@ fn without_column(before: &Table, id: ColumnId, indexes: &[u16], checks: &[Oid])
     // The column keeps its number, and has the name that PostgreSQL gives to dropped ones.
     for column in table.columns.iter_mut().filter(|c| c.id == id) {
         column.is_dropped = true;
-        column.is_not_null = false;
+        column.set_not_null(None);
+        column.is_virtual = false;
         column.default = None;
         column.generated = None;
         column.sequence = None;
@@ -451,7 +438,7 @@ fn parts_with(table: &Table, column: ColumnId) -> (Vec<u16>, Vec<Oid>) {
 }
 
 /// True when an index cannot be without a column.
-fn is_about(table: &Table, index: &Index, column: ColumnId) -> bool {
+pub(super) fn is_about(table: &Table, index: &Index, column: ColumnId) -> bool {
     index.predicate.as_deref().is_some_and(|predicate| reads(predicate, table, column))
         || index.has_column(column)
         || index.include.contains(&column)
@@ -469,7 +456,7 @@ impl RowChange for FreshRowIds {
 }
 
 /// True when a statistics object cannot be without a column.
-fn needs_column(table: &Table, object: &StatisticsObject, column: ColumnId) -> bool {
+pub(super) fn needs_column(table: &Table, object: &StatisticsObject, column: ColumnId) -> bool {
     // `CREATE STATISTICS s ON (a + b), c FROM t` also needs `a` and `b`, which are not in its
     // list of columns.
     object.columns.contains(&column)

@@ -3,6 +3,9 @@
 
 use super::Ddl;
 use super::alter::missing_column;
+use super::constraints::not_null::check_validated;
+use super::generated::refused_for_virtual;
+use super::inherit::not_with_only;
 use super::messages::needs_integer_type;
 use super::related::has_children;
 use catalog::{Column, Identity, Oid, Table};
@@ -20,8 +23,17 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let old = self.lock_table(table).await?;
         let name = fold(column);
-        if let SourceChange::DropExpression { .. } = change {
-            self.check_drops_expression(&old, &name, is_only)?;
+        match change {
+            SourceChange::DropExpression { .. } => {
+                self.check_drops_expression(&old, &name, is_only)?
+            }
+            SourceChange::DropIdentity { .. } => {
+                self.check_identity_change(&old, "drop identity from a column", is_only)?
+            }
+            SourceChange::AlterIdentity { .. } => {
+                self.check_identity_change(&old, "change identity column", is_only)?
+            }
+            SourceChange::SetExpression(_) => {}
         }
         let column = old.column_named(&name).ok_or_else(|| missing_column(&name, &old.name))?;
 
@@ -29,6 +41,12 @@ impl Ddl<'_> {
             return Ok(());
         }
 
+        if let SourceChange::SetExpression(expr) = change {
+            return Box::pin(self.set_expression(&old, &name, expr, is_only)).await;
+        }
+        if column.is_virtual {
+            return Err(refused_for_virtual("DROP EXPRESSION", "", &old, column));
+        }
         let (id, sequence) = (column.id, column.sequence);
 
         // The rows keep the values that they have. Only later rows get theirs in another way.
@@ -46,13 +64,36 @@ impl Ddl<'_> {
                 self.alter_identity(sequence, options, *restart).await
             }
             // The tables below compute the column in the same way, or not at all.
-            SourceChange::DropExpression { .. } => self.finish_family(old, false, &[]).await,
+            _ => self.finish_family(old, false, &[]).await,
         }
+    }
+
+    /// In PostgreSQL 18 an identity belongs to a partitioned table as a whole. One that a partition has from before can go.
+    pub(super) fn check_identity_change(
+        &self,
+        table: &Table,
+        action: &str,
+        is_only: bool,
+    ) -> SqlResult<()> {
+        if !self.view.version.is_18() {
+            return Ok(());
+        }
+        if table.is_partitioned() && is_only {
+            return Err(not_with_only(&format!("cannot {action} of only the partitioned table")));
+        }
+
+        if table.is_partition() && table.columns.iter().all(|own| own.identity.is_none()) {
+            return Err(SqlError::new(
+                sqlstate::INVALID_TABLE_DEFINITION,
+                format!("cannot {action} of a partition"),
+            ));
+        }
+        Ok(())
     }
 
     /// False, with a notice, for a column without the source that the statement names with IF EXISTS.
     fn has_source(&self, table: &Table, column: &Column, change: &SourceChange) -> SqlResult<bool> {
-        let (has_source, kind, if_exists) = source_of(column, change);
+        let (has_source, kind, if_exists) = source_of(column, change, self.view.version.is_18());
 
         // IF EXISTS speaks of the source here, not of the column: `DROP IDENTITY IF EXISTS`.
         if !has_source {
@@ -104,10 +145,12 @@ impl Ddl<'_> {
 
 /// Whether a column has the source that a change is about, what a column with it is called, and whether
 /// the statement says IF EXISTS.
-fn source_of(column: &Column, change: &SourceChange) -> (bool, &'static str, bool) {
+fn source_of(column: &Column, change: &SourceChange, is_18: bool) -> (bool, &'static str, bool) {
     match change {
+        SourceChange::SetExpression(_) => (column.generated.is_some(), "a generated column", false),
         SourceChange::DropExpression { if_exists } => {
-            (column.generated.is_some(), "a stored generated column", *if_exists)
+            let kind = if is_18 { "a generated column" } else { "a stored generated column" };
+            (column.generated.is_some(), kind, *if_exists)
         }
         SourceChange::DropIdentity { if_exists } => {
             (column.identity.is_some(), "an identity column", *if_exists)
@@ -132,7 +175,7 @@ fn set_source(column: &mut Column, change: &SourceChange) {
         SourceChange::AlterIdentity { always: Some(false), .. } => {
             column.identity = Some(Identity::ByDefault);
         }
-        SourceChange::AlterIdentity { always: None, .. } => {}
+        SourceChange::AlterIdentity { always: None, .. } | SourceChange::SetExpression(_) => {}
     }
 }
 
@@ -202,6 +245,7 @@ fn check_takes_identity(table: &Table, column: &Column) -> SqlResult<()> {
     }
 
     // ADD GENERATED does not look at the rows, so NOT NULL has to hold already.
+    check_validated(table, column)?;
     let problem = if !column.is_not_null {
         "must be declared NOT NULL before identity can be added"
     } else if column.identity.is_some() {

@@ -4,7 +4,7 @@ use super::alter::missing_column;
 use super::alter_column::type_text;
 use super::columns::check_not_inside;
 use super::constraints::check_key_types;
-use super::related::tables_needing;
+use super::related::{family_of, tables_needing};
 use super::rewrite::{CastColumn, Changed, ComputeColumn, RowChange};
 use super::widening::Conversion;
 use super::{Ddl, typed};
@@ -73,7 +73,16 @@ impl Ddl<'_> {
 
         self.set_types(oid, &types).await?;
         self.restore_indexes(&indexes).await?;
-        self.finish_family(before, is_only, &usings).await
+        self.finish_family(before.clone(), is_only, &usings).await?;
+
+        // Values that were equal may differ now, and the other way round.
+        if self.lock_table(oid).await?.storage_id == before.storage_id {
+            return Ok(());
+        }
+        let names: Vec<String> =
+            types.iter().map(|new| before.columns[new.position].name.clone()).collect();
+        let tables = family_of(&self.view().catalog, oid);
+        Box::pin(self.revalidate_keys(&tables, &names)).await
     }
 
     /// The new type of a column, and its collation. The sequence of an identity column takes the
@@ -251,6 +260,15 @@ impl Ddl<'_> {
             })?;
         }
 
+        if let Some(text) = column.generated.as_ref().filter(|_| column.is_virtual) {
+            self.check_expression(
+                &grammar::parse_expression(text)?,
+                Some(table),
+                Stored::Generated,
+                column.ty,
+            )?;
+        }
+
         // For example `CHECK (a > 0)` does not go together with a text.
         for check in &table.checks {
             let expr = grammar::parse_expression(&check.expr)?;
@@ -389,7 +407,7 @@ impl Ddl<'_> {
             let from = column.ty;
             let change = self.type_change(&old, new)?;
             let conversion = self.conversion(&old, new);
-            let is_rewritten = conversion == Conversion::Rewritten;
+            let is_rewritten = conversion == Conversion::Rewritten && !column.is_virtual;
 
             table.columns[position].ty = to;
             set_collation(&mut table, position, collation);
@@ -444,12 +462,7 @@ impl Ddl<'_> {
         }
 
         // A check may be false for a value that has changed with its type.
-        for check in new.checks.iter().filter(|check| !check.is_not_valid) {
-            if stored::columns_in(&check.expr, &new).iter().any(|id| converted.contains(id)) {
-                self.validate_check(&new, Some(check)).await?;
-            }
-        }
-        Ok(())
+        self.revalidate_checks(&new, &converted).await
     }
 }
 

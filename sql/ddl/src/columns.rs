@@ -1,13 +1,13 @@
 //! Column definitions: types, SERIAL, defaults, identity, and the constraints written beside them.
 
-use super::Ddl;
+use super::constraints::not_null;
 use super::messages::{column_named_twice, needs_integer_type};
 use super::names::{free_name, free_relation_name};
 use super::sequence::{apply_options, new_sequence};
-use super::table_facts::constraints_of;
 use super::type_kinds::is_integer_type;
+use super::{Ddl, places};
 use catalog::acl::right;
-use catalog::{Column, Identity, Oid, OwnedBy, Sequence, Table};
+use catalog::{Column, Identity, NotNull, Oid, OwnedBy, Sequence, Table};
 use grammar::ast::{
     ColumnDef, ColumnOption, DataType, Expr, Ident, IdentityDef, SequenceOption, Span,
     TableConstraint,
@@ -158,7 +158,7 @@ pub(super) fn constraint_exists(name: &str, table: &Table) -> SqlError {
 
 /// True when the table has a constraint with this name.
 pub(super) fn has_constraint(table: &Table, name: &str) -> bool {
-    constraints_of(table).any(|(known, _)| known == name)
+    table.constraints().any(|(known, _)| known == name)
 }
 
 // What stands behind the type in a column definition.
@@ -172,15 +172,22 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         match option {
             ColumnOption::Null => {}
-            ColumnOption::NotNull => plan.column.is_not_null = true,
+            ColumnOption::NotNull { name, no_inherit } => not_null::declare(
+                &mut plan.column,
+                not_null::beside_type(name.as_ref(), *no_inherit),
+            )?,
+            ColumnOption::Storage(kind) => {
+                plan.column.storage = places::storage(&plan.column, kind)?
+            }
             ColumnOption::Default(expr) => {
                 self.default_option(table, plan, expr)?;
             }
-            ColumnOption::Generated(expr) => {
+            ColumnOption::Generated { expr, is_virtual } => {
                 self.check_generated_once(table, plan, true)?;
 
                 // Until its text is known, the column is marked as generated.
                 plan.column.generated = Some(expr.to_string());
+                plan.column.is_virtual = *is_virtual;
                 plan.generated = Some(expr.clone());
             }
             ColumnOption::Identity(identity) => {
@@ -257,7 +264,7 @@ impl Ddl<'_> {
             Some(if identity.always { Identity::Always } else { Identity::ByDefault });
 
         // The sequence gives a value to each row.
-        plan.column.is_not_null = true;
+        not_null::declare(&mut plan.column, NotNull::default())?;
         plan.sequence = Some(identity.options.clone());
         Ok(())
     }

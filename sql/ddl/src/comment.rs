@@ -7,7 +7,7 @@ use super::drop::plain_name;
 use super::messages::{no_database, no_part_of_table, not_of_kind, unsupported_for, with_article};
 use super::names::exact_name;
 use super::schema::existing_schema;
-use super::table_facts::{constraints_of, is_materialized_view};
+use super::table_facts::is_materialized_view;
 use catalog::{Descriptor, Oid, PartComment, Relation, Role, Table, TypeBody, View};
 use grammar::ast::{Ident, ObjectName, ObjectType};
 use grammar::utility::Commented;
@@ -267,11 +267,14 @@ impl Ddl<'_> {
         if let Descriptor::Type(ty) = &mut new
             && let TypeBody::Domain(body) = &mut Arc::make_mut(ty).body
         {
-            let Some(check) = body.checks.iter_mut().find(|check| check.name == name) else {
+            if self.is_domain_not_null(old.name(), body, &name, false) {
+                body.not_null.comment = text;
+            } else if let Some(check) = body.checks.iter_mut().find(|check| check.name == name) {
+                check.comment = text;
+            } else {
                 let message = format!("constraint \"{name}\" for domain {domain} does not exist");
                 return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
-            };
-            check.comment = text;
+            }
         }
         self.replace(&old, new).await
     }
@@ -292,17 +295,23 @@ impl Ddl<'_> {
         self.view().need_owner(table.oid)?;
         let old = self.lock_table(table.oid).await?;
 
-        // Constraints of all kinds keep their comments in one list, by OID.
+        let text = text.filter(|text| !text.is_empty());
+        if let Some(position) = self.find_not_null(&old, &name, false) {
+            return self
+                .change_column(&old, position, |column| column.not_null.comment = text)
+                .await;
+        }
+
+        // The other kinds keep their comments in one list, by OID.
         let Some(oid) = constraint_oid(&old, &name) else { return Err(missing) };
         let mut new = (*old).clone();
-        let text = text.filter(|text| !text.is_empty());
         PartComment::set(&mut new.constraint_comments, oid, text);
         self.replace_table(&old, new).await.map(|_| ())
     }
 }
 
 fn constraint_oid(table: &Table, name: &str) -> Option<u32> {
-    constraints_of(table).find(|(known, _)| *known == name).map(|(_, oid)| oid)
+    table.constraints().find(|(known, _)| *known == name).map(|(_, oid)| oid)
 }
 
 // COMMENT ON SCHEMA, DATABASE, ROLE and EXTENSION.

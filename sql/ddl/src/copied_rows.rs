@@ -171,7 +171,11 @@ impl Ddl<'_> {
     fn copy_target(&mut self, table: &Arc<Table>) -> SqlResult<Target> {
         let (view, mut computed) = (self.owner_view(table)?, Vec::new());
         let generated = table.visible_columns().filter(|column| {
-            column.generated.as_ref().is_some_and(|text| view.catalog.reads_oids(table, text))
+            !column.is_virtual
+                && column
+                    .generated
+                    .as_ref()
+                    .is_some_and(|text| view.catalog.reads_oids(table, text))
         });
         for column in generated.chain(table.filled_columns()) {
             let position = table.position(column.id).ok_or_else(catalog_changed)?;

@@ -3,6 +3,7 @@
 use super::alter::shown_values;
 use super::constraints::{IndexPlan, column_names, include_columns, named_in_key};
 use super::index::method_lacks;
+use super::inherit::check_covers_partition_key;
 use super::table_facts::joined_names;
 use super::{Ddl, storage_options};
 use binder::Stored;
@@ -27,16 +28,13 @@ impl Ddl<'_> {
         constraint: &ExcludeConstraint,
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<()> {
-        if table.is_partitioned() {
-            let message = "exclusion constraints are not supported on partitioned tables";
-            return Err(SqlError::not_supported(message));
-        }
         let method = exclusion_method(constraint)?;
 
         let keys = exclusion_keys(table, constraint)?;
 
         let (columns, classes) = self.index_columns(table, &keys, method)?;
         let exclusion = self.exclusion_operators(table, constraint, &columns, method)?;
+        check_covers_partition_key(table, &columns, &exclusion, "EXCLUDE")?;
 
         // `EXCLUDE … WHERE (is_active)`: other rows conflict with none.
         let predicate = self.stored_predicate(table, constraint.predicate.as_ref())?;
@@ -185,6 +183,10 @@ impl Ddl<'_> {
 
     /// Fails if the constraint forbids a pair of the rows.
     pub(super) async fn forbid_conflicts(&mut self, table: &Table, index: &Index) -> SqlResult<()> {
+        if table.is_partitioned() {
+            return Ok(());
+        }
+        self.validate_periods(table, index).await?;
         let sql = conflicting_rows(&self.view(), table, index)? + " LIMIT 1";
         self.expect_no_rows(&sql, |row| rows_in_conflict(table, index, row)).await
     }

@@ -34,6 +34,7 @@ mod fence_batch;
 mod find;
 mod function;
 mod garbage;
+mod generated;
 mod grant;
 mod index;
 mod inherit;

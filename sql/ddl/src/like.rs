@@ -9,8 +9,8 @@ use super::names::free_relation_name;
 use super::table_facts::{find_check, has_primary_key};
 use catalog::acl::right;
 use catalog::{
-    Check, Column, ColumnId, Index, IndexColumn, PartComment, Relation, Sequence, StatisticsObject,
-    Table,
+    Check, Column, ColumnId, Index, IndexColumn, NotNull, PartComment, Relation, Sequence,
+    StatisticsObject, Table,
 };
 use grammar::ast::ObjectName;
 use sql::resolve::stored::expression_text;
@@ -61,9 +61,22 @@ impl Ddl<'_> {
         source: &Table,
         included: &[&str],
     ) -> SqlResult<()> {
+        let mut not_nulls = source.not_nulls().into_iter().peekable();
         for column in source.visible_columns() {
+            let mut plan = ColumnPlan::of(column_like(column, included));
+            plan.column.set_not_null(not_nulls.next_if(|own| own.column.id == column.id).map(
+                |own| NotNull {
+                    name: own.name,
+                    is_not_valid: false,
+                    is_inherited: None,
+                    comment:
+                        column.not_null.comment.clone().filter(|_| included.contains(&"comments")),
+                    ..column.not_null.clone()
+                },
+            ));
+            plan.column.is_not_null |= column.is_not_null;
+
             // The table may inherit a column of this name: then the two become one.
-            let plan = ColumnPlan::of(column_like(column, included));
             self.merge_column(table, &plan, false)?;
         }
 
@@ -170,8 +183,11 @@ fn counting_like(known: &Sequence, own: Sequence) -> Sequence {
 /// A column with what LIKE takes over from another one.
 fn column_like(column: &Column, included: &[&str]) -> Column {
     let mut copy = Column::new(0, 0, &column.name, column.ty);
-    copy.is_not_null = column.is_not_null;
     copy.collation = column.collation;
+    if included.contains(&"generated") {
+        // Its text is restated later.
+        (copy.generated, copy.is_virtual) = (column.generated.clone(), column.is_virtual);
+    }
     if included.contains(&"storage") {
         copy.storage = column.storage_letter();
     }
@@ -209,8 +225,13 @@ impl Ddl<'_> {
             self.merge_copy(table, at, &expr)?;
         } else {
             // The new table has no rows that could break it.
-            let copy =
-                Check { oid, expr, is_inherited: false, is_not_valid: false, ..check.clone() };
+            let copy = Check {
+                oid,
+                expr,
+                is_inherited: false,
+                is_not_valid: check.is_not_enforced,
+                ..check.clone()
+            };
             table.checks.push(copy);
         }
 
@@ -273,22 +294,13 @@ impl Ddl<'_> {
         if index.is_primary && has_primary_key(table) {
             return Err(second_key(table));
         }
-        // Only a primary key that is not deferrable is the one by which rows are stored.
-        if index.is_primary && !index.is_deferrable {
-            let name = self.index_name(table, None, &[], "pkey", taken)?;
+        let names = column_names(table, &columns, &include);
+        let name = self.name_of_copy(table, index, &names, taken)?;
+        if index.can_store_rows() {
             self.add_primary_key(table, name.clone(), columns, include, index.options.clone())
                 .await?;
             return Ok(name);
         }
-        let label = match index.is_constraint {
-            true if index.is_exclusion() => "excl",
-            true => "key",
-            false => "idx",
-        };
-
-        // PostgreSQL chooses a new name, from the new table and its columns.
-        let names = column_names(table, &columns, &include);
-        let name = self.index_name(table, None, &names, label, taken)?;
         let plan = IndexPlan {
             name: name.clone(),
             columns,
@@ -297,7 +309,7 @@ impl Ddl<'_> {
                 Some(stored) => Some(self.restated(stored, source, table, SqlType::BOOL)?),
                 None => None,
             },
-            ..plan_like(index)
+            ..IndexPlan::like(index)
         };
         self.add_index(table, plan).await?;
         Ok(name)
@@ -354,24 +366,6 @@ impl Ddl<'_> {
             }
         }
         Ok(table.add_computed(&column.name, column.ty, text))
-    }
-}
-
-/// What the copy of an index has from it as it is.
-fn plan_like(index: &Index) -> IndexPlan {
-    IndexPlan {
-        is_unique: index.is_unique,
-        is_constraint: index.is_constraint,
-        nulls_not_distinct: index.nulls_not_distinct,
-        method: index.method,
-        classes: index.classes.clone(),
-        options: index.options.clone(),
-        is_primary: index.is_primary,
-        is_deferrable: index.is_deferrable,
-        initially_deferred: index.initially_deferred,
-        exclusion: index.exclusion.clone(),
-
-        ..IndexPlan::default()
     }
 }
 

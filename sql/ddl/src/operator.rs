@@ -7,7 +7,9 @@ use super::{Ddl, is_missing};
 use catalog::acl::right;
 use catalog::{Descriptor, Header, Oid, Operator};
 use functions::postgres::{Proc, procs_in};
-use grammar::ast::{CreateOperator, DataType, DropOperator, ObjectName, OperatorOption};
+use grammar::ast::{
+    AlterOperator, CreateOperator, DataType, DropOperator, ObjectName, OperatorOption,
+};
 use sql::common::names::parts;
 use sql::depend::{Address, OPERATOR};
 use std::sync::Arc;
@@ -50,9 +52,65 @@ impl Ddl<'_> {
 
         // An operator may name itself, as in `COMMUTATOR = +`, so it has its OID before this.
         for option in &create.options {
-            self.set_operator_option(&mut operator, option)?;
+            match self.set_operator_option(&mut operator, option) {
+                // Estimators are never called, so one that is missing here does no harm.
+                Err(error) if is_missing(&error) => {}
+                done => done?,
+            }
         }
-        self.create(operator.into()).await
+        self.create(operator.clone().into()).await?;
+        self.link_counterparts(&operator, self.view.version.is_18()).await
+    }
+
+    /// ALTER OPERATOR … SET (…).
+    pub(super) async fn alter_operator(&mut self, alter: &AlterOperator) -> SqlResult<()> {
+        let operands = (self.operand(alter.left.as_ref())?, self.operand(Some(&alter.right))?);
+        let found = self.operator_named(&alter.name, operands)?;
+        self.view().need_owner(found.oid)?;
+        let old = self.lock(found.oid).await?;
+        let Descriptor::Operator(known) = &old else { return Ok(()) };
+
+        let mut new = Operator::clone(known);
+        for option in &alter.options {
+            self.set_operator_option(&mut new, option)?;
+            check_change(known, &new, option)?;
+        }
+        self.replace(&old, new.clone().into()).await?;
+        self.link_counterparts(&new, true).await
+    }
+
+    /// Makes the commutator and the negator of an operator name it in turn. `is_strict`: they must not name another one.
+    async fn link_counterparts(&mut self, own: &Operator, is_strict: bool) -> SqlResult<()> {
+        if is_strict && own.negator == own.oid {
+            return Err(invalid("operator cannot be its own negator"));
+        }
+
+        for (other, is_negator) in [(own.commutator, false), (own.negator, true)] {
+            if other == 0 || other == own.oid || self.view().need_owner(other).is_err() {
+                continue;
+            }
+            let old = self.lock(other).await?;
+            let Descriptor::Operator(known) = &old else { continue };
+
+            let mut new = Operator::clone(known);
+            let (link, word) = if is_negator {
+                (&mut new.negator, "negator")
+            } else {
+                (&mut new.commutator, "commutator")
+            };
+            let linked = std::mem::replace(link, own.oid);
+            match self.view().catalog.get::<Operator>(linked).cloned() {
+                None => self.replace(&old, new.into()).await?,
+                Some(third) if is_strict && third.oid != own.oid => {
+                    return Err(invalid(format!(
+                        "{word} operator {} is already the {word} of operator {}",
+                        known.name, third.name
+                    )));
+                }
+                Some(_) => {}
+            }
+        }
+        Ok(())
     }
 
     /// The types of both operands; 0 for a missing left one.
@@ -172,6 +230,30 @@ impl Ddl<'_> {
     }
 }
 
+/// Plans may rest on what an operator has promised.
+fn check_change(old: &Operator, new: &Operator, option: &OperatorOption) -> SqlResult<()> {
+    let (attribute, was, now) = match option {
+        OperatorOption::Commutator(_) => ("commutator", old.commutator, new.commutator),
+        OperatorOption::Negator(_) => ("negator", old.negator, new.negator),
+        OperatorOption::Merges(_) => ("merges", old.can_merge.into(), new.can_merge.into()),
+        OperatorOption::Hashes(_) => ("hashes", old.can_hash.into(), new.can_hash.into()),
+        OperatorOption::Restrict(_) | OperatorOption::Join(_) => return Ok(()),
+    };
+
+    match option {
+        OperatorOption::Commutator(name) | OperatorOption::Negator(name) if now == 0 => {
+            Err(SqlError::new(
+                sqlstate::UNDEFINED_FUNCTION,
+                format!("operator does not exist: {}", parts(name).join(".")),
+            ))
+        }
+        _ if was != 0 && was != now => Err(invalid(format!(
+            "operator attribute \"{attribute}\" cannot be changed if it has already been set"
+        ))),
+        _ => Ok(()),
+    }
+}
+
 /// The error for an operator without a right operand.
 fn no_right_operand(left: Oid) -> SqlError {
     match left {
@@ -214,8 +296,8 @@ impl Ddl<'_> {
             OperatorOption::Negator(_) if operator.returns != oid::BOOL => {
                 return Err(invalid("only boolean operators can have negators"));
             }
-            OperatorOption::Merges if !is_test => return refuse("merge join"),
-            OperatorOption::Hashes if !is_test => return refuse("hash"),
+            OperatorOption::Merges(true) if !is_test => return refuse("merge join"),
+            OperatorOption::Hashes(true) if !is_test => return refuse("hash"),
             OperatorOption::Commutator(other) => {
                 // `a < b` is the same as `b > a`: a commutator takes the operands in the other
                 // order.
@@ -226,12 +308,23 @@ impl Ddl<'_> {
                 let operands = (operator.left, operator.right);
                 operator.negator = self.other_operator(operator, other, operands);
             }
-            OperatorOption::Merges => operator.can_merge = true,
-            OperatorOption::Hashes => operator.can_hash = true,
-            // They help to estimate how many rows there will be.
-            OperatorOption::Restrict(_) | OperatorOption::Join(_) => {}
+            OperatorOption::Merges(is_on) => operator.can_merge = *is_on,
+            OperatorOption::Hashes(is_on) => operator.can_hash = *is_on,
+            OperatorOption::Restrict(name) => {
+                operator.restrict = self.estimator(name.as_ref(), &[oid::INT4])?
+            }
+            OperatorOption::Join(name) => {
+                operator.join = self.estimator(name.as_ref(), &[oid::INT2, oid::INTERNAL])?
+            }
         }
         Ok(())
+    }
+
+    /// The function of RESTRICT or JOIN, which differ in their `last` arguments.
+    fn estimator(&mut self, name: Option<&ObjectName>, last: &[Oid]) -> SqlResult<Oid> {
+        let Some(name) = name else { return Ok(0) };
+        let arguments = [&[oid::INTERNAL, oid::OID, oid::INTERNAL][..], last].concat();
+        Ok(self.function_of(name, &arguments)?.0)
     }
 
     /// An operator that another one names: itself, one of a user, or none yet.

@@ -2,7 +2,8 @@
 //! constraints, as in PostgreSQL.
 
 use grammar::ast::{
-    AlterColumnOperation, AlterTableOperation, Expr, SourceChange, visit_expressions,
+    AlterColumnOperation, AlterTableOperation, Expr, SourceChange, TableConstraint,
+    visit_expressions,
 };
 use std::ops::ControlFlow;
 
@@ -42,20 +43,22 @@ fn pass(operation: &AlterTableOperation, all: &[AlterTableOperation]) -> u8 {
             2
         }
         Op::DropColumn { .. } => 0,
-        Op::Source { change: SourceChange::AlterIdentity { .. }, .. } => 7,
+        Op::Source { change: SourceChange::AlterIdentity { .. }, .. } => 8,
+        Op::Source { change: SourceChange::SetExpression(_), .. } => 4,
         Op::Source { .. } => 0,
         Op::SetType(_) => 1,
         Op::DropConstraint { .. } => 0,
         Op::AlterColumn { op, .. } => match op {
             Change::DropDefault | Change::DropNotNull => 0,
             // `ALTER a SET NOT NULL, ADD COLUMN a int` works, since new columns come first.
-            Change::SetNotNull => 4,
-            _ => 6,
+            Change::SetNotNull => 5,
+            _ => 7,
         },
         // New columns come before constraints, which may name them.
         Op::AddColumn { .. } => 3,
-        Op::AddConstraint { .. } => 5,
-        _ => 7,
+        Op::AddConstraint { constraint: TableConstraint::NotNull(_), .. } => 5,
+        Op::AddConstraint { .. } => 6,
+        _ => 8,
     }
 }
 

@@ -28,6 +28,12 @@ impl Ddl<'_> {
             StorageChange::Statistics(column, target) => {
                 let column = column_named(&mut new, column)?;
                 let target = self.target(*target)?;
+                if column.is_virtual {
+                    return Err(SqlError::not_supported(format!(
+                        "cannot alter statistics on virtual generated column \"{}\"",
+                        column.name
+                    )));
+                }
 
                 // -1 stands for the default target.
                 column.statistics_target = Some(target).filter(|target| *target >= 0);
@@ -140,7 +146,7 @@ impl Ddl<'_> {
 
         // A subscriber finds the row of an UPDATE or DELETE by this key. So each row needs one, and
         // no two rows may share it.
-        if !index.promises_unique() {
+        if !index.is_key() {
             let message = format!("cannot use non-unique index \"{folded}\" as replica identity");
             return Err(wrong(message));
         }
@@ -201,7 +207,10 @@ fn too_short(column: &Column, problem: &str) -> SqlError {
 }
 
 /// The letter of SET STORAGE.
-fn storage(column: &Column, value: &Ident) -> SqlResult<u8> {
+pub(super) fn storage(column: &Column, value: &Ident) -> SqlResult<u8> {
+    if fold(value) == "default" {
+        return Ok(0);
+    }
     let Some(letter) = storage_letter(&fold(value).to_ascii_lowercase()) else {
         let message = format!("invalid storage type \"{}\"", value.value);
         return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));

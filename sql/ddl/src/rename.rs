@@ -50,6 +50,10 @@ impl Ddl<'_> {
         to: String,
     ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
+        if let Some(position) = self.find_not_null(&old, from, false) {
+            self.check_not_null_name(&old, &to)?;
+            return self.change_column(&old, position, |column| column.not_null.name = to).await;
+        }
         if !has_constraint(&old, from) {
             return Err(no_part_of_table("constraint", from, &old.name));
         }

@@ -100,7 +100,7 @@ impl Ddl<'_> {
 
 pub(super) fn check_not_null(schema: &str, table: &Table, row: &[Datum]) -> SqlResult<()> {
     for (column, value) in table.columns.iter().zip(row) {
-        if column.is_not_null && column.is_visible() && matches!(value, Datum::Null) {
+        if column.is_always_stored() && column.is_visible() && matches!(value, Datum::Null) {
             return Err(contains_nulls(schema, table, &column.name));
         }
     }

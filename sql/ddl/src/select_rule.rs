@@ -1,6 +1,7 @@
 //! CREATE RULE … ON SELECT: another way to write CREATE VIEW.
 
 use super::Ddl;
+use super::messages::unsupported_for;
 use super::rule::{OF_VIEW, check_list, columns_of};
 use catalog::{Relation, Table};
 use grammar::ast::{CreateView, Ident, Query, Statement};
@@ -17,6 +18,15 @@ impl Ddl<'_> {
         create: &CreateRule,
         relation: &Relation,
     ) -> SqlResult<()> {
+        if let Relation::Table(table) = relation
+            && self.view.version.is_18()
+        {
+            let kinds = if table.is_partitioned() { "partitioned tables" } else { "tables" };
+            return Err(unsupported_for(
+                kinds,
+                format!("relation \"{}\" cannot have ON SELECT rules", table.name),
+            ));
+        }
         let query = selected_query(create)?;
 
         let name = relation.name();

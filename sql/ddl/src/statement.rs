@@ -47,6 +47,7 @@ impl Ddl<'_> {
 
             Utility::CreateExtension(create) => self.create_extension(create).await?,
             Utility::CreateOperator(create) => self.create_operator(create).await?,
+            Utility::AlterOperator(alter) => self.alter_operator(alter).await?,
             Utility::DropOperator(drop) => self.drop_operators(drop).await?,
             Utility::CreateOperatorClass(create) => self.create_operator_class(create).await?,
             Utility::DropOperatorClass(drop) => self.drop_operator_classes(drop).await?,

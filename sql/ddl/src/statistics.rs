@@ -1,6 +1,7 @@
 //! CREATE, ALTER and DROP STATISTICS.
 
 use super::columns::SYSTEM_COLUMNS;
+use super::names::free_name;
 use super::rename::missing_column;
 use super::schema::{existing_schema, temporary_schema_oid};
 use super::{Ddl, is_missing};
@@ -18,9 +19,13 @@ use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn create_statistics(&mut self, create: &CreateStatistics) -> SqlResult<()> {
-        let (schema, name) = self.schema_for(&create.name, false).await?;
-        if self.has_statistics(schema.oid, &name, create.if_not_exists)? {
-            return Ok(());
+        let mut given = None;
+        if let Some(name) = &create.name {
+            let (schema, name) = self.schema_for(name, false).await?;
+            if self.has_statistics(schema.oid, &name, create.if_not_exists)? {
+                return Ok(());
+            }
+            given = Some((schema.oid, name));
         }
 
         let Some(relation) = &create.table else {
@@ -32,11 +37,15 @@ impl Ddl<'_> {
         let (columns, expressions) = self.statistics_parts(&old, &create.elements)?;
 
         let kinds = kinds_of(&create.kinds, &columns, &expressions)?;
+        let (schema, name) = match given {
+            Some(given) => given,
+            None => (old.schema, self.chosen_statistics_name(&old, &create.elements)?),
+        };
         let oid = self.new_oid().await?;
         let mut table = (*old).clone();
         let object = StatisticsObject {
             oid,
-            schema: schema.oid,
+            schema,
             name,
             columns,
             expressions,
@@ -46,6 +55,20 @@ impl Ddl<'_> {
         };
         table.statistics.push(object);
         self.replace_table(&old, table).await.map(|_| ())
+    }
+
+    /// For example `t_a_expr_stat`, in the schema of the table.
+    fn chosen_statistics_name(&mut self, table: &Table, elements: &[Expr]) -> SqlResult<String> {
+        let view = self.view();
+        view.need_of(table.schema, right::CREATE)?;
+
+        let name = |element: &Expr| {
+            if let Expr::Identifier(name) = element { fold(name) } else { "expr".to_owned() }
+        };
+        let names = elements.iter().map(name).collect::<Vec<_>>().join("_");
+        Ok(free_name((&table.name, &names, "stat"), |name| {
+            view.catalog.named(NameKind::Statistics, table.schema, name).is_some()
+        }))
     }
 
     /// True, with a notice, for an object that is there and that the statement names with IF NOT EXISTS.

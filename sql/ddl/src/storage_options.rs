@@ -186,6 +186,7 @@ const TABLE: Parameters = &[
     ("autovacuum_vacuum_cost_limit", Int(1, 10_000)),
     ("autovacuum_vacuum_insert_scale_factor", Real(0.0, 100.0)),
     ("autovacuum_vacuum_insert_threshold", Int(-1, MOST)),
+    ("autovacuum_vacuum_max_threshold", Int(-1, MOST)),
     ("autovacuum_vacuum_scale_factor", Real(0.0, 100.0)),
     ("autovacuum_vacuum_threshold", Int(0, MOST)),
     ("cached", Word(&["auto", "on", "off", "true", "false"])),
@@ -196,6 +197,7 @@ const TABLE: Parameters = &[
     ("toast_tuple_target", Int(128, 8160)),
     ("user_catalog_table", Bool),
     ("vacuum_index_cleanup", Word(&["auto", "on", "off", "true", "false", "yes", "no", "1", "0"])),
+    ("vacuum_max_eager_freeze_failure_rate", Real(0.0, 1.0)),
     ("vacuum_truncate", Bool),
 ];
 

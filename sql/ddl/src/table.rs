@@ -24,13 +24,16 @@ impl Ddl<'_> {
         }
 
         let mut table = self.new_table(&create.table, &schema, name).await?;
+        if table.is_unlogged && create.partition_by.is_some() && self.view.version.is_18() {
+            return Err(SqlError::not_supported("partitioned tables cannot be unlogged"));
+        }
 
         // INHERITS and PARTITION OF: the columns of the parents come first.
         let ancestry = self.ancestry(create, &table.name).await?;
         table.parents = ancestry.parents.iter().map(|parent| parent.oid).collect();
         table.bound.clone_from(&ancestry.bound);
         for parent in &ancestry.parents {
-            self.inherit_columns(&mut table, parent)?;
+            self.inherit_columns(&mut table, parent, &create.columns)?;
         }
 
         check_named_once(&create.columns)?;
@@ -65,9 +68,10 @@ impl Ddl<'_> {
         let parents = &ancestry.parents;
         let more = self.add_parts(&mut table, constraints, parents, &likes, &mut taken).await?;
         sequences.extend(more);
+        self.check_declared_names(&table)?;
 
-        // Without a primary key the rows are stored by a hidden number.
-        if table.primary_key().is_none() {
+        // Without a primary key that orders them, the rows are stored by a hidden number.
+        if table.key.is_empty() {
             table.add_row_id();
         }
 
@@ -127,6 +131,11 @@ impl Ddl<'_> {
             if let (Some(_), Some(of)) = (plan.column.identity, fixed) {
                 let message = format!("identity columns are not supported on {of}");
                 return Err(SqlError::not_supported(message));
+            }
+            if create.row_type.is_some() && self.has_newer_generation(&plan.column) {
+                return Err(SqlError::not_supported(
+                    "generated columns are not supported on typed tables",
+                ));
             }
             constraints.append(&mut plan.constraints);
             let position = self.merge_column(table, &plan, fixed.is_some())?;

@@ -68,14 +68,6 @@ pub(super) fn find_check<'t>(table: &'t Table, name: &str) -> Option<&'t Check> 
     table.checks.iter().find(|check| check.name == name)
 }
 
-/// The constraints of all kinds, each with its name and OID.
-pub(super) fn constraints_of(table: &Table) -> impl Iterator<Item = (&String, Oid)> {
-    let checks = table.checks.iter().map(|check| (&check.name, check.oid));
-    let keys = table.foreign_keys.iter().map(|key| (&key.name, key.oid));
-    let indexes = table.indexes.iter().filter(|index| index.is_constraint);
-    checks.chain(keys).chain(indexes.map(|index| (&index.name, index.constraint_oid)))
-}
-
 /// The names of columns without quotes, as messages and chosen names have them.
 pub(super) fn joined_names(table: &Table, columns: &[ColumnId], separator: &str) -> String {
     let columns = columns.iter().filter_map(|id| table.column(*id));

@@ -1,6 +1,7 @@
 //! ALTER TABLE … ADD CONSTRAINT … USING INDEX: an index becomes a constraint.
 
 use super::Ddl;
+use super::constraints::not_null::check_fits_key;
 use super::constraints::{IndexPlan, second_key};
 use super::related::tables_needing;
 use super::rewrite::NoChange;
@@ -32,6 +33,13 @@ impl Ddl<'_> {
             return Err(second_key(&old));
         }
 
+        if is_primary && index.nulls_not_distinct && self.view.version.is_18() {
+            return Err(SqlError::new(
+                sqlstate::INVALID_TABLE_DEFINITION,
+                "primary keys cannot use NULLS NOT DISTINCT indexes",
+            ));
+        }
+
         // Without a name of its own the constraint is called like the index.
         let name = using.name.as_ref().map_or_else(|| named.clone(), fold);
         if name != named {
@@ -49,7 +57,11 @@ impl Ddl<'_> {
         }
 
         for key in index.columns.iter().filter(|_| is_primary) {
-            self.set_not_null(oid, old.position(key.column).unwrap_or_default()).await?;
+            let position = old.position(key.column).unwrap_or_default();
+            check_fits_key(&old, &old.columns[position])?;
+            if !old.columns[position].is_not_null {
+                self.set_not_null(&old, position, false).await?;
+            }
         }
 
         // The index keeps its entries and the rows their place.

@@ -1,7 +1,10 @@
 //! Descriptors are written, replaced and removed.
 
 use super::Ddl;
+use super::constraints::check_periods;
+use super::generated::check_virtual_columns;
 use catalog::{Descriptor, Oid, Table, store};
+use plan::CatalogView;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -26,6 +29,9 @@ impl Ddl<'_> {
 
     /// Writes a new object that has its owner already.
     pub(crate) async fn create_owned(&mut self, mut descriptor: Descriptor) -> SqlResult<()> {
+        if let Descriptor::Table(table) = &descriptor {
+            self.check_table(table)?;
+        }
         self.number_parts(&mut descriptor).await?;
         self.add_to_extension(&mut descriptor);
         self.note_needs(&mut descriptor);
@@ -103,10 +109,25 @@ impl Ddl<'_> {
         // The hidden column of an expression goes with the last index that needs it.
         new.drop_unused_computed();
         self.narrow_columns(old, &mut new);
+        self.keep_not_null_names(old, &mut new)?;
+        self.check_table(&new)?;
         match self.put(&Descriptor::Table(old.clone()), new.into()).await? {
             Descriptor::Table(table) => Ok(table),
             other => Err(SqlError::internal(format!("\"{}\" is not a table", other.name()))),
         }
+    }
+
+    /// Rules that many kinds of statements could break.
+    fn check_table(&self, table: &Table) -> SqlResult<()> {
+        check_virtual_columns(table)?;
+        check_periods(table)?;
+        if table.is_partitioned() && table.columns.iter().any(|own| own.not_null.no_inherit) {
+            return Err(SqlError::not_supported(
+                "not-null constraints on partitioned tables cannot be NO INHERIT",
+            ));
+        }
+
+        newer_feature(table).map_or(Ok(()), |feature| self.view.require_upgrade(feature))
     }
 
     /// Drops a locked object.
@@ -119,4 +140,28 @@ impl Ddl<'_> {
     pub(crate) fn is_own(&self, oid: Oid) -> bool {
         self.tx.changes.has_created(oid)
     }
+}
+
+/// Something in a table that a node of an earlier release would ignore or get wrong.
+fn newer_feature(table: &Table) -> Option<&'static str> {
+    let Table { columns, checks, foreign_keys: keys, indexes, .. } = table;
+    let is_partitioned = table.is_partitioned();
+
+    let features = [
+        (columns.iter().any(|own| own.is_virtual), "a virtual generated column"),
+        (columns.iter().any(|own| own.not_null.is_not_valid), "NOT NULL with NOT VALID"),
+        (columns.iter().any(|own| own.not_null.no_inherit), "NOT NULL with NO INHERIT"),
+        (checks.iter().any(|own| own.is_not_enforced), "NOT ENFORCED"),
+        (keys.iter().any(|own| own.is_not_enforced), "NOT ENFORCED"),
+        (indexes.iter().any(|own| own.has_period), "WITHOUT OVERLAPS"),
+        (
+            is_partitioned && indexes.iter().any(|own| own.is_exclusion()),
+            "EXCLUDE on a partitioned table",
+        ),
+        (
+            is_partitioned && keys.iter().any(|own| own.is_not_valid),
+            "a NOT VALID foreign key on a partitioned table",
+        ),
+    ];
+    features.into_iter().find_map(|(is_used, name)| is_used.then_some(name))
 }

@@ -3,7 +3,7 @@
 use crate::errors::ExecResult;
 use crate::kv::Kv;
 use crate::spill::ResourceLimits;
-use crate::write::{Action, TransitionRows, TransitionTables};
+use crate::write::{Action, PeriodQuery, TransitionRows, TransitionTables};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use functions::FunctionEnv;
 use plan::Plan;
@@ -193,6 +193,11 @@ pub trait Host: Send + Sync {
     /// the values in the constraint's columns. Its parameters are the values of the other row. It answers
     /// two rows if there are so many, as the row itself may be among them.
     fn plan_exclusion(&self, table: &Table, index: &Index) -> SqlResult<Arc<Plan>>;
+    /// Plans a query of a temporal foreign key.
+    fn plan_periods(&self, _query: PeriodQuery<'_>) -> SqlResult<Arc<Plan>> {
+        Err(SqlError::internal("a temporal foreign key cannot be checked here"))
+    }
+
     /// A unique violation found by the store (at the end of a statement or at commit) names a key:
     /// the table it belongs to, if the catalog still has it.
     fn table_of_key(&self, key: &Key) -> Option<Arc<Table>>;

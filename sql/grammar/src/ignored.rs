@@ -132,9 +132,7 @@ pub(crate) fn column_options(parser: &mut Parser<'_>) -> Parsed<()> {
     }
 }
 
-/// `[NOT] ENFORCED` behind the constraint of a column.
-pub(crate) fn enforcement(parser: &mut Parser<'_>) {
-    if parser.take_one(&[("enforced", true), ("not enforced", false)]) == Some(false) {
-        warn("NOT ENFORCED is not supported, so the constraint is enforced".to_owned());
-    }
+/// NOT ENFORCED behind PRIMARY KEY or UNIQUE of a column.
+pub(crate) fn unenforced_key() {
+    warn("NOT ENFORCED is not supported for keys, so the constraint is enforced".to_owned());
 }

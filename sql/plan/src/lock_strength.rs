@@ -16,7 +16,8 @@ pub fn update_strength(table: &Table, assigned: &[usize]) -> LockStrength {
 /// The columns of all keys that a foreign key may refer to.
 fn referable_columns(table: &Table) -> impl Iterator<Item = &IndexColumn> {
     // A foreign key may refer to the primary key or to one of these.
-    let indexes =
-        table.secondary_indexes().filter(|index| index.is_unique && index.predicate.is_none());
+    let indexes = table
+        .secondary_indexes()
+        .filter(|index| (index.is_unique || index.has_period) && index.predicate.is_none());
     table.key.iter().chain(indexes.flat_map(|index| &index.columns))
 }

@@ -49,7 +49,7 @@ pub enum Next {
 #[derive(Debug)]
 pub struct Leaf {
     pub target: Target,
-    /// ON CONFLICT with the partition's own indexes.
+    /// ON CONFLICT with the partition's own indexes. Its DO UPDATE stays with the statement, where rewrites find it.
     pub conflict: Option<Conflict>,
     /// How its rows look there.
     pub from: PlaceInNamed,

@@ -1,8 +1,8 @@
 //! Constraints written back as SQL.
 
-use super::own;
+use super::not_null;
 use catalog::{
-    Check, ColumnId, Descriptor, ForeignKey, ForeignKeyAction, Index, Oid, Table, TableKind, Timing,
+    Check, ColumnId, ForeignKey, ForeignKeyAction, Index, Oid, Table, TableKind, Timing,
 };
 use sql::deparse::index_text::{column_list, include_clause, key_element};
 use sql::resolve::statement_context::StatementContext;
@@ -14,14 +14,9 @@ pub(super) fn constraint_definition(
     oid: Oid,
     pretty: bool,
 ) -> Option<String> {
-    let table = &match view.catalog.object_with(oid)? {
-        Descriptor::Table(table) => table.clone(),
-        // A domain stands here as a table with checks.
-        Descriptor::Type(ty) => own::domain(ty)?,
-        _ => return None,
-    };
+    let table = &not_null::holder(not_null::object_with(view, oid)?)?;
     if let Some(index) = table.indexes.iter().find(|i| i.is_constraint && i.constraint_oid == oid) {
-        return Some(match index.is_exclusion() {
+        return Some(match index.is_exclusion() && !index.has_period {
             true => exclusion(view, table, index, pretty),
             false => key_constraint(table, index),
         });
@@ -29,7 +24,12 @@ pub(super) fn constraint_definition(
     if let Some(check) = table.checks.iter().find(|check| check.oid == oid) {
         return Some(check_constraint(view, table, check, pretty));
     }
-    table.foreign_keys.iter().find(|key| key.oid == oid).map(|key| foreign_key(view, table, key))
+    if let Some(key) = table.foreign_keys.iter().find(|key| key.oid == oid) {
+        return Some(foreign_key(view, table, key));
+    }
+
+    let found = not_null::listed(view, table).into_iter().find(|own| own.oid == oid)?;
+    Some(not_null::definition(view, table, found.column, pretty))
 }
 
 fn key_constraint(table: &Table, index: &Index) -> String {
@@ -37,7 +37,8 @@ fn key_constraint(table: &Table, index: &Index) -> String {
     let nulls = if index.nulls_not_distinct { " NULLS NOT DISTINCT" } else { "" };
     let ids: Vec<ColumnId> = index.columns.iter().map(|column| column.column).collect();
     let (columns, include) = (column_list(table, &ids), include_clause(table, index));
-    format!("{word}{nulls} ({columns}){include}{}", timing_words(index.timing()))
+    let period = if index.has_period { " WITHOUT OVERLAPS" } else { "" };
+    format!("{word}{nulls} ({columns}{period}){include}{}", timing_words(index.timing()))
 }
 
 fn exclusion(view: &StatementContext, table: &Table, index: &Index, pretty: bool) -> String {
@@ -62,7 +63,7 @@ fn exclusion(view: &StatementContext, table: &Table, index: &Index, pretty: bool
 fn check_constraint(view: &StatementContext, table: &Table, check: &Check, pretty: bool) -> String {
     let condition = condition(view, table, check, pretty);
     let inherited = if check.no_inherit { " NO INHERIT" } else { "" };
-    let valid = if check.is_not_valid { " NOT VALID" } else { "" };
+    let valid = validity_words(check.is_not_enforced, check.is_not_valid);
     format!("CHECK ({condition}){inherited}{valid}")
 }
 
@@ -87,11 +88,17 @@ fn condition(view: &StatementContext, table: &Table, check: &Check, pretty: bool
 }
 
 fn foreign_key(view: &StatementContext, table: &Table, key: &ForeignKey) -> String {
+    let list = |table: &Table, columns: &[ColumnId]| match columns {
+        [first @ .., period] if key.has_period => {
+            format!("{}, PERIOD {}", column_list(table, first), column_list(table, &[*period]))
+        }
+        _ => column_list(table, columns),
+    };
     let parent = view.catalog.table(key.references);
-    let referenced = parent.map_or_else(String::new, |t| column_list(t, &key.referenced_columns));
+    let referenced = parent.map_or_else(String::new, |t| list(t, &key.referenced_columns));
     let mut out = format!(
         "FOREIGN KEY ({}) REFERENCES {}({referenced})",
-        column_list(table, &key.columns),
+        list(table, &key.columns),
         view.display_name(key.references)
     );
 
@@ -114,10 +121,15 @@ fn foreign_key(view: &StatementContext, table: &Table, key: &ForeignKey) -> Stri
     }
 
     out.push_str(timing_words(key.timing()));
-    if key.is_not_valid {
-        out.push_str(" NOT VALID");
+    out + validity_words(key.is_not_enforced, key.is_not_valid)
+}
+
+fn validity_words(is_not_enforced: bool, is_not_valid: bool) -> &'static str {
+    match (is_not_enforced, is_not_valid) {
+        (true, _) => " NOT ENFORCED",
+        (_, true) => " NOT VALID",
+        _ => "",
     }
-    out
 }
 
 /// What a foreign key does, as SQL says it.

@@ -36,7 +36,15 @@ pub(super) fn domains() -> [Type; 5] {
 fn domain(oid: Oid, name: &str, base: SqlType) -> (Header, DomainBody) {
     let (is_not_null, default, checks) = (false, None, Vec::new());
     let unknown = UnknownFields::default();
-    let body = DomainBody { base, is_not_null, default, checks, collation: 0, unknown };
+    let body = DomainBody {
+        base,
+        is_not_null,
+        not_null: Default::default(),
+        default,
+        checks,
+        collation: 0,
+        unknown,
+    };
     (Header::new(oid, INFORMATION_SCHEMA, name), body)
 }
 

@@ -3,8 +3,8 @@
 use super::shape::view_of;
 use super::source::ScanRequest;
 use catalog::{
-    Attribute, Check, Column, Descriptor, DomainCheck, Header, NameKind, Oid, Relation, SHARDDB,
-    Schema, Sequence, Table, TableKind, Type, TypeBody, View,
+    Attribute, Check, Column, Descriptor, DomainCheck, Header, NameKind, NotNull, Oid, Relation,
+    SHARDDB, Schema, Sequence, Table, TableKind, Type, TypeBody, View,
 };
 use sql::resolve::statement_context::StatementContext;
 use sql::resolve::stored::defining_view;
@@ -134,10 +134,27 @@ pub(super) fn domain(ty: &Type) -> Option<Arc<Table>> {
     Some(Arc::new(Table {
         row_type: ty.oid,
         // VALUE in the conditions means this column.
-        columns: vec![Column::new(1, 1, "value", body.base)],
+        columns: vec![Column {
+            is_not_null: body.is_not_null,
+            not_null: NotNull {
+                name: body.not_null_name(&ty.name).unwrap_or_default(),
+                ..body.not_null.clone()
+            },
+            ..Column::new(1, 1, "value", body.base)
+        }],
         checks: body.checks.iter().map(check).collect(),
         ..Table::new(header, TableKind::Composite)
     }))
+}
+
+/// Version 18 shows the identity of a partitioned table in its partitions too.
+pub(super) fn with_inherited_identity(
+    view: &StatementContext,
+    table: &Table,
+    column: &Column,
+) -> Option<Column> {
+    let table_of = |oid| view.catalog.table(oid).cloned();
+    view.version.is_18().then(|| table.with_inherited_identity(column, table_of))?
 }
 
 /// Tables: those with these OIDs or parts, or all.

@@ -1,6 +1,6 @@
 //! Columns of tables.
 
-use super::{AclItem, Oid};
+use super::{AclItem, NotNull, Oid};
 use crate::record::{UnknownFields, record};
 use crate::wire::wire_enum;
 use types::SqlType;
@@ -18,7 +18,9 @@ pub struct Column {
     pub ty: SqlType,
     /// OID of the collation that COLLATE names; 0 is the type's own.
     pub collation: Oid,
+    /// No row has NULL here.
     pub is_not_null: bool,
+    pub not_null: NotNull,
     /// DEFAULT, SQL text. For SERIAL `nextval('…'::regclass)`.
     pub default: Option<String>,
     /// OID of the default or of the generation expression, as `pg_attrdef` lists them; 0 without.
@@ -27,8 +29,10 @@ pub struct Column {
     /// settings: the default at the time of ADD COLUMN. NULL without.
     pub missing: Option<String>,
     pub identity: Option<Identity>,
-    /// GENERATED ALWAYS AS (expression) STORED, SQL text.
+    /// GENERATED ALWAYS AS (expression), SQL text.
     pub generated: Option<String>,
+    /// Rows hold NULL for it, and statements read its expression instead.
+    pub is_virtual: bool,
     /// The sequence behind SERIAL or IDENTITY.
     pub sequence: Option<Oid>,
     /// Dropped: invisible, values in rows are skipped.
@@ -71,6 +75,8 @@ record!(Column {
     14: is_hidden,
     15: comment,
     16: is_partial,
+    17: is_virtual,
+    18: not_null,
     40: is_inherited,
     30: acl,
     80: statistics_target,
@@ -97,12 +103,14 @@ impl Column {
             ty,
             collation: 0,
             is_not_null: false,
+            not_null: NotNull::default(),
             default: None,
             // `unnumbered` shows the places where an OID is still needed when the table is written.
             default_oid: 0,
             missing: None,
             identity: None,
             generated: None,
+            is_virtual: false,
             sequence: None,
             is_dropped: false,
             is_hidden: false,

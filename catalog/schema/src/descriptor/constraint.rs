@@ -13,13 +13,23 @@ pub struct Check {
     pub expr: String,
     /// NOT VALID: rows that were there before may break it.
     pub is_not_valid: bool,
+    /// NOT ENFORCED: nothing checks it, so it is never valid.
+    pub is_not_enforced: bool,
     /// It is there because the table's parents have it, for no reason of its own.
     pub is_inherited: bool,
     /// NO INHERIT: tables that inherit from this one do not get it.
     pub no_inherit: bool,
     pub unknown: UnknownFields,
 }
-record!(Check { 1: oid, 2: name, 3: expr, 4: is_not_valid, 40: is_inherited, 41: no_inherit });
+record!(Check {
+    1: oid,
+    2: name,
+    3: expr,
+    4: is_not_valid,
+    5: is_not_enforced,
+    40: is_inherited,
+    41: no_inherit
+});
 
 /// FOREIGN KEY.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -32,6 +42,8 @@ pub struct ForeignKey {
     pub references: Oid,
     /// Its columns, in the same order.
     pub referenced_columns: Vec<ColumnId>,
+    /// PERIOD: the last column is a range, which the referenced rows cover together.
+    pub has_period: bool,
     pub on_delete: ForeignKeyAction,
     /// What ON DELETE SET NULL and SET DEFAULT set; all columns if empty.
     pub on_delete_columns: Vec<ColumnId>,
@@ -42,6 +54,8 @@ pub struct ForeignKey {
     pub initially_deferred: bool,
     /// NOT VALID: rows that were there before may break it.
     pub is_not_valid: bool,
+    /// NOT ENFORCED: nothing checks it, so it is never valid.
+    pub is_not_enforced: bool,
     /// OID of the foreign key of the partitioned table that this one belongs to; 0 without.
     pub parent: Oid,
     pub unknown: UnknownFields,
@@ -58,6 +72,8 @@ record!(ForeignKey {
     9: is_deferrable,
     10: initially_deferred,
     11: is_not_valid,
+    12: is_not_enforced,
+    13: has_period,
     40: parent,
     41: on_delete_columns,
 });

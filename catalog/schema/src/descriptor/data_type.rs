@@ -2,7 +2,7 @@
 //! no descriptor of its own ([`Table::row_type`](super::Table::row_type)).
 
 use super::object::kind_of;
-use super::{Header, Object, Oid};
+use super::{Header, NotNull, Object, Oid};
 use crate::names::{Name, NameKind};
 use crate::record::{UnknownFields, record};
 use crate::wire::{Input, Malformed, Wire};
@@ -239,6 +239,7 @@ impl Label {
 pub struct DomainBody {
     pub base: SqlType,
     pub is_not_null: bool,
+    pub not_null: NotNull,
     /// DEFAULT, SQL text.
     pub default: Option<String>,
     pub checks: Vec<DomainCheck>,
@@ -246,7 +247,7 @@ pub struct DomainBody {
     pub collation: Oid,
     pub unknown: UnknownFields,
 }
-record!(DomainBody { 1: base, 2: is_not_null, 3: default, 4: checks, 5: collation });
+record!(DomainBody { 1: base, 2: is_not_null, 3: default, 4: checks, 5: collation, 6: not_null });
 
 /// A condition on the values of a domain.
 #[derive(Clone, Debug, Default, PartialEq)]

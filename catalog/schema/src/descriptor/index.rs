@@ -1,6 +1,6 @@
 //! Indexes, the primary key among them.
 
-use super::{Column, ColumnId, Oid, Table, Timing};
+use super::{Column, ColumnId, ForeignKey, Oid, Table, Timing};
 use crate::record::{UnknownFields, plain_record, record};
 use crate::wire::wire_enum;
 use base::codec::Direction;
@@ -46,6 +46,8 @@ pub struct Index {
     /// EXCLUDE: an operator for each column. No two rows may have keys for which all of them hold.
     /// The index has entries whatever its method is: they lead to the rows that may conflict.
     pub exclusion: Vec<String>,
+    /// WITHOUT OVERLAPS: a primary or unique key that works as an exclusion constraint. Its last column is never empty.
+    pub has_period: bool,
     /// An index of a partitioned table that was made for it alone: not all partitions have one that
     /// belongs to it.
     pub lacks_partitions: bool,
@@ -82,6 +84,7 @@ record!(Index {
     17: is_deferrable,
     18: initially_deferred,
     19: exclusion,
+    20: has_period,
     41: lacks_partitions,
     42: has_search_keys,
     43: quantizer,
@@ -270,6 +273,34 @@ impl Index {
     /// True when no two rows may have the same key, at least at the end of a transaction.
     pub fn promises_unique(&self) -> bool {
         self.is_unique || (self.is_deferrable && !self.is_exclusion())
+    }
+
+    /// The same, or a temporal key: `indisunique`.
+    pub fn is_key(&self) -> bool {
+        self.promises_unique() || self.has_period
+    }
+
+    /// True for a primary key by which rows can be stored.
+    pub fn can_store_rows(&self) -> bool {
+        self.is_primary && self.is_unique
+    }
+
+    /// True if it makes exactly the columns unique that a foreign key refers to, in all rows.
+    pub fn serves(&self, key: &ForeignKey) -> bool {
+        let is_of_kind = match key.has_period {
+            true => {
+                self.has_period
+                    && !self.is_deferrable
+                    && self.columns.last().map(|last| &last.column) == key.referenced_columns.last()
+            }
+            false => self.is_unique,
+        };
+
+        is_of_kind
+            && self.is_valid()
+            && self.predicate.is_none()
+            && self.columns.len() == key.referenced_columns.len()
+            && key.referenced_columns.iter().all(|column| self.has_column(*column))
     }
 
     /// True when ON CONFLICT DO NOTHING looks here for rows in the way.

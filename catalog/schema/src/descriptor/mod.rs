@@ -14,6 +14,7 @@ mod function;
 mod header;
 mod index;
 mod materialized;
+mod not_null;
 mod object;
 mod operator;
 mod operator_class;
@@ -52,6 +53,7 @@ pub use function::{
 pub use header::{AclItem, Dependency, DependencyKind, Header};
 pub use index::{Index, IndexColumn, IndexMethod, IndexState};
 pub use materialized::Materialized;
+pub use not_null::{NotNull, NotNullConstraint, NotNullSyntax};
 pub use object::Object;
 pub use operator::Operator;
 pub use operator_class::OperatorClass;

@@ -22,6 +22,9 @@ pub struct Operator {
     pub negator: Oid,
     pub can_merge: bool,
     pub can_hash: bool,
+    /// The estimators of RESTRICT and JOIN; 0 without. They are shown and never called.
+    pub restrict: Oid,
+    pub join: Oid,
     pub unknown: UnknownFields,
 }
 record!(Operator {
@@ -34,6 +37,8 @@ record!(Operator {
     7: negator,
     8: can_merge,
     9: can_hash,
+    10: restrict,
+    11: join,
 });
 
 impl Object for Operator {

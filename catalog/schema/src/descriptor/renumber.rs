@@ -48,7 +48,7 @@ impl Descriptor {
             Descriptor::DbRoleSetting(setting) => _ = fields!(setting: database, role),
             Descriptor::Extension(extension) => _ = fields!(extension: database),
             Descriptor::Operator(operator) => {
-                _ = fields!(operator: left, right, returns, function, commutator, negator);
+                _ = fields!(operator: left, right, returns, function, commutator, negator, restrict, join);
             }
             Descriptor::Cast(cast) => _ = fields!(cast: database, source, target, function),
             Descriptor::OperatorClass(class) => _ = fields!(class: input, hash, compare),

@@ -10,6 +10,7 @@ use crate::record::{UnknownFields, record};
 use crate::wire::wire_enum;
 use base::codec::Direction;
 use base::layout::PRIMARY_INDEX;
+use std::sync::Arc;
 use types::SqlType;
 
 /// OID of `pg_class`, which lists all relations.
@@ -237,6 +238,19 @@ impl Table {
         key.parent == 0 || self.is_copy_for_partition(key)
     }
 
+    /// Its constraints but for the not-null ones, each with its name and OID.
+    pub fn constraints(&self) -> impl Iterator<Item = (&String, Oid)> {
+        let checks = self.checks.iter().map(|check| (&check.name, check.oid));
+        let keys = self.foreign_keys.iter().map(|key| (&key.name, key.oid));
+        let indexes = self.indexes.iter().filter(|index| index.is_constraint);
+        checks.chain(keys).chain(indexes.map(|index| (&index.name, index.constraint_oid)))
+    }
+
+    /// The foreign keys that writes have to keep.
+    pub fn enforced_keys(&self) -> impl Iterator<Item = &ForeignKey> {
+        self.foreign_keys.iter().filter(|key| !key.is_not_enforced)
+    }
+
     /// All indexes, those without entries included.
     pub fn all_indexes(&self) -> impl Iterator<Item = &Index> {
         self.indexes.iter()
@@ -311,6 +325,24 @@ impl Table {
     /// A visible column by name.
     pub fn column_named(&self, name: &str) -> Option<&Column> {
         self.visible_columns().find(|c| c.name == name)
+    }
+
+    /// A column of a partition with the identity that it has in a table above, unless it has a default of its own.
+    pub fn with_inherited_identity(
+        &self,
+        column: &Column,
+        table_of: impl Fn(Oid) -> Option<Arc<Table>>,
+    ) -> Option<Column> {
+        if !column.is_not_null || column.identity.is_some() || column.default.is_some() {
+            return None;
+        }
+
+        let above =
+            |table: &Table| table_of(*table.parents.first().filter(|_| table.is_partition())?);
+        std::iter::successors(above(self), |table| above(table)).find_map(|table| {
+            let source = table.column_named(&column.name).filter(|own| own.identity.is_some())?;
+            Some(Column { identity: source.identity, sequence: source.sequence, ..column.clone() })
+        })
     }
 
     /// A column by id, dropped ones included.

@@ -625,10 +625,14 @@ fn constraint_names(object: &Descriptor) -> Vec<&String> {
 
             let names = indexes.map(|index| &index.name).chain(triggers.map(|t| &t.name));
             let names = names.chain(table.checks.iter().map(|check| &check.name));
+            let names = names.chain(
+                table.columns.iter().map(|own| &own.not_null.name).filter(|name| !name.is_empty()),
+            );
             names.chain(table.foreign_keys.iter().map(|key| &key.name)).collect()
         }
         Descriptor::Type(ty) if let TypeBody::Domain(body) = &ty.body => {
-            body.checks.iter().map(|check| &check.name).collect()
+            let not_null = Some(&body.not_null.name).filter(|name| !name.is_empty());
+            body.checks.iter().map(|check| &check.name).chain(not_null).collect()
         }
         _ => Vec::new(),
     }

@@ -101,7 +101,7 @@ impl Binder<'_> {
 
         // A part of a column: `SET a[1] = 5` or `SET c.x = 5`.
         if !steps.is_empty() {
-            check_updatable(column)?;
+            check_updatable(&self.written_column(&written.table, position))?;
             let value = self.expr(value, scope).map_err(|e| self.place(e, value.span()))?;
             return self.assign_part(out, (position, ident), steps, value, scope);
         }
@@ -111,7 +111,7 @@ impl Binder<'_> {
         let assigned = if is_default(value) {
             self.assigned_default(written, position)?
         } else {
-            check_updatable(column)?;
+            check_updatable(&self.written_column(&written.table, position))?;
             let expr = self.expr(value, scope)?;
             self.assign(expr, column.ty, &column.name).map_err(|e| self.place(e, value.span()))?
         };
@@ -121,7 +121,7 @@ impl Binder<'_> {
 
     /// `SET column = DEFAULT`.
     fn assigned_default(&mut self, written: &ResultRelation, position: usize) -> SqlResult<Expr> {
-        let column = &written.table.columns[position];
+        let column = &*self.written_column(&written.table, position);
         if !written.is_view() {
             // The default is that of the table which the statement names, whichever holds the row.
             let root = written.root.as_ref();
@@ -154,7 +154,7 @@ impl Binder<'_> {
             // The statement needs the UPDATE privilege for each column that gets a value.
             self.note_written(written, &[position], false);
             let column = &written.table.columns[position];
-            check_updatable(column)?;
+            check_updatable(&self.written_column(&written.table, position))?;
             if !steps.is_empty() {
                 self.assign_part(out, (position, ident), steps, value, scope)?;
                 continue;

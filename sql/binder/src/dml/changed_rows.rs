@@ -7,6 +7,7 @@ use crate::make::extended;
 use crate::query::Clause;
 use crate::scope::{Item, Scope, fold};
 use crate::syntax::from_item;
+use crate::virtual_columns::{Substitutes, substitute};
 use grammar::ast;
 use plan::expr::{ColId, Expr};
 use plan::logical::LogicalPlan;
@@ -109,6 +110,7 @@ impl Binder<'_> {
         assigned: &[(usize, Expr)],
     ) -> (Item, Vec<(ColId, Expr)>) {
         let (mut new, mut computed) = (seen_as("new", old), Vec::new());
+        let mut changed = Substitutes::new();
         for column in &mut new.columns {
             // Through views, the row is that of the table.
             let name = match written.is_view() {
@@ -122,8 +124,17 @@ impl Binder<'_> {
                 known.is_visible() && Some(known.name.as_str()) == name
             };
             if let Some((_, value)) = assigned.iter().find(is_meant) {
+                changed.insert(column.id, value.clone());
                 column.id = self.new_column(&column.name, value.ty);
                 computed.push((column.id, value.clone()));
+            }
+        }
+
+        for column in &mut new.columns {
+            if let Some(mut value) = self.virtual_columns.get(&column.id).cloned() {
+                substitute(&mut value, &changed);
+                column.id = self.new_column(&column.name, value.ty);
+                computed.push((column.id, value));
             }
         }
         (new, computed)

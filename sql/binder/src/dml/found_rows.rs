@@ -35,6 +35,7 @@ impl Binder<'_> {
             visible.extend(hidden.map(|(column, id)| key_column(*id, column.ty)));
         }
         self.note_target_row(table, &ids);
+        self.note_virtual_columns(table, ids.iter().copied().zip(0..))?;
         // Under its own name it may have its schema in front.
         let schema = self.context.catalog.schema_name(table.schema);
         let item = Item {

@@ -517,7 +517,7 @@ impl Binder<'_> {
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
         let table = &written.table;
-        let column = &table.columns[position];
+        let column = &*self.written_column(table, position);
 
         // DEFAULT may go to generated columns too, other values may not.
         if is_default(value) {
@@ -539,7 +539,7 @@ impl Binder<'_> {
         table: &Table,
         position: usize,
     ) -> SqlResult<()> {
-        let column = &table.columns[position];
+        let column = &*self.written_column(table, position);
         if column.generated.is_some() {
             return Err(generated_only(column, "inserted"));
         }
@@ -564,7 +564,8 @@ impl Binder<'_> {
         let user = matches!(overriding, Some(ast::InsertOverriding::User));
         let mut given: Vec<Option<Expr>> = given.into_iter().map(Some).collect();
         let mut out = Vec::with_capacity(written.table.columns.len());
-        for (position, column) in written.table.columns.iter().enumerate() {
+        for position in 0..written.table.columns.len() {
+            let column = &*self.written_column(&written.table, position);
             let at = positions.iter().position(|&p| p == position);
             let value = at.and_then(|i| given[i].take());
             out.push(match value {
@@ -585,7 +586,7 @@ impl Binder<'_> {
 
     /// The default of a column of the target: a view's, else the table's own.
     fn inserted_default(&mut self, written: &ResultRelation, position: usize) -> SqlResult<Expr> {
-        let column = &written.table.columns[position];
+        let column = &*self.written_column(&written.table, position);
         let Some(default) = written.shown_default(position) else {
             return self.default_value(column);
         };

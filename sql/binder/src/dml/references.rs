@@ -13,7 +13,7 @@ impl Binder<'_> {
 
         // A key that refers to a partitioned table has copies for its partitions. They add
         // nothing.
-        for key in table.foreign_keys.iter().filter(|key| !table.is_copy_for_partition(key)) {
+        for key in table.enforced_keys().filter(|key| !table.is_copy_for_partition(key)) {
             let Some(parent) = self.context.catalog.table_by_oid(key.references) else { continue };
             let partitions = self.partitioned_parent(&parent, &key.referenced_columns)?;
             let partitions = partitions.map(Arc::new);
@@ -55,7 +55,7 @@ impl Binder<'_> {
     pub(super) fn child_keys(&mut self, table: &Table) -> SqlResult<Vec<ChildKey>> {
         let mut out = Vec::new();
         for child in self.context.catalog.referencing(table.oid) {
-            let refers = child.foreign_keys.iter().filter(|key| key.references == table.oid);
+            let refers = child.enforced_keys().filter(|key| key.references == table.oid);
 
             // The keys of partitions repeat that of the partitioned table.
             for key in refers.filter(|key| child.acts_by(key)) {

@@ -126,7 +126,7 @@ impl Binder<'_> {
                     .iter()
                     .any(|(id, oid)| *oid == index.oid && conflict.indexes.contains(id)),
             });
-            Conflict { indexes: own.map(|index| index.id).collect(), ..conflict.clone() }
+            Conflict { indexes: own.map(|index| index.id).collect(), update: None }
         });
         Ok(Leaf { target, conflict, from: PlaceInNamed::new(table, root) })
     }

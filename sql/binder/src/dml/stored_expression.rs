@@ -1,9 +1,11 @@
 //! Expressions that the catalog keeps as text: defaults, and the predicates of indexes.
 
 use crate::scope::{Item, Scope};
+use crate::virtual_columns::substitute;
 use crate::{Binder, unknown_text};
 use plan::expr::{ColId, Expr};
-use schema::descriptor::{Column, Table};
+use schema::descriptor::{Column, Identity, Table};
+use std::borrow::Cow;
 use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
@@ -16,7 +18,8 @@ impl Binder<'_> {
         let outer = std::mem::replace(&mut self.is_stored, true);
         self.view_depth += 1;
         self.accesses.get_mut().paused += 1;
-        let bound = self.expr(&ast, scope).and_then(|bound| self.collate_stored(bound));
+        let mut bound = self.expr(&ast, scope).and_then(|bound| self.collate_stored(bound));
+        bound.iter_mut().for_each(|bound| substitute(bound, &self.virtual_columns));
         self.accesses.get_mut().paused -= 1;
         self.view_depth -= 1;
         self.is_stored = outer;
@@ -57,6 +60,17 @@ impl Binder<'_> {
             }
         }
         Ok(out)
+    }
+
+    /// A column as writes see it: that of a partition has the identity of the table above.
+    pub(super) fn written_column<'t>(&self, table: &'t Table, position: usize) -> Cow<'t, Column> {
+        let (catalog, column) = (self.context.catalog, &table.columns[position]);
+        match table.with_inherited_identity(column, |oid| catalog.table_by_oid(oid)) {
+            None => Cow::Borrowed(column),
+            Some(column) if catalog.postgres_version().is_18() => Cow::Owned(column),
+            // PostgreSQL 15 takes any value there.
+            Some(column) => Cow::Owned(Column { identity: Some(Identity::ByDefault), ..column }),
+        }
     }
 
     /// A column's default value; NULL without one.

@@ -3,6 +3,7 @@
 use crate::Binder;
 use crate::scope::{Item, Scope};
 use crate::trigger::trigger_below;
+use grammar::column_reference;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{Target, Triggers};
 use schema::IndexState;
@@ -36,7 +37,10 @@ impl Binder<'_> {
         // Besides GENERATED ALWAYS AS columns these are the hidden ones of indexed expressions.
         for (position, column) in table.columns.iter().enumerate() {
             let is_kept = !column.is_dropped && !table.is_given_up(column);
-            if let Some(sql) = column.generated.as_ref().filter(|_| is_kept) {
+            if column.is_virtual {
+                // Whatever a trigger has put there is not stored.
+                target.generated.push((position, Expr::null(column.ty)));
+            } else if let Some(sql) = column.generated.as_ref().filter(|_| is_kept) {
                 let expr = self.table_expression(sql, &scope)?;
                 let mut value = self.assign(expr, column.ty, &column.name)?;
 
@@ -49,9 +53,8 @@ impl Binder<'_> {
             }
         }
 
-        for check in &table.checks {
-            let condition = self.table_condition(&check.expr, "CHECK", &scope)?;
-            target.checks.push((check.name.clone(), condition));
+        for (name, text) in row_conditions(table) {
+            target.checks.push((name, self.table_condition(&text, "CHECK", &scope)?));
         }
 
         // A partial index has entries only for rows that its WHERE accepts.
@@ -136,4 +139,32 @@ impl Binder<'_> {
         }
         Ok(Some(Box::new(Triggers { columns, list })))
     }
+}
+
+/// What constraints ask of each row besides stored values, by their names and in the order of PostgreSQL's errors.
+fn row_conditions(table: &Table) -> Vec<(String, String)> {
+    let unstored = table
+        .columns
+        .iter()
+        .filter(|own| own.is_visible() && own.refuses_nulls() && !own.is_always_stored());
+    let not_nulls = unstored.map(|own| {
+        (
+            table.not_null_name(own.id),
+            format!("pg_catalog.num_nulls({}) = 0", column_reference(own.attnum)),
+        )
+    });
+
+    let checks = table
+        .checks
+        .iter()
+        .filter(|own| !own.is_not_enforced)
+        .map(|own| (own.name.clone(), own.expr.clone()));
+    let periods = table.indexes.iter().filter(|own| own.has_period).filter_map(|own| {
+        let period = table.column(own.columns.last()?.column)?;
+        Some((
+            own.name.clone(),
+            format!("NOT pg_catalog.isempty({})", column_reference(period.attnum)),
+        ))
+    });
+    not_nulls.chain(checks).chain(periods).collect()
 }

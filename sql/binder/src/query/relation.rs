@@ -109,8 +109,12 @@ impl Binder<'_> {
 
         self.note_stamp(item, crate::stamps::Stamp::Stored);
         let expressions = self.analysed_expressions(&table, item);
-        let get = Get { expressions, ..self.table_scan(&table, &alias, columns)? };
-        if has_children { self.with_children(get, item) } else { Ok(LogicalPlan::Get(get)) }
+        let get = Get { expressions, ..self.table_scan(&table, &alias, columns.clone())? };
+        let rel = if has_children { self.with_children(get, item)? } else { LogicalPlan::Get(get) };
+
+        // As in PostgreSQL, the expressions of the named table count for the rows of its children too.
+        self.note_virtual_columns(&table, columns.into_iter())?;
+        Ok(rel)
     }
 
     fn view_reference(

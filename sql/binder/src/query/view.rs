@@ -89,6 +89,7 @@ impl<'a> Binder<'a> {
         inner.columns = std::mem::take(&mut self.columns);
         inner.row_types = std::mem::take(&mut self.row_types);
         inner.marks = std::mem::take(&mut self.marks);
+        inner.virtual_columns = std::mem::take(&mut self.virtual_columns);
         inner.next_cte = self.next_cte;
         inner.view_depth = self.view_depth + 1;
         (inner.bound, inner.bound_max) = (self.bound + TEXT_WEIGHT, self.bound_max);
@@ -105,6 +106,7 @@ impl<'a> Binder<'a> {
         self.columns = std::mem::take(&mut inner.columns);
         self.row_types = std::mem::take(&mut inner.row_types);
         self.marks = std::mem::take(&mut inner.marks);
+        self.virtual_columns = std::mem::take(&mut inner.virtual_columns);
         self.next_cte = inner.next_cte;
         self.bound = inner.bound;
         self.has_collations.set(self.has_collations.get() || inner.has_collations.get());

@@ -37,6 +37,9 @@ impl Ddl<'_> {
             return self.adopt_index(oid, using).await;
         }
 
+        if let TableConstraint::NotNull(written) = constraint {
+            return self.add_not_null(&old, written, not_valid).await;
+        }
         self.add_constraint(&mut table, constraint, &mut taken).await.map_err(unplaced)?;
 
         // NOT VALID: only new rows are checked, until VALIDATE CONSTRAINT.
@@ -55,12 +58,12 @@ impl Ddl<'_> {
         constraint: &TableConstraint,
         not_valid: bool,
     ) -> SqlResult<()> {
-        if let TableConstraint::Exclude(_) = constraint {
+        let is_new = |index: &&Index| old.index_by_oid(index.oid).is_none();
+        if table.indexes.iter().find(is_new).is_some_and(Index::is_exclusion) {
             return self.exclude_rows(old, table).await;
         }
 
         // The index of a deferrable key lets duplicates in, so a query looks for them.
-        let is_new = |index: &&Index| old.index_by_oid(index.oid).is_none();
         if let Some(index) = table.indexes.iter().find(is_new).filter(|i| i.is_deferrable).cloned()
         {
             return self.add_deferrable(old, table, &index).await;

@@ -2,30 +2,58 @@
 
 use crate::Ddl;
 use crate::columns::has_constraint;
-use crate::table_facts::{constraints_of, find_check};
+use crate::inherit::{KeyChange, not_with_only};
+use crate::table_facts::find_check;
 use catalog::{Check, ForeignKey, Table, TableLock};
+use grammar::ast::ConstraintChange;
 use sql::depend::{Address, CONSTRAINT};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    /// ALTER CONSTRAINT: when a foreign key is checked. `modes`: DEFERRABLE, INITIALLY DEFERRED.
+    /// ALTER CONSTRAINT.
     pub(crate) async fn alter_constraint(
         &mut self,
         table: catalog::Oid,
         name: &str,
-        modes: (bool, bool),
+        change: ConstraintChange,
+        is_only: bool,
     ) -> SqlResult<()> {
         let old = self.lock_table(table).await?;
-        let Some(key) = old.foreign_keys.iter().find(|key| key.name == name) else {
-            return Err(no_foreign_key(&old, name));
-        };
+        let is_18 = self.view.version.is_18();
+        if is_only && old.is_partitioned() && is_18 {
+            return Err(not_with_only("constraint must be altered in child tables too"));
+        }
+
+        // In PostgreSQL 15 a statement without clauses means NOT DEFERRABLE.
+        let is_bare = change == ConstraintChange::default() && !is_18;
+        let deferral = change.deferral.or(is_bare.then(Default::default));
+        let (key, not_null) = (
+            old.foreign_keys.iter().find(|key| key.name == name),
+            self.find_not_null(&old, name, false),
+        );
+        check_changeable(&old, name, ConstraintChange { deferral, ..change }, not_null.is_some())?;
+        if let Some((position, no_inherit)) = not_null.zip(change.no_inherit) {
+            return self.set_no_inherit(old.clone(), position, no_inherit).await;
+        }
+        let Some(key) = key else { return Ok(()) };
 
         // This key belongs to that of a table above, and changes with it.
         if key.parent != 0 {
             return Err(self.derived(&old, key));
         }
-        self.set_modes(table, key.oid, modes).await
+
+        let is_enforced = change.is_enforced.filter(|wanted| *wanted == key.is_not_enforced);
+        if is_enforced.is_some()
+            && let Some(parent) = self.view().catalog.table(key.references).cloned()
+        {
+            // Who deletes referenced rows has to know whether references count.
+            self.check_settled("ALTER TABLE", &parent)?;
+            self.fence_all_below(table, TableLock::ShareRowExclusive).await?;
+            self.fence_all_below(parent.oid, TableLock::ShareRowExclusive).await?;
+        }
+        self.change_key(table, key.oid, KeyChange { deferral, is_enforced, is_valid: is_enforced })
+            .await
     }
 
     /// The error for a foreign key that stands for another one.
@@ -43,7 +71,12 @@ impl Ddl<'_> {
         let (above, of) = above.unwrap_or_default();
         let (name, table) = (&key.name, &table.name);
         let message = format!("cannot alter constraint \"{name}\" on relation \"{table}\"");
-        SqlError::internal(message)
+        let code = if view.version.is_18() {
+            sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE
+        } else {
+            sqlstate::INTERNAL_ERROR
+        };
+        SqlError::new(code, message)
             .with_detail(format!(
                 "Constraint \"{name}\" is derived from constraint \"{above}\" of relation \"{of}\"."
             ))
@@ -61,18 +94,19 @@ impl Ddl<'_> {
         let table = self.lock_table(oid).await?;
 
         if let Some(check) = find_check(&table, name) {
+            check_enforced(check.is_not_enforced)?;
             return self.validate_with_children(&table, check).await;
         }
 
         if let Some(key) = table.foreign_keys.iter().find(|key| key.name == name) {
+            check_enforced(key.is_not_enforced)?;
             if !key.is_not_valid {
                 return Ok(());
             }
-            self.validate_foreign_key(&table, key).await?;
-            let mut new = (*table).clone();
-            let keys = new.foreign_keys.iter_mut().filter(|key| key.name == name);
-            keys.for_each(|key| key.is_not_valid = false);
-            return self.replace_table(&table, new).await.map(|_| ());
+            return self.change_key(oid, key.oid, KeyChange::VALIDATE).await;
+        }
+        if let Some(position) = self.find_not_null(&table, name, false) {
+            return self.make_not_null_valid(oid, position, &table.columns[position]).await;
         }
 
         // Keys with an index are always valid.
@@ -111,6 +145,9 @@ impl Ddl<'_> {
         cascade: bool,
     ) -> SqlResult<()> {
         let known = self.lock_table(oid).await?;
+        if let Some(position) = self.find_not_null(&known, name, if_exists) {
+            return self.drop_not_null(&known, position).await;
+        }
         if !has_constraint(&known, name) {
             return self.skip_if_exists(no_constraint(&known, name), if_exists);
         }
@@ -124,18 +161,45 @@ impl Ddl<'_> {
         }
 
         // Dependencies know a constraint by its OID, not by its name.
-        let named = constraints_of(&known).filter(|(known, _)| *known == name);
+        let named = known.constraints().filter(|(known, _)| *known == name);
         let named: Vec<_> = named.map(|(_, oid)| Address::new(CONSTRAINT, oid)).collect();
         self.drop_with_dependents(&named, cascade).await
     }
 }
 
-/// The error for a foreign key that is missing.
-fn no_foreign_key(old: &Table, name: &str) -> SqlError {
-    // PostgreSQL has another error for a constraint that exists but is of another kind.
-    match has_constraint(old, name) {
-        true => not_constraint_of_kind(old, name, "foreign key"),
-        false => no_constraint(old, name),
+/// Fails unless the table has a constraint of this name, and one of the kind that a change is for.
+fn check_changeable(
+    table: &Table,
+    name: &str,
+    change: ConstraintChange,
+    is_not_null: bool,
+) -> SqlResult<()> {
+    let is_key = table.foreign_keys.iter().any(|key| key.name == name);
+
+    Err(if !is_not_null && !has_constraint(table, name) {
+        no_constraint(table, name)
+    } else if change.deferral.is_some() && !is_key {
+        not_constraint_of_kind(table, name, "foreign key")
+    } else if change.is_enforced.is_some() && !is_key {
+        let message = format!(
+            "cannot alter enforceability of constraint \"{name}\" of relation \"{}\"",
+            table.name
+        );
+        SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message)
+    } else if change.no_inherit.is_some() && !is_not_null {
+        not_constraint_of_kind(table, name, "not-null")
+    } else {
+        return Ok(());
+    })
+}
+
+fn check_enforced(is_not_enforced: bool) -> SqlResult<()> {
+    match is_not_enforced {
+        true => Err(SqlError::new(
+            sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "cannot validate NOT ENFORCED constraint",
+        )),
+        false => Ok(()),
     }
 }
 

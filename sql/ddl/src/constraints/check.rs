@@ -2,6 +2,7 @@
 
 use crate::Ddl;
 use crate::columns::constraint_name;
+use crate::inherit::conflicting_check;
 use crate::passes::reads_column;
 use binder::Stored;
 use catalog::{Check, Table};
@@ -24,7 +25,7 @@ impl Ddl<'_> {
         // The check sees the expression as the user wrote it, so that errors have their place.
         self.check_expression(&check.expr, Some(table), Stored::Check, SqlType::BOOL)?;
         let expr = self.stored_text(&check.expr, Some(table), SqlType::BOOL)?;
-        if self.merge_check(table, check, &expr) {
+        if self.merge_check(table, check, &expr)? {
             return Ok(());
         }
 
@@ -39,27 +40,47 @@ impl Ddl<'_> {
         let name = constraint_name(table, check.name.as_ref(), (column, "check"))?;
 
         let oid = self.new_oid().await?;
-        let no_inherit = check.no_inherit;
-        table.checks.push(Check { oid, name, expr, no_inherit, ..Check::default() });
+        let &CheckConstraint { no_inherit, is_not_enforced, .. } = check;
+        table.checks.push(Check {
+            oid,
+            name,
+            expr,
+            no_inherit,
+            is_not_enforced,
+            is_not_valid: is_not_enforced,
+            ..Check::default()
+        });
 
         sort_checks(table);
         Ok(())
     }
 
     /// What a parent has already becomes the table's own too; true if this is such a check.
-    fn merge_check(&self, table: &mut Table, check: &CheckConstraint, expr: &str) -> bool {
+    fn merge_check(
+        &self,
+        table: &mut Table,
+        check: &CheckConstraint,
+        expr: &str,
+    ) -> SqlResult<bool> {
         let given = check.name.as_ref().map(fold);
         let is_same = |known: &&mut Check| {
             known.is_inherited
                 && Some(&known.name) == given.as_ref()
                 && grammar::same_expression(&known.expr, expr)
         };
-        if let Some(known) = table.checks.iter_mut().find(is_same) {
-            known.is_inherited = false;
-            self.notice_merged_check(&known.name);
-            return true;
+        let Some(known) = table.checks.iter_mut().find(is_same) else { return Ok(false) };
+
+        match (known.is_not_enforced, check.is_not_enforced) {
+            (false, true) => {
+                let place = format!("relation \"{}\"", table.header.name);
+                return Err(conflicting_check(&known.name, "NOT ENFORCED", &place));
+            }
+            (true, false) => (known.is_not_enforced, known.is_not_valid) = (false, false),
+            _ => {}
         }
-        false
+        known.is_inherited = false;
+        self.notice_merged_check(&known.name);
+        Ok(true)
     }
 }
 
@@ -77,7 +98,7 @@ impl Ddl<'_> {
         table: &Arc<Table>,
         check: Option<&catalog::Check>,
     ) -> SqlResult<()> {
-        let Some(check) = check else { return Ok(()) };
+        let Some(check) = check.filter(|check| !check.is_not_enforced) else { return Ok(()) };
         let name = self.view().display_name(table.oid);
 
         // The tables below this one check their own rows.

@@ -1,5 +1,6 @@
 //! FOREIGN KEY.
 
+use super::temporal::check_period_clauses;
 use crate::Ddl;
 use crate::alter::shown_values;
 use crate::columns::{constraint_name, is_system_column};
@@ -29,7 +30,8 @@ impl Ddl<'_> {
 
         // Rows that are lost after a crash must not be referred to by rows that stay.
         check_kept_alike(table, &parent)?;
-        let referenced = referenced_columns(&parent, &key.referred_columns)?;
+        check_period_clauses(key, &parent)?;
+        let referenced = referenced_columns(&parent, &key.referred_columns, key.has_period)?;
         self.check_key_collations(&own, &parent, &referenced)?;
 
         // A role needs no right for its own new table.
@@ -63,6 +65,9 @@ impl Ddl<'_> {
             columns: own.iter().map(|c| c.id).collect(),
             references: parent.oid,
             referenced_columns: referenced,
+            has_period: key.has_period,
+            is_not_enforced: key.is_not_enforced,
+            is_not_valid: key.is_not_enforced,
             on_delete: action(key.on_delete),
             on_delete_columns,
             on_update: action(key.on_update),
@@ -205,7 +210,11 @@ fn transience(table: &Table) -> u8 {
 
 // The columns that a foreign key refers to.
 
-fn referenced_columns(parent: &Table, named: &[Ident]) -> SqlResult<Vec<catalog::ColumnId>> {
+fn referenced_columns(
+    parent: &Table,
+    named: &[Ident],
+    has_period: bool,
+) -> SqlResult<Vec<catalog::ColumnId>> {
     if named.is_empty() {
         return primary_key_of(parent);
     }
@@ -213,13 +222,18 @@ fn referenced_columns(parent: &Table, named: &[Ident]) -> SqlResult<Vec<catalog:
     let id_of = |ident| foreign_key_column(parent, &fold(ident)).map(|column| column.id);
     let ids = named.iter().map(id_of).collect::<SqlResult<Vec<_>>>()?;
 
-    check_has_key(parent, &ids)?;
+    check_has_key(parent, &ids, has_period)?;
     Ok(ids)
 }
 
 /// A foreign key needs a key that keeps the referenced columns unique.
-fn check_has_key(parent: &Table, ids: &[catalog::ColumnId]) -> SqlResult<()> {
-    let covers = |index: &&Index| keeps_unique(index, ids);
+fn check_has_key(parent: &Table, ids: &[catalog::ColumnId], has_period: bool) -> SqlResult<()> {
+    let covers = |index: &&Index| {
+        let is_period_last = index.columns.last().map(|last| &last.column) == ids.last();
+        keeps_unique(index, ids)
+            && index.has_period == has_period
+            && (!has_period || is_period_last)
+    };
 
     // One key that is not deferrable is enough: the foreign key refers to that one.
     let mut covering = parent.indexes.iter().filter(covers).peekable();
@@ -228,6 +242,11 @@ fn check_has_key(parent: &Table, ids: &[catalog::ColumnId]) -> SqlResult<()> {
     }
 
     if parent.indexes.iter().find(covers).is_none() {
+        if !has_period && parent.indexes.iter().any(|index| keeps_unique(index, ids)) {
+            let message =
+                "foreign key must use PERIOD when referencing a primary key using WITHOUT OVERLAPS";
+            return Err(SqlError::new(sqlstate::INVALID_FOREIGN_KEY, message));
+        }
         let what = "unique constraint matching given keys";
         return Err(no_key(parent, sqlstate::INVALID_FOREIGN_KEY, what));
     }
@@ -317,7 +336,7 @@ fn is_comparable(own: SqlType, other: SqlType) -> bool {
 /// True for an index that keeps exactly these columns unique in all rows.
 fn keeps_unique(index: &Index, ids: &[catalog::ColumnId]) -> bool {
     // The order of the columns does not matter.
-    index.promises_unique()
+    index.is_key()
         && index.is_valid()
         && index.predicate.is_none()
         && index.columns.len() == ids.len()
@@ -334,7 +353,11 @@ impl Ddl<'_> {
         key: &catalog::ForeignKey,
     ) -> SqlResult<()> {
         let view = self.view();
-        let Some(parent) = view.catalog.table(key.references).cloned() else { return Ok(()) };
+        let Some(parent) =
+            view.catalog.table(key.references).filter(|_| !key.is_not_enforced).cloned()
+        else {
+            return Ok(());
+        };
         if let Some(sql) = mixed_nulls(&view, table, key) {
             let detail = "MATCH FULL does not allow mixing of null and nonnull key values.";
             self.expect_no_rows(&sql, |_| violation(table, key).with_detail(detail)).await?;

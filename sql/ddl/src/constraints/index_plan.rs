@@ -1,6 +1,5 @@
 //! A new index in the descriptor of its table.
 
-use super::key::require_values;
 use crate::Ddl;
 use crate::columns::{constraint_exists, has_constraint};
 use crate::names::free_relation_name;
@@ -32,6 +31,27 @@ pub(crate) struct IndexPlan {
     pub(crate) initially_deferred: bool,
     /// EXCLUDE: an operator for each column.
     pub(crate) exclusion: Vec<String>,
+    pub(crate) has_period: bool,
+}
+
+impl IndexPlan {
+    /// What the copy of an index for another table has from it as it is.
+    pub(crate) fn like(index: &Index) -> IndexPlan {
+        IndexPlan {
+            is_unique: index.is_unique,
+            is_constraint: index.is_constraint,
+            nulls_not_distinct: index.nulls_not_distinct,
+            method: index.method,
+            classes: index.classes.clone(),
+            options: index.options.clone(),
+            is_primary: index.is_primary,
+            is_deferrable: index.is_deferrable,
+            initially_deferred: index.initially_deferred,
+            exclusion: index.exclusion.clone(),
+            has_period: index.has_period,
+            ..IndexPlan::default()
+        }
+    }
 }
 
 impl Ddl<'_> {
@@ -44,7 +64,7 @@ impl Ddl<'_> {
         options: Vec<String>,
     ) -> SqlResult<()> {
         // PRIMARY KEY implies NOT NULL.
-        require_values(table, &columns);
+        self.require_values(table, &columns)?;
 
         // PostgreSQL lists a constraint and its index as two objects.
         let oid = self.new_oid().await?;
@@ -108,6 +128,7 @@ impl Ddl<'_> {
             is_deferrable: plan.is_deferrable,
             initially_deferred: plan.initially_deferred,
             exclusion: plan.exclusion,
+            has_period: plan.has_period,
             has_search_keys: self.has_search_keys(plan.method),
             ..Index::default()
         };
@@ -178,6 +199,23 @@ impl Ddl<'_> {
 
         taken.insert(name.clone());
         Ok(name)
+    }
+
+    /// The name that PostgreSQL chooses for the copy of an index: `t_pkey`, `t_a_key` or `t_a_idx`.
+    pub(crate) fn name_of_copy(
+        &mut self,
+        table: &Table,
+        index: &Index,
+        columns: &[String],
+        taken: &mut BTreeSet<String>,
+    ) -> SqlResult<String> {
+        let label = match index.is_constraint {
+            true if index.is_primary => "pkey",
+            true if index.is_exclusion() && !index.has_period => "excl",
+            true => "key",
+            false => "idx",
+        };
+        self.index_name(table, None, if index.is_primary { &[] } else { columns }, label, taken)
     }
 
     /// A name that the statement gives to an index, unless another object has it.

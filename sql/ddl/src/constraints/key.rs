@@ -27,8 +27,12 @@ impl Ddl<'_> {
             return Err(self.place_constraint(second_key(table), &key.columns, "PRIMARY"));
         }
 
+        if key.has_period {
+            return self.add_temporal_key(table, key, columns, true, taken).await;
+        }
+
         // The index of a partition finds duplicates in this partition only.
-        check_covers_partition_key(table, &columns, "PRIMARY KEY")?;
+        check_covers_partition_key(table, &columns, &[], "PRIMARY KEY")?;
         let given = key.name.as_ref();
 
         // The name of a primary key has no columns in it: `t_pkey`.
@@ -41,7 +45,7 @@ impl Ddl<'_> {
         }
 
         // Rows may have the same key for a while: they are not stored by it.
-        require_values(table, &columns);
+        self.require_values(table, &columns)?;
         let plan = IndexPlan {
             name,
             columns,
@@ -65,7 +69,10 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let place = |e| self.place_constraint(e, &unique.columns, "UNIQUE");
         let columns = self.key_columns(table, &unique.columns, KeyKind::Unique).map_err(place)?;
-        check_covers_partition_key(table, &columns, "UNIQUE")?;
+        if unique.has_period {
+            return self.add_temporal_key(table, unique, columns, false, taken).await;
+        }
+        check_covers_partition_key(table, &columns, &[], "UNIQUE")?;
         let given = unique.name.as_ref();
         let include = include_columns(table, &unique.include)?;
         let names = column_names(table, &columns, &include);
@@ -179,13 +186,6 @@ pub(crate) fn include_columns(table: &Table, idents: &[Ident]) -> SqlResult<Vec<
 pub(crate) fn named_in_key<'t>(table: &'t Table, ident: &Ident) -> SqlResult<&'t Column> {
     let name = fold(ident);
     table.column_named(&name).ok_or_else(|| missing_key_column(&name))
-}
-
-/// Columns of a primary key have values.
-pub(super) fn require_values(table: &mut Table, columns: &[IndexColumn]) {
-    for column in table.columns.iter_mut() {
-        column.is_not_null |= columns.iter().any(|key| key.column == column.id);
-    }
 }
 
 pub(crate) fn too_many_columns() -> SqlError {

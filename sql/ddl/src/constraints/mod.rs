@@ -4,6 +4,9 @@
 //! * `index_plan`: the index that stands for a constraint.
 //! * `check`: CHECK.
 //! * `foreign_key`: FOREIGN KEY.
+//! * `not_null`: NOT NULL.
+//! * `temporal`: WITHOUT OVERLAPS and PERIOD.
+//! * `revalidate`: after DDL has changed the values of columns.
 //! * `add`: ALTER TABLE … ADD CONSTRAINT, `change`: ALTER, VALIDATE and DROP CONSTRAINT.
 //! * `deferrable`: what the rows that are there have to satisfy.
 
@@ -14,6 +17,9 @@ mod deferrable;
 mod foreign_key;
 mod index_plan;
 mod key;
+pub(crate) mod not_null;
+mod revalidate;
+mod temporal;
 
 pub(super) use check::{never_inherited, sort_checks};
 pub(super) use foreign_key::check_key_types;
@@ -23,6 +29,7 @@ pub(super) use key::second_key;
 pub(super) use key::{
     KEY_COLUMNS_MAX, include_columns, missing_key_column, named_in_key, too_many_columns,
 };
+pub(super) use temporal::check_periods;
 
 use super::Ddl;
 use catalog::Table;
@@ -64,6 +71,10 @@ impl Ddl<'_> {
             TableConstraint::Check(check) => self.add_check(table, check).await,
             TableConstraint::ForeignKey(key) => self.add_foreign_key(table, key).await,
             TableConstraint::Exclude(exclude) => self.add_exclusion(table, exclude, taken).await,
+            TableConstraint::NotNull(written) => {
+                let (position, own) = not_null::resolve(table, written)?;
+                not_null::declare(&mut table.columns[position], own)
+            }
             TableConstraint::UsingIndex(_) => {
                 Err(SqlError::not_supported("cannot use an existing index in CREATE TABLE"))
             }

@@ -110,6 +110,9 @@ impl Ddl<'_> {
         // The type of its arrays follows: `_mood` becomes `_feeling`.
         let array_name = self.array_name(ty.schema, &name);
         self.change_type(ty, |ty| {
+            if let TypeBody::Domain(body) = &mut ty.body {
+                body.not_null.name = body.not_null_name(&ty.header.name).unwrap_or_default();
+            }
             ty.header.name = name;
             ty.array_name = array_name;
             Ok(())

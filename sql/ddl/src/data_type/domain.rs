@@ -3,11 +3,12 @@
 use super::find::TypeLookup;
 use crate::Ddl;
 use crate::columns::is_made_of;
+use crate::constraints::not_null::beside_type;
 use crate::messages::type_in_use;
 use crate::names::free_name;
 use crate::type_kinds::default_of_domain;
 use binder::{BindContext, Stored, bind_domain_condition};
-use catalog::{DomainBody, DomainCheck, Oid, Table, Type, TypeBody};
+use catalog::{DomainBody, DomainCheck, NotNull, NotNullSyntax, Oid, Table, Type, TypeBody};
 use grammar::ast::{DataType, Expr, ObjectName};
 use grammar::utility::{DomainChange, DomainCommand, DomainCondition, DomainPart};
 use sql::common::names::fold;
@@ -52,6 +53,7 @@ impl Ddl<'_> {
         let mut body = DomainBody {
             base,
             is_not_null: false,
+            not_null: NotNull::default(),
             default,
             checks: Vec::new(),
             collation: 0,
@@ -74,14 +76,27 @@ impl Ddl<'_> {
         for part in parts {
             match part {
                 DomainPart::Collate(name) => body.collation = self.collation_of(name, body.base)?,
-                DomainPart::NotNull => body.is_not_null = true,
+                DomainPart::NotNull(_) if body.is_not_null && self.view.version.is_18() => {
+                    return Err(SqlError::new(
+                        sqlstate::INVALID_OBJECT_DEFINITION,
+                        "redundant NOT NULL constraint definition",
+                    ));
+                }
+                DomainPart::NotNull(name) => {
+                    (body.is_not_null, body.not_null) = (true, beside_type(name.as_ref(), false))
+                }
                 DomainPart::Null => is_nullable = true,
                 DomainPart::Default(expr) => body.default = self.domain_default(expr, body.base)?,
                 DomainPart::Check(check) => self.add_domain_condition(body, name, check)?,
                 // PRIMARY KEY, REFERENCES and the like are for tables.
                 DomainPart::OfTables(what) => return Err(of_tables(what)),
-                DomainPart::NoInherit => {
-                    let message = "check constraints for domains cannot be marked NO INHERIT";
+                DomainPart::Enforcement => {
+                    let message = "specifying constraint enforceability not supported for domains";
+                    return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
+                }
+                DomainPart::NoInherit(kind) => {
+                    let message =
+                        format!("{kind} constraints for domains cannot be marked NO INHERIT");
                     return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
                 }
             }
@@ -111,7 +126,14 @@ impl Ddl<'_> {
                 self.change_domain(&ty, |body| body.default = default).await
             }
             DomainChange::SetNotNull(is_not_null) => {
-                self.set_domain_not_null(&ty, &body, *is_not_null).await
+                self.set_domain_not_null(&ty, &body, is_not_null.then(NotNull::default)).await
+            }
+            DomainChange::AddNotNull(name) => {
+                let own = NotNull {
+                    syntax: NotNullSyntax::Constraint,
+                    ..beside_type(name.as_ref(), false)
+                };
+                self.set_domain_not_null(&ty, &body, Some(own)).await
             }
             DomainChange::Add(check) => self.add_domain_check(&ty, &body, check).await,
             DomainChange::AddOfTables(what) => Err(of_tables(what)),
@@ -133,13 +155,47 @@ impl Ddl<'_> {
         &mut self,
         ty: &Type,
         body: &DomainBody,
-        is_not_null: bool,
+        constraint: Option<NotNull>,
     ) -> SqlResult<()> {
-        // The values that are there were written without this rule.
-        if is_not_null && !body.is_not_null {
+        if let Some(own) = &constraint {
+            if body.is_not_null {
+                return Ok(());
+            }
+            self.check_domain_name_is_free(&ty.name, body, &own.name)?;
+
+            // The values that are there were written without this rule.
             self.check_columns(ty, "value IS NULL", null_found).await?;
         }
-        self.change_domain(ty, |body| body.is_not_null = is_not_null).await
+        self.change_domain(ty, |body| {
+            (body.is_not_null, body.not_null) =
+                (constraint.is_some(), constraint.unwrap_or_default())
+        })
+        .await
+    }
+
+    /// True if a name finds the not-null constraint of a domain.
+    pub(crate) fn is_domain_not_null(
+        &self,
+        domain: &str,
+        body: &DomainBody,
+        name: &str,
+        if_exists: bool,
+    ) -> bool {
+        body.not_null_name(domain).as_deref() == Some(name)
+            && self.is_found_by_name(&body.not_null, if_exists)
+    }
+
+    fn check_domain_name_is_free(
+        &self,
+        domain: &str,
+        body: &DomainBody,
+        name: &str,
+    ) -> SqlResult<()> {
+        if has_check(body, name) || self.is_domain_not_null(domain, body, name, true) {
+            let message = format!("constraint \"{name}\" for domain \"{domain}\" already exists");
+            return Err(SqlError::new(sqlstate::DUPLICATE_OBJECT, message));
+        }
+        Ok(())
     }
 
     fn find_domain(&mut self, name: &ObjectName) -> SqlResult<(Arc<Type>, DomainBody)> {
@@ -248,6 +304,9 @@ impl Ddl<'_> {
         name: &str,
         if_exists: bool,
     ) -> SqlResult<()> {
+        if self.is_domain_not_null(&ty.name, body, name, if_exists) {
+            return self.set_domain_not_null(ty, body, None).await;
+        }
         if !has_check(body, name) {
             return self.skip_if_exists(no_constraint(ty, name), if_exists);
         }
@@ -261,15 +320,19 @@ impl Ddl<'_> {
         from: &str,
         to: &str,
     ) -> SqlResult<()> {
-        if !has_check(body, from) {
+        let is_not_null = self.is_domain_not_null(&ty.name, body, from, false);
+        if !is_not_null && !has_check(body, from) {
             return Err(no_constraint(ty, from));
         }
-        if has_check(body, to) {
+        if has_check(body, to) || self.is_domain_not_null(&ty.name, body, to, true) {
             let message = format!("constraint \"{to}\" for domain {} already exists", ty.name);
             return Err(SqlError::new(sqlstate::DUPLICATE_OBJECT, message));
         }
 
         self.change_domain(ty, |body| {
+            if is_not_null {
+                to.clone_into(&mut body.not_null.name);
+            }
             for check in body.checks.iter_mut().filter(|check| check.name == from) {
                 to.clone_into(&mut check.name);
             }
@@ -335,10 +398,7 @@ impl Ddl<'_> {
             None => free_name((domain, "", "check"), is_taken),
         };
 
-        if is_taken(&name) {
-            let message = format!("constraint \"{name}\" for domain \"{domain}\" already exists");
-            return Err(SqlError::new(sqlstate::DUPLICATE_OBJECT, message));
-        }
+        self.check_domain_name_is_free(domain, body, &name)?;
 
         // Only the text is kept. It is bound here to find its errors, and names what is not built in.
         let (base, view, settings) = (body.base, self.view(), self.shared.settings());

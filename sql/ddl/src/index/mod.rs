@@ -144,7 +144,7 @@ impl Ddl<'_> {
 
         // The index of a partition finds duplicates in this partition only.
         if plan.is_unique {
-            check_covers_partition_key(table, &plan.columns, "UNIQUE")?;
+            check_covers_partition_key(table, &plan.columns, &[], "UNIQUE")?;
             self.check_unique_order(table, &plan.columns)?;
         }
         Ok(plan)

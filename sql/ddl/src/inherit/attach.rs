@@ -2,19 +2,20 @@
 
 use crate::Ddl;
 use crate::attached::taken;
-use crate::messages::action_refused;
+use crate::messages::{action_refused, unsupported_for};
 use crate::related::{children_of, has_children, parents_of};
 use crate::table_facts::{is_default_partition, refers_to};
-use catalog::{Oid, Relation, Table, TableKind, Trigger};
+use catalog::{Column, Oid, Relation, Table, TableKind, Trigger};
 use grammar::ast::{DetachPartitionMode, ForValues, ObjectName};
 use sql::deparse::partition_text::checked_condition;
 use sql::resolve::stored::expression;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
-fn check_partitioned(table: &Table) -> SqlResult<()> {
+fn check_partitioned(table: &Table, action: &str, is_18: bool) -> SqlResult<()> {
     match table.is_partitioned() {
         true => Ok(()),
+        false if is_18 => Err(unsupported_for("tables", action_refused(action, &table.name))),
         false => {
             let message = format!("table \"{}\" is not partitioned", table.name);
             Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message))
@@ -31,7 +32,7 @@ impl Ddl<'_> {
         values: &ForValues,
     ) -> SqlResult<()> {
         let parent = self.lock_table(parent).await?;
-        check_partitioned(&parent)?;
+        check_partitioned(&parent, "ATTACH PARTITION", self.view.version.is_18())?;
         let child = self.attachable(name)?;
         self.view().need_owner(child.oid)?;
 
@@ -45,6 +46,9 @@ impl Ddl<'_> {
         self.fence(child.oid).await?;
         let child = self.lock_table(child.oid).await?;
         check_known_columns(&parent, &child)?;
+        if self.view.version.is_18() {
+            check_no_identity(&child)?;
+        }
 
         let bound = self.new_bound(&parent, &child.name, values).await?;
         let mut new = (*child).clone();
@@ -162,6 +166,18 @@ pub(super) fn check_triggers(child: &Table, what: &str, place: &str) -> SqlResul
     Err(SqlError::not_supported(message).with_detail(detail))
 }
 
+fn check_no_identity(child: &Table) -> SqlResult<()> {
+    let Some(column) = child.visible_columns().find(|own| own.identity.is_some()) else {
+        return Ok(());
+    };
+    let message = format!(
+        "table \"{}\" being attached contains an identity column \"{}\"",
+        child.name, column.name
+    );
+    Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+        .with_detail("The new partition may not contain an identity column."))
+}
+
 fn check_known_columns(parent: &Table, child: &Table) -> SqlResult<()> {
     let unknown = child.visible_columns().find(|own| parent.column_named(&own.name).is_none());
     if let Some(column) = unknown {
@@ -234,7 +250,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let state = sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE;
         let parent = self.lock_table(parent).await?;
-        check_partitioned(&parent)?;
+        check_partitioned(&parent, "DETACH PARTITION", self.view.version.is_18())?;
         if mode == Some(&DetachPartitionMode::Concurrently) {
             let view = self.view();
 
@@ -285,6 +301,13 @@ impl Ddl<'_> {
         let others: Vec<&Arc<Table>> = parents_of(&view.catalog, &new).collect();
         for column in &mut new.columns {
             column.is_inherited &= others.iter().any(|o| o.column_named(&column.name).is_some());
+            if !others
+                .iter()
+                .filter_map(|o| o.column_named(&column.name))
+                .any(Column::has_inheritable_not_null)
+            {
+                column.make_not_null_local();
+            }
         }
         for check in &mut new.checks {
             let is_same = |known: &catalog::Check| known.name == check.name && !known.no_inherit;

@@ -72,7 +72,7 @@ impl Ddl<'_> {
                 oid,
                 expr,
                 is_inherited,
-                is_not_valid: false,
+                is_not_valid: check.is_not_enforced,
                 ..check.clone()
             });
         }
@@ -127,6 +127,18 @@ fn join_check(
             &format!("relation \"{relation}\""),
         ));
     }
+    if known.is_not_enforced && !check.is_not_enforced {
+        // Of several parents, one that enforces it is enough.
+        if !known.is_inherited {
+            return Err(conflicting_check(
+                &check.name,
+                "NOT ENFORCED",
+                &format!("relation \"{relation}\""),
+            ));
+        }
+        (known.is_not_enforced, known.is_not_valid) = (false, false);
+    }
+
     // A partition has nothing of its own.
     known.is_inherited |= is_partition;
 

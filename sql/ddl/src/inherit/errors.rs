@@ -15,7 +15,7 @@ pub(super) fn inherited_twice(parent: &Table) -> SqlError {
 }
 
 /// The error for a change that ONLY does not allow on a partitioned table.
-pub(super) fn not_with_only(message: &str) -> SqlError {
+pub(crate) fn not_with_only(message: &str) -> SqlError {
     SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message)
         .with_hint("Do not specify the ONLY keyword.")
 }
@@ -42,11 +42,30 @@ pub(super) fn weakness(own: &Check, of_parent: &Check) -> Option<&'static str> {
     if own.no_inherit {
         return Some("non-inherited");
     }
+    if own.is_not_enforced && !of_parent.is_not_enforced {
+        return Some("NOT ENFORCED");
+    }
     (own.is_not_valid && !of_parent.is_not_valid).then_some("NOT VALID")
 }
 
 /// The error for a check that cannot become one with another check of its name. `place`: `relation "t"`.
-pub(super) fn conflicting_check(name: &str, kind: &str, place: &str) -> SqlError {
+pub(crate) fn conflicting_check(name: &str, kind: &str, place: &str) -> SqlError {
     let message = format!("constraint \"{name}\" conflicts with {kind} constraint on {place}");
     SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message)
+}
+
+/// A generated column of a child is virtual if the parent's is.
+pub(super) fn check_same_kind(code: SqlState, column: &Column, own: &Column) -> SqlResult<()> {
+    if column.is_virtual == own.is_virtual {
+        return Ok(());
+    }
+
+    let kind = |column: &Column| if column.is_virtual { "VIRTUAL" } else { "STORED" };
+    let message =
+        format!("column \"{}\" inherits from generated column of different kind", own.name);
+    Err(SqlError::new(code, message).with_detail(format!(
+        "Parent column is {}, child column is {}.",
+        kind(column),
+        kind(own)
+    )))
 }

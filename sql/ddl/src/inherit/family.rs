@@ -94,7 +94,11 @@ impl Ddl<'_> {
         let lost: Vec<&Column> = before.columns.iter().filter(is_lost).collect();
         let is_lost = |check: &&Check| find_check_by_oid(after, check.oid).is_none();
         let checks: Vec<&Check> = before.checks.iter().filter(is_lost).collect();
-        let has_lost = !lost.is_empty() || !checks.is_empty();
+        let is_freed = |column: &&Column| {
+            column.refuses_nulls() && after.column(column.id).is_none_or(|now| !now.refuses_nulls())
+        };
+        let freed: Vec<&Column> = before.visible_columns().filter(is_freed).collect();
+        let has_lost = !lost.is_empty() || !freed.is_empty() || !checks.is_empty();
 
         for child in after.children.iter().filter(|_| has_lost) {
             // Dropped children are still in the list.
@@ -109,6 +113,12 @@ impl Ddl<'_> {
                 let own = new.columns.iter_mut().find(|own| own.name == column.name);
                 own.into_iter().for_each(|own| own.is_inherited = false);
             }
+            for column in &freed {
+                new.columns
+                    .iter_mut()
+                    .filter(|own| own.name == column.name)
+                    .for_each(Column::make_not_null_local);
+            }
             for check in &checks {
                 let own = new.checks.iter_mut().filter(|own| own.name == check.name);
                 own.for_each(|own| own.is_inherited = false);
@@ -121,11 +131,19 @@ impl Ddl<'_> {
     /// A column that must have values in a partitioned table must have them in the partitions.
     fn check_values_below(&mut self, before: &Table, after: &Table) -> SqlResult<()> {
         let view = self.view();
-        let was_free = |column: &&Column| before.column(column.id).is_some_and(|c| !c.is_not_null);
-        for column in after.visible_columns().filter(|c| c.is_not_null).filter(was_free) {
-            // Only partitions have to follow: another child may have NULL there.
-            for child in children_of(&view.catalog, after).filter(|_| after.is_partitioned()) {
-                if child.column_named(&column.name).is_none_or(|own| own.is_not_null) {
+        let promise = |column: &Column| (column.has_inheritable_not_null(), column.is_not_null);
+        let promises_more = |column: &&Column| {
+            column.has_inheritable_not_null()
+                && before.column(column.id).is_some_and(|old| promise(old) < promise(column))
+        };
+        for column in after.visible_columns().filter(promises_more) {
+            // In PostgreSQL 15 only partitions have to follow: another child may have NULL there.
+            let must_follow = after.is_partitioned() || self.is_constraint(&column.not_null);
+            for child in children_of(&view.catalog, after).filter(|_| must_follow) {
+                if child
+                    .column_named(&column.name)
+                    .is_none_or(|own| promise(own) >= promise(column))
+                {
                     continue;
                 }
 

@@ -2,9 +2,9 @@
 
 use super::create::in_child;
 use super::errors::check_same_type;
+use super::follow_not_null::inherited_not_null;
 use crate::Ddl;
 use crate::column_type::NewType;
-use crate::table_facts::is_in_primary_key;
 use catalog::{Column, ColumnId, Oid, Table};
 use grammar::ast::Expr;
 use types::{SqlResult, sqlstate};
@@ -48,9 +48,7 @@ impl Ddl<'_> {
                 types.push((own.id, column, using.map(|(_, using)| *using)));
             }
 
-            if !old.is_not_null && column.is_not_null && !own.is_not_null {
-                self.set_not_null(child, position).await?;
-            }
+            Box::pin(self.follow_not_null((before, old), (after, column), child, position)).await?;
 
             self.follow_rest(child, own.id, old, column).await?;
         }
@@ -69,8 +67,7 @@ impl Ddl<'_> {
         let table = self.lock_table(child).await?;
         let mut new = (*table).clone();
         let position = table.position(own).unwrap_or_default();
-        let is_key = is_in_primary_key(&table, own);
-        take_over(&mut new.columns[position], old, column, is_key);
+        take_over(&mut new.columns[position], old, column);
         if new.columns[position] != table.columns[position] {
             self.replace_table(&table, new).await?;
         }
@@ -116,17 +113,33 @@ impl Ddl<'_> {
 
         // A column of that name that the child has already becomes the inherited one.
         if let Some(known) = old.column_named(&column.name) {
-            return self.join_existing(&old, known, column);
+            self.join_existing(&old, known, column)?;
+            if !self.is_constraint(&column.not_null) {
+                return Ok(());
+            }
+            let (nullable, position) =
+                (Column::new(0, 0, "", column.ty), old.position(known.id).unwrap_or_default());
+            return Box::pin(self.follow_not_null(
+                (parent, &nullable),
+                (parent, column),
+                child,
+                position,
+            ))
+            .await;
         }
 
         let mut table = (*old).clone();
-        let copy = Column {
-            is_not_null: column.is_not_null,
+        let mut copy = Column {
+            is_virtual: column.is_virtual,
+            storage: column.storage,
             default: column.default.clone(),
             collation: column.collation,
             is_inherited: true,
             ..Column::new(0, 0, &column.name, column.ty)
         };
+        if column.has_inheritable_not_null() {
+            copy.set_not_null(Some(inherited_not_null(column, parent.not_null_name(column.id))));
+        }
         let position = self.place_column(&mut table, copy)?;
 
         // The expression names the parent's columns by number, and the child has other numbers.
@@ -144,6 +157,9 @@ impl Ddl<'_> {
 
     fn join_existing(&mut self, child: &Table, known: &Column, column: &Column) -> SqlResult<()> {
         check_same_type(column, child, known)?;
+        if column.is_virtual || known.is_virtual {
+            self.check_generation(column, known)?;
+        }
         let (column, child) = (&column.name, &child.name);
         let message = format!("merging definition of column \"{column}\" for child \"{child}\"");
         self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
@@ -152,12 +168,7 @@ impl Ddl<'_> {
 }
 
 /// Changes a child's column as that of its parent was changed, `old` being the parent's column of before.
-/// `is_key`: it is in the child's primary key.
-fn take_over(own: &mut Column, old: &Column, new: &Column, is_key: bool) {
-    // A column of the primary key keeps its NOT NULL.
-    let loses_not_null = old.is_not_null && !new.is_not_null;
-    own.is_not_null &= !loses_not_null || is_key;
-
+fn take_over(own: &mut Column, old: &Column, new: &Column) {
     if old.default != new.default {
         own.default.clone_from(&new.default);
     }

@@ -97,9 +97,13 @@ impl Ddl<'_> {
         let old = self.lock_table(child).await?;
         let mut table = (*old).clone();
         let wanted = self.counterpart(&mut table, parent, index)?;
-        if index.promises_unique() {
-            let word = if index.is_primary { "PRIMARY KEY" } else { "UNIQUE" };
-            check_covers_partition_key(&table, &wanted.columns, word)?;
+        if index.is_key() || index.is_exclusion() {
+            let word = match index.is_key() {
+                true if index.is_primary => "PRIMARY KEY",
+                true => "UNIQUE",
+                false => "EXCLUDE",
+            };
+            check_covers_partition_key(&table, &wanted.columns, &index.exclusion, word)?;
         }
 
         // An index that says the same becomes the counterpart.
@@ -117,8 +121,7 @@ impl Ddl<'_> {
             return Err(second_key(&table));
         }
 
-        // Rows are not stored by a deferrable key, since they may have the same one for a while.
-        match index.is_primary && !index.is_deferrable {
+        match index.can_store_rows() {
             true => self.copy_primary_key(&old, table, index, wanted).await,
             false => self.copy_partition_index(&old, table, index, wanted).await,
         }
@@ -161,17 +164,15 @@ impl Ddl<'_> {
         index: &Index,
         wanted: Counterpart,
     ) -> SqlResult<()> {
-        // The name is made as PostgreSQL makes it: `t_pkey`, `t_a_key` or `t_a_idx`.
-        let names = column_names(&table, &wanted.columns, &wanted.include);
-        let (label, names) = match (index.is_primary, index.is_constraint) {
-            (true, _) => ("pkey", Vec::new()),
-            (_, true) => ("key", names),
-            _ => ("idx", names),
-        };
-        let name = self.index_name(&table, None, &names, label, &mut BTreeSet::new())?;
-        let plan = plan_like(index, wanted, name);
+        let Counterpart { columns, include, predicate, .. } = wanted;
+        let names = column_names(&table, &columns, &include);
+        let name = self.name_of_copy(&table, index, &names, &mut BTreeSet::new())?;
+        let plan = IndexPlan { name, columns, include, predicate, ..IndexPlan::like(index) };
         let id = self.add_index(&mut table, plan).await?;
         table.indexes.iter_mut().filter(|own| own.id == id).for_each(|own| own.parent = index.oid);
+        if index.is_exclusion() {
+            return self.exclude_rows(old, table).await;
+        }
 
         // The values of an expression get a column, which all rows need before the index is built.
         if table.columns.len() > old.columns.len() {
@@ -191,27 +192,6 @@ impl Ddl<'_> {
     }
 }
 
-/// An index like that of a parent, over the columns of a partition.
-fn plan_like(index: &Index, wanted: Counterpart, name: String) -> IndexPlan {
-    let Counterpart { columns, include, predicate, .. } = wanted;
-    IndexPlan {
-        name,
-        columns,
-        include,
-        is_unique: index.is_unique,
-        is_primary: index.is_primary,
-        is_constraint: index.is_constraint,
-        nulls_not_distinct: index.nulls_not_distinct,
-        predicate,
-        method: index.method,
-        classes: index.classes.clone(),
-        options: index.options.clone(),
-        is_deferrable: index.is_deferrable,
-        initially_deferred: index.initially_deferred,
-        ..IndexPlan::default()
-    }
-}
-
 // What an index of a partitioned table is in a partition.
 
 /// An index of a partitioned table over the columns of a partition.
@@ -222,6 +202,7 @@ pub(super) struct Counterpart {
     is_unique: bool,
     method: IndexMethod,
     classes: Vec<Oid>,
+    exclusion: Vec<String>,
 }
 
 impl Counterpart {
@@ -231,7 +212,8 @@ impl Counterpart {
             && table.is_same_key(&own.columns, &self.columns)
             && own.include == self.include
             && own.predicate == self.predicate
-            && own.promises_unique() == self.is_unique
+            && own.is_key() == self.is_unique
+            && own.exclusion == self.exclusion
             && own.method == self.method
             && own.classes == self.classes
     }
@@ -261,19 +243,20 @@ impl Ddl<'_> {
                 predicate = Some(own.clone());
             }
         }
-        let is_unique = index.promises_unique();
+        let (is_unique, exclusion) = (index.is_key(), index.exclusion.clone());
         let (method, classes) = (index.method, index.classes.clone());
-        Ok(Counterpart { columns, include, predicate, is_unique, method, classes })
+        Ok(Counterpart { columns, include, predicate, is_unique, method, classes, exclusion })
     }
 }
 
 // Unique keys of a partitioned table hold its partition key.
 
 /// Rows are unique within their partition. So a unique key of the whole table has to hold what tells the
-/// partition. `word`: PRIMARY KEY or UNIQUE.
+/// partition. An exclusion constraint has to compare that by `=` in its `operators`. `word`: the kind of constraint.
 pub(crate) fn check_covers_partition_key(
     table: &Table,
     columns: &[IndexColumn],
+    operators: &[String],
     word: &str,
 ) -> SqlResult<()> {
     for part in table.partition_key.iter().flat_map(|key| &key.parts) {
@@ -281,8 +264,12 @@ pub(crate) fn check_covers_partition_key(
         let Some(column) = table.column(part.column) else {
             return Err(key_has_expression(word));
         };
-        if columns.iter().any(|key| key.column == column.id) {
-            continue;
+        if let Some(at) = columns.iter().position(|key| key.column == column.id) {
+            let Some(operator) = operators.get(at).filter(|own| *own != "=") else { continue };
+            return Err(SqlError::not_supported(format!(
+                "cannot match partition key to index on column \"{}\" using non-equal operator \"{operator}\"",
+                column.name
+            )));
         }
         let message =
             "unique constraint on partitioned table must include all partitioning columns";

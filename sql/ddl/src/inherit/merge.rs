@@ -1,8 +1,13 @@
 //! Columns of one name, from several parents or from a parent and the statement, become one.
 
 use super::create::in_child;
+use super::errors::check_same_kind;
+use super::follow_not_null::inherited_not_null;
 use crate::Ddl;
 use crate::alter_column::type_text;
+use crate::constraints::not_null;
+use grammar::ast::{ColumnDef, ColumnOption};
+use sql::common::names::fold;
 
 use crate::columns::ColumnPlan;
 use catalog::{Column, Table};
@@ -19,13 +24,13 @@ fn join_inherited(known: &mut Column, column: &Column) -> SqlResult<()> {
     if known.compression == 0 {
         known.compression = column.compression;
     }
-    if known.generated.is_some() != column.generated.is_some() {
+    if known.generated.is_some() != column.generated.is_some()
+        || known.is_virtual != column.is_virtual
+    {
         let message = format!("inherited column \"{}\" has a generation conflict", column.name);
         return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
     }
 
-    // Rows are read by way of each parent, so one NOT NULL is enough.
-    known.is_not_null |= column.is_not_null;
     if known.default.is_none() {
         known.default.clone_from(&column.default);
     }
@@ -33,13 +38,20 @@ fn join_inherited(known: &mut Column, column: &Column) -> SqlResult<()> {
 }
 
 /// Expressions over columns come once all columns have their numbers.
-fn inherit_expressions(table: &mut Table, parent: &Table) -> SqlResult<()> {
+fn inherit_expressions(table: &mut Table, parent: &Table, defs: &[ColumnDef]) -> SqlResult<()> {
+    let is_generated = |def: &&ColumnDef| {
+        def.options.iter().any(|own| matches!(own, ColumnOption::Generated { .. }))
+    };
+    let overridden: Vec<String> =
+        defs.iter().filter(is_generated).map(|def| fold(&def.name)).collect();
     for column in parent.visible_columns() {
         let Some(stored) = &column.generated else { continue };
         let text = in_child(stored, parent, table)?;
         let copy = table.columns.iter_mut().find(|copy| copy.name == column.name);
         let Some(copy) = copy else { continue };
-        if copy.generated.as_ref().is_some_and(|known| !grammar::same_expression(known, &text)) {
+        if copy.generated.as_ref().is_some_and(|known| !grammar::same_expression(known, &text))
+            && !overridden.contains(&column.name)
+        {
             let message =
                 format!("column \"{}\" inherits conflicting generation expressions", column.name);
             return Err(SqlError::new(sqlstate::INVALID_COLUMN_DEFINITION, message));
@@ -49,29 +61,42 @@ fn inherit_expressions(table: &mut Table, parent: &Table) -> SqlResult<()> {
     Ok(())
 }
 
-/// A child cannot have another source for a column that its parent computes.
-fn check_source(known: &Column, plan: &ColumnPlan) -> SqlResult<()> {
-    let own = &plan.column;
-    if known.generated.is_some() {
-        let wrong = match (own.generated.is_some(), own.identity.is_some()) {
-            (true, _) => Some(("child column", "specifies generation expression")),
-            (_, true) => Some(("column", "inherits from generated column but specifies identity")),
-            _ if plan.default.is_some() || plan.sequence.is_some() => {
-                Some(("column", "inherits from generated column but specifies default"))
-            }
-            _ => None,
-        };
-        if let Some((what, wrong)) = wrong {
-            let message = format!("{what} \"{}\" {wrong}", own.name);
-            return Err(SqlError::new(sqlstate::INVALID_COLUMN_DEFINITION, message));
+/// Rows are read by way of each parent, so one NOT NULL is enough. The first gives its name.
+fn inherit_not_nulls(table: &mut Table, parent: &Table) {
+    for above in parent.not_nulls().into_iter().filter(|own| !own.column.not_null.no_inherit) {
+        if let Some(own) =
+            table.columns.iter_mut().find(|own| !own.is_not_null && own.name == above.column.name)
+        {
+            own.set_not_null(Some(inherited_not_null(above.column, above.name)));
         }
     }
-    Ok(())
+}
+
+/// A child may have another expression for a column that its parent computes, but no other kind of source.
+/// `needs_generated`: it cannot compute any other column of the parent.
+fn check_source(known: &Column, plan: &ColumnPlan, needs_generated: bool) -> SqlResult<()> {
+    let (own, code) = (&plan.column, sqlstate::INVALID_COLUMN_DEFINITION);
+    let source = match known.generated {
+        None if needs_generated => {
+            let message = format!("child column \"{}\" specifies generation expression", own.name);
+            return Err(SqlError::new(code, message).with_hint(
+                "A child table column cannot be generated unless its parent column is.",
+            ));
+        }
+        Some(_) if own.generated.is_some() => return check_same_kind(code, known, own),
+        Some(_) if own.identity.is_some() => "identity",
+        Some(_) if plan.default.is_some() || plan.sequence.is_some() => "default",
+        _ => return Ok(()),
+    };
+
+    Err(SqlError::new(
+        code,
+        format!("column \"{}\" inherits from generated column but specifies {source}", own.name),
+    ))
 }
 
 /// What the definition says counts before what is inherited.
 fn take_definition(known: &mut Column, own: &Column) {
-    known.is_not_null |= own.is_not_null;
     known.identity = own.identity.or(known.identity);
     if own.default.is_some() {
         known.default.clone_from(&own.default);
@@ -86,13 +111,18 @@ fn take_definition(known: &mut Column, own: &Column) {
 
 impl Ddl<'_> {
     /// Gives a new table the columns of a parent; those of several parents with one name become one.
-    pub(crate) fn inherit_columns(&mut self, table: &mut Table, parent: &Table) -> SqlResult<()> {
+    pub(crate) fn inherit_columns(
+        &mut self,
+        table: &mut Table,
+        parent: &Table,
+        defs: &[ColumnDef],
+    ) -> SqlResult<()> {
         for column in parent.visible_columns() {
             let known = table.columns.iter_mut().find(|known| known.name == column.name);
             let Some(known) = known else {
                 // Comments, identity and privileges stay with the parent.
                 let copy = Column {
-                    is_not_null: column.is_not_null,
+                    is_virtual: column.is_virtual,
                     default: column.default.clone(),
                     collation: column.collation,
                     storage: column.storage,
@@ -110,7 +140,13 @@ impl Ddl<'_> {
             self.notice(sqlstate::SUCCESSFUL_COMPLETION, message);
         }
 
-        inherit_expressions(table, parent)
+        inherit_not_nulls(table, parent);
+        inherit_expressions(table, parent, defs)
+    }
+
+    /// True for a generated column that follows the rules of PostgreSQL 18, which are stricter in places.
+    pub(crate) fn has_newer_generation(&self, column: &Column) -> bool {
+        column.is_virtual || column.generated.is_some() && self.view.version.is_18()
     }
 
     /// Joins a column definition with the inherited column of its name; the column's position.
@@ -137,7 +173,10 @@ impl Ddl<'_> {
             check_kept_alike("column", known, own, own.storage)?;
         }
 
-        check_source(known, plan)?;
+        check_source(known, plan, self.has_newer_generation(own))?;
+        if own.is_not_null {
+            not_null::declare(known, own.not_null.clone())?;
+        }
 
         take_definition(known, own);
 

@@ -23,6 +23,7 @@ mod errors;
 mod family;
 mod follow_checks;
 mod follow_columns;
+mod follow_not_null;
 mod index;
 mod merge;
 mod only;
@@ -35,5 +36,6 @@ mod unreferenced;
 
 pub(super) use column::inherited_columns;
 pub(super) use create::in_child;
+pub(super) use errors::{conflicting_check, not_with_only};
 pub(super) use index::check_covers_partition_key;
-pub(super) use reference::drop_with_copies;
+pub(super) use reference::{KeyChange, drop_with_copies};

@@ -1,6 +1,5 @@
 //! ALTER TABLE ONLY: some changes cannot be made to a table and not to its children.
 
-use super::errors::not_with_only;
 use crate::table_facts::{find_check_by_oid, inheritable_checks};
 use catalog::{Check, Table};
 use types::{SqlError, SqlResult, sqlstate};
@@ -20,14 +19,6 @@ pub(super) fn check_only(before: &Table, after: &Table) -> SqlResult<()> {
     // A child has all checks of its parent, too.
     if has_check_beyond(after, before) {
         return invalid("constraint must be added to child tables too");
-    }
-
-    // A partition cannot have what the partitioned table is without.
-    let loses_constraint = has_check_beyond(before, after) || loses_not_null(before, after);
-    if after.is_partitioned() && loses_constraint {
-        let message =
-            "cannot remove constraint from only the partitioned table when partitions exist";
-        return Err(not_with_only(message));
     }
 
     check_only_columns(before, after)
@@ -76,12 +67,4 @@ fn former_name<'t>(before: &'t Table, check: &Check) -> Option<&'t String> {
 /// True when `table` has a check for its children that `other`, another state of it, lacks.
 fn has_check_beyond(table: &Table, other: &Table) -> bool {
     inheritable_checks(table).any(|check| find_check_by_oid(other, check.oid).is_none())
-}
-
-/// True when a column that stays has lost its NOT NULL.
-fn loses_not_null(before: &Table, after: &Table) -> bool {
-    after.columns.iter().any(|column| {
-        let was_not_null = before.column(column.id).is_some_and(|old| old.is_not_null);
-        was_not_null && !column.is_not_null && !column.is_dropped
-    })
 }

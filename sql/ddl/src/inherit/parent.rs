@@ -2,7 +2,8 @@
 
 use super::attach::check_triggers;
 use super::errors::{
-    cannot_inherit_from, check_same_type, conflicting_check, inherited_twice, weakness,
+    cannot_inherit_from, check_same_kind, check_same_type, conflicting_check, inherited_twice,
+    weakness,
 };
 use crate::Ddl;
 use crate::related::parents_of;
@@ -61,8 +62,12 @@ impl Ddl<'_> {
             let Some(own) = own else {
                 return Err(missing_in_child("column", &column.name));
             };
-            check_same_column(column, &known, own)?;
-            self.check_generation((parent, column), (&known, own))?;
+            check_same_type(column, &known, own)?;
+            self.check_child_not_null(column, &known, own)?;
+            self.check_generation(column, own)?;
+            if parent.is_partitioned() && own.refuses_nulls() {
+                own.not_null.is_inherited = Some(column.refuses_nulls());
+            }
 
             // A partition has nothing of its own.
             own.is_inherited |= parent.is_partitioned();
@@ -81,19 +86,12 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// A child may compute a column that its parent stores, but not the other way round.
-    fn check_generation(
-        &mut self,
-        (parent, column): (&Table, &Column),
-        (child, own): (&Table, &Column),
-    ) -> SqlResult<()> {
-        let Some(stored) = &column.generated else { return Ok(()) };
-        let wrong = match &own.generated {
-            None => "must be a generated column",
-            Some(text) if !self.say_the_same((text, child), (stored, parent))? => {
-                "has a conflicting generation expression"
-            }
-            Some(_) => return Ok(()),
+    /// A child computes the columns that its parent computes. In PostgreSQL 15 it may compute others too.
+    pub(super) fn check_generation(&self, column: &Column, own: &Column) -> SqlResult<()> {
+        let wrong = match (&column.generated, &own.generated) {
+            (Some(_), None) => "must be a generated column",
+            (None, Some(_)) if self.has_newer_generation(own) => "must not be a generated column",
+            _ => return check_same_kind(sqlstate::DATATYPE_MISMATCH, column, own),
         };
         let message = format!("column \"{}\" in child table {wrong}", column.name);
         Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message))
@@ -140,18 +138,6 @@ fn check_can_join(parent: &Table, child: &Table) -> SqlResult<()> {
     }
     if child.parents.contains(&parent.oid) {
         return Err(inherited_twice(parent));
-    }
-    Ok(())
-}
-
-/// A column of a child has to be like the parent's.
-fn check_same_column(column: &Column, child: &Table, own: &Column) -> SqlResult<()> {
-    check_same_type(column, child, own)?;
-
-    // Queries on the parent must find no NULL in this column.
-    if column.is_not_null && !own.is_not_null {
-        let message = format!("column \"{}\" in child table must be marked NOT NULL", column.name);
-        return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
     }
     Ok(())
 }

@@ -1,12 +1,13 @@
 //! The foreign keys of a partitioned table hold for its partitions.
 
-use super::reference::drop_copies;
+use super::reference::{KeyChange, drop_copies};
 use crate::Ddl;
 use crate::columns::{constraint_name, has_constraint};
+use crate::names::free_name;
 use crate::table_facts::joined_names;
 use catalog::{ColumnId, ForeignKey, Oid, Table};
 use std::sync::Arc;
-use types::SqlResult;
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn add_partition_key(
@@ -24,16 +25,30 @@ impl Ddl<'_> {
         let columns = self.copies_of(&mut table, parent, &key.columns)?;
         let on_delete_columns = self.copies_of(&mut table, parent, &key.on_delete_columns)?;
 
-        // A key that says the same, and holds for all rows, becomes the counterpart.
-        let is_same = |own: &&mut ForeignKey| says_same(own, key, &columns);
+        // A key that says the same becomes the counterpart. PostgreSQL 15 takes none that it would have to validate.
+        let may_be_invalid = key.is_not_valid || self.view.version.is_18();
+        let is_same = |own: &&mut ForeignKey| {
+            says_same(own, key, &columns)
+                && (may_be_invalid || own.is_not_enforced || !own.is_not_valid)
+        };
         if let Some(own) = table.foreign_keys.iter_mut().find(is_same) {
+            check_enforced_alike(key, own, &old)?;
+            let is_unchecked = own.is_not_valid && !key.is_not_valid;
             own.parent = key.oid;
             let own = own.oid;
             drop_copies(&mut table, own);
-            return self.replace_table(&old, table).await.map(|_| ());
+            self.replace_table(&old, table).await?;
+            return if is_unchecked {
+                self.change_key(child, own, KeyChange::VALIDATE).await
+            } else {
+                Ok(())
+            };
         }
 
-        let name = free_name(&table, key, &columns)?;
+        let name = match has_constraint(&table, &key.name) {
+            true => self.derived_key_name(&table, key, &columns)?,
+            false => key.name.clone(),
+        };
         let (oid, parent) = (self.new_oid().await?, key.oid);
         let own = ForeignKey { oid, name, columns, on_delete_columns, parent, ..key.clone() };
         table.foreign_keys.push(own.clone());
@@ -41,32 +56,50 @@ impl Ddl<'_> {
         // The referenced rows must not go while the references to them are looked at.
         self.fence_all_below(own.references, catalog::TableLock::ShareRowExclusive).await?;
         let table = self.replace_table(&old, table).await?;
-        self.validate_foreign_key(&table, &own).await
+        if own.is_not_valid { Ok(()) } else { self.validate_foreign_key(&table, &own).await }
+    }
+
+    /// The name of a foreign key over these columns that stands for `key`: `t_a_fkey1` in PostgreSQL 15, `key_1` in 18.
+    pub(super) fn derived_key_name(
+        &self,
+        table: &Table,
+        key: &ForeignKey,
+        columns: &[ColumnId],
+    ) -> SqlResult<String> {
+        if !self.view.version.is_18() {
+            return constraint_name(table, None, (&joined_names(table, columns, "_"), "fkey"));
+        }
+
+        let mut declared = key;
+        while let Some(above) = table.foreign_keys.iter().find(|own| own.oid == declared.parent) {
+            declared = above;
+        }
+        Ok(free_name((&declared.name, "", ""), |name| {
+            name.ends_with('_') || has_constraint(table, name)
+        }))
     }
 }
 
-/// The name of the key, or another one if the partition has a constraint of that name.
-fn free_name(table: &Table, key: &ForeignKey, columns: &[ColumnId]) -> SqlResult<String> {
-    if !has_constraint(table, &key.name) {
-        return Ok(key.name.clone());
+fn check_enforced_alike(key: &ForeignKey, own: &ForeignKey, table: &Table) -> SqlResult<()> {
+    if key.is_not_enforced == own.is_not_enforced {
+        return Ok(());
     }
-    chosen_key_name(table, columns)
+    let message = format!(
+        "constraint \"{}\" enforceability conflicts with constraint \"{}\" on relation \"{}\"",
+        key.name, own.name, table.name
+    );
+    Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message))
 }
 
 /// Whether a key of a partition, with its own numbers for the columns, says the same as that of the
-/// table above, and holds for all rows.
+/// table above.
 fn says_same(own: &ForeignKey, key: &ForeignKey, columns: &[ColumnId]) -> bool {
     let modes = |key: &ForeignKey| (key.is_deferrable, key.initially_deferred, key.match_full);
     own.parent == 0
-        && !own.is_not_valid
+        && own.has_period == key.has_period
         && modes(own) == modes(key)
         && own.columns == columns
         && own.references == key.references
         && own.referenced_columns == key.referenced_columns
         && (own.on_delete, own.on_update) == (key.on_delete, key.on_update)
-}
-
-/// The name that PostgreSQL chooses for a foreign key over these columns: `t_a_b_fkey`.
-pub(super) fn chosen_key_name(table: &Table, columns: &[ColumnId]) -> SqlResult<String> {
-    constraint_name(table, None, (&joined_names(table, columns, "_"), "fkey"))
 }

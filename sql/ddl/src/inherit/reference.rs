@@ -6,15 +6,36 @@
 //! fk_a_fkey1 ──► pk1     fk_a_fkey2 ──► pk2 ◄── fk_a_fkey3 ──► pk2a
 //! ```
 
-use super::partition_reference::chosen_key_name;
 use crate::Ddl;
 use crate::related::children_of;
 use base::BoxFuture;
-use catalog::{CatalogSnapshot, ForeignKey, Oid, Table};
-use grammar::ast::{AlterTableOperation, TableConstraint};
+use catalog::{CatalogSnapshot, ForeignKey, Oid, Table, TableLock};
+use grammar::ast::{AlterTableOperation, Deferral, TableConstraint};
 use plan::partition::Partitions;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
+
+/// What changes in a foreign key.
+#[derive(Clone, Copy)]
+pub(crate) struct KeyChange {
+    pub(crate) deferral: Option<Deferral>,
+    pub(crate) is_enforced: Option<bool>,
+    pub(crate) is_valid: Option<bool>,
+}
+
+impl KeyChange {
+    pub(crate) const VALIDATE: KeyChange =
+        KeyChange { deferral: None, is_enforced: None, is_valid: Some(true) };
+
+    fn apply(self, key: &mut ForeignKey) {
+        if let Some(deferral) = self.deferral {
+            (key.is_deferrable, key.initially_deferred) =
+                (deferral.is_deferrable, deferral.initially_deferred);
+        }
+        key.is_not_enforced = self.is_enforced.map_or(key.is_not_enforced, |now| !now);
+        key.is_not_valid = self.is_valid.map_or(key.is_not_valid, |now| !now);
+    }
+}
 
 impl Ddl<'_> {
     /// Gives a foreign key of a table its copies for all partitions of `parent`, the table that it refers to.
@@ -47,42 +68,44 @@ impl Ddl<'_> {
         is_only: bool,
     ) -> SqlResult<()> {
         let AlterTableOperation::AddConstraint {
-            constraint: TableConstraint::ForeignKey(key),
-            not_valid,
+            constraint: TableConstraint::ForeignKey(key), ..
         } = operation
         else {
             return Ok(());
         };
 
-        // Each partition gets a key of its own at once, and its rows are checked.
-        if !table.is_partitioned() || !(is_only || *not_valid) {
+        // Each partition gets a key of its own at once.
+        if !table.is_partitioned() || !is_only {
             return Ok(());
         }
 
         let parent = self.find_referenced(&key.foreign_table)?;
         let tables = format!("\"{}\" referencing relation \"{}\"", table.name, parent.name);
-        let refused = |message: String| SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message);
-        if is_only {
-            let message = format!("cannot use ONLY for foreign key on partitioned table {tables}");
-            return Err(refused(message));
-        }
-        let message = format!("cannot add NOT VALID foreign key on partitioned table {tables}");
-        Err(refused(message)
-            .with_detail("This feature is not yet supported on partitioned tables."))
+        let message = format!("cannot use ONLY for foreign key on partitioned table {tables}");
+        Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
     }
 
-    /// Says when a foreign key is checked, and the same for all that stand for it.
-    pub(crate) fn set_modes<'a>(
+    /// Changes a foreign key and all that stand for it. The rows are checked where it becomes valid.
+    pub(crate) fn change_key<'a>(
         &'a mut self,
         table: Oid,
         key: Oid,
-        modes: (bool, bool),
+        change: KeyChange,
     ) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {
+            self.fence_as(table, TableLock::ShareUpdateExclusive).await?;
             let old = self.lock_table(table).await?;
             let mut new = (*old).clone();
+            change_with_copies(&mut new, key, change);
 
-            set_modes_in(&mut new, key, modes);
+            // A copy refers to one partition, so it says nothing about the rows by itself.
+            if let Some(at) =
+                old.foreign_keys.iter().position(|own| own.oid == key && own.is_not_valid)
+                && change.is_valid == Some(true)
+                && !old.is_copy_for_partition(&old.foreign_keys[at])
+            {
+                self.validate_foreign_key(&old, &new.foreign_keys[at]).await?;
+            }
             self.replace_table(&old, new).await?;
 
             // Those of partitions belong to it too.
@@ -90,7 +113,7 @@ impl Ddl<'_> {
             for child in children_of(&view.catalog, &old) {
                 let own = child.foreign_keys.iter().find(|own| own.parent == key);
                 if let Some(own) = own {
-                    self.set_modes(child.oid, own.oid, modes).await?;
+                    self.change_key(child.oid, own.oid, change).await?;
                 }
             }
             Ok(())
@@ -116,7 +139,7 @@ impl Ddl<'_> {
         }
 
         // Each copy has a name of its own, as in PostgreSQL.
-        let name = chosen_key_name(table, &key.columns)?;
+        let name = self.derived_key_name(table, key, &key.columns)?;
         let oid = self.new_oid().await?;
         let (references, parent) = (partition.oid, key.oid);
         let copy = ForeignKey { oid, name, references, referenced_columns, parent, ..key.clone() };
@@ -169,14 +192,14 @@ impl Ddl<'_> {
 }
 
 /// Copies may have copies for partitions further below, so the list grows while it is read.
-fn set_modes_in(table: &mut Table, key: Oid, modes: (bool, bool)) {
+fn change_with_copies(table: &mut Table, key: Oid, change: KeyChange) {
     let mut changed = vec![key];
     let mut at = 0;
     while let Some(key) = changed.get(at).copied() {
         at += 1;
         for other in table.foreign_keys.iter_mut() {
             if other.oid == key {
-                (other.is_deferrable, other.initially_deferred) = modes;
+                change.apply(other);
             } else if other.parent == key {
                 changed.push(other.oid);
             }

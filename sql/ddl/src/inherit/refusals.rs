@@ -44,7 +44,9 @@ impl Ddl<'_> {
             Op::AlterColumn { column_name, op: AlterColumnOperation::DropNotNull } => {
                 self.needs_not_null(table, &fold(column_name))
             }
-            Op::DropConstraint { name, .. } => self.needs_constraint(table, &fold(name)),
+            Op::DropConstraint { name, if_exists, .. } => {
+                self.needs_constraint(table, &fold(name), *if_exists)
+            }
             Op::RenameConstraint { from, .. } => self.needs_name(table, &fold(from)),
             _ => None,
         };
@@ -57,32 +59,37 @@ impl Ddl<'_> {
 
     /// Why a column has to stay NOT NULL.
     fn needs_not_null(&mut self, table: &Table, name: &str) -> Option<String> {
-        let view = self.view();
-        let mut parents = parents_of(&view.catalog, table);
-
         // A primary key comes first, and has an error of its own.
-        let is_key = table.column_named(name).is_some_and(|own| is_in_primary_key(table, own.id));
+        let own = table.column_named(name).filter(|own| !is_in_primary_key(table, own.id))?;
+        if table.is_partition() && self.is_not_null_above(table, name) {
+            return Some(format!("column \"{name}\" is marked NOT NULL in parent table"));
+        }
+        self.needs_constraint(table, &table.not_null_name(own.id), true)
+    }
 
-        // Only a partition has to keep the NOT NULL of its parent.
-        let is_kept = table.is_partition()
-            && !is_key
-            && parents.any(|p| p.column_named(name).is_some_and(|c| c.is_not_null));
-        is_kept.then(|| format!("column \"{name}\" is marked NOT NULL in parent table"))
+    /// True if a name finds a not-null constraint that a parent has as well.
+    fn is_not_null_of_parent(&mut self, table: &Table, name: &str, if_exists: bool) -> bool {
+        self.find_not_null(table, name, if_exists)
+            .is_some_and(|at| self.is_not_null_above(table, &table.columns[at].name))
     }
 
     /// Why a constraint has to keep its name.
     fn needs_name(&mut self, table: &Table, name: &str) -> Option<String> {
         // Under another name, the check would not be found as that of the parent any more.
-        let found = self.is_check_of_parent(table, name);
+        let found =
+            self.is_check_of_parent(table, name) || self.is_not_null_of_parent(table, name, false);
         found.then(|| format!("cannot rename inherited constraint \"{name}\""))
     }
 
     /// Why a constraint has to stay.
-    fn needs_constraint(&mut self, table: &Table, name: &str) -> Option<String> {
+    fn needs_constraint(&mut self, table: &Table, name: &str, if_exists: bool) -> Option<String> {
         // Indexes and foreign keys of a partition belong to those of the table above.
         let is_part = table.indexes.iter().any(|i| i.name == name && i.parent != 0)
             || table.foreign_keys.iter().any(|key| key.name == name && key.parent != 0);
-        (is_part || self.is_check_of_parent(table, name)).then(|| {
+        (is_part
+            || self.is_check_of_parent(table, name)
+            || self.is_not_null_of_parent(table, name, if_exists))
+        .then(|| {
             format!("cannot drop inherited constraint \"{name}\" of relation \"{}\"", table.name)
         })
     }
@@ -106,8 +113,11 @@ impl Ddl<'_> {
             return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
         }
 
-        // Each table needs a sequence of its own for an identity column.
-        if has_children(&self.view().catalog, table) && column_def.options.iter().any(is_identity) {
+        // Only partitions share the sequence of an identity column.
+        if !table.is_partitioned()
+            && has_children(&self.view().catalog, table)
+            && column_def.options.iter().any(is_identity)
+        {
             let message = "cannot recursively add identity column to table that has child tables";
             return Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
         }

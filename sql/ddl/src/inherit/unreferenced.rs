@@ -5,7 +5,7 @@ use crate::Ddl;
 use crate::alter::shown_values;
 use crate::table_facts::joined_names;
 use catalog::{ForeignKey, Table};
-use sql::execute::violations::{only_keyword, quoted_names};
+use sql::execute::violations::{matching_keys, only_keyword, quoted_names};
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -21,7 +21,9 @@ impl Ddl<'_> {
             .filter(|(table, key)| table.is_copy_for_partition(key))
             .collect();
         for (table, key) in &copies {
-            self.expect_no_reference(table, key, partition).await?;
+            if !key.is_not_enforced {
+                self.expect_no_reference(table, key, partition).await?;
+            }
         }
 
         for (table, key) in copies {
@@ -71,9 +73,6 @@ fn references(
     partition: &Table,
 ) -> String {
     let own = quoted_names(table, &key.columns);
-    let other = quoted_names(partition, &key.referenced_columns);
-    let pairs: Vec<String> =
-        own.iter().zip(&other).map(|(a, b)| format!("p.{b} = c.{a}")).collect();
     let shown: Vec<String> = own.iter().map(|a| format!("c.{a}::text")).collect();
 
     // The key of a plain table does not bind the tables that inherit from it, so they are left
@@ -85,6 +84,6 @@ fn references(
         shown.join(", "),
         view.display_name(table.oid),
         view.display_name(partition.oid),
-        pairs.join(" AND ")
+        matching_keys(view, table, key, partition)
     )
 }

@@ -125,7 +125,7 @@ fn new_table(oid: u32, create: &ast::CreateTable, catalog: &super::MemoryCatalog
     let is_not_null = |option: &ColumnOption| {
         matches!(
             option,
-            ColumnOption::NotNull | ColumnOption::Constraint(TableConstraint::PrimaryKey(_))
+            ColumnOption::NotNull { .. } | ColumnOption::Constraint(TableConstraint::PrimaryKey(_))
         )
     };
     let names: Vec<String> = create.columns.iter().map(|c| c.name.value.clone()).collect();

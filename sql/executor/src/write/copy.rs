@@ -64,7 +64,8 @@ impl CopyWriter {
             let may_be_own = parent.table.oid == table.oid
                 || (parent.table.is_partition() || parent.table.is_partitioned())
                     && (table.is_partition() || table.is_partitioned());
-            !host.is_replica() && (may_be_own || host.is_deferred(parent.key.timing()))
+            !host.is_replica()
+                && (may_be_own || parent.key.has_period || host.is_deferred(parent.key.timing()))
         };
         let is_shared = |target: &Arc<WriteTarget>| {
             Inserter::new(target).triggers(host).next().is_some()

@@ -34,7 +34,7 @@ pub use copy::CopyWriter;
 pub(crate) use delete::DeleteOp;
 pub use fill::{FillWriter, RowOrigin};
 pub(crate) use foreign::check_references;
-pub use foreign::{Action, Change, Deferred, References};
+pub use foreign::{Action, Change, Deferred, PeriodQuery, References, empty_period};
 pub(crate) use inherited_write::{InheritedRows, InheritedWriteOp};
 pub(crate) use insert::InsertOp;
 pub(crate) use merge::MergeOp;

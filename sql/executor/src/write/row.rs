@@ -78,7 +78,7 @@ pub(super) fn completed(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) 
     generate(target, row, env)?;
 
     for (column, value) in target.table.columns.iter().zip(row.iter()) {
-        if column.is_not_null && !column.is_dropped && matches!(value, Datum::Null) {
+        if matches!(value, Datum::Null) && column.is_always_stored() {
             return Err(not_null(target, &column.name, row, env.settings));
         }
     }
@@ -240,6 +240,15 @@ fn check_violation(
     row: &[Datum],
     settings: &Settings,
 ) -> SqlError {
+    // Some constraints of other kinds are checked as conditions too.
+    if let Some(own) = target.table.not_nulls().iter().find(|own| own.name == name) {
+        return not_null(target, &own.column.name, row, settings);
+    }
+    if let Some(index) = target.table.indexes.iter().find(|own| own.has_period && own.name == name)
+    {
+        return super::empty_period(&target.table, index);
+    }
+
     let table = &target.table.name;
     let message = format!("new row for relation \"{table}\" violates check constraint \"{name}\"");
     table_error(target, sqlstate::CHECK_VIOLATION, message)
@@ -252,8 +261,12 @@ const SHOWN_BYTES: usize = 64;
 
 fn failing_row(target: &WriteTarget, row: &[Datum], settings: &Settings) -> String {
     let columns = target.table.columns.iter().zip(row).filter(|(c, _)| c.is_visible());
-    let texts: Vec<String> =
-        columns.map(|(column, value)| shortened(shown(value, column.ty, settings))).collect();
+    let texts: Vec<String> = columns
+        .map(|(column, value)| match column.is_virtual {
+            true => "virtual".to_owned(),
+            false => shortened(shown(value, column.ty, settings)),
+        })
+        .collect();
     format!("Failing row contains ({}).", texts.join(", "))
 }
 

@@ -198,10 +198,20 @@ pub struct CreateOperator {
 pub enum OperatorOption {
     Commutator(ObjectName),
     Negator(ObjectName),
-    Restrict(ObjectName),
-    Join(ObjectName),
-    Hashes,
-    Merges,
+    /// `None` for NONE.
+    Restrict(Option<ObjectName>),
+    Join(Option<ObjectName>),
+    Hashes(bool),
+    Merges(bool),
+}
+
+/// ALTER OPERATOR … SET (…).
+#[derive(Clone, Debug, PartialEq)]
+pub struct AlterOperator {
+    pub name: ObjectName,
+    pub left: Option<DataType>,
+    pub right: DataType,
+    pub options: Vec<OperatorOption>,
 }
 
 /// DROP OPERATOR.

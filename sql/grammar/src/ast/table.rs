@@ -102,10 +102,17 @@ pub struct ColumnDef {
 #[derive(Clone, Debug, PartialEq)]
 pub enum ColumnOption {
     Null,
-    NotNull,
+    NotNull {
+        name: Option<Ident>,
+        no_inherit: bool,
+    },
     Default(Expr),
-    /// GENERATED ALWAYS AS (…) STORED.
-    Generated(Expr),
+    /// GENERATED ALWAYS AS (…).
+    Generated {
+        expr: Expr,
+        is_virtual: bool,
+    },
+    Storage(Ident),
     Identity(IdentityDef),
     Collation(ObjectName),
     /// `COMMENT 'text'`, which PostgreSQL lacks and releases have accepted.
@@ -131,6 +138,23 @@ pub enum TableConstraint {
     Check(CheckConstraint),
     ForeignKey(ForeignKeyConstraint),
     Exclude(ExcludeConstraint),
+    NotNull(NotNullConstraint),
+}
+
+/// `CONSTRAINT c NOT NULL a`
+#[derive(Clone, Debug, PartialEq)]
+pub struct NotNullConstraint {
+    pub name: Option<Ident>,
+    pub column: Ident,
+    pub no_inherit: bool,
+}
+
+/// What ALTER CONSTRAINT changes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ConstraintChange {
+    pub deferral: Option<Deferral>,
+    pub is_enforced: Option<bool>,
+    pub no_inherit: Option<bool>,
 }
 
 /// When a constraint is checked.
@@ -145,6 +169,8 @@ pub struct Deferral {
 pub struct KeyConstraint {
     pub name: Option<Ident>,
     pub columns: Vec<Ident>,
+    /// The last column is WITHOUT OVERLAPS.
+    pub has_period: bool,
     pub include: Vec<Ident>,
     pub nulls_not_distinct: bool,
     pub options: Vec<StorageParameter>,
@@ -166,6 +192,7 @@ pub struct CheckConstraint {
     pub name: Option<Ident>,
     pub expr: Expr,
     pub no_inherit: bool,
+    pub is_not_enforced: bool,
 }
 
 /// FOREIGN KEY and REFERENCES.
@@ -175,6 +202,10 @@ pub struct ForeignKeyConstraint {
     pub columns: Vec<Ident>,
     pub foreign_table: ObjectName,
     pub referred_columns: Vec<Ident>,
+    /// PERIOD stands before the last of `columns`, and before the last of `referred_columns`.
+    pub has_period: bool,
+    pub refers_to_period: bool,
+    pub is_not_enforced: bool,
     pub match_kind: KeyMatch,
     pub on_update: ReferentialAction,
     pub on_delete: ReferentialAction,
@@ -256,7 +287,7 @@ pub enum AlterTableOperation {
     },
     AlterConstraint {
         name: Ident,
-        deferral: Deferral,
+        change: ConstraintChange,
     },
     DropConstraint {
         name: Ident,
@@ -323,6 +354,7 @@ pub struct ColumnType {
 /// Another source for the values of a column.
 #[derive(Clone, Debug, PartialEq)]
 pub enum SourceChange {
+    SetExpression(Expr),
     DropExpression {
         if_exists: bool,
     },

@@ -47,6 +47,11 @@ impl Checked {
         }
     }
 
+    /// The same, if anything was said.
+    pub(crate) fn said(&self) -> Option<Deferral> {
+        self.deferrable.or(self.deferred).map(|_| self.settled())
+    }
+
     /// The pair of clauses that the next one belongs to, if one of the pair was said before.
     pub(super) fn repeated(&self, parser: &Parser<'_>) -> Option<&'static str> {
         if parser.is_ahead(0, "initially") {

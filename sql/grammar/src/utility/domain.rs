@@ -1,6 +1,6 @@
 //! CREATE, ALTER and DROP DOMAIN.
 
-use super::table::constraint::marks;
+use super::table::constraint::{ENFORCEMENT, marks};
 use super::{Checked, Utility};
 use crate::ast::{DataType, Expr, Ident, ObjectName};
 use crate::parser::Parser;
@@ -30,12 +30,14 @@ impl DomainCommand {
 #[derive(Clone, Debug, PartialEq)]
 pub enum DomainPart {
     Collate(ObjectName),
-    NotNull,
+    NotNull(Option<Ident>),
     Null,
     Default(Expr),
     Check(DomainCondition),
-    /// CHECK … NO INHERIT, which PostgreSQL reads and refuses.
-    NoInherit,
+    /// NO INHERIT behind this kind of constraint, which PostgreSQL reads and refuses.
+    NoInherit(&'static str),
+    /// The same for ENFORCED and NOT ENFORCED.
+    Enforcement,
     /// A constraint that only tables can have: its name in messages.
     OfTables(&'static str),
 }
@@ -54,6 +56,7 @@ pub struct DomainCondition {
 pub enum DomainChange {
     SetDefault(Option<Expr>),
     SetNotNull(bool),
+    AddNotNull(Option<Ident>),
     Add(DomainCondition),
     /// A constraint that only tables can have.
     AddOfTables(&'static str),
@@ -124,7 +127,15 @@ fn part(parser: &mut Parser<'_>) -> Parsed<Option<DomainPart>> {
     }
     let name = parser.clause("constraint", Words::name)?;
     if parser.take("not null") {
-        return Ok(Some(DomainPart::NotNull));
+        let is_heritable = !parser.take("no inherit");
+        return Ok(Some(if is_heritable {
+            DomainPart::NotNull(name)
+        } else {
+            DomainPart::NoInherit("not-null")
+        }));
+    }
+    if parser.take_one(ENFORCEMENT).is_some() {
+        return Ok(Some(DomainPart::Enforcement));
     }
     if parser.take("null") {
         return Ok(Some(DomainPart::Null));
@@ -135,7 +146,8 @@ fn part(parser: &mut Parser<'_>) -> Parsed<Option<DomainPart>> {
     if parser.is_ahead(0, "check") {
         let check = check(parser, name)?;
         let is_heritable = !parser.take("no inherit");
-        let part = if is_heritable { DomainPart::Check(check) } else { DomainPart::NoInherit };
+        let part =
+            if is_heritable { DomainPart::Check(check) } else { DomainPart::NoInherit("check") };
         return Ok(Some(part));
     }
 
@@ -201,6 +213,9 @@ fn addition(parser: &mut Parser<'_>) -> Parsed<DomainChange> {
     let name = parser.clause("constraint", Words::name)?;
     if let Some(what) = of_tables(parser) {
         return Ok(DomainChange::AddOfTables(what));
+    }
+    if parser.take("not null") {
+        return marks(parser, "NOT NULL", &[]).map(|_| DomainChange::AddNotNull(name));
     }
 
     // No domain inherits from another one, so NO INHERIT changes nothing.

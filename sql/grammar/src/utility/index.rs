@@ -62,10 +62,9 @@ fn setting(parser: &mut Parser<'_>) -> Parsed<IndexChange> {
         // Expressions have no name, so the columns of an index are given by number.
         let column = parser.parse_literal_uint()?;
         parser.need("set statistics")?;
-        let sign = parser.take_sign_factor();
-        let target = i64::try_from(parser.parse_literal_uint()?).unwrap_or(i64::MAX);
+        let target = super::statistics::target(parser)?;
         let column = i64::try_from(column).unwrap_or(i64::MAX);
-        return Ok(IndexChange::Statistics { column, target: sign * target });
+        return Ok(IndexChange::Statistics { column, target });
     }
 
     if parser.take("reset") {

@@ -62,7 +62,7 @@ pub(crate) use sequence::integer;
 pub use statistics::{CreateStatistics, StatisticsChange};
 
 use crate::ast::{
-    AlterTable, AlterTableOperation, CreateExtension, CreateIndex, CreateOperator,
+    AlterOperator, AlterTable, AlterTableOperation, CreateExtension, CreateIndex, CreateOperator,
     CreateOperatorClass, CreateTable, CreateTableAs, CreateView, DetachPartitionMode, DropObjects,
     DropOperator, DropOperatorClass, Ident, NewLabel, ObjectName, ObjectType, SequenceOption,
     Truncate, TypeDefinition,
@@ -113,6 +113,8 @@ pub enum Utility {
     CreateExtension(CreateExtension),
     /// CREATE OPERATOR.
     CreateOperator(CreateOperator),
+    /// ALTER OPERATOR … SET (…).
+    AlterOperator(AlterOperator),
     /// DROP OPERATOR.
     DropOperator(DropOperator),
     /// CREATE OPERATOR CLASS.

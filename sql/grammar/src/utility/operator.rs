@@ -1,10 +1,11 @@
-//! CREATE and DROP OPERATOR.
+//! CREATE, ALTER and DROP OPERATOR.
 
 use super::Utility;
 use super::comment::operator_with_operands;
 use super::domain::cascade;
-use crate::ast::{CreateOperator, DropOperator, ObjectName, OperatorOption};
+use crate::ast::{AlterOperator, CreateOperator, DropOperator, ObjectName, OperatorOption};
 use crate::expr::operator::operator_name;
+use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
@@ -15,6 +16,9 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     let is_other = parser.is_ahead(2, "class") || parser.is_ahead(2, "family");
     if !is_other && parser.take("drop operator") {
         return drop(parser).map(Some);
+    }
+    if !is_other && parser.are_ahead(0, "alter operator") {
+        return alter(parser);
     }
     if is_other || !parser.take("create operator") {
         return Ok(None);
@@ -29,6 +33,28 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     };
     parser.parenthesized_list(|parser| attribute(parser, &mut create))?;
     Ok(Some(Utility::CreateOperator(create)))
+}
+
+/// Other forms of ALTER OPERATOR are read elsewhere.
+fn alter(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
+    let start = parser.index();
+    parser.need("alter operator")?;
+    let (name, left, right) = operator_with_operands(parser)?;
+    if *parser.ahead(1) != Token::LParen || !parser.take("set") {
+        parser.rewind(start);
+        return Ok(None);
+    }
+
+    let options = parser.parenthesized_list(|parser| {
+        let (at, name) = (parser.index(), parser.label()?.folded());
+        let is_fixed = ["leftarg", "rightarg", "function", "procedure"].contains(&name.as_str());
+        let problem = if is_fixed { "cannot be changed" } else { "not recognized" };
+        match option(parser, &name)? {
+            Some(option) => Ok(option),
+            None => parser.refuse(at, &format!("operator attribute \"{name}\" {problem}")),
+        }
+    })?;
+    Ok(Some(Utility::AlterOperator(AlterOperator { name, left, right, options })))
 }
 
 /// `IF EXISTS s.### (int, int), @@@ (NONE, int) CASCADE`
@@ -55,13 +81,11 @@ pub(crate) fn qualified(parser: &mut Parser<'_>) -> Parsed<ObjectName> {
 /// `name = value` or a name alone. PostgreSQL goes on past names that it does not know.
 fn attribute(parser: &mut Parser<'_>, create: &mut CreateOperator) -> Parsed<()> {
     let name = parser.label()?.folded();
+    if let Some(option) = option(parser, &name)? {
+        create.options.push(option);
+        return Ok(());
+    }
     if !parser.consume_token(&Token::Eq) {
-        // These two may stand alone: `(leftarg = a, HASHES)`.
-        match name.as_str() {
-            "hashes" => create.options.push(OperatorOption::Hashes),
-            "merges" => create.options.push(OperatorOption::Merges),
-            _ => {}
-        }
         return Ok(());
     }
 
@@ -70,21 +94,35 @@ fn attribute(parser: &mut Parser<'_>, create: &mut CreateOperator) -> Parsed<()>
         "function" | "procedure" => create.function = Some(parser.function_name()?),
         "leftarg" => create.left_arg = Some(parser.parse_data_type()?),
         "rightarg" => create.right_arg = Some(parser.parse_data_type()?),
-        "commutator" => create.options.push(OperatorOption::Commutator(operator_name(parser)?)),
-        "negator" => create.options.push(OperatorOption::Negator(operator_name(parser)?)),
-        "restrict" => create.options.push(OperatorOption::Restrict(parser.function_name()?)),
-        "join" => create.options.push(OperatorOption::Join(parser.function_name()?)),
-        "hashes" | "merges" => {
-            create.options.extend(switched(parser, &name));
-        }
         _ => parser.advance_token(),
     }
     Ok(())
 }
 
+/// What stands behind the name of an attribute that ALTER OPERATOR can set too.
+fn option(parser: &mut Parser<'_>, name: &str) -> Parsed<Option<OperatorOption>> {
+    Ok(Some(match name {
+        "commutator" if parser.consume_token(&Token::Eq) => {
+            OperatorOption::Commutator(qualified(parser)?)
+        }
+        "negator" if parser.consume_token(&Token::Eq) => {
+            OperatorOption::Negator(qualified(parser)?)
+        }
+        "restrict" => OperatorOption::Restrict(estimator(parser)?),
+        "join" => OperatorOption::Join(estimator(parser)?),
+        "hashes" => OperatorOption::Hashes(is_on(parser)),
+        "merges" => OperatorOption::Merges(is_on(parser)),
+        _ => return Ok(None),
+    }))
+}
+
+fn estimator(parser: &mut Parser<'_>) -> Parsed<Option<ObjectName>> {
+    let is_named = parser.consume_token(&Token::Eq) && !parser.take("none");
+    is_named.then(|| parser.function_name()).transpose()
+}
+
 /// `HASHES = true`, and `HASHES` alone means the same.
-fn switched(parser: &mut Parser<'_>, name: &str) -> Option<OperatorOption> {
-    let is_on = parser.take_one(&[("false", false), ("true", true)]).unwrap_or(true);
-    let option = if name == "hashes" { OperatorOption::Hashes } else { OperatorOption::Merges };
-    is_on.then_some(option)
+fn is_on(parser: &mut Parser<'_>) -> bool {
+    let values = [("false", false), ("off", false), ("true", true), ("on", true)];
+    !parser.consume_token(&Token::Eq) || parser.take_one(&values).unwrap_or(true)
 }

@@ -2,6 +2,7 @@
 
 use super::Utility;
 use super::role::{RoleName, role_name};
+use super::sequence::integer;
 use crate::ast::{Expr, Ident, ObjectName};
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
@@ -12,7 +13,7 @@ use sqlparser::tokenizer::Token;
 /// CREATE STATISTICS.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CreateStatistics {
-    pub name: ObjectName,
+    pub name: Option<ObjectName>,
     pub if_not_exists: bool,
     /// None means all.
     pub kinds: Vec<Ident>,
@@ -52,7 +53,8 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 
 fn create(parser: &mut Parser<'_>) -> Parsed<CreateStatistics> {
     let if_not_exists = parser.take("if not exists");
-    let name = parser.qualified_name()?;
+    let has_name = if_not_exists || *parser.ahead(0) != Token::LParen && !parser.is_ahead(0, "on");
+    let name = has_name.then(|| parser.qualified_name()).transpose()?;
 
     // Without a list PostgreSQL makes all kinds: `(ndistinct, dependencies, mcv)`.
     let kinds = parser.optional_list(Words::name)?;
@@ -77,11 +79,14 @@ fn alter(parser: &mut Parser<'_>) -> Parsed<Utility> {
     } else {
         parser.need("set statistics")?;
 
-        // The target -1 goes back to the default.
-        let sign = parser.take_sign_factor();
-        StatisticsChange::Target(sign * parser.parse_literal_uint()? as i64)
+        StatisticsChange::Target(target(parser)?)
     };
     Ok(Utility::AlterStatistics { name, if_exists, change })
+}
+
+/// What stands behind SET STATISTICS. DEFAULT is -1.
+pub(super) fn target(parser: &mut Parser<'_>) -> Parsed<i64> {
+    if parser.take("default") { Ok(-1) } else { integer(parser) }
 }
 
 /// A column, a function call, or an expression in parentheses.

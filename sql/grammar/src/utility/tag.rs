@@ -41,6 +41,7 @@ impl Utility {
             Utility::CreateIndex(_) => "CREATE INDEX",
             Utility::CreateExtension(_) => "CREATE EXTENSION",
             Utility::CreateOperator(_) => "CREATE OPERATOR",
+            Utility::AlterOperator(_) => "ALTER OPERATOR",
             Utility::DropOperator(_) => "DROP OPERATOR",
             Utility::CreateOperatorClass(_) => "CREATE OPERATOR CLASS",
             Utility::DropOperatorClass(_) => "DROP OPERATOR CLASS",

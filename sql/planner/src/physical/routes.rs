@@ -2,7 +2,7 @@
 
 use super::PhysicalPlanner;
 use plan::expr::{ColId, Expr};
-use plan::logical::Conflict;
+use plan::logical::{Conflict, ConflictUpdate};
 use plan::physical::ConflictNode;
 use plan::routes::{Fork, LeafNode, Membership, Routes, RoutesNode};
 use std::sync::Arc;
@@ -10,8 +10,12 @@ use types::{SqlError, SqlResult};
 
 impl PhysicalPlanner<'_> {
     /// The partitions of the table that a statement names. UPDATE has a plan for each partition, and all of
-    /// them may move rows to any other: they share the routes.
-    pub(super) fn routes(&mut self, routes: &Arc<Routes>) -> SqlResult<Arc<RoutesNode>> {
+    /// them may move rows to any other: they share the routes. `update`: DO UPDATE of an INSERT, which all partitions share too.
+    pub(super) fn routes(
+        &mut self,
+        routes: &Arc<Routes>,
+        update: Option<&ConflictUpdate>,
+    ) -> SqlResult<Arc<RoutesNode>> {
         if let Some((known, node)) = &self.known_routes
             && Arc::ptr_eq(known, routes)
         {
@@ -36,7 +40,7 @@ impl PhysicalPlanner<'_> {
             let conflict = leaf
                 .conflict
                 .as_ref()
-                .map(|c| self.leaf_conflict(c, &leaf.from.positions, &routes.new));
+                .map(|c| self.leaf_conflict(c, update, &leaf.from.positions, &routes.new));
             leaves.push(LeafNode {
                 target: self.target(leaf.target.clone())?,
                 conflict: conflict.transpose()?,
@@ -54,11 +58,12 @@ impl PhysicalPlanner<'_> {
     fn leaf_conflict(
         &mut self,
         conflict: &Conflict,
+        update: Option<&ConflictUpdate>,
         from: &[Option<usize>],
         new: &[ColId],
     ) -> SqlResult<ConflictNode> {
         let indexes = conflict.indexes.clone();
-        let Some(update) = &conflict.update else {
+        let Some(update) = update else {
             let (old_policies, new_policies) = (Vec::new(), Vec::new());
             return Ok(ConflictNode { indexes, update: None, old_policies, new_policies });
         };

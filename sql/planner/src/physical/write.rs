@@ -31,6 +31,7 @@ impl PhysicalPlanner<'_> {
         let input = self.rel(input, &read_by(&values))?;
         let values = self.exprs(values, &input.columns)?;
 
+        let update = routes.as_ref().and_then(|_| conflict.as_ref()?.update.clone());
         let conflict = match conflict {
             None => None,
             Some(conflict) => Some(self.conflict(conflict, &target.new)?),
@@ -44,7 +45,7 @@ impl PhysicalPlanner<'_> {
         let tells_replaced = replaced.is_some();
 
         // The rows of a partitioned table go to its partitions.
-        let routes = routes.map(|routes| self.routes(&routes)).transpose()?;
+        let routes = routes.map(|routes| self.routes(&routes, update.as_ref())).transpose()?;
 
         self.writes += 1;
         let tells_place = placed.is_some();
@@ -120,7 +121,7 @@ impl PhysicalPlanner<'_> {
         let target = self.target(target)?;
 
         // If the partition key changes, the row may have to move to another partition.
-        let moves = moves.map(|routes| self.routes(&routes)).transpose()?;
+        let moves = moves.map(|routes| self.routes(&routes, None)).transpose()?;
         self.writes += 1;
         let tells_place = placed.is_some();
 
@@ -378,7 +379,7 @@ impl PhysicalPlanner<'_> {
             let place = PlaceInNamed::new(&target.table, named);
             lowered.push(MergeHolder { target: self.target(target)?, place });
         }
-        let routes = holders.routes.map(|routes| self.routes(&routes)).transpose()?;
+        let routes = holders.routes.map(|routes| self.routes(&routes, None)).transpose()?;
         let table_oid = key_slot(input, holders.table_oid)?;
         Ok(InheritedMerge { table_oid, holders: lowered, routes })
     }

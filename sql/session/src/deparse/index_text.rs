@@ -22,7 +22,7 @@ pub fn index_definition(
     let relation = relation_name(view, &table.header, pretty);
     let mut out = format!(
         "CREATE {}INDEX {} ON {}{relation} USING {} ({})",
-        if index.promises_unique() { "UNIQUE " } else { "" },
+        if index.is_key() { "UNIQUE " } else { "" },
         quote::identifier(&index.name),
         // The indexes of partitions have statements of their own.
         if table.is_partitioned() { "ONLY " } else { "" },

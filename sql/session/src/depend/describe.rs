@@ -48,7 +48,10 @@ pub fn describe(view: &StatementContext, graph: &Graph, address: Address) -> Opt
         SCHEMA => Some(format!("schema {}", view.catalog.schema(address.oid)?.name)),
         // These belong to another object.
         RULE | DEFAULT | TRIGGER | POLICY => part(view, graph.owner(address)?, address),
-        CONSTRAINT => constraint(view, graph.owner(address)?, address.oid),
+        CONSTRAINT => match graph.owner(address) {
+            Some(owner) => constraint(view, owner, address.oid),
+            None => not_null(view, address.oid),
+        },
         STATISTICS => statistics(view, address.oid),
         _ => None,
     }
@@ -109,6 +112,19 @@ fn constraint(view: &StatementContext, owner: Address, oid: Oid) -> Option<Strin
     Some(format!("constraint {name} on {}", relation(view, owner)?))
 }
 
+fn not_null(view: &StatementContext, oid: Oid) -> Option<String> {
+    match view.catalog.with_not_null(oid)? {
+        Descriptor::Table(table) => {
+            let name = table.not_nulls().into_iter().find(|own| own.oid == oid)?.name;
+            Some(format!("constraint {name} on {}", relation(view, Address::relation(table.oid))?))
+        }
+        Descriptor::Type(ty) if let TypeBody::Domain(body) = &ty.body => {
+            Some(format!("constraint {}", body.not_null_name(&ty.name)?))
+        }
+        _ => None,
+    }
+}
+
 /// A statistics object, with its schema when the name alone does not find it.
 fn statistics(view: &StatementContext, oid: Oid) -> Option<String> {
     let (_, object) = statistics_object(view, oid)?;
@@ -159,11 +175,7 @@ fn field(view: &StatementContext, address: Address) -> Option<String> {
 }
 
 pub fn constraint_name(table: &Table, constraint: Oid) -> Option<&str> {
-    let checks = table.checks.iter().map(|check| (check.oid, &check.name));
-    let keys = table.foreign_keys.iter().map(|key| (key.oid, &key.name));
-    let indexes = table.indexes.iter().map(|index| (index.constraint_oid, &index.name));
-    let mut all = checks.chain(keys).chain(indexes);
-    all.find(|(oid, _)| *oid == constraint).map(|(_, name)| name.as_str())
+    table.constraints().find(|(_, oid)| *oid == constraint).map(|(name, _)| name.as_str())
 }
 
 /// A statistics object with its table.

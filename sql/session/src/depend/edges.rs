@@ -177,7 +177,9 @@ impl Edges<'_> {
         for ty in [operator.left, operator.right, operator.returns] {
             self.column_type(own, SqlType::new(ty));
         }
-        self.calls(own, operator.function);
+        for function in [operator.function, operator.restrict, operator.join] {
+            self.calls(own, function);
+        }
     }
 
     fn data_type(&mut self, ty: &Type) {
@@ -481,7 +483,7 @@ impl Edges<'_> {
         }
 
         // The key points to rows by this index, which cannot be dropped without it.
-        if let Some(index) = parent.indexes.iter().find(|index| serves(index, key)) {
+        if let Some(index) = parent.indexes.iter().find(|index| index.serves(key)) {
             self.add(dependent, Normal, Address::relation(index.oid));
         }
     }
@@ -496,15 +498,6 @@ impl Edges<'_> {
             }
         }
     }
-}
-
-/// True when an index makes exactly the columns unique that a foreign key points to, in all rows.
-fn serves(index: &Index, key: &ForeignKey) -> bool {
-    index.is_unique
-        && index.is_valid()
-        && index.predicate.is_none()
-        && index.columns.len() == key.referenced_columns.len()
-        && key.referenced_columns.iter().all(|column| index.has_column(*column))
 }
 
 // What triggers, rules and views need: above all the relations that their queries name.

@@ -7,8 +7,8 @@ use crate::transaction::exclusion::{elements, operators};
 use catalog::{Collation, Column, ColumnId, ForeignKey, Index, Table};
 use types::SqlResult;
 
-/// The rows that have no parent row.
-pub fn orphan_rows(
+/// The condition under which a row `c` of a table refers to a row `p`.
+pub fn matching_keys(
     view: &StatementContext,
     table: &Table,
     key: &ForeignKey,
@@ -29,18 +29,42 @@ pub fn orphan_rows(
             name.push_str(" COLLATE pg_catalog.\"C\"");
         }
     }
-    let pairs: Vec<String> = own.iter().zip(other).map(|(a, b)| format!("p.{b} = c.{a}")).collect();
+    let pairs = own.iter().zip(other).enumerate().map(|(at, (a, b))| {
+        let operator = if key.has_period && at + 1 == own.len() { "&&" } else { "=" };
+        format!("p.{b} {operator} c.{a}")
+    });
+    pairs.collect::<Vec<_>>().join(" AND ")
+}
+
+/// The rows that have no parent row.
+pub fn orphan_rows(
+    view: &StatementContext,
+    table: &Table,
+    key: &ForeignKey,
+    parent: &Table,
+) -> String {
+    let (own, other) =
+        (quoted_names(table, &key.columns), quoted_names(parent, &key.referenced_columns));
+    let parents = format!(
+        "FROM {}{} p WHERE {}",
+        only_keyword(parent),
+        view.display_name(parent.oid),
+        matching_keys(view, table, key, parent)
+    );
+    let is_orphan = match own.last().zip(other.last()).filter(|_| key.has_period) {
+        Some((own, other)) => {
+            format!("(c.{own} <@ (SELECT pg_catalog.range_agg(p.{other}) {parents})) IS NOT TRUE")
+        }
+        None => format!("NOT EXISTS (SELECT 1 {parents})"),
+    };
 
     // A row with NULL in its key refers to nothing. No LIMIT: the planner would count on an early row and look up each
     // parent, but mostly there is none.
     format!(
-        "SELECT {} FROM ONLY {} c WHERE {} AND NOT EXISTS (SELECT 1 FROM {}{} p WHERE {})",
+        "SELECT {} FROM ONLY {} c WHERE {} AND {is_orphan}",
         list(&own, ", ", |name| format!("c.{name}::text")),
         view.display_name(table.oid),
         list(&own, " AND ", |name| format!("c.{name} IS NOT NULL")),
-        only_keyword(parent),
-        view.display_name(parent.oid),
-        pairs.join(" AND ")
     )
 }
 

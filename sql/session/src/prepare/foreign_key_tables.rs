@@ -59,7 +59,7 @@ struct Search<'a> {
 impl Search<'_> {
     /// Rows of a table get new values in some columns, or in all.
     fn referenced(&mut self, table: &Table, columns: Option<&[ColumnId]>) {
-        let keys = table.foreign_keys.iter().filter(|key| overlaps(columns, &key.columns));
+        let keys = table.enforced_keys().filter(|key| overlaps(columns, &key.columns));
         self.found.extend(keys.map(|key| key.references));
         self.in_partitions(table, Self::referenced);
     }
@@ -71,7 +71,7 @@ impl Search<'_> {
         }
 
         for child in CatalogView::referencing(self.view, table.oid) {
-            let keys = child.foreign_keys.iter().filter(|key| key.references == table.oid);
+            let keys = child.enforced_keys().filter(|key| key.references == table.oid);
             for key in keys.filter(|key| overlaps(columns, &key.referenced_columns)) {
                 self.found.insert(child.oid);
                 if changes_rows(key) && self.acted_on.insert(key.oid) {

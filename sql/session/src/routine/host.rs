@@ -4,13 +4,13 @@ use super::{functions, language, large_objects, statistics, transaction_function
 use crate::delegation::reserve::Counter;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::{acting_owner, errors};
-use crate::transaction::{action_order, exclusion, referential, shared_snapshot};
+use crate::transaction::{action_order, exclusion, periods, referential, shared_snapshot};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use catalog::{Index, Oid, Table, Timing};
 use executor::host::PausedCall;
 use executor::parallel::Parallelism;
 use executor::spill::ResourceLimits;
-use executor::{Acting, Action, ExecResult, Firing, Host, Kv, WantedRows};
+use executor::{Acting, Action, ExecResult, Firing, Host, Kv, PeriodQuery, WantedRows};
 use plan::Plan;
 use plan::catalog_view::{HostFunction, Relation};
 use plan::references::ChildKey;
@@ -209,6 +209,10 @@ impl Host for StatementContext {
 
     fn plan_exclusion(&self, table: &Table, index: &Index) -> SqlResult<Arc<Plan>> {
         exclusion::plan_query(self, table, index)
+    }
+
+    fn plan_periods(&self, query: PeriodQuery<'_>) -> SqlResult<Arc<Plan>> {
+        periods::plan_query(self, query)
     }
 
     fn table_of_key(&self, key: &Key) -> Option<Arc<Table>> {

@@ -194,7 +194,7 @@ pub(crate) fn add_acting(view: &StatementContext, table: Oid, written: &mut Vec<
 pub(crate) fn changes_rows(key: &ForeignKey) -> bool {
     let is_check =
         |action| matches!(action, ForeignKeyAction::NoAction | ForeignKeyAction::Restrict);
-    !(is_check(key.on_delete) && is_check(key.on_update))
+    !(key.is_not_enforced || is_check(key.on_delete) && is_check(key.on_update))
 }
 
 /// Adds a table that an action writes to, with its partitions and all that follows from changes of those.

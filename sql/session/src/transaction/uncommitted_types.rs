@@ -57,9 +57,10 @@ fn draft(changes: &CatalogChanges, base: &Arc<CatalogSnapshot>, oid: Oid) -> Opt
     let object = catalog.object_with(oid).filter(|object| changes.has_changed(object.oid()))?;
     let Descriptor::Type(ty) = object else { return catalog.rows_of(object) };
 
-    // As in PostgreSQL, no value can have a new label before the commit.
+    // As in PostgreSQL, no value can have a new label before the commit, unless the type is new too.
     let mut definition = catalog.definition(ty);
     if let DefinitionKind::Enum(labels) = &mut definition.kind
+        && !changes.has_created(ty.oid)
         && let Some(committed) = types::labels_of(ty.oid)
     {
         labels.iter_mut().for_each(|label| label.is_pending = !is_usable(label, committed));

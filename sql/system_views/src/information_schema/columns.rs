@@ -4,7 +4,7 @@ use super::parts::relations;
 use crate::cell::{int4, opt_text, text, yes_no};
 use crate::shape::is_view;
 use crate::source::{Items, ScanRequest, source};
-use crate::{own, writable};
+use crate::{not_null, own, writable};
 use catalog::{Column, Descriptor, Header, Identity, Oid, ViewColumn};
 use grammar::utility::definition::DefinedKind;
 use sql::deparse::sql_names::schema_name;
@@ -58,7 +58,7 @@ source! {
         column_name => text(&found.column.name),
         ordinal_position => int4(found.column.attnum),
         column_default => opt_text(found.expression(view, &found.column.default)),
-        is_nullable => yes_no(!found.column.is_not_null && !found.has_not_null_domain()),
+        is_nullable => yes_no(!not_null::is_marked(view, &found.column) && !found.has_not_null_domain()),
         data_type => match types::element_of(found.base().oid) {
             Some(_) => text("ARRAY"),
             None if found.base().oid > types::BUILT_IN_MAX => text("USER-DEFINED"),
@@ -118,7 +118,11 @@ fn columns(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<ColumnRow> 
                 // As in PostgreSQL, a role sees only the columns for which it has a privilege.
                 let columns = columns
                     .filter(|(at, column)| column.is_visible() && view.may_use_column(&object, *at))
-                    .map(|(_, column)| column.clone());
+                    .map(|(_, column)| match own::with_inherited_identity(view, table, column) {
+                        // The sequence belongs to the table above.
+                        Some(column) => Column { sequence: None, ..column },
+                        None => column.clone(),
+                    });
                 let found = |column| ColumnRow { relation: relation.clone(), column, is_of_table };
                 out.extend(columns.map(found));
             }

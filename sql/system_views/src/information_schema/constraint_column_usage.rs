@@ -3,8 +3,8 @@
 
 use super::parts::{keys, owns, with_wanted_constraints};
 use crate::cell::text;
-use crate::own;
 use crate::source::{Items, ScanRequest, source};
+use crate::{not_null, own};
 use catalog::{ColumnId, Oid, Table};
 use sql::deparse::sql_names::schema_name;
 use sql::resolve::statement_context::StatementContext;
@@ -57,6 +57,9 @@ pub(super) fn usages(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<U
             }
         }
 
+        for own in not_null::listed(view, &table) {
+            add(&own.name, &table, vec![own.column.id]);
+        }
         for check in &table.checks {
             add(&check.name, &table, columns_in(&check.expr, &table));
         }

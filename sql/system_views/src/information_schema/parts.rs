@@ -1,7 +1,7 @@
 //! What several relations share: the tables that a query asks for, and their constraints.
 
-use crate::own;
 use crate::source::ScanRequest;
+use crate::{not_null, own};
 use catalog::acl::{AclKind, EVERYBODY};
 use catalog::{AclItem, ColumnId, Descriptor, Header, Index, Oid, Relation, Table, TableKind};
 use sql::access::column_acl;
@@ -82,11 +82,7 @@ pub(super) fn with_wanted_constraints(
     view: &StatementContext,
     wanted: &ScanRequest<'_>,
 ) -> Option<Vec<Oid>> {
-    let names = wanted.names("constraint_name")?;
-
-    // NOT NULL has a name in the information schema alone.
-    let are_known = !names.iter().any(|name| name.ends_with("_not_null"));
-    are_known.then(|| own::with_constraints(view, &names))
+    not_null::with_constraints(view, &wanted.names("constraint_name")?)
 }
 
 /// Stored tables of a schema and name.
@@ -126,13 +122,13 @@ pub(super) fn keys(table: &Table) -> Vec<Key> {
 /// The indexes of PRIMARY KEY and UNIQUE.
 pub(super) fn key_indexes(table: &Table) -> impl Iterator<Item = &Index> {
     // The standard has no EXCLUDE.
-    table.indexes.iter().filter(|index| index.is_constraint && !index.is_exclusion())
+    table.indexes.iter().filter(|index| index.is_constraint && index.is_key())
 }
 
 /// The unique index of a parent that a foreign key with these columns rests on.
 pub(super) fn unique_index<'t>(parent: &'t Table, columns: &[ColumnId]) -> Option<&'t Index> {
     let covers = |index: &&Index| {
-        index.is_unique
+        (index.is_unique || index.has_period)
             && index.columns.len() == columns.len()
             && columns.iter().all(|column| index.has_column(*column))
     };

@@ -2,6 +2,7 @@
 
 use super::parts::key_indexes;
 use crate::cell::{text, yes_no};
+use crate::not_null;
 use crate::source::{Items, ScanRequest, source};
 use catalog::{Column, Table};
 use sql::deparse::sql_names::schema_name;
@@ -16,6 +17,7 @@ pub(crate) struct Constraint {
     kind: &'static str,
     is_deferrable: bool,
     initially_deferred: bool,
+    is_enforced: bool,
     /// For UNIQUE.
     nulls_distinct: Option<bool>,
 }
@@ -31,22 +33,23 @@ source! {
         constraint_type => text(found.kind),
         is_deferrable => yes_no(found.is_deferrable),
         initially_deferred => yes_no(found.initially_deferred),
-        enforced => yes_no(true),
+        enforced => yes_no(found.is_enforced),
         nulls_distinct => found.nulls_distinct.map_or(Datum::Null, yes_no),
     }
 }
 
 fn constraints(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Constraint> {
-    super::parts::tables(view, wanted).iter().flat_map(of_table).collect()
+    super::parts::tables(view, wanted).iter().flat_map(|table| of_table(view, table)).collect()
 }
 
-fn of_table(table: &Arc<Table>) -> Vec<Constraint> {
+fn of_table(view: &StatementContext, table: &Arc<Table>) -> Vec<Constraint> {
     let plain = |name: &str, kind: &'static str| Constraint {
         table: table.clone(),
         name: name.to_owned(),
         kind,
         is_deferrable: false,
         initially_deferred: false,
+        is_enforced: true,
         nulls_distinct: None,
     };
 
@@ -66,12 +69,18 @@ fn of_table(table: &Arc<Table>) -> Vec<Constraint> {
     out.extend(table.foreign_keys.iter().map(|key| Constraint {
         is_deferrable: key.is_deferrable,
         initially_deferred: key.initially_deferred,
+        is_enforced: !key.is_not_enforced,
         ..plain(&key.name, "FOREIGN KEY")
     }));
-    out.extend(table.checks.iter().map(|check| plain(&check.name, "CHECK")));
+    out.extend(table.checks.iter().map(|check| Constraint {
+        is_enforced: !check.is_not_enforced,
+        ..plain(&check.name, "CHECK")
+    }));
 
     // The information schema lists NOT NULL as a check.
-    let required = table.visible_columns().filter(|column| column.is_not_null);
+    out.extend(not_null::listed(view, table).iter().map(|own| plain(&own.name, "CHECK")));
+    let required =
+        table.visible_columns().filter(|column| column.is_not_null && !view.version.is_18());
     out.extend(required.map(|column| plain(&not_null_name(table, column), "CHECK")));
     out
 }

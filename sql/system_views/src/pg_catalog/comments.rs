@@ -1,7 +1,7 @@
 //! What COMMENT ON has said of an object or a part of one.
 
-use crate::own;
-use catalog::{Descriptor, Oid, Table, TypeBody};
+use crate::{not_null, own};
+use catalog::{Descriptor, NotNull, Oid, Table, TypeBody};
 use functions::postgres::recorded;
 use rustc_hash::FxHashMap;
 use sql::depend::RELATION;
@@ -55,7 +55,7 @@ pub(crate) fn on_object(
     if let Some((class, text)) = built_in.copied().find(|(class, _)| is_meant(*class)) {
         return Some(Comment::on_whole(object, class, text));
     }
-    let found = view.catalog.object_with(object)?;
+    let found = not_null::object_with(view, object)?;
     let mut comments = all_of(found).into_iter();
     comments
         .find(|comment| comment.object == object && comment.column == 0 && is_meant(comment.class))
@@ -105,7 +105,7 @@ pub(crate) fn on(view: &StatementContext, objects: Option<Vec<Oid>>) -> Vec<Comm
 
     // The OID of a part finds its whole object, whose other comments are left out below. Several OIDs may
     // find the same one.
-    let found = objects.iter().filter_map(|oid| view.catalog.object_with(*oid));
+    let found = objects.iter().filter_map(|oid| not_null::object_with(view, *oid));
     let mut found: Vec<&Descriptor> = found.filter(is_own).collect();
     found.sort_by_key(|object| object.oid());
     found.dedup_by_key(|object| object.oid());
@@ -127,6 +127,7 @@ pub(crate) fn all_of(object: &Descriptor) -> Vec<Comment> {
         }
         Descriptor::Type(ty) => match &ty.body {
             TypeBody::Domain(body) => {
+                out.extend(part(NotNull::oid(ty.oid, 1), PG_CONSTRAINT, &body.not_null.comment));
                 let checks = body.checks.iter().map(|check| (check.oid, &check.comment));
                 out.extend(checks.filter_map(|(oid, text)| part(oid, PG_CONSTRAINT, text)));
             }
@@ -146,6 +147,11 @@ pub(crate) fn all_of(object: &Descriptor) -> Vec<Comment> {
 
 fn add_parts(table: &Table, out: &mut Vec<Comment>) {
     for column in table.visible_columns() {
+        out.extend(part(
+            NotNull::oid(table.oid, column.attnum),
+            PG_CONSTRAINT,
+            &column.not_null.comment,
+        ));
         let comment = column.comment.as_ref();
         out.extend(comment.map(|text| Comment::on_column(table.oid, column.attnum.into(), text)));
     }

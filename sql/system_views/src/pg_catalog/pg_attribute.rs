@@ -1,15 +1,15 @@
 //! `pg_attribute`: the columns of all relations.
 
 use crate::cell::{id, int2, int4, letter, opt_text, text, texts, yes};
-use crate::own;
 use crate::source::{Items, ScanRequest, source};
+use crate::{not_null, older_dump, own};
 use catalog::{Column, ColumnId, Descriptor, Identity, Oid, Table, View};
 use sql::access::acl_value;
 use sql::deparse::index_text::index_column_names;
 use sql::resolve::operator_class::key_type;
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
-use types::SqlType;
+use types::{Datum, SqlType};
 
 /// The columns of every sequence.
 const SEQUENCE: [(&str, SqlType); 3] =
@@ -76,6 +76,25 @@ impl Attribute {
         }
     }
 
+    fn identity(&self, view: &StatementContext) -> Option<Identity> {
+        let AttributeOwner::Table(table, place) = &self.of else { return None };
+        let column = &table.columns[*place];
+        column.identity.or_else(|| own::with_inherited_identity(view, table, column)?.identity)
+    }
+
+    /// Clients of version 15 would take the expression of a virtual column for a default.
+    fn generation(&self, view: &StatementContext) -> char {
+        let AttributeOwner::Table(table, place) = &self.of else { return '\0' };
+        let column = &table.columns[*place];
+        older_dump::warn_of_changes(view, table, column);
+
+        match column.generated {
+            Some(_) if column.is_virtual && view.version.is_18() => 'v',
+            Some(_) => 's',
+            None => '\0',
+        }
+    }
+
     fn is(&self, test: impl Fn(&Column) -> bool) -> bool {
         self.own().is_some_and(test)
     }
@@ -90,7 +109,7 @@ source! {
         attrelid => id(attribute.relation),
         attname => text(attribute.name()),
         atttypid => id(if attribute.is(|c| c.is_dropped) { 0 } else { attribute.ty().oid }),
-        attstattarget => int4(attribute.target().unwrap_or(-1)),
+        attstattarget => statistics_target(view, attribute.target()),
         attlen => int2(attribute.facts().map_or(-1, |facts| facts.len)),
         attnum => int2(attribute.number),
         attndims => int4(i32::from(types::element_of(attribute.ty().oid).is_some())),
@@ -105,7 +124,7 @@ source! {
         attcompression => letter(attribute.own().map_or('\0', |c| char::from(c.compression))),
         attnotnull => yes(match &attribute.of {
             AttributeOwner::Sequence(_) => true,
-            _ => attribute.is(|column| column.is_not_null),
+            _ => attribute.is(|column| not_null::is_marked(view, column)),
         }),
         atthasdef => yes(match &attribute.of {
             AttributeOwner::View(view, place) => view.columns[*place].default.is_some(),
@@ -114,12 +133,12 @@ source! {
             }),
         }),
         atthasmissing => yes(attribute.is(|column| column.missing.is_some())),
-        attidentity => letter(match attribute.own().and_then(|column| column.identity) {
+        attidentity => letter(match attribute.identity(view) {
             Some(Identity::Always) => 'a',
             Some(Identity::ByDefault) => 'd',
             None => '\0',
         }),
-        attgenerated => letter(if attribute.is(|c| c.generated.is_some()) { 's' } else { '\0' }),
+        attgenerated => letter(attribute.generation(view)),
         attisdropped => yes(attribute.is(|column| column.is_dropped)),
         attislocal => yes(!attribute.is(|column| column.is_inherited)),
         attinhcount => int4(match &attribute.of {
@@ -142,6 +161,11 @@ source! {
         attoptions => texts(attribute.own().map_or(&[], |column| &column.options)),
         attmissingval => opt_text(attribute.own().and_then(|column| column.missing.as_deref())),
     }
+}
+
+/// The default target is NULL in version 18.
+pub(super) fn statistics_target(view: &StatementContext, target: Option<i32>) -> Datum {
+    if target.is_none() && view.version.is_18() { Datum::Null } else { int4(target.unwrap_or(-1)) }
 }
 
 fn attributes(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Attribute> {

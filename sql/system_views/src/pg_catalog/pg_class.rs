@@ -1,10 +1,10 @@
 //! `pg_class`: tables, indexes, sequences and views.
 
 use crate::cell::{id, int2, int4, letter, opt_text, text, texts, yes};
-use crate::own;
 use crate::shape::is_view;
 use crate::source::{Items, ScanRequest, source};
 use crate::trigger::triggers;
+use crate::{not_null, own};
 use catalog::{CheckOption, Header, Index, Oid, Relation, Sequence, Table, TableKind, View};
 use sql::access::acl_value;
 use sql::deparse::partition_text::bound_text;
@@ -61,7 +61,7 @@ source! {
         }),
         relnatts => int2(attributes(relation)),
         relchecks => int2(match relation {
-            Relation::Table(table) => table.checks.len() as i16,
+            Relation::Table(table) => (table.checks.len() + not_null::shown_as_checks(view, table)) as i16,
             _ => 0,
         }),
         relhasrules => yes(match relation {

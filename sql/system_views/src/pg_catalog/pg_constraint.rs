@@ -1,10 +1,10 @@
 //! `pg_constraint`.
 
 use crate::cell::{array, id, int4, letter, text, yes};
-use crate::own;
 use crate::source::{Items, ScanRequest, source};
+use crate::{not_null, own};
 use catalog::{
-    Check, ColumnId, ForeignKey, ForeignKeyAction, Index, Oid, Table, TableKind, Timing,
+    Check, Column, ColumnId, ForeignKey, ForeignKeyAction, Index, Oid, Table, TableKind, Timing,
 };
 use sql::resolve::statement_context::StatementContext;
 use sql::resolve::stored::columns_in;
@@ -21,6 +21,8 @@ enum Part {
     Index(usize),
     Check(usize),
     ForeignKey(usize),
+    /// The place of its column, its OID and its name.
+    NotNull(usize, Oid, String),
 }
 
 /// The constraint itself.
@@ -28,12 +30,16 @@ enum ConstraintRef<'a> {
     Index(&'a Index),
     Check(&'a Check),
     ForeignKey(&'a ForeignKey),
+    NotNull(&'a Column, Oid, &'a String),
 }
 
 impl Constraint {
     fn found(&self) -> ConstraintRef<'_> {
         match self.part {
             Part::Index(at) => ConstraintRef::Index(&self.table.indexes[at]),
+            Part::NotNull(at, oid, ref name) => {
+                ConstraintRef::NotNull(&self.table.columns[at], oid, name)
+            }
             Part::Check(at) => ConstraintRef::Check(&self.table.checks[at]),
             Part::ForeignKey(at) => ConstraintRef::ForeignKey(&self.table.foreign_keys[at]),
         }
@@ -50,7 +56,25 @@ impl Constraint {
         match self.found() {
             ConstraintRef::Index(index) => index.timing(),
             ConstraintRef::ForeignKey(key) => key.timing(),
-            ConstraintRef::Check(_) => Timing::default(),
+            ConstraintRef::Check(_) | ConstraintRef::NotNull(..) => Timing::default(),
+        }
+    }
+
+    /// `coninhcount`.
+    fn inherited_from(&self, view: &StatementContext) -> usize {
+        let parents = self.table.parents.iter().filter_map(|oid| view.catalog.table(*oid));
+        match self.found() {
+            ConstraintRef::Check(check) => parents
+                .filter(|parent| {
+                    parent.checks.iter().any(|c| c.name == check.name && !c.no_inherit)
+                })
+                .count(),
+            ConstraintRef::NotNull(column, ..) => {
+                let above = parents.filter_map(|parent| parent.column_named(&column.name));
+                above.filter(|own| own.has_inheritable_not_null()).count()
+            }
+            ConstraintRef::Index(index) => usize::from(index.parent != 0),
+            ConstraintRef::ForeignKey(key) => usize::from(key.parent != 0),
         }
     }
 
@@ -64,6 +88,7 @@ impl Constraint {
             ConstraintRef::Index(index) => index.columns.iter().map(|key| key.column).collect(),
             ConstraintRef::Check(check) => columns_in(&check.expr, &self.table),
             ConstraintRef::ForeignKey(key) => key.columns.clone(),
+            ConstraintRef::NotNull(column, ..) => vec![column.id],
         }
     }
 }
@@ -74,18 +99,23 @@ source! {
             ConstraintRef::Index(index) => index.constraint_oid,
             ConstraintRef::Check(check) => check.oid,
             ConstraintRef::ForeignKey(key) => key.oid,
+            ConstraintRef::NotNull(_, oid, _) => oid,
         }),
         conname => text(match constraint.found() {
             ConstraintRef::Index(index) => &index.name,
             ConstraintRef::Check(check) => &check.name,
             ConstraintRef::ForeignKey(key) => &key.name,
+            ConstraintRef::NotNull(.., name) => name,
         }),
         connamespace => id(constraint.table.schema),
         contype => letter(match constraint.found() {
+            // pg_dump 15 takes the definition of this kind alone from the server.
+            ConstraintRef::Index(index) if index.has_period && !view.version.is_18() => 'x',
             ConstraintRef::Index(index) if index.is_primary => 'p',
-            ConstraintRef::Index(index) if index.is_exclusion() => 'x',
+            ConstraintRef::Index(index) if index.is_exclusion() && !index.has_period => 'x',
             ConstraintRef::Index(_) => 'u',
-            ConstraintRef::Check(_) => 'c',
+            ConstraintRef::NotNull(..) if view.version.is_18() => 'n',
+            ConstraintRef::Check(_) | ConstraintRef::NotNull(..) => 'c',
             ConstraintRef::ForeignKey(_) => 'f',
         }),
         condeferrable => yes(constraint.timing().is_deferrable),
@@ -93,13 +123,24 @@ source! {
         convalidated => yes(match constraint.found() {
             ConstraintRef::Check(check) => !check.is_not_valid,
             ConstraintRef::ForeignKey(key) => !key.is_not_valid,
+            ConstraintRef::NotNull(column, ..) => column.is_not_null,
+            ConstraintRef::Index(_) => true,
+        }),
+        conenforced => yes(match constraint.found() {
+            ConstraintRef::Check(check) => !check.is_not_enforced,
+            ConstraintRef::ForeignKey(key) => !key.is_not_enforced,
             _ => true,
+        }),
+        conperiod => yes(match constraint.found() {
+            ConstraintRef::Index(index) => index.has_period,
+            ConstraintRef::ForeignKey(key) => key.has_period,
+            _ => false,
         }),
         conrelid => id(constraint.table.oid),
         contypid => id(if constraint.is_of_domain() { constraint.table.row_type } else { 0 }),
         conindid => id(match constraint.found() {
             ConstraintRef::Index(index) => index.oid,
-            ConstraintRef::Check(_) => 0,
+            ConstraintRef::Check(_) | ConstraintRef::NotNull(..) => 0,
             ConstraintRef::ForeignKey(key) => referenced_index(view, key).unwrap_or(0),
         }),
         confrelid => id(constraint.foreign_key().map_or(0, |key| key.references)),
@@ -112,21 +153,13 @@ source! {
         }),
         conislocal => yes(match constraint.found() {
             ConstraintRef::Check(check) => !check.is_inherited,
+            ConstraintRef::NotNull(column, ..) => {
+                !column.inherits_not_null() || constraint.inherited_from(view) == 0
+            }
             ConstraintRef::Index(index) => index.parent == 0,
             ConstraintRef::ForeignKey(key) => key.parent == 0,
         }),
-        coninhcount => int4(match constraint.found() {
-            ConstraintRef::Check(check) => {
-                let parents = constraint.table.parents.iter();
-                let parents = parents.filter_map(|oid| view.catalog.table(*oid));
-                let has = |parent: &Table| {
-                    parent.checks.iter().any(|c| c.name == check.name && !c.no_inherit)
-                };
-                parents.filter(|parent| has(parent)).count()
-            }
-            ConstraintRef::Index(index) => usize::from(index.parent != 0),
-            ConstraintRef::ForeignKey(key) => usize::from(key.parent != 0),
-        }),
+        coninhcount => int4(constraint.inherited_from(view)),
         conparentid => id(match constraint.found() {
             ConstraintRef::Index(index) if index.parent != 0 => {
                 let above = view.catalog.index(index.parent);
@@ -137,6 +170,7 @@ source! {
         }),
         connoinherit => yes(match constraint.found() {
             ConstraintRef::Check(check) => check.no_inherit,
+            ConstraintRef::NotNull(column, ..) => column.not_null.no_inherit,
             ConstraintRef::Index(index) => index.parent == 0,
             ConstraintRef::ForeignKey(key) => key.parent == 0 && !constraint.table.is_partitioned(),
         }),
@@ -159,14 +193,18 @@ source! {
         },
         conbin => match constraint.found() {
             ConstraintRef::Check(check) => text(&check.expr),
+            ConstraintRef::NotNull(column, ..) if !view.version.is_18() => {
+                text(format!("{} IS NOT NULL", grammar::column_reference(column.attnum)))
+            }
             _ => Datum::Null,
         },
     }
 }
 
 fn constraints(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Constraint> {
-    let oids = wanted.oids_of_either("conrelid", "oid");
-    let named = || Some(own::with_constraints(view, &wanted.names("conname")?));
+    let owners = |oids: Vec<Oid>| not_null::owners(view, &oids);
+    let oids = wanted.oids_of_either("conrelid", "oid").map(owners);
+    let named = || not_null::with_constraints(view, &wanted.names("conname")?);
     let referring = || Some(own::with_referring(view, &wanted.nonzero_oids("confrelid")?));
     let oids = oids.or_else(referring).or_else(named).or_else(|| wanted.nonzero_oids("contypid"));
 
@@ -179,30 +217,30 @@ fn constraints(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Constra
             view,
             wanted
                 .nonzero_oids("contypid")
-                .or_else(|| wanted.oids("oid"))
+                .or_else(|| wanted.oids("oid").map(owners))
                 .or_else(named)
                 .as_deref(),
         ),
     };
-    tables.into_iter().chain(domains).flat_map(of_table).collect()
+    tables.into_iter().chain(domains).flat_map(|table| of_table(view, &table)).collect()
 }
 
-fn of_table(table: Arc<Table>) -> Vec<Constraint> {
+fn of_table(view: &StatementContext, table: &Arc<Table>) -> Vec<Constraint> {
     // CREATE UNIQUE INDEX makes an index, but no constraint.
     let indexes = (0..table.indexes.len()).filter(|at| table.indexes[*at].is_constraint);
     let checks = (0..table.checks.len()).map(Part::Check);
     let keys = (0..table.foreign_keys.len()).map(Part::ForeignKey);
-    let parts = indexes.map(Part::Index).chain(checks).chain(keys);
+    let not_nulls = not_null::listed(view, table)
+        .into_iter()
+        .map(|own| Part::NotNull(own.position, own.oid, own.name));
+    let parts = not_nulls.chain(indexes.map(Part::Index)).chain(checks).chain(keys);
     parts.map(|part| Constraint { table: table.clone(), part }).collect()
 }
 
 /// The unique index of the parent that a foreign key rests on.
 fn referenced_index(view: &StatementContext, key: &ForeignKey) -> Option<Oid> {
     let parent = view.catalog.table(key.references)?;
-    let covers = |index: &&Index| {
-        index.is_unique && key.referenced_columns.iter().all(|column| index.has_column(*column))
-    };
-    parent.indexes.iter().find(covers).map(|index| index.oid)
+    parent.indexes.iter().find(|index| index.serves(key)).map(|index| index.oid)
 }
 
 fn numbers(table: &Table, columns: &[ColumnId]) -> Datum {

@@ -2,12 +2,14 @@
 
 use super::{pg_amproc, pg_opclass};
 use crate::cell::{id, int4, letter};
-use crate::own;
 use crate::source::{Items, ScanRequest, source};
 use crate::trigger::triggers;
-use catalog::{Descriptor, Extension, Trigger};
+use crate::{not_null, own};
+use catalog::{Descriptor, Extension, TableKind, Trigger};
 use rustc_hash::FxHashSet;
-use sql::depend::{Address, EXTENSION, Edge, Graph, Kind, OPERATOR_CLASS, TRIGGER};
+use sql::depend::{
+    Address, CONSTRAINT, EXTENSION, Edge, Graph, Kind, OPERATOR_CLASS, TRIGGER, TYPE,
+};
 use sql::resolve::statement_context::StatementContext;
 use types::Datum;
 
@@ -48,6 +50,9 @@ fn rows(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Row> {
     }));
 
     out.extend(trigger_copies(view, wanted));
+    if view.version.is_18() {
+        out.extend(not_nulls(view, wanted));
+    }
 
     // An object may need another one for several reasons.
     let mut known = FxHashSet::default();
@@ -84,6 +89,30 @@ fn trigger_copies(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Row>
                     own,
                 ));
             }
+        }
+    }
+    out
+}
+
+/// A not-null constraint goes with its column or domain.
+fn not_nulls(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Row> {
+    let mut out = Vec::new();
+    if wanted.oids("classid").is_some_and(|classes| !classes.contains(&CONSTRAINT))
+        || matches!(wanted.values("deptype"), Some([Datum::Char(kind)]) if *kind != b'a')
+    {
+        return out;
+    }
+
+    let oids = wanted.oids_of_either("objid", "refobjid").map(|oids| not_null::owners(view, &oids));
+    for table in
+        own::tables(view, oids.as_deref()).into_iter().chain(own::domains(view, oids.as_deref()))
+    {
+        for own in table.not_nulls() {
+            let on = match table.kind {
+                TableKind::Composite => Address::new(TYPE, table.row_type),
+                _ => Address::column(table.oid, own.column.attnum),
+            };
+            out.push((Address::new(CONSTRAINT, own.oid), 'a', on));
         }
     }
     out

@@ -36,7 +36,7 @@ source! {
         indrelid => id(found.table.oid),
         indnatts => int2(found.columns().count() as i16),
         indnkeyatts => int2(found.index().columns.len() as i16),
-        indisunique => yes(found.index().promises_unique()),
+        indisunique => yes(found.index().is_key()),
         indnullsnotdistinct => yes(found.index().nulls_not_distinct),
         indisprimary => yes(found.index().is_primary),
         indisexclusion => yes(found.index().is_exclusion()),

@@ -22,6 +22,8 @@ source! {
         oprcom => id(operator.commutator),
         oprnegate => id(operator.negator),
         oprcode => id(operator.function),
+        oprrest => id(operator.restrict),
+        oprjoin => id(operator.join),
     }
 }
 

@@ -1,6 +1,7 @@
 //! `pg_statistic_ext`: what CREATE STATISTICS has asked for.
 
-use crate::cell::{array, id, int4, text};
+use super::pg_attribute::statistics_target;
+use crate::cell::{array, id, text};
 use crate::own;
 use crate::source::{Items, ScanRequest, source};
 use crate::statistics_text::statistics_owner;
@@ -23,7 +24,7 @@ source! {
         stxname => text(&found.object.name),
         stxnamespace => id(found.object.schema),
         stxowner => id(statistics_owner(&found.table, &found.object)),
-        stxstattarget => int4(found.object.target.unwrap_or(-1)),
+        stxstattarget => statistics_target(view, found.object.target),
         stxkeys => {
             let columns = found.object.columns.iter().filter_map(|id| found.table.column(*id));
             vector(oid::INT2, columns.map(|column| Datum::Int2(column.attnum)).collect())

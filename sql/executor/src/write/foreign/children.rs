@@ -28,13 +28,16 @@ pub(super) fn note_parents<'r>(
         return Ok(());
     }
 
-    let mut deferred = Vec::new();
+    let mut reread = Vec::new();
     for (number, parent) in target.parents.iter().enumerate() {
-        if state.host.is_deferred(parent.key.timing()) {
-            deferred.push(number);
+        let is_deferred = state.host.is_deferred(parent.key.timing());
+        if is_deferred || parent.key.has_period {
+            reread.push(number);
             let written = referring_rows(target, number, rows.clone())?;
             if !written.is_empty() {
-                state.references.later(Event::Written { target: target.clone(), number, written });
+                state
+                    .references
+                    .note(Event::Written { target: target.clone(), number, written }, is_deferred);
             }
         }
     }
@@ -49,7 +52,7 @@ pub(super) fn note_parents<'r>(
         for (number, parent) in target.parents.iter().enumerate() {
             let is_kept =
                 old.is_some_and(|old| keeps_reference(&target.table, &parent.key, old, row));
-            if !is_kept && !deferred.contains(&number) {
+            if !is_kept && !reread.contains(&number) {
                 checks.add((target, number), row, &state.settings, |_| None)?;
             }
         }

@@ -15,6 +15,7 @@ mod children;
 mod exclusion;
 mod keys;
 mod parents;
+mod periods;
 mod statement_writes;
 mod stored;
 mod unique;
@@ -24,6 +25,7 @@ mod wanted;
 pub use action::{Action, Change};
 pub(super) use exclusion::{ExclusionCheck, check_exclusions, excludes_at_once, meets_other_row};
 pub(super) use parents::{note_changed, note_deleted, note_moved};
+pub use periods::{PeriodQuery, empty_period};
 
 use super::changes::{keeps_columns, keeps_key};
 use super::triggers::TransitionTables;
@@ -53,7 +55,7 @@ const PLAN_BYTES: usize = 1 << 10;
 pub(super) enum Event {
     /// Keys that must exist, and the values they stand for.
     Wanted { target: Arc<WriteTarget>, wanted: Box<WantedKeys> },
-    /// Rows that reference others, to be looked at once more: deferred constraints.
+    /// Rows that reference others, to be looked at once more: deferred and temporal constraints.
     Written { target: Arc<WriteTarget>, number: usize, written: Vec<Key> },
     /// Referenced keys that are no more.
     Left { target: Arc<WriteTarget>, number: usize, left: Vec<RemovedKey> },
@@ -436,6 +438,16 @@ impl<'a> QueueRun<'a> {
                             .for_each(|event| queue.push_front(event));
                     }
                     Event::Wanted { wanted, .. } => checks.append(*wanted),
+                    Event::Written { target, number, written }
+                        if target.parents[number].key.has_period =>
+                    {
+                        Box::pin(self.check_covered(&target, number, &written)).await?;
+                    }
+                    Event::Left { target, number, left }
+                        if target.children[number].key.has_period =>
+                    {
+                        Box::pin(self.check_still_covered(&target, number, &left)).await?;
+                    }
                     Event::Written { target, number, written } => {
                         self.add_still_wanted((&target, number), &written, &mut checks).await?;
                     }

@@ -62,9 +62,14 @@ impl RemovedKey {
     }
 }
 
-/// The values of a row that a foreign key refers to.
+/// The values of a row that a foreign key refers to. For a temporal one those of the row's key follow: they find its lock.
 fn referenced_values(target: &WriteTarget, child: &ChildKey, row: &[Datum]) -> Vec<Datum> {
-    values_of(&target.table, &child.key.referenced_columns, row)
+    let mut values = values_of(&target.table, &child.key.referenced_columns, row);
+    if child.key.has_period {
+        let key = target.table.key.iter().filter_map(|part| target.table.position(part.column));
+        values.extend(key.map(|at| row[at].clone()));
+    }
+    values
 }
 
 /// Notes rows that are gone.
@@ -302,26 +307,38 @@ impl QueueRun<'_> {
         let keys: Vec<&[Datum]> = gone.iter().map(|left| left.values.as_slice()).collect();
 
         // Without a reference the rows may go.
-        let Some(at) = self.first_referenced(target, child, &keys).await? else { return Ok(()) };
-        let left = &gone[at];
+        match self.first_referenced(target, child, &keys).await? {
+            Some(at) => Err(self.still_referenced(target, child, &gone[at]).into()),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn still_referenced(
+        &self,
+        target: &WriteTarget,
+        child: &ChildKey,
+        left: &RemovedKey,
+    ) -> SqlError {
         let ChildKey { key, table, .. } = child;
+        let (code, setting, still) =
+            match left.action == ForeignKeyAction::Restrict && self.settings.version.is_18() {
+                true => (sqlstate::RESTRICT_VIOLATION, "RESTRICT setting of ", ""),
+                false => (sqlstate::FOREIGN_KEY_VIOLATION, "", "still "),
+            };
         let shown =
             shown_values(&target.table, &key.referenced_columns, &left.values, &self.settings);
-        let detail = format!("Key {shown} is still referenced from table \"{}\".", table.name);
+        let detail = format!("Key {shown} is {still}referenced from table \"{}\".", table.name);
 
         // Of a row that moves the table speaks in which it does.
         let moved_in = left.moved_in.as_ref().and_then(|root| Some((root, child.above(root)?)));
         let (parent, key) = moved_in.unwrap_or((&target.table, key));
-        let error = SqlError::new(
-            sqlstate::FOREIGN_KEY_VIOLATION,
-            format!(
-                "update or delete on table \"{}\" violates foreign key constraint \"{}\" on table \
-                 \"{}\"",
-                parent.name, key.name, table.name
-            ),
+        let message = format!(
+            "update or delete on table \"{}\" violates {setting}foreign key constraint \"{}\" on table \"{}\"",
+            parent.name, key.name, table.name
         );
-        let error = error.with_detail(detail).with_constraint(key.name.clone());
-        Err(error.with_table(target.schema.clone(), table.name.clone()).into())
+        let error =
+            SqlError::new(code, message).with_detail(detail).with_constraint(key.name.clone());
+        error.with_table(target.schema.clone(), table.name.clone())
     }
 }
 

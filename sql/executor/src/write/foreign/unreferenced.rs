@@ -30,7 +30,7 @@ impl QueueRun<'_> {
         for event in queue.iter_mut() {
             let Event::Left { target, number, left } = event else { break };
             let is_plain = match left.first().and_then(RemovedKey::change) {
-                None => true,
+                None => !target.children[*number].key.has_period,
                 Some(Change::Delete | Change::SetNull) => {
                     self.may_batch(&target.children[*number].table)
                 }

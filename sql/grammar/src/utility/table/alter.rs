@@ -93,8 +93,7 @@ fn drop(parser: &mut Parser<'_>) -> Parsed<Op> {
 
 fn alter_constraint(parser: &mut Parser<'_>) -> Parsed<Op> {
     let name = parser.parse_identifier()?;
-    let deferral = constraint::marks(parser, "FOREIGN KEY", &["DEFERRABLE"])?.deferral;
-    Ok(Op::AlterConstraint { name, deferral })
+    Ok(Op::AlterConstraint { name, change: constraint::change(parser)? })
 }
 
 fn rename(parser: &mut Parser<'_>) -> Parsed<Op> {
@@ -119,6 +118,8 @@ fn set(parser: &mut Parser<'_>) -> Parsed<Op> {
         ignored::clauses(parser, &["TBLPROPERTIES"]).map(|()| Op::Nothing("SET"))
     } else if parser.take("tablespace") {
         ignored::tablespace(parser).map(|()| Op::Nothing("SET TABLESPACE"))
+    } else if parser.take("access method default") {
+        Ok(Op::Nothing("SET ACCESS METHOD"))
     } else if parser.take("access method") {
         ignored::access_method(parser).map(|()| Op::Nothing("SET ACCESS METHOD"))
     } else {

@@ -8,7 +8,8 @@ use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::utility::parameter::parameters;
-use crate::utility::sequence::{self, integer, restart};
+use crate::utility::sequence::{self, restart};
+use crate::utility::statistics;
 use crate::words::{Parsed, Words};
 use sqlparser::tokenizer::Token;
 
@@ -51,9 +52,9 @@ fn operation(parser: &mut Parser<'_>) -> Parsed<Option<AlterColumnOperation>> {
 
 fn storage(parser: &mut Parser<'_>, column: Ident) -> Parsed<Option<StorageChange>> {
     Ok(Some(if parser.take("set statistics") {
-        StorageChange::Statistics(column, integer(parser)?)
+        StorageChange::Statistics(column, statistics::target(parser)?)
     } else if parser.take("set storage") {
-        StorageChange::Storage(column, parser.name()?)
+        StorageChange::Storage(column, parser.label()?)
     } else if parser.take("set compression") {
         StorageChange::Compression(column, parser.label()?)
     } else if *parser.ahead(1) == Token::LParen && parser.take("set") {
@@ -68,6 +69,8 @@ fn storage(parser: &mut Parser<'_>, column: Ident) -> Parsed<Option<StorageChang
 fn source(parser: &mut Parser<'_>) -> Parsed<SourceChange> {
     if parser.take("drop identity") {
         Ok(SourceChange::DropIdentity { if_exists: parser.take("if exists") })
+    } else if parser.take("set expression as") {
+        parser.parenthesized(Parser::parse_expr).map(SourceChange::SetExpression)
     } else if parser.take("drop expression") {
         Ok(SourceChange::DropExpression { if_exists: parser.take("if exists") })
     } else if parser.is_any_ahead(0, &["set", "restart"]) {

@@ -27,7 +27,14 @@ pub(super) fn definition(parser: &mut Parser<'_>, has_type: bool) -> Parsed<Colu
     }
 
     // A key has taken those that belong to it.
-    let marks = ["DEFERRABLE", "NOT DEFERRABLE", "INITIALLY DEFERRED", "INITIALLY IMMEDIATE"];
+    let marks = [
+        "DEFERRABLE",
+        "NOT DEFERRABLE",
+        "INITIALLY DEFERRED",
+        "INITIALLY IMMEDIATE",
+        "ENFORCED",
+        "NOT ENFORCED",
+    ];
     match marks.iter().find(|mark| parser.are_ahead(0, mark)) {
         Some(mark) => parser.refuse(parser.index(), &format!("misplaced {mark} clause")),
         None => Ok(ColumnDef { name, data_type, options }),
@@ -39,7 +46,9 @@ fn option(parser: &mut Parser<'_>, column: &Ident) -> Parsed<Option<ColumnOption
     let name = parser.clause("constraint", Parser::parse_identifier)?;
 
     Ok(Some(if parser.take("not null") {
-        ColumnOption::NotNull
+        ColumnOption::NotNull { name, no_inherit: parser.take("no inherit") }
+    } else if parser.take("storage") {
+        ColumnOption::Storage(parser.label()?)
     } else if parser.take("null") {
         ColumnOption::Null
     } else if parser.take("default") {
@@ -67,28 +76,50 @@ fn constraint(
     if parser.take("check") {
         let expr = parser.parenthesized(Parser::parse_expr)?;
         let no_inherit = parser.take("no inherit");
-        ignored::enforcement(parser);
-        return Ok(TableConstraint::Check(CheckConstraint { name, expr, no_inherit }));
+        let is_not_enforced = enforcement(parser, None)? == Some(false);
+        return Ok(TableConstraint::Check(CheckConstraint {
+            name,
+            expr,
+            no_inherit,
+            is_not_enforced,
+        }));
     }
 
     let mut key = match parser.is_ahead(0, "references") {
-        true => constraint::references(parser, name, vec![column.clone()])?,
+        true => constraint::references(parser, name, (vec![column.clone()], false))?,
         false => constraint::key(parser, name, Some(column))?,
     };
-    constraint::defer(&mut key, deferral(parser)?);
+    let (deferral, is_not_enforced) = key_marks(parser)?;
+    constraint::defer(&mut key, deferral);
+    match &mut key {
+        TableConstraint::ForeignKey(key) => key.is_not_enforced = is_not_enforced,
+        _ if is_not_enforced => ignored::unenforced_key(),
+        _ => {}
+    }
     Ok(key)
 }
 
-/// Beside a column, DEFERRABLE and INITIALLY may each be said once.
-fn deferral(parser: &mut Parser<'_>) -> Parsed<Deferral> {
-    let mut checked = Checked::default();
+/// ENFORCED or NOT ENFORCED, if it is next; else what was `said` before.
+fn enforcement(parser: &mut Parser<'_>, mut said: Option<bool>) -> Parsed<Option<bool>> {
     loop {
-        ignored::enforcement(parser);
+        let at = parser.index();
+        let Some(now) = parser.take_one(constraint::ENFORCEMENT) else { return Ok(said) };
+        if said.replace(now).is_some() {
+            return parser.refuse(at, "multiple ENFORCED/NOT ENFORCED clauses not allowed");
+        }
+    }
+}
+
+/// Beside a column, DEFERRABLE, INITIALLY and ENFORCED may each be said once. True for NOT ENFORCED.
+fn key_marks(parser: &mut Parser<'_>) -> Parsed<(Deferral, bool)> {
+    let (mut checked, mut is_enforced) = (Checked::default(), None);
+    loop {
+        is_enforced = enforcement(parser, is_enforced)?;
         if let Some(pair) = checked.repeated(parser) {
             return parser.refuse(parser.index(), &format!("multiple {pair} clauses not allowed"));
         }
         if !checked.take(parser)? {
-            return Ok(checked.settled());
+            return Ok((checked.settled(), is_enforced == Some(false)));
         }
     }
 }
@@ -105,8 +136,8 @@ fn generated(parser: &mut Parser<'_>) -> Parsed<ColumnOption> {
 
     parser.need("always as")?;
     let expr = parser.parenthesized(Parser::parse_expr)?;
-    parser.need("stored")?;
-    Ok(ColumnOption::Generated(expr))
+    let is_virtual = parser.take_one(&[("stored", false), ("virtual", true)]).unwrap_or(true);
+    Ok(ColumnOption::Generated { expr, is_virtual })
 }
 
 /// `ALWAYS AS IDENTITY (SEQUENCE NAME s START WITH 5)`

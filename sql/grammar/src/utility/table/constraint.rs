@@ -1,8 +1,9 @@
 //! Constraints of tables, and what stands behind constraints of all kinds.
 
 use crate::ast::{
-    CheckConstraint, ConstraintUsingIndex, Deferral, ExcludeConstraint, ForeignKeyConstraint,
-    Ident, KeyConstraint, KeyMatch, ReferentialAction, StorageParameter, TableConstraint,
+    CheckConstraint, ConstraintChange, ConstraintUsingIndex, Deferral, ExcludeConstraint,
+    ForeignKeyConstraint, Ident, KeyConstraint, KeyMatch, NotNullConstraint, ReferentialAction,
+    StorageParameter, TableConstraint,
 };
 use crate::ignored;
 use crate::lookahead::Lookahead;
@@ -14,6 +15,8 @@ use crate::utility::{Checked, index, operator};
 use crate::words::{Parsed, Words};
 use sqlparser::tokenizer::Token;
 
+pub(crate) const ENFORCEMENT: &[(&str, bool)] = &[("enforced", true), ("not enforced", false)];
+
 /// A constraint of a table, if one is next; true for NOT VALID.
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<(TableConstraint, bool)>> {
     let name = parser.clause("constraint", Parser::parse_identifier)?;
@@ -23,10 +26,19 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<(TableConstraint, b
         name.is_some() || *parser.ahead(1) == Token::LParen || parser.is_ahead(1, "using");
     let mut constraint = if parser.take("check") {
         let expr = parser.parenthesized(Parser::parse_expr)?;
-        TableConstraint::Check(CheckConstraint { name, expr, no_inherit: false })
-    } else if let Some(columns) = parser
-        .clause("foreign key", |parser| parser.parenthesized_list(Parser::parse_identifier))?
-    {
+        TableConstraint::Check(CheckConstraint {
+            name,
+            expr,
+            no_inherit: false,
+            is_not_enforced: false,
+        })
+    } else if parser.take("not null") {
+        TableConstraint::NotNull(NotNullConstraint {
+            name,
+            column: parser.name()?,
+            no_inherit: false,
+        })
+    } else if let Some(columns) = parser.clause("foreign key", period_list)? {
         references(parser, name, columns)?
     } else if may_exclude && parser.take("exclude") {
         exclusion(parser, name)?
@@ -38,9 +50,15 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<(TableConstraint, b
 
     let (kind, allowed) = allowed(&constraint);
     let marks = marks(parser, kind, allowed)?;
+    let is_not_enforced = marks.is_enforced == Some(false);
+    defer(&mut constraint, marks.deferral);
     match &mut constraint {
-        TableConstraint::Check(check) => check.no_inherit = marks.no_inherit,
-        other => defer(other, marks.deferral),
+        TableConstraint::Check(check) => {
+            (check.no_inherit, check.is_not_enforced) = (marks.no_inherit, is_not_enforced)
+        }
+        TableConstraint::NotNull(not_null) => not_null.no_inherit = marks.no_inherit,
+        TableConstraint::ForeignKey(key) => key.is_not_enforced = is_not_enforced,
+        _ => {}
     }
     Ok(Some((constraint, marks.not_valid)))
 }
@@ -52,7 +70,7 @@ pub(super) fn defer(constraint: &mut TableConstraint, deferral: Deferral) {
         TableConstraint::UsingIndex(key) => key.deferral = deferral,
         TableConstraint::ForeignKey(key) => key.deferral = deferral,
         TableConstraint::Exclude(exclude) => exclude.deferral = deferral,
-        TableConstraint::Check(_) => {}
+        TableConstraint::Check(_) | TableConstraint::NotNull(_) => {}
     }
 }
 
@@ -61,13 +79,38 @@ pub(crate) struct Marks {
     pub deferral: Deferral,
     pub not_valid: bool,
     pub no_inherit: bool,
+    is_enforced: Option<bool>,
+    checked: Checked,
+}
+
+/// What stands behind the name in ALTER CONSTRAINT.
+pub(super) fn change(parser: &mut Parser<'_>) -> Parsed<ConstraintChange> {
+    if parser.take("inherit") {
+        return Ok(ConstraintChange { no_inherit: Some(false), ..ConstraintChange::default() });
+    }
+
+    let marks =
+        marks(parser, "FOREIGN KEY", &["DEFERRABLE", "ENFORCED", "NOT ENFORCED", "NO INHERIT"])?;
+    Ok(ConstraintChange {
+        deferral: marks.checked.said(),
+        is_enforced: marks.is_enforced,
+        no_inherit: marks.no_inherit.then_some(true),
+    })
 }
 
 /// Reads it. `kind`: the name of such constraints in messages. `allowed`: what they can be marked with.
 pub(crate) fn marks(parser: &mut Parser<'_>, kind: &str, allowed: &[&str]) -> Parsed<Marks> {
     // They come in any order.
     let (mut checked, mut not_valid, mut no_inherit) = (Checked::default(), false, false);
+    let mut is_enforced = None;
     loop {
+        let at = parser.index();
+        if let Some(now) = parser.take_one(ENFORCEMENT) {
+            if is_enforced.replace(now) == Some(!now) {
+                return parser.refuse(at, "conflicting constraint properties");
+            }
+            continue;
+        }
         match parser.take_one(&[("not valid", true), ("no inherit", false)]) {
             Some(true) => not_valid = true,
             Some(false) => no_inherit = true,
@@ -81,20 +124,27 @@ pub(crate) fn marks(parser: &mut Parser<'_>, kind: &str, allowed: &[&str]) -> Pa
         (deferral.is_deferrable, "DEFERRABLE"),
         (not_valid, "NOT VALID"),
         (no_inherit, "NO INHERIT"),
+        (is_enforced == Some(false), "NOT ENFORCED"),
+        (is_enforced == Some(true), "ENFORCED"),
     ];
     match said.iter().find(|(is_set, mark)| *is_set && !allowed.contains(mark)) {
         Some((_, mark)) => {
             parser.not_supported(&format!("{kind} constraints cannot be marked {mark}"))
         }
-        None => Ok(Marks { deferral, not_valid, no_inherit }),
+        None => Ok(Marks { deferral, not_valid, no_inherit, is_enforced, checked }),
     }
 }
 
 /// The name of a kind of constraints in messages, and what they can be marked with.
 fn allowed(constraint: &TableConstraint) -> (&'static str, &'static [&'static str]) {
     match constraint {
-        TableConstraint::Check(_) => ("CHECK", &["NOT VALID", "NO INHERIT"]),
-        TableConstraint::ForeignKey(_) => ("FOREIGN KEY", &["DEFERRABLE", "NOT VALID"]),
+        TableConstraint::Check(_) => {
+            ("CHECK", &["NOT VALID", "NO INHERIT", "ENFORCED", "NOT ENFORCED"])
+        }
+        TableConstraint::NotNull(_) => ("NOT NULL", &["NOT VALID", "NO INHERIT"]),
+        TableConstraint::ForeignKey(_) => {
+            ("FOREIGN KEY", &["DEFERRABLE", "NOT VALID", "ENFORCED", "NOT ENFORCED"])
+        }
         TableConstraint::PrimaryKey(_)
         | TableConstraint::UsingIndex(ConstraintUsingIndex { is_primary: true, .. }) => {
             ("PRIMARY KEY", &["DEFERRABLE"])
@@ -123,12 +173,18 @@ pub(super) fn key(
     }
 
     let nulls_not_distinct = !is_primary && index::nulls_not_distinct(parser);
-    let (columns, include) = match column {
-        Some(column) => (vec![column.clone()], Vec::new()),
-        None => (parser.name_list()?, index::include(parser)?),
+    let ((columns, has_period), include) = match column {
+        Some(column) => ((vec![column.clone()], false), Vec::new()),
+        None => (
+            parser.parenthesized(|parser| {
+                Ok((parser.list(Words::name)?, parser.take("without overlaps")))
+            })?,
+            index::include(parser)?,
+        ),
     };
     let options = index_storage(parser)?;
-    let key = KeyConstraint { name, columns, include, nulls_not_distinct, options, deferral };
+    let key =
+        KeyConstraint { name, columns, has_period, include, nulls_not_distinct, options, deferral };
     Ok(if is_primary { TableConstraint::PrimaryKey(key) } else { TableConstraint::Unique(key) })
 }
 
@@ -156,15 +212,29 @@ fn exclusion(parser: &mut Parser<'_>, name: Option<Ident>) -> Parsed<TableConstr
     }))
 }
 
+/// `(a, b)`; true for `(a, PERIOD b)`.
+fn period_list(parser: &mut Parser<'_>) -> Parsed<(Vec<Ident>, bool)> {
+    parser.parenthesized(|parser| {
+        let (mut columns, mut has_period) = (vec![parser.parse_identifier()?], false);
+        while !has_period && parser.consume_token(&Token::Comma) {
+            // A column may be called `period`.
+            has_period = matches!(parser.ahead(1), Token::Word(_)) && parser.take("period");
+            columns.push(parser.parse_identifier()?);
+        }
+        Ok((columns, has_period))
+    })
+}
+
 /// `REFERENCES t (a) MATCH FULL ON DELETE SET NULL (b)`
 pub(super) fn references(
     parser: &mut Parser<'_>,
     name: Option<Ident>,
-    columns: Vec<Ident>,
+    (columns, has_period): (Vec<Ident>, bool),
 ) -> Parsed<TableConstraint> {
     parser.need("references")?;
     let foreign_table = parser.parse_object_name()?;
-    let referred_columns = parser.optional_list(Parser::parse_identifier)?;
+    let (referred_columns, refers_to_period) =
+        if *parser.ahead(0) == Token::LParen { period_list(parser)? } else { (Vec::new(), false) };
 
     let (mut match_kind, mut on_update, mut on_delete) = (None, None, None);
     loop {
@@ -191,6 +261,9 @@ pub(super) fn references(
         columns,
         foreign_table,
         referred_columns,
+        has_period,
+        refers_to_period,
+        is_not_enforced: false,
         match_kind: match_kind.unwrap_or(KeyMatch::Simple),
         on_update: on_update.unwrap_or(ReferentialAction::NoAction),
         on_delete,

@@ -75,6 +75,7 @@ fn parts(view: &StatementContext, table: &Table) -> SqlResult<Vec<Part>> {
             Some(_) => view.computed_text(table, column)?,
             // This is the row number of a table without a primary key.
             None if column.is_hidden => continue,
+            None if column.is_virtual => continue,
             None => identifier(&column.name),
         };
         let target = column.statistics_target.map_or(TARGET, |target| target.max(0) as usize);

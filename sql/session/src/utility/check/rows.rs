@@ -58,7 +58,7 @@ impl Check {
         }
 
         for (column, value) in table.columns.iter().zip(&row) {
-            if column.is_not_null && column.is_visible() && matches!(value, Datum::Null) {
+            if column.is_always_stored() && column.is_visible() && matches!(value, Datum::Null) {
                 self.report.add(Problem::NullValue, Some(&column.name), text);
             }
         }

@@ -1,0 +1,124 @@
+//! Virtual generated columns. They are bound like other columns, and replaced by their expressions at the end.
+
+use crate::Binder;
+use crate::make::add_columns;
+use crate::scope::{Item, Scope};
+use plan::expr::{ColId, Expr};
+use plan::logical::{JoinKind, LogicalPlan};
+use plan::simplify::nulls::null_in_null_out;
+use plan::walk::deep;
+use schema::Table;
+use std::collections::{BTreeMap, BTreeSet};
+use types::SqlResult;
+
+/// What stands for some columns.
+pub(crate) type Substitutes = BTreeMap<ColId, Expr>;
+
+impl Binder<'_> {
+    /// Binds the expressions of a row's virtual columns. `columns`: all of the row, with their positions.
+    pub(crate) fn note_virtual_columns(
+        &mut self,
+        table: &Table,
+        columns: impl Iterator<Item = (ColId, usize)>,
+    ) -> SqlResult<()> {
+        if self.is_kept() || table.columns.iter().all(|column| !column.is_virtual) {
+            return Ok(());
+        }
+
+        let columns: Vec<(ColId, usize)> = columns.collect();
+        let scope = Scope::of(vec![Item::of_table(table, &columns)]);
+        for (id, position) in columns {
+            let column = &table.columns[position];
+            if let Some(text) = column.generated.as_ref().filter(|_| column.is_virtual) {
+                let value = self.table_expression(text, &scope)?;
+                let value = self.assign(value, column.ty, &column.name)?;
+                self.virtual_columns.insert(id, value);
+            }
+        }
+        Ok(())
+    }
+
+    /// Replaces them in a whole statement.
+    pub(crate) fn expand_virtual_columns(&mut self, rel: &mut LogicalPlan) {
+        if self.virtual_columns.is_empty() {
+            return;
+        }
+
+        let mut read = BTreeSet::new();
+        rel.visit_exprs(&mut |expr| read.extend(expr.as_column()));
+        Expander { current: self.virtual_columns.clone(), read, binder: self }.rel(rel);
+    }
+}
+
+/// Replaces columns in an expression, once.
+pub(crate) fn substitute(expr: &mut Expr, substitutes: &Substitutes) {
+    if substitutes.is_empty() {
+        return;
+    }
+    expr.rewrite(&mut |part| {
+        if let Some(value) = part.as_column().and_then(|id| substitutes.get(&id)) {
+            *part = value.clone();
+        }
+    });
+}
+
+struct Expander<'b, 'a> {
+    binder: &'b mut Binder<'a>,
+    /// What stands for the virtual columns above the operators seen so far.
+    current: Substitutes,
+    read: BTreeSet<ColId>,
+}
+
+impl Expander<'_, '_> {
+    fn rel(&mut self, rel: &mut LogicalPlan) {
+        deep(|| {
+            rel.inputs_mut(&mut |input| self.rel(input));
+            match rel {
+                LogicalPlan::Join { kind, left, right, .. } => {
+                    if matches!(kind, JoinKind::Right | JoinKind::Full) {
+                        self.compute_before_padding(left);
+                    }
+                    if matches!(kind, JoinKind::Left | JoinKind::Full) {
+                        self.compute_before_padding(right);
+                    }
+                }
+                // A statement may hold copies of one subquery, with the same columns.
+                LogicalPlan::Get(_)
+                | LogicalPlan::SetOp(_)
+                | LogicalPlan::Project { .. }
+                | LogicalPlan::Values { .. } => {
+                    let all = &self.binder.virtual_columns;
+                    self.current.extend(
+                        rel.columns()
+                            .into_iter()
+                            .filter_map(|id| Some((id, all.get(&id)?.clone()))),
+                    );
+                }
+                _ => {}
+            }
+
+            rel.own_exprs_mut(&mut |expr| {
+                expr.subqueries_mut(&mut |sub| self.rel(&mut sub.rel));
+                substitute(expr, &self.current);
+            });
+        });
+    }
+
+    /// An outer join makes all columns NULL, also one that stands for `coalesce(a, 0)`.
+    fn compute_before_padding(&mut self, side: &mut LogicalPlan) {
+        let mut computed = Vec::new();
+        for id in side.columns().into_iter().filter(|id| self.read.contains(id)) {
+            if let Some(value) = self.current.get_mut(&id)
+                && !null_in_null_out(value, &value.columns())
+            {
+                let name = self.binder.meta(id).name.clone();
+                let own = self.binder.new_column(&name, value.ty);
+                computed.push((own, std::mem::replace(value, self.binder.column_expr(own))));
+            }
+        }
+
+        if !computed.is_empty() {
+            add_columns(side, computed);
+        }
+    }
+}

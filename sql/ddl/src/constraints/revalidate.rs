@@ -1,0 +1,105 @@
+//! Constraints are checked again when DDL has given their columns other values.
+
+use crate::Ddl;
+use crate::alter_column::is_about;
+use crate::related::tables_needing;
+use catalog::{CatalogSnapshot, ColumnId, ForeignKey, Oid, Table, TableLock};
+use sql::deparse::partition_text::ancestors;
+use sql::execute::violations::quoted_names;
+use sql::resolve::stored::columns_in;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use types::SqlResult;
+
+impl Ddl<'_> {
+    pub(crate) async fn revalidate_checks(
+        &mut self,
+        table: &Arc<Table>,
+        changed: &[ColumnId],
+    ) -> SqlResult<()> {
+        for check in table.checks.iter().filter(|check| !check.is_not_valid) {
+            if columns_in(&check.expr, table).iter().any(|id| changed.contains(id)) {
+                self.validate_check(table, Some(check)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The constraints between rows that a rewrite does not check. All of the tables have to be rewritten first.
+    pub(crate) async fn revalidate_keys(
+        &mut self,
+        tables: &[Oid],
+        changed: &[String],
+    ) -> SqlResult<()> {
+        let view = self.view();
+        for oid in tables {
+            let table = self.lock_table(*oid).await?;
+            self.revalidate_indexes(&table, changed).await?;
+        }
+
+        for (table, key) in foreign_keys_on(&view.catalog, tables, changed) {
+            // The referenced rows must not go while the references to them are looked at.
+            self.fence_all_below(key.references, TableLock::ShareRowExclusive).await?;
+            if let Some(table) = view.catalog.table(table) {
+                self.validate_foreign_key(table, &key).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn revalidate_indexes(&mut self, table: &Table, changed: &[String]) -> SqlResult<()> {
+        let changed = ids_of(table, changed);
+        for index in &table.indexes {
+            if !changed.iter().any(|id| is_about(table, index, *id)) {
+                continue;
+            }
+
+            if index.is_exclusion() {
+                self.forbid_conflicts(table, index).await?;
+            } else if index.is_deferrable {
+                let columns: Vec<_> = index.columns.iter().map(|key| key.column).collect();
+                let rows = format!("ONLY {}", self.view().display_name(table.oid));
+                self.forbid_duplicates(&rows, &quoted_names(table, &columns), index).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn ids_of(table: &Table, names: &[String]) -> Vec<ColumnId> {
+    names.iter().filter_map(|name| Some(table.column_named(name)?.id)).collect()
+}
+
+/// The valid foreign keys that have one of these columns at either end, each behind its table.
+fn foreign_keys_on(
+    catalog: &CatalogSnapshot,
+    tables: &[Oid],
+    columns: &[String],
+) -> Vec<(Oid, ForeignKey)> {
+    // A partition is also referred to by way of the tables above it.
+    let mut ends = BTreeSet::new();
+    for table in tables.iter().filter_map(|oid| catalog.table(*oid)) {
+        ends.extend(ancestors(catalog, table).iter().map(|own| own.oid));
+    }
+
+    let mut found = BTreeMap::new();
+    for table in ends.into_iter().filter_map(|oid| catalog.table(oid)) {
+        let ids = ids_of(table, columns);
+        let is_changed =
+            |end: Oid, own: &[ColumnId]| end == table.oid && own.iter().any(|id| ids.contains(id));
+        for owner in tables_needing(catalog, table.oid).chain([&**table]) {
+            for key in owner
+                .foreign_keys
+                .iter()
+                .filter(|key| !key.is_not_valid && !owner.is_copy_for_partition(key))
+            {
+                if is_changed(owner.oid, &key.columns)
+                    || is_changed(key.references, &key.referenced_columns)
+                {
+                    found.insert(key.oid, (owner.oid, key.clone()));
+                }
+            }
+        }
+    }
+    found.into_values().collect()
+}

@@ -1,0 +1,156 @@
+//! Temporal foreign keys: **in every committed state, the referenced rows together cover the period of each referencing
+//! row**. `docs/decisions/0077-columns-and-constraints-of-18.md` has the locks that keep this true.
+
+use super::QueueRun;
+use super::children::missing_parent;
+use super::keys::values_of;
+use super::parents::RemovedKey;
+use super::wanted::refers;
+use crate::errors::ExecResult;
+use crate::kv::is_changed;
+use crate::{Context, start};
+use base::Key;
+use base::api::lock::{LockStrength, LockWait};
+use plan::Plan;
+use plan::batch::BATCH_ROWS;
+use plan::physical::WriteTarget;
+use schema::descriptor::{ForeignKey, Index, Table};
+use schema::layout::{RowReader, row_key};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use txn::TxnLocked;
+use types::{Datum, SqlError, SqlResult, sqlstate};
+
+/// A query for a foreign key of a table. Its parameters are the values of the key, with the period last.
+#[derive(Clone, Copy)]
+pub enum PeriodQuery<'a> {
+    /// For a referencing row: the key of each referenced row that overlaps it, and whether all of these cover it.
+    Covering(&'a Table, &'a ForeignKey),
+    /// For a referenced row that is gone: a referencing row that misses a part of its period.
+    Uncovered(&'a Table, &'a ForeignKey),
+}
+
+/// The error for a row whose period under a temporal key is empty.
+pub fn empty_period(table: &Table, index: &Index) -> SqlError {
+    let column =
+        index.columns.last().and_then(|last| table.column(last.column)).map_or("", |own| &own.name);
+    let message = format!(
+        "empty WITHOUT OVERLAPS value found in column \"{column}\" in relation \"{}\"",
+        table.name
+    );
+    SqlError::new(sqlstate::CHECK_VIOLATION, message)
+}
+
+impl QueueRun<'_> {
+    /// Fails unless those of the written rows that are still there are covered.
+    pub(super) async fn check_covered(
+        &mut self,
+        target: &WriteTarget,
+        number: usize,
+        written: &[Key],
+    ) -> ExecResult<()> {
+        let parent = &target.parents[number];
+        let plan = self.host.plan_periods(PeriodQuery::Covering(&target.table, &parent.key))?;
+        let reader = RowReader::new(&target.table)?;
+
+        for keys in written.chunks(BATCH_ROWS) {
+            self.txn.read_newest().await?;
+            let mut references = Vec::with_capacity(keys.len());
+            for value in self.txn.get(keys).await?.into_iter().flatten() {
+                let row = reader.read(&value)?;
+                if refers(target, number, &row)? {
+                    references.push(values_of(&target.table, &parent.key.columns, &row));
+                }
+            }
+
+            let uncovered = self.lock_covering(&plan, &references).await?;
+            self.txn.read_snapshot();
+            if let Some(at) = uncovered {
+                return Err(missing_parent(target, parent, &references[at], &self.settings).into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Locks the rows that cover some references, or answers the first that is not covered.
+    async fn lock_covering(
+        &mut self,
+        plan: &Arc<Plan>,
+        references: &[Vec<Datum>],
+    ) -> ExecResult<Option<usize>> {
+        let mut locked = BTreeSet::new();
+        loop {
+            let mut wanted = BTreeSet::new();
+            for (at, values) in references.iter().enumerate() {
+                let rows = self.query(plan, values).await?;
+                for row in &rows {
+                    let [Datum::Bytea(key), Datum::Bool(true)] = &row[..] else {
+                        return Ok(Some(at));
+                    };
+                    wanted.insert(Key(key.clone()));
+                }
+                if rows.is_empty() {
+                    return Ok(Some(at));
+                }
+            }
+
+            let keys: Vec<Key> = wanted.difference(&locked).cloned().collect();
+            if keys.is_empty() {
+                return Ok(None);
+            }
+            let found = self.txn.lock(keys.clone(), LockStrength::Shared, LockWait::Block).await?;
+            let is_gone = |own: &TxnLocked| matches!(own, TxnLocked::Held { value: None, .. });
+            if !found.iter().any(|own| is_changed(own) || is_gone(own)) {
+                return Ok(None);
+            }
+
+            // The transaction that was waited for may have put other rows in their place.
+            locked.extend(
+                keys.into_iter().zip(&found).filter(|(_, own)| !is_gone(own)).map(|(key, _)| key),
+            );
+            self.txn.read_newest().await?;
+        }
+    }
+
+    /// Fails if a row still needs a part of these periods that no other row has taken over.
+    pub(super) async fn check_still_covered(
+        &mut self,
+        target: &WriteTarget,
+        number: usize,
+        left: &[RemovedKey],
+    ) -> ExecResult<()> {
+        let child = &target.children[number];
+        let plan =
+            self.host.plan_periods(PeriodQuery::Uncovered(&child.table, child.declared()))?;
+        let width = child.key.columns.len();
+
+        let keys = left
+            .iter()
+            .map(|own| key_of(&target.table, &own.values[width..]))
+            .collect::<SqlResult<_>>()?;
+        self.txn.hold(keys).await?;
+        self.txn.read_newest().await?;
+        for removed in left {
+            if !self.query(&plan, &removed.values[..width]).await?.is_empty() {
+                self.txn.read_snapshot();
+                return Err(self.still_referenced(target, child, removed).into());
+            }
+        }
+        self.txn.read_snapshot();
+        Ok(())
+    }
+
+    async fn query(&mut self, plan: &Arc<Plan>, values: &[Datum]) -> ExecResult<Vec<Vec<Datum>>> {
+        let context = Context { host: self.host.clone(), settings: self.settings.clone() };
+        start(plan, values.to_vec().into(), context).rows_inside(self.txn).await
+    }
+}
+
+/// The key of the row that has these values in the table's key columns.
+fn key_of(table: &Table, values: &[Datum]) -> SqlResult<Key> {
+    let mut row = vec![Datum::Null; table.columns.len()];
+    for (at, value) in table.key.iter().filter_map(|part| table.position(part.column)).zip(values) {
+        row[at] = value.clone();
+    }
+    row_key(table, &row)
+}

@@ -1,0 +1,65 @@
+//! The queries of temporal foreign keys.
+
+use super::exclusion::operator;
+use super::referential::plan_text;
+use crate::execute::violations::{only_keyword, quoted_names};
+use crate::resolve::statement_context::StatementContext;
+use crate::state::errors::catalog_changed;
+use catalog::{ColumnId, Oid, Table};
+use executor::PeriodQuery;
+use plan::Plan;
+use std::sync::Arc;
+use types::SqlResult;
+
+pub(crate) fn plan_query(view: &StatementContext, query: PeriodQuery<'_>) -> SqlResult<Arc<Plan>> {
+    let (PeriodQuery::Covering(child, key) | PeriodQuery::Uncovered(child, key)) = query;
+    let now = |oid: Oid| view.catalog.table(oid).ok_or_else(catalog_changed);
+    let child = KeyEnd::new(view, now(child.oid)?, &key.columns);
+    let parent = KeyEnd::new(view, now(key.references)?, &key.referenced_columns);
+
+    let given = format!("${}", key.columns.len());
+    let (within, covered) =
+        ("OPERATOR(pg_catalog.<@)", format!("pg_catalog.range_agg({})", parent.period));
+    match query {
+        PeriodQuery::Covering(..) => {
+            let sql =
+                format!("SELECT ctid, {given} {within} {covered} OVER () {}", parent.overlapping);
+            plan_text(view, &sql, &child.types)
+        }
+        // The rest of its period may never have been covered, under NOT VALID.
+        PeriodQuery::Uncovered(..) => {
+            let sql = format!(
+                "SELECT 1 {} AND (({} OPERATOR(pg_catalog.*) {given}) {within} (SELECT {covered} {})) IS NOT TRUE LIMIT 1",
+                child.overlapping, child.period, parent.overlapping
+            );
+            plan_text(view, &sql, &parent.types)
+        }
+    }
+}
+
+/// One end of a foreign key.
+struct KeyEnd {
+    /// FROM and WHERE for its rows that overlap the parameters.
+    overlapping: String,
+    period: String,
+    types: Vec<Oid>,
+}
+
+impl KeyEnd {
+    fn new(view: &StatementContext, table: &Table, columns: &[ColumnId]) -> KeyEnd {
+        let types: Vec<Oid> = columns
+            .iter()
+            .filter_map(|id| Some(types::base_oid(table.column(*id)?.ty.oid)))
+            .collect();
+        let mut names = quoted_names(table, columns);
+        let period = names.pop().unwrap_or_default();
+
+        let mut overlapping =
+            format!("FROM {}{} WHERE ", only_keyword(table), view.display_name(table.oid));
+        for (at, (name, ty)) in names.iter().zip(&types).enumerate() {
+            overlapping += &format!("{name} {} ${} AND ", operator(view, "=", *ty), at + 1);
+        }
+        overlapping += &format!("{period} OPERATOR(pg_catalog.&&) ${}", columns.len());
+        KeyEnd { overlapping, period, types }
+    }
+}
