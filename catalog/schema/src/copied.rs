@@ -155,6 +155,13 @@ impl CatalogSnapshot {
 fn check_version(table: &Table, active: Version) -> SqlResult<()> {
     let feature = match table {
         _ if active >= Version::INTEGRITY => return Ok(()),
+        _ if table
+            .columns
+            .iter()
+            .any(|column| crate::Collation::newer_name(column.collation).is_some()) =>
+        {
+            "a collation of a later release"
+        }
         _ if table.indexes.iter().any(|index| index.buckets > 0) => "hash buckets",
         _ if table.triggers.iter().any(|trigger| !trigger.partition_firings.is_empty()) => {
             "a trigger that is enabled for only some partitions"
@@ -172,8 +179,10 @@ fn has_newer_options(object: &Descriptor) -> bool {
     match object {
         Descriptor::Role(role) => role.has_newer_limits(),
         Descriptor::Database(database) => {
-            database.built_in.iter().any(|own| own.class == Table::CLASS)
+            database.locale.builtin.is_some()
+                || database.built_in.iter().any(|own| own.class == Table::CLASS)
         }
+        Descriptor::Collation(collation) => collation.locale.builtin.is_some(),
         Descriptor::EventTrigger(trigger) => trigger.event == DdlEvent::Login,
         Descriptor::Publication(publication) => publication.has_generated_columns,
         Descriptor::Subscription(subscription) => subscription.has_newer_options(),

@@ -26,8 +26,17 @@ impl Ddl<'_> {
         let mut given = BTreeMap::new();
         for (name, value) in options {
             let name = fold(name);
-            if !["from", "locale", "lc_collate", "lc_ctype", "provider", "deterministic", "version"]
-                .contains(&name.as_str())
+            if ![
+                "from",
+                "locale",
+                "lc_collate",
+                "lc_ctype",
+                "provider",
+                "deterministic",
+                "version",
+                "rules",
+            ]
+            .contains(&name.as_str())
             {
                 return Err(SqlError::new(
                     sqlstate::SYNTAX_ERROR,
@@ -67,7 +76,15 @@ impl Ddl<'_> {
                 locale_of(&texts.collect::<SqlResult<_>>()?)?
             }
         };
+        self.check_provider(&locale)?;
         Ok(Collation { header, locale, ..Collation::default() })
+    }
+
+    pub(super) fn check_provider(&mut self, locale: &Locale) -> SqlResult<()> {
+        match locale.builtin {
+            Some(_) => plan::CatalogView::require_upgrade(&*self.view(), "the provider builtin"),
+            None => Ok(()),
+        }
     }
 
     /// The OID of a collation for values of a type; 0 for the type's own.
@@ -78,6 +95,9 @@ impl Ddl<'_> {
             let message =
                 format!("collations are not supported by type {}", types::format_type(ty.oid, -1));
             return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
+        }
+        if let Some(name) = Collation::newer_name(found) {
+            plan::CatalogView::require_upgrade(&*view, &format!("collation \"{name}\""))?;
         }
         if view.order_of(found, ty).is_some() {
             self.need_upgrade("column with a locale")?;
@@ -245,6 +265,18 @@ impl Ddl<'_> {
     }
 }
 
+/// ICU4X has only the tailorings that are compiled into it.
+pub(super) fn check_icu_rules(rules: Option<&str>, provider: &str) -> SqlResult<()> {
+    match rules {
+        Some(_) if provider != "icu" => {
+            Err(invalid("ICU rules cannot be specified unless locale provider is ICU"))
+        }
+        None | Some("") => Ok(()),
+        Some(_) => Err(SqlError::not_supported("ICU rules are not supported")
+            .with_hint("Use the options of a locale, such as \"de-u-co-phonebk\".")),
+    }
+}
+
 fn locale_of(options: &BTreeMap<&str, String>) -> SqlResult<Locale> {
     let get = |name: &str| options.get(name).map(String::as_str);
     if get("locale").is_some() && get("lc_collate").or(get("lc_ctype")).is_some() {
@@ -261,7 +293,19 @@ fn locale_of(options: &BTreeMap<&str, String>) -> SqlResult<Locale> {
             .ok_or_else(|| invalid(format!("parameter \"{name}\" must be specified")))
     };
 
-    match get("provider").unwrap_or("libc").to_ascii_lowercase().as_str() {
+    let provider = get("provider").unwrap_or("libc").to_ascii_lowercase();
+    check_icu_rules(get("rules"), &provider)?;
+    let deterministic = || match is_deterministic {
+        true => Ok(()),
+        false => Err(SqlError::not_supported(
+            "nondeterministic collations not supported with this provider",
+        )),
+    };
+
+    match provider.as_str() {
+        "builtin" => {
+            Locale::of_builtin(need("locale")?).and_then(|locale| deterministic().map(|()| locale))
+        }
         "icu" => {
             let locale = Locale::of_icu(need("locale")?)?;
             let order = locale
@@ -272,11 +316,7 @@ fn locale_of(options: &BTreeMap<&str, String>) -> SqlResult<Locale> {
         }
         "libc" => {
             let (collate, ctype) = (need("lc_collate")?, need("lc_ctype")?);
-            if !is_deterministic {
-                return Err(SqlError::not_supported(
-                    "nondeterministic collations not supported with this provider",
-                ));
-            }
+            deterministic()?;
             Locale::of_libc(collate, ctype).map_err(|name| {
                 SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, format!("could not create locale \"{name}\": No such file or directory"))
                     .with_detail(format!("The operating system could not find any locale data for the locale name \"{name}\"."))

@@ -36,6 +36,7 @@ impl Ddl<'_> {
         let header = Header::new(self.new_oid().await?, 0, name).owned_by(owner);
         let is_bare = template.as_ref().is_none_or(|template| self.is_bare(template));
         let locale = locale_of(options, template.as_deref().filter(|_| !is_bare))?;
+        self.check_provider(&locale)?;
         if locale != Locale::default() {
             self.need_upgrade("database with a locale")?;
         }
@@ -176,7 +177,7 @@ impl Ddl<'_> {
                     return Err(no_object("tablespace", value));
                 }
                 "locale" | "lc_collate" | "lc_ctype" | "locale_provider" | "icu_locale"
-                | "template" => {}
+                | "icu_rules" | "builtin_locale" | "template" => {}
                 "tablespace" | "strategy" | "connection limit" | "allow_connections"
                 | "is_template" => {}
                 // These options have no effect here, so they are refused.
@@ -240,38 +241,12 @@ fn locale_of(options: &[DatabaseOption], template: Option<&Database>) -> SqlResu
     })?;
 
     let invalid = |message: String| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message);
-    let provider = given("locale_provider").map_or(
-        if before.icu.is_some() { "icu" } else { "libc" }.to_owned(),
-        str::to_ascii_lowercase,
-    );
-    let locale = match (provider.as_str(), given("icu_locale")) {
-        ("libc", None) if (&*collate, &*ctype) == ("C", "C") => Locale::default(),
-        ("libc", None) => libc,
-        ("libc", Some(_)) => {
-            return Err(SqlError::new(
-                sqlstate::INVALID_OBJECT_DEFINITION,
-                "ICU locale cannot be specified unless locale provider is ICU",
-            ));
-        }
-        ("icu", name) => {
-            let name = name
-                .or(before.icu.as_deref())
-                .ok_or_else(|| invalid("ICU locale must be specified".to_owned()))?;
-            Locale { collate: libc.collate, ctype: libc.ctype, ..Locale::of_icu(name)? }
-        }
-        (other, _) => {
-            return Err(SqlError::new(
-                sqlstate::INVALID_OBJECT_DEFINITION,
-                format!("unrecognized locale provider: {other}"),
-            ));
-        }
-    };
-
+    let locale = with_provider(options, libc, &before)?;
     if template.is_some()
         && (locale.order, locale.case_rules()) != (before.order, before.case_rules())
     {
         let shown = |locale: &Locale| {
-            locale.icu.clone().or(locale.collate.clone()).unwrap_or_else(|| "C".to_owned())
+            locale.name().cloned().or(locale.collate.clone()).unwrap_or_else(|| "C".to_owned())
         };
         let message = format!(
             "new collation ({}) is incompatible with the collation of the template database ({})",
@@ -283,6 +258,47 @@ fn locale_of(options: &[DatabaseOption], template: Option<&Database>) -> SqlResu
         ));
     }
     Ok(locale)
+}
+
+/// The locale of the chosen provider, with the LC_COLLATE and LC_CTYPE of `libc`.
+fn with_provider(options: &[DatabaseOption], libc: Locale, template: &Locale) -> SqlResult<Locale> {
+    let given = |name| option_of(options, name);
+    let invalid = |message: String| SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message);
+    let inherited =
+        template.icu.as_ref().map(|_| "icu").or(template.builtin.as_ref().map(|_| "builtin"));
+    let provider = given("locale_provider").or(inherited).unwrap_or("libc").to_ascii_lowercase();
+
+    super::collation::check_icu_rules(given("icu_rules"), &provider)?;
+    for (option, words, owner) in
+        [("icu_locale", "ICU locale", "ICU"), ("builtin_locale", "BUILTIN_LOCALE", "builtin")]
+    {
+        if given(option).is_some() && !provider.eq_ignore_ascii_case(owner) {
+            return Err(invalid(format!(
+                "{words} cannot be specified unless locale provider is {owner}"
+            )));
+        }
+    }
+
+    let name = |option, inherited: &Option<String>, words: &str| {
+        let found = given(option).or(given("locale")).or(inherited.as_deref()).map(str::to_owned);
+        found.ok_or_else(|| {
+            SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, format!("{words} must be specified"))
+        })
+    };
+    let own = match provider.as_str() {
+        "libc" if libc.collate.as_deref() == Some("C") && libc.ctype == libc.collate => {
+            return Ok(Locale::default());
+        }
+        "libc" => return Ok(libc),
+        "icu" => Locale::of_icu(&name("icu_locale", &template.icu, "ICU locale")?)?,
+        "builtin" => Locale::of_builtin(&name(
+            "builtin_locale",
+            &template.builtin,
+            "LOCALE or BUILTIN_LOCALE",
+        )?)?,
+        other => return Err(invalid(format!("unrecognized locale provider: {other}"))),
+    };
+    Ok(Locale { collate: libc.collate, ctype: libc.ctype, ..own })
 }
 
 /// A database with the options of ALTER DATABASE.

@@ -6,8 +6,8 @@ use crate::names::{Name, NameKind};
 use crate::record::{UnknownFields, record};
 use crate::snapshot::PG_CATALOG;
 use std::sync::{Arc, LazyLock};
-use types::collation::{DEFAULT, LOCALES, Rules, is_byte_order};
-use types::{SqlError, SqlResult, sqlstate};
+use types::collation::{BuiltinLocale, DEFAULT, LOCALES, Rules, is_byte_order};
+use types::{PostgresVersion, SqlError, SqlResult, sqlstate};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Collation {
@@ -36,9 +36,11 @@ pub struct Locale {
     pub icu: Option<String>,
     /// The [`Rules`]; 0 for the order of bytes.
     pub order: Oid,
+    /// Set if the provider is `builtin`. Since cluster version 7.
+    pub builtin: Option<String>,
     pub unknown: UnknownFields,
 }
-record!(Locale { 1: collate, 2: ctype, 3: icu, 4: order } or default);
+record!(Locale { 1: collate, 2: ctype, 3: icu, 4: order, 5: builtin } or default);
 
 impl Locale {
     /// With the provider `libc`. The error is the name that no locale has.
@@ -64,6 +66,40 @@ impl Locale {
         })
     }
 
+    /// LC_COLLATE and LC_CTYPE are the nearest ones, for the catalogs of version 15.
+    pub fn of_builtin(name: &str) -> SqlResult<Locale> {
+        let Some(locale) = BuiltinLocale::named(name) else {
+            let message = format!("invalid locale name \"{name}\" for builtin provider");
+            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+        };
+        let libc = Some(if locale == BuiltinLocale::Ascii { "C" } else { "C.UTF-8" }.to_owned());
+        Ok(Locale {
+            collate: libc.clone(),
+            ctype: libc,
+            builtin: Some(locale.name().to_owned()),
+            ..Locale::default()
+        })
+    }
+
+    /// Its letter in the catalogs. The tools of version 15 fail on that of `builtin`.
+    pub fn provider(&self, version: PostgresVersion) -> char {
+        match (&self.icu, &self.builtin) {
+            (Some(_), _) => 'i',
+            (_, Some(_)) if version.is_18() => 'b',
+            _ => 'c',
+        }
+    }
+
+    /// `colllocale` and `datlocale`.
+    pub fn name(&self) -> Option<&String> {
+        self.icu.as_ref().or(self.builtin.as_ref())
+    }
+
+    /// Whether LC_CTYPE knows letters beyond ASCII.
+    pub fn has_unicode_letters(&self) -> bool {
+        !matches!(self.ctype.as_deref(), None | Some("C" | "POSIX"))
+    }
+
     pub fn rules(&self) -> Option<Rules> {
         Rules::of(self.order)
     }
@@ -76,6 +112,9 @@ impl Locale {
     pub fn case_rules(&self) -> Option<Rules> {
         match self.icu {
             Some(_) => self.rules(),
+            None if let Some(name) = &self.builtin => {
+                BuiltinLocale::named(name).map(BuiltinLocale::case_rules)
+            }
             None => {
                 self.ctype.as_deref().and_then(Rules::of_libc).filter(|rules| rules.has_dotless_i())
             }
@@ -84,13 +123,21 @@ impl Locale {
 
     /// `collversion`.
     pub fn version(&self) -> Option<String> {
-        self.rules().map(|_| types::collation::KEY_VERSION.to_string())
+        let of_keys = self.rules().map(|_| types::collation::KEY_VERSION.to_string());
+        of_keys.or_else(|| self.builtin.as_ref().map(|_| "1".to_owned()))
     }
 }
 
 /// The locale at place `n` of [`LOCALES`] has the OID of ICU's first plus `n`, and that of the C library's plus `2n`.
 const FIRST_OF_ICU: Oid = 13_800;
 const FIRST_OF_LIBC: Oid = 14_700;
+
+/// Those that PostgreSQL has added since version 15, with their locales.
+const NEWER: [(Oid, &str, &str); 3] = [
+    (811, "pg_c_utf8", "C.UTF-8"),
+    (963, "unicode", "und"),
+    (6411, "pg_unicode_fast", "PG_UNICODE_FAST"),
+];
 
 /// Ascending by OID.
 static BUILT_IN: LazyLock<Vec<Arc<Collation>>> = LazyLock::new(|| {
@@ -112,6 +159,13 @@ static BUILT_IN: LazyLock<Vec<Arc<Collation>>> = LazyLock::new(|| {
         (12_341, "C.utf8", "C.utf8"),
     ];
     all.extend(by_bytes.into_iter().filter_map(|(oid, name, locale)| libc(oid, name, locale)));
+    for (oid, name, locale) in NEWER {
+        all.extend(
+            Locale::of_builtin(locale)
+                .or_else(|_| Locale::of_icu(locale))
+                .map(|locale| made(oid, name, locale)),
+        );
+    }
 
     for (at, name) in (0..).zip(LOCALES.iter()) {
         all.extend(
@@ -135,6 +189,11 @@ impl Collation {
     /// Those of `pg_catalog`.
     pub fn built_in() -> &'static [Arc<Collation>] {
         &BUILT_IN
+    }
+
+    /// The name of a built-in collation that PostgreSQL 15 and the last release lack.
+    pub fn newer_name(oid: Oid) -> Option<&'static str> {
+        NEWER.iter().find(|own| own.0 == oid).map(|own| own.1)
     }
 
     pub fn built_in_by_oid(oid: Oid) -> Option<&'static Arc<Collation>> {

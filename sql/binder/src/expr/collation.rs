@@ -69,6 +69,11 @@ impl Binder<'_> {
             return Err(place_at(undefined_collation(&parts.join(".")), position));
         };
 
+        if let Some(newer) = Collation::newer_name(found.oid) {
+            catalog.require_upgrade(&format!("collation \"{newer}\""))?;
+            self.note(name.0[0].span, name.last().span, || Meaning::BuiltIn(newer));
+        }
+
         // Stored texts keep those of users as they keep types.
         if found.oid > types::BUILT_IN_MAX {
             self.note(name.0[0].span, name.last().span, || {

@@ -36,10 +36,12 @@ impl StatementContext {
             DefinedKind::Collation => Collation::built_in_named(name).map(|found| found.oid),
             _ => config::named(name, reg_type),
         };
+        // A user's collation goes before one that PostgreSQL 15 lacks.
+        let goes_first = |found: &Oid| schema.is_some() || Collation::newer_name(*found).is_none();
         let within = |schema: Oid| {
             self.catalog
                 .named(names, schema, name)
-                .or_else(|| (schema == PG_CATALOG).then(built_in)?)
+                .or_else(|| (schema == PG_CATALOG).then(built_in)?.filter(goes_first))
         };
         let found = self.schemas_to_search(schema).into_iter().find_map(within);
 

@@ -14,14 +14,21 @@ source! {
         collname => text(&collation.name),
         collnamespace => id(collation.schema),
         collowner => id(collation.owner),
-        collprovider => letter(if collation.oid == DEFAULT { 'd' } else if collation.locale.icu.is_some() { 'i' } else { 'c' }),
+        collprovider => letter(if collation.oid == DEFAULT { 'd' } else { collation.locale.provider(view.version) }),
         collisdeterministic => yes(collation.locale.is_deterministic()),
-        collencoding => int4(if collation.locale.icu.is_some() || collation.oid <= 951 { -1 } else { 6 }),
-        collcollate => opt_text(collation.locale.collate.as_ref()),
-        collctype => opt_text(collation.locale.ctype.as_ref()),
+        collencoding => int4(if fits_any_encoding(collation) { -1 } else { 6 }),
+        collcollate => opt_text(collation.locale.collate.as_ref().filter(|_| collation.locale.provider(view.version) == 'c')),
+        collctype => opt_text(collation.locale.ctype.as_ref().filter(|_| collation.locale.provider(view.version) == 'c')),
         colliculocale => opt_text(collation.locale.icu.as_ref()),
+        colllocale => opt_text(collation.locale.name()),
         collversion => opt_text(collation.locale.version()),
     }
+}
+
+fn fits_any_encoding(collation: &Collation) -> bool {
+    collation.locale.icu.is_some()
+        || collation.locale.builtin.as_deref() == Some("C")
+        || matches!(collation.oid, DEFAULT | 950 | 951)
 }
 
 fn collations(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Arc<Collation>> {

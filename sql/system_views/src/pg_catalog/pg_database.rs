@@ -18,7 +18,7 @@ source! {
         datname => text(&database.name),
         datdba => id(database.owner),
         encoding => int4(UTF8),
-        datlocprovider => letter(if database.locale.icu.is_some() { 'i' } else { 'c' }),
+        datlocprovider => letter(database.locale.provider(view.version)),
         datistemplate => yes(database.is_template),
         datallowconn => yes(!database.is_closed),
         dathasloginevt => yes(view
@@ -30,6 +30,7 @@ source! {
         datcollate => text(database.locale.collate.as_deref().unwrap_or("C")),
         datctype => text(database.locale.ctype.as_deref().unwrap_or("C")),
         daticulocale => opt_text(database.locale.icu.as_ref()),
+        datlocale => opt_text(database.locale.name()),
         datcollversion => opt_text(database.locale.version()),
         datacl => acl_value(view, database.acl.as_ref()),
     }

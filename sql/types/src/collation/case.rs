@@ -1,6 +1,6 @@
 //! Small and capital letters by a locale.
 
-use super::Rules;
+use super::{BuiltinLocale, Rules};
 use icu_casemap::CaseMapper;
 use icu_casemap::options::TitlecaseOptions;
 use icu_locale_core::LanguageIdentifier;
@@ -14,6 +14,7 @@ impl Rules {
     pub fn lower(self, text: &str) -> String {
         match text.is_ascii() && !self.has_dotless_i() {
             true => text.to_ascii_lowercase(),
+            false if let Some(builtin) = BuiltinLocale::of(self) => builtin.lower(text),
             false => CaseMapper::new().lowercase_to_string(text, &self.identifier()).into_owned(),
         }
     }
@@ -21,6 +22,7 @@ impl Rules {
     pub fn upper(self, text: &str) -> String {
         match text.is_ascii() && !self.has_dotless_i() {
             true => text.to_ascii_uppercase(),
+            false if let Some(builtin) = BuiltinLocale::of(self) => builtin.upper(text),
             false => CaseMapper::new().uppercase_to_string(text, &self.identifier()).into_owned(),
         }
     }
@@ -29,12 +31,17 @@ impl Rules {
     pub fn fold(self, text: &str) -> String {
         match self.has_dotless_i() {
             true => CaseMapper::new().fold_turkic_string(text).into_owned(),
+            false if let Some(builtin) = BuiltinLocale::of(self) => builtin.fold(text),
             false => CaseMapper::new().fold_string(text).into_owned(),
         }
     }
 
     /// Each word begins with a capital.
     pub fn title(self, text: &str) -> String {
+        if let Some(builtin) = BuiltinLocale::of(self) {
+            return builtin.title(text);
+        }
+
         let (language, mut out) = (self.identifier(), String::with_capacity(text.len()));
         let mut add = |word: &str| {
             // The first digit of `21st` takes the place of the capital.

@@ -3,9 +3,11 @@
 //! [`Rules`] say all about such an order in 32 bits, which serve as the OID of a type: texts of that type are compared,
 //! hashed and put into keys by the rules. So shards need no catalog for it.
 
+mod builtin;
 mod case;
 mod locale;
 
+pub use builtin::BuiltinLocale;
 pub use locale::{LOCALES, is_byte_order};
 
 use crate::{Oid, SqlType, oid};
