@@ -140,7 +140,10 @@ fn constant_call(call: &Function, view: &StatementContext) -> Option<Constant> {
     let text = call.args.is_empty().then(|| call.to_string())?;
 
     // A function of a user is kept by its OID instead: renaming it changes nothing then.
-    let is_plain = !text.contains('"') && !is_written(&call.name, view);
+    // One that PostgreSQL 15 lacks is kept with its schema.
+    let named = functions::lookup(&call.name.last().folded());
+    let is_older = named.iter().any(|own| own.args.is_empty() && !own.is_newer());
+    let is_plain = is_older && !text.contains('"') && !is_written(&call.name, view);
     is_plain.then(|| Constant::Text(text.to_ascii_lowercase()))
 }
 

@@ -4,6 +4,7 @@
 use crate::aggregate::{splittable, start};
 use crate::array::{self, search};
 use crate::native::{text, text_of};
+use crate::set_rows::{no_rows, one_column};
 use crate::text::nondeterministic;
 use crate::{AggState, Aggregate, Eval, EvalContext, Function, Operator};
 use std::cmp::Ordering;
@@ -115,6 +116,13 @@ pub(crate) const FUNCTIONS: &[Function] = &[
     collated!("replace", nondeterministic::replace),
     collated!("split_part", nondeterministic::split_part),
     collated!("string_to_array", nondeterministic::string_to_array).null_aware(),
+    Function::set("collation.string_to_table", &[ANY, ANY, ANY, OID], TEXT, |args, context| {
+        match with_rules(nondeterministic::string_to_array, args, context)? {
+            Datum::Array(parts) => one_column(parts.values.clone().into_iter()),
+            _ => no_rows(),
+        }
+    })
+    .null_aware(),
     Function::new("collation.compare", &[ANY, ANY], INT4, |args, context| {
         Ok(Datum::Int4(order(args, context)? as i32))
     }),

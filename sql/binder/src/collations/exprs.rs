@@ -218,7 +218,12 @@ impl Assigner<'_, '_> {
     }
 
     /// The rules for a sort or a search that has a form which follows them.
-    fn rules_for(&mut self, name: &str, inputs: Derived, ty: SqlType) -> SqlResult<Option<Rules>> {
+    pub(super) fn rules_for(
+        &mut self,
+        name: &str,
+        inputs: Derived,
+        ty: SqlType,
+    ) -> SqlResult<Option<Rules>> {
         if name == "array_sort" {
             return self.needed(inputs).map(|inputs| self.order(inputs, ty));
         }

@@ -109,9 +109,21 @@ impl Assigner<'_, '_> {
         Ok(())
     }
 
-    fn arguments(&mut self, source: &mut FunctionSource, args: &mut [Expr]) -> SqlResult<Derived> {
+    fn arguments(
+        &mut self,
+        source: &mut FunctionSource,
+        args: &mut Vec<Expr>,
+    ) -> SqlResult<Derived> {
         match source {
             FunctionSource::Host(function) => self.host_call(function, args),
+            FunctionSource::Set(function) if function.name == "string_to_table" => {
+                let derived = self.all(args.iter_mut())?;
+                if let Some(rules) = self.rules_for(function.name, derived, args[0].ty)? {
+                    args.push(oid_constant(rules.oid()));
+                    *function = functions::lookup("collation.string_to_table")[0];
+                }
+                Ok(derived)
+            }
             _ => self.all(args),
         }
     }

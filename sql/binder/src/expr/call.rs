@@ -151,7 +151,39 @@ impl Binder<'_> {
             true => functions::taking_array(function),
             false => function,
         };
-        self.build_call(function, &declared, args)
+        self.build_call(self.variant_of(function), &declared, args)
+    }
+
+    /// Shards know neither the session's version nor the database's locale, so what depends on them is another function.
+    fn variant_of(&self, function: &'static Function) -> &'static Function {
+        let catalog = self.context.catalog;
+        let has_unicode_letters = || {
+            catalog
+                .collation(types::collation::DEFAULT)
+                .is_some_and(|own| own.locale.has_unicode_letters())
+        };
+        let name = match function.name {
+            _ if self.is_recording() => return function,
+            "age"
+                if function.args == [oid::TIMESTAMP; 2]
+                    && catalog.postgres_version().is_18()
+                    && !self.is_stored =>
+            {
+                "age.infinite"
+            }
+            name if name.starts_with("pg_trgm.")
+                && has_unicode_letters()
+                && catalog.require_upgrade(name).is_ok() =>
+            {
+                name
+            }
+            _ => return function,
+        };
+        functions::lookup(name)
+            .iter()
+            .copied()
+            .find(|own| own.args == [oid::INTERNAL])
+            .unwrap_or(function)
     }
 
     /// Functions that are not allowed where they stand.

@@ -8,10 +8,11 @@ use crate::{Function, Operator};
 use types::oid::*;
 use types::{Array, Datum, SqlError, SqlResult, compare};
 
-/// Equal, or both NULL.
-fn same(a: &Datum, b: &Datum, context: Context<'_, '_>) -> bool {
-    rules_of_call(context)
-        .map_or_else(|| compare::eq(a, b), |rules| compare::eq_as(rules.oid(), a, b))
+/// The equality of an array's elements, for which two NULLs are the same.
+fn equality(array: &Array, context: Context<'_, '_>) -> impl Fn(&Datum, &Datum) -> bool + use<> {
+    let ty = rules_of_call(context).map_or(array.element_oid, |rules| rules.oid());
+    let is_folded = compare::is_folded(ty);
+    move |a, b| if is_folded { compare::eq_as(ty, a, b) } else { compare::eq(a, b) }
 }
 
 fn one_dimensional<'a>(array: &'a Array, what: &str) -> SqlResult<&'a Array> {
@@ -31,6 +32,7 @@ const NO_SEARCH: &str = "searching for elements in multidimensional arrays is no
 /// `array_position(array, element [, start])`.
 pub(crate) fn array_position(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Some(array) = optional_array(&args[0])? else { return Ok(Datum::Null) };
+    let same = equality(array, context);
     let array = one_dimensional(array, NO_SEARCH)?;
 
     // Places are subscripts, and these need not begin at 1.
@@ -47,28 +49,27 @@ pub(crate) fn array_position(args: Args<'_>, context: Context<'_, '_>) -> SqlRes
 
     // With a start `array_position('{1,2,1}', 1, 2)` finds the last element.
     let places = array.values.iter().zip(lower..);
-    let found =
-        places.filter(|(_, place)| *place >= start).find(|(v, _)| same(v, &args[1], context));
+    let found = places.filter(|(_, place)| *place >= start).find(|(v, _)| same(v, &args[1]));
     Ok(found.map_or(Datum::Null, |(_, place)| Datum::Int4(place)))
 }
 
 pub(crate) fn array_positions(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Some(array) = optional_array(&args[0])? else { return Ok(Datum::Null) };
+    let same = equality(array, context);
     let array = one_dimensional(array, NO_SEARCH)?;
     let lower = first_subscript(array);
 
     let places = array.values.iter().zip(lower..);
-    let found =
-        places.filter(|(v, _)| same(v, &args[1], context)).map(|(_, place)| Datum::Int4(place));
+    let found = places.filter(|(v, _)| same(v, &args[1])).map(|(_, place)| Datum::Int4(place));
     result(Array::one_dimensional(INT4, found.collect()))
 }
 
 pub(crate) fn array_remove(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Some(array) = optional_array(&args[0])? else { return Ok(Datum::Null) };
+    let same = equality(array, context);
     let array =
         one_dimensional(array, "removing elements from multidimensional arrays is not supported")?;
-    let kept: Vec<Datum> =
-        array.values.iter().filter(|v| !same(v, &args[1], context)).cloned().collect();
+    let kept: Vec<Datum> = array.values.iter().filter(|v| !same(v, &args[1])).cloned().collect();
 
     // The first subscript stays, whatever was removed.
     let lower_bound = first_subscript(array);
@@ -79,10 +80,11 @@ pub(crate) fn array_remove(args: Args<'_>, context: Context<'_, '_>) -> SqlResul
 
 pub(crate) fn array_replace(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Some(array) = optional_array(&args[0])? else { return Ok(Datum::Null) };
+    let same = equality(array, context);
     let replaced = array
         .values
         .iter()
-        .map(|value| if same(value, &args[1], context) { args[2].clone() } else { value.clone() });
+        .map(|value| if same(value, &args[1]) { args[2].clone() } else { value.clone() });
     result(array.with_values(replaced.collect()))
 }
 
@@ -92,8 +94,9 @@ fn includes(outer: &Array, inner: &Array, context: Context<'_, '_>) -> bool {
 }
 
 fn has_element(array: &Array, wanted: &Datum, context: Context<'_, '_>) -> bool {
+    let same = equality(array, context);
     // `same` takes two NULLs for equal, but the operators never find a NULL.
-    !matches!(wanted, Datum::Null) && array.values.iter().any(|value| same(value, wanted, context))
+    !matches!(wanted, Datum::Null) && array.values.iter().any(|value| same(value, wanted))
 }
 
 pub(crate) fn contains(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {

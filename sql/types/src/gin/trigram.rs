@@ -2,6 +2,7 @@
 
 use super::{Class, Search, is_string, pattern};
 use crate::{Datum, Oid, SqlType};
+use std::collections::BTreeSet;
 
 /// Three characters.
 pub type Trigram = [char; 3];
@@ -15,12 +16,20 @@ pub struct Place {
 }
 
 /// The trigrams of the words of a text, in order. Two blanks stand in front of a word and one behind it.
-/// Words are made of the letters that the collation knows, those of ASCII.
+/// Words are made of the letters of ASCII, as in the locale `C`. Indexes have these trigrams in every locale.
 pub fn places(text: &str) -> Vec<Place> {
-    let text = text.to_ascii_lowercase();
-    let words = text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    places_of(text.to_ascii_lowercase().split(|c: char| !c.is_ascii_alphanumeric()))
+}
+
+/// The same with all letters, as in other locales.
+pub fn unicode_places(text: &str) -> Vec<Place> {
+    let lower: String = text.chars().map(|c| c.to_lowercase().next().unwrap_or(c)).collect();
+    places_of(lower.split(|c: char| !c.is_alphanumeric()))
+}
+
+fn places_of<'t>(words: impl Iterator<Item = &'t str>) -> Vec<Place> {
     let mut out = Vec::new();
-    for word in words {
+    for word in words.filter(|word| !word.is_empty()) {
         let padded: Vec<char> = "  ".chars().chain(word.chars()).chain([' ']).collect();
         let last = padded.len() - 3;
         let place = |(at, part): (usize, &[char])| Place {
@@ -87,12 +96,23 @@ impl Class for Trigrams {
 /// Texts that share so many of the trigrams of this one. The measures divide by no less than their
 /// number.
 pub fn alike(text: &str, share: f32) -> Search {
-    let mut keys: Vec<Vec<u8>> = places(text).iter().map(|place| key(place.trigram)).collect();
-    keys.sort();
-    keys.dedup();
+    let ascii = sharing(&places(text), share);
+    if text.is_ascii() {
+        ascii
+    } else {
+        Search::any([ascii, sharing(&unicode_places(text), share)])
+    }
+}
+
+/// A trigram of [`unicode_places`] that has only ASCII is also one of [`places`]. Any other may be in every row.
+fn sharing(places: &[Place], share: f32) -> Search {
+    let all: BTreeSet<Trigram> = places.iter().map(|place| place.trigram).collect();
+    let keys: Vec<Vec<u8>> =
+        all.iter().filter(|own| own.iter().all(char::is_ascii)).map(|own| key(*own)).collect();
 
     // The share was computed with few digits, so a hair less has to be enough.
-    let least = (f64::from(share) * keys.len() as f64 - 0.001).ceil();
+    let least =
+        (f64::from(share) * all.len() as f64 - 0.001).ceil() - (all.len() - keys.len()) as f64;
     match least > 0.0 {
         true => Search::keys(least as usize, keys),
         false => Search::Everything,
