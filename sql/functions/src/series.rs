@@ -73,6 +73,9 @@ fn moments(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
     if direction == 0 {
         return Err(zero_step());
     }
+    if step.is_infinite() {
+        return Err(invalid_parameter("step size cannot be infinite"));
+    }
 
     // With a time zone, a day may have 23 or 25 hours.
     let zoned: Option<Settings> = match args.get(3) {

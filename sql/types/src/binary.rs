@@ -19,6 +19,22 @@ pub fn decode(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
     if ty.typmod < 0 { Ok(value) } else { typmod::apply(value, ty, false) }
 }
 
+/// The same for what a client sends, which may be a value that the cluster cannot store yet.
+pub fn receive(ty: SqlType, input: &[u8], settings: &Settings) -> SqlResult<Datum> {
+    let value = decode(ty, input)?;
+    check_storable(&value, settings).map(|()| value)
+}
+
+fn check_storable(value: &Datum, settings: &Settings) -> SqlResult<()> {
+    let parts = match value {
+        Datum::Interval(span) => return span.checked(settings).map(drop),
+        Datum::Array(array) => &array.values,
+        Datum::Record(record) => &record.values,
+        _ => return Ok(()),
+    };
+    parts.iter().try_for_each(|part| check_storable(part, settings))
+}
+
 fn decode_plain(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
     Ok(match ty.oid {
         // PostgreSQL takes every byte except zero as true.

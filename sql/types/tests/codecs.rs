@@ -42,7 +42,7 @@ fn documents() -> impl Strategy<Value = Jsonb> {
 
 fn intervals() -> impl Strategy<Value = Interval> {
     (-50i32..50, -100i32..100, prop_oneof![any::<i32>().prop_map(i64::from), any::<i64>()])
-        .prop_map(|(months, days, micros)| Interval { months, days, micros })
+        .prop_map(|(months, days, micros)| Interval::new(months, days, micros))
 }
 
 fn arrays<S>(element_oid: u32, element: S) -> impl Strategy<Value = Array>
@@ -95,7 +95,12 @@ fn pairs() -> impl Strategy<Value = (SqlType, Datum, Datum)> {
         of(TIME, (0i64..86_400_000_001).prop_map(Datum::Time)),
         of(TIMESTAMP, any::<i64>().prop_map(Datum::Timestamp)),
         of(TIMESTAMPTZ, any::<i64>().prop_map(Datum::Timestamptz)),
-        of(INTERVAL, intervals().prop_map(Datum::Interval).boxed()),
+        of(
+            INTERVAL,
+            prop_oneof![9 => intervals(), 1 => any::<bool>().prop_map(Interval::infinity)]
+                .prop_map(Datum::Interval)
+                .boxed()
+        ),
         of(UUID, any::<[u8; 16]>().prop_map(Datum::Uuid)),
         of(JSONB, documents().prop_map(|d| Datum::Jsonb(Arc::new(d))).boxed()),
         of(OID, any::<u32>().prop_map(Datum::Oid)),

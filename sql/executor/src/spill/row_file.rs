@@ -110,9 +110,7 @@ mod tests {
                 oid::FLOAT8 => Datum::Float8(bits as f64 / 3.0),
                 oid::DATE => Datum::Date(bits as i32),
                 oid::TIMESTAMPTZ => Datum::Timestamptz(bits as i64),
-                oid::INTERVAL => {
-                    Datum::Interval(Interval { months: 1, days: bits as i32, micros: -5 })
-                }
+                oid::INTERVAL => Datum::Interval(Interval::new(1, bits as i32, -5)),
                 // Some columns have numbers with one scale, others do not.
                 oid::NUMERIC => {
                     let scale = if bits & 1024 > 0 { 2 } else { self.below(9) as u16 };

@@ -6,13 +6,20 @@ use crate::Function;
 use types::oid::*;
 use types::{Datum, SqlResult, datetime};
 
-fn age(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    datetime::age(micros_of(&args[0])?, micros_of(&args[1])?).map(Datum::Interval)
+/// `has_infinity`: the age of an infinite timestamp is infinite, as it is since PostgreSQL 17.
+fn between(a: i64, b: i64, has_infinity: bool) -> SqlResult<Datum> {
+    let is_infinite = has_infinity && (datetime::is_infinite(a) || datetime::is_infinite(b));
+    let age = if is_infinite { datetime::sub_timestamps(a, b) } else { datetime::age(a, b) };
+    age.map(Datum::Interval)
+}
+
+fn age<const HAS_INFINITY: bool>(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+    between(micros_of(&args[0])?, micros_of(&args[1])?, HAS_INFINITY)
 }
 
 fn age_zoned(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let local = |arg: &Datum| datetime::timestamptz_to_timestamp(micros_of(arg)?, context.settings);
-    datetime::age(local(&args[0])?, local(&args[1])?).map(Datum::Interval)
+    between(local(&args[0])?, local(&args[1])?, context.settings.version.is_18())
 }
 
 /// Midnight of the current day in the session's zone.
@@ -26,7 +33,7 @@ fn age_today(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
         Datum::Timestamptz(utc) => datetime::timestamptz_to_timestamp(*utc, context.settings)?,
         local => micros_of(local)?,
     };
-    datetime::age(today(context)?, moment).map(Datum::Interval)
+    between(today(context)?, moment, context.settings.version.is_18())
 }
 
 fn justify_hours(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -42,7 +49,8 @@ fn justify_interval(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    Function::new("age", &[TIMESTAMP, TIMESTAMP], INTERVAL, age),
+    Function::new("age", &[TIMESTAMP, TIMESTAMP], INTERVAL, age::<false>),
+    Function::new("age.infinite", &[INTERNAL], INTERVAL, age::<true>),
     Function::new("age", &[TIMESTAMPTZ, TIMESTAMPTZ], INTERVAL, age_zoned).stable(),
     Function::new("age", &[TIMESTAMP], INTERVAL, age_today).stable(),
     Function::new("age", &[TIMESTAMPTZ], INTERVAL, age_today).stable(),

@@ -30,14 +30,17 @@ pub(super) fn offset_of(datum: &Datum) -> SqlResult<i32> {
     let span = interval_of(datum)?;
     if span.months != 0 || span.days != 0 {
         // A month or a day has no fixed length, so it cannot be an offset.
-        return Err(not_an_offset(datum));
+        return Err(not_an_offset(
+            datum,
+            if span.is_infinite() { "be finite" } else { "not include months or days" },
+        ));
     }
     Ok((span.micros / 1_000_000) as i32)
 }
 
-fn not_an_offset(interval: &Datum) -> SqlError {
+fn not_an_offset(interval: &Datum, demand: &str) -> SqlError {
     let shown = types::text::to_string(interval, SqlType::INTERVAL, &Settings::default());
-    invalid_parameter(format!("interval time zone \"{shown}\" must not include months or days"))
+    invalid_parameter(format!("interval time zone \"{shown}\" must {demand}"))
 }
 
 /// An infinite moment is the same in every zone, even in one that there is not.

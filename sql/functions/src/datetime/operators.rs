@@ -58,16 +58,15 @@ fn date_plus_time(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 fn time_minus_time(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let micros = time_of(&args[0])? - time_of(&args[1])?;
-    Ok(Datum::Interval(Interval { months: 0, days: 0, micros }))
+    Ok(Datum::Interval(Interval::new(0, 0, micros)))
 }
 
 fn time_plus_interval(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Time(datetime::time_plus_interval(time_of(&args[0])?, interval_of(&args[1])?)))
+    datetime::shift_time(time_of(&args[0])?, interval_of(&args[1])?, false).map(Datum::Time)
 }
 
 fn time_minus_interval(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let back = negated_interval(&args[1])?;
-    Ok(Datum::Time(datetime::time_plus_interval(time_of(&args[0])?, back)))
+    datetime::shift_time(time_of(&args[0])?, interval_of(&args[1])?, true).map(Datum::Time)
 }
 
 fn timestamp_plus_interval(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -92,8 +91,10 @@ fn timestamptz_minus_interval(args: Args<'_>, context: Context<'_, '_>) -> SqlRe
         .map(Datum::Timestamptz)
 }
 
-fn timestamp_minus_timestamp(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    datetime::sub_timestamps(micros_of(&args[0])?, micros_of(&args[1])?).map(Datum::Interval)
+fn timestamp_minus_timestamp(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    datetime::sub_timestamps(micros_of(&args[0])?, micros_of(&args[1])?)?
+        .checked(context.settings)
+        .map(Datum::Interval)
 }
 
 fn interval_plus(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -112,8 +113,10 @@ fn negated_interval(datum: &Datum) -> SqlResult<Interval> {
     datetime::negate_interval(interval_of(datum)?)
 }
 
-fn interval_times_float(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    datetime::mul_interval(interval_of(&args[0])?, f64::get(&args[1])?).map(Datum::Interval)
+fn interval_times_float(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    datetime::mul_interval(interval_of(&args[0])?, f64::get(&args[1])?)?
+        .checked(context.settings)
+        .map(Datum::Interval)
 }
 
 fn interval_over_float(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -154,7 +157,7 @@ fn overlaps(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 fn is_finite(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Bool(match &args[0] {
         Datum::Date(days) => *days != i32::MAX && *days != i32::MIN,
-        Datum::Interval(_) => true,
+        Datum::Interval(span) => !span.is_infinite(),
         other => !datetime::is_infinite(micros_of(other)?),
     }))
 }

@@ -21,7 +21,7 @@ fn timestamp_to_char(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Dat
 
 fn interval_to_char(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     let pattern = text_of(&args[1])?;
-    if pattern.is_empty() {
+    if pattern.is_empty() || interval_of(&args[0])?.is_infinite() {
         return Ok(Datum::Null);
     }
     text_result(template::to_char_interval(interval_of(&args[0])?, pattern)?)

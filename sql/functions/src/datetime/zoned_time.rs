@@ -23,9 +23,10 @@ fn value(time: ZonedTime) -> SqlResult<Datum> {
 
 fn moved(time: &Datum, span: &Datum, sign: i64) -> SqlResult<Datum> {
     let time = zoned_of(time)?;
-    let mut span = interval_of(span)?;
-    span.micros *= sign;
-    value(ZonedTime { micros: datetime::time_plus_interval(time.micros, span), ..time })
+    value(ZonedTime {
+        micros: datetime::shift_time(time.micros, interval_of(span)?, sign < 0)?,
+        ..time
+    })
 }
 
 fn add(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {

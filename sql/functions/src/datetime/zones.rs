@@ -12,7 +12,7 @@ fn names(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
         Ok(vec![
             Datum::Text(zone.name.into()),
             Datum::Text(zone.abbreviation.into()),
-            Datum::Interval(Interval { months: 0, days: 0, micros }),
+            Datum::Interval(Interval::new(0, 0, micros)),
             Datum::Bool(zone.is_summer),
         ])
     });

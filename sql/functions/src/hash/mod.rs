@@ -27,7 +27,7 @@ pub fn hash_value(type_oid: Oid, value: &Datum, seed: u64) -> SqlResult<u64> {
         Datum::Int8(value) if type_oid == PG_LSN => hash_integer(*value ^ i64::MIN, seed),
         Datum::Int8(value) | Datum::Time(value) => hash_integer(*value, seed),
         Datum::Timestamp(value) | Datum::Timestamptz(value) => hash_integer(*value, seed),
-        Datum::Interval(value) => hash_integer(value.span_micros() as i64, seed),
+        Datum::Interval(value) => hash_integer(value.sum_of_parts() as i64, seed),
         Datum::Oid(value) => hash_word(*value, seed),
         // `"char"` has a sign in PostgreSQL.
         Datum::Char(value) => hash_word(i32::from(*value as i8) as u32, seed),

@@ -359,7 +359,7 @@ impl Load<'_> {
             let (name, ty) = self.target.column(at);
             values.push(match field {
                 None => self.null_in(name, ty)?,
-                Some(bytes) => types::binary::decode(ty, bytes)
+                Some(bytes) => types::binary::receive(ty, bytes, &self.settings)
                     .map_err(|error| self.in_column(error, name, None))?,
             });
         }

@@ -130,6 +130,8 @@ impl Session {
         // Arrays, domains and rows may hold the names of objects.
         let may_name = |ty: &SqlType| {
             ty.oid >= base::layout::FIRST_USER_OID
+                // Infinite ones ask for the version of the cluster.
+                || matches!(ty.oid, oid::INTERVAL | oid::INTERVAL_ARRAY)
                 || (ty.oid > oid::TEXT && types::element_of(ty.oid).is_some_and(types::is_reg))
         };
         let settings =
@@ -199,7 +201,7 @@ fn is_text(ty: SqlType) -> bool {
 
 fn decode(ty: SqlType, format: Format, bytes: &Bytes, settings: &Settings) -> SqlResult<Datum> {
     match format {
-        Format::Binary => types::binary::decode(ty, bytes),
+        Format::Binary => types::binary::receive(ty, bytes, settings),
         Format::Text => types::text::parse(ty, text_of(bytes)?, settings),
     }
 }

@@ -73,9 +73,5 @@ fn behind(holder: &Holder, position: u64) -> u64 {
 
 fn lag(holder: &Holder, position: u64) -> Datum {
     let micros = behind(holder, position) as i64 * 1000;
-    if position == 0 {
-        Datum::Null
-    } else {
-        Datum::Interval(Interval { months: 0, days: 0, micros })
-    }
+    if position == 0 { Datum::Null } else { Datum::Interval(Interval::new(0, 0, micros)) }
 }

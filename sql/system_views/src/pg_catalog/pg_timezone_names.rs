@@ -10,11 +10,7 @@ source! {
     |zone: ZoneAt, view| {
         name => text(zone.name),
         abbrev => text(&zone.abbreviation),
-        utc_offset => Datum::Interval(Interval {
-            months: 0,
-            days: 0,
-            micros: i64::from(zone.seconds_east) * 1_000_000,
-        }),
+        utc_offset => Datum::Interval(Interval::new(0, 0, i64::from(zone.seconds_east) * 1_000_000)),
         is_dst => yes(zone.is_summer),
     }
 }

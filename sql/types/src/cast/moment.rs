@@ -15,10 +15,8 @@ pub(super) fn from_moment(
         (Datum::Date(v), oid::TIMESTAMPTZ) => {
             Datum::Timestamptz(datetime::date_to_timestamptz(*v, settings)?)
         }
-        (Datum::Time(v), oid::INTERVAL) => {
-            Datum::Interval(Interval { months: 0, days: 0, micros: *v })
-        }
-        (Datum::Interval(v), oid::TIME) => Datum::Time(datetime::interval_to_time(*v)),
+        (Datum::Time(v), oid::INTERVAL) => Datum::Interval(Interval::new(0, 0, *v)),
+        (Datum::Interval(v), oid::TIME) => Datum::Time(datetime::interval_to_time(*v)?),
         (Datum::Timestamp(v), oid::DATE) => Datum::Date(datetime::timestamp_to_date(*v)),
         // An infinite moment has no time of day, so the result may be NULL.
         (Datum::Timestamp(v), oid::TIME) => return time_of(*v),

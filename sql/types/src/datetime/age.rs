@@ -39,5 +39,5 @@ fn difference(later: i64, earlier: i64) -> Interval {
         months -= 1;
     }
 
-    Interval { months: months as i32, days, micros }
+    Interval::new(months as i32, days, micros)
 }

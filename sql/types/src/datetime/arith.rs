@@ -16,20 +16,31 @@ fn is_infinite(value: i64) -> bool {
 
 /// `interval + interval`.
 pub fn add_interval(a: Interval, b: Interval) -> SqlResult<Interval> {
-    Ok(Interval {
-        months: a.months.checked_add(b.months).ok_or_else(interval_range)?,
-        days: a.days.checked_add(b.days).ok_or_else(interval_range)?,
-        micros: a.micros.checked_add(b.micros).ok_or_else(interval_range)?,
-    })
+    match (a.is_infinite(), b.is_infinite()) {
+        (true, true) if a != b => return Err(interval_range()),
+        (true, _) => return Ok(a),
+        (_, true) => return Ok(b),
+        _ => {}
+    }
+    Ok(Interval::new(
+        a.months.checked_add(b.months).ok_or_else(interval_range)?,
+        a.days.checked_add(b.days).ok_or_else(interval_range)?,
+        a.micros.checked_add(b.micros).ok_or_else(interval_range)?,
+    ))
 }
 
 /// `interval - interval`.
 pub fn interval_diff(a: Interval, b: Interval) -> SqlResult<Interval> {
-    Ok(Interval {
-        months: a.months.checked_sub(b.months).ok_or_else(interval_range)?,
-        days: a.days.checked_sub(b.days).ok_or_else(interval_range)?,
-        micros: a.micros.checked_sub(b.micros).ok_or_else(interval_range)?,
-    })
+    match (a.is_infinite(), b.is_infinite()) {
+        (_, true) => return add_interval(a, Interval::infinity(!b.is_negative())),
+        (true, _) => return Ok(a),
+        _ => {}
+    }
+    Ok(Interval::new(
+        a.months.checked_sub(b.months).ok_or_else(interval_range)?,
+        a.days.checked_sub(b.days).ok_or_else(interval_range)?,
+        a.micros.checked_sub(b.micros).ok_or_else(interval_range)?,
+    ))
 }
 
 /// `- interval`.
@@ -40,6 +51,9 @@ pub fn negate_interval(a: Interval) -> SqlResult<Interval> {
 /// `interval * number`. Fractions of months become days, 30 per month, and fractions of days become
 /// time.
 pub fn mul_interval(a: Interval, factor: f64) -> SqlResult<Interval> {
+    if a.is_infinite() || factor.is_infinite() {
+        return infinite_product(a, factor);
+    }
     scale_interval(a, |part| part * factor)
 }
 
@@ -48,7 +62,27 @@ pub fn div_interval(a: Interval, divisor: f64) -> SqlResult<Interval> {
     if divisor == 0.0 {
         return Err(SqlError::division_by_zero());
     }
-    scale_interval(a, |part| part / divisor)
+    match a.is_infinite() {
+        true => infinite_product(a, divisor.recip()),
+        false => scale_interval(a, |part| part / divisor),
+    }
+}
+
+/// One of the two is infinite. Intervals have no NaN, so the other cannot be zero.
+fn infinite_product(a: Interval, factor: f64) -> SqlResult<Interval> {
+    if a.span_micros() == 0 || factor == 0.0 || factor.is_nan() {
+        return Err(interval_range());
+    }
+    Ok(Interval::infinity(a.is_negative() != (factor < 0.0)))
+}
+
+/// `timestamp + interval` where one of the two is infinite.
+fn infinite_sum(value: i64, span: Interval) -> SqlResult<i64> {
+    match span.is_infinite() {
+        false => Ok(value),
+        true if is_infinite(value) && value != span.micros => Err(out_of_range("timestamp")),
+        true => Ok(span.micros),
+    }
 }
 
 fn scale_interval(a: Interval, scale: impl Fn(f64) -> f64) -> SqlResult<Interval> {
@@ -86,14 +120,14 @@ fn scale_interval(a: Interval, scale: impl Fn(f64) -> f64) -> SqlResult<Interval
         return Err(interval_range());
     }
 
-    Ok(Interval { months, days, micros: micros as i64 })
+    Ok(Interval::new(months, days, micros as i64))
 }
 
 /// `timestamp + interval`. Months are added first, then days, then the time. If the new month has
 /// no such day, its last day is taken: January 31 plus one month is February 28 or 29.
 pub fn add_timestamp_interval(value: i64, span: Interval) -> SqlResult<i64> {
-    if is_infinite(value) {
-        return Ok(value);
+    if is_infinite(value) || span.is_infinite() {
+        return infinite_sum(value, span);
     }
 
     let beyond = || out_of_range("timestamp");
@@ -105,8 +139,8 @@ pub fn add_timestamp_interval(value: i64, span: Interval) -> SqlResult<i64> {
 /// `timestamptz + interval`. Months and days follow the calendar of the session's zone, so a day
 /// may have 23 or 25 hours. The time part is real time.
 pub fn add_timestamptz_interval(value: i64, span: Interval, settings: &Settings) -> SqlResult<i64> {
-    if is_infinite(value) {
-        return Ok(value);
+    if is_infinite(value) || span.is_infinite() {
+        return infinite_sum(value, span);
     }
 
     // `interval '24 hours'` needs no zone, but `interval '1 day'` may have 23 or 25 hours there.
@@ -152,15 +186,12 @@ fn add_calendar(local: i64, span: Interval) -> SqlResult<i64> {
 /// `timestamp - timestamp`, in days and time.
 pub fn sub_timestamps(a: i64, b: i64) -> SqlResult<Interval> {
     if is_infinite(a) || is_infinite(b) {
-        return Err(SqlError::new(
-            sqlstate::DATETIME_FIELD_OVERFLOW,
-            "cannot subtract infinite timestamps",
-        ));
+        return if a == b { Err(interval_range()) } else { Ok(Interval::infinity(a < b)) };
     }
 
     let micros = a.checked_sub(b).ok_or_else(interval_range)?;
     // PostgreSQL returns days and a time here, but no months.
-    justify_hours(Interval { months: 0, days: 0, micros })
+    justify_hours(Interval::new(0, 0, micros))
 }
 
 /// `date + integer`.
@@ -184,28 +215,43 @@ pub fn date_diff(a: i32, b: i32) -> SqlResult<i32> {
     Ok(a.wrapping_sub(b))
 }
 
-/// `time + interval`. Only the time part of the interval counts. The result wraps around at
+/// `time + interval`, or `time - interval`. Only the time part of the interval counts. The result wraps around at
 /// midnight.
-pub fn time_plus_interval(value: i64, span: Interval) -> i64 {
-    (value + span.micros % MICROS_PER_DAY).rem_euclid(MICROS_PER_DAY)
+pub fn shift_time(value: i64, span: Interval, subtracts: bool) -> SqlResult<i64> {
+    if span.is_infinite() {
+        let message = if subtracts {
+            "cannot subtract infinite interval from time"
+        } else {
+            "cannot add infinite interval to time"
+        };
+        return Err(SqlError::new(sqlstate::DATETIME_FIELD_OVERFLOW, message));
+    }
+    let shift = span.micros % MICROS_PER_DAY;
+    Ok((value + if subtracts { -shift } else { shift }).rem_euclid(MICROS_PER_DAY))
 }
 
 /// `justify_hours`: turns 24 hours into a day.
 pub fn justify_hours(value: Interval) -> SqlResult<Interval> {
+    if value.is_infinite() {
+        return Ok(value);
+    }
     let whole = (value.micros / MICROS_PER_DAY) as i32;
     let mut micros = value.micros % MICROS_PER_DAY;
     let mut days = value.days.checked_add(whole).ok_or_else(interval_range)?;
 
     // The signs may differ when `days` was not 0 before.
     (days, micros) = same_sign(days, micros, MICROS_PER_DAY);
-    Ok(Interval { months: value.months, days, micros })
+    Ok(Interval::new(value.months, days, micros))
 }
 
 /// `justify_days`: turns 30 days into a month.
 pub fn justify_days(value: Interval) -> SqlResult<Interval> {
+    if value.is_infinite() {
+        return Ok(value);
+    }
     let months = value.months.checked_add(value.days / 30).ok_or_else(interval_range)?;
     let (months, days) = same_sign(months, i64::from(value.days % 30), 30);
-    Ok(Interval { months, days: days as i32, micros: value.micros })
+    Ok(Interval::new(months, days as i32, value.micros))
 }
 
 /// If a large and a small part have different signs, moves one unit between them so that they
@@ -223,6 +269,9 @@ fn same_sign(large: i32, small: i64, unit: i64) -> (i32, i64) {
 /// `justify_interval`: turns hours into days and days into months, and gives all parts the same
 /// sign.
 pub fn justify_interval(value: Interval) -> SqlResult<Interval> {
+    if value.is_infinite() {
+        return Ok(value);
+    }
     // In 64 bits, because the days may be too many before they become months.
     let days = i64::from(value.days) + value.micros / MICROS_PER_DAY;
     let mut micros = value.micros % MICROS_PER_DAY;
@@ -240,5 +289,5 @@ pub fn justify_interval(value: Interval) -> SqlResult<Interval> {
     }
 
     (days, micros) = same_sign(days, micros, MICROS_PER_DAY);
-    Ok(Interval { months, days, micros })
+    Ok(Interval::new(months, days, micros))
 }

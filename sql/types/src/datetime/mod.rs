@@ -28,7 +28,7 @@ pub use age::age;
 pub use arith::{
     add_date_days, add_interval, add_timestamp_interval, add_timestamptz_interval, date_diff,
     div_interval, interval_diff, justify_days, justify_hours, justify_interval, mul_interval,
-    negate_interval, sub_timestamps, time_plus_interval,
+    negate_interval, shift_time, sub_timestamps,
 };
 pub use date::{
     check_date, date_to_timestamp, date_to_timestamptz, format_date, make_date, parse_date,

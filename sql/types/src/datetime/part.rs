@@ -95,6 +95,9 @@ pub fn extract(name: &str, value: PartOf, settings: &Settings) -> SqlResult<Opti
         PartOf::Timestamp(i64::MIN) | PartOf::Timestamptz(i64::MIN) => {
             return infinite(part, true).ok_or_else(none);
         }
+        PartOf::Interval(span) if span.is_infinite() => {
+            return infinite_interval(part, span.is_negative()).ok_or_else(none);
+        }
         PartOf::Date(days) => of_date(part, i64::from(days)),
         PartOf::Time(micros) => of_time(part, micros),
         PartOf::ZonedTime(time) => of_zoned_time(part, time),
@@ -117,6 +120,15 @@ fn whole(value: i64) -> Option<Numeric> {
 
 fn micros_as(value: i64, scale: u16) -> Option<Numeric> {
     Some(Numeric::from_parts(i128::from(value), scale))
+}
+
+/// Unlike those of a moment, the hours and days of an interval have no limit.
+fn infinite_interval(part: Part, negative: bool) -> Option<Option<Numeric>> {
+    match part {
+        Part::Unit(Unit::Hour | Unit::Day) | Part::Epoch => infinite(Part::Epoch, negative),
+        Part::Unit(_) => infinite(part, negative),
+        _ => None,
+    }
 }
 
 /// The parts of an infinite moment. Parts that only grow with time are infinite too, and the others

@@ -78,16 +78,17 @@ pub fn date_trunc_interval(name: &str, span: Interval) -> SqlResult<Interval> {
     let unit = unit_named(&name, "interval")?;
 
     // Larger parts stay as they are, because they have no fixed length in smaller ones.
-    let cut_clock = |unit: i64| Interval { micros: span.micros / unit * unit, ..span };
-    let cut_months = |unit: i32| Interval { months: span.months / unit * unit, days: 0, micros: 0 };
+    let cut_clock = |unit: i64| Interval::new(span.months, span.days, span.micros / unit * unit);
+    let cut_months = |unit: i32| Interval::new(span.months / unit * unit, 0, 0);
 
     Ok(match unit {
+        _ if span.is_infinite() && !matches!(unit, Unit::Week) => span,
         Unit::Microsecond => span,
         Unit::Millisecond => cut_clock(1_000),
         Unit::Second => cut_clock(1_000_000),
         Unit::Minute => cut_clock(60_000_000),
         Unit::Hour => cut_clock(3_600_000_000),
-        Unit::Day => Interval { micros: 0, ..span },
+        Unit::Day => Interval::new(span.months, span.days, 0),
         // A month has no whole number of weeks.
         Unit::Week => {
             return Err(
@@ -113,6 +114,12 @@ pub fn date_bin(stride: Interval, value: i64, origin: i64) -> SqlResult<i64> {
     }
     if infinite(origin) {
         return Err(out_of_range("origin"));
+    }
+    if stride.is_infinite() {
+        return Err(SqlError::new(
+            sqlstate::DATETIME_FIELD_OVERFLOW,
+            "timestamps cannot be binned into infinite intervals",
+        ));
     }
 
     // A month has no fixed length, so no bins of equal length exist.

@@ -74,6 +74,11 @@ pub trait ObjectNames: Send + Sync {
         false
     }
 
+    /// Fails while nodes of the last release may be in the cluster, which cannot read a kind of value.
+    fn check_new_value(&self, _kind: &str) -> SqlResult<()> {
+        Ok(())
+    }
+
     /// True unless the database keeps the stems of an earlier release: see [`crate::textsearch::config::is_revised`].
     fn has_revised_stems(&self) -> bool {
         false

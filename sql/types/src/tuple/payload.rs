@@ -20,6 +20,8 @@ pub(super) mod tag {
 
     pub(in crate::tuple) const BOOL: u8 = 0x20;
     pub(in crate::tuple) const CHAR: u8 = 0x21;
+    /// Its payload is 1 for `-infinity`. Since cluster version 7.
+    pub(in crate::tuple) const INFINITE_INTERVAL: u8 = 0x22;
 
     pub(in crate::tuple) const INT2: u8 = 0x40;
 
@@ -87,6 +89,7 @@ pub(super) fn tag_of(value: &Datum) -> u8 {
         Datum::Time(_) => TIME,
         Datum::Timestamp(_) => TIMESTAMP,
         Datum::Timestamptz(_) => TIMESTAMPTZ,
+        Datum::Interval(value) if value.is_infinite() => INFINITE_INTERVAL,
         Datum::Interval(_) => INTERVAL,
         Datum::Uuid(_) => UUID,
         Datum::Jsonb(_) => JSONB,
@@ -161,6 +164,7 @@ pub(super) fn put_payload(out: &mut Vec<u8>, value: &Datum) {
             }
             None => put_numeric(out, value),
         },
+        Datum::Interval(value) if value.is_infinite() => out.push(u8::from(value.is_negative())),
         Datum::Interval(value) => {
             out.extend_from_slice(&value.micros.to_le_bytes());
             out.extend_from_slice(&value.days.to_le_bytes());
@@ -205,11 +209,12 @@ pub(super) fn read_payload(tag: u8, payload: &[u8], depth: u32) -> Result<Datum,
             Datum::Numeric(Arc::new(Numeric::from_parts(i128::from(coefficient), scale)))
         }
         UUID => Datum::Uuid(take_array(rest)?),
-        INTERVAL => Datum::Interval(Interval {
-            micros: i64::from_le_bytes(take_array(rest)?),
-            days: i32::from_le_bytes(take_array(rest)?),
-            months: i32::from_le_bytes(take_array(rest)?),
-        }),
+        INTERVAL => {
+            let (micros, days) =
+                (i64::from_le_bytes(take_array(rest)?), i32::from_le_bytes(take_array(rest)?));
+            Datum::Interval(Interval::new(i32::from_le_bytes(take_array(rest)?), days, micros))
+        }
+        INFINITE_INTERVAL => Datum::Interval(Interval::infinity(take(rest, 1)?[0] != 0)),
         // Text and bytes take the whole payload, so nothing can be left over.
         TEXT => {
             let text = std::str::from_utf8(payload);

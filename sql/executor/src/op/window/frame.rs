@@ -153,6 +153,14 @@ impl RangeKeys {
         }
         // In descending order what precedes is larger.
         let is_minus = is_preceding != self.desc;
+        if cancels_infinity(&self.keys[at], offset, is_minus) {
+            let nulls = |key: &Datum| matches!(key, Datum::Null);
+            return Ok(Some(
+                self.keys
+                    .partition_point(|key| if nulls(key) { self.nulls_first } else { !is_start }),
+            ));
+        }
+
         let reach =
             match reach(&self.keys[at], offset, is_minus, env)? {
                 // From one infinity to the other: over all numbers, of which NaN is none.
@@ -189,6 +197,17 @@ fn widened(key: Datum) -> Datum {
     }
 }
 
+/// Whether an infinite interval leads from one infinity to the other. All values are then within the bound.
+fn cancels_infinity(key: &Datum, offset: &Datum, is_minus: bool) -> bool {
+    let opposite = Interval::infinity(!is_minus);
+    matches!(offset, Datum::Interval(span) if span.is_infinite())
+        && match key {
+            Datum::Timestamp(key) | Datum::Timestamptz(key) => *key == opposite.micros,
+            Datum::Interval(key) => *key == opposite,
+            _ => false,
+        }
+}
+
 fn reach(key: &Datum, offset: &Datum, is_minus: bool, env: &Env<'_>) -> SqlResult<Reach> {
     let beyond = if is_minus { Reach::Lowest } else { Reach::Highest };
     let signed = |span: &Interval| match is_minus {
@@ -221,6 +240,9 @@ fn reach(key: &Datum, offset: &Datum, is_minus: bool, env: &Env<'_>) -> SqlResul
         // Midnight is a bound: the day does not begin anew.
         (Datum::Time(key), Datum::Interval(span)) => {
             Datum::Time(key.saturating_add(if is_minus { -span.micros } else { span.micros }))
+        }
+        (Datum::Bytea(_), Datum::Interval(span)) if span.micros > i64::MAX / 2 => {
+            return Ok(beyond);
         }
         // A time with its zone is kept as bytes that sort as it does.
         (Datum::Bytea(key), Datum::Interval(span)) => {

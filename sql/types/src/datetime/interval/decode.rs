@@ -12,6 +12,16 @@ use crate::{IntervalStyle, Settings, SqlResult};
 
 /// Reads the text, and applies the type's modifier.
 pub fn parse_interval(input: &str, typmod: i32, settings: &Settings) -> SqlResult<Interval> {
+    let word = input.trim_ascii();
+    if word
+        .strip_prefix(['+', '-'])
+        .unwrap_or(word)
+        .trim_ascii_start()
+        .eq_ignore_ascii_case("infinity")
+    {
+        return Interval::infinity(word.starts_with('-')).checked(settings);
+    }
+
     let value = match decode(input, range_of(typmod), settings) {
         // PostgreSQL tries the form of ISO 8601 last.
         Err(Problem::Format) => iso8601::decode(input),

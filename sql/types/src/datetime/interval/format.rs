@@ -61,6 +61,9 @@ impl Parts {
 
 /// Appends the text form.
 pub fn format_interval(value: Interval, style: IntervalStyle, out: &mut String) {
+    if value.is_infinite() {
+        return out.push_str(if value.is_negative() { "-infinity" } else { "infinity" });
+    }
     let parts = Parts::of(value);
     match style {
         IntervalStyle::Postgres => postgres(&parts, out),

@@ -16,12 +16,11 @@ pub(super) struct Sum {
 
 impl Sum {
     pub(super) fn finish(self) -> Result<Interval, Problem> {
-        Ok(Interval {
-            months: i32::try_from(self.years * 12 + self.months)
-                .map_err(|_| Problem::IntervalRange)?,
-            days: i32::try_from(self.days).map_err(|_| Problem::Interval)?,
-            micros: self.micros,
-        })
+        Ok(Interval::new(
+            i32::try_from(self.years * 12 + self.months).map_err(|_| Problem::IntervalRange)?,
+            i32::try_from(self.days).map_err(|_| Problem::Interval)?,
+            self.micros,
+        ))
     }
 
     fn add_months(&mut self, count: i64, each: i64) -> Result<(), Problem> {

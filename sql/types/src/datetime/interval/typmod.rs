@@ -28,30 +28,28 @@ pub(super) fn range_of(typmod: i32) -> i32 {
 
 /// Removes the parts that the modifier excludes, and rounds the seconds.
 pub fn apply_interval_typmod(value: Interval, typmod: i32) -> SqlResult<Interval> {
-    if typmod < 0 {
+    if typmod < 0 || value.is_infinite() {
         return Ok(value);
     }
 
     let range = range_of(typmod);
-    let Interval { months, days, micros } = value;
+    let Interval { months, days, micros, .. } = value;
     let cut_clock = |unit: i64| micros / unit * unit;
 
     // PostgreSQL removes only what is smaller than the last field: `interval hour` keeps months and
     // days.
     let cut = match range {
-        field::YEAR => Interval { months: months / 12 * 12, days: 0, micros: 0 },
+        field::YEAR => Interval::new(months / 12 * 12, 0, 0),
         // `interval month` and `interval year to month`.
-        range if range & !(field::YEAR | field::MONTH) == 0 => {
-            Interval { months, days: 0, micros: 0 }
-        }
-        field::DAY => Interval { months, days, micros: 0 },
+        range if range & !(field::YEAR | field::MONTH) == 0 => Interval::new(months, 0, 0),
+        field::DAY => Interval::new(months, days, 0),
         field::ALL => value,
         range if range & field::SECOND != 0 => value,
         range if range & field::MINUTE != 0 => {
-            Interval { months, days, micros: cut_clock(MICROS_PER_MINUTE) }
+            Interval::new(months, days, cut_clock(MICROS_PER_MINUTE))
         }
         range if range & field::HOUR != 0 => {
-            Interval { months, days, micros: cut_clock(MICROS_PER_HOUR) }
+            Interval::new(months, days, cut_clock(MICROS_PER_HOUR))
         }
         _ => value,
     };
