@@ -21,6 +21,7 @@ pub trait Budget: Sync {
     fn need(&self, bytes: usize) -> Result<(), OutOfMemory>;
     fn reserve(&self, bytes: usize) -> Result<Reservation, OutOfMemory>;
     fn is_short(&self) -> bool;
+    fn allocated_by_thread(&self) -> u64;
     fn uncharged(&self, work: &mut dyn FnMut());
 }
 
@@ -80,6 +81,11 @@ pub fn reserve(bytes: usize) -> Result<Reservation, OutOfMemory> {
 /// True when rows that can go to temporary files should do so.
 pub fn is_short() -> bool {
     BUDGET.get().is_some_and(|budget| budget.is_short())
+}
+
+/// All bytes that this thread has ever allocated; 0 in a process without a budget.
+pub fn allocated_by_thread() -> u64 {
+    BUDGET.get().map_or(0, |budget| budget.allocated_by_thread())
 }
 
 /// Makes something that belongs to the process, such as an entry of a cache, and not to the work that causes it.

@@ -125,6 +125,10 @@ impl Budget for ThreadBudget {
         POOL.get().is_some_and(Pool::is_short)
     }
 
+    fn allocated_by_thread(&self) -> u64 {
+        tikv_jemalloc_ctl::thread::allocatedp::read().map_or(0, |bytes| bytes.get())
+    }
+
     fn uncharged(&self, work: &mut dyn FnMut()) {
         let _outer = Outer::replace(None);
         work();

@@ -273,11 +273,6 @@ impl Client {
         tokio::time::timeout(GOODBYE, self.say_goodbye()).await.unwrap_or(Ok(()))
     }
 
-    /// Sends the output if much has gathered.
-    pub(super) async fn flush_if_large(&mut self) -> io::Result<()> {
-        if self.is_output_large() { self.flush().await } else { Ok(()) }
-    }
-
     pub(super) fn is_output_large(&self) -> bool {
         self.out.len() >= FLUSH_BYTES
     }

@@ -25,13 +25,7 @@ impl Binder<'_> {
     }
 
     fn explain_options(&self, options: &[ast::ExplainOption]) -> SqlResult<ExplainOptions> {
-        let mut out = ExplainOptions {
-            analyze: false,
-            verbose: false,
-            costs: true,
-            timing: true,
-            json: false,
-        };
+        let mut out = ExplainOptions { costs: true, timing: true, ..ExplainOptions::default() };
         let (mut times, mut counts_log) = (false, false);
         for option in options {
             let name = option.name.value.to_ascii_lowercase();
@@ -43,6 +37,9 @@ impl Binder<'_> {
                     out.timing = switch(option, &name)?;
                     times = out.timing;
                 }
+                "generic_plan" => out.generic = switch(option, &name)?,
+                "memory" => out.memory = switch(option, &name)?.then_some(0),
+                "serialize" => out.serialize = self.serialization(option)?,
                 "wal" => counts_log = switch(option, &name)?,
                 // These options change nothing.
                 "summary" | "buffers" | "settings" => {
@@ -57,13 +54,36 @@ impl Binder<'_> {
         }
 
         // Without ANALYZE nothing runs that could be measured.
-        for (is_on, name) in [(counts_log, "WAL"), (times, "TIMING")] {
+        for (is_on, name) in
+            [(counts_log, "WAL"), (times, "TIMING"), (out.serialize.is_some(), "SERIALIZE")]
+        {
             if is_on && !out.analyze {
                 let message = format!("EXPLAIN option {name} requires ANALYZE");
                 return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
             }
         }
+        if out.generic && out.analyze {
+            let message = "EXPLAIN options ANALYZE and GENERIC_PLAN cannot be used together";
+            return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+        }
         Ok(out)
+    }
+
+    fn serialization(&self, option: &ast::ExplainOption) -> SqlResult<Option<bool>> {
+        match option.value.as_deref() {
+            Some("off" | "none") => Ok(None),
+            None | Some("text") => Ok(Some(false)),
+            Some("binary") => Ok(Some(true)),
+            Some(other) => Err(self.unrecognized_value(option, other)),
+        }
+    }
+
+    fn unrecognized_value(&self, option: &ast::ExplainOption, value: &str) -> SqlError {
+        let message = format!(
+            "unrecognized value for EXPLAIN option \"{}\": \"{value}\"",
+            option.name.folded()
+        );
+        self.error_at(option.name.span, sqlstate::INVALID_PARAMETER_VALUE, message)
     }
 
     fn is_json(&self, option: &ast::ExplainOption) -> SqlResult<bool> {
@@ -73,12 +93,7 @@ impl Binder<'_> {
             Some(other @ ("xml" | "yaml")) => {
                 Err(SqlError::not_supported(format!("EXPLAIN format \"{other}\" is not supported")))
             }
-            Some(other) => {
-                let message =
-                    format!("unrecognized value for EXPLAIN option \"format\": \"{other}\"");
-                let code = sqlstate::INVALID_PARAMETER_VALUE;
-                Err(self.error_at(option.name.span, code, message))
-            }
+            Some(other) => Err(self.unrecognized_value(option, other)),
             None => Err(syntax_error("format requires a parameter")),
         }
     }
@@ -98,6 +113,13 @@ fn switch(option: &ast::ExplainOption, name: &str) -> SqlResult<bool> {
     }
 }
 
+/// True for EXPLAIN (GENERIC_PLAN), whose parameters nobody has to bind.
+pub fn explains_generic_plan(statement: &Statement) -> bool {
+    let Statement::Explain(explain) = statement else { return false };
+    let last = explain.options.iter().rfind(|option| option.name.folded() == "generic_plan");
+    last.is_some_and(|option| switch(option, "generic_plan").unwrap_or(true))
+}
+
 /// The query whose rows a statement puts into a new relation: that is what EXPLAIN shows.
 pub fn filling_query(statement: &Statement) -> Option<Statement> {
     match statement {
@@ -115,15 +137,7 @@ pub fn filling_query(statement: &Statement) -> Option<Statement> {
         Statement::Query(query) => {
             // `SELECT … INTO t` puts its rows into a new table too.
             let mut query = query.clone();
-            let mut first = &mut *query.body;
-            loop {
-                first = match first {
-                    ast::SetExpr::Select(select) => break select.into.take(),
-                    ast::SetExpr::SetOperation { left, .. } => left,
-                    ast::SetExpr::Query(inner) => &mut inner.body,
-                    ast::SetExpr::Values(_) | ast::SetExpr::Dml(_) => break None,
-                };
-            }?;
+            query.take_into()?;
             Some(Statement::Query(query))
         }
         _ => None,

@@ -60,7 +60,7 @@ pub use deparse::definition::{
 pub use deparse::rule::{print_body_statement, print_rule_text};
 pub use dml::{BoundRule, RuleOf, bind_rule, rows_of, shown_relation, updatable_columns};
 pub use domain::{bind_domain_condition, check_domain_value, parts_of_domain_condition};
-pub use explain::filling_query;
+pub use explain::{explains_generic_plan, filling_query};
 pub use expr::Parameters;
 pub use fields::FieldOf;
 pub use names::output_name;

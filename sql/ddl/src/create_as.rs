@@ -6,9 +6,7 @@ use super::table::table_options;
 use super::type_kinds::column_type_for;
 use catalog::{Column, Descriptor, Table};
 use executor::{RowExpr, RowOrigin};
-use grammar::ast::{
-    CreateTableAs, Execute, Ident, Query, SelectInto, SetExpr, Statement, TableSource,
-};
+use grammar::ast::{CreateTableAs, Execute, Ident, Query, Statement, TableSource};
 use sql::common::names::fold;
 use sql::execute::internal;
 use sql::prepare::executed::executed;
@@ -62,7 +60,7 @@ impl Ddl<'_> {
 
     pub(super) async fn select_into(&mut self, query: &Query) -> SqlResult<String> {
         let mut query = query.clone();
-        let Some(into) = take_into(&mut query.body) else {
+        let Some(into) = query.take_into() else {
             return Err(SqlError::internal("SELECT INTO without INTO"));
         };
         let (schema, name) = self.schema_for(&into.name, into.temporary).await?;
@@ -157,17 +155,5 @@ impl Ddl<'_> {
             }
         }
         Ok(out)
-    }
-}
-
-/// Takes INTO out of the first SELECT of a query: `SELECT a INTO t … UNION SELECT …`.
-fn take_into(mut body: &mut SetExpr) -> Option<SelectInto> {
-    loop {
-        body = match body {
-            SetExpr::Select(select) => return select.into.take(),
-            SetExpr::SetOperation { left, .. } => left,
-            SetExpr::Query(inner) => &mut inner.body,
-            _ => return None,
-        };
     }
 }

@@ -160,7 +160,8 @@ impl Ddl<'_> {
             // REINDEX SYSTEM is about the tables of the catalog alone.
             ReindexOf::System if reindex.is_concurrent => Err(catalogs()),
             ReindexOf::Database | ReindexOf::System => {
-                if simple(&reindex.name) != self.shared.database_name {
+                if !reindex.name.0.is_empty() && simple(&reindex.name) != self.shared.database_name
+                {
                     let message = "can only reindex the currently open database";
                     return Err(SqlError::not_supported(message));
                 }

@@ -9,7 +9,7 @@ type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
 
 /// The error, if the input is to blame for it. A cancel, a lack of memory or a RAISE still ends the statement.
-pub(crate) fn soft_error(result: SqlResult<Datum>) -> SqlResult<Option<SqlError>> {
+pub fn soft_error(result: SqlResult<Datum>) -> SqlResult<Option<SqlError>> {
     let Err(error) = result else { return Ok(None) };
     let is_soft =
         ["22", "23", "3F", "42", "54000"].iter().any(|class| error.code.0.starts_with(class));

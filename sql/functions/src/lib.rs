@@ -72,7 +72,7 @@ pub use declare::{
     Volatility,
 };
 pub use hash::hash_value;
-pub use input::input_error_info;
+pub use input::{input_error_info, soft_error};
 pub use json::{JSONB_ASSIGN, sql_json};
 pub use long_work::{
     Effort, cast_value, copy_in_parts, effort, is_huge, is_large, may_run_user_code, offload,

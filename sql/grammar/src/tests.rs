@@ -148,11 +148,17 @@ fn parts_of_columns_are_targets() {
 #[test]
 fn vacuum_takes_options_and_tables() {
     let utility = |sql: &str| parse_statement(sql).unwrap().utility().unwrap().clone();
-    let all =
-        Utility::Vacuum { vacuum: true, analyze: true, skips_locked: false, tables: Vec::new() };
+    let all = Utility::Vacuum(crate::utility::Vacuum {
+        is_vacuum: true,
+        analyze: true,
+        ..Default::default()
+    });
     assert_eq!(utility("VACUUM ANALYZE;"), all);
     assert_eq!(utility("vacuum (verbose, analyze)"), all);
-    let Utility::Vacuum { tables, .. } = utility("analyze a, s.\"B\" (x)") else { panic!() };
+    let Utility::Vacuum(crate::utility::Vacuum { tables, .. }) = utility("analyze a, s.\"B\" (x)")
+    else {
+        panic!()
+    };
     assert_eq!(tables.len(), 2);
     let Utility::AlterSequence { restart, options, .. } =
         utility("alter sequence s restart with 5 increment by 2")

@@ -125,4 +125,10 @@ pub struct ExplainOptions {
     pub timing: bool,
     /// FORMAT JSON.
     pub json: bool,
+    /// GENERIC_PLAN: parameters need no values.
+    pub generic: bool,
+    /// MEMORY: the bytes that the planner has allocated, once it has run.
+    pub memory: Option<u64>,
+    /// SERIALIZE: rows are converted as for a client, to the binary format if this is true.
+    pub serialize: Option<bool>,
 }

@@ -1,7 +1,7 @@
 //! The memory budget ([`primitives::memory`]), and what work on values asks of it.
 
 pub use primitives::memory::{
-    OutOfMemory, Reservation, SMALL_BYTES, check, is_short, need, reserve,
+    OutOfMemory, Reservation, SMALL_BYTES, allocated_by_thread, check, is_short, need, reserve,
 };
 
 use crate::size_limits::LARGE_BYTES;

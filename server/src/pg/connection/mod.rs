@@ -102,7 +102,7 @@ async fn messages(
                 match measured(event, session, client, metrics, (&watch, stop_of_stream.as_ref()))
                     .await
                 {
-                    Next::Continue => client.flush_if_large().await?,
+                    Next::Continue => flush_if_large(client, session).await?,
                     Next::Flush => is_owed = true,
                     // The client has violated the protocol during COPY: the next event is the FATAL
                     // error.
@@ -111,7 +111,7 @@ async fn messages(
                         send_notifications(client, session);
                         client.out.ready_for_query(status(session));
                         is_owed = true;
-                        client.flush_if_large().await?;
+                        flush_if_large(client, session).await?;
                     }
                     Next::Close => return client.flush().await,
                 }
@@ -131,6 +131,18 @@ async fn messages(
     }
 }
 
+/// A client that does not read cannot keep its transaction beyond `transaction_timeout`.
+async fn flush(client: &mut Client, session: &mut Session) -> io::Result<()> {
+    match session.transaction_time_left() {
+        None => client.flush().await,
+        Some(left) => Box::pin(tokio::time::timeout(left, client.flush())).await?,
+    }
+}
+
+async fn flush_if_large(client: &mut Client, session: &mut Session) -> io::Result<()> {
+    if client.is_output_large() { flush(client, session).await } else { Ok(()) }
+}
+
 /// Sends what is owed to the client, then waits for its next bytes. False when the connection has
 /// ended.
 async fn pause(
@@ -142,7 +154,7 @@ async fn pause(
 ) -> io::Result<bool> {
     client.set_tcp_options(session.tcp_settings());
     if std::mem::take(is_owed) {
-        client.flush().await?;
+        flush(client, session).await?;
     }
 
     let (idle, left) = (session.idle_timeout(), session.transaction_time_left());

@@ -15,6 +15,17 @@ pub(super) fn render(
 ) -> String {
     let mut top = Map::new();
     top.insert("Plan".to_owned(), node(tree, options));
+    if let Some(size) = options.memory.map(|bytes| bytes.div_ceil(1024)) {
+        top.insert("Planning".to_owned(), json!({"Memory Used": size, "Memory Allocated": size}));
+    }
+    if let Some(own) = &requests.serialization {
+        let mut shown = json!({"Output Volume": own.kilobytes(), "Format": own.format()});
+        if options.timing {
+            shown["Time"] = json!(own.micros as f64 / 1000.0);
+        }
+        top.insert("Serialization".to_owned(), shown);
+    }
+
     if options.analyze {
         top.insert("Ranges Touched".to_owned(), json!(shown_ranges(&requests.touched)));
         top.insert("Round Trips".to_owned(), json!(requests.costs.round_trips));

@@ -5,6 +5,7 @@ mod deparse;
 mod json;
 mod node;
 mod scan;
+mod serialize;
 mod text;
 
 use crate::{ExecError, ExecResult, Execution, Kv, SortUse};
@@ -16,12 +17,13 @@ use std::pin::pin;
 use txn::Costs;
 use types::{Datum, SqlError, SqlType};
 
-/// What a run has asked of the cluster.
+/// What a run has asked of the cluster, and what it would have sent.
 #[derive(Default)]
 struct Requests {
     touched: Vec<(RangeId, NodeId)>,
     costs: Costs,
     commit_groups: Option<usize>,
+    serialization: Option<serialize::Serialization>,
 }
 
 /// Explains a plan, after running it for ANALYZE.
@@ -40,7 +42,14 @@ pub fn run<'a>(
             let before = execution.state().host.functions().clock_timestamp();
             // The statement runs to its end for the numbers, and its rows are dropped.
             execution.reopen();
-            while requests.costs.measure(pin!(execution.pull(txn))).await?.is_some() {}
+            requests.serialization = options.serialize.map(serialize::Serialization::new);
+            loop {
+                let batch = requests.costs.measure(pin!(execution.pull(txn))).await?;
+                let Some(batch) = batch else { break };
+                if let Some(serialization) = &mut requests.serialization {
+                    serialization.add(&batch, execution.state())?;
+                }
+            }
             micros = execution.state().host.functions().clock_timestamp() - before;
             requests.touched = txn.touched();
             requests.commit_groups = txn.commit_groups().await;

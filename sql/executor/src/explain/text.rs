@@ -14,6 +14,25 @@ pub(super) fn render(
     let mut out = Vec::new();
     node(tree, 0, options, &mut out);
 
+    if let Some(size) = options.memory.map(|bytes| bytes.div_ceil(1024)) {
+        out.extend([
+            "Planning:".to_owned(),
+            format!("  Memory: used={size}kB  allocated={size}kB"),
+        ]);
+    }
+    if let Some(own) = &requests.serialization {
+        let time = if options.timing {
+            format!("time={} ms  ", millis(own.micros))
+        } else {
+            String::new()
+        };
+        out.push(format!(
+            "Serialization: {time}output={}kB  format={}",
+            own.kilobytes(),
+            own.format()
+        ));
+    }
+
     if options.analyze {
         if !requests.touched.is_empty() {
             out.push(format!("Ranges Touched: {}", shown_ranges(&requests.touched)));

@@ -27,6 +27,8 @@ pub struct CopyWriter {
     writer: RowWriter,
     /// The positions of the columns that the data has.
     given: Vec<usize>,
+    /// Those of them for which the next row has the marker of the option DEFAULT. The plan has to have their defaults.
+    pub defaulted: Vec<usize>,
     /// A row with the defaults that are known to be the same for all rows.
     template: Vec<Datum>,
     /// The positions of the other defaults.
@@ -36,7 +38,7 @@ pub struct CopyWriter {
 }
 
 impl CopyWriter {
-    /// `plan` inserts one row, with parameters at the positions `given`. What it returns is the condition for rows.
+    /// `plan` inserts one row, whose values at the positions `given` the data has. What it returns is the condition for rows.
     pub fn new(plan: &Arc<Plan>, given: &[usize], context: Context) -> SqlResult<CopyWriter> {
         if let Some(error) = &plan.fails {
             return Err(error.clone());
@@ -49,6 +51,7 @@ impl CopyWriter {
             state: State::new(plan, Arc::new([]), context),
             writer,
             given: given.to_vec(),
+            defaulted: Vec::new(),
             template: vec![Datum::Null; width],
             computed: (0..width).filter(|at| !given.contains(at)).collect(),
             may_keep_stable: false,
@@ -100,7 +103,7 @@ impl CopyWriter {
             row[*at] = value;
         }
 
-        for at in &self.computed {
+        for at in self.defaulted.iter().chain(&self.computed) {
             row[*at] = value_of::<[Datum]>(&self.plan, &insert.values[*at], &[], &mut cx).await?;
         }
         if std::mem::take(&mut self.may_keep_stable) {

@@ -243,6 +243,10 @@ pub enum CopyOption {
     ForceNotNull(Option<Vec<Ident>>),
     ForceNull(Option<Vec<Ident>>),
     Encoding(String),
+    Default(String),
+    OnError(String),
+    RejectLimit(String),
+    LogVerbosity(String),
 }
 
 /// The value of HEADER.

@@ -17,6 +17,21 @@ pub struct Query {
     pub locks: Vec<LockClause>,
 }
 
+impl Query {
+    /// Removes the INTO of SELECT INTO, which stands in the first of several SELECTs.
+    pub fn take_into(&mut self) -> Option<SelectInto> {
+        let mut body = &mut *self.body;
+        loop {
+            body = match body {
+                SetExpr::Select(select) => return select.into.take(),
+                SetExpr::SetOperation { left, .. } => left,
+                SetExpr::Query(inner) => &mut inner.body,
+                SetExpr::Values(_) | SetExpr::Dml(_) => return None,
+            };
+        }
+    }
+}
+
 impl From<SetExpr> for Query {
     fn from(body: SetExpr) -> Self {
         Self {

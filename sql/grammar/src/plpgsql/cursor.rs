@@ -137,7 +137,7 @@ impl Reader<'_> {
         let at = self.start();
         Ok(match self.kind(0) {
             // `OPEN c (b := 2)` names the parameter; values without names go by their order.
-            Kind::Word { text, .. } if self.is_ahead(1, ":=") => {
+            Kind::Word { text, .. } if self.is_ahead(1, ":=") || self.is_ahead(1, "=>") => {
                 let found = wanted.iter().position(|name| name == text);
                 let message = format!("cursor \"{cursor}\" has no argument named \"{text}\"");
                 let place = found.ok_or_else(|| self.error_at(at, message))?;

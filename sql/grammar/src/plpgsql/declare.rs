@@ -145,8 +145,8 @@ impl Reader<'_> {
                     Some(ty) => Some(ty),
                     None => self.host.copied(&path, is_row)?,
                 };
-                if let Some(ty) = found {
-                    return Ok(ty);
+                if let Some((ty, collation)) = found {
+                    return Ok((self.with_array_bounds(ty)?, collation));
                 }
             }
 
@@ -167,6 +167,26 @@ impl Reader<'_> {
             error.position = Some(before + error.position.unwrap_or(1));
             error
         })
+    }
+
+    /// The array type if `[]`, `[3]` or ARRAY follows `%TYPE` or `%ROWTYPE`.
+    fn with_array_bounds(&mut self, ty: SqlType) -> SqlResult<SqlType> {
+        let mut is_array = self.take("array");
+        while self.take("[") {
+            self.at +=
+                usize::from(self.text[self.start()..].starts_with(|c: char| c.is_ascii_digit()));
+            self.need("]")?;
+            is_array = true;
+        }
+
+        match types::array_of(ty.oid) {
+            Some(array) if is_array => Ok(SqlType::with_typmod(array, ty.typmod)),
+            None if is_array && types::element_of(ty.oid).is_none() => {
+                let message = format!("could not find array type for data type {ty}");
+                Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message))
+            }
+            _ => Ok(ty),
+        }
     }
 
     fn skip_type(&mut self, ends: &[&str]) -> SqlResult<()> {

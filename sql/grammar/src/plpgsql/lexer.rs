@@ -34,7 +34,7 @@ pub(crate) enum Kind {
 /// Signs that the language looks for; longer ones come first.
 const SIGNS: &[&str] = &[":=", "..", "(", ")", "[", "]", ",", ";", ":", "."];
 /// The same among operators, which take all of their characters.
-const OPERATORS: &[&str] = &["=", "<<", ">>", "#", "%"];
+const OPERATORS: &[&str] = &["=", "=>", "<<", ">>", "#", "%"];
 const OPERATOR_CHARS: &str = "~!@#^&|`?+-*/%<>=";
 
 /// About a millisecond of work.

@@ -13,6 +13,7 @@ const SQL_INTO: &[&str] = &["insert", "merge"];
 /// What GET DIAGNOSTICS may ask for, and whether it is about the error that is handled.
 const ITEMS: &[(&str, Item, Option<bool>)] = &[
     ("row_count", Item::RowCount, Some(false)),
+    ("pg_routine_oid", Item::RoutineOid, Some(false)),
     ("pg_context", Item::Context, None),
     ("pg_exception_detail", Item::Detail, Some(true)),
     ("pg_exception_hint", Item::Hint, Some(true)),

@@ -308,6 +308,7 @@ pub enum Rounds {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Item {
     RowCount,
+    RoutineOid,
     Context,
     Detail,
     Hint,

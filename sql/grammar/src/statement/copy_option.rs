@@ -7,14 +7,22 @@ use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::tokenizer::Token;
 
+type TextOption = fn(String) -> CopyOption;
+
+const TEXT_OPTIONS: &[(&str, TextOption)] = &[
+    ("format", CopyOption::Format),
+    ("encoding", CopyOption::Encoding),
+    ("default", CopyOption::Default),
+    ("on_error", CopyOption::OnError),
+    ("reject_limit", CopyOption::RejectLimit),
+    ("log_verbosity", CopyOption::LogVerbosity),
+];
+
 /// `HEADER`, `FORMAT csv`, `FORCE_QUOTE (a, b)`.
 pub(super) fn option(parser: &mut Parser<'_>) -> Parsed<CopyOption> {
     let at = parser.index();
-    if parser.take("format") {
-        return argument(parser).map(CopyOption::Format);
-    }
-    if parser.take("encoding") {
-        return argument(parser).map(CopyOption::Encoding);
+    if let Some(option) = parser.take_one(TEXT_OPTIONS) {
+        return argument(parser).map(option);
     }
     if parser.take("freeze") {
         return switch(parser).map(CopyOption::Freeze);
@@ -48,8 +56,7 @@ pub(super) fn option(parser: &mut Parser<'_>) -> Parsed<CopyOption> {
 fn argument(parser: &mut Parser<'_>) -> Parsed<String> {
     match parser.ahead(0) {
         Token::Word(_) => parser.label().map(|word| word.folded()),
-        Token::Number(..) => parser.digits_behind(""),
-        _ => parser.string(),
+        _ => crate::utility::option_text(parser),
     }
 }
 

@@ -1,108 +1,136 @@
 //! VACUUM and ANALYZE.
 
-use super::Utility;
-use crate::ast::{Ident, ObjectName};
+use super::{Utility, option_text};
+use crate::ast::{Ident, TableRef};
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::tokenizer::Token;
 
+/// VACUUM or ANALYZE.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Vacuum {
+    /// False for ANALYZE alone.
+    pub is_vacuum: bool,
+    pub analyze: bool,
+    /// Tables that other sessions have locked are left out.
+    pub skips_locked: bool,
+    /// `PROCESS_MAIN false`
+    pub skips_main: bool,
+    pub only_database_stats: bool,
+    pub buffer_usage_limit: Option<String>,
+    /// With their columns. No tables means all.
+    pub tables: Vec<(TableRef, Vec<Ident>)>,
+}
+
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     let command = [("vacuum", true), ("analyze", false), ("analyse", false)];
-    let Some(vacuum) = parser.take_one(&command) else { return Ok(None) };
-    // VACUUM analyses the tables too if an option says so.
-    let mut analyze = !vacuum;
-    let mut skips_locked = false;
-    if *parser.ahead(0) == Token::LParen {
-        let mut options = Options::default();
-        parser.parenthesized_list(|p| option(p, vacuum, &mut options))?;
-        if let Some(refused) = options.refused() {
-            return parser.not_supported(refused);
-        }
-        analyze |= options.analyze;
-        skips_locked = options.skips_locked;
-    }
+    let Some(is_vacuum) = parser.take_one(&command) else { return Ok(None) };
+    let mut vacuum = Vacuum { is_vacuum, analyze: !is_vacuum, ..Vacuum::default() };
+    let mut options = Options::default();
+    parser.optional_list(|parser| option(parser, &mut vacuum, &mut options))?;
 
     // This is the older form without parentheses: `VACUUM FULL VERBOSE t`.
     loop {
         let words = [("analyze", true), ("analyse", true), ("full", false), ("freeze", false)];
         match parser.take_one(&words) {
-            Some(is_analyze) => analyze |= is_analyze,
+            Some(is_analyze) => vacuum.analyze |= is_analyze,
             None if parser.take("verbose") => {}
             None => break,
         }
     }
 
-    let tables = match parser.ahead(0) {
-        Token::Word(_) => parser.list(table)?,
-        _ => Vec::new(),
-    };
-    Ok(Some(Utility::Vacuum { vacuum, analyze, skips_locked, tables }))
+    if matches!(parser.ahead(0), Token::Word(_)) {
+        vacuum.tables = parser.list(table)?;
+    }
+    match options.refused(&vacuum) {
+        Some(refused) => parser.not_supported(refused),
+        None => Ok(Some(Utility::Vacuum(vacuum))),
+    }
 }
 
-/// What the parentheses say, as far as it makes a difference.
+/// The options that only matter for which others they exclude.
 #[derive(Default)]
 struct Options {
-    analyze: bool,
     is_full: bool,
+    freezes: bool,
     is_parallel: bool,
     leaves_toast: bool,
     skips_nothing: bool,
-    skips_locked: bool,
+    skips_database_stats: bool,
 }
 
 impl Options {
-    /// What does not go together with FULL, as in PostgreSQL.
-    fn refused(&self) -> Option<&'static str> {
-        match self.is_full {
-            true if self.is_parallel => Some("VACUUM FULL cannot be performed in parallel"),
-            true if self.skips_nothing => {
-                Some("VACUUM option DISABLE_PAGE_SKIPPING cannot be used with FULL")
+    /// What does not go together, as in PostgreSQL.
+    fn refused(&self, vacuum: &Vacuum) -> Option<&'static str> {
+        let is_limited = vacuum.buffer_usage_limit.is_some() && !vacuum.analyze;
+        let others = [
+            vacuum.analyze,
+            vacuum.skips_locked,
+            self.is_full,
+            self.freezes,
+            self.skips_nothing,
+            self.skips_database_stats,
+        ];
+
+        Some(match (self.is_full, vacuum.only_database_stats) {
+            (true, _) if self.is_parallel => "VACUUM FULL cannot be performed in parallel",
+            (true, _) if is_limited => "BUFFER_USAGE_LIMIT cannot be specified for VACUUM FULL",
+            (true, _) if self.skips_nothing => {
+                "VACUUM option DISABLE_PAGE_SKIPPING cannot be used with FULL"
             }
-            true if self.leaves_toast => Some("PROCESS_TOAST required with VACUUM FULL"),
-            _ => None,
-        }
+            (true, _) if self.leaves_toast => "PROCESS_TOAST required with VACUUM FULL",
+            (_, true) if !vacuum.tables.is_empty() => {
+                "ONLY_DATABASE_STATS cannot be specified with a list of tables"
+            }
+            (_, true) if others.contains(&true) => {
+                "ONLY_DATABASE_STATS cannot be specified with other VACUUM options"
+            }
+            _ => return None,
+        })
     }
 }
 
 /// `ANALYZE`, `VERBOSE false`, `PARALLEL 2`.
-fn option(parser: &mut Parser<'_>, is_vacuum: bool, options: &mut Options) -> Parsed<()> {
+fn option(parser: &mut Parser<'_>, vacuum: &mut Vacuum, options: &mut Options) -> Parsed<()> {
     let at = parser.index();
     let name = parser.label()?.value.to_ascii_lowercase();
-    let name = name.as_str();
-    if !is_known(name, is_vacuum) {
-        let command = if is_vacuum { "VACUUM" } else { "ANALYZE" };
-        return parser.refuse(at, &format!("unrecognized {command} option \"{name}\""));
-    }
-
-    let number = match parser.ahead(0) {
-        Token::Number(digits, _) => digits.parse::<u32>().ok(),
-        _ => None,
-    };
+    let value = if parser.is_end_of_item() { None } else { Some(option_text(parser)?) };
 
     // Without a value the option is on: `VACUUM (FULL)`.
-    let is_off = number == Some(0) || parser.is_ahead(0, "false") || parser.is_ahead(0, "off");
-    match name {
-        "analyze" | "analyse" => options.analyze = !is_off,
-        "full" => options.is_full = !is_off,
-        "skip_locked" => options.skips_locked = !is_off,
-        "process_toast" => options.leaves_toast = is_off,
-        "disable_page_skipping" => options.skips_nothing = !is_off,
-        "parallel" => options.is_parallel = is_parallel(parser, at, number)?,
-        _ => {}
-    }
+    let is_on = !matches!(value.as_deref(), Some("0" | "false" | "off"));
+    match name.as_str() {
+        "verbose" => {}
+        "skip_locked" => vacuum.skips_locked = is_on,
+        "buffer_usage_limit" if value.is_none() => {
+            return parser.refuse(at, "buffer_usage_limit requires a parameter");
+        }
+        "buffer_usage_limit" => vacuum.buffer_usage_limit = value,
+        _ if !vacuum.is_vacuum => {
+            return parser.refuse(at, &format!("unrecognized ANALYZE option \"{name}\""));
+        }
 
-    // The value of the option, if it has one, was only looked at so far.
-    parser.skip_option_value();
+        "analyze" | "analyse" => vacuum.analyze = is_on,
+        "process_main" => vacuum.skips_main = !is_on,
+        "only_database_stats" => vacuum.only_database_stats = is_on,
+        "skip_database_stats" => options.skips_database_stats = is_on,
+        "full" => options.is_full = is_on,
+        "freeze" => options.freezes = is_on,
+        "process_toast" => options.leaves_toast = !is_on,
+        "disable_page_skipping" => options.skips_nothing = is_on,
+        "parallel" => options.is_parallel = is_parallel(parser, at, value.as_deref())?,
+        "index_cleanup" | "truncate" => {}
+        _ => return parser.refuse(at, &format!("unrecognized VACUUM option \"{name}\"")),
+    }
     Ok(())
 }
 
 /// `PARALLEL 2`; 0 switches it off.
-fn is_parallel(parser: &Parser<'_>, at: usize, number: Option<u32>) -> Parsed<bool> {
-    match number {
-        Some(workers @ 0..=1024) => Ok(workers > 0),
-        None if parser.is_end_of_item() => {
+fn is_parallel(parser: &Parser<'_>, at: usize, value: Option<&str>) -> Parsed<bool> {
+    match value.map(str::parse::<u32>) {
+        Some(Ok(workers @ 0..=1024)) => Ok(workers > 0),
+        None => {
             let message = "parallel option requires a value between 0 and 1024";
             parser.refuse(at, message)
         }
@@ -113,24 +141,7 @@ fn is_parallel(parser: &Parser<'_>, at: usize, number: Option<u32>) -> Parsed<bo
     }
 }
 
-fn is_known(name: &str, is_vacuum: bool) -> bool {
-    const OF_BOTH: [&str; 2] = ["verbose", "skip_locked"];
-    const OF_VACUUM: [&str; 9] = [
-        "analyze",
-        "analyse",
-        "full",
-        "freeze",
-        "parallel",
-        "process_toast",
-        "disable_page_skipping",
-        "index_cleanup",
-        "truncate",
-    ];
-    OF_BOTH.contains(&name) || is_vacuum && OF_VACUUM.contains(&name)
-}
-
 /// A table, and its columns if there is a list of them.
-fn table(parser: &mut Parser<'_>) -> Parsed<(ObjectName, Vec<Ident>)> {
-    let name = parser.qualified_name()?;
-    Ok((name, parser.optional_list(Words::name)?))
+fn table(parser: &mut Parser<'_>) -> Parsed<(TableRef, Vec<Ident>)> {
+    Ok((crate::query::relation(parser)?, parser.optional_list(Words::name)?))
 }

@@ -54,6 +54,7 @@ pub use database::DatabaseOption;
 pub use domain::{DomainChange, DomainCommand, DomainCondition, DomainPart};
 pub use extension::ExtensionChange;
 pub use index::IndexChange;
+pub use maintain::Vacuum;
 pub(crate) use parameter::option_text;
 pub(crate) use pieces::{add_once, any_relation_name, possibly_empty_list, relation_name};
 pub use preset::PresetOf;
@@ -121,14 +122,8 @@ pub enum Utility {
     CreateOperatorClass(CreateOperatorClass),
     /// DROP OPERATOR CLASS.
     DropOperatorClass(DropOperatorClass),
-    /// VACUUM and ANALYZE; no tables means all.
-    Vacuum {
-        vacuum: bool,
-        analyze: bool,
-        /// Tables that other sessions have locked are left out.
-        skips_locked: bool,
-        tables: Vec<(ObjectName, Vec<Ident>)>,
-    },
+    /// VACUUM and ANALYZE.
+    Vacuum(Vacuum),
     /// ALTER SEQUENCE. `restart`: RESTART, with a value if one was given.
     AlterSequence {
         name: ObjectName,
@@ -245,7 +240,7 @@ impl Utility {
     /// The command's name if PostgreSQL refuses it inside a transaction block.
     pub fn needs_no_block(&self) -> Option<&'static str> {
         match self {
-            Utility::Vacuum { vacuum: true, .. } => Some("VACUUM"),
+            Utility::Vacuum(Vacuum { is_vacuum: true, .. }) => Some("VACUUM"),
             Utility::Reindex(reindex) => reindex.needs_no_block(),
             Utility::CreateDatabase { .. } => Some("CREATE DATABASE"),
             Utility::DropDatabase { .. } => Some("DROP DATABASE"),
@@ -268,7 +263,7 @@ impl Utility {
     pub fn is_ddl(&self) -> bool {
         !matches!(
             self,
-            Utility::Vacuum { .. }
+            Utility::Vacuum(_)
                 | Utility::SetConstraints { .. }
                 | Utility::Do { .. }
                 | Utility::DropAbsent { .. }
@@ -283,7 +278,7 @@ impl Utility {
         // PostgreSQL lets them run since they do not change what tables hold, or check that by themselves.
         matches!(
             self,
-            Utility::Vacuum { .. }
+            Utility::Vacuum(_)
                 | Utility::Reindex(_)
                 | Utility::Cluster { .. }
                 | Utility::SetConstraints { .. }

@@ -15,9 +15,9 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         return Ok(None);
     }
 
-    // VERBOSE as a word or in parentheses; more is said there only of newer versions.
+    // VERBOSE as a word or in parentheses.
     if *parser.ahead(0) == Token::LParen {
-        parser.parenthesized_list(|parser| parser.label())?;
+        parser.parenthesized_list(super::reindex::option)?;
     } else {
         parser.take("verbose");
     }

@@ -3,6 +3,7 @@
 use super::Utility;
 use crate::ast::{Ident, ObjectName};
 use crate::ignored;
+use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
@@ -13,6 +14,7 @@ use sqlparser::tokenizer::Token;
 pub struct Reindex {
     /// What the name is of.
     pub of: ReindexOf,
+    /// Without parts for the current database.
     pub name: ObjectName,
     pub is_concurrent: bool,
     /// An option that there is none of.
@@ -82,12 +84,15 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 
     // `REINDEX TABLE CONCURRENTLY t` needs no parentheses.
     is_concurrent |= parser.take("concurrently");
-    let name = parser.qualified_name()?;
+    let name = match of {
+        ReindexOf::Database | ReindexOf::System if parser.is_end_ahead(0) => ObjectName(Vec::new()),
+        _ => parser.qualified_name()?,
+    };
     Ok(Some(Utility::Reindex(Reindex { of, name, is_concurrent, unknown })))
 }
 
 /// `CONCURRENTLY`, `VERBOSE false`: its name, and whether it is on.
-fn option(parser: &mut Parser<'_>) -> Parsed<(Ident, bool)> {
+pub(super) fn option(parser: &mut Parser<'_>) -> Parsed<(Ident, bool)> {
     let name = parser.label()?;
     let is_off = ["false", "off", "0"].iter().any(|word| match parser.ahead(0) {
         Token::Number(digits, _) => digits == word,

@@ -8,8 +8,8 @@ impl Utility {
     pub fn tag(&self) -> String {
         // Clients read the tag, so it has to be the same as PostgreSQL's.
         let tag = match self {
-            Utility::Vacuum { vacuum: true, .. } => "VACUUM",
-            Utility::Vacuum { .. } => "ANALYZE",
+            Utility::Vacuum(vacuum) if vacuum.is_vacuum => "VACUUM",
+            Utility::Vacuum(_) => "ANALYZE",
             Utility::AlterSequence { .. } | Utility::RenameSequence { .. } => "ALTER SEQUENCE",
             Utility::CreateDatabase { .. } => "CREATE DATABASE",
             Utility::UpdateDatabase { .. } => "UPDATE",

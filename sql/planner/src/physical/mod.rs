@@ -79,6 +79,10 @@ pub fn plan_first_rows(
     first_rows: Option<f64>,
     planner: &PlanContext<'_>,
 ) -> SqlResult<Plan> {
+    let allocated = bound
+        .explain
+        .and_then(|options| options.memory)
+        .map(|_| types::memory::allocated_by_thread());
     let PlanContext { settings, catalog } = *planner;
     let mut optimizer = Optimizer { columns: bound.columns, settings, catalog };
     let rel = optimizer.optimize(bound.rel)?;
@@ -129,7 +133,10 @@ pub fn plan_first_rows(
         writes_aside: lower.writes_aside,
         outer_count: lower.outer_count,
         node_count: lower.node_count,
-        explain: bound.explain,
+        explain: bound.explain.map(|options| plan::ExplainOptions {
+            memory: allocated.map(|before| types::memory::allocated_by_thread() - before),
+            ..options
+        }),
         names: if bound.explain.is_some() { names(&lower.columns) } else { Vec::new() },
     })
 }

@@ -3,8 +3,9 @@
 use super::binary::BinaryRows;
 use super::fields::{Fields, utf8};
 use super::lines::{Row, Rows, check_length};
-use super::options::{CopyForm, CopyOptions};
+use super::options::{CopyForm, CopyOptions, is_listed};
 use super::place::{bad_format, copy_error, write_error};
+use super::skipped_rows::Verbosity;
 use super::target_table::Target;
 use crate::common::sink::{CopyFormat, CopyInput, RowSink};
 use crate::monitor::sessions::LongCommand;
@@ -33,8 +34,18 @@ pub(super) async fn copy_in(
     // Values of `regclass` and similar types name objects of the catalog.
     settings.names = Some(types::Names(target.view.clone()));
     let (fields, values) = (Fields::default(), Vec::new());
-    let mut load =
-        Load { shared, tx, target, options, settings, fields, values, count: 0, line: 0 };
+    let mut load = Load {
+        shared,
+        tx,
+        target,
+        options,
+        settings,
+        fields,
+        values,
+        count: 0,
+        skipped: 0,
+        line: 0,
+    };
     load.target.begin(load.tx).await?;
     let mut source = Source::new(options);
     let mut foreign = options.charset.map(Foreign::new);
@@ -50,6 +61,13 @@ pub(super) async fn copy_in(
                     load.count - before,
                     data.len() as u64,
                 );
+                if load.skipped > 0 {
+                    shared.info.activity.lock().skipped_rows = load.skipped;
+                }
+                if options.errors.verbosity == Verbosity::Verbose {
+                    crate::execute::notices::send_all(shared, sink);
+                    sink.ready().await?;
+                }
             }
             CopyInput::Done => break,
             // The client itself could not read the data to its end.
@@ -64,6 +82,7 @@ pub(super) async fn copy_in(
     // The last row may come without an end of its line.
     load.take(&mut source, &mut foreign, &[], true).await?;
 
+    load.report_skipped();
     load.target.finish(shared, load.tx).await
 }
 
@@ -89,15 +108,16 @@ impl Source {
 }
 
 pub(super) struct Load<'a> {
-    shared: &'a Arc<SessionState>,
+    pub(super) shared: &'a Arc<SessionState>,
     tx: &'a mut Transaction,
     pub(super) target: Target,
-    options: &'a CopyOptions,
+    pub(super) options: &'a CopyOptions,
     settings: Settings,
     /// Those of the row at hand.
-    fields: Fields,
+    pub(super) fields: Fields,
     values: Vec<Datum>,
     count: u64,
+    pub(super) skipped: u64,
     pub(super) line: u64,
 }
 
@@ -166,8 +186,9 @@ impl Load<'_> {
                 continue;
             }
 
-            self.read_row(row)?;
-            self.put(Some(row)).await?;
+            if self.read_row(row)? {
+                self.put(Some(row)).await?;
+            }
         }
     }
 
@@ -318,8 +339,12 @@ impl Load<'_> {
         Ok(())
     }
 
-    fn read_row(&mut self, row: &[u8]) -> SqlResult<()> {
+    /// False if the row is skipped.
+    fn read_row(&mut self, row: &[u8]) -> SqlResult<bool> {
         self.split(row)?;
+        if self.options.default.is_some() {
+            self.target.use_defaults(&self.fields).map_err(|error| self.in_line(error, row))?;
+        }
         let (found, wanted) = (self.fields.len(), self.target.positions.len());
 
         // An empty line is one empty field, or a row without columns.
@@ -334,14 +359,18 @@ impl Load<'_> {
             if at == found {
                 return Err(self.misfit(format!("missing data for column \"{name}\""), row));
             }
-            values.push(match self.fields.get(at) {
-                None => self.null_in(name, ty)?,
-                Some(text) => types::text::parse(ty, text, &self.settings)
-                    .map_err(|error| self.in_column(error, name, Some(text)))?,
-            });
+            let value = match self.fields.get(at) {
+                _ if self.fields.is_default(at) => Ok(Datum::Null),
+                None => types::null_of(ty, &self.settings),
+                Some(text) => types::text::parse(ty, text, &self.settings),
+            };
+            match value {
+                Ok(value) => values.push(value),
+                Err(error) => return self.skip_row(error, at).map(|()| false),
+            }
         }
         self.values = values;
-        Ok(())
+        Ok(true)
     }
 
     /// False if no whole row has come.
@@ -387,7 +416,7 @@ fn is_csv_null(
         return false;
     }
     let name = target.positions.get(at).map(|_| target.column(at).0);
-    let is_listed = |list: &[String]| name.is_some_and(|name| list.iter().any(|n| n == name));
+    let is_listed = |list: &[String]| name.is_some_and(|name| is_listed(list, name));
 
     // FORCE_NULL makes quoted fields NULL as well. FORCE_NOT_NULL keeps fields without quotes as texts.
     match is_quoted {

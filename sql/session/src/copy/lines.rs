@@ -59,6 +59,8 @@ pub(super) struct Rows {
     escape: Option<u8>,
     /// `\.` was met: the rest is ignored.
     is_ended: bool,
+    /// In PostgreSQL 18 it has to be alone on its line, and is data in csv.
+    is_18: bool,
 }
 
 impl Rows {
@@ -75,6 +77,7 @@ impl Rows {
             quote: options.quote,
             escape: (options.escape != options.quote).then_some(options.escape),
             is_ended: false,
+            is_18: options.is_18,
         }
     }
 
@@ -131,7 +134,7 @@ impl Rows {
             let Some(&byte) = self.buffer.get(at) else { return Ok(None) };
 
             // In csv a backslash means something only in `\.` on a line of its own.
-            if byte == b'\\' && (!self.is_csv || at == self.start) {
+            if byte == b'\\' && (!self.is_csv || at == self.start && !self.is_18) {
                 match self.marker(is_last)? {
                     Marker::Undecided => return Ok(None),
                     Marker::End => {
@@ -210,7 +213,10 @@ impl Rows {
 
     /// Whether the backslash that was found begins `\.`, which ends the data as in the files of pg_dump.
     fn marker(&self, is_last: bool) -> SqlResult<Marker> {
-        let corrupt = || bad_format("end-of-copy marker corrupt");
+        let corrupt = || match self.is_18 {
+            true => bad_format("end-of-copy marker is not alone on its line"),
+            false => bad_format("end-of-copy marker corrupt"),
+        };
         let other_end = || bad_format("end-of-copy marker does not match previous newline style");
 
         // What is wrong with a marker in text form makes it data in csv.
@@ -228,7 +234,7 @@ impl Rows {
             (Some(b'\n'), Some(LineEnd::Cr)) | (Some(b'\r'), Some(LineEnd::Lf | LineEnd::CrLf)) => {
                 Err(other_end())
             }
-            (Some(b'\n' | b'\r'), _) => Ok(Marker::End),
+            (Some(b'\n' | b'\r'), _) if !self.is_18 || self.seen == self.start => Ok(Marker::End),
             _ => unless_csv(corrupt()),
         }
     }
@@ -241,11 +247,11 @@ mod tests {
 
     fn csv() -> CopyOptions {
         let options = [CopyOption::Format("csv".into()), CopyOption::Escape("!".into())];
-        CopyOptions::of(&options, None).unwrap()
+        CopyOptions::of(&options, None, types::PostgresVersion::V15).unwrap()
     }
 
     fn text() -> CopyOptions {
-        CopyOptions::of(&[], None).unwrap()
+        CopyOptions::of(&[], None, types::PostgresVersion::V15).unwrap()
     }
 
     /// The rows of data that comes in these messages, each with its line, and the error that ends them.

@@ -9,6 +9,7 @@ mod named_columns;
 mod options;
 mod out;
 mod place;
+mod skipped_rows;
 mod target_table;
 
 use crate::common::sink::RowSink;
@@ -18,7 +19,7 @@ use crate::transaction::Transaction;
 use crate::transaction::key_lines::KeyLines;
 use ::functions::Charset;
 use base::BoxFuture;
-use grammar::ast::{CopyOption, CopySource, CopyStatement, CopyTarget, Dml, SetExpr};
+use grammar::ast::{CopySource, CopyStatement, CopyTarget, SetExpr};
 use options::CopyOptions;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -45,13 +46,15 @@ pub(crate) fn run<'a>(
         }
 
         let encoding = shared.guc.lock().show("client_encoding")?;
-        let options = options_of(options, *to, Charset::named(&encoding))?;
+        let options =
+            CopyOptions::of(options, Charset::named(&encoding), shared.postgres_version())?;
+        options.check_direction(*to)?;
 
         let view = Arc::new(statement_view(shared, Some(tx)));
         let count = match (source, to) {
             (source, true) => out::copy_out(shared, tx, &view, source, &options, sql, sink).await?,
             (CopySource::Table { table_name, columns }, false) => {
-                let columns = columns.as_slice();
+                let columns = (columns.as_slice(), options.default.is_some());
                 let target =
                     target_table::Target::new(shared, tx, &view, table_name, columns, condition)
                         .await?;
@@ -77,14 +80,8 @@ pub(crate) fn run<'a>(
 }
 
 fn check_places(source: &CopySource, target: &CopyTarget) -> SqlResult<()> {
-    // Neither of these two has rows for the client: SELECT INTO makes a table of them.
-    if let CopySource::Query(query) = source {
-        if creates_table(&query.body) {
-            return Err(SqlError::not_supported("COPY (SELECT INTO) is not supported"));
-        }
-        if matches!(&*query.body, SetExpr::Dml(dml) if matches!(**dml, Dml::Merge(_))) {
-            return Err(SqlError::not_supported("MERGE not supported in COPY"));
-        }
+    if matches!(source, CopySource::Query(query) if creates_table(&query.body)) {
+        return Err(SqlError::not_supported("COPY (SELECT INTO) is not supported"));
     }
 
     match target {
@@ -96,17 +93,6 @@ fn check_places(source: &CopySource, target: &CopyTarget) -> SqlResult<()> {
         )
         .with_hint("Use COPY FROM STDIN or TO STDOUT; psql's \\copy reads and writes files.")),
     }
-}
-
-fn options_of(written: &[CopyOption], to: bool, client: Option<Charset>) -> SqlResult<CopyOptions> {
-    let options = CopyOptions::of(written, client)?;
-    options.check_direction(to)?;
-
-    // HEADER MATCH compares the names of the columns with those in the data.
-    if options.match_header && to {
-        return Err(SqlError::not_supported("cannot use \"match\" with HEADER in COPY TO"));
-    }
-    Ok(options)
 }
 
 /// Whether a query is a SELECT INTO. INTO stands in the first of several SELECTs.

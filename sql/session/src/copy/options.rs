@@ -1,12 +1,13 @@
 //! Options of COPY, in the new spelling and the old.
 
+use super::skipped_rows::ErrorOptions;
 use crate::common::missing::missing_column;
 use crate::common::names::fold;
 use crate::state::guc::encoding;
 use ::functions::Charset;
 use catalog::Table;
 use grammar::ast::{CopyHeader, CopyOption, Ident};
-use types::{SqlError, SqlResult, sqlstate};
+use types::{PostgresVersion, SqlError, SqlResult, sqlstate};
 
 /// The form of the data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +33,11 @@ pub(super) struct CopyOptions {
     pub(super) force_null: Vec<String>,
     /// The character set of the data, if it is not UTF-8.
     pub(super) charset: Option<Charset>,
+    /// The text that stands for the default of a column.
+    pub(super) default: Option<String>,
+    pub(super) errors: ErrorOptions,
+    freezes: bool,
+    pub(super) is_18: bool,
 }
 
 /// What was said, before defaults.
@@ -48,12 +54,21 @@ struct RawOptions {
     force_not_null: Vec<String>,
     force_null: Vec<String>,
     encoding: Option<Charset>,
+    default: Option<String>,
+    errors: ErrorOptions,
+    freezes: bool,
+    is_18: bool,
 }
 
 impl CopyOptions {
     /// `client`: the client's character set, which counts unless the statement names another one.
-    pub(super) fn of(options: &[CopyOption], client: Option<Charset>) -> SqlResult<CopyOptions> {
-        let mut said = RawOptions { encoding: client, ..RawOptions::default() };
+    pub(super) fn of(
+        options: &[CopyOption],
+        client: Option<Charset>,
+        version: PostgresVersion,
+    ) -> SqlResult<CopyOptions> {
+        let mut said =
+            RawOptions { encoding: client, is_18: version.is_18(), ..RawOptions::default() };
         for option in options {
             said.take(option)?;
         }
@@ -62,25 +77,40 @@ impl CopyOptions {
 
     /// True when FORCE_QUOTE names a column.
     pub(super) fn forces_quotes(&self, column: &str) -> bool {
-        // `*` stands for all columns.
-        self.force_quote.iter().any(|name| name == column || name == "*")
+        is_listed(&self.force_quote, column)
     }
 
     /// Some options are for one direction only.
     pub(super) fn check_direction(&self, to: bool) -> SqlResult<()> {
-        let options = [
-            (&self.force_quote, "force quote", true),
-            (&self.force_not_null, "force not null", false),
-            (&self.force_null, "force null", false),
+        let (unsupported, invalid) =
+            (sqlstate::FEATURE_NOT_SUPPORTED, sqlstate::INVALID_PARAMETER_VALUE);
+        let misplaced = [
+            (to && self.errors.skips.is_some(), "on error", invalid),
+            (!to && !self.force_quote.is_empty(), "force quote", unsupported),
+            (to && !self.force_not_null.is_empty(), "force not null", invalid),
+            (to && !self.force_null.is_empty(), "force null", invalid),
+            (to && self.freezes && self.is_18, "freeze", invalid),
+            (to && self.default.is_some(), "default", unsupported),
         ];
-        for (columns, name, is_for_to) in options {
-            if !columns.is_empty() && is_for_to != to {
-                let wanted = if is_for_to { "TO" } else { "FROM" };
-                let message = format!("COPY {name} only available using COPY {wanted}");
-                return Err(SqlError::not_supported(message));
-            }
+        let (used, wanted) = if to { ("TO", "FROM") } else { ("FROM", "TO") };
+        if let Some((_, name, code)) =
+            misplaced.into_iter().find(|(is_misplaced, ..)| *is_misplaced)
+        {
+            return Err(match self.is_18 || !name.starts_with("force") {
+                true => SqlError::new(
+                    code,
+                    format!("COPY {} cannot be used with COPY {used}", keyword(name)),
+                ),
+                false => SqlError::not_supported(format!(
+                    "COPY {name} only available using COPY {wanted}"
+                )),
+            });
         }
-        Ok(())
+
+        if self.match_header && to {
+            return Err(SqlError::not_supported("cannot use \"match\" with HEADER in COPY TO"));
+        }
+        self.errors.check(self.form)
     }
 
     /// The options name columns of the data.
@@ -105,8 +135,18 @@ impl CopyOptions {
     }
 }
 
+/// Whether the list of a FORCE option has a column. `*` stands for all.
+pub(super) fn is_listed(list: &[String], column: &str) -> bool {
+    list.iter().any(|name| name == column || name == "*")
+}
+
+/// `FORCE_NULL` of `force null`.
+fn keyword(option: &str) -> String {
+    option.replace(' ', "_").to_uppercase()
+}
+
 /// The error for a value that an option cannot have.
-fn invalid(message: impl Into<String>) -> SqlError {
+pub(super) fn invalid(message: impl Into<String>) -> SqlError {
     SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }
 
@@ -127,17 +167,22 @@ fn check_delimiter(delimiter: u8, quote: Option<u8>) -> SqlResult<()> {
     Ok(())
 }
 
-/// What stands for NULL must not be taken for two fields or for a quoted value.
-fn check_null(null: &str, delimiter: u8, quote: Option<u8>) -> SqlResult<()> {
-    if null.contains(delimiter as char) {
-        let message = "COPY delimiter must not appear in the NULL specification";
-        return Err(SqlError::not_supported(message));
-    }
-    if quote.is_some_and(|quote| null.contains(quote as char)) {
-        let message = "CSV quote character must not appear in the NULL specification";
-        return Err(SqlError::not_supported(message));
-    }
-    Ok(())
+/// What stands for NULL or DEFAULT must not be taken for two fields or for a quoted value.
+fn check_marker(
+    (option, text): (&str, &str),
+    delimiter: u8,
+    quote: Option<u8>,
+    is_18: bool,
+) -> SqlResult<()> {
+    let is_null = option == "NULL";
+    let found = match text.contains(delimiter as char) {
+        true if is_null && !is_18 => "COPY delimiter",
+        true => "COPY delimiter character",
+        false if quote.is_some_and(|quote| text.contains(quote as char)) => "CSV quote character",
+        false => return Ok(()),
+    };
+    let message = format!("{found} must not appear in the {option} specification");
+    Err(if is_null && is_18 { invalid(message) } else { SqlError::not_supported(message) })
 }
 
 fn single(given: Option<&str>, default: char, what: &str) -> SqlResult<u8> {
@@ -160,7 +205,11 @@ impl RawOptions {
         match option {
             CopyOption::Format(name) => self.form = Some(form(name)?),
             // Loaded rows are never frozen; the option only promises that they may be.
-            CopyOption::Freeze(_) => {}
+            CopyOption::Freeze(is_on) => self.freezes = *is_on,
+            CopyOption::Default(text) => self.default = Some(text.clone()),
+            CopyOption::OnError(action) => self.errors.set_action(action)?,
+            CopyOption::RejectLimit(limit) => self.errors.set_limit(limit)?,
+            CopyOption::LogVerbosity(level) => self.errors.set_verbosity(level)?,
             CopyOption::Delimiter(c) => self.delimiter = Some(c.clone()),
             CopyOption::Null(text) => self.null = Some(text.clone()),
             CopyOption::Header(header) => {
@@ -210,13 +259,16 @@ impl RawOptions {
 
         let delimiter =
             single(self.delimiter.as_deref(), if is_csv { ',' } else { '\t' }, "COPY delimiter")?;
-        if self.null.as_ref().is_some_and(|null| null.contains(['\n', '\r'])) {
-            let message = "COPY null representation cannot use newline or carriage return";
-            return Err(invalid(message));
+        for (text, name) in [(&self.null, "null"), (&self.default, "default")] {
+            if text.as_ref().is_some_and(|text| text.contains(['\n', '\r'])) {
+                return Err(invalid(format!(
+                    "COPY {name} representation cannot use newline or carriage return"
+                )));
+            }
         }
         for (is_set, name) in [(self.quote.is_some(), "quote"), (self.escape.is_some(), "escape")] {
             if is_set && !is_csv {
-                return Err(needs_csv(name));
+                return Err(needs_csv(name, self.is_18));
             }
         }
         let quote = single(self.quote.as_deref(), '"', "COPY quote")?;
@@ -230,7 +282,7 @@ impl RawOptions {
             (&self.force_null, "force null"),
         ];
         if let Some((_, name)) = csv_only.iter().find(|(list, _)| !is_csv && !list.is_empty()) {
-            return Err(needs_csv(name));
+            return Err(needs_csv(name, self.is_18));
         }
 
         check_delimiter(delimiter, is_csv.then_some(quote))?;
@@ -238,7 +290,15 @@ impl RawOptions {
         // By default NULL is an empty field in csv, and `\N` in text.
         let null = self.null.unwrap_or_else(|| if is_csv { "" } else { "\\N" }.to_owned());
 
-        check_null(&null, delimiter, is_csv.then_some(quote))?;
+        let default = self.default.as_deref().map(|text| ("DEFAULT", text));
+        for marker in [("NULL", null.as_str())].into_iter().chain(default) {
+            check_marker(marker, delimiter, is_csv.then_some(quote), self.is_18)?;
+        }
+        if self.default.as_ref() == Some(&null) {
+            return Err(SqlError::not_supported(
+                "NULL specification and DEFAULT specification cannot be the same",
+            ));
+        }
 
         Ok(CopyOptions {
             form,
@@ -251,6 +311,10 @@ impl RawOptions {
             force_quote: self.force_quote,
             force_not_null: self.force_not_null,
             force_null: self.force_null,
+            default: self.default,
+            errors: self.errors,
+            freezes: self.freezes,
+            is_18: self.is_18,
             // In the binary form the texts are those of the server.
             charset: self
                 .encoding
@@ -261,9 +325,11 @@ impl RawOptions {
 
     /// The binary form has the length in front of each value, so it needs no characters between them.
     fn check_binary(&self) -> SqlResult<()> {
-        for (is_set, name) in
-            [(self.delimiter.is_some(), "DELIMITER"), (self.null.is_some(), "NULL")]
-        {
+        for (is_set, name) in [
+            (self.delimiter.is_some(), "DELIMITER"),
+            (self.null.is_some(), "NULL"),
+            (self.default.is_some(), "DEFAULT"),
+        ] {
             if is_set {
                 return Err(SqlError::new(
                     sqlstate::SYNTAX_ERROR,
@@ -278,6 +344,9 @@ impl RawOptions {
     }
 }
 
-fn needs_csv(option: &str) -> SqlError {
-    SqlError::not_supported(format!("COPY {option} available only in CSV mode"))
+fn needs_csv(option: &str, is_18: bool) -> SqlError {
+    SqlError::not_supported(match is_18 {
+        true => format!("COPY {} requires CSV mode", keyword(option)),
+        false => format!("COPY {option} available only in CSV mode"),
+    })
 }

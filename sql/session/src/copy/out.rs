@@ -156,7 +156,13 @@ fn readable(found: &Relation) -> SqlResult<&Arc<Table>> {
     let wrong = |message| SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message);
     let name = found.name();
     let what = match found {
-        Relation::Table(table) if table.materialized.is_some() => "materialized view",
+        Relation::Table(table)
+            if table.materialized.as_ref().is_some_and(|own| !own.is_populated) =>
+        {
+            let message = format!("cannot copy from unpopulated materialized view \"{name}\"");
+            return Err(SqlError::not_supported(message)
+                .with_hint("Use the REFRESH MATERIALIZED VIEW command."));
+        }
         Relation::Table(table) if table.is_partitioned() => "partitioned table",
         Relation::Table(table) => return Ok(table),
         Relation::View(_) => "view",

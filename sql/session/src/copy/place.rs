@@ -55,7 +55,8 @@ impl Load<'_> {
             error,
             match text {
                 Some(text) => format!("{place}: \"{}\"", clipped(text)),
-                None => place,
+                None if self.options.form == super::options::CopyForm::Binary => place,
+                None => format!("{place}: null input"),
             },
         )
     }
@@ -70,7 +71,7 @@ fn within(mut error: SqlError, place: String) -> SqlError {
     error.with_context(context)
 }
 
-fn clipped(text: &str) -> String {
+pub(super) fn clipped(text: &str) -> String {
     if text.len() <= CONTEXT_BYTES_MAX {
         return text.to_owned();
     }

@@ -1,8 +1,9 @@
 //! Where COPY FROM puts its rows: through the writer of INSERT into a [`Sink`].
 
+use super::fields::Fields;
 use super::insert::insert_plan;
 use super::named_columns::{find_table, positions};
-use super::place::{copy_error, write_error};
+use super::place::{bad_format, copy_error, write_error};
 use crate::access::RequiredPrivileges;
 use crate::execute::pins;
 use crate::load::{self, LoadMode, Sink, Sorting};
@@ -34,7 +35,7 @@ impl Target {
         tx: &mut Transaction,
         view: &Arc<StatementContext>,
         name: &ObjectName,
-        columns: &[Ident],
+        (columns, has_default_marker): (&[Ident], bool),
         condition: Option<&str>,
     ) -> SqlResult<Target> {
         // COPY is no INSERT: rules do not act on it.
@@ -43,8 +44,12 @@ impl Target {
         let positions = positions(&table, columns)?;
         check_allowed(shared, tx, &view, (&table, &positions))?;
 
+        // The plan computes the defaults of the columns that it does not name.
+        let mut named = positions.clone();
+        named.retain(|at| !has_default_marker || !has_default(&table.columns[*at]));
+
         // From here on, no other session can change the table.
-        let planned = insert_plan(&view, &table, &positions, condition)?;
+        let planned = insert_plan(&view, &table, &named, condition)?;
         pins::prepare_write(shared, tx, &planned).await?;
         let context = view.execution_context(shared.settings());
         let writer = Box::new(CopyWriter::new(&planned.plan, &positions, context)?);
@@ -61,6 +66,24 @@ impl Target {
     pub(super) fn column(&self, at: usize) -> (&str, SqlType) {
         let column = &self.table.columns[self.positions[at]];
         (&column.name, column.ty)
+    }
+
+    /// The next row gets defaults for those of its fields that ask for them.
+    pub(super) fn use_defaults(&mut self, fields: &Fields) -> SqlResult<()> {
+        self.writer.defaulted.clear();
+        for (_, at) in
+            (0..fields.len()).zip(&self.positions).filter(|(field, _)| fields.is_default(*field))
+        {
+            let column = &self.table.columns[*at];
+            if !has_default(column) {
+                let detail = format!("Column \"{}\" has no default value.", column.name);
+                return Err(
+                    bad_format("unexpected default marker in COPY data").with_detail(detail)
+                );
+            }
+            self.writer.defaulted.push(*at);
+        }
+        Ok(())
     }
 
     /// Runs the triggers BEFORE the statement.
@@ -146,6 +169,13 @@ impl Target {
         }
         finished
     }
+}
+
+fn has_default(column: &catalog::Column) -> bool {
+    column.default.is_some()
+        || column.identity.is_some()
+        || types::domain_of(column.ty.oid).is_some_and(|domain| domain.default.is_some())
+        || types::own_base_type(column.ty.oid).is_some_and(|base| base.default.is_some())
 }
 
 fn check_allowed(

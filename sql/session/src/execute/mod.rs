@@ -6,7 +6,7 @@ pub(crate) mod ending;
 pub mod internal;
 pub(crate) mod job;
 mod kv;
-mod notices;
+pub(crate) mod notices;
 pub mod pins;
 pub(crate) mod publish;
 pub(crate) mod query;

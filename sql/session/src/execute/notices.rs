@@ -52,3 +52,13 @@ fn send(shared: &SessionState, sink: &mut dyn RowSink) {
         shared.notices_sent.fetch_add(count, Ordering::Relaxed);
     }
 }
+
+/// Gives the sink all notices so far, of a statement that cannot run again.
+pub(crate) fn send_all(shared: &SessionState, sink: &mut dyn RowSink) {
+    let notices = std::mem::take(&mut *shared.notices.lock());
+    for notice in notices.iter().skip(shared.notices_sent.swap(0, Ordering::Relaxed)) {
+        if shared.guc.lock().derived().wants(notice.severity) {
+            sink.notice(notice);
+        }
+    }
+}

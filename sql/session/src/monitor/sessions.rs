@@ -5,8 +5,9 @@ use crate::state::engine::Engine;
 use crate::state::listed_session::{SessionInfo, has_process_id};
 use crate::state::session_state::SessionState;
 use crate::transaction::info::AwaitedLock;
+use base::codec::Since;
 use base::session_wait::SessionId;
-use base::{NodeId, TxnId};
+use base::{NodeId, TxnId, Version};
 use bincode::{Decode, Encode};
 use catalog::advisory::AdvisoryKey;
 use catalog::{CatalogSnapshot, Oid, TableLock};
@@ -39,6 +40,8 @@ pub struct SessionReport {
     pub progress: Option<Progress>,
     /// Empty unless they are asked for.
     pub locks: Locks,
+    /// By COPY with ON_ERROR.
+    pub skipped_rows: Since<{ Version::INTEGRITY.0 }, u64>,
 }
 
 /// What a session waits for. Table locks go by their numbers.
@@ -120,6 +123,10 @@ fn report(engine: &Engine, session: &SessionInfo) -> SessionReport {
         txn: transaction.rows.txn(),
         wait: wait_of(engine, session),
         progress: activity.progress,
+        skipped_rows: match engine.client().active_version() >= Version::INTEGRITY {
+            true => Since(activity.skipped_rows),
+            false => Since::default(),
+        },
         application: activity.application_name,
         locks: Locks::default(),
     }

@@ -90,6 +90,16 @@ fn value_of(ty: SqlType, argument: &Expr) -> SqlResult<Expr> {
     Ok(argument.clone().cast(grammar::parse_data_type(&types::format_type(ty.oid, ty.typmod))?))
 }
 
+/// The cast of an argument is not written, so its error is about the parameter with this number.
+pub(crate) fn about_parameter(error: SqlError, number: usize) -> SqlError {
+    let names = error.message.strip_prefix("cannot cast type ");
+    let Some((from, to)) = names.and_then(|names| names.split_once(" to ")) else { return error };
+    let message =
+        format!("parameter ${number} of type {from} cannot be coerced to the expected type {to}");
+    SqlError::new(types::sqlstate::DATATYPE_MISMATCH, message)
+        .with_hint("You will need to rewrite or cast the expression.")
+}
+
 /// True for EXPLAIN EXECUTE: what it means depends on the statements of the session.
 pub(crate) fn explains_execute(statement: &Statement) -> bool {
     matches!(statement, Statement::Explain(explain) if as_execute(&explain.statement).is_some())

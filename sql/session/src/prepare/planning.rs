@@ -71,6 +71,13 @@ pub(super) fn plan_statement(
     let bound = BoundStatement { is_cursor, ..binder::bind_statement(statement, &context)? };
     let mut planned = plan_bound(bound, &noting, view, settings)?;
 
+    // The client binds only the parameters that it has declared, and no plan is made for their values.
+    if binder::explains_generic_plan(statement)
+        && let Some(own) = Arc::get_mut(&mut planned.statement)
+    {
+        own.params = own.params[..declared.len()].into();
+        (own.param_types, own.bound) = (own.param_types[..declared.len()].into(), None);
+    }
     if let Some(arguments) = explained.and_then(|explained| explained.arguments)
         && let Some(own) = Arc::get_mut(&mut planned.statement)
     {

@@ -71,6 +71,7 @@ pub(crate) fn missing_parameter(
     // The statement in PREPARE has parameters of its own.
     let has_own = |statement: &&ast::Statement| {
         matches!(statement, ast::Statement::Session(ast::SessionCommand::Prepare { .. }))
+            || binder::explains_generic_plan(statement)
     };
     let statement = statement.filter(|statement| sql.contains('$') && !has_own(statement))?;
 

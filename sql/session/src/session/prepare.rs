@@ -8,7 +8,7 @@ use crate::prepare::classify::Class;
 use crate::state::errors;
 use grammar::ast::{self, Spanned};
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType};
 
 impl Session {
     pub(super) async fn execute_command(
@@ -74,20 +74,9 @@ fn place_argument(
     for ((expr, text), number) in exprs.iter().zip(made).zip(1..) {
         end += text.chars().count() + ", ".len();
         if position as usize <= end {
-            // The cast is not written, so the error is about the parameter.
-            let types = error.message.strip_prefix("cannot cast type ");
-            if let Some((from, to)) = types.and_then(|types| types.split_once(" to ")) {
-                error = not_coercible(number, from, to);
-            }
+            let error = crate::prepare::executed::about_parameter(error, number);
             return placed(error, sql, |places| places.at(expr.span()));
         }
     }
     error
-}
-
-fn not_coercible(number: usize, from: &str, to: &str) -> SqlError {
-    let message =
-        format!("parameter ${number} of type {from} cannot be coerced to the expected type {to}");
-    SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
-        .with_hint("You will need to rewrite or cast the expression.")
 }

@@ -88,6 +88,8 @@ pub struct Activity {
     pub query_start_millis: u64,
     pub state_change_millis: u64,
     pub progress: Option<Progress>,
+    /// By COPY with ON_ERROR.
+    pub skipped_rows: u64,
 }
 
 impl Activity {
@@ -99,6 +101,7 @@ impl Activity {
     /// The session waits for its client. Long texts go, the begin of them stays.
     pub(crate) fn end(&mut self, state: &'static str, now_millis: u64) {
         (self.state, self.state_change_millis, self.progress) = (state, now_millis, None);
+        self.skipped_rows = 0;
         if self.query.len() > QUERY_BYTES {
             self.query = self.shown_query().into();
         }

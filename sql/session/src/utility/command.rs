@@ -51,7 +51,7 @@ impl Command<'_> {
             Statement::Lock(lock) => lock.mode != LockMode::AccessShare,
             other => matches!(
                 other.utility(),
-                Some(Utility::Vacuum { .. } | Utility::Reindex(_) | Utility::Cluster { .. })
+                Some(Utility::Vacuum(_) | Utility::Reindex(_) | Utility::Cluster { .. })
             ),
         }
     }
@@ -186,6 +186,7 @@ fn set_in_function(
         }
         SessionCommand::Reset(None) => {
             shared.guc.lock().reset_all();
+            shared.time_transaction(&shared.guc.lock());
             return Ok(());
         }
         // There is nothing to do: see `Session::discard`.

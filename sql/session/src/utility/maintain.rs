@@ -40,9 +40,7 @@ async fn run(
     sql: &str,
 ) -> SqlResult<()> {
     match utility {
-        Utility::Vacuum { vacuum, analyze, skips_locked, tables } => {
-            run_vacuum(shared, tx, (*vacuum, *analyze, *skips_locked), tables).await
-        }
+        Utility::Vacuum(vacuum) => run_vacuum(shared, tx, vacuum).await,
         // There is nothing to do, but the role needs the right all the same.
         Utility::Nothing("CHECKPOINT") => check_checkpoint(&make_view(shared, Some(tx))),
         Utility::Nothing(_) => Ok(()),

@@ -14,7 +14,8 @@ use base::meta_api::{MetaRequest, MetaResponse};
 use catalog::layout::{index_span, row_span};
 use catalog::{Relation, Table, TableKind};
 use grammar::ast::{Ident, ObjectName};
-use std::collections::VecDeque;
+use grammar::utility::Vacuum;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use txn::{Isolation, TxnClient, TxnScan};
 use types::{SqlError, SqlResult, sqlstate};
@@ -22,19 +23,25 @@ use types::{SqlError, SqlResult, sqlstate};
 pub(super) async fn run_vacuum(
     shared: &Arc<SessionState>,
     tx: &mut Transaction,
-    (vacuum, analyze, skips_locked): (bool, bool, bool),
-    named: &[(ObjectName, Vec<Ident>)],
+    statement: &Vacuum,
 ) -> SqlResult<()> {
+    statement.buffer_usage_limit.as_deref().map_or(Ok(()), check_buffer_limit)?;
+
+    // A database has no oldest transaction id that could be brought up to date.
+    if statement.only_database_stats {
+        return Ok(());
+    }
     let view = Arc::new(make_view(shared, Some(tx)));
-    let tables = tables_meant(shared, &view, named, analyze)?;
+    let tables = tables_meant(shared, &view, statement)?;
+    let (vacuum, analyze) = (statement.is_vacuum && !statement.skips_main, statement.analyze);
 
     // In the warnings, VACUUM ANALYZE is a VACUUM.
-    let done = if vacuum { "vacuum" } else { "analyze" };
-    let of_names = tables.iter().filter(|_| !named.is_empty()).map(|table| table.oid).collect();
-    let busy = Busy { done, skips: skips_locked, named: of_names };
+    let done = if statement.is_vacuum { "vacuum" } else { "analyze" };
+    let named = tables.iter().take(statement.tables.len()).map(|(table, _)| table.oid).collect();
+    let busy = Busy { done, skips: statement.skips_locked, named };
 
     // Tables that the role may not maintain are left out.
-    let tables: Vec<Arc<Table>> = with_partitions(&view, tables)
+    let tables: Vec<Arc<Table>> = with_children(&view, tables)
         .into_iter()
         .filter(|table| may_maintain(&view, table, done))
         .collect();
@@ -101,26 +108,40 @@ fn collect_later(shared: &SessionState, tables: &[Arc<Table>]) {
     }));
 }
 
-/// The tables that the statement names, or all of the database.
+/// There is no ring of buffers to limit, but the value has PostgreSQL's range.
+fn check_buffer_limit(size: &str) -> SqlResult<()> {
+    if matches!(crate::state::guc::units::parse_integer(size, "kB"), Some(0 | 128..=16_777_216)) {
+        return Ok(());
+    }
+    let message = "BUFFER_USAGE_LIMIT option must be 0 or between 128 kB and 16777216 kB";
+    Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message))
+}
+
+/// The tables that the statement names, or all of the database. True stands for ONLY.
 fn tables_meant(
     shared: &Arc<SessionState>,
     view: &StatementContext,
-    named: &[(ObjectName, Vec<Ident>)],
-    analyze: bool,
-) -> SqlResult<Vec<Arc<Table>>> {
+    statement: &Vacuum,
+) -> SqlResult<Vec<(Arc<Table>, bool)>> {
+    let named = &statement.tables;
     if named.is_empty() {
         let own = |t: &&Arc<Table>| {
             t.kind == TableKind::Ordinary
                 && view.catalog.schema(t.schema).is_some_and(|s| s.database == shared.database)
         };
-        return Ok(view.catalog.tables().filter(own).cloned().collect());
+        return Ok(view.catalog.tables().filter(own).map(|table| (table.clone(), true)).collect());
     }
 
     let mut tables = Vec::with_capacity(named.len());
     for (name, columns) in named {
-        let table = find_table(shared, view, name)?;
-        check_columns(&table, columns, analyze)?;
-        tables.push(table);
+        let table = find_table(shared, view, &name.name)?;
+        check_columns(&table, columns, statement.analyze)?;
+        if statement.is_vacuum && name.only && table.is_partitioned() {
+            let message =
+                format!("VACUUM ONLY of partitioned table \"{}\" has no effect", table.name);
+            warn(shared, sqlstate::WARNING, message);
+        }
+        tables.push((table, name.only));
     }
     Ok(tables)
 }
@@ -162,21 +183,22 @@ fn check_columns(table: &Table, columns: &[Ident], analyze: bool) -> SqlResult<(
     Ok(())
 }
 
-/// These tables, each once, and the partitions of those that have some.
-fn with_partitions(view: &StatementContext, tables: Vec<Arc<Table>>) -> Vec<Arc<Table>> {
-    let mut all: Vec<Arc<Table>> = Vec::with_capacity(tables.len());
-    let mut left: VecDeque<Arc<Table>> = tables.into();
-    while let Some(table) = left.pop_front() {
-        // A partition may be named beside its table.
-        if all.iter().any(|known| known.oid == table.oid) {
-            continue;
+/// These tables and their partitions, each once. PostgreSQL 18 adds the tables that inherit from them.
+fn with_children(view: &StatementContext, tables: Vec<(Arc<Table>, bool)>) -> Vec<Arc<Table>> {
+    let (mut all, mut seen, mut expanded) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+    let mut left = VecDeque::from(tables);
+    while let Some((table, is_only)) = left.pop_front() {
+        if !is_only
+            && (table.is_partitioned() || view.version.is_18())
+            && expanded.insert(table.oid)
+        {
+            let children = table.children.iter().filter_map(|child| view.catalog.table(*child));
+            let own = children.filter(|child| !plan::CatalogView::is_anothers(view, child));
+            left.extend(own.map(|child| (child.clone(), false)));
         }
-        if table.is_partitioned() {
-            left.extend(
-                table.children.iter().filter_map(|child| view.catalog.table(*child)).cloned(),
-            );
+        if seen.insert(table.oid) {
+            all.push(table);
         }
-        all.push(table);
     }
     all
 }

@@ -19,6 +19,7 @@ source! {
         bytes_processed => told(&found.0, view, Some(int8(found.1.bytes))),
         bytes_total => told(&found.0, view, Some(int8(0))),
         tuples_processed => told(&found.0, view, Some(int8(found.1.rows))),
+        tuples_skipped => told(&found.0, view, Some(int8(found.0.skipped_rows.0))),
     }
 }
 

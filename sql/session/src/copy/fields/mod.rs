@@ -18,12 +18,20 @@ struct Field {
     place: Option<Range<usize>>,
     /// Stood in quotes (csv).
     is_quoted: bool,
+    /// It is the text of the option DEFAULT.
+    is_default: bool,
 }
 
 impl Field {
-    fn unquoted(place: Range<usize>, is_null: bool) -> Field {
-        Field { place: (!is_null).then_some(place), is_quoted: false }
+    /// A field of the text form. `raw`: with its backslashes.
+    fn unquoted(place: Range<usize>, raw: &[u8], options: &CopyOptions) -> Field {
+        let place = (raw != options.null.as_bytes()).then_some(place);
+        Field { place, is_quoted: false, is_default: is_default(raw, options) }
     }
+}
+
+fn is_default(raw: &[u8], options: &CopyOptions) -> bool {
+    options.default.as_ref().is_some_and(|marker| marker.as_bytes() == raw)
 }
 
 impl Fields {
@@ -35,6 +43,10 @@ impl Fields {
     /// A field's text, or NULL.
     pub(super) fn get(&self, at: usize) -> Option<&str> {
         self.fields[at].place.clone().map(|place| &self.text[place])
+    }
+
+    pub(super) fn is_default(&self, at: usize) -> bool {
+        self.fields[at].is_default
     }
 
     /// Makes those fields of a csv row NULL of which the closure says so, by their number, text and
@@ -107,7 +119,12 @@ impl Fields {
                 Some(b) if in_quotes || b != options.delimiter => text.push(b),
                 // A delimiter or the end of the row ends the field.
                 _ => {
-                    self.fields.push(Field { place: Some(start..text.len()), is_quoted });
+                    let is_default = !is_quoted && is_default(&text[start..], options);
+                    self.fields.push(Field {
+                        place: Some(start..text.len()),
+                        is_quoted,
+                        is_default,
+                    });
                     start = text.len();
                     is_quoted = false;
                     if byte.is_none() {
@@ -136,9 +153,9 @@ impl Fields {
     pub(super) fn split_text(&mut self, row: &[u8], options: &CopyOptions) -> SqlResult<()> {
         need_memory(row, options.delimiter)?;
         self.fields.clear();
-        let (delimiter, null) = (options.delimiter, options.null.as_bytes());
+        let delimiter = options.delimiter;
         if row.contains(&b'\\') {
-            return self.split_escaped(row, delimiter, null);
+            return self.split_escaped(row, options);
         }
 
         // Without escapes the text is the row as it came.
@@ -148,12 +165,13 @@ impl Fields {
         for raw in row.split(|byte| *byte == delimiter) {
             let place = start..start + raw.len();
             start = place.end + 1;
-            self.fields.push(Field::unquoted(place, raw == null));
+            self.fields.push(Field::unquoted(place, raw, options));
         }
         Ok(())
     }
 
-    fn split_escaped(&mut self, row: &[u8], delimiter: u8, null: &[u8]) -> SqlResult<()> {
+    fn split_escaped(&mut self, row: &[u8], options: &CopyOptions) -> SqlResult<()> {
+        let (delimiter, null) = (options.delimiter, options.null.as_bytes());
         let mut text = self.take_buffer();
         let (mut start, mut at) = (0, 0);
 
@@ -172,11 +190,11 @@ impl Fields {
                 let before = text.len();
 
                 // NULL is told by the text before its backslashes are removed: `\N`.
-                if raw != null {
+                if raw != null && !is_default(raw, options) {
                     unescape(raw, &mut text);
                 }
                 let place = before..text.len();
-                self.fields.push(Field::unquoted(place, raw == null));
+                self.fields.push(Field::unquoted(place, raw, options));
                 if byte.is_none() {
                     return self.set_text(text);
                 }

@@ -6,7 +6,7 @@ use grammar::ast::CopyOption;
 
 fn split(row: &[u8], csv: bool) -> SqlResult<Fields> {
     let format = [CopyOption::Format(String::from(if csv { "csv" } else { "text" }))];
-    let options = CopyOptions::of(&format, None)?;
+    let options = CopyOptions::of(&format, None, types::PostgresVersion::V15)?;
     // What is left of another row does no harm.
     let mut fields = Fields { text: "old".into(), ..Fields::default() };
     match csv {

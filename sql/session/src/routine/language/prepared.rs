@@ -4,7 +4,7 @@ use super::cache::current_view;
 use super::columns::{self, Columns};
 use super::cursors::NestedReader;
 use super::retry::{NestedRun, with_current_plan};
-use crate::prepare::executed::{select_of, with_arguments};
+use crate::prepare::executed::{about_parameter, select_of, with_arguments};
 use crate::prepare::named;
 use crate::prepare::planning::{CachedPlan, plan_single};
 use crate::prepare::prepared::Statement;
@@ -65,8 +65,15 @@ impl NestedReader<'_> {
         let (prepared, _, arguments) = with_arguments(&view, &execute.name, &execute.arguments)?;
         let mut params: Arc<[Datum]> = Arc::new([]);
         if !arguments.is_empty() {
-            let planned =
-                plan_single(&view, &select_of(&arguments), text, &[], &self.shared.settings())?;
+            let settings = self.shared.settings();
+            let plan =
+                |values: &[ast::Expr]| plan_single(&view, &select_of(values), text, &[], &settings);
+            let planned = plan(&arguments).map_err(|error| {
+                about_parameter(
+                    error,
+                    1 + arguments.chunks(1).take_while(|one| plan(one).is_ok()).count(),
+                )
+            })?;
             let rows = self.run_to_end(&Arc::new(planned), params).await?;
             let Ok([row]) = <[_; 1]>::try_from(rows) else {
                 let message = "set-returning functions are not allowed in EXECUTE parameters";

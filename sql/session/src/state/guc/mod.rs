@@ -18,7 +18,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 mod undo;
-mod units;
+pub(crate) mod units;
 mod values;
 
 pub use change::check;

@@ -10,7 +10,7 @@ pub(super) fn shown_span(canonical: &str, unit: &str) -> String {
     best.map_or_else(|| canonical.to_owned(), |(name, factor)| format!("{}{name}", total / factor))
 }
 
-pub(super) fn parse_integer(value: &str, unit: &str) -> Option<i64> {
+pub(crate) fn parse_integer(value: &str, unit: &str) -> Option<i64> {
     let value = value.trim();
 
     // The unit begins where the number ends, with or without a space between them.

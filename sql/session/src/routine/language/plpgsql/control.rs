@@ -61,7 +61,8 @@ impl Interpreter<'_> {
             (slot.value, slot.ty, slot.held) = (Datum::Null, variable.ty, None);
             let (value, from) = match (&variable.value, &variable.cursor) {
                 (Some(sql), _) => self.value(sql).await?,
-                // A cursor that is declared with a query is called as the variable is.
+                // Until PostgreSQL 15 a bound cursor is called as its variable. Later OPEN chooses a name.
+                (None, Some(_)) if self.settings.version.is_18() => continue,
                 (None, Some(_)) => (Datum::Text(variable.name.as_str().into()), SqlType::TEXT),
                 (None, None) if types::domain_of(variable.ty.oid).is_none() => continue,
                 // The domain may refuse NULL, which the assignment finds out.

@@ -30,6 +30,10 @@ impl Interpreter<'_> {
         for (place, item) in items {
             let (value, ty) = match item {
                 Item::RowCount => (Datum::Int8(self.row_count as i64), SqlType::INT8),
+                Item::RoutineOid => (
+                    Datum::Oid(self.program.function.as_ref().map_or(0, |own| own.oid)),
+                    SqlType::OID,
+                ),
                 Item::Context => (text(Some(self.context_here())), SqlType::TEXT),
                 item => (text(self.of_error(*item)), SqlType::TEXT),
             };
@@ -53,7 +57,7 @@ impl Interpreter<'_> {
             Item::Table => error.table.clone(),
             Item::Schema => error.schema.clone(),
             // These are not parts of an error.
-            Item::RowCount | Item::Context => None,
+            Item::RowCount | Item::RoutineOid | Item::Context => None,
         }
     }
 }

@@ -33,7 +33,7 @@ pub(crate) struct Program {
     /// False if it is certain that the code names none of `TG_OP` and its kin.
     pub may_name_trigger: bool,
     /// What it was made from.
-    function: Option<Arc<Function>>,
+    pub(super) function: Option<Arc<Function>>,
     uses: PlanDependencies,
     /// The catalog in which `uses` were last found unchanged.
     checked: AtomicU64,

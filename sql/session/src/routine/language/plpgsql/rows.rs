@@ -8,7 +8,7 @@ use super::run::{columns_of, kind_of, statement_line};
 use crate::execute::query;
 use crate::execute::reading::{Access, Reading};
 use crate::portal::current_row::{CursorRow, with_row_keys};
-use crate::prepare::executed::as_execute;
+use crate::prepare::executed::{as_execute, with_arguments};
 use crate::prepare::planning::{CachedPlan, plan_in_code, plan_single};
 use crate::prepare::text::parse_dynamic;
 use crate::routine::language::NestedReader;
@@ -118,12 +118,21 @@ impl Interpreter<'_> {
         }
 
         // As in PostgreSQL, a prepared statement runs to its end.
-        if as_execute(&parsed.ast).is_some() {
-            let answer = Box::pin(self.command(&parsed, text, None, types, &params.into())).await?;
-            let Some(columns) = answer.columns else {
-                let message = "cannot open EXECUTE query as cursor";
-                return Err(SqlError::new(sqlstate::INVALID_CURSOR_DEFINITION, message));
+        if let Some(execute) = as_execute(&parsed.ast) {
+            let no_rows = || {
+                SqlError::new(
+                    sqlstate::INVALID_CURSOR_DEFINITION,
+                    "cannot open EXECUTE query as cursor",
+                )
             };
+            let view = super::current_view(self.shared, self.transaction);
+            let (prepared, ..) = with_arguments(&view, &execute.name, &execute.arguments)?;
+            if prepared.plan(&view, &self.shared.settings())?.fields.is_none() {
+                return Err(no_rows());
+            }
+
+            let answer = Box::pin(self.command(&parsed, text, None, types, &params.into())).await?;
+            let columns = answer.columns.ok_or_else(no_rows)?;
             return Ok((parsed, Rows { writes: true, ..Rows::known(columns, answer.rows) }));
         }
 
