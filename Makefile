@@ -10,6 +10,7 @@
 # make crossed   all SQL scripts with splits, pages of one row and spills, then dumped, restored and copied
 # make large-upsert  five million upserts under a savepoint on a node with 750 MB; ROWS sets another number
 # make deny compose   checks dependencies and docker-compose.yml, with tools that micromamba installs; CI runs both
+# make containers  as root: builds the image, and runs docker-compose.yml and the Helm chart (docs/kubernetes.md)
 # make torture   real processes under faults, for TIME seconds (docs/reliability.md)
 # make upgrade   a rolling upgrade under load from the last release, which it builds unless OLD names its binary
 # make fuzz      a long run of the fuzzer of our parsers (docs/reliability.md)
@@ -26,7 +27,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: large-upsert bench crossed delegated joins compose run build test check simulate fuzz torture upgrade python-lints placement postgres-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
+.PHONY: containers large-upsert bench crossed delegated joins compose run build test check simulate fuzz torture upgrade python-lints placement postgres-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -110,12 +111,22 @@ $(VENV)/installed: tools/torture/requirements.txt
 	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
 	touch $@
 
-PYTHON_PACKAGES := tools/torture tools/perf/compare
+PYTHON_PACKAGES := tools/torture tools/perf/compare tools/containers
 
 python-lints: $(VENV)/installed
 	$(VENV)/bin/ruff format --no-cache --check $(PYTHON_PACKAGES)
 	$(VENV)/bin/ruff check --no-cache $(PYTHON_PACKAGES)
 	$(VENV)/bin/mypy --strict --cache-dir $(VENV)/mypy $(PYTHON_PACKAGES)
+
+KUBERNETES := $(abspath $(TARGET))/kubernetes
+
+$(KUBERNETES):
+	micromamba create --yes --quiet --prefix $@ --override-channels --channel conda-forge \
+	  kubernetes-server kubernetes-client kubernetes-helm etcd docker-compose
+
+containers: build $(VENV)/installed $(KUBERNETES)
+	@.ci/install containers
+	PATH="$(KUBERNETES)/bin:$$PATH" PYTHONPATH=tools $(VENV)/bin/python -m containers $(SHARDDB) $(TARGET)/containers
 
 torture: build $(VENV)/installed
 	$(TORTURE) --time $(or $(TIME),1800) $(ARGS)
