@@ -41,3 +41,25 @@ async fn every_table_gets_its_statistics() {
         analysed(&client, table).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restored_statistics_reach_the_planner_of_every_node() {
+    let cluster = Cluster::start(3).await;
+    let of_t = "'schemaname', 'public', 'relname', 't'";
+    let restore = format!(
+        "CREATE TABLE t (a int); SELECT pg_restore_relation_stats({of_t}, 'reltuples', 10000::real),
+           pg_restore_attribute_stats({of_t}, 'attname', 'a', 'inherited', false, 'null_frac', 0.1::real, 'n_distinct', -0.0101::real,
+             'most_common_vals', '{{7}}', 'most_common_freqs', '{{0.4}}'::real[], 'histogram_bounds', '{{0,100,1000}}')"
+    );
+    crate::past::run(&cluster.client(0).await, &restore).await;
+
+    let client = cluster.client(1).await;
+    for (condition, count) in
+        [("true", 10000), ("a IS NULL", 1000), ("a = 7", 4000), ("a = 8", 50), ("a > 100", 2500)]
+    {
+        let plan =
+            crate::common::rows(&client, &format!("EXPLAIN SELECT * FROM t WHERE {condition}"))
+                .await;
+        assert!(plan[0][0].contains(&format!("rows={count} ")), "{condition}: {plan:?}");
+    }
+}

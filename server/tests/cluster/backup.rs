@@ -2,6 +2,7 @@
 
 mod guarantees;
 mod object_keys;
+mod templates;
 
 use crate::bank::Bank;
 use crate::common::{Cluster, connect_to, eventually, fails, one_line, rows, succeeds, value};

@@ -154,3 +154,27 @@ fn bad_rules_and_settings_stop_the_start() {
         one_line(&String::from_utf8_lossy(&output.stderr), expected);
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn included_rules_match_patterns_and_name_the_system_user() {
+    let dir = tempfile::tempdir().expect("a directory");
+    for (name, rule) in [
+        ("2.conf", "include ann"),
+        ("1.conf", "host /^post /^b.b$ all scram-sha-256"),
+        ("0.txt", "host all all all reject"),
+        ("ann", "hostssl all ann all cert"),
+    ] {
+        std::fs::write(dir.path().join(name), rule).expect("writes");
+    }
+    let node = start(&format!("include_if_exists absent\ninclude_dir {}", text(dir.path()))).await;
+
+    for (shown, options, expected) in [
+        (None, "user=bob password=b", "scram-sha-256:bob"),
+        (Some("ann"), "user=ann", "cert:CN=ann"),
+    ] {
+        let client = node.connect_with(node.config(shown), options).await.expect(options);
+        client.batch_execute("DISCARD ALL").await.expect("resets");
+        assert_eq!(value(&client, "SELECT SYSTEM_USER").await, expected);
+    }
+    assert!(refusal(node.connect("user=boss").await).contains("no pg_hba.conf entry"));
+}

@@ -159,7 +159,11 @@ async fn the_last_connections_are_reserved_for_superusers() {
     let mut cluster = Cluster::plan(&[None]);
     cluster.restart_with(
         0,
-        &[("SHARDDB_MAX_CONNECTIONS", "4"), ("SHARDDB_SUPERUSER_RESERVED_CONNECTIONS", "2")],
+        &[
+            ("SHARDDB_MAX_CONNECTIONS", "5"),
+            ("SHARDDB_RESERVED_CONNECTIONS", "1"),
+            ("SHARDDB_SUPERUSER_RESERVED_CONNECTIONS", "2"),
+        ],
     );
     ready(&cluster, 0).await;
     let admin = client_of(&cluster, 0, "postgres").await;
@@ -182,6 +186,9 @@ async fn the_last_connections_are_reserved_for_superusers() {
             &json!({ "user": role, "database": "postgres", "sql": "SELECT 1" }),
         )
     };
+    assert!(refused("app").await.contains("pg_use_reserved_connections"));
+    run(&admin, "GRANT pg_use_reserved_connections TO app").await;
+    let _second = client_of(&cluster, 0, "app").await;
     assert!(refused("app").await.starts_with("53300 remaining connection slots are reserved"));
     assert!(
         console("app").contains("slots are reserved") && console("postgres").contains("SELECT 1")

@@ -26,12 +26,12 @@ async fn digest(client: &Client, tables: &[&str]) -> Vec<Vec<String>> {
     rows(client, &tables.iter().map(query).collect::<Vec<_>>().join("; ")).await
 }
 
-async fn become_equal(source: &Client, copy: &Client, tables: &[&str]) {
+pub(crate) async fn become_equal(source: &Client, copy: &Client, tables: &[&str]) {
     let wanted = digest(source, tables).await;
     eventually(&format!("equal {tables:?}"), async || digest(copy, tables).await == wanted).await;
 }
 
-async fn are_copied(client: &Client) {
+pub(crate) async fn are_copied(client: &Client) {
     let ready = "SELECT bool_and(srsubstate = 'r') FROM pg_subscription_rel";
     eventually("the first copy", async || value(client, ready).await == "t").await;
 }

@@ -1,5 +1,7 @@
 //! `sharddb.postgres_version`: sessions of both versions share a database.
 
+mod replication;
+mod roles;
 pub(crate) mod tools;
 
 use crate::backup::in_database;

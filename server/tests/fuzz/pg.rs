@@ -6,6 +6,9 @@ mod fields;
 mod network;
 #[path = "../../src/pg/hba/parse.rs"]
 mod parse;
+#[path = "../../src/pg/peer.rs"]
+#[expect(dead_code, reason = "only the rules are tested")]
+mod peer;
 #[path = "../../src/pg/hba/rule.rs"]
 mod rule;
 
@@ -24,7 +27,7 @@ fn rules_file() {
         };
 
         for peer in ["10.0.0.1", "2001:db8::1"] {
-            let peer = peer.parse().expect("an address");
+            let peer = peer::Peer::Host(peer.parse().expect("an address"));
             let applicant = rule::Applicant {
                 peer,
                 user: "ann",

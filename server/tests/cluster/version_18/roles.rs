@@ -1,0 +1,97 @@
+//! Rights do not depend on the version that a client chooses.
+
+use super::{in_version, open};
+use crate::common::{Cluster, connect_to, rows, value};
+use crate::past::{failure, run};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_role_gains_rights_by_the_version_of_its_session() {
+    let cluster = Cluster::start(1).await;
+    let (old, new) = (cluster.client(0).await, open(&in_version(&cluster.url(0), 18)).await);
+    run(&old, "CREATE ROLE wide CREATEROLE; CREATE ROLE other; CREATE ROLE team ROLE other").await;
+    run(&new, "CREATE ROLE limited CREATEROLE; GRANT team TO limited WITH ADMIN TRUE; SET ROLE wide; ALTER ROLE other LOGIN; RESET ROLE").await;
+
+    run(&old, "SET ROLE limited; CREATE ROLE child CREATEROLE; GRANT team TO child").await;
+    for role in ["limited", "child"] {
+        for sql in [
+            "ALTER ROLE other PASSWORD 'p'",
+            "GRANT pg_read_all_data TO child",
+            "CREATE ROLE x CREATEDB",
+        ] {
+            assert_eq!(failure(&old, &format!("SET ROLE {role}; {sql}")).await, "42501", "{sql}");
+        }
+    }
+    run(&old, "RESET ROLE; ALTER ROLE other NOINHERIT").await;
+    assert_eq!(failure(&old, "REVOKE team FROM limited").await, "2BP01");
+    let stored = "SELECT grantor, inherit_option, set_option FROM pg_auth_members WHERE member = 'other'::regrole";
+    assert_eq!(rows(&new, stored).await, [["10", "f", "t"]]);
+
+    // ALL of version 15 gives no MAINTAIN, but takes it. Who has only that cannot choose the search path.
+    run(&old, "CREATE MATERIALIZED VIEW m AS SELECT current_setting('search_path'); GRANT ALL ON m TO other").await;
+    let acl = "SELECT relacl FROM pg_class WHERE relname = 'm'";
+    assert_eq!(value(&new, acl).await, "{postgres=arwdDxtm/postgres,other=arwdDxt/postgres}");
+    run(&new, "GRANT ALL ON m TO other").await;
+    run(
+        &old,
+        "SET ROLE other; REFRESH MATERIALIZED VIEW m; RESET ROLE; REVOKE ALL ON m FROM other",
+    )
+    .await;
+    assert_eq!(value(&old, "TABLE m").await, "pg_catalog, pg_temp");
+    assert_eq!(value(&old, acl).await, "{postgres=arwdDxt/postgres}");
+
+    run(&old, "REVOKE SELECT ON sharddb.statements, pg_stats FROM PUBLIC").await;
+    for sql in [
+        "TABLE sharddb.statements",
+        "TABLE pg_stats",
+        "SELECT pg_clear_relation_stats('public', 'm')",
+    ] {
+        assert_eq!(failure(&new, &format!("SET ROLE other; {sql}")).await, "42501", "{sql}");
+    }
+    assert_eq!(failure(&old, "SET sharddb.readat = '-1s'").await, "42602");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn login_triggers_run_once_on_any_node_and_keep_roles_out() {
+    let cluster = Cluster::start(3).await;
+    let client = cluster.client(0).await;
+    run(&client, "CREATE ROLE ann LOGIN; CREATE ROLE bob LOGIN; CREATE TABLE logins (who text); GRANT ALL ON logins TO PUBLIC;
+        CREATE FUNCTION hello() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
+          INSERT INTO logins VALUES (session_user || ' ' || tg_tag); SET app.greeted = 'yes';
+          IF session_user = 'bob' THEN RAISE 'not today'; END IF;
+        END $$;
+        CREATE EVENT TRIGGER hello ON login EXECUTE FUNCTION hello()").await;
+
+    let url = |role: &str| cluster.url(1).replace("postgres@", &format!("{role}@"));
+    let off = "?options=-cevent_triggers%3Doff";
+    assert_eq!(value(&open(&url("ann")).await, "SHOW app.greeted").await, "yes");
+    for (url, code) in [(url("bob"), "P0001"), (url("bob") + off, "42501")] {
+        assert_eq!(
+            connect_to(&url).await.expect_err("refused").code().map(|own| own.code()),
+            Some(code)
+        );
+    }
+    assert_eq!(rows(&open(&(url("postgres") + off)).await, "TABLE logins").await, [["ann LOGIN"]]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_an_older_node_would_ignore_waits_for_the_upgrade() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
+    let client = cluster.client(0).await;
+    run(&client, "CREATE ROLE a; CREATE ROLE b ADMIN a; CREATE TABLE t ()").await;
+
+    for sql in [
+        "GRANT b TO a WITH SET FALSE",
+        "REVOKE INHERIT OPTION FOR b FROM a",
+        "GRANT pg_maintain TO a",
+        "GRANT MAINTAIN ON t TO a",
+        "REVOKE SELECT ON pg_class FROM PUBLIC",
+        "ALTER DEFAULT PRIVILEGES GRANT SELECT ON LARGE OBJECTS TO a",
+        "CREATE EVENT TRIGGER e ON login EXECUTE FUNCTION f()",
+        "CREATE PUBLICATION p WITH (publish_generated_columns = stored)",
+        "CREATE SUBSCRIPTION s CONNECTION 'host=127.0.0.1' PUBLICATION p WITH (connect = false, origin = none)",
+        "SELECT pg_clear_relation_stats('public', 't')",
+    ] {
+        assert_eq!(failure(&client, sql).await, "55000", "{sql}");
+    }
+}
