@@ -61,6 +61,8 @@ impl Metrics {
         let meta = RequestMetrics::register(role(&mut registry, "meta"), "meta");
         let samples = SampleMetrics::register(&mut registry);
         role(&mut registry, "node").register_collector(Box::new(crate::memory::MemoryMetrics));
+        role(&mut registry, "node")
+            .register_collector(Box::new(crate::time_slices::AdmissionMetrics));
         let history = Arc::<History>::default();
         role(&mut registry, "node").register_collector(Box::new(history::ProcessorTime));
         let jobs = jobs::JobMetrics::default();

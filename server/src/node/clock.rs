@@ -25,12 +25,16 @@ impl RealClock {
     pub(crate) fn new(runtime: Handle) -> Self {
         Self { runtime }
     }
+
+    pub(crate) fn monotonic() -> MonoTime {
+        let now = clock_gettime(CLOCK);
+        MonoTime(now.tv_sec as u64 * 1_000_000_000 + now.tv_nsec as u64)
+    }
 }
 
 impl Clock for RealClock {
     fn now(&self) -> MonoTime {
-        let now = clock_gettime(CLOCK);
-        MonoTime(now.tv_sec as u64 * 1_000_000_000 + now.tv_nsec as u64)
+        RealClock::monotonic()
     }
 
     fn wall_micros(&self) -> u64 {

@@ -92,6 +92,12 @@ pub(crate) struct Settings {
     pub scan_page_bytes: usize,
     /// Writes are refused when the disk has fewer bytes left than this.
     pub reserve_bytes: u64,
+    /// Seconds between two passes of the scrub; 0: none.
+    pub scrub_every_s: u64,
+    /// Bytes that it reads in a second at most.
+    pub scrub_bytes: u64,
+    /// How many long statements compute at a time; 0: four for each processor.
+    pub admission_slots: usize,
     /// Every so many seconds ANALYZE runs for tables that have changed much; 0: never.
     pub analyze_every_s: u64,
     /// The highest version of the cluster that this node takes part in; 0: the program's own.
@@ -361,6 +367,9 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("column_block_rows", "4096"),
     ("scan_page_bytes", "8388608"),
     ("reserve_bytes", "67108864"),
+    ("scrub_every_s", "86400"),
+    ("scrub_bytes", "8388608"),
+    ("admission_slots", "0"),
     ("analyze_every_s", "10"),
     ("version_max", "0"),
     ("upgrade_after_s", "86400"),

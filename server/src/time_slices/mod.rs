@@ -9,6 +9,7 @@
 //!    threads of its own (`block_in_place`), and the operating system shares the processors fairly.
 //! 3. If it only waits from then on, it counts as short work again. On a busy machine any work may seem
 //!    to compute for long, because its thread got no processor for a while.
+//! 4. The long work of statements takes turns, in the queue of [`admission`].
 //!
 //! Most statements are done in their first time slice, which costs nothing but writing a number.
 //!
@@ -16,6 +17,11 @@
 //! shared threads. The other threads do the rest of the work, as long as one of them polls the sockets;
 //! [`keep_watch`] makes sure of that.
 
+mod admission;
+
+pub(crate) use admission::{AdmissionMetrics, set_slots};
+
+use admission::{QUEUE, Ticket};
 use std::cell::Cell;
 use std::pin::Pin;
 use std::sync::OnceLock;
@@ -26,6 +32,9 @@ use tokio::runtime::Handle;
 
 /// Work that has computed for longer than this moves to a thread of its own.
 const SHORT_WORK_MAX: Duration = Duration::from_millis(1);
+
+/// A statement that has computed for longer than this needs a slot for each further time slice.
+const UNQUEUED_MAX: Duration = Duration::from_millis(10);
 
 /// Most time slices on threads of their own at the same time. Further long work uses the shared threads, in
 /// short time slices: with more threads each of them would only get less of the processors, and threads need
@@ -63,17 +72,30 @@ pub(crate) struct TimeSlices {
     computed: Duration,
     /// The work is long, whatever its time slices look like.
     is_known_long: bool,
+    /// It may have to wait for admission.
+    queues: bool,
+    ticket: Option<Ticket>,
 }
 
 impl TimeSlices {
     /// The time slices of work that is probably short.
     pub(crate) fn new() -> TimeSlices {
-        TimeSlices { computed: Duration::ZERO, is_known_long: false }
+        TimeSlices { computed: Duration::ZERO, is_known_long: false, queues: true, ticket: None }
     }
 
     /// The time slices of work that is known to be long.
     pub(crate) fn long() -> TimeSlices {
-        TimeSlices { computed: Duration::ZERO, is_known_long: true }
+        TimeSlices { is_known_long: true, ..TimeSlices::new() }
+    }
+
+    /// From now on the work does not wait for admission.
+    pub(crate) fn exempt(&mut self) {
+        (self.queues, self.ticket) = (false, None);
+    }
+
+    /// True if its next time slice needs a slot. One within another has it already.
+    pub(crate) fn needs_slot(&self) -> bool {
+        (self.is_known_long || self.computed >= UNQUEUED_MAX) && self.queues && END.get().is_none()
     }
 
     fn is_long(&self) -> bool {
@@ -87,6 +109,13 @@ impl TimeSlices {
         cx: &mut Context<'_>,
         now: Instant,
     ) -> Poll<F::Output> {
+        if self.needs_slot()
+            && self.ticket.get_or_insert_with(|| QUEUE.enter(now)).must_wait(cx.waker())
+        {
+            return Poll::Pending;
+        }
+        let _slot = self.ticket.take();
+
         let own_thread = if self.is_long() { OwnThread::take() } else { None };
         let end = now + if own_thread.is_some() { LONG_SLICE } else { SHORT_SLICE };
 
@@ -196,6 +225,7 @@ pub(crate) fn keep_watch(runtimes: Vec<Handle>) -> std::io::Result<()> {
     let watch = move || {
         loop {
             std::thread::sleep(LOOK_EVERY);
+            QUEUE.expire(Instant::now());
             if RUNNING.load(Ordering::Relaxed) > 0 {
                 runtimes.iter().for_each(wake_one);
             }
@@ -209,8 +239,13 @@ fn wake_one(runtime: &Handle) {
     drop(runtime.spawn(async {}));
 }
 
-/// Runs work of unknown length in time slices.
+/// Runs the cluster's own work of unknown length in time slices. It never waits for admission.
 pub(crate) async fn in_time_slices<F: Future>(work: F) -> F::Output {
+    run(work, TimeSlices { queues: false, ..TimeSlices::new() }).await
+}
+
+/// Runs a statement in time slices.
+pub(crate) async fn in_statement_slices<F: Future>(work: F) -> F::Output {
     run(work, TimeSlices::new()).await
 }
 

@@ -3,7 +3,7 @@
 use super::{Console, Credentials, Refusal, unauthorized};
 use crate::memory;
 use crate::pg::PgServer;
-use crate::time_slices::in_time_slices;
+use crate::time_slices::in_statement_slices;
 use axum::Json;
 use axum::extract::{ConnectInfo, State};
 use axum::http::{HeaderMap, StatusCode};
@@ -199,7 +199,7 @@ pub(super) async fn run(
         answer
     });
     let work = poll_fn(move |cx| drafts.apply(|| work.as_mut().poll(cx)));
-    let answer = console.sessions.spawn(in_time_slices(memory::statement(work))).await;
+    let answer = console.sessions.spawn(in_statement_slices(memory::statement(work))).await;
     answer.map(Json).map_err(|_| {
         Refusal(StatusCode::INTERNAL_SERVER_ERROR, "the session has ended unexpectedly".into())
     })

@@ -1,6 +1,7 @@
 //! Watches the client while its statement runs.
 
 use crate::memory::Busy;
+use crate::node::RealClock;
 use crate::pg::client::{Client, LONG_MESSAGE_BYTES};
 use crate::pg::presence::Presence;
 use crate::time_slices::TimeSlices;
@@ -44,8 +45,13 @@ impl Watch {
         let _busy = Busy::begin();
 
         // Each time slice may run on another thread, which has to know the session's types.
-        let mut slice =
-            |cx: &mut Context<'_>, now| self.drafts.apply(|| slices.poll(work.as_mut(), cx, now));
+        let mut slice = |cx: &mut Context<'_>, now| {
+            if slices.needs_slot() && self.token.is_interrupted(RealClock::monotonic(), cx.waker())
+            {
+                slices.exempt();
+            }
+            self.drafts.apply(|| slices.poll(work.as_mut(), cx, now))
+        };
 
         // Most messages are done after the first time slice. They need no look at the socket.
         let first = poll_fn(|cx| Poll::Ready(slice(cx, now))).await;

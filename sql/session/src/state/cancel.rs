@@ -11,7 +11,7 @@ use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::task::Poll;
+use std::task::{Poll, Waker};
 use std::time::Duration;
 use types::{Severity, SqlError, SqlResult, SqlState, sqlstate};
 
@@ -76,6 +76,16 @@ impl CancelToken {
             Ordering::Acquire,
         );
         self.waker.wake();
+    }
+
+    /// True if the statement would end as soon as it went on. Otherwise a later request wakes the task.
+    pub fn is_interrupted(&self, now: MonoTime, waker: &Waker) -> bool {
+        self.waker.register(waker);
+        let has_passed =
+            |deadline: &AtomicU64| (1..=now.0).contains(&deadline.load(Ordering::Relaxed));
+        self.request.load(Ordering::Acquire) != RUNNING
+            || has_passed(&self.deadline)
+            || has_passed(&self.transaction_deadline)
     }
 
     /// True if the client was found gone during this message.
