@@ -25,27 +25,39 @@ struct Cluster {
     peer: Peer,
 }
 
-/// Connects to the first of these nodes that is running and belongs to a cluster. Nodes answer
-/// other questions only to callers that name the cluster, so this asks for its id first.
+/// Connects to the first of these nodes that is running and belongs to a cluster.
 pub(crate) async fn connect(target: &TargetArgs) -> Result<Box<dyn Control>, Failure> {
-    let certificates = target.tls_dir.as_deref().map(Certificates::load).transpose()?;
-    let policy = Arc::new(Policy::new(certificates.map(|own| own as Arc<dyn Credentials>)));
-
-    let mut reasons = Vec::new();
+    let (policy, mut reasons) = (policy_of(target)?, Vec::new());
     for address in &target.join {
-        let local = Arc::new(LocalIdentity::unknown(policy.clone()));
-        let peer = Peer::any_node(address, local.clone(), Arc::new(RpcConfig::default()));
-        match ask(&peer, ControlRequest::Hello, HELLO_TIMEOUT).await {
-            Ok(ControlResponse::Hello { cluster: Some(cluster), .. }) => {
-                // The next question then opens a new connection, which names the cluster.
-                local.set(cluster, NodeId(0));
-                return Ok(Box::new(Cluster { peer }));
-            }
-            Ok(_) => reasons.push(format!("{address}: it has not joined its cluster yet")),
+        match greet(address, &policy).await {
+            Ok((peer, _)) => return Ok(Box::new(Cluster { peer })),
             Err(reason) => reasons.push(reason),
         }
     }
     Err(Failure::new(format!("no node answers: {}", reasons.join("; "))))
+}
+
+pub(crate) fn policy_of(target: &TargetArgs) -> Result<Arc<Policy>, Failure> {
+    let certificates = target.tls_dir.as_deref().map(Certificates::load).transpose()?;
+    Ok(Arc::new(Policy::new(certificates.map(|own| own as Arc<dyn Credentials>))))
+}
+
+/// Nodes answer other questions only to callers that name the cluster, so this asks for its id. Also returns the addresses
+/// that the node knows.
+pub(crate) async fn greet(
+    address: &str,
+    policy: &Arc<Policy>,
+) -> Result<(Peer, Vec<String>), String> {
+    let local = Arc::new(LocalIdentity::unknown(policy.clone()));
+    let peer = Peer::any_node(address, local.clone(), Arc::new(RpcConfig::default()));
+    let answer = ask(&peer, ControlRequest::Hello, HELLO_TIMEOUT).await?;
+    let ControlResponse::Hello { cluster: Some(cluster), nodes, .. } = answer else {
+        return Err(format!("{address}: it has not joined its cluster yet"));
+    };
+
+    // The next question then opens a new connection, which names the cluster.
+    local.set(cluster, NodeId(0));
+    Ok((peer, nodes.into_iter().map(|(_, address)| address).collect()))
 }
 
 impl Cluster {
@@ -117,7 +129,7 @@ impl Control for Cluster {
 }
 
 /// Sends a request to one process and decodes the answer.
-async fn ask(
+pub(crate) async fn ask(
     peer: &Peer,
     request: ControlRequest,
     timeout: Duration,

@@ -26,7 +26,10 @@ mod time_slices;
 mod timers;
 
 use ::cli::{self, exit, import, remote, signals, stores, tls};
-use cli::{Control, Daemon, RecoverArgs, Reply, SHUTDOWN, StartArgs, TargetArgs};
+use cli::{
+    ClusterRecoverArgs, Control, Daemon, RecoverArgs, Recovered, Reply, SHUTDOWN, StartArgs,
+    TargetArgs,
+};
 use exit::Failure;
 use std::process::ExitCode;
 use tokio::runtime::{Builder, Runtime};
@@ -80,7 +83,15 @@ impl Daemon for Server {
     }
 
     fn recover(&self, args: &RecoverArgs) -> Result<(), Failure> {
-        node::recover::run(args)
+        node::recovery::offline::run(args)
+    }
+
+    fn recover_cluster<'a>(
+        &self,
+        target: &'a TargetArgs,
+        args: &'a ClusterRecoverArgs,
+    ) -> Reply<'a, Recovered> {
+        Box::pin(node::recovery::command::run(target, args))
     }
 
     fn connect<'a>(&self, target: &'a TargetArgs) -> Reply<'a, Box<dyn Control>> {

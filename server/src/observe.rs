@@ -33,6 +33,8 @@ pub(crate) struct Observed {
     started: Instant,
     assembled: OnceLock<(Arc<Node>, Arc<Peers>)>,
     running: OnceLock<Running>,
+    /// Why it will not begin to run by itself.
+    waiting: OnceLock<&'static str>,
     /// It is not ready, so that load balancers turn away, but may still serve.
     is_stopping: AtomicBool,
     is_closed: AtomicBool,
@@ -60,6 +62,7 @@ impl Observed {
             assembled: OnceLock::new(),
             // Until this is set, `/ready` says that the node is starting.
             running: OnceLock::new(),
+            waiting: OnceLock::new(),
             is_stopping: AtomicBool::new(false),
             is_closed: AtomicBool::new(false),
         }
@@ -68,6 +71,10 @@ impl Observed {
     /// Adds the node, which may have to wait for a majority before it runs.
     pub(crate) fn set_assembled(&self, node: Arc<Node>, peers: Arc<Peers>) {
         self.assembled.get_or_init(|| (node, peers));
+    }
+
+    pub(crate) fn set_waiting(&self, reason: &'static str) {
+        self.waiting.get_or_init(|| reason);
     }
 
     /// Adds the running node.
@@ -105,7 +112,9 @@ impl Observed {
 
     /// The running node, or the reason why there is none.
     fn running(&self) -> Result<&Running, String> {
-        self.running.get().ok_or_else(|| "the node is starting".to_owned())
+        self.running
+            .get()
+            .ok_or_else(|| self.waiting.get().copied().unwrap_or("the node is starting").to_owned())
     }
 
     fn client(&self) -> KvResult<TxnClient> {
@@ -126,6 +135,8 @@ impl Running {
         let meta = self.node.meta.as_ref().map(|meta| meta.counts());
         let storage_damage_errors = self.node.disk.damage().map_or(0, |damage| damage.errors);
         let node = NodeSample {
+            disk: self.node.store.disks().own(),
+            scrubbed_seconds: self.node.scrubbed_millis.load(Ordering::Relaxed) / 1_000,
             is_exposed: self.access.is_exposed(),
             cluster_version: self.node.client.active_version().0.into(),
             version_max: self.access.versions().max.0.into(),
@@ -192,10 +203,17 @@ impl HttpState for Observed {
         self.metrics.render(&sample)
     }
 
-    /// A process that cannot write ends at once. So only damage is left to tell of.
     fn health(&self) -> Result<(), String> {
-        let damage = self.running.get().and_then(|running| running.node.disk.damage());
-        damage.map_or(Ok(()), |damage| Err(format!("storage is damaged: {}", damage.first)))
+        let Some((node, _)) = self.assembled.get() else { return Ok(()) };
+        if let Some(damage) = node.disk.damage() {
+            return Err(format!("storage is damaged: {}", damage.first));
+        }
+        let disk = node.store.disks().own();
+        if disk.can_lead() {
+            Ok(())
+        } else {
+            Err(format!("the disk of node {} is {}", node.id.0, disk.name()))
+        }
     }
 
     fn ready(&self) -> Result<(), String> {

@@ -102,6 +102,7 @@ pub enum ControlRequest {
     },
     /// Asks for the tables and values of range bounds.
     DescribeKeys(Needs<{ Version::INTEGRITY.0 }>, Vec<base::Key>),
+    Recovery(Needs<{ Version::INTEGRITY.0 }>, crate::recovery::Request),
 }
 
 impl ControlRequest {
@@ -111,6 +112,7 @@ impl ControlRequest {
         match self {
             ControlRequest::Hello | ControlRequest::Claim { .. } => true,
             ControlRequest::Join { node } => node.node == NodeId(0),
+            ControlRequest::Recovery(_, crate::recovery::Request::WasLost { .. }) => true,
             _ => false,
         }
     }
@@ -163,6 +165,7 @@ pub enum ControlResponse {
     Report(Needs<{ Version::INTEGRITY.0 }>, String),
     /// `None` for a key of no known table.
     DescribedKeys(Needs<{ Version::INTEGRITY.0 }>, Vec<Option<String>>),
+    Recovery(Needs<{ Version::INTEGRITY.0 }>, crate::recovery::Response),
 }
 
 /// One of the nodes with which a cluster began.
@@ -213,6 +216,8 @@ mod tests {
             "meta_response": meta_api::MetaResponse,
             "peer_message": peer_api::PeerMessage,
             "error": KvError,
+            "recovery_record": crate::recovery::Record,
+            "scrub_position": crate::scrub::Position,
         }
     }
 }

@@ -27,6 +27,7 @@ mod joins;
 mod loops;
 mod monitor;
 mod plugs;
+pub mod recovery;
 mod roster;
 mod scrub;
 mod service;

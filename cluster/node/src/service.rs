@@ -106,6 +106,7 @@ impl Node {
             }
             ControlRequest::Hello
             | ControlRequest::Claim { .. }
+            | ControlRequest::Recovery(..)
             | ControlRequest::Announce(..)
             | ControlRequest::Inspect { .. } => {
                 Ok(ControlResponse::Failed("only the host answers this request".into()))

@@ -2,6 +2,7 @@
 
 use super::histogram::SampledHistogram;
 use super::role;
+use base::meta_api::DiskState;
 use meta::MetaCounts;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
@@ -29,6 +30,9 @@ pub(crate) struct NodeSample {
     pub(crate) cluster_version: u64,
     /// The highest version that it knows.
     pub(crate) version_max: u64,
+    pub(crate) disk: DiskState,
+    /// When the scrub has last ended a pass.
+    pub(crate) scrubbed_seconds: u64,
 }
 
 /// Numbers of the role proxy.
@@ -110,6 +114,9 @@ struct NodeMetrics {
     rpc_insecure: Gauge,
     cluster_version: Gauge,
     version_max: Gauge,
+    disk_full: Gauge,
+    disk_stalled: Gauge,
+    scrubbed: Gauge,
 }
 
 impl NodeMetrics {
@@ -119,6 +126,9 @@ impl NodeMetrics {
             rpc_insecure: gauge(to, "rpc_insecure", help),
             cluster_version: gauge(to, "cluster_version", "The cluster's active version"),
             version_max: gauge(to, "version_max", "The highest version that this node knows"),
+            disk_full: gauge(to, "disk_full", "1 if less than the reserve is free"),
+            disk_stalled: gauge(to, "disk_stalled", "1 if a write or a sync hangs, or just did"),
+            scrubbed: gauge(to, "scrub_timestamp_seconds", "When the scrub has last ended a pass"),
         }
     }
 
@@ -126,6 +136,9 @@ impl NodeMetrics {
         set(&self.rpc_insecure, sample.is_exposed.into());
         set(&self.cluster_version, sample.cluster_version);
         set(&self.version_max, sample.version_max);
+        set(&self.disk_full, (sample.disk == DiskState::Full).into());
+        set(&self.disk_stalled, (sample.disk == DiskState::Stalled).into());
+        set(&self.scrubbed, sample.scrubbed_seconds);
     }
 }
 

@@ -4,6 +4,7 @@ use super::failpoint::Failpoint;
 use super::host::ProcessHost;
 use super::peer_watch::PeerWatch;
 use super::peers::Peers;
+use super::recovery::fence::Fence;
 use super::sizing::Sizing;
 use super::{Foundation, Process, replication, statistics};
 use crate::cli::Role;
@@ -15,7 +16,8 @@ use crate::subscription::Subscriber;
 use base::{NodeDescriptor, NodeId};
 use meta::MetaConfig;
 use node::control::Identity;
-use node::{Intervals, Node, NodeConfig, NodeEnv};
+use node::recovery::Stage;
+use node::{Intervals, Node, NodeConfig, NodeEnv, ScrubPace};
 use rpc::{Pool, RpcConfig, RpcError};
 use shard::raft::RaftStoreConfig;
 use sql::Engine as SqlEngine;
@@ -28,11 +30,24 @@ use txn::TxnConfig;
 /// Pause between two checks whether the other nodes refuse this one.
 const REFUSAL_CHECK: Duration = Duration::from_millis(500);
 
+const HALTED: &str =
+    "the node is halted until `sharddb cluster recover --accept-loss` has run to its end";
+
 impl Foundation {
     /// Creates and starts all services. Returns when SQL statements can run.
     pub(super) async fn assemble(self, identity: Identity) -> Result<Process, Failure> {
         let peers = Arc::new(self.peers(&identity).await?);
         self.admission.set_peers(peers.clone());
+        let fence = (Arc::new(Fence::of(&self, &identity)), peers.clone());
+        self.supervisor.spawn("recovery_fence", fence, |(fence, peers), reporter| {
+            fence.watch(peers, reporter)
+        });
+
+        if self.recovery.stage != Stage::Serving {
+            tracing::warn!("{HALTED}");
+            self.observed.set_waiting(HALTED);
+            return std::future::pending().await;
+        }
 
         let process = self.process(&identity, &peers)?;
         let node = &process.node;
@@ -129,6 +144,9 @@ impl Foundation {
             intervals: Intervals {
                 placement: unless_zero(Duration::from_millis(settings.placement_every_ms)),
                 upgrade_delay: unless_zero(Duration::from_secs(settings.upgrade_after_s)),
+                scrub: unless_zero(Duration::from_secs(settings.scrub_every_s))
+                    .filter(|_| settings.scrub_bytes > 0)
+                    .map(|pause| ScrubPace { pause, bytes_per_second: settings.scrub_bytes }),
                 ..Intervals::default()
             },
             txn: TxnConfig {
@@ -176,6 +194,7 @@ impl Foundation {
         loop {
             self.clock.sleep(REFUSAL_CHECK).await;
             match peers.refused_by_all().await {
+                Some(RpcError::OtherCluster { .. }) if self.knows_recovery() => {}
                 Some(RpcError::OtherCluster { address, .. }) => {
                     return self.other_cluster(&address);
                 }

@@ -1,8 +1,9 @@
 //! Passes the requests of other processes to the node.
 
 use super::admit::Admission;
+use super::recovery::survivor::RecoveryService;
 use crate::observe::Observed;
-use crate::time_slices::{PageCost, beside_tasks, in_time_slices};
+use crate::time_slices::{PageCost, beside_tasks, in_statement_slices, in_time_slices};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::codec::{from_message, put_message_at, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
@@ -23,6 +24,7 @@ pub(crate) struct NodeHandler {
     pages: Arc<PageCost>,
     /// The threads of SQL sessions.
     pub(super) sessions: OnceLock<Handle>,
+    pub(super) recovery: OnceLock<RecoveryService>,
 }
 
 impl NodeHandler {
@@ -33,6 +35,7 @@ impl NodeHandler {
             node: OnceLock::new(),
             pages: Arc::default(),
             sessions: OnceLock::new(),
+            recovery: OnceLock::new(),
         }
     }
 
@@ -84,6 +87,7 @@ impl Handler for NodeHandler {
     fn control(&self, caller: Caller, payload: Vec<u8>) -> BoxFuture<'static, Vec<u8>> {
         let (admission, node) = (self.admission.clone(), self.node.get().cloned());
         let observed = self.observed.clone();
+        let recovery = self.recovery.get().expect("set at the start").clone();
 
         Box::pin(async move {
             let response = match from_message::<ControlRequest>(&payload) {
@@ -95,6 +99,7 @@ impl Handler for NodeHandler {
                     needs,
                     beside_tasks(|| observed.inspect(with_diagnostics)),
                 ),
+                Ok(ControlRequest::Recovery(_, request)) => recovery.serve(request).await,
                 Ok(request) => answer(request, &admission, node).await,
                 Err(_) => ControlResponse::Failed("the request is of another version".into()),
             };
@@ -118,7 +123,7 @@ async fn answer(
         (ControlRequest::Delegate(_, request), Some(node)) => {
             // Like the transactions of this node's clients, it runs on their threads and within the memory budget.
             let work = Box::pin(async move { node.serve_delegated(*request).await });
-            crate::memory::statement(in_time_slices(work)).await
+            crate::memory::statement(in_statement_slices(work)).await
         }
         (ControlRequest::ParallelJoin(needs, request), Some(node)) => {
             let account = node.joins.account(&request, crate::memory::SharedAccount::open);

@@ -5,6 +5,7 @@
 
 use super::discovery::{self, Ask, Newcomer, NoAnswer};
 use super::found::AskByAddress;
+use super::recovery::fence::Fence;
 use super::{Foundation, RETRY};
 use crate::exit::{Failure, print_error};
 use base::{ClusterId, NodeId};
@@ -38,7 +39,10 @@ impl Foundation {
         self.admission.set_identity(identity.clone());
 
         if known.is_some() {
-            self.check_cluster(&identity).await?;
+            Fence::of(self, &identity).check_at_start(self).await?;
+            if !self.knows_recovery() {
+                self.check_cluster(&identity).await?;
+            }
         }
         Ok(identity)
     }

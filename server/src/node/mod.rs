@@ -20,7 +20,7 @@ mod local_state;
 pub(crate) mod own_session;
 mod peer_watch;
 mod peers;
-pub(crate) mod recover;
+pub(crate) mod recovery;
 mod replication;
 mod sizing;
 mod statistics;
@@ -40,8 +40,10 @@ use base::{Clock, NodeDescriptor};
 pub(crate) use clock::RealClock;
 use handler::NodeHandler;
 use local_state::{LocalState, failure};
+use node::recovery::{Record, Stage};
 use node::{Node, Supervisor};
 pub(crate) use peers::Peers;
+use recovery::survivor::RecoveryService;
 use rpc::{Credentials, LocalIdentity, RpcConfig};
 use sizing::Sizing;
 use std::net::SocketAddr;
@@ -73,6 +75,8 @@ struct Foundation {
     clock: Arc<dyn Clock>,
     disk: Engine,
     local: LocalState,
+    /// As of the start.
+    recovery: Record,
     access: Arc<Access>,
     rpc_identity: Arc<LocalIdentity>,
     admission: Arc<Admission>,
@@ -97,6 +101,8 @@ impl Process {
         let foundation =
             Foundation::open(settings, files, address, credentials, observed, supervisor)?;
         foundation.handler.sessions.get_or_init(|| sessions);
+        let recovery = RecoveryService::of(&foundation)?;
+        foundation.handler.recovery.get_or_init(|| recovery);
 
         // Serve other processes before this one has an identity: the first nodes of a new cluster
         // have to find each other.
@@ -168,6 +174,7 @@ impl Foundation {
         // Set when the process has found its cluster. Until then other nodes answer only few requests.
         let rpc_identity = Arc::new(LocalIdentity::unknown(access.policy().clone()));
         Ok(Foundation {
+            recovery: Record::load(&disk).map_err(Failure::new)?,
             settings,
             clock,
             disk,
@@ -180,6 +187,11 @@ impl Foundation {
             supervisor,
             temp,
         })
+    }
+
+    /// True if other nodes may rightly have another cluster id: survivors change it one by one, and lost nodes never.
+    fn knows_recovery(&self) -> bool {
+        self.recovery.stage != Stage::Serving || !self.recovery.history.is_empty()
     }
 
     /// Starts to serve other processes.

@@ -111,7 +111,7 @@ pub(crate) async fn accepting<F: Future>(serve: F) -> F::Output {
 }
 
 /// Ends the process without any cleanup: nothing more may be written or acknowledged.
-fn die(error: &str) -> ! {
+pub(super) fn die(error: &str) -> ! {
     tracing::error!("fatal: {error}");
     crate::exit::print_error(&format!("fatal: {error}"));
     std::process::exit(1)

@@ -75,7 +75,7 @@ pub(crate) enum Command {
     Check(crate::check::CheckArgs),
     /// Move a database of a running PostgreSQL here.
     Import(crate::import::ImportArgs),
-    /// The last resort when a majority is lost: make one stopped node a cluster of its own.
+    /// Make one stopped node a cluster of its own. See also `cluster recover`.
     Recover(RecoverArgs),
     /// Copy everything from data directories of format 1 into a new one.
     Migrate(crate::migrate::MigrateArgs),
@@ -260,6 +260,8 @@ pub(crate) enum ClusterAction {
         /// Node id.
         node: u64,
     },
+    /// The last resort when majorities are lost: go on with the nodes that answer, and give up all others.
+    Recover(crate::ClusterRecoverArgs),
     /// Raise the cluster's version to the highest that all nodes know. Older programs cannot come back then.
     Upgrade,
     /// List ranges.

@@ -28,8 +28,22 @@ pub(crate) struct CheckArgs {
     server: ServerArgs,
 }
 
+impl CheckArgs {
+    pub(crate) fn all(server: ServerArgs) -> CheckArgs {
+        CheckArgs { database: None, table: None, server }
+    }
+}
+
 /// Prints a line for each problem, and fails if there is any.
 pub(crate) async fn run(args: &CheckArgs) -> Result<(), Failure> {
+    run_with(args, |json| print_json(&json)).await
+}
+
+/// The same for a caller that has its own use for the result in JSON.
+pub(crate) async fn run_with(
+    args: &CheckArgs,
+    take: impl FnOnce(serde_json::Value),
+) -> Result<(), Failure> {
     let mut address = Address::of_command(&args.server.url, args.server.tls_dir.as_deref())?;
     let databases = match &args.database {
         Some(database) => vec![database.clone()],
@@ -60,7 +74,7 @@ pub(crate) async fn run(args: &CheckArgs) -> Result<(), Failure> {
         }
     }
 
-    print_json(&json!({ "databases": databases, "problems": problems, "errors": unchecked }));
+    take(json!({ "databases": databases, "problems": problems, "errors": unchecked }));
     let found = (!problems.is_empty()).then(|| format!("problems found: {}", problems.len()));
     let reasons: Vec<String> = found.into_iter().chain(unchecked).collect();
     if reasons.is_empty() { Ok(()) } else { Err(Failure::new(reasons.join("; "))) }

@@ -24,6 +24,7 @@ pub mod stores;
 pub mod tls;
 
 pub use admin::control::{Control, Reply, unexpected};
+pub use admin::recover::{ClusterRecoverArgs, Recovered};
 pub use args::{RecoverArgs, Role, StartArgs, TargetArgs};
 
 use args::{CertAction, Cli, Command};
@@ -47,6 +48,12 @@ pub trait Daemon {
     fn start(&self, args: &StartArgs, runtime: &Runtime) -> Result<(), Failure>;
     /// Makes a stopped node a cluster of its own.
     fn recover(&self, args: &RecoverArgs) -> Result<(), Failure>;
+    /// Prints what a recovery of the cluster loses, after carrying it out if that is accepted.
+    fn recover_cluster<'a>(
+        &self,
+        target: &'a TargetArgs,
+        args: &'a ClusterRecoverArgs,
+    ) -> Reply<'a, Recovered>;
     /// Connects to the RPC port of a node.
     fn connect<'a>(&self, target: &'a TargetArgs) -> Reply<'a, Box<dyn Control>>;
 }

@@ -1,14 +1,17 @@
-//! The state with which one node goes on after its cluster's majority is lost.
+//! The state with which the survivors go on after their cluster has lost majorities.
 
 use super::MetaState;
 use crate::range_map::RangeMap;
-use base::meta_api::IdKind;
-use base::{ClusterId, NodeId, RangeId, Timestamp};
-use bytes::Bytes;
+use crate::roster::Roster;
+use crate::service::drain_setting;
+use base::codec::{Blob, CodecError};
+use base::meta_api::{IdKind, MetaRequest, RangeReport};
+use base::{
+    ClusterId, NodeDescriptor, NodeId, RangeDescriptor, RangeId, RemovedNode, Timestamp, Version,
+};
 use std::time::Duration;
 
-/// The node's replica of meta may lag behind its ranges, which then hold ids and timestamps that it has not
-/// seen given out. So these many are skipped.
+/// A lost end of meta's log may have given out ids and timestamps of which no survivor knows.
 const SKIPPED: [(IdKind, u64); 4] = [
     (IdKind::Node, 1 << 10),
     (IdKind::Range, 1 << 10),
@@ -18,27 +21,76 @@ const SKIPPED: [(IdKind, u64); 4] = [
 const SKIPPED_TIME: Duration = Duration::from_secs(60);
 
 impl MetaState {
-    /// The pairs of a new cluster of one node. `written` and `last_range` are the highest that its ranges have.
-    pub fn recovered(
-        &self,
-        (cluster, node): (ClusterId, NodeId),
-        written: Timestamp,
-        last_range: RangeId,
-    ) -> Vec<(Bytes, Bytes)> {
-        let mut state = self.clone();
-        state.cluster = Some(cluster);
-        state.timestamp_end = self.timestamp_end.max(written).plus(SKIPPED_TIME);
-        state.next_ids.insert(IdKind::Range, self.next_id(IdKind::Range).max(last_range.0 + 1));
+    /// The state that a replica has stored.
+    pub fn of_stored(pairs: &[(Blob, Blob)]) -> Result<MetaState, CodecError> {
+        MetaState::from_pairs(
+            pairs.iter().map(|(name, value)| (name.0.clone(), value.0.clone())).collect(),
+        )
+    }
+
+    /// Goes far beyond all that it has given out, and beyond these.
+    pub fn skip_beyond(&mut self, time: Timestamp, ids: &[(IdKind, u64)]) {
+        self.timestamp_end = self.timestamp_end.max(time).plus(SKIPPED_TIME);
+        for (kind, id) in ids {
+            self.next_ids.insert(*kind, self.next_id(*kind).max(id + 1));
+        }
         for (kind, count) in SKIPPED {
-            state.allocate(kind, count);
+            self.allocate(kind, count);
+        }
+    }
+
+    /// Gives out a range id, without the log.
+    pub fn take_range_id(&mut self) -> RangeId {
+        let id = self.next_id(IdKind::Range);
+        self.allocate(IdKind::Range, 1);
+        RangeId(id)
+    }
+
+    /// The same for a timestamp.
+    pub fn take_timestamp(&mut self) -> Timestamp {
+        self.timestamp_end = self.timestamp_end.next();
+        self.timestamp_end.prev()
+    }
+
+    /// What the replicas of the new cluster's meta group store.
+    pub fn recovered<'a>(
+        mut self,
+        cluster: ClusterId,
+        (survivors, lost): (&[NodeDescriptor], &[NodeId]),
+        ranges: impl Iterator<Item = &'a RangeDescriptor>,
+    ) -> Vec<(Blob, Blob)> {
+        self.cluster = Some(cluster);
+        for node in lost {
+            // Its replacement may come with the same certificate.
+            self.removed.entry(*node).or_insert(RemovedNode { node: *node, certificate: None });
+            self.forget(*node);
+        }
+        for survivor in survivors {
+            self.removed.remove(&survivor.node);
+            self.set(drain_setting(survivor.node), None);
+            self.nodes
+                .entry(survivor.node)
+                .or_insert_with(|| survivor.clone())
+                .rpc_addr
+                .clone_from(&survivor.rpc_addr);
         }
 
-        // The ranges report themselves again. Forgetting the node itself ends a drain; it registers anew.
-        state.ranges = RangeMap::default();
-        state.removed.remove(&node);
-        for other in self.nodes.keys() {
-            state.forget(*other);
+        // Each survivor has raised its format to this version.
+        if let MetaRequest::SetSetting { name, value } = Roster::activate(Version::INTEGRITY) {
+            self.set(name, value);
         }
-        state.pairs()
+
+        self.ranges = RangeMap::default();
+        for descriptor in ranges.cloned() {
+            let leader = descriptor.voters().next().unwrap_or_default();
+            self.ranges.update(&RangeReport {
+                descriptor,
+                leader,
+                term: 0,
+                bytes: 0,
+                span_bytes: Default::default(),
+            });
+        }
+        self.pairs().into_iter().map(|(name, value)| (Blob(name), Blob(value))).collect()
     }
 }

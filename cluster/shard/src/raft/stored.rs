@@ -50,7 +50,11 @@ pub(super) fn load(engine: &Engine, range: RangeId) -> Result<Option<Stored>, Ra
 }
 
 /// True if the log contains the applied entry, or begins directly after it.
-fn log_continues(engine: &Engine, range: RangeId, applied: &AppliedState) -> StorageResult<bool> {
+pub(super) fn log_continues(
+    engine: &Engine,
+    range: RangeId,
+    applied: &AppliedState,
+) -> StorageResult<bool> {
     let log = raft_log::load(engine, range)?;
     if log.truncated_index == applied.index {
         return Ok(log.truncated_term == applied.term);

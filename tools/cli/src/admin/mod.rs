@@ -5,6 +5,7 @@ pub(crate) mod bundle;
 pub(crate) mod control;
 mod membership;
 mod overview;
+pub(crate) mod recover;
 mod show;
 mod status;
 mod survey;
@@ -46,6 +47,7 @@ pub(crate) async fn cluster(args: &ClusterArgs, daemon: &dyn Daemon) -> Result<(
             membership::cancel_drain(cluster, NodeId(*node)).await?
         }
         ClusterAction::Remove { node } => membership::remove(cluster, NodeId(*node)).await?,
+        ClusterAction::Recover(own) => recover::run(&args.target, own, daemon).await?,
         ClusterAction::Upgrade => membership::upgrade(cluster).await?,
         ClusterAction::Ranges => {
             let overview = Overview::read(cluster).await?;

@@ -166,6 +166,18 @@ pub(crate) fn tombstone(engine: &Engine, range: RangeId) -> StorageResult<Tombst
     }
 }
 
+/// All tombstones of this node.
+pub(crate) fn tombstones(engine: &Engine) -> StorageResult<Vec<(RangeId, Tombstone)>> {
+    let mut out = Vec::new();
+    let mut iter = engine.iter(Keyspace::Local, &[TOMBSTONE], &[TOMBSTONE + 1]);
+    let mut is_valid = iter.seek_to_first()?;
+    while is_valid {
+        out.push((range_of(iter.key())?, from_message(iter.value())?));
+        is_valid = iter.next()?;
+    }
+    Ok(out)
+}
+
 pub(crate) fn put_pair(batch: &mut WriteBatch, range: RangeId, name: &[u8], value: Option<&[u8]>) {
     let key = key(PAIR, range, name);
     match value {
