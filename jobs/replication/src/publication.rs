@@ -91,7 +91,7 @@ impl Membership {
     pub fn columns(&self) -> impl Iterator<Item = &Column> {
         let listed = self.entry.as_ref().map_or(&[][..], |entry| &entry.columns);
         self.sent_as.visible_columns().filter(move |column| match listed {
-            [] => column.generated.is_none() || self.has_generated_columns,
+            [] => column.generated.is_none() || self.has_generated_columns && !column.is_virtual,
             _ => listed.contains(&column.id),
         })
     }

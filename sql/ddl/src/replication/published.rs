@@ -361,6 +361,9 @@ fn column_list(table: &Table, names: &[Ident]) -> SqlResult<Vec<ColumnId>> {
                 return wrong(sqlstate::INVALID_COLUMN_REFERENCE, "cannot use system");
             }
             None => return Err(missing_column(&name, &table.name)),
+            Some(column) if column.is_virtual => {
+                return wrong(sqlstate::INVALID_COLUMN_REFERENCE, "cannot use virtual generated");
+            }
             Some(column) if ids.contains(&column.id) => {
                 return wrong(sqlstate::DUPLICATE_OBJECT, "duplicate");
             }
