@@ -6,8 +6,15 @@ use grammar::keywords::KEYWORDS;
 use types::oid::{BOOL, CHAR, RECORD, TEXT};
 use types::{Datum, SqlResult};
 
-fn keywords(_: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
-    Ok(Box::new(KEYWORDS.iter().map(|(word, category, is_label)| {
+fn keywords(_: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
+    let mut all = Vec::from_iter(KEYWORDS.iter());
+    if context.settings.version.is_18() {
+        all.retain(|(word, ..)| *word != "recheck");
+        all.extend(grammar::keywords::NEWER);
+        all.sort_by_key(|(word, ..)| *word);
+    }
+
+    Ok(Box::new(all.into_iter().map(|(word, category, is_label)| {
         // PostgreSQL shows a letter and a description for each of these categories.
         let (code, description) = match category {
             U => (b'U', "unreserved"),

@@ -32,6 +32,26 @@ pub fn quoted(name: &str) -> String {
     if plain { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
 }
 
+/// The same for a text that this version of PostgreSQL has to read.
+pub fn quoted_for(name: &str, version: types::PostgresVersion) -> String {
+    let is_keyword =
+        version.is_18() && NEWER.iter().any(|(word, category, _)| *word == name && *category != U);
+    if is_keyword { format!("\"{name}\"") } else { quoted(name) }
+}
+
+/// The keywords that PostgreSQL 16 to 18 add. The parser takes all of them as names.
+#[rustfmt::skip]
+pub const NEWER: &[(&str, Category, bool)] = &[
+    ("absent", U, true), ("conditional", U, true), ("empty", U, true), ("enforced", U, true), ("error", U, true),
+    ("format", U, true), ("indent", U, true), ("json", C, true), ("json_array", C, true),
+    ("json_arrayagg", C, true), ("json_exists", C, true), ("json_object", C, true), ("json_objectagg", C, true),
+    ("json_query", C, true), ("json_scalar", C, true), ("json_serialize", C, true), ("json_table", C, true),
+    ("json_value", C, true), ("keep", U, true), ("keys", U, true), ("merge_action", C, true), ("nested", U, true),
+    ("objects", U, true), ("omit", U, true), ("path", U, true), ("period", U, true), ("plan", U, true),
+    ("quotes", U, true), ("scalar", U, true), ("source", U, true), ("string", U, true), ("system_user", R, true),
+    ("target", U, true), ("unconditional", U, true), ("virtual", U, true),
+];
+
 /// Reserved words that `sqlparser`'s tokenizer does not know.
 const MISSING: [&str; 2] = ["analyse", "isnull"];
 

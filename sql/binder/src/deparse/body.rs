@@ -2,7 +2,6 @@
 
 use super::tree::{Action, Body, DeparseInfo};
 use super::{Printer, Style};
-use functions::quote_identifier as quoted;
 
 /// A statement of a body. `is_return`: its query stands for RETURN. `is_whole`: it is the body itself, which
 /// stands in one line.
@@ -36,11 +35,11 @@ impl Printer<'_> {
     /// A parameter by its name, if it has one. Next to columns the name of the function stands in front.
     pub(super) fn parameter(&mut self, at: usize) {
         let name = self.written.parameters.get(at).filter(|name| !name.is_empty());
-        let Some(name) = name.map(|name| quoted(name)) else {
+        let Some(name) = name.map(|name| self.quoted(name)) else {
             return self.out.push_str(&format!("${}", at + 1));
         };
         if self.used.iter().any(|level| !level.is_empty()) {
-            let function = quoted(&self.written.function);
+            let function = self.quoted(&self.written.function);
             self.out.push_str(&format!("{function}."));
         }
         self.out.push_str(&name);

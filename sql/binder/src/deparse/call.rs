@@ -4,7 +4,7 @@ use super::Printer;
 use super::simple::Parent;
 use super::tree::Form;
 use functions::postgres::{Proc, proc_by_oid};
-use functions::{ARRAY_SLICE, LABELLED, quote_identifier as quoted};
+use functions::{ARRAY_SLICE, LABELLED};
 use plan::HostFunction;
 use plan::expr::equal::same_expr;
 use plan::expr::{Expr, ExprKind};
@@ -118,7 +118,7 @@ impl Printer<'_> {
     pub(super) fn host_call(&mut self, function: &HostFunction, args: &[Expr]) {
         // A function whose schema is not in the path is found only with it.
         if function.schema != "pg_catalog" && !(self.style.is_in_path)(function) {
-            let schema = quoted(&function.schema);
+            let schema = self.quoted(&function.schema);
             self.out.push_str(&format!("{schema}."));
         }
 

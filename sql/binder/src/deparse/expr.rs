@@ -5,7 +5,7 @@ use super::constant::Label;
 use super::layout::PART;
 use super::simple::Parent;
 use super::tree::Form;
-use functions::{MULTIRANGE, RANGE, quote_identifier as quoted};
+use functions::{MULTIRANGE, RANGE};
 use plan::expr::{Callee, ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use types::{Datum, Oid, SqlType, oid};
 
@@ -109,7 +109,7 @@ impl Printer<'_> {
 
         self.qualifier(id);
         match self.columns.get(&id) {
-            Some((_, column)) => self.out.push_str(&quoted(column)),
+            Some((_, column)) => self.out.push_str(&self.quoted(column)),
             None => self.out.push('?'),
         }
     }
@@ -119,7 +119,7 @@ impl Printer<'_> {
         if let Some((Some(table), _)) = self.columns.get(&id)
             && self.used.len() != self.bare_level
         {
-            self.out.push_str(&format!("{}.", quoted(table)));
+            self.out.push_str(&format!("{}.", self.quoted(table)));
         }
     }
 
@@ -277,7 +277,7 @@ impl Printer<'_> {
     /// An operator, with its schema where it is not found without: `OPERATOR(s.<<<)`.
     fn named(&self, symbol: &str, operands: [Oid; 2], function: Option<Oid>) -> String {
         match (self.style.operator_schema)(symbol, operands, function) {
-            Some(schema) => format!("OPERATOR({}.{symbol})", quoted(&schema)),
+            Some(schema) => format!("OPERATOR({}.{symbol})", self.quoted(&schema)),
             None => symbol.to_owned(),
         }
     }
@@ -350,7 +350,7 @@ impl Printer<'_> {
         };
         let row_type = types::fields_of(ty.oid).or_else(recorded);
         let name = row_type.and_then(|row_type| row_type.fields.get(at)).map(|f| f.name.clone());
-        let name = name.map_or_else(|| format!("f{}", at + 1), |name| quoted(&name));
+        let name = name.map_or_else(|| format!("f{}", at + 1), |name| self.quoted(&name));
         self.out.push_str(&format!(".{name}"));
     }
 }

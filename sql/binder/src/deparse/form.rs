@@ -3,7 +3,6 @@
 use super::Printer;
 use super::constant::Label;
 use super::tree::{Form, Special};
-use functions::quote_identifier as quoted;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{FunctionSource, WindowFunction};
 use schema::Collation;
@@ -85,13 +84,16 @@ impl Printer<'_> {
     pub(super) fn collate_clause(&mut self, collation: &Collation) {
         let names = self.style.settings.names.as_ref();
         let name = names.and_then(|names| names.0.object_name(oid::REGCOLLATION, collation.oid));
-        self.out.push_str(&format!(" COLLATE {}", name.unwrap_or_else(|| quoted(&collation.name))));
+        self.out.push_str(&format!(
+            " COLLATE {}",
+            name.unwrap_or_else(|| self.quoted(&collation.name))
+        ));
     }
 
     /// `t.*`; as an output it needs its type, or it would stand for all columns one by one.
     fn whole_row(&mut self, member: ColId, ty: SqlType, is_output: bool) {
         if let Some((Some(table), _)) = self.columns.get(&member) {
-            let table = quoted(table);
+            let table = self.quoted(table);
             self.out.push_str(&format!("{table}.*"));
         }
         if is_output {

@@ -6,7 +6,6 @@ use super::simple::Parent;
 use super::tree::{
     ColumnDefinition, Form, FromItem, Join, JoinAlias, Reference, RowSource, Sample, Source,
 };
-use functions::quote_identifier as quoted;
 use plan::expr::{Callee, Expr, ExprKind};
 use plan::logical::{FunctionSource, JoinKind};
 use std::slice::from_ref;
@@ -180,7 +179,7 @@ impl Printer<'_> {
     fn definitions(&mut self, definitions: &[ColumnDefinition]) {
         self.out.push('(');
         self.list(definitions, |printer, column| {
-            let (name, ty) = (quoted(&column.name), printer.type_name(column.ty));
+            let (name, ty) = (printer.quoted(&column.name), printer.type_name(column.ty));
             printer.out.push_str(&format!("{name} {ty}"));
             column.collation.iter().for_each(|collation| printer.collate_clause(collation));
         });
@@ -200,7 +199,7 @@ impl Printer<'_> {
 
     pub(super) fn alias(&mut self, name: &str, is_shown: bool) {
         if is_shown {
-            let name = quoted(name);
+            let name = self.quoted(name);
             self.out.push_str(&format!(" {name}"));
         }
     }
@@ -294,7 +293,7 @@ impl Printer<'_> {
 
             // `USING (id) AS u`: `u` stands for the merged columns alone.
             if let Some(alias) = &join.using_alias {
-                let alias = quoted(alias);
+                let alias = self.quoted(alias);
                 self.out.push_str(&format!(" AS {alias}"));
             }
         } else if let Some(on) = &join.on {

@@ -1,7 +1,6 @@
 //! Lines and indentation.
 
 use super::Printer;
-use functions::quote_identifier;
 
 /// What the clauses of a query are indented by.
 pub(super) const CLAUSE: usize = 8;
@@ -78,7 +77,11 @@ impl Printer<'_> {
 
     /// Writes a name, in quotes if it needs them.
     pub(super) fn identifier(&mut self, name: &str) {
-        self.out.push_str(&quote_identifier(name));
+        self.out.push_str(&self.quoted(name));
+    }
+
+    pub(super) fn quoted(&self, name: &str) -> String {
+        grammar::keywords::quoted_for(name, self.style.settings.version)
     }
 
     /// Puts what `write` adds into parentheses.

@@ -3,7 +3,6 @@
 use super::Printer;
 use super::layout::CLAUSE;
 use super::tree::{Body, Cte, CtePart, Distinct, Form, Group, Query, Select};
-use functions::quote_identifier as quoted;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{SetOpKind, SortKey};
 use types::Datum;
@@ -136,7 +135,7 @@ impl Printer<'_> {
         }
         self.clause(" WINDOW ", 1);
         self.list(windows, |printer, (name, call)| {
-            let name = quoted(name);
+            let name = printer.quoted(name);
             printer.out.push_str(&format!("{name} AS "));
             if let Some(Form::Window { call, frame, .. }) = printer.written.forms.get(call) {
                 printer.window(call, *frame);
@@ -177,7 +176,7 @@ impl Printer<'_> {
         }
 
         if !has_name {
-            let name = quoted(name);
+            let name = self.quoted(name);
             self.out.push_str(&format!(" AS {name}"));
         }
     }
@@ -202,7 +201,7 @@ impl Printer<'_> {
             }
             let mut text = format!("{table}{}", default(at));
             if *name != default(at) {
-                text.push_str(&format!(" AS {}", quoted(name)));
+                text.push_str(&format!(" AS {}", self.quoted(name)));
             }
             self.wrapped(&text, at == 0, false);
         }
