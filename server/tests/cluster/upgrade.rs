@@ -124,8 +124,18 @@ async fn newer_functions_wait_for_the_upgrade_and_stored_stems_stay() {
     let mut cluster = Cluster::plan(&[None]);
     cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
     let client = cluster.client(0).await;
-    let newer =
-        ["CREATE TABLE u (id uuid DEFAULT uuidv7())", "SELECT any_value(1)", "SELECT 1::bytea"];
+    let newer = [
+        "CREATE TABLE u (id uuid DEFAULT uuidv7())",
+        "SELECT any_value(1)",
+        "SELECT 1::bytea",
+        "SELECT json_value('1', '$')",
+        "SELECT * FROM json_table('1', '$' COLUMNS (a int))",
+        "SELECT * FROM (SELECT 1)",
+        "SELECT interval 'infinity'",
+        "SELECT timestamp 'infinity' - localtimestamp",
+        "CREATE TABLE c (a text COLLATE pg_c_utf8)",
+        "CREATE DATABASE fast LOCALE_PROVIDER builtin BUILTIN_LOCALE 'PG_UNICODE_FAST'",
+    ];
     for sql in newer {
         let error = client.batch_execute(sql).await.expect_err(sql);
         assert_eq!(error.code().map(|code| code.code()), Some("55000"), "{sql}");
