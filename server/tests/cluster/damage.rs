@@ -146,3 +146,20 @@ async fn a_single_copy_serves_what_is_not_damaged() {
     client.batch_execute("INSERT INTO t VALUES (-1, 'new')").await.expect("inserts");
     assert_eq!(value(&client, "SELECT count(v) FROM t WHERE id < 1000").await, "1001");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_scrub_finds_damage_and_a_restart_remembers_it() {
+    let mut cluster = Cluster::start(1).await;
+    fill_and_damage(&mut cluster).await;
+    cluster.restart_with(0, &[("SHARDDB_SCRUB_EVERY_S", "1")]);
+    cluster.client(0).await;
+    let port = cluster.nodes[0].http;
+    eventually("a pass ends", async || metric(port, "sharddb_scrub_timestamp_seconds") > 0.0).await;
+    assert_reported(&cluster);
+
+    cluster.roll(0, &[]).await;
+    assert_reported(&cluster);
+    assert!(cluster.nodes[0].log().contains("remembered in"));
+    eventually("the pass is known", async || metric(port, "sharddb_scrub_timestamp_seconds") > 0.0)
+        .await;
+}

@@ -3,6 +3,8 @@
 //! root can mount.
 
 use crate::common::{Cluster, eventually, value};
+use crate::http::{ask, metric};
+use crate::placement::{PLACES, wait_for, wait_for_voters};
 use std::fs::OpenOptions;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -35,9 +37,9 @@ impl SmallDisk {
         let path = self.0.join("filler");
         let mut file = OpenOptions::new().create(true).append(true).open(path).expect("filler");
         let piece = vec![0; 64 << 10];
-        while self.free() > left {
+        while let excess @ 1.. = self.free().saturating_sub(left) {
             // The last piece may not fit any more.
-            if file.write_all(&piece).is_err() {
+            if (0..excess.div_ceil(piece.len() as u64)).any(|_| file.write_all(&piece).is_err()) {
                 break;
             }
         }
@@ -100,7 +102,9 @@ async fn a_full_disk_refuses_growth_only_and_writes_go_on_when_there_is_space() 
     let rows: i64 = value(&client, "SELECT count(*) FROM t").await.parse().expect("a count");
     assert_eq!(rows, id, "what was acknowledged is there, what was refused is not");
     let update = "UPDATE t SET pad = repeat('y', 100000) WHERE id = 1";
-    assert_eq!(code(client.simple_query(update).await), "53100");
+    let refusal = client.simple_query(update).await.expect_err("no space");
+    let refusal = refusal.as_db_error().map(|error| (error.code().code(), error.message()));
+    assert_eq!(refusal, Some(("53100", "could not write: no space left on device of node 1")));
     for sql in ["DELETE FROM t WHERE id < 50", "TRUNCATE doomed", "DROP TABLE doomed"] {
         assert_eq!(code(client.simple_query(sql).await), "ok", "{sql}");
     }
@@ -141,5 +145,43 @@ async fn a_full_disk_refuses_growth_only_and_writes_go_on_when_there_is_space() 
     let client = cluster.client(0).await;
     let sql = format!("SELECT count(*) FROM t WHERE id IN (59, {acknowledged})");
     assert_eq!(value(&client, &sql).await, "2", "acknowledged and lost");
+    cluster.kill(0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_full_node_sheds_its_leaders_and_replicas_and_no_write_fails() {
+    let mut cluster = Cluster::plan(&[None; 3]);
+    std::fs::create_dir_all(&cluster.nodes[0].dir).expect("an empty place");
+    let disk = SmallDisk::mount(&cluster.nodes[0].dir).expect("the right to mount a tmpfs");
+    (0..3).for_each(|i| cluster.restart_with(i, &[PLACES]));
+    let (client, port) = (cluster.client(1).await, cluster.nodes[0].http);
+    value(&client, "SELECT sharddb.set_setting('placement.mode', 'repair')").await;
+    client.batch_execute("CREATE TABLE t (id int8 PRIMARY KEY, pad text)").await.expect("creates");
+    let lead = "SELECT sharddb.transfer_leader(1, 1)";
+    eventually("it leads", async || client.batch_execute(lead).await.is_ok()).await;
+
+    disk.fill(60 << 20);
+    let mut rows = 0;
+    eventually("it leads nothing", async || {
+        rows += 1;
+        client.batch_execute(&format!("INSERT INTO t VALUES ({rows})")).await.expect("inserts");
+        ["disk_full", "leaders", "meta_is_leader"]
+            .map(|name| metric(port, &format!("sharddb_{name}")))
+            == [1.0, 0.0, 0.0]
+    })
+    .await;
+    let (status, reason) = ask(port, "GET /health", "");
+    assert!(status == 500 && reason.contains("the disk of node 1 is full"), "{status}: {reason}");
+    assert!(cluster.nodes[0].log().contains("the disk of node 1 is full"));
+
+    let fourth = cluster.plan_another(None);
+    cluster.restart_with(fourth, &[PLACES]);
+    wait_for_voters(&client, "{2,3,4}").await;
+    wait_for(&client, "bool_or(reason = 'the disk of node 1 is full') FROM sharddb.events").await;
+    assert_eq!(insert(&cluster.client(0).await, 0).await, "ok");
+    assert_eq!(value(&client, "SELECT count(*) - 1 FROM t").await, rows.to_string());
+
+    disk.release();
+    eventually("it is healthy again", async || ask(port, "GET /health", "").0 == 200).await;
     cluster.kill(0);
 }

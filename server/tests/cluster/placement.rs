@@ -5,7 +5,7 @@ use crate::common::{Cluster, PATIENCE, eventually, fails, http, one_line, rows, 
 use std::time::{Duration, Instant};
 use tokio_postgres::Client;
 
-const PLACES: (&str, &str) = ("SHARDDB_PLACEMENT_EVERY_MS", "100");
+pub(crate) const PLACES: (&str, &str) = ("SHARDDB_PLACEMENT_EVERY_MS", "100");
 
 /// Five megabytes that do not compress well.
 const WIDE: &str = "CREATE FUNCTION noise(int) RETURNS text LANGUAGE sql
@@ -28,7 +28,7 @@ async fn three(zones: [&str; 3]) -> Cluster {
     cluster
 }
 
-async fn wait_for(client: &Client, condition: &str) {
+pub(crate) async fn wait_for(client: &Client, condition: &str) {
     let sql = format!("SELECT {condition}");
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -49,7 +49,7 @@ async fn wait_for(client: &Client, condition: &str) {
 }
 
 /// Waits until meta and all ranges have their voters on exactly these nodes.
-async fn wait_for_voters(client: &Client, nodes: &str) {
+pub(crate) async fn wait_for_voters(client: &Client, nodes: &str) {
     let ranges =
         format!("bool_and(replicas @> '{nodes}' AND replicas <@ '{nodes}') FROM sharddb.ranges");
     let meta = "array_agg(node_id ORDER BY node_id) FROM sharddb.nodes WHERE roles LIKE 'meta%'";

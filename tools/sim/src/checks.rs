@@ -159,7 +159,7 @@ async fn check_ledger(clients: &Clients) {
 }
 
 /// All replicas of everything hold the same entries once no client writes any more.
-async fn check_replicas(cluster: &Cluster, clients: &Clients) {
+pub(crate) async fn check_replicas(cluster: &Cluster, clients: &Clients) {
     let mut differences = Vec::new();
     for _ in 0..CONVERGED_AFTER_MAX {
         cluster.executor.sleep(Duration::from_secs(1)).await;
@@ -239,7 +239,7 @@ fn differing(cluster: &Cluster) -> Vec<String> {
 }
 
 /// Whatever was begun has been finished or undone: no intent stands for ever.
-async fn check_intents(clients: &Clients) {
+pub(crate) async fn check_intents(clients: &Clients) {
     let mut left = Vec::new();
     for _ in 0..INTENTS_MAX.as_secs() {
         left = intents(&clients.cluster);

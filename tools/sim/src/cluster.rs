@@ -7,6 +7,7 @@ use crate::node::{Life, Node, Site};
 use crate::scenario::{Scenario, Theme};
 use crate::upgrade::{self, Installed};
 use base::NodeId;
+use node::recovery::{Outcome, Request, Response};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -137,6 +138,24 @@ impl Cluster {
     pub(crate) fn lose(&self, id: NodeId) {
         self.crash(id);
         self.nodes.lock().remove(&id);
+    }
+
+    pub(crate) fn serve_recovery(&self, id: NodeId, request: Request) -> Outcome<Response> {
+        self.nodes.lock().get_mut(&id).expect("a survivor").serve_recovery(&self.site, request)
+    }
+
+    /// Leaves a node only the reserve of its disk, or frees the space again.
+    pub(crate) fn set_disk_full(&self, id: NodeId, is_full: bool) {
+        if let Some(node) = self.nodes.lock().get(&id) {
+            node.disk.set_in_reserve(is_full);
+        }
+    }
+
+    /// Adds this time to each sync of a running node.
+    pub(crate) fn slow_syncs(&self, id: NodeId, millis: u64) {
+        if let Some(life) = self.life(id) {
+            life.brakes.sync_millis.store(millis / 2, std::sync::atomic::Ordering::Relaxed);
+        }
     }
 
     /// Ends the world and frees its memory, which its parts would keep for each other.

@@ -31,6 +31,7 @@ mod nemesis;
 mod network;
 mod node;
 mod placement;
+mod recovery;
 mod regroup;
 mod run;
 mod scenario;

@@ -43,6 +43,10 @@ pub enum Fault {
     PowerFailure,
     /// A disk fails to sync, which ends the process.
     BadDisk,
+    /// A disk has only its reserve left.
+    FullDisk,
+    /// The syncs of a disk take seconds.
+    StalledDisk,
     /// A node cannot be reached, cannot reach others, or both.
     Isolation,
     /// A process stops for a while and goes on.
@@ -103,6 +107,7 @@ pub(crate) async fn run(clients: Clients, trouble: Trouble, end: u64) {
             Fault::Crash => crash(&cluster, &[node], lasting(&world)).await,
             Fault::PowerFailure => crash(&cluster, &ids, lasting(&world) / 4).await,
             Fault::BadDisk => bad_disk(&cluster, node, &world).await,
+            Fault::FullDisk | Fault::StalledDisk => sick_disk(&clients, node, fault).await,
             Fault::Isolation => isolate(&cluster, node, lasting(&world)).await,
             Fault::Pause => pause(&cluster, node, lasting(&world)).await,
             Fault::ClockJump => {
@@ -212,6 +217,21 @@ async fn bad_disk(cluster: &Cluster, node: NodeId, world: &Executor) {
     // A node that has synced nothing meanwhile is still running.
     cluster.crash(node);
     cluster.restart(node);
+}
+
+async fn sick_disk(clients: &Clients, node: NodeId, fault: Fault) {
+    let (cluster, world) = (&clients.cluster, clients.world());
+    let set = |is_sick: bool| match fault {
+        Fault::FullDisk => cluster.set_disk_full(node, is_sick),
+        _ => cluster.slow_syncs(node, if is_sick { 5_000 } else { 0 }),
+    };
+
+    set(true);
+    world.sleep(lasting(world)).await;
+    if let Some(life) = cluster.life(node) {
+        clients.model.count(life.node.store.disks().own().name(), crate::model::Fate::Done);
+    }
+    set(false);
 }
 
 async fn isolate(cluster: &Cluster, node: NodeId, time: Duration) {

@@ -7,9 +7,11 @@ use crate::colocation;
 use crate::executor::{Executor, Owner};
 use crate::limits::Limits;
 use crate::mirror;
+use crate::model::Fate;
 use crate::nemesis::{self, Fault, Trouble};
 use crate::network::Weather;
 use crate::placement;
+use crate::recovery;
 use crate::regroup;
 use crate::scenario::{Scenario, Theme};
 use crate::upgrade::Operator;
@@ -81,6 +83,17 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
         // These split by hand, which keeps tenants apart.
         climate.trouble.kinds.retain(|kind| !matches!(kind, Fault::Split | Fault::Merge));
     }
+    if theme == Theme::SickDisks {
+        climate.trouble.kinds.retain(|kind| *kind != Fault::Ambush);
+        climate.trouble.kinds.extend([Fault::FullDisk, Fault::StalledDisk].repeat(2));
+    }
+    if theme == Theme::Recovery {
+        let mut kinds = [Fault::Split, Fault::Merge, Fault::Move].repeat(3);
+        kinds.extend([Fault::Transfer, Fault::Isolation, Fault::Crash]);
+        climate.trouble =
+            Trouble { pause: Duration::from_millis(100), kinds, nemeses: 3, aim: None };
+        climate.has_silence = false;
+    }
     executor.note(|| format!("seed {seed}: {scenario:?} {climate:?}"));
 
     let cluster = Cluster::start(&executor, nodes, climate.limits.clone(), (scenario, theme));
@@ -127,7 +140,13 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
             );
         }
         let storm = async move { drop(join3(storm, tinkering, losses).await) };
-        until_done(&clients, STORM + LAST_FAULT_MAX, storm);
+        let is_whole = if theme == Theme::Recovery {
+            executor.spawn(Owner::OUTSIDE, Box::pin(storm));
+            recover(&clients)
+        } else {
+            until_done(&clients, STORM + LAST_FAULT_MAX, storm);
+            true
+        };
 
         cluster.heal();
         if let Some(operator) = operator {
@@ -138,7 +157,9 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
             silence(&executor, &cluster);
         }
         clients.is_over.store(true, Ordering::Relaxed);
-        finish(&clients, theme, mirror);
+        if is_whole {
+            finish(&clients, theme, mirror);
+        }
         if theme.has_jobs() {
             let copies = std::mem::take(&mut *copies.lock());
             check_jobs(&clients, mirror, copies);
@@ -166,6 +187,25 @@ pub fn run(seed: u64, theme: Theme) -> Outcome {
     let trace_hash = executor.trace_hash();
     cluster.end();
     Outcome { trace_hash, violations, tally }
+}
+
+/// Loses nodes and recovers. False if commits may be lost: then it has made the only checks that apply.
+fn recover(clients: &Clients) -> bool {
+    let Some(report) = step(clients, "the recovery", recovery::strike(clients.clone())).flatten()
+    else {
+        return false;
+    };
+    clients.cluster.heal();
+    if recovery::is_lossless(&report) {
+        clients.model.count("recovery without loss", Fate::Done);
+        return true;
+    }
+
+    clients.model.count("recovery with loss", Fate::Done);
+    if !until_done(clients, CHECKS_MAX, recovery::check_after_loss(clients.clone())) {
+        clients.model.violation("the recovered cluster does not serve".into());
+    }
+    false
 }
 
 /// The average pause between two DDL statements that strike the workload's tables; `None` for a run without.

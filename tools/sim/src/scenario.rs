@@ -52,6 +52,10 @@ pub enum Theme {
     Delegation,
     /// Joins run as tasks on all nodes, beside writers and splits.
     Joins,
+    /// Disks fill and stall.
+    SickDisks,
+    /// Nodes are lost beside splits, merges and moves, and the cluster is recovered.
+    Recovery,
 }
 
 impl Theme {

@@ -228,8 +228,11 @@ fn leaders_spread_and_follow_their_callers() {
 
 /// Answers how often each kind of operation has succeeded.
 fn run_theme(theme: Theme) -> BTreeMap<&'static str, u64> {
+    run_seeds(theme, testkit::seeds(1..THEME_SEEDS + 1))
+}
+
+fn run_seeds(theme: Theme, seeds: std::ops::Range<u64>) -> BTreeMap<&'static str, u64> {
     let done = Mutex::new(BTreeMap::new());
-    let seeds = testkit::seeds(1..THEME_SEEDS + 1);
     let (failed, idle, count) = (Mutex::new(Vec::new()), Mutex::new(0), seeds.end - seeds.start);
     on_all_cores(seeds, |seed| {
         let outcome = run_with(seed, theme, None);
@@ -259,6 +262,23 @@ fn seeds_with_a_rolling_upgrade() {
 #[test]
 fn seeds_with_placement() {
     run_theme(Theme::Placement);
+}
+
+#[test]
+fn seeds_with_sick_disks() {
+    let seeds = testkit::seeds(1..9);
+    let done = run_seeds(Theme::SickDisks, seeds.clone());
+    eprintln!("{done:?}");
+    assert!(seeds.count() < 8 || (done.contains_key("full") && done.contains_key("stalled")));
+}
+
+#[test]
+fn seeds_with_a_recovery() {
+    let seeds = testkit::seeds(1..16);
+    let done = run_seeds(Theme::Recovery, seeds.clone());
+    eprintln!("{done:?}");
+    let ends = ["recovery without loss", "recovery with loss", "interrupted recovery"];
+    assert!(seeds.count() < 15 || ends.iter().all(|end| done.contains_key(end)));
 }
 
 #[test]

@@ -64,6 +64,7 @@ impl Host for SimHost {
     fn meta_nodes(&self) -> Vec<NodeId> {
         match self.site.theme {
             Theme::Placement => (1..=placement::NODES).map(NodeId).collect(),
+            Theme::Recovery => self.site.installed.lock().keys().copied().collect(),
             _ => self.site.members.clone(),
         }
     }

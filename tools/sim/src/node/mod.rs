@@ -2,6 +2,7 @@
 
 mod host;
 mod life;
+mod survivor;
 mod transport;
 mod workers;
 
@@ -29,10 +30,16 @@ use std::time::Duration;
 use storage::{Engine, MemDisk};
 use workers::Bells;
 
+/// The id of a cluster that was never recovered.
+const FIRST_CLUSTER: ClusterId = ClusterId(1);
+
 /// A node, alive or not.
 pub struct Node {
     pub(crate) id: NodeId,
-    disk: MemDisk,
+    pub(crate) disk: MemDisk,
+    cluster: ClusterId,
+    /// It does not start until a recovery has ended.
+    is_halted: bool,
     wall_offset_millis: Arc<AtomicI64>,
     life: Option<Life>,
     /// Those of its earlier lives: see [`txn::TxnClient::contradicted_commits`].
@@ -70,6 +77,8 @@ impl Node {
             disk,
             wall_offset_millis: Arc::default(),
             life: None,
+            cluster: FIRST_CLUSTER,
+            is_halted: false,
             contradicted_commits: 0,
             cross_partition_tasks: 0,
             crashes_in_syncs: 0,
@@ -139,6 +148,9 @@ impl Node {
 
     /// Starts a new life from what is on the disk.
     pub(crate) fn start(&mut self, site: &Site) {
+        if self.is_halted {
+            return;
+        }
         let owner = site.executor.new_owner();
 
         let clock = self.new_clock(site, owner);
@@ -178,14 +190,15 @@ impl Node {
             instance: u128::from(id.0),
             rpc_addr: format!("{id}:1"),
             is_shard: site.theme != Theme::Colocation || id != colocation::GATEWAY,
-            is_meta: site.theme == Theme::Placement || site.members.contains(&id),
+            is_meta: matches!(site.theme, Theme::Placement | Theme::Recovery)
+                || site.members.contains(&id),
             is_proxy: true,
             ..NodeDescriptor::default()
         };
 
         NodeConfig {
             descriptor,
-            founders: site.members.clone(),
+            founders: if self.cluster == FIRST_CLUSTER { site.members.clone() } else { Vec::new() },
             zone: if site.theme == Theme::Colocation {
                 id.to_string()
             } else {
@@ -202,7 +215,7 @@ impl Node {
             raft: site.limits.raft(id, site.executor.random(|rng| rng.random())),
             meta: MetaConfig {
                 gc_retention: site.limits.gc_retention,
-                ..MetaConfig::new(ClusterId(1))
+                ..MetaConfig::new(self.cluster)
             },
         }
     }

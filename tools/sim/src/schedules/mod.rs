@@ -7,6 +7,7 @@ mod caches;
 mod commits;
 mod costs;
 mod delegation;
+mod disks;
 mod index_builds;
 mod joins;
 mod key_checks;
@@ -16,6 +17,7 @@ mod leases;
 mod locks;
 mod nodes;
 mod reads;
+mod recoveries;
 mod savepoints;
 mod script;
 mod short_writes;
@@ -63,6 +65,7 @@ macro_rules! schedules {
 /// All of them.
 pub const SCHEDULES: &[Schedule] = schedules! {
     Schema: [
+        recoveries::counters_lag_behind_rows => Some(Bug::RecoveryReusesIds),
         cached_tables::holder_is_cut_off => Some(Bug::ExpiredCopyRead),
         cached_tables::holder_is_cut_off_from_the_writer => None,
         cached_tables::snapshot_older_than_the_copy => Some(Bug::YoungCopyRead),
@@ -113,6 +116,14 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
     ]
     Mixed: [
+        recoveries::commit_only_in_the_log => Some(Bug::RecoverySkipsLog),
+        recoveries::two_replicas_lag => Some(Bug::RecoveryKeepsLaggards),
+        recoveries::meta_lags => Some(Bug::RecoveryReusesIds),
+        recoveries::merge_with_a_lost_range => None,
+        recoveries::outdated_replica_fills_in => None,
+        disks::leader_fills_up => None,
+        disks::majority_fills_up => Some(Bug::FullFollowersIgnored),
+        disks::leader_stalls => None,
         caches::row_changes_under_another_leader => Some(Bug::RowOutlivesWrite),
         caches::row_goes_while_its_replica_is_away => Some(Bug::RowOutlivesClear),
         caches::intent_after_its_absence => Some(Bug::AbsenceOutlivesIntent),
