@@ -28,10 +28,25 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} has found damage in its files."}
       - alert: ShardDBDiskNearlyFull
-        expr: sharddb_storage_bytes > 0 and sharddb_storage_free_bytes < sharddb_storage_bytes / 5
+        expr: sharddb_storage_bytes > 0 and sharddb_storage_free_bytes < clamp_min(sharddb_storage_bytes / 5, 2 ^ 30)
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has less free space than a fifth of its data."}
+        annotations: {summary: "{{ $labels.instance }} has less free space than 1 GiB or a fifth of its data."}
+      - alert: ShardDBDiskFull
+        expr: sharddb_disk_full == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations: {summary: "The disk of {{ $labels.instance }} is full: free space, or add a node."}
+      - alert: ShardDBDiskStalled
+        expr: max_over_time(sharddb_disk_stalled[5m]) == 1
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "The disk of {{ $labels.instance }} has stalled, and the node has given up its leaders."}
+      - alert: ShardDBOverloaded
+        expr: rate(sharddb_admission_wait_seconds_total[5m]) > sharddb_admission_slots
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "More statements queue on {{ $labels.instance }} than it runs."}
       - alert: ShardDBMemoryRefusals
         expr: increase(sharddb_memory_refusals_total[10m]) > 0
         for: 0m
