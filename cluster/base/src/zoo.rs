@@ -168,6 +168,8 @@ pub enum Bug {
     OptimisticRowsStreamed,
     /// The foreign key checks of one row commit one after the other.
     ChecksNotShared,
+    /// A temporal foreign key locks the referenced rows only FOR KEY SHARE.
+    PeriodOnlyKeyShared,
     /// An exclusive lock does not wait for a foreign key check that is being replicated.
     RunningCheckIgnored,
     /// A new leader does not look for check intents.

@@ -21,8 +21,8 @@ const STATEMENTS: &[(&str, Option<&str>)] = &[
     ("SELECT set_config('lc_numeric', 'xx_YY', false)", Some("xx_YY")),
     ("ALTER DATABASE postgres SET transform_null_equals = on", Some("transform_null_equals")),
     ("ALTER ROLE postgres SET timezone_abbreviations = 'India'", Some("India")),
-    ("CREATE TABLE t (a text UNIQUE CHECK (a <> '') NOT ENFORCED)", Some("NOT ENFORCED")),
-    ("ALTER TABLE t ADD b text REFERENCES t (a) NOT ENFORCED", Some("NOT ENFORCED")),
+    ("CREATE TABLE t (a text UNIQUE NOT ENFORCED)", Some("NOT ENFORCED")),
+    ("ALTER TABLE t ADD b text REFERENCES t (a) NOT ENFORCED", None),
     ("INSERT INTO t VALUES ('a') ON CONFLICT (a text_ops) DO NOTHING", None),
     (
         "INSERT INTO t VALUES ('a') ON CONFLICT (a text_pattern_ops) DO NOTHING",

@@ -73,6 +73,22 @@ fn rows_are_locked_alike_on_three_nodes() {
     testkit::run_script_files(scripts, || World::new(&runtime, &cluster.url(2), &[]), World::run);
 }
 
+/// These are recorded from PostgreSQL 18, if `PG18_BIN` is set.
+#[test]
+fn newer_constraints_hold_on_three_nodes() {
+    let runtime = Arc::new(Runtime::new().expect("a runtime"));
+    let (mut postgres, mut cluster) = (None, None);
+    let url = if testkit::is_update() {
+        let Some(started) = Postgres::start_18() else { return };
+        postgres.insert(started).url()
+    } else {
+        cluster.insert(runtime.block_on(Cluster::start(3))).url(2)
+    };
+
+    let scripts = [folder().join("newer/constraints.txt")];
+    testkit::run_script_files(scripts, || World::new(&runtime, &url, &[]), World::run);
+}
+
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata/sessions")
 }

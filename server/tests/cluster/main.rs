@@ -54,6 +54,7 @@ mod logins;
 mod memory;
 mod migrate;
 mod monitoring;
+mod newer_tables;
 mod notifications;
 mod outage;
 mod overload;

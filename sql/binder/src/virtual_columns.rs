@@ -1,6 +1,7 @@
 //! Virtual generated columns. They are bound like other columns, and replaced by their expressions at the end.
 
 use crate::Binder;
+use crate::dml::ResultRelation;
 use crate::make::add_columns;
 use crate::scope::{Item, Scope};
 use plan::expr::{ColId, Expr};
@@ -36,6 +37,30 @@ impl Binder<'_> {
             }
         }
         Ok(())
+    }
+
+    /// A write to several tables reads their rows with the expressions of the one that it names, as a query does.
+    pub(crate) fn use_named_expressions(
+        &mut self,
+        written: &ResultRelation,
+        row: &[ColId],
+    ) -> SqlResult<()> {
+        let Some(root) =
+            written.root.as_ref().filter(|root| root.columns.iter().any(|own| own.is_virtual))
+        else {
+            return Ok(());
+        };
+        let number_here = |number: i16| {
+            let column = root.visible_columns().find(|own| own.attnum == number)?;
+            written.table.column_named(&column.name).map(|own| own.attnum)
+        };
+
+        let mut table = Table::clone(&written.table);
+        for column in table.columns.iter_mut().filter(|own| own.is_virtual) {
+            let text = root.column_named(&column.name).and_then(|own| own.generated.as_ref());
+            column.generated = text.and_then(|text| grammar::renumbered(text, number_here));
+        }
+        self.note_virtual_columns(&table, row.iter().copied().zip(0..))
     }
 
     /// Replaces them in a whole statement.

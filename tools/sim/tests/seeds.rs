@@ -161,7 +161,8 @@ fn seeds() {
         "spill",
         "ticket",
     ];
-    let in_sql = ["child", "orphans", "item", "ddl", "index", "locked increment", "shared read"];
+    let in_sql =
+        ["child", "orphans", "period", "item", "ddl", "index", "locked increment", "shared read"];
     for what in on_keys.into_iter().chain(in_sql) {
         let done = tally.get(&format!("{what} done")).copied().unwrap_or_default();
         assert!(done > count, "only {done} of {what} were done");

@@ -82,6 +82,7 @@ impl Binder<'_> {
         let Some(view) = &written.instead else {
             let (get, item, key) = self.target_scan(table, alias)?;
             let old = self.old_columns(&get.columns, table.columns.len(), table);
+            self.use_named_expressions(written, &old)?;
             return Ok((LogicalPlan::Get(get), item, key, old));
         };
         // Rows of a view have no keys.

@@ -113,6 +113,7 @@ impl Binder<'_> {
     ) -> SqlResult<(Target, Item)> {
         let (mut target, new_item) = self.write_target(&written.table, alias)?;
         written.fit(&mut target);
+        self.use_named_expressions(written, &target.new)?;
 
         // WITH CHECK OPTION: the new row has to stay visible in the view.
         let (view_checks, waiting) = self.view_checks(written, &new_item)?;

@@ -32,6 +32,11 @@ impl Ddl<'_> {
             old.foreign_keys.iter().find(|key| key.name == name),
             self.find_not_null(&old, name, false),
         );
+        if change.no_inherit == Some(true) && not_null.is_none() && !is_18 {
+            return Err(SqlError::not_supported(
+                "FOREIGN KEY constraints cannot be marked NO INHERIT",
+            ));
+        }
         check_changeable(&old, name, ConstraintChange { deferral, ..change }, not_null.is_some())?;
         if let Some((position, no_inherit)) = not_null.zip(change.no_inherit) {
             return self.set_no_inherit(old.clone(), position, no_inherit).await;

@@ -211,7 +211,7 @@ impl Ddl<'_> {
     ) -> SqlResult<String> {
         let label = match index.is_constraint {
             true if index.is_primary => "pkey",
-            true if index.is_exclusion() && !index.has_period => "excl",
+            true if index.is_exclusion() => "excl",
             true => "key",
             false => "idx",
         };

@@ -16,6 +16,7 @@ mod leadership;
 mod leases;
 mod locks;
 mod nodes;
+mod periods;
 mod reads;
 mod recoveries;
 mod savepoints;
@@ -188,6 +189,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         index_builds::load_without_an_answer => Some(Bug::LoadIgnoresVersions),
         index_builds::feed_beside_a_load => Some(Bug::JournalMissesLoad),
         commits::load_through_an_outage => None,
+        periods::period_shrinks_under_a_reference => Some(Bug::PeriodOnlyKeyShared),
+        periods::reference_to_a_shrinking_period => None,
         key_checks::children_share_syncs => Some(Bug::ChecksNotShared),
         key_checks::children_share_syncs_across_ranges => Some(Bug::ChecksNotShared),
         key_checks::delete_at_a_new_leader => Some(Bug::NewLeaderForgetsChecks),

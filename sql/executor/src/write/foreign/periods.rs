@@ -11,6 +11,7 @@ use crate::kv::is_changed;
 use crate::{Context, start};
 use base::Key;
 use base::api::lock::{LockStrength, LockWait};
+use base::zoo::Bug;
 use plan::Plan;
 use plan::batch::BATCH_ROWS;
 use plan::physical::WriteTarget;
@@ -78,6 +79,11 @@ impl QueueRun<'_> {
         plan: &Arc<Plan>,
         references: &[Vec<Datum>],
     ) -> ExecResult<Option<usize>> {
+        let strength = if Bug::PeriodOnlyKeyShared.is_planted() {
+            LockStrength::KeyShared
+        } else {
+            LockStrength::Shared
+        };
         let mut locked = BTreeSet::new();
         loop {
             let mut wanted = BTreeSet::new();
@@ -98,7 +104,7 @@ impl QueueRun<'_> {
             if keys.is_empty() {
                 return Ok(None);
             }
-            let found = self.txn.lock(keys.clone(), LockStrength::Shared, LockWait::Block).await?;
+            let found = self.txn.lock(keys.clone(), strength, LockWait::Block).await?;
             let is_gone = |own: &TxnLocked| matches!(own, TxnLocked::Held { value: None, .. });
             if !found.iter().any(|own| is_changed(own) || is_gone(own)) {
                 return Ok(None);

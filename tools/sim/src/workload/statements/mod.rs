@@ -1,6 +1,7 @@
 //! The workloads in SQL. Their statements run in real sessions, with the catalog, its lease and its fences.
 //!
 //! * `references`: children and their parents in other ranges; no child is lost, and none is an orphan.
+//! * `periods`: temporal keys, beside `references`.
 //! * `schema`: indexes are built and dropped and the table is rewritten, beside writers.
 //! * `locks`: counters that are read and written under a lock; no two holders at once.
 //! * `hot_rows`: increments of one row and sums of many; what a session sees is committed, and current.
@@ -26,6 +27,7 @@ pub(crate) mod joins;
 mod locks;
 mod orders;
 pub(crate) mod payments;
+pub(crate) mod periods;
 mod prices;
 mod references;
 mod savepoints;
@@ -145,6 +147,9 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
                 connection.run(savepoints::TABLES).await?;
                 connection.run(bulk_writes::TABLES).await?;
             }
+            if text == references::TABLES && periods::are_available(connection) {
+                connection.run(periods::TABLES).await?;
+            }
             connection.run(text).await
         })
     });
@@ -170,6 +175,9 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
                     }
                     Workload::Bids | Workload::Templates => two_phase::one(connection).await,
                     Workload::HotRows => hot_rows::one(connection, id).await,
+                    Workload::References if connection.world().chance(0.15) => {
+                        ("period", periods::one(connection).await)
+                    }
                     Workload::References => references::one(connection, id).await,
                     Workload::Schema => schema::one(connection, id).await,
                     Workload::Locks => locks::one(connection, id).await,

@@ -1,0 +1,32 @@
+//! Schedules of temporal foreign keys.
+
+use super::script::{PROXY, Script, Verdict, require};
+use crate::workload::statements::periods::{TABLES, WRONG_DAYS};
+use base::NodeId;
+
+const BOOK: &str = "INSERT INTO booking VALUES ('[1,2)', '[3,7)')";
+const SHRINK: &str = "UPDATE rate SET valid = '[4,5)' WHERE valid = '[4,8)'";
+
+/// The first statement's transaction loses its locks, and tries to commit after the second statement.
+async fn after_lost_locks(script: &Script, first: &str, second: &str) -> Verdict {
+    let (mut slow, mut other) = (script.connect(PROXY).await, script.connect(2).await);
+    other.run(TABLES).await.expect("tables");
+    slow.run("BEGIN").await.expect("a transaction");
+    slow.run(first).await.expect("the first statement");
+    for life in script.cluster.ids().into_iter().filter_map(|id| script.cluster.life(id)) {
+        life.node.store.release_locks_of(NodeId(PROXY), u64::MAX);
+    }
+
+    other.run(second).await.expect("the second statement");
+    let committed = slow.run("COMMIT").await;
+    let wrong = other.rows(WRONG_DAYS).await;
+    require(committed.is_err() && wrong == Ok(Vec::new()), format!("{committed:?}, and {wrong:?}"))
+}
+
+pub(super) async fn period_shrinks_under_a_reference(script: Script) -> Verdict {
+    after_lost_locks(&script, BOOK, SHRINK).await
+}
+
+pub(super) async fn reference_to_a_shrinking_period(script: Script) -> Verdict {
+    after_lost_locks(&script, SHRINK, BOOK).await
+}
