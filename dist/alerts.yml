@@ -7,6 +7,11 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} does not answer."}
+      - alert: ShardDBPeerUnreachable
+        expr: sharddb_peers_unreachable > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot reach all nodes; see sharddb cluster peers."}
       - alert: ShardDBRangesUnavailable
         expr: max(sharddb_ranges_unavailable) > 0
         for: 30s
