@@ -140,6 +140,7 @@ pub(crate) async fn run(action: &BackupAction) -> Result<(), Failure> {
             let options = format!("full_every => {every}, keep => {keep}, origin => {origin}");
             let (job, time) =
                 watch(server, &place.call("schedule_backup", &options)?, true).await?;
+            print_json(&json!({ "job": job, "as_of": time }));
             print_line(&format!("backed up and verified as of {time}; job {job} goes on"));
         }
         BackupAction::Restore { place, at, database, new_name, server } => {
