@@ -120,7 +120,9 @@ fn is_visible_relation(view: &StatementContext, relation: Oid) -> Option<bool> {
 
 fn is_visible_function(view: &StatementContext, function: Oid) -> Option<bool> {
     let Some(found) = view.catalog.function(function) else {
-        return functions::postgres::proc_by_oid(function).map(|_| true);
+        return functions::postgres::proc_by_oid(function).map(|own| {
+            own.schema == catalog::PG_CATALOG || view.path.contains(&catalog::INFORMATION_SCHEMA)
+        });
     };
 
     // The first schema with a function of this name and these arguments counts.

@@ -84,6 +84,11 @@ fn named(view: &StatementContext, kind: &str, name: &str) -> SqlResult<Option<Oi
 fn relation_named(view: &StatementContext, name: &str) -> SqlResult<Oid> {
     view.reg_oid(oid::REGCLASS, name).ok_or_else(|| {
         let parts = quote::split_qualified(name).unwrap_or_default();
-        missing_relation(None, &parts.join("."))
+        match &parts[..] {
+            [.., schema, _] if view.schema_named(schema).is_none() => {
+                missing_object("schema", schema)
+            }
+            _ => missing_relation(None, &parts.join(".")),
+        }
     })
 }
