@@ -75,7 +75,7 @@ fn rows_are_locked_alike_on_three_nodes() {
 
 /// These are recorded from PostgreSQL 18, if `PG18_BIN` is set.
 #[test]
-fn newer_constraints_hold_on_three_nodes() {
+fn newer_features_hold_on_three_nodes() {
     let runtime = Arc::new(Runtime::new().expect("a runtime"));
     let (mut postgres, mut cluster) = (None, None);
     let url = if testkit::is_update() {
@@ -85,7 +85,7 @@ fn newer_constraints_hold_on_three_nodes() {
         cluster.insert(runtime.block_on(Cluster::start(3))).url(2)
     };
 
-    let scripts = [folder().join("newer/constraints.txt")];
+    let scripts = ["constraints.txt", "merge.txt"].map(|name| folder().join("newer").join(name));
     testkit::run_script_files(scripts, || World::new(&runtime, &url, &[]), World::run);
 }
 

@@ -154,14 +154,22 @@ async fn copy_and_index_builds_show_their_progress() {
     let cluster = Cluster::start(3).await;
     let (client, watcher) = (cluster.client(0).await, cluster.client(1).await);
     run(&client, "CREATE TABLE t (a int)").await;
-    let mut copy =
-        Box::pin(client.copy_in::<_, bytes::Bytes>("COPY t FROM STDIN").await.expect("begins"));
-    copy.send("1\n2\n3\n".into()).await.expect("sends");
+    let mut copy = Box::pin(
+        client
+            .copy_in::<_, bytes::Bytes>("COPY t FROM STDIN (ON_ERROR ignore)")
+            .await
+            .expect("begins"),
+    );
+    copy.send("1\n2\nx\n3\n".into()).await.expect("sends");
     let shown = "SELECT relid::regclass, command, type, bytes_processed, tuples_processed FROM pg_stat_progress_copy";
     eventually("progress", async || {
-        rows(&watcher, shown).await == [["t", "COPY FROM", "PIPE", "6", "3"]]
+        rows(&watcher, shown).await == [["t", "COPY FROM", "PIPE", "8", "3"]]
     })
     .await;
+    run(&watcher, "ALTER ROLE CURRENT_USER SET sharddb.postgres_version = 18").await;
+    let (newer, skipped) =
+        (cluster.client(1).await, "SELECT tuples_skipped FROM pg_stat_progress_copy");
+    eventually("skipped rows", async || rows(&newer, skipped).await == [["1"]]).await;
     copy.as_mut().finish().await.expect("ends");
     assert_eq!(
         rows(&watcher, &format!("{shown}; SELECT n_tup_ins FROM pg_stat_user_tables")).await,

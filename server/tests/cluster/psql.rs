@@ -4,7 +4,8 @@
 //! its kin; `definitions` are expressions and queries that it writes back; `dependencies` is what DROP
 //! says of the objects that need the dropped one; `copy` is COPY with data, and `copy_features` into
 //! tables with constraints, triggers and partitions; `load` are many rows in tables
-//! that their transaction has made or emptied; `rules` are queries that rules add to statements.
+//! that their transaction has made or emptied; `rules` are queries that rules add to statements; `pgtap` loads
+//! Debian's pgTAP and runs its kinds of assertions.
 //!
 //! The expected output is recorded, never typed:
 //! `UPDATE=1 cargo test --release -p sharddb-server --test cluster -- psql::record`
@@ -14,7 +15,7 @@ use crate::postgres::Postgres;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-const SESSIONS: [&str; 9] = [
+const SESSIONS: [&str; 10] = [
     "first",
     "errors",
     "describe",
@@ -24,7 +25,11 @@ const SESSIONS: [&str; 9] = [
     "copy_features",
     "load",
     "rules",
+    "pgtap",
 ];
+
+/// The options of COPY that 15 lacks. It is recorded from PostgreSQL 18, if `PG18_BIN` is set, and runs under version 18.
+const NEWER: &str = "copy_18";
 
 fn path(file: &str) -> PathBuf {
     PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/psql")).join(file)
@@ -38,6 +43,7 @@ fn session(url: &str, name: &str) -> String {
         .args(["-c", "exec psql -X -a -v VERBOSITY=$1 \"$0\" 2>&1", url, verbosity])
         .env("PGCLIENTENCODING", "UTF8")
         .env("LC_ALL", "C")
+        .envs((name == NEWER).then_some(("PGOPTIONS", "-c sharddb.postgres_version=18")))
         .stdin(input)
         .stderr(Stdio::inherit())
         .output()
@@ -86,7 +92,12 @@ async fn sessions_on_one_node_are_as_on_postgresql() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sessions_on_three_nodes_are_as_on_postgresql() {
     let cluster = Cluster::start(3).await;
-    SESSIONS.iter().for_each(|name| compare(&cluster.url(2), name));
+    // pgTAP has a thousand functions to create.
+    SESSIONS
+        .iter()
+        .filter(|name| **name != "pgtap")
+        .for_each(|name| compare(&cluster.url(2), name));
+    compare(&cluster.url(2), NEWER);
 }
 
 /// Rewrites the expected output with PostgreSQL's (`UPDATE=1`); otherwise nothing.
@@ -96,7 +107,9 @@ fn record() {
         return;
     }
     let postgres = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
-    for name in SESSIONS {
+    let newer = Postgres::start_18();
+    let sessions = SESSIONS.into_iter().map(|name| (name, &postgres));
+    for (name, postgres) in sessions.chain(newer.iter().map(|newer| (NEWER, newer))) {
         let shown = session(&fresh_database(&postgres.url(), name), name);
         std::fs::write(path(&format!("{name}.out")), shown).expect("recorded");
     }
