@@ -174,6 +174,29 @@ pub(super) async fn timeout_of_a_declined_statement(script: Script) -> Verdict {
     require(has_timed_out && second.is_ok(), format!("{first:?}, {second:?}"))
 }
 
+/// It has changed one row and waits for another. The gateway ends it, and the first row is free and unchanged.
+pub(super) async fn transaction_timeout_in_a_shadow(script: Script) -> Verdict {
+    let (mut session, mut holder) = (warm_session(&script, 0).await, script.connect(1).await);
+    session
+        .run("SET sharddb.delegation = always; SET transaction_timeout = 500")
+        .await
+        .expect("settings");
+    holder.run("BEGIN; UPDATE wallet SET paid = 0 WHERE id = 2").await.expect("a lock");
+
+    session.take_delegated();
+    let told = session
+        .run("UPDATE wallet SET paid = -7 WHERE id = 1; UPDATE wallet SET paid = -7 WHERE id = 2")
+        .await;
+    let counts = session.take_delegated();
+    let has_timed_out = told.as_ref().is_err_and(|error| error.code.0 == "25P04");
+    require(has_timed_out && counts != [0; 3], format!("{told:?}, {counts:?}"))?;
+
+    holder.run("ROLLBACK").await.expect("a rollback");
+    script.sleep(1_000).await;
+    let found = holder.rows("SELECT paid FROM wallet WHERE id <= 2 FOR UPDATE NOWAIT").await;
+    require(found.as_ref().is_ok_and(|rows| !rows.contains(&vec![-7])), format!("{found:?}"))
+}
+
 /// Each tenant has its own leader. In the first runs another argument looks like the tenant.
 pub(super) async fn routes_follow_tenants_and_leaders(script: Script) -> Verdict {
     let (mut session, mut admin) = (script.connect(PROXY).await, script.connect(2).await);

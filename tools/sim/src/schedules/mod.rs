@@ -104,6 +104,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         delegation::values_ascend_in_lock_order => None,
         delegation::quiet_row_in_a_busy_range => None,
         delegation::timeout_of_a_declined_statement => None,
+        delegation::transaction_timeout_in_a_shadow => None,
         delegation::routes_follow_tenants_and_leaders => None,
         joins::commit_behind_the_snapshot => Some(Bug::TaskDrawsSnapshot),
         joins::own_writes => Some(Bug::TaskMissesOwnWrites),
