@@ -113,8 +113,7 @@ impl Objects<'_> {
             | "lo_truncate" | "lo_truncate64" => "",
             _ => return Ok(()),
         };
-        let message = format!("cannot execute {name}({mode}) in a read-only transaction");
-        Err(SqlError::new(sqlstate::READ_ONLY_SQL_TRANSACTION, message))
+        Err(crate::transaction::misplaced::read_only(&format!("{name}({mode})")))
     }
 
     async fn create_from(&mut self, args: &[Datum]) -> SqlResult<Oid> {
