@@ -90,8 +90,11 @@ pub(super) async fn locale(connection: &mut Connection) -> SqlResult<String> {
                 literal(&locale)
             )
         }
-        // The built-in provider sorts by code points.
-        "b" => libc("C", &locale),
+        "b" => format!(
+            "{} LOCALE_PROVIDER builtin BUILTIN_LOCALE {}",
+            libc(&collate, &ctype),
+            literal(&locale)
+        ),
         _ => libc(&collate, &ctype),
     })
 }
