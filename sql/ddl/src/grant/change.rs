@@ -5,7 +5,7 @@ use super::wanted::{PrivilegeSet, invalid_privilege};
 use super::{columns, invalid};
 use crate::Ddl;
 use catalog::acl::{self, AclChange, AclError, AclKind, EVERYBODY, RIGHTS};
-use catalog::{AclItem, BuiltInAcl, Descriptor, Oid, POSTGRES_ROLE, TableKind};
+use catalog::{AclItem, BuiltInAcl, Descriptor, Oid, POSTGRES_ROLE};
 use grammar::utility::grant::Grant;
 use sql::access::{acl_kind, acl_of, built_in, denied, word};
 use std::sync::Arc;
@@ -201,8 +201,8 @@ impl Ddl<'_> {
         };
 
         let view = self.view();
-        if let Some(object @ Descriptor::Table(table)) = view.catalog.object(oid)
-            && table.kind == TableKind::Virtual
+        if let Some(object) =
+            view.catalog.object(oid).filter(|own| built_in::is_system_relation(own))
         {
             if !wanted.columns.is_empty() {
                 return Err(SqlError::not_supported(

@@ -141,6 +141,15 @@ fn first_acl(class: Oid, oid: Oid) -> Vec<AclItem> {
     acl
 }
 
+/// True for the tables and views of `pg_catalog`, `information_schema` and `sharddb`.
+pub fn is_system_relation(object: &Descriptor) -> bool {
+    match object {
+        Descriptor::Table(table) => table.kind == TableKind::Virtual,
+        Descriptor::View(view) => view.oid <= types::BUILT_IN_MAX,
+        _ => false,
+    }
+}
+
 fn is_restricted(function: Oid) -> bool {
     RESTRICTED.binary_search_by_key(&function, |(oid, _)| *oid).is_ok()
 }
@@ -162,9 +171,10 @@ impl StatementContext {
 
     /// The list of any object in this database.
     pub fn acl_of<'a>(&'a self, object: &'a Descriptor) -> Cow<'a, [AclItem]> {
-        let is_system =
-            matches!(object, Descriptor::Table(table) if table.kind == TableKind::Virtual);
-        match is_system.then(|| self.changed_acl(RELATIONS, object.oid())).flatten() {
+        match is_system_relation(object)
+            .then(|| self.changed_acl(RELATIONS, object.oid()))
+            .flatten()
+        {
             Some(changed) => Cow::Borrowed(changed),
             None => super::acl_of(object),
         }

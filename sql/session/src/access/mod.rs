@@ -27,7 +27,7 @@ use catalog::acl::{self, right};
 use catalog::builtin_roles::{PG_DATABASE_OWNER, PG_MAINTAIN};
 use catalog::{
     AclItem, CatalogSnapshot, Descriptor, Oid, PG_READ_ALL_DATA, PG_WRITE_ALL_DATA, Relation,
-    Schema, TableKind, Through,
+    Schema, Through,
 };
 use types::{PostgresVersion, SqlError, SqlResult, sqlstate};
 
@@ -141,8 +141,7 @@ impl StatementContext {
         }
 
         // Only superusers write to the system's own tables.
-        let is_system = matches!(object, Descriptor::Table(t) if t.kind == TableKind::Virtual);
-        if is_system {
+        if built_in::is_system_relation(object) {
             held & (right::SELECT | right::REFERENCES | right::TRIGGER | right::MAINTAIN)
         } else {
             held

@@ -5,7 +5,7 @@ use crate::own;
 use crate::source::ScanRequest;
 use catalog::acl::{AclKind, EVERYBODY};
 use catalog::{Descriptor, Oid};
-use sql::access::{Granted, acl_of, column_acl, exploded};
+use sql::access::{Granted, column_acl, exploded};
 use sql::deparse::sql_names::schema_name;
 use sql::resolve::statement_context::StatementContext;
 use types::Datum;
@@ -75,7 +75,7 @@ pub(super) fn of_tables(
 ) -> Vec<Grant> {
     let mut out = Vec::new();
     for object in &tables(view, wanted) {
-        let grants = exploded(&acl_of(object)).into_iter();
+        let grants = exploded(&view.acl_of(object)).into_iter();
         let grants =
             grants.map(|granted| Grant { object: object.clone(), column: String::new(), granted });
         out.extend(grants.filter(|grant| grant.is_shown(view, of_roles)));
@@ -94,7 +94,7 @@ pub(super) fn of_columns(
         let names = column_names(object);
 
         // A privilege for the table holds for each of its columns.
-        let whole = exploded(&acl_of(object));
+        let whole = exploded(&view.acl_of(object));
         let whole = whole.into_iter().filter(|g| g.privilege & AclKind::Column.all() != 0);
         let whole: Vec<Granted> = whole.collect();
 

@@ -37,9 +37,11 @@ fn initial(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Initial> {
             // Objects of users are not there when a database is made.
             if *object <= BUILT_IN_MAX && !matches!(privileges, Datum::Null) {
                 // A relation's descriptor has its list from before any GRANT.
-                let relation = view.catalog.table(*object).filter(|_| name == "pg_class");
-                let privileges = relation
-                    .map_or_else(|| privileges.clone(), |own| acl_value(view, own.acl.as_ref()));
+                let relation = view.catalog.object(*object).filter(|_| name == "pg_class");
+                let privileges = relation.map_or_else(
+                    || privileges.clone(),
+                    |own| acl_value(view, own.header().acl.as_ref()),
+                );
                 out.push(Initial { object: *object, class, privileges });
             }
         }
