@@ -7,7 +7,8 @@ use plan::batch::Batch;
 use plan::eval::blocks::BLOCK_ITEMS;
 use plan::physical::SortSlot;
 use std::sync::Arc;
-use types::{SqlResult, SqlType};
+use types::collation::Rules;
+use types::{Datum, SqlResult, SqlType};
 
 /// Rows gathered beyond the wanted ones before they are cut back.
 const SLACK_ROWS: usize = 1024;
@@ -28,6 +29,8 @@ pub struct SortBuffer {
     rows: usize,
     /// Once there are enough rows: the key of the last of them. Nothing from here on is kept.
     bound: Option<Box<[u8]>>,
+    /// Its first value, if a locale orders it: to compare with it costs far less than a key.
+    bound_text: Option<(Rules, Datum)>,
     /// Bytes of the batches and of the keys.
     bytes: usize,
 }
@@ -46,7 +49,17 @@ pub struct SortedRows {
 impl SortBuffer {
     pub fn new(types: Vec<SqlType>, keys: Vec<SortSlot>, wanted: Option<usize>) -> SortBuffer {
         let (batches, row_keys) = (Vec::new(), Vec::new());
-        SortBuffer { types, keys, wanted, batches, row_keys, rows: 0, bound: None, bytes: 0 }
+        SortBuffer {
+            types,
+            keys,
+            wanted,
+            batches,
+            row_keys,
+            rows: 0,
+            bound: None,
+            bound_text: None,
+            bytes: 0,
+        }
     }
 
     /// Takes rows.
@@ -93,6 +106,14 @@ impl SortBuffer {
 
     /// Appends the sort key of a row; false when the row lies behind all that are kept.
     fn put_key(&self, batch: &Batch, row: usize, keys: &mut Vec<u8>) -> SqlResult<bool> {
+        if let Some((rules, Datum::Text(bound))) = &self.bound_text
+            && let Vector::Text(texts) = &*batch.columns[self.keys[0].slot]
+            && let Some(order) = texts.get(row).and_then(|text| rules.quick_order(text, bound))
+            && order.is_lt() == self.keys[0].desc
+        {
+            return Ok(false);
+        }
+
         let (bound, start) = (self.bound.as_deref(), keys.len());
         for slot in &self.keys {
             key::put_slot(batch, row, slot, keys)?;
@@ -161,7 +182,10 @@ impl SortBuffer {
         let mut keys = KeyArena::default();
         first.iter().zip(0..).for_each(|((key, ..), row)| keys.push(key, row));
 
-        self.bound = Some(last.0.into());
+        let value =
+            |key: &SortSlot| self.batches[last.1 as usize].columns[key.slot].get(last.2 as usize);
+        let text = self.keys.first().and_then(|key| Some((Rules::of(key.ty.oid)?, value(key))));
+        (self.bound, self.bound_text) = (Some(last.0.into()), text);
         (self.batches, self.row_keys, self.rows, self.bytes) = (Vec::new(), Vec::new(), 0, 0);
         self.add(batch, keys);
     }

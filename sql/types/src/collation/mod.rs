@@ -100,6 +100,13 @@ impl Rules {
         }
     }
 
+    /// The order of two plain ASCII texts, which mostly shows long before their keys are made. Else the keys have to tell.
+    pub fn quick_order(self, a: &str, b: &str) -> Option<std::cmp::Ordering> {
+        let is_plain =
+            self.get(PADDED) == 0 && self.get(FOLDS_CASE) == 0 && a.is_ascii() && b.is_ascii();
+        is_plain.then(|| self.collator().compare(a, b)).filter(|order| order.is_ne())
+    }
+
     fn get(self, Bits(at, width): Bits) -> usize {
         ((self.0 >> at) & ((1 << width) - 1)) as usize
     }
