@@ -164,13 +164,9 @@ impl Binder<'_> {
         };
         let name = match function.name {
             _ if self.is_recording() => return function,
-            "age"
-                if function.args == [oid::TIMESTAMP; 2]
-                    && catalog.postgres_version().is_18()
-                    && !self.is_stored =>
-            {
-                "age.infinite"
-            }
+            "age" if self.is_stored || !catalog.postgres_version().is_18() => return function,
+            "age" if function.args == [oid::TIMESTAMP; 2] => "age.infinite",
+            "age" if function.args == [oid::TIMESTAMPTZ; 2] => "age.infinite_zoned",
             name if name.starts_with("pg_trgm.")
                 && has_unicode_letters()
                 && catalog.require_upgrade(name).is_ok() =>

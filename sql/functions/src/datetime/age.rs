@@ -17,9 +17,12 @@ fn age<const HAS_INFINITY: bool>(args: Args<'_>, _: Context<'_, '_>) -> SqlResul
     between(micros_of(&args[0])?, micros_of(&args[1])?, HAS_INFINITY)
 }
 
-fn age_zoned(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+fn age_zoned<const HAS_INFINITY: bool>(
+    args: Args<'_>,
+    context: Context<'_, '_>,
+) -> SqlResult<Datum> {
     let local = |arg: &Datum| datetime::timestamptz_to_timestamp(micros_of(arg)?, context.settings);
-    between(local(&args[0])?, local(&args[1])?, context.settings.version.is_18())
+    between(local(&args[0])?, local(&args[1])?, HAS_INFINITY)
 }
 
 /// Midnight of the current day in the session's zone.
@@ -51,7 +54,8 @@ fn justify_interval(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("age", &[TIMESTAMP, TIMESTAMP], INTERVAL, age::<false>),
     Function::new("age.infinite", &[INTERNAL], INTERVAL, age::<true>),
-    Function::new("age", &[TIMESTAMPTZ, TIMESTAMPTZ], INTERVAL, age_zoned).stable(),
+    Function::new("age", &[TIMESTAMPTZ, TIMESTAMPTZ], INTERVAL, age_zoned::<false>).stable(),
+    Function::new("age.infinite_zoned", &[INTERNAL], INTERVAL, age_zoned::<true>).stable(),
     Function::new("age", &[TIMESTAMP], INTERVAL, age_today).stable(),
     Function::new("age", &[TIMESTAMPTZ], INTERVAL, age_today).stable(),
     Function::new("justify_hours", &[INTERVAL], INTERVAL, justify_hours),
