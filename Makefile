@@ -111,7 +111,7 @@ $(VENV)/installed: tools/torture/requirements.txt
 	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
 	touch $@
 
-PYTHON_PACKAGES := tools/torture tools/perf/compare tools/containers
+PYTHON_PACKAGES := tools/torture tools/perf/compare tools/containers examples
 
 python-lints: $(VENV)/installed
 	$(VENV)/bin/ruff format --no-cache --check $(PYTHON_PACKAGES)

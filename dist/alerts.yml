@@ -1,4 +1,5 @@
 # Alerting rules for Prometheus. The job that scrapes /metrics is to be called sharddb.
+# docs/alerts.md says what to do about each.
 groups:
   - name: sharddb
     rules:

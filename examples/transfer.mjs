@@ -1,38 +1,69 @@
-// Moves money between two accounts; retries when another transaction was in the way.
+// Moves money between two accounts, exactly once for each transfer, while nodes fail.
 
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 
-const URL = process.env.DATABASE_URL ?? 'postgresql://postgres@127.0.0.1:5433/postgres';
-const RETRIES_MAX = 10;
-const SERIALIZATION_FAILURE = '40001';
+// This driver takes one host for each URL.
+const URLS =
+  process.env.DATABASE_URL?.split(' ') ??
+  [5433, 5434, 5435].map((port) => `postgresql://postgres@127.0.0.1:${port}/postgres`);
+const TRANSFERS = 100;
+const ATTEMPTS = 30;
 
-/** Moves `amount` in one transaction; the check of the table refuses a negative balance. */
-async function transfer(client, source, target, amount) {
-  for (let attempt = 0; attempt < RETRIES_MAX; attempt++) {
+// Serialization failure, deadlock, unknown outcome, shutdown, no majority.
+const RETRYABLE = new Set(['40001', '40P01', '40003', '57P01', '57P03']);
+
+let client = null;
+let connections = 0;
+
+async function transfer(source, target, amount) {
+  // One key for all attempts: after 40003 or a lost connection, one may have committed.
+  const key = randomUUID();
+  for (let number = 1; ; number++) {
     try {
-      await client.query('BEGIN ISOLATION LEVEL SERIALIZABLE');
-      const update = 'UPDATE accounts SET balance = balance + $1 WHERE id = $2';
-      await client.query(update, [-amount, source]);
-      await client.query(update, [amount, target]);
-      await client.query('COMMIT');
-      return;
+      return await attempt(key, source, target, amount);
     } catch (error) {
-      await client.query('ROLLBACK');
-      // The other transaction has won. Ours did nothing, so it can run again.
-      if (error.code !== SERIALIZATION_FAILURE) throw error;
+      await client?.query('ROLLBACK').catch(disconnect);
+      const sqlstate = error instanceof pg.DatabaseError ? error.code : null;
+      if (number === ATTEMPTS || (sqlstate && !RETRYABLE.has(sqlstate))) throw error;
+      console.log('retrying after', sqlstate ?? 'a lost connection');
+      await sleep(Math.random() * Math.min(2000, 10 * 2 ** number));
     }
   }
-  throw new Error(`no success in ${RETRIES_MAX} attempts`);
 }
 
-const client = new pg.Client({ connectionString: URL });
-await client.connect();
-await client.query('DROP TABLE IF EXISTS accounts');
-await client.query('CREATE TABLE accounts (id int PRIMARY KEY, balance numeric NOT NULL CHECK (balance >= 0))');
-await client.query('INSERT INTO accounts VALUES (1, 100), (2, 0)');
+async function attempt(key, source, target, amount) {
+  client ??= await connect();
+  const insert = 'INSERT INTO transfers VALUES ($1, $2, $3, $4) ON CONFLICT (id) DO NOTHING';
+  const update = 'UPDATE accounts SET balance = balance + $1 WHERE id = $2';
 
-await transfer(client, 1, 2, 30);
+  await client.query('BEGIN ISOLATION LEVEL SERIALIZABLE');
+  if ((await client.query(insert, [key, source, target, amount])).rowCount === 1) {
+    await client.query(update, [-amount, source]);
+    await client.query(update, [amount, target]);
+  }
+  await client.query('COMMIT');
+}
 
-const { rows } = await client.query('SELECT id, balance FROM accounts ORDER BY id');
-for (const { id, balance } of rows) console.log(id, balance);
-await client.end();
+async function connect() {
+  const connectionString = URLS[connections++ % URLS.length];
+  const next = new pg.Client({ connectionString, connectionTimeoutMillis: 5000 });
+  // The next query reports a connection that was lost while idle.
+  next.on('error', () => {});
+  await next.connect();
+  return next;
+}
+
+function disconnect() {
+  client.end();
+  client = null;
+}
+
+for (let number = 1; number <= TRANSFERS; number++) {
+  await transfer(1, 2, 10);
+  console.log('transfer', number, 'is done');
+  // Leaves time to kill a node.
+  await sleep(150);
+}
+disconnect();

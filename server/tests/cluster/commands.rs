@@ -169,7 +169,7 @@ async fn proxy_holds_nothing(client: &Client, cluster: &Cluster) {
 
 /// Demos take the first free ports from the default ones on, also for a node that is added later.
 /// So one runs at a time.
-static DEFAULT_PORTS: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+pub(crate) static DEFAULT_PORTS: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
 /// A demo whose files go below `dir`, and the URLs that it has printed.
 fn demo(dir: &Path, nodes: &str) -> (Child, Vec<String>) {

@@ -257,3 +257,50 @@ pub(super) fn id_arg(args: &[Datum], at: usize) -> SqlResult<u64> {
 pub(super) fn void() -> Datum {
     Datum::Text("".into())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    fn type_name(ty: Oid) -> String {
+        match ty {
+            oid::ANY => "\"any\"".to_owned(),
+            _ => SqlType::new(ty).to_string(),
+        }
+    }
+
+    /// The first two cells of a function's row in the reference.
+    fn cells(function: &HostFunction) -> [String; 2] {
+        let count = function.args.len();
+        let args = function.args.iter().enumerate().map(|(at, ty)| {
+            let name = function.names.get(at).map_or(String::new(), |name| format!("{name} "));
+            let arg = name + &type_name(*ty);
+            if function.variadic && at + 1 == count {
+                format!("VARIADIC {arg}")
+            } else if at + function.defaults.len() >= count {
+                format!("[{arg}]")
+            } else {
+                arg
+            }
+        });
+
+        let set = if function.returns_set { "SETOF " } else { "" };
+        [
+            format!("{}({})", function.name, args.collect::<Vec<_>>().join(", ")),
+            format!("{set}{}", type_name(function.returns.oid)),
+        ]
+    }
+
+    #[test]
+    fn the_reference_lists_the_functions_of_sharddb() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/sql_reference.md");
+        let page = std::fs::read_to_string(path).unwrap();
+        let section = page.split("\n## ").find(|text| text.starts_with("Functions")).unwrap();
+        let rows = section.lines().filter(|line| line.starts_with("| `"));
+        let listed = rows.map(|row| [1, 3].map(|at| row.split('`').nth(at).unwrap().to_owned()));
+
+        let declared = FUNCTIONS.iter().filter(|own| own.schema == "sharddb").map(|own| cells(own));
+        assert_eq!(listed.collect::<BTreeSet<_>>(), declared.collect());
+    }
+}
