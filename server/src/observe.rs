@@ -19,7 +19,7 @@ use node::{Node, Reporter};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::Instant;
+use std::time::{Duration, Instant, SystemTime};
 use txn::TxnClient;
 
 /// Size of one page of an export, in bytes.
@@ -98,6 +98,25 @@ impl Observed {
             }
         };
         self.metrics.history.keep(levels, reporter).await;
+    }
+
+    /// Copies the samples of the other nodes, and ages the statistics of statements. Never returns.
+    pub(crate) async fn share_history(self: Arc<Self>, reporter: Reporter) {
+        const LAG_MILLIS: u64 = 500;
+        let now = || SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
+        let step = sql::monitor::Sample::SERIES[0].0;
+        loop {
+            if let Some(Running { node, .. }) = self.running.get() {
+                node.copy_samples(now()).await;
+                if let Some(engine) = &node.engine {
+                    engine.advance_statement_windows(self.started.elapsed());
+                }
+            }
+            reporter.succeed();
+
+            // Just after the others have taken theirs.
+            tokio::time::sleep(Duration::from_millis(step - now() % step + LAG_MILLIS)).await;
+        }
     }
 
     /// Marks the process as stopping.
@@ -231,7 +250,8 @@ impl HttpState for Observed {
     }
 
     fn samples(&self) -> serde_json::Value {
-        self.metrics.history.samples().iter().map(report::sample).collect()
+        let all = self.assembled.get().map(|(node, _)| node.all_samples()).unwrap_or_default();
+        all.iter().map(report::sample).collect()
     }
 
     fn sql(&self) -> Option<Arc<PgServer>> {

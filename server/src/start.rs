@@ -168,6 +168,7 @@ impl Services {
         });
         self.observed.set_running(process, server.clone());
         self.supervisor.spawn("load_samples", self.observed.clone(), Observed::keep_history);
+        self.supervisor.spawn("load_history", self.observed.clone(), Observed::share_history);
         if self.settings.failpoint == PANIC_IN_LOOPS {
             self.supervisor.inject_panics();
         }

@@ -71,6 +71,7 @@ pub struct Node {
     pub(crate) meta_contact: MetaContact,
     /// The other live nodes when a view last asked meta. Sessions can thus be seen and ended without a majority.
     pub(crate) others: Mutex<Vec<NodeId>>,
+    pub(crate) sample_copies: Mutex<crate::sample_copies::SampleCopies>,
 }
 
 impl Node {
@@ -169,6 +170,7 @@ fn connect(
         watermark: GcWatermark::default(),
         meta_contact: MetaContact::default(),
         others: Mutex::default(),
+        sample_copies: Mutex::default(),
         scrubbed_millis: AtomicU64::new(0),
         shadows: sql::Shadows::default(),
     });

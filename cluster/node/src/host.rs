@@ -8,7 +8,7 @@ use base::{BoxFuture, KvResult, NodeDescriptor, NodeId, RemovedNode, Transport, 
 use meta::{MetaService, Roster, Standing};
 use shard::Store;
 use shard::raft::Outbox;
-use sql::monitor::Sample;
+use sql::monitor::{ProcessReport, Sample};
 use std::sync::Arc;
 use std::time::Duration;
 use storage::DiskUsage;
@@ -54,6 +54,9 @@ pub trait Host: Outbox + Send + Sync + 'static {
 
     /// The used and the free space of the disk.
     fn disk_usage(&self) -> DiskUsage;
+
+    /// For `sharddb.processes`.
+    fn process(&self) -> ProcessReport;
 
     /// The recent load of the process.
     fn samples(&self) -> Vec<Sample>;

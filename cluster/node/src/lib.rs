@@ -29,6 +29,7 @@ mod monitor;
 mod plugs;
 pub mod recovery;
 mod roster;
+mod sample_copies;
 mod scrub;
 mod service;
 mod startup;

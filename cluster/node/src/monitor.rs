@@ -6,7 +6,7 @@ use crate::timeout::timeout;
 use base::codec::Needs;
 use base::{BoxFuture, KvResult, NodeId, SpanSet, Version, layout};
 use futures::future::join_all;
-use sql::monitor::{Answer, Nodes, Question};
+use sql::monitor::{Answer, Nodes, Question, Sample};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use storage::Keyspace;
@@ -30,10 +30,14 @@ impl Nodes for AllNodes {
             nodes.into_iter().zip(answers).collect()
         })
     }
+
+    fn copied_samples(&self) -> Vec<(NodeId, Sample)> {
+        self.0.upgrade().map(|own| own.all_samples()).unwrap_or_default()
+    }
 }
 
 impl Node {
-    async fn concerned(&self, question: &Question) -> Vec<NodeId> {
+    pub(crate) async fn concerned(&self, question: &Question) -> Vec<NodeId> {
         let own = self.id;
         let has_session = |node| match question {
             Question::Signal { pid, .. } | Question::Cancel { pid, .. } => {
@@ -55,11 +59,11 @@ impl Node {
         nodes
     }
 
-    async fn ask(self: &Arc<Self>, node: NodeId, question: Question) -> Option<Answer> {
+    pub(crate) async fn ask(self: &Arc<Self>, node: NodeId, question: Question) -> Option<Answer> {
         if node == self.id {
             return self.answer(question).await.ok();
         }
-        if matches!(question, Question::Loops(_))
+        if matches!(question, Question::Loops(_) | Question::Process(_))
             && self.client.active_version() < Version::INTEGRITY
         {
             return None;
@@ -80,6 +84,12 @@ impl Node {
 
             match (question, &self.engine) {
                 (Question::Samples, _) => Ok(Answer::Samples(self.host.samples())),
+                (Question::SamplesAfter(_, time), _) => {
+                    let samples = self.host.samples().into_iter();
+                    Ok(Answer::Samples(samples.filter(|sample| sample.time > time).collect()))
+                }
+                (Question::AllSamples(_), _) => Ok(Answer::AllSamples(Needs, self.all_samples())),
+                (Question::Process(_), _) => Ok(Answer::Process(Needs, self.host.process())),
                 (Question::Loops(_), _) => Ok(Answer::Loops(Needs, self.supervisor.statuses())),
                 (Question::Sizes(indexes), _) => {
                     Spawned::compute(clock, move || Answer::Sizes(node.sizes(&indexes)))

@@ -10,7 +10,7 @@ use std::pin::Pin;
 thread_local! {
     /// Those of the future that is being polled.
     static CURRENT: Cell<Costs> =
-        const { Cell::new(Costs { round_trips: 0, draws: 0, commits: 0, distributed_commits: 0 }) };
+        const { Cell::new(Costs { round_trips: 0, draws: 0, commits: 0, distributed_commits: 0, retries: 0 }) };
 }
 
 /// The requests of some work.
@@ -24,6 +24,8 @@ pub struct Costs {
     pub commits: u64,
     /// Those among them that involved several Raft groups.
     pub distributed_commits: u64,
+    /// Further attempts after conflicts.
+    pub retries: u64,
 }
 
 impl Costs {
@@ -42,6 +44,7 @@ impl Costs {
                 commits: outer.commits + (self.commits - before.commits),
                 distributed_commits: outer.distributed_commits
                     + (self.distributed_commits - before.distributed_commits),
+                retries: outer.retries + (self.retries - before.retries),
             });
             polled
         })
@@ -54,7 +57,13 @@ impl Costs {
             costs.draws += more.draws;
             costs.commits += more.commits;
             costs.distributed_commits += more.distributed_commits;
+            costs.retries += more.retries;
         });
+    }
+
+    /// The running statement begins again.
+    pub fn note_retry() {
+        update(|costs| costs.retries += 1);
     }
 
     pub(crate) fn note_draw() {

@@ -10,15 +10,14 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, SystemTime};
 
-/// The milliseconds of a sample, and how many of them are kept: a quarter of an hour, and six hours.
-const SERIES: [(u64, usize); 2] = [(5_000, 180), (60_000, 360)];
-
 /// Buckets of latencies from one power of two to the next, and in all.
 const STEPS: f64 = 4.0;
 const BUCKETS: usize = 128;
 
 #[derive(Debug)]
 pub(crate) struct History {
+    /// Milliseconds since 1970.
+    pub(crate) started: u64,
     latencies: [AtomicU64; BUCKETS],
     errors: AtomicU64,
     /// Each with the totals at the end of its last sample.
@@ -47,6 +46,7 @@ impl Default for History {
             )
         };
         History {
+            started: now(),
             latencies: [const { AtomicU64::new(0) }; BUCKETS],
             errors: AtomicU64::new(0),
             series: Mutex::new([begin(), begin()]),
@@ -70,7 +70,7 @@ impl History {
     /// Never returns. Samples end at whole multiples of their length, so that those of all nodes can be added up.
     /// `levels` has what is no count.
     pub(crate) async fn keep(&self, levels: impl Fn() -> Sample, reporter: node::Reporter) {
-        let step = SERIES[0].0;
+        let step = Sample::SERIES[0].0;
         loop {
             tokio::time::sleep(Duration::from_millis(step - now() % step)).await;
             self.record((now() + step / 2) / step * step, &levels());
@@ -86,7 +86,8 @@ impl History {
             errors: self.errors.load(Relaxed),
             processor: processor_time(),
         };
-        for ((before, samples), (millis, kept)) in self.series.lock().iter_mut().zip(SERIES) {
+        for ((before, samples), (millis, kept)) in self.series.lock().iter_mut().zip(Sample::SERIES)
+        {
             if time / millis == before.time / millis {
                 continue;
             }

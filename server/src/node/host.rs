@@ -17,7 +17,7 @@ use node::Host;
 use node::control::{ControlRequest, ControlResponse};
 use shard::Store;
 use shard::raft::Outbox;
-use sql::monitor::Sample;
+use sql::monitor::{ProcessReport, Sample};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use storage::DiskUsage;
@@ -105,6 +105,14 @@ impl Host for ProcessHost {
 
     fn disk_usage(&self) -> DiskUsage {
         self.disk.disk()
+    }
+
+    fn process(&self) -> ProcessReport {
+        ProcessReport {
+            version: crate::VERSION.to_owned(),
+            started: self.metrics.history.started,
+            free_bytes: self.disk.disk().free_bytes,
+        }
     }
 
     fn samples(&self) -> Vec<Sample> {

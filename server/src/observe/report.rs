@@ -46,6 +46,12 @@ impl Observed {
     fn diagnostics(&self, node: Option<&Node>) -> Value {
         let groups = node.map(|node| node.raft.groups()).unwrap_or_default();
         let loops = node.map(|node| node.supervisor.statuses()).unwrap_or_default();
+
+        // The nodes that answer give their own samples.
+        let peers = self.metrics.peers.get();
+        let mut samples = node.map(Node::all_samples).unwrap_or_default();
+        samples
+            .retain(|(of, _)| !peers.iter().any(|peer| peer.node == of.0 && peer.error.is_none()));
         json!({
             "is_healthy": self.health().is_ok(),
             "processors": std::thread::available_parallelism().ok(),
@@ -53,7 +59,7 @@ impl Observed {
             "log": crate::log::recent(),
             "background_loops": loops.iter().map(background_loop).collect::<Value>(),
             "raft_groups": groups.iter().map(raft_group).collect::<Value>(),
-            "samples": self.samples(),
+            "samples": samples.iter().map(sample).collect::<Value>(),
             "metrics": self.metrics().lines().filter(|line| !line.starts_with('#')).collect::<Value>(),
         })
     }
@@ -80,9 +86,10 @@ fn raft_group(group: &GroupView) -> Value {
 }
 
 /// In the units of the console's charts.
-pub(super) fn sample(sample: &Sample) -> Value {
+pub(super) fn sample((node, sample): &(base::NodeId, Sample)) -> Value {
     let seconds = sample.millis.max(1) as f64 / 1e3;
     json!({
+        "node": node.0,
         "time": sample.time / 1_000,
         "seconds": seconds,
         "statements": sample.statements as f64 / seconds,
@@ -92,5 +99,6 @@ pub(super) fn sample(sample: &Sample) -> Value {
         "connections": sample.connections,
         "memory": sample.memory_bytes,
         "disk": sample.disk_bytes,
+        "free": sample.free_bytes,
     })
 }

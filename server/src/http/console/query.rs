@@ -37,6 +37,9 @@ pub(super) struct Request {
     /// A user has typed it: it counts in the statistics, and its results are short.
     #[serde(default)]
     typed: bool,
+    /// Its results may be as long as those of the page's own queries, for an export.
+    #[serde(default)]
+    long: bool,
     /// The text is a statement of this role, and is only planned.
     explain_as: Option<String>,
 }
@@ -66,6 +69,8 @@ struct Outcome {
     columns: Option<Vec<(String, String)>>,
     rows: Vec<Vec<Option<String>>>,
     count: usize,
+    /// Some values were too large.
+    omits_values: bool,
     tag: String,
 }
 
@@ -182,7 +187,7 @@ pub(super) async fn run(
 
     let mut work = Box::pin(async move {
         let mut answer = Answer {
-            rows_max: if request.typed { TYPED_ROWS_MAX } else { ROWS_MAX },
+            rows_max: if request.typed && !request.long { TYPED_ROWS_MAX } else { ROWS_MAX },
             ..Answer::default()
         };
         answer.error =
@@ -230,19 +235,11 @@ async fn execute(session: &mut Session, request: Request, answer: &mut Answer) -
 
 /// The generic plan of one statement.
 async fn explain(session: &mut Session, sql: &str, answer: &mut Answer) -> SqlResult<()> {
-    session
-        .simple_query(
-            &"SET default_transaction_read_only = on; SET plan_cache_mode = force_generic_plan"
-                .into(),
-            answer,
-        )
-        .await?;
+    session.simple_query(&"SET default_transaction_read_only = on".into(), answer).await?;
+
+    // This refuses a text of several statements.
     session.parse("sample", &sql.into(), &[]).await?;
-    let nulls = vec!["NULL"; session.describe_statement("sample").await?.params.len()].join(", ");
-    let arguments = if nulls.is_empty() { nulls } else { format!("({nulls})") };
-    session
-        .simple_query(&format!("EXPLAIN (FORMAT JSON) EXECUTE sample {arguments}").into(), answer)
-        .await
+    session.simple_query(&format!("EXPLAIN (GENERIC_PLAN, FORMAT JSON) {sql}").into(), answer).await
 }
 
 fn no_copy() -> SqlError {
@@ -265,6 +262,7 @@ impl RowSink for Answer {
             .as_ref()
             .filter(|_| self.current.rows.len() < self.rows_max && self.bytes < BYTES_MAX)
         {
+            self.current.omits_values |= row.iter().any(functions::is_large);
             let text = |(value, field): (&Datum, &Field)| match value {
                 Datum::Null => None,
                 _ if functions::is_large(value) => Some("(too large to show)".to_owned()),

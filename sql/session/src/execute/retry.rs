@@ -200,6 +200,7 @@ pub(crate) async fn run_with_retries(
                 clock.sleep(backoff).await;
                 backoff = (backoff * 2).min(BACKOFF_MAX);
                 *attempt += 1;
+                txn::Costs::note_retry();
             }
             (Err(error), _) => return Err(error),
         }

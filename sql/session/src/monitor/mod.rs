@@ -49,6 +49,12 @@ pub enum Question {
     Exports(Needs<{ Version::INTEGRITY.0 }>, Oid, Timestamp),
     Loops(Needs<{ Version::INTEGRITY.0 }>),
     CachedTables(Needs<{ Version::INTEGRITY.0 }>),
+    StatementWindows(Needs<{ Version::INTEGRITY.0 }>),
+    Process(Needs<{ Version::INTEGRITY.0 }>),
+    /// The node's samples after this time.
+    SamplesAfter(Needs<{ Version::INTEGRITY.0 }>, u64),
+    /// Its samples, and its copies of those of others.
+    AllSamples(Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// A node's part.
@@ -68,6 +74,18 @@ pub enum Answer {
     Loops(Needs<{ Version::INTEGRITY.0 }>, Vec<LoopStatus>),
     /// Storage, timestamp of the copy, bytes and hits.
     CachedTables(Needs<{ Version::INTEGRITY.0 }>, Vec<(u32, Timestamp, u64, u64)>),
+    StatementWindows(Needs<{ Version::INTEGRITY.0 }>, Vec<statements::Window>),
+    Process(Needs<{ Version::INTEGRITY.0 }>, ProcessReport),
+    AllSamples(Needs<{ Version::INTEGRITY.0 }>, Vec<(NodeId, Sample)>),
+}
+
+/// The running program of a node.
+#[derive(Clone, Debug, Default, Encode, Decode)]
+pub struct ProcessReport {
+    pub version: String,
+    /// Milliseconds since 1970.
+    pub started: u64,
+    pub free_bytes: u64,
 }
 
 /// How a background loop has fared since its process started. Times are milliseconds since 1970.
@@ -96,13 +114,36 @@ pub struct Sample {
     pub free_bytes: u64,
 }
 
+impl Sample {
+    /// The milliseconds of a sample, and how many of them are kept: a quarter of an hour, and six hours.
+    pub const SERIES: [(u64, usize); 2] = [(5_000, 180), (60_000, 360)];
+
+    /// Its place in [`Sample::SERIES`].
+    pub fn series(&self) -> usize {
+        usize::from(self.millis >= Sample::SERIES[1].0)
+    }
+}
+
 /// The way to all live nodes, the own one included.
 pub trait Nodes: Send + Sync {
     /// `None` for a node that does not answer.
     fn ask(&self, question: Question) -> BoxFuture<'static, Vec<(NodeId, Option<Answer>)>>;
+
+    /// This node's copies of the samples of all nodes, dead ones included.
+    fn copied_samples(&self) -> Vec<(NodeId, Sample)>;
 }
 
 impl Engine {
+    /// See [`Nodes::copied_samples`].
+    pub fn copied_samples(&self) -> Vec<(NodeId, Sample)> {
+        self.nodes.get().map(|nodes| nodes.copied_samples()).unwrap_or_default()
+    }
+
+    /// Moves the windows of `sharddb.statement_windows` on.
+    pub fn advance_statement_windows(&self, uptime: std::time::Duration) {
+        self.statement_statistics.advance(uptime);
+    }
+
     /// Without nodes to ask, only this one answers.
     pub async fn ask(&self, question: Question) -> Vec<(NodeId, Option<Answer>)> {
         match self.nodes.get() {
@@ -121,6 +162,9 @@ impl Engine {
             Question::Counters => return Answer::Counters(counters::of_node(self)),
             Question::Statements => {
                 return self.statement_statistics.reports(self.client().active_version());
+            }
+            Question::StatementWindows(_) => {
+                return Answer::StatementWindows(Needs, self.statement_statistics.windows());
             }
             Question::CachedTables(_) => {
                 let tables = self.client().cached_tables().into_iter();
@@ -147,6 +191,9 @@ impl Engine {
             }
             Question::Sizes(_)
             | Question::Samples
+            | Question::SamplesAfter(..)
+            | Question::AllSamples(_)
+            | Question::Process(_)
             | Question::Requests
             | Question::Exports(..)
             | Question::Loops(_) => {}

@@ -1,11 +1,14 @@
 //! Calls and times of statements, by their fingerprints.
 
+mod outcomes;
 pub(crate) mod redaction;
+
+pub use outcomes::Outcomes;
 
 use super::fingerprint::TEXT_BYTES_MAX;
 use super::{Answer, Fingerprint, Question, gather};
 use crate::state::session_state::SessionState;
-use base::codec::Since;
+use base::codec::{Needs, Since};
 use base::{Striped, Version};
 use bincode::{Decode, Encode};
 use catalog::Oid;
@@ -14,6 +17,7 @@ use redaction::has_secret;
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 use txn::Costs;
 
 /// So that sessions seldom wait for each other.
@@ -26,10 +30,27 @@ const STATEMENTS_MAX: usize = 5_000;
 const RECENT_CALLS_MAX: usize = 4_096;
 const RECENT_STATEMENTS_MAX: usize = 128;
 
+/// Calls are also summed by intervals of so many minutes. A window is some intervals, the running one included.
+const INTERVAL_MINUTES: u64 = 5;
+const WINDOW_MINUTES: [u64; 2] = [15, 60];
+
+/// One call.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Measurement {
+    pub(crate) millis: f64,
+    pub(crate) rows: u64,
+    pub(crate) costs: Costs,
+    /// Its SQLSTATE.
+    pub(crate) failure: Option<&'static str>,
+}
+
+/// The calls of so many minutes, or all of them.
+pub type Window = (Option<u64>, StatementReport);
+
 /// Role, database and the fingerprint's id.
 pub(crate) type Key = (Oid, Oid, i64);
 
-/// All calls of one statement.
+/// The calls of one statement. Failed ones count only in `outcomes`.
 #[derive(Clone, Debug, Default, Encode, Decode)]
 pub struct StatementReport {
     pub key: (Oid, Oid, i64),
@@ -46,10 +67,32 @@ pub struct StatementReport {
     pub round_trips: Since<{ Version::INTEGRITY.0 }, u64>,
     pub commits: Since<{ Version::INTEGRITY.0 }, u64>,
     pub distributed_commits: Since<{ Version::INTEGRITY.0 }, u64>,
+    pub outcomes: Since<{ Version::INTEGRITY.0 }, Outcomes>,
 }
 
 impl StatementReport {
+    fn count(&mut self, call: &Measurement) {
+        self.outcomes.0.count(call);
+        if call.failure.is_some() {
+            return;
+        }
+
+        self.min = if self.calls == 0 { call.millis } else { self.min.min(call.millis) };
+        self.max = self.max.max(call.millis);
+        (self.calls, self.rows) = (self.calls + 1, self.rows.saturating_add(call.rows));
+        self.total += call.millis;
+        self.squares += call.millis * call.millis;
+        self.round_trips.0 += call.costs.round_trips;
+        self.commits.0 += call.costs.commits;
+        self.distributed_commits.0 += call.costs.distributed_commits;
+    }
+
     fn add(&mut self, other: &StatementReport) {
+        self.outcomes.0.add(&other.outcomes.0);
+        if other.calls == 0 {
+            return;
+        }
+
         self.min = if self.calls == 0 { other.min } else { self.min.min(other.min) };
         self.max = self.max.max(other.max);
         (self.calls, self.rows) = (self.calls + other.calls, self.rows.saturating_add(other.rows));
@@ -64,6 +107,11 @@ impl StatementReport {
         (self.commits.0 > 0).then(|| self.distributed_commits.0 as f64 / self.commits.0 as f64)
     }
 
+    /// The milliseconds within which this part of the successful calls has ended.
+    pub fn quantile(&self, part: f64) -> Option<f64> {
+        Some(self.outcomes.0.quantile(part)?.max(self.min).min(self.max))
+    }
+
     pub fn mean(&self) -> f64 {
         self.total / self.calls as f64
     }
@@ -73,11 +121,13 @@ impl StatementReport {
     }
 }
 
-/// Those of one node. Each has the number of its last call.
+/// Those of one node.
 #[derive(Default)]
 pub(crate) struct StatementStatistics {
     parts: [Mutex<Part>; PARTS],
     evictions: AtomicU64,
+    /// The number of the running interval.
+    interval: AtomicU64,
     /// Locked before `parts`.
     recent: Striped<Mutex<RecentCalls>>,
 }
@@ -91,8 +141,46 @@ struct RecentCalls {
 
 #[derive(Default)]
 struct Part {
-    known: FxHashMap<Key, (StatementReport, u64)>,
+    known: FxHashMap<Key, Known>,
     calls: u64,
+}
+
+#[derive(Default)]
+struct Known {
+    all: StatementReport,
+    /// The recent intervals in which it has run, by their numbers.
+    intervals: Vec<(u64, StatementReport)>,
+    last_call: u64,
+}
+
+impl Known {
+    fn update(&mut self, interval: u64, change: impl Fn(&mut StatementReport)) {
+        if self.intervals.last().is_none_or(|(last, _)| *last < interval) {
+            self.intervals.retain(|(own, _)| is_within(*own, interval, WINDOW_MINUTES[1]));
+            self.intervals.push((interval, StatementReport::default()));
+        }
+
+        change(&mut self.all);
+        if let Some((_, sum)) = self.intervals.last_mut() {
+            change(sum);
+        }
+    }
+
+    fn window(&self, interval: u64, minutes: u64) -> Option<Window> {
+        let mut sums = self.intervals.iter().filter(|(own, _)| is_within(*own, interval, minutes));
+        let mut report = StatementReport {
+            key: self.all.key,
+            text: self.all.text.clone(),
+            sample: self.all.sample.clone(),
+            ..sums.next()?.1.clone()
+        };
+        sums.for_each(|(_, sum)| report.add(sum));
+        Some((Some(minutes), report))
+    }
+}
+
+fn is_within(interval: u64, running: u64, minutes: u64) -> bool {
+    interval + minutes / INTERVAL_MINUTES > running
 }
 
 impl StatementStatistics {
@@ -101,25 +189,12 @@ impl StatementStatistics {
         (role, database): (Oid, Oid),
         fingerprint: &Fingerprint,
         sample: Option<&str>,
-        (millis, rows, costs): (f64, u64, Costs),
+        call: Measurement,
     ) {
         let key = (role, database, fingerprint.id);
-        let call = StatementReport {
-            calls: 1,
-            rows,
-            total: millis,
-            squares: millis * millis,
-            min: millis,
-            max: millis,
-            round_trips: Since(costs.round_trips),
-            commits: Since(costs.commits),
-            distributed_commits: Since(costs.distributed_commits),
-            ..StatementReport::default()
-        };
-
         let mut recent = self.recent.local().lock();
         recent.calls += 1;
-        recent.sums.entry(key).and_modify(|sum| sum.add(&call)).or_insert_with(|| {
+        recent.sums.entry(key).and_modify(|sum| sum.count(&call)).or_insert_with(|| {
             self.enter(key, fingerprint, sample, &call);
             StatementReport::default()
         });
@@ -134,28 +209,23 @@ impl StatementStatistics {
 
     fn add_recent(&self, recent: &mut RecentCalls) {
         recent.calls = 0;
-        for (key, sum) in recent.sums.drain().filter(|(_, sum)| sum.calls > 0) {
-            if let Some((known, _)) = self.part(key).lock().known.get_mut(&key) {
-                known.add(&sum);
+        for (key, sum) in recent.sums.drain() {
+            if let Some(known) = self.part(key).lock().known.get_mut(&key) {
+                known.update(self.interval.load(Ordering::Relaxed), |own| own.add(&sum));
             }
         }
     }
 
     /// Adds a call to those of the node, and the statement if it is new.
-    fn enter(
-        &self,
-        key: Key,
-        fingerprint: &Fingerprint,
-        sample: Option<&str>,
-        call: &StatementReport,
-    ) {
+    fn enter(&self, key: Key, fingerprint: &Fingerprint, sample: Option<&str>, call: &Measurement) {
         let mut part = self.part(key).lock();
         part.calls += 1;
         if part.known.len() >= STATEMENTS_MAX / PARTS && !part.known.contains_key(&key) {
             // The tenth that has been idle longest goes.
-            let mut last_calls: Vec<u64> = part.known.values().map(|(_, last)| *last).collect();
+            let mut last_calls: Vec<u64> =
+                part.known.values().map(|known| known.last_call).collect();
             let limit = *last_calls.select_nth_unstable(STATEMENTS_MAX / PARTS / 10).1;
-            part.known.retain(|_, (_, last)| *last > limit);
+            part.known.retain(|_, known| known.last_call > limit);
             self.evictions.fetch_add(1, Ordering::Relaxed);
         }
 
@@ -163,37 +233,56 @@ impl StatementStatistics {
             let sample = sample
                 .filter(|text| text.len() <= TEXT_BYTES_MAX && !has_secret(text))
                 .map(str::to_owned);
-            (
-                StatementReport {
-                    key,
-                    text: fingerprint.text.clone(),
-                    sample,
-                    ..StatementReport::default()
-                },
-                0,
-            )
+            let text = fingerprint.text.clone();
+            let all = StatementReport { key, text, sample, ..StatementReport::default() };
+            Known { all, ..Known::default() }
         };
         let number = part.calls;
-        let (known, last) = part.known.entry(key).or_insert_with(first);
-        known.add(call);
-        *last = number;
+        let known = part.known.entry(key).or_insert_with(first);
+        known.update(self.interval.load(Ordering::Relaxed), |own| own.count(call));
+        known.last_call = number;
     }
 
-    pub(super) fn reports(&self, active: Version) -> Answer {
+    fn flush(&self) {
         self.recent.iter().for_each(|recent| self.add_recent(&mut recent.lock()));
+    }
+
+    pub(super) fn advance(&self, uptime: Duration) {
+        self.flush();
+        self.interval.store(uptime.as_secs() / 60 / INTERVAL_MINUTES, Ordering::Relaxed);
+    }
+
+    pub(super) fn windows(&self) -> Vec<Window> {
+        self.flush();
+
+        let (mut windows, interval) = (Vec::new(), self.interval.load(Ordering::Relaxed));
+        for part in &self.parts {
+            for known in part.lock().known.values() {
+                windows.push((None, known.all.clone()));
+                windows
+                    .extend(WINDOW_MINUTES.iter().filter_map(|own| known.window(interval, *own)));
+            }
+        }
+        windows
+    }
+
+    /// As in PostgreSQL, without the statements that have only failed.
+    pub(super) fn reports(&self, active: Version) -> Answer {
+        self.flush();
 
         let readable = |mut report: StatementReport| {
             if active < Version::INTEGRITY {
                 (report.round_trips, report.commits, report.distributed_commits) =
                     (Since(0), Since(0), Since(0));
+                report.outcomes = Since::default();
             }
             report
         };
         let of_part = |part: &Mutex<Part>| {
-            part.lock().known.values().map(|(report, _)| report.clone()).collect::<Vec<_>>()
+            part.lock().known.values().map(|known| known.all.clone()).collect::<Vec<_>>()
         };
         Answer::Statements(
-            self.parts.iter().flat_map(of_part).map(readable).collect(),
+            self.parts.iter().flat_map(of_part).filter(|own| own.calls > 0).map(readable).collect(),
             self.evictions.load(Ordering::Relaxed),
         )
     }
@@ -222,26 +311,73 @@ pub async fn of_cluster(shared: &SessionState) -> (Vec<StatementReport>, u64) {
     (all.into_values().collect(), evictions)
 }
 
+/// The windows of all nodes. Older programs have only the sums since their start.
+pub async fn windows_of_cluster(shared: &SessionState) -> Vec<Window> {
+    if shared.engine.client().active_version() < Version::INTEGRITY {
+        return of_cluster(shared).await.0.into_iter().map(|report| (None, report)).collect();
+    }
+
+    let mut all = BTreeMap::<(Option<u64>, Key), StatementReport>::new();
+    for (_, answer) in gather(shared, Question::StatementWindows(Needs)).await {
+        let Answer::StatementWindows(_, windows) = answer else { continue };
+        for (minutes, report) in windows {
+            all.entry((minutes, report.key))
+                .and_modify(|known| known.add(&report))
+                .or_insert(report);
+        }
+    }
+    all.into_iter().map(|((minutes, _), report)| (minutes, report)).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn call(millis: f64) -> Measurement {
+        Measurement { millis, rows: 1, ..Measurement::default() }
+    }
+
+    #[test]
+    fn windows_have_their_own_percentiles_and_failures() {
+        let (statistics, query) =
+            (StatementStatistics::default(), Fingerprint::of("SELECT a", true));
+        let record = |call| statistics.record((1, 1), &query, None, call);
+        let counts = || -> Vec<_> {
+            let windows = statistics.windows().into_iter();
+            windows
+                .map(|(minutes, own)| (minutes, own.calls, own.outcomes.0.failures.len()))
+                .collect()
+        };
+
+        record(Measurement { failure: Some("23505"), ..call(0.1) });
+        assert!(
+            matches!(statistics.reports(Version::LATEST), Answer::Statements(all, _) if all.is_empty())
+        );
+        (1..=100).for_each(|millis| record(call(f64::from(millis))));
+        statistics.advance(Duration::from_secs(15 * 60));
+        record(call(500.0));
+        assert_eq!(counts(), [(None, 101, 1), (Some(15), 1, 0), (Some(60), 101, 1)]);
+
+        let windows = statistics.windows();
+        assert_eq!((windows[0].1.min, windows[1].1.quantile(0.5)), (1.0, Some(500.0)));
+        assert!((46.0..56.0).contains(&windows[0].1.quantile(0.5).unwrap()));
+        assert!((91.0..110.0).contains(&windows[0].1.quantile(0.99).unwrap()));
+
+        statistics.advance(Duration::from_secs(60 * 60));
+        assert_eq!(counts(), [(None, 101, 1), (Some(60), 1, 0)]);
+    }
 
     #[test]
     fn a_flood_of_new_statements_is_bounded_and_spares_a_busy_one() {
         let (statistics, busy) =
             (StatementStatistics::default(), Fingerprint::of("SELECT busy", true));
         for number in 0..20_000 {
-            statistics.record(
-                (1, 1),
-                &busy,
-                None,
-                (f64::from(number % 2 * 2), 1, Costs::default()),
-            );
+            statistics.record((1, 1), &busy, None, call(f64::from(number % 2 * 2)));
             statistics.record(
                 (1, 1),
                 &Fingerprint::of(&format!("SELECT c{number}"), true),
                 None,
-                (1.0, 1, Costs::default()),
+                call(1.0),
             );
         }
         let Answer::Statements(reports, evictions) = statistics.reports(Version::LATEST) else {

@@ -381,7 +381,13 @@ impl Session {
 
     fn take_feedback(&self, target: &Target, feedback: Feedback) {
         let [round_trips, draws, commits, distributed_commits] = feedback.costs;
-        Costs::note(Costs { round_trips: round_trips + 1, draws, commits, distributed_commits });
+        Costs::note(Costs {
+            round_trips: round_trips + 1,
+            draws,
+            commits,
+            distributed_commits,
+            retries: 0,
+        });
         self.engine().client().note_recent(feedback.horizon);
 
         if commits == 0 && target.range.is_some() {

@@ -5,6 +5,7 @@ use crate::common::sink::RowSink;
 use crate::execute::job::Output;
 use crate::monitor::counters::Counter;
 use crate::monitor::sessions::{self, Wait};
+use crate::monitor::statements::Measurement;
 use crate::monitor::statements::redaction::{has_secret, redacted};
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::{SharedStatement, Statement};
@@ -22,9 +23,6 @@ use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Most bytes of a statement, or of its parameters, in the log.
 const LOGGED_BYTES_MAX: usize = 16 << 10;
-
-/// Milliseconds, rows and costs.
-pub(super) type Measurement = (f64, u64, Costs);
 
 /// A statement under way.
 pub(super) struct Begun {
@@ -129,8 +127,9 @@ impl Session {
         if begun.logging.min_duration.is_some_and(|limit| took >= limit) {
             self.log(&format!("duration: {millis:.3} ms"), &begun, statement, params);
         }
-        if error.is_none() && !self.info.is_untracked && !statement.is_empty() {
-            let measurement = (millis, self.rows, begun.costs);
+        if !self.info.is_untracked && !statement.is_empty() {
+            let failure = error.map(|error| error.code.0);
+            let measurement = Measurement { millis, rows: self.rows, costs: begun.costs, failure };
             match &mut self.shadowing {
                 Some(own) => {
                     own.measured.push((begun.role, statement.shared().clone(), measurement))

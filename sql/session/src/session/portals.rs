@@ -159,14 +159,16 @@ impl Session {
                 changed: None,
             };
             let mut costs = txn::Costs::default();
-            let (tag, is_done) = costs
+            let result = costs
                 .measure(std::pin::pin!(advance(self, portal, limit, &mut sent, &mut sender)))
-                .await?;
+                .await;
             if let Some(mut begun) = begun {
                 begun.costs = costs;
                 self.rows = sent;
-                self.end_measuring(begun, &portal.statement, &portal.params, None);
+                self.end_measuring(begun, &portal.statement, &portal.params, result.as_ref().err());
             }
+
+            let (tag, is_done) = result?;
             if is_done {
                 self.send_reports(sink);
                 sink.complete(&tag);

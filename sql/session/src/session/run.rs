@@ -168,6 +168,7 @@ impl Session {
             self.clock().sleep(backoff).await;
             backoff = (backoff * 2).min(BACKOFF_MAX);
             attempt += 1;
+            txn::Costs::note_retry();
         }
     }
 

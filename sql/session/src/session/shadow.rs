@@ -1,13 +1,13 @@
 //! The executing side of delegation: a node's shadow sessions, and the run of a request in one.
 
 use super::Session;
-use super::measured::Measurement;
 use super::pipeline::signature;
 use crate::common::api::BindParams;
 use crate::delegation::message::{BlockModes, Feedback, Principal, Report, Script, Step};
 use crate::delegation::shadow::{Run, Shadow};
 use crate::delegation::{Decline, Request, RequestId, Response};
 use crate::execute::ending::begin_transaction;
+use crate::monitor::statements::Measurement;
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::prepared::{SharedStatement, Statement};
 use crate::state::cancel::{CancelToken, interruptible};
@@ -370,7 +370,7 @@ impl ShadowSession {
         for (role, statement, mut measure) in
             session.shadowing.take().into_iter().flat_map(|own| own.measured)
         {
-            measure.2.round_trips += std::mem::take(&mut hop);
+            measure.costs.round_trips += std::mem::take(&mut hop);
             session.record(role, &statement, statement.sample(), measure);
         }
         shared.engine.unregister(shared.session_id);

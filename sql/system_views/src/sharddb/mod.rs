@@ -6,10 +6,12 @@ mod colocation;
 mod events;
 mod jobs;
 mod nodes;
+mod processes;
 mod range_requests;
 mod ranges;
 mod samples;
 mod settings;
+mod statement_windows;
 mod statements;
 mod waits;
 
@@ -29,6 +31,9 @@ sharddb jobs 13105 v 0 0 job_id:20 kind:25 description:25 state:25 node_id:20 pr
 as_of:1184 created:1184 finished:1184 error:25 restorable_from:1184 next_run:1184
 sharddb statements 13106 v 0 0 role_id:26 database_id:26 query_id:20 query:25 sample:25 calls:20 rows:20 total_ms:701 \
 min_ms:701 max_ms:701 mean_ms:701 stddev_ms:701 evictions:20 mean_round_trips:701 commits:20 distributed_share:701
+sharddb statement_windows 13115 v 0 0 minutes:20 role_id:26 database_id:26 query_id:20 query:25 sample:25 calls:20 rows:20 \
+total_ms:701 median_ms:701 p95_ms:701 p99_ms:701 max_ms:701 retries:20 failures:20 sqlstates:1009 sqlstate_counts:1016
+sharddb processes 13116 v 0 0 node_id:20 version:25 started:1184 free_bytes:20
 sharddb samples 13107 v 0 0 node_id:20 time:1184 seconds:701 statements:20 errors:20 median_ms:701 p99_ms:701 \
 processor_seconds:701 connections:20 memory_bytes:20 disk_bytes:20 free_bytes:20
 sharddb range_requests 13108 v 0 0 range_id:20 node_id:20 reads:20 writes:20
@@ -45,9 +50,11 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &events::SOURCE,
     &jobs::SOURCE,
     &nodes::SOURCE,
+    &processes::SOURCE,
     &ranges::SOURCE,
     &settings::SOURCE,
     &statements::SOURCE,
+    &statement_windows::SOURCE,
     &samples::SOURCE,
     &range_requests::SOURCE,
     &waits::SOURCE,

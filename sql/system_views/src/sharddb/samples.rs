@@ -37,6 +37,12 @@ fn rows<'a>(
         _ => Vec::new(),
     };
     Box::pin(async move {
-        Ok(gather(&view.shared, Question::Samples).await.into_iter().flat_map(of_node).collect())
+        let live = gather(&view.shared, Question::Samples).await;
+        let mut all = view.shared.engine.copied_samples();
+        all.extend(live.into_iter().flat_map(of_node));
+
+        all.sort_by_key(|(node, sample)| (*node, sample.series(), sample.time));
+        all.dedup_by_key(|(node, sample)| (*node, sample.series(), sample.time));
+        Ok(all)
     })
 }

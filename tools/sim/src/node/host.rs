@@ -12,7 +12,7 @@ use meta::{Roster, Standing};
 use node::Host;
 use node::control::{ControlRequest, ControlResponse};
 use shard::raft::Outbox;
-use sql::monitor::Sample;
+use sql::monitor::{ProcessReport, Sample};
 use std::sync::Arc;
 use std::time::Duration;
 use storage::DiskUsage;
@@ -97,6 +97,10 @@ impl Host for SimHost {
     /// All nodes report the same, so meta places replicas by their number alone.
     fn disk_usage(&self) -> DiskUsage {
         DiskUsage { used_bytes: 0, free_bytes: 1 << 40 }
+    }
+
+    fn process(&self) -> ProcessReport {
+        ProcessReport { free_bytes: self.disk_usage().free_bytes, ..ProcessReport::default() }
     }
 
     fn samples(&self) -> Vec<Sample> {
