@@ -268,7 +268,7 @@ impl Binder<'_> {
         value: Expr,
         scope: &Scope<'_>,
     ) -> SqlResult<Expr> {
-        let path = self.json_path(subscripts, scope)?;
+        let path = self.json_subscripts(subscripts, scope)?;
 
         // No value is JSON's null there; the rest of the document stays.
         let value = self.assign(value, SqlType::JSONB, "jsonb")?;
@@ -291,7 +291,7 @@ impl Binder<'_> {
     }
 
     /// The steps to a part of a document, each with whether it is a number.
-    fn json_path(
+    fn json_subscripts(
         &mut self,
         subscripts: &[AccessExpr],
         scope: &Scope<'_>,

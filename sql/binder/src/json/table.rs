@@ -149,7 +149,7 @@ impl Binder<'_> {
         }
 
         let operands = passing.iter().map(|(_, operand)| &operand.value).chain([&document.value]);
-        let is_lateral = written.lateral || left.has_any(&columns_read(operands));
+        let is_lateral = left.has_any(&columns_read(operands)) || written.lateral;
         Ok(Table { document, passing, root, error_on_error, is_lateral })
     }
 

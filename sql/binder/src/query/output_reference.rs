@@ -181,7 +181,6 @@ impl Binder<'_> {
     }
 }
 
-/// The error for `ORDER BY a USING operator`.
 // Output columns that ORDER BY, GROUP BY or DISTINCT ON name, or give the numbers of.
 
 impl Binder<'_> {

@@ -40,7 +40,7 @@ impl Survey {
         let (mut survey, mut asked, mut next) =
             (Survey::default(), BTreeSet::new(), target.join.clone());
         while !next.is_empty() {
-            let answers = join_all(next.iter().map(|address| ask(address))).await;
+            let answers = join_all(next.iter().map(&ask)).await;
             for (address, answer) in next.into_iter().zip(answers) {
                 asked.insert(address.clone());
                 match answer {
