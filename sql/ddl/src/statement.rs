@@ -25,6 +25,9 @@ impl Ddl<'_> {
             Utility::CreateView(create) if create.materialized => {
                 return self.create_materialized_view(create).await;
             }
+            Utility::UpdateDatabase { name, option } => {
+                return self.update_database(name, option).await;
+            }
 
             Utility::CreateTable(create) => self.create_table(create).await?,
             Utility::CreateIndex(create) => self.create_index(create).await?,
@@ -91,9 +94,6 @@ impl Ddl<'_> {
             Utility::RenameDatabase { name, to } => self.rename_database(name, to).await?,
             Utility::AlterDatabase { name, options } => {
                 self.alter_database(&crate::drop::plain_name(name), options).await?
-            }
-            Utility::UpdateDatabase { name, option } => {
-                return self.update_database(name, option).await;
             }
             Utility::DropDatabase { name, if_exists, force } => {
                 self.drop_database(std::slice::from_ref(name), *if_exists, *force).await?
