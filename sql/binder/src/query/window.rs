@@ -97,7 +97,17 @@ impl Binder<'_> {
         self.enter(Clause::WindowArgument);
         let frame = self.frame(spec.window_frame.as_ref(), &order, scope)?;
         let column = self.new_column(&name.name, ty);
-        Ok(WindowCall { column, function, args, filter, partition, order, frame, ty })
+        Ok(WindowCall {
+            column,
+            function,
+            user_aggregate: None,
+            args,
+            filter,
+            partition,
+            order,
+            frame,
+            ty,
+        })
     }
 
     /// The function of the call with its arguments, FILTER and type, and what is left to do for an

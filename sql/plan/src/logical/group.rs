@@ -1,9 +1,11 @@
 //! Groups and window functions.
 
 use super::{LogicalPlan, SortKey};
+use crate::HostFunction;
 use crate::expr::{ColId, Expr};
 use functions::Aggregate;
 use grammar::ast::Exclusion;
+use std::sync::Arc;
 use types::SqlType;
 
 /// Groups and aggregates.
@@ -71,6 +73,8 @@ pub struct WindowCall {
     pub column: ColId,
     /// What is computed.
     pub function: WindowFunction,
+    /// With this, `function` only gathers the rows for it.
+    pub user_aggregate: Option<Arc<HostFunction>>,
     /// Arguments.
     pub args: Vec<Expr>,
     /// FILTER, for aggregates.

@@ -395,6 +395,8 @@ pub struct AggregateNode {
 #[derive(Debug)]
 pub struct WindowNode {
     pub function: WindowFunction,
+    /// The [`Awaited`] call for which `function` gathers rows.
+    pub user_aggregate: Option<usize>,
     pub args: Vec<Expr>,
     pub filter: Option<Expr>,
     pub partition: Vec<Expr>,

@@ -21,6 +21,7 @@ mod run_condition;
 mod selectivity;
 mod shared_effects;
 mod unnest;
+mod window_aggregates;
 
 pub(crate) use barrier::{is_guarded, is_indexed};
 pub use constants::constant_error;
@@ -56,7 +57,8 @@ pub struct Optimizer<'a> {
 
 impl Optimizer<'_> {
     /// All rewrites, in their order.
-    pub fn optimize(&mut self, rel: LogicalPlan) -> SqlResult<LogicalPlan> {
+    pub fn optimize(&mut self, mut rel: LogicalPlan) -> SqlResult<LogicalPlan> {
+        window_aggregates::move_into_windows(&mut rel, &mut self.columns);
         let checker = Checker::new(&rel, &self.columns);
 
         // WITH queries come first, so that all other rewrites reach what they read.

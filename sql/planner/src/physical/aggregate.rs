@@ -224,8 +224,10 @@ impl PhysicalPlanner<'_> {
     }
 
     fn window_node(&mut self, call: WindowCall, layout: &[ColId]) -> SqlResult<WindowNode> {
+        self.is_read_only &= call.user_aggregate.is_none();
         Ok(WindowNode {
             function: call.function,
+            user_aggregate: call.user_aggregate.map(|own| self.add_awaited(Awaited::Call(own))),
             args: self.exprs(call.args, layout)?,
             filter: self.optional_expr(call.filter, layout)?,
             partition: self.exprs(call.partition, layout)?,

@@ -1,26 +1,29 @@
 //! Window functions with volatile arguments. These run each time the function reads them, in PostgreSQL's order: for each
 //! row first the plain functions, then all aggregates together over the rows that their frames have gained.
+//! User-defined aggregates run here too, since their steps wait for the session.
 
 use super::frame::RangeKeys;
 use super::function::{bucket_of, finish};
 use super::{Boundary, Partition};
 use crate::errors::ExecResult;
+use crate::op::mismatch;
 use crate::state::Cx;
 use functions::AggState;
 use functions::vector::Vector;
 use plan::batch::Batch;
-use plan::eval::Env;
+use plan::eval::{Env, Question};
 use plan::expr::{Expr, ExprKind};
 use plan::logical::WindowFunction;
 use plan::physical::WindowNode;
 use std::ops::Range;
 use std::sync::Arc;
-use types::{Datum, SqlResult, SqlType};
+use types::{Datum, SqlResult, SqlType, oid};
 
 /// The planner leaves something to wait for only among volatile arguments.
 pub(super) fn is_volatile(call: &WindowNode) -> bool {
     let waits = |part: &Expr| matches!(part.kind, ExprKind::Awaited { .. });
-    call.args.iter().chain(&call.filter).any(|arg| arg.has_volatile() || arg.any(&waits))
+    call.user_aggregate.is_some()
+        || call.args.iter().chain(&call.filter).any(|arg| arg.has_volatile() || arg.any(&waits))
 }
 
 /// Such calls over the sorted rows of whole partitions.
@@ -49,6 +52,8 @@ struct Progress {
     frame: (usize, usize),
     missing: Vec<(usize, usize)>,
     value: Option<Datum>,
+    /// The last answer of a user-defined aggregate: a record of its value and state. `state` has the rows since then.
+    answer: Option<Datum>,
 }
 
 type Running<'a> = (Partition<'a>, Progress);
@@ -82,6 +87,7 @@ impl VolatileCalls {
 
             feed(&mut running, cx).await?;
             for ((partition, progress), values) in running.iter_mut().zip(&mut values) {
+                progress.run_user_aggregate(partition.call, cx).await?;
                 values.push(progress.value(partition.call, &mut held, &cx.state.env())?);
             }
         }
@@ -145,7 +151,7 @@ impl Progress {
                     self.missing = vec![(self.frame.1, to)];
                 } else {
                     self.missing = partition.pieces(at, &cx.state.env())?;
-                    (self.state, self.value) = (Some(function.start()), None);
+                    (self.state, self.value, self.answer) = (Some(function.start()), None, None);
                 }
                 self.frame = (from, to);
             }
@@ -165,6 +171,28 @@ impl Progress {
         Ok(())
     }
 
+    async fn run_user_aggregate(&mut self, call: &WindowNode, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let (Some(at), WindowFunction::Aggregate(gather), None) =
+            (call.user_aggregate, call.function, &self.value)
+        else {
+            return Ok(());
+        };
+        let rows = match self.state.replace(gather.start()) {
+            Some(rows) => {
+                rows.finish(&cx.state.env().context().typed(&self.types, gathered_type(call)))?
+            }
+            None => Datum::Null,
+        };
+
+        let question = Question { at, args: vec![rows, self.answer.take().unwrap_or(Datum::Null)] };
+        let Datum::Record(answer) = Box::pin(cx.answer(&question)).await? else {
+            return mismatch();
+        };
+        self.value = answer.values.first().cloned();
+        self.answer = Some(Datum::Record(answer));
+        Ok(())
+    }
+
     /// Rows with the same frame share one value.
     fn value(&mut self, call: &WindowNode, held: &mut usize, env: &Env<'_>) -> SqlResult<Datum> {
         if let (None, Some(state)) = (&self.value, &self.state) {
@@ -173,6 +201,11 @@ impl Progress {
         }
         Ok(self.value.clone().unwrap_or(Datum::Null))
     }
+}
+
+/// The result of the call's built-in aggregate.
+fn gathered_type(call: &WindowNode) -> SqlType {
+    if call.user_aggregate.is_some() { SqlType::new(oid::RECORD_ARRAY) } else { call.ty }
 }
 
 /// The first row that some aggregate lacks.
@@ -192,7 +225,7 @@ async fn feed(running: &mut [Running<'_>], cx: &mut Cx<'_>) -> ExecResult<()> {
             *value = None;
 
             cx.evaluate(|env| {
-                let context = env.context().typed(&types[..], partition.call.ty);
+                let context = env.context().typed(&types[..], gathered_type(partition.call));
                 partition.feed(function, state.as_mut(), row, &context, env)
             })
             .await?;
