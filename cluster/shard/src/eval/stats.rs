@@ -29,8 +29,9 @@ pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse>
     }
 
     if call.epoch != 0 {
+        // A leader is asked for follower reads, which go on.
         let disk = call.replica.env.disks.own();
-        if !disk.can_lead() {
+        if !disk.can_lead() && !call.leads_by_name() {
             return Err(base::KvError::Unavailable(format!("its disk is {}", disk.name())));
         }
         call.replica.replication.expedite();

@@ -4,7 +4,7 @@ use super::script::{PROXY, Script, Verdict, key, lock, require};
 use crate::workload::number;
 use base::api::lock::{LockStrength, LockWait};
 use base::meta_api::DiskState;
-use base::{KvError, NodeId};
+use base::{KvError, NodeId, Span};
 
 async fn meta_leader(script: &Script) -> NodeId {
     let nodes = script.client(PROXY).nodes().await.expect("the nodes");
@@ -48,6 +48,11 @@ pub(super) async fn majority_fills_up(script: Script) -> Verdict {
             format!("{refused:?}"),
         )?;
     }
+
+    let client = script.client(PROXY);
+    let now = client.now().await.expect("a timestamp");
+    let compared = client.compare_replicas(&Span::point(key(1)), now, &Default::default()).await;
+    require(compared.as_ref().is_ok_and(|own| own.failures.is_empty()), format!("{compared:?}"))?;
 
     let mut txn = script.begin(PROXY);
     txn.delete_unconditional(key(2));
