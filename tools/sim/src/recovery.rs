@@ -35,7 +35,7 @@ impl Survivors for Command<'_> {
                 .await;
 
             let weight =
-                if matches!(request, Request::Halt(_) | Request::Apply(_)) { 10.0 } else { 1.0 };
+                if matches!(request, Request::Halt(..) | Request::Apply(_)) { 10.0 } else { 1.0 };
             if world.chance(weight * self.interruptions) {
                 return Err(INTERRUPTED.into());
             }

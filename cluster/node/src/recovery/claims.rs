@@ -83,11 +83,17 @@ impl<'a> Replicas<'a> {
 
     /// A group is complete if nothing could commit without a survivor.
     pub(super) fn fate(&self, own: &Survivor) -> Fate {
-        if self.quorums(own).iter().all(|(left, all)| 2 * left >= *all) {
-            Fate::Complete
-        } else {
-            Fate::Behind
-        }
+        let keeps_half =
+            |own: &Survivor| self.quorums(own).iter().all(|(left, all)| 2 * left >= *all);
+
+        // Only the log of the other range tells whether that has taken the keys, and written to them.
+        let owns_keys = match own.descriptor.merge_phase() {
+            MergePhase::Frozen { left } => {
+                self.group(left).first().is_some_and(|(_, best)| keeps_half(best))
+            }
+            _ => true,
+        };
+        if keeps_half(own) && owns_keys { Fate::Complete } else { Fate::Behind }
     }
 
     /// Gives each key to the newest replica that has it. Also returns the keys that none has.

@@ -95,7 +95,8 @@ impl<'a> Coordinator<'a> {
         let plan = match self.unfinished().cloned() {
             Some(plan) => plan,
             None => {
-                self.call_all(|_| Request::Halt(self.nodes.clone())).await?;
+                let former = self.inventories[0].cluster;
+                self.call_all(|_| Request::Halt(former, self.nodes.clone())).await?;
                 self.replay().await?;
                 self.plan(cluster, wall).await?
             }

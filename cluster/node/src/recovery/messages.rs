@@ -11,8 +11,8 @@ pub enum Request {
     Inspect,
     /// The newest rows of a span, as far as the node has them.
     Read(Span),
-    /// With all survivors.
-    Halt(Vec<NodeId>),
+    /// With the cluster that the command has inspected, and all survivors.
+    Halt(ClusterId, Vec<NodeId>),
     Replay {
         survivors: Vec<NodeId>,
         logs: Vec<Replay>,

@@ -68,7 +68,8 @@ impl<P: Process> Participant<P> {
                 Ok(Response::WasLost(record.has_lost(node, &clusters)))
             }
             Request::Probe(nodes) => Ok(Response::Reached(self.process.reached(nodes))),
-            Request::Halt(survivors) => self.halt(record, survivors),
+            Request::Halt(cluster, _) if cluster != identity.cluster => Err(overtaken()),
+            Request::Halt(_, survivors) => self.halt(record, survivors),
             Request::Replay { survivors, logs } => {
                 self.replay(identity.node, record, survivors, &logs)
             }

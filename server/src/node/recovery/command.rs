@@ -157,7 +157,7 @@ impl Survivors for RemoteNodes {
     fn call(&self, node: NodeId, request: Request) -> BoxFuture<'_, Outcome<Response>> {
         let address = &self.addresses[&node];
         let cluster = match &request {
-            Request::Halt(_) => None,
+            Request::Halt(..) => None,
             Request::Apply(plan) => Some(plan.cluster),
             _ => return Box::pin(async move { self.send(address, request).await? }),
         };

@@ -122,6 +122,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         recoveries::two_replicas_lag => Some(Bug::RecoveryKeepsLaggards),
         recoveries::meta_lags => Some(Bug::RecoveryReusesIds),
         recoveries::merge_with_a_lost_range => None,
+        recoveries::frozen_range_is_named => None,
         recoveries::outdated_replica_fills_in => None,
         disks::leader_fills_up => None,
         disks::majority_fills_up => Some(Bug::FullFollowersIgnored),

@@ -3,12 +3,12 @@
 use super::script::{PROXY, Script, Verdict, get, require};
 use crate::network::within;
 use crate::recovery::run_command;
-use base::NodeId;
 use base::api::RangeOp;
 use base::api::admin::ChangeReplicasRequest;
 use base::layout::{FIRST_USER_OID, table_span};
 use base::meta_api::IdKind;
-use node::recovery::{Fate, Report};
+use base::{ClusterId, NodeId};
+use node::recovery::{Fate, Report, Request};
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
@@ -130,6 +130,20 @@ pub(super) async fn merge_with_a_lost_range(script: Script) -> Verdict {
     let report = recover_without(&script, &[PROXY]).await;
     require(fates(&report) == [Fate::Complete; 3], format!("{report:?}"))?;
     require([script.read(1).await, script.read(2).await] == [Some(7), Some(8)], "new rows are lost")
+}
+
+/// The frozen range has its majority, but the lost one may have absorbed it. Then a second command comes too late.
+pub(super) async fn frozen_range_is_named(script: Script) -> Verdict {
+    script.split(1).await;
+    script.split(2).await;
+    change(&script, 1, &[], &[2, 3]).await;
+    script.freeze(2).await;
+    script.sleep(500).await;
+
+    let report = recover_without(&script, &[1]).await;
+    require(fates(&report) == [Fate::Complete, Fate::Gone, Fate::Behind], format!("{report:?}"))?;
+    let late = Request::Halt(ClusterId(1), report.survivor_ids());
+    require(script.cluster.serve_recovery(NodeId(2), late).is_err(), "the new cluster halts")
 }
 
 /// The right half of a split is lost, but a replica that has missed the split still has its older rows.
