@@ -5,7 +5,7 @@ use catalog::{
     PublishedTable, Table, TableKind,
 };
 use std::sync::Arc;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{PostgresVersion, SqlError, SqlResult, sqlstate};
 
 /// How one publication has a table.
 #[derive(Clone, Debug)]
@@ -144,6 +144,7 @@ pub fn check_identity(
     catalog: &CatalogSnapshot,
     table: &Arc<Table>,
     is_update: bool,
+    version: PostgresVersion,
     filter_columns: impl Fn(&str) -> Vec<i16>,
 ) -> SqlResult<()> {
     let (verb, plural, gerund) = if is_update {
@@ -171,10 +172,13 @@ pub fn check_identity(
             .iter()
             .filter_map(|id| Some(table.column(*id)?.name.as_str()))
             .collect();
-        let Some(entry) = &own.entry else { continue };
+        let entry = own.entry.as_deref();
 
         // A partition has the columns of the table above it under the same names.
-        let read = entry.filter.as_deref().map(&filter_columns).unwrap_or_default();
+        let read = entry
+            .and_then(|entry| entry.filter.as_deref())
+            .map(&filter_columns)
+            .unwrap_or_default();
         if own
             .sent_as
             .visible_columns()
@@ -185,10 +189,14 @@ pub fn check_identity(
             );
         }
         let lacks = |name: &&str| own.columns().all(|column| column.name != *name);
-        if !entry.columns.is_empty() && (table.replica_identity == b'f' || key.iter().any(lacks)) {
+        let has_list = entry.is_some_and(|entry| !entry.columns.is_empty());
+        if has_list && (table.replica_identity == b'f' || key.iter().any(lacks)) {
             return refused(
                 "Column list used by the publication does not cover the replica identity.",
             );
+        }
+        if version.is_18() && key.iter().any(lacks) {
+            return refused("Replica identity must not contain unpublished generated columns.");
         }
     }
 

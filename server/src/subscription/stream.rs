@@ -296,13 +296,15 @@ impl Stream<'_, '_> {
         }
 
         let catalog = self.attempt.run.engine.catalog().current();
-        let sql = truncate::statement(&catalog, &tables, tables.len() < relations.len(), restarts);
-        // One statement empties the tables of all owners, so it runs for one whose code it may call.
-        let has_code = |table: &&Arc<catalog::Table>| {
-            table.triggers.iter().any(|own| !own.is_for_rows && own.firing.fires(true))
-        };
-        self.attempt.act_for_owner_of(tables.iter().find(has_code).map(|table| &**table));
-        self.attempt.run_sql(&sql).await
+        let is_partial = tables.len() < relations.len();
+        for (sql, emptied) in truncate::statements(&catalog, &tables, is_partial, restarts) {
+            if self.attempt.run.subscription.runs_as_table_owner {
+                self.attempt
+                    .act_for_owner_of(truncate::acting_table(&catalog, &emptied)?.as_deref());
+            }
+            self.attempt.run_sql(&sql).await?;
+        }
+        Ok(())
     }
 
     /// True if it has met a row.

@@ -1,7 +1,9 @@
-//! The columns and constraints of PostgreSQL 18 beside older programs: pg_dump 15, and nodes of the last release.
+//! The columns and constraints of PostgreSQL 18 beside older programs, backups, `sharddb check` and logical replication.
 
 use crate::backup::{dump, in_database};
 use crate::common::{Cluster, connect_to, rows, value};
+use crate::past::{failure, run};
+use crate::replication::{are_copied, become_equal};
 use std::process::Command;
 
 /// Each of them needs cluster version 7.
@@ -62,4 +64,88 @@ async fn a_dump_of_version_15_keeps_them_or_warns() {
     assert_eq!(rows(&copy, all).await, rows(&client, all).await);
     let newer = "SELECT count(*) FROM pg_constraint WHERE pg_get_constraintdef(oid) ~ 'ENFORCED|OVERLAPS|PERIOD|VALID'";
     assert_eq!(value(&copy, newer).await, "5");
+}
+
+const HOTEL: &str = "
+    CREATE EXTENSION btree_gist;
+    CREATE TABLE guest (id int PRIMARY KEY);
+    CREATE TABLE rate (room int, gross int GENERATED ALWAYS AS (net * 2) NOT NULL, valid int4range, net int,
+        PRIMARY KEY (room, valid WITHOUT OVERLAPS));
+    CREATE TABLE booking (id int PRIMARY KEY, room int, stay int4range, guest int REFERENCES guest NOT ENFORCED,
+        CHECK (guest < 0) NOT ENFORCED, CONSTRAINT covered FOREIGN KEY (room, PERIOD stay) REFERENCES rate)";
+
+const STAYS: &str = "
+    INSERT INTO rate (room, valid, net) VALUES (1, '[0,10)', 5), (1, '[10,20)', 50), (2, '[0,10)', 60);
+    INSERT INTO booking VALUES (1, 1, '[5,15)', 7), (2, 1, '[5,6)', NULL)";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn they_hold_after_a_restore_and_are_checked() {
+    let (cluster, dir) = (Cluster::start(1).await, tempfile::tempdir().expect("a directory"));
+    let (client, place) = (cluster.client(0).await, format!("file://{}", dir.path().display()));
+    for sql in [
+        HOTEL,
+        STAYS,
+        "ALTER TABLE booking ADD CONSTRAINT has_guest NOT NULL guest NOT VALID",
+        &format!("SELECT sharddb.backup('{place}')"),
+        &format!("SELECT sharddb.restore('{place}', database => 'postgres', new_name => 'copy')"),
+    ] {
+        run(&client, sql).await;
+    }
+
+    let copy = connect_to(&in_database(&cluster.url(0), "copy")).await.expect("connects");
+    let all = "TABLE rate ORDER BY net; TABLE booking ORDER BY id";
+    assert_eq!(rows(&copy, all).await, rows(&client, all).await);
+    for (sql, code) in [
+        ("INSERT INTO rate (room, valid, net) VALUES (1, '[19,21)', 1)", "23P01"),
+        ("UPDATE rate SET net = NULL", "23502"),
+        ("DELETE FROM rate WHERE gross = 100", "23503"),
+        ("INSERT INTO booking VALUES (3, 2, '[5,15)', 7)", "23503"),
+        ("INSERT INTO booking VALUES (3, 2, '[5,6)', NULL)", "23502"),
+        ("ALTER TABLE booking VALIDATE CONSTRAINT has_guest", "23502"),
+    ] {
+        assert_eq!(failure(&copy, sql).await, code, "{sql}");
+    }
+
+    // What is not enforced or not valid is no damage. A period that is only partly covered is.
+    let problems = "SELECT object_name, detail FROM sharddb.check('rate') UNION ALL SELECT object_name, detail FROM sharddb.check('booking')";
+    assert_eq!(rows(&copy, problems).await.len(), 0);
+    run(&copy, "SET session_replication_role = replica; DELETE FROM rate WHERE gross = 100").await;
+    assert_eq!(rows(&copy, problems).await, [["covered", "key (room, stay)=(1, [5,15))"]]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn their_changes_are_replicated() {
+    let cluster = Cluster::start(3).await;
+    let source = cluster.client(0).await;
+    run(&source, "CREATE DATABASE copy").await;
+    let copy = connect_to(&in_database(&cluster.url(1), "copy")).await.expect("connects");
+    for end in [&source, &copy] {
+        run(end, HOTEL).await;
+        run(end, "CREATE TABLE dear (LIKE rate INCLUDING GENERATED)").await;
+    }
+    let fill = "INSERT INTO dear (room, valid, net) SELECT room, valid, net FROM rate";
+    for sql in
+        [STAYS, fill, "CREATE PUBLICATION p FOR TABLE rate, booking, dear WHERE (gross > 99)"]
+    {
+        run(&source, sql).await;
+    }
+    run(&copy, &format!("CREATE SUBSCRIPTION s CONNECTION '{}' PUBLICATION p", cluster.url(2)))
+        .await;
+    are_copied(&copy).await;
+
+    // The temporal key finds the rows, also where one moves into the period of the next.
+    for sql in [
+        fill,
+        "SELECT sharddb.split_table('booking', 2)",
+        "UPDATE rate SET net = gross WHERE valid @> 10",
+        "UPDATE rate SET valid = int4range(lower(valid) + 2, upper(valid) + 2)",
+        "UPDATE booking SET stay = '[2,22)'; DELETE FROM rate WHERE room = 2",
+    ] {
+        run(&source, sql).await;
+    }
+    become_equal(&source, &copy, &["rate", "booking"]).await;
+    assert_eq!(
+        rows(&copy, "SELECT gross FROM dear ORDER BY 1").await.concat(),
+        ["100", "100", "120", "120"]
+    );
 }

@@ -101,3 +101,41 @@ async fn changes_go_to_and_from_postgres_18() {
     replicate_generated(&postgres.url(), &cluster.url(1)).await;
     replicate_both_ways([postgres.url(), cluster.url(2)]).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_code_of_an_owner_gets_no_other_rights() {
+    let cluster = Cluster::start(1).await;
+    for sql in [AS_18, "CREATE DATABASE other", "CREATE ROLE keeper"] {
+        run(&cluster.client(0).await, sql).await;
+    }
+    let url = cluster.url(0);
+    let (source, target) = (open(&url).await, open(&in_database(&url, "other")).await);
+    run(
+        &source,
+        "CREATE TABLE a (n int); CREATE TABLE b (n int); CREATE PUBLICATION p FOR TABLE a, b",
+    )
+    .await;
+    run(&target, "CREATE TABLE a (n int); GRANT ALL ON a TO keeper; GRANT ALL ON SCHEMA public TO keeper; SET ROLE keeper;
+        CREATE TABLE b (n int) PARTITION BY LIST (n); CREATE TABLE b1 PARTITION OF b DEFAULT; CREATE TABLE seen (who text);
+        CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.seen VALUES (current_user); RETURN NULL; END';
+        CREATE TRIGGER note AFTER TRUNCATE ON b1 EXECUTE FUNCTION note(); ALTER TABLE b1 ENABLE ALWAYS TRIGGER note; RESET ROLE").await;
+    run(&target, &format!("CREATE SUBSCRIPTION s CONNECTION '{url}' PUBLICATION p")).await;
+    are_copied(&target).await;
+
+    let seen = async || rows(&target, "TABLE seen").await.concat();
+    let fails_with = async |text: &str| {
+        let sql = format!("SELECT count(*) FROM sharddb.jobs WHERE error ~ '{text}'");
+        eventually(text, async || value(&target, &sql).await == "1").await;
+    };
+    run(&target, "CREATE TRIGGER note AFTER TRUNCATE ON a EXECUTE FUNCTION note(); ALTER TABLE a ENABLE ALWAYS TRIGGER note").await;
+    run(&source, "TRUNCATE a, b").await;
+    fails_with("several owners").await;
+    run(&target, "DROP TRIGGER note ON a").await;
+    eventually("the trigger", async || !seen().await.is_empty()).await;
+    assert_eq!(seen().await, ["keeper"]);
+
+    // The commit would call the function for the subscription's owner.
+    run(&target, "CREATE FUNCTION same(int) RETURNS int IMMUTABLE RETURN $1; ALTER TABLE b1 ADD EXCLUDE (same(n) WITH =) DEFERRABLE").await;
+    run(&source, "INSERT INTO b VALUES (1)").await;
+    fails_with("security-restricted").await;
+}

@@ -129,7 +129,7 @@ fn put_off(
     // A subscription defers all constraints.
     if !deferred.is_empty()
         && shared.identity().is_restricted
-        && (!shared.is_subscriber() || deferred.fires_in_replica())
+        && (!shared.is_subscriber() || deferred.calls_code_in_replica())
     {
         let message = "cannot fire deferred trigger within security-restricted operation";
         return Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message));

@@ -194,7 +194,7 @@ fn plan_bound(
     let read = read_tables(noting, &bound.rel);
     let locked = if is_explain { Vec::new() } else { locked_tables(&bound.rel) };
     let runs_code = runs_code(&bound.rel);
-    let refusal = super::published::check(&view.catalog, &bound.rel).err();
+    let refusal = super::published::check(&view.catalog, &bound.rel, view.version).err();
 
     let command = bound.command;
     let runs = if command == Command::Explain { explained_command(&bound.rel) } else { command };

@@ -4,10 +4,14 @@ use catalog::{CatalogSnapshot, Publication, Table};
 use plan::logical::{LogicalPlan, MergeAction};
 use replication::publication::check_identity;
 use std::sync::Arc;
-use types::SqlResult;
+use types::{PostgresVersion, SqlResult};
 
 /// Fails for the first table whose changes a subscriber could not follow.
-pub(super) fn check(catalog: &CatalogSnapshot, rel: &LogicalPlan) -> SqlResult<()> {
+pub(super) fn check(
+    catalog: &CatalogSnapshot,
+    rel: &LogicalPlan,
+    version: PostgresVersion,
+) -> SqlResult<()> {
     let mut result = Ok(());
     if catalog.all::<Publication>().next().is_none() {
         return result;
@@ -44,7 +48,8 @@ pub(super) fn check(catalog: &CatalogSnapshot, rel: &LogicalPlan) -> SqlResult<(
             kinds.flat_map(|kind| tables.iter().map(move |table| (table, kind)))
         {
             if result.is_ok() && !table.is_partitioned() {
-                result = check_identity(catalog, table, is_update, grammar::referenced_columns);
+                result =
+                    check_identity(catalog, table, is_update, version, grammar::referenced_columns);
             }
         }
     });

@@ -129,7 +129,13 @@ pub(crate) fn plan_action(view: &StatementContext, action: &Action<'_>) -> SqlRe
 fn check_published(view: &StatementContext, table: Oid, is_update: bool) -> SqlResult<()> {
     let Some(table) = view.catalog.table(table) else { return Ok(()) };
     if !table.is_partitioned() {
-        return check_identity(&view.catalog, table, is_update, grammar::referenced_columns);
+        return check_identity(
+            &view.catalog,
+            table,
+            is_update,
+            view.version,
+            grammar::referenced_columns,
+        );
     }
     if view.catalog.all::<catalog::Publication>().next().is_none() {
         return Ok(());

@@ -248,3 +248,16 @@ fn meeting_place(table: &Table, index: &Index, values: &[Datum]) -> SqlResult<Ke
     }
     Ok(out.into())
 }
+
+/// True if planning or running the query for conflicting rows may call a user-defined function.
+pub(super) fn may_call_user_code(table: &Table) -> bool {
+    let indexed = table.computed_columns().filter_map(|own| own.generated.as_deref());
+    let predicates = table.indexes.iter().filter_map(|own| own.predicate.as_deref());
+    let analysed =
+        table.statistics.iter().flat_map(|own| &own.expressions).map(|own| own.text.as_str());
+
+    indexed.chain(predicates).chain(analysed).map(grammar::References::of).any(|named| {
+        // Types have casts and checks.
+        !(named.functions.is_empty() && named.operators.is_empty() && named.types.is_empty())
+    })
+}

@@ -109,12 +109,13 @@ impl Event {
         }
     }
 
-    fn fires_in_replica(&self) -> bool {
+    fn calls_code_in_replica(&self) -> bool {
         match self {
-            Event::Stored(stored) => stored.templates().any(|own| own.fires_in_replica()),
+            Event::Stored(stored) => stored.templates().any(|own| own.calls_code_in_replica()),
             Event::Fired { target, number, .. } => {
                 trigger_at(target, *number).is_some_and(|own| own.firing.fires(true))
             }
+            Event::Apart { target, .. } => exclusion::may_call_user_code(&target.table),
             _ => false,
         }
     }
@@ -350,9 +351,9 @@ impl Deferred {
         self.events.iter().any(|event| event.concerns(table))
     }
 
-    /// Whether a trigger waits that runs under `session_replication_role = replica`.
-    pub fn fires_in_replica(&self) -> bool {
-        self.events.iter().any(|event| event.fires_in_replica())
+    /// Whether something waits that calls user-defined code under `session_replication_role = replica`.
+    pub fn calls_code_in_replica(&self) -> bool {
+        self.events.iter().any(|event| event.calls_code_in_replica())
     }
 
     /// Looks at all of it now.
