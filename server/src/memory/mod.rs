@@ -125,8 +125,10 @@ impl Budget for ThreadBudget {
         POOL.get().is_some_and(Pool::is_short)
     }
 
+    #[expect(unsafe_code, reason = "the crate offers this counter only as a pointer")]
     fn allocated_by_thread(&self) -> u64 {
-        tikv_jemalloc_ctl::thread::allocatedp::read().map_or(0, |bytes| bytes.get())
+        // SAFETY: the counter lives as long as its thread, and no thread-local destructor calls this.
+        tikv_jemalloc_ctl::thread::allocatedp::read().map_or(0, |bytes| unsafe { bytes.get() })
     }
 
     fn uncharged(&self, work: &mut dyn FnMut()) {
