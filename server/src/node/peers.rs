@@ -1,13 +1,14 @@
 //! The other processes of the cluster: their addresses, and how they are called.
 
 use super::local_state::LocalState;
+use crate::time_slices::beside_tasks;
 use base::api::{RangeRequest, RangeResponse};
 use base::codec::to_message;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
 use base::{BoxFuture, KvError, KvResult, NodeDescriptor, NodeId, RemovedNode};
 use node::control::ControlRequest;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock, RwLockWriteGuard};
 use rpc::{Pool, RpcError};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -23,9 +24,11 @@ pub(crate) struct Peers {
     pool: Arc<Pool>,
     local: LocalState,
     book: RwLock<Book>,
+    /// Keeps an older copy of the book from being saved after a newer one.
+    saving: Mutex<()>,
 }
 
-#[derive(Default)]
+#[derive(Clone)]
 struct Book {
     addresses: BTreeMap<NodeId, String>,
     meta: Vec<NodeId>,
@@ -48,7 +51,7 @@ impl Peers {
             }
         }
         let book = RwLock::new(Book { addresses, meta, listed: Vec::new() });
-        Peers { node, pool, local, book }
+        Peers { node, pool, local, book, saving: Mutex::new(()) }
     }
 
     /// Adds the new nodes of meta's list. Its addresses of known ones may be older than ours, so they are only hints.
@@ -69,7 +72,7 @@ impl Peers {
             (book.meta, is_new) = (meta, true);
         }
         if is_new {
-            self.save(&book);
+            self.save(book);
         }
     }
 
@@ -87,7 +90,7 @@ impl Peers {
             tracing::info!(target: "audit", address, "node {} has a new address", node.0);
         }
         self.pool.set_address(node, address);
-        self.save(&book);
+        self.save(book);
     }
 
     /// The addresses that meta has last named.
@@ -104,9 +107,16 @@ impl Peers {
         &self.pool
     }
 
-    fn save(&self, book: &Book) {
-        let saved = self.local.set_addresses(&book.addresses);
-        if let Err(error) = saved.and_then(|()| self.local.set_meta_nodes(&book.meta)) {
+    /// Unlocks the book first: calls to meta and greetings read it, and must not wait for the disk.
+    fn save(&self, changed: RwLockWriteGuard<'_, Book>) {
+        drop(changed);
+        let saved = beside_tasks(|| {
+            let _one = self.saving.lock();
+            let book = self.book.read().clone();
+            self.local.set_addresses(&book.addresses)?;
+            self.local.set_meta_nodes(&book.meta)
+        });
+        if let Err(error) = saved {
             // The addresses are missing at the next start only, and meta will tell them again.
             tracing::warn!(%error, "cannot remember addresses");
         }
@@ -197,7 +207,7 @@ impl Peers {
         book.addresses.retain(|node, _| removed.iter().all(|removed| removed.node != *node));
         if book.addresses.len() < known {
             self.pool.retain(|node| book.addresses.contains_key(&node));
-            self.save(&book);
+            self.save(book);
         }
     }
 
