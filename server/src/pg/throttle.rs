@@ -5,7 +5,8 @@
 //! So the right one still gets in, and no number of connections makes guessing faster.
 //!
 //! The line moves faster where the role has logged in before: there, wrong passwords mostly come from an application
-//! with an old one, behind the same router or load balancer as the others.
+//! with an old one, behind the same router or load balancer as the others. Those failures draw on a reserve that
+//! refills at the ordinary rate, so in the long run a guesser there gets twice that rate.
 
 use super::auth::wrong_password;
 use super::peer::Peer;
@@ -22,6 +23,8 @@ const MINUTE: Duration = Duration::from_secs(60);
 const ROLES_PER_ADDRESS: u32 = 10;
 /// How much faster the line moves at an address from which the role has logged in.
 const FAMILIAR_SPEEDUP: u32 = 30;
+/// It does so until the failures of this time are used up.
+const RESERVE: Duration = Duration::from_secs(3600);
 /// A password that would wait longer is not checked.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 /// Most debts that are remembered.
@@ -38,8 +41,8 @@ pub(super) struct Throttle {
     cost: Duration,
     /// When each debt will be paid off.
     debts: Mutex<HashMap<Debtor, Instant>>,
-    /// When each role has last given its password at an address.
-    successes: Mutex<HashMap<Debtor, Instant>>,
+    /// The roles that have logged in at an address, and when their reserves will be full again.
+    reserves: Mutex<HashMap<Debtor, Instant>>,
     lines: Mutex<HashMap<Debtor, Weak<tokio::sync::Mutex<()>>>>,
 }
 
@@ -53,11 +56,8 @@ pub(super) struct Turn<'a> {
 
 impl Turn<'_> {
     pub(super) fn succeed(self) {
-        let ([(role, _), _], mut successes) = (self.charges, self.throttle.successes.lock());
-        if successes.len() >= DEBTORS_MAX {
-            drop_earlier_half(&mut successes);
-        }
-        successes.insert(role, Instant::now());
+        let ([(role, _), _], now) = (self.charges, Instant::now());
+        self.throttle.remember(role, now);
     }
 
     /// Counts a wrong password. Returns what the client is told.
@@ -73,22 +73,21 @@ impl Throttle {
         Throttle {
             cost,
             debts: Mutex::default(),
-            successes: Mutex::default(),
+            reserves: Mutex::default(),
             lines: Mutex::default(),
         }
     }
 
     /// Waits until a password may be checked.
     pub(super) async fn turn(&self, peer: Peer, user: &str) -> Result<Turn<'_>, Refusal> {
-        let (mut charges, deadline) = (self.charges(peer, user), Instant::now() + WAIT_MAX);
+        let (charges, deadline) = (self.charges(peer, user), Instant::now() + WAIT_MAX);
         let line = self.line(&charges[0].0).lock_owned();
         let _first_in_line =
             tokio::time::timeout(WAIT_MAX, line).await.map_err(|_| Refusal::Rate)?;
 
         let is_over_limit = !self.delay(&charges, Instant::now()).is_zero();
-        if is_over_limit && self.successes.lock().contains_key(&charges[0].0) {
-            charges.iter_mut().for_each(|(_, cost)| *cost /= FAMILIAR_SPEEDUP);
-        }
+        let charges =
+            if is_over_limit { self.discounted(charges, Instant::now()) } else { charges };
 
         // Other roles may add to the debt of the address meanwhile.
         loop {
@@ -100,6 +99,25 @@ impl Throttle {
                 delay => tokio::time::sleep(delay).await,
             }
         }
+    }
+
+    /// Notes a login. It refills nothing: the application's logins must not pay for another's guesses.
+    fn remember(&self, role: Debtor, now: Instant) {
+        let mut reserves = self.reserves.lock();
+        if reserves.len() >= DEBTORS_MAX {
+            drop_earlier_half(&mut reserves);
+        }
+        let full = reserves.entry(role).or_insert(now);
+        *full = now.max(*full);
+    }
+
+    /// Lowers the charges if the role has a reserve left at the address.
+    fn discounted(&self, mut charges: Charges, now: Instant) -> Charges {
+        let full = self.reserves.lock().get(&charges[0].0).copied();
+        if full.is_some_and(|full| full + self.cost <= now + RESERVE) {
+            charges.iter_mut().for_each(|(_, cost)| *cost /= FAMILIAR_SPEEDUP);
+        }
+        charges
     }
 
     fn line(&self, role: &Debtor) -> Arc<tokio::sync::Mutex<()>> {
@@ -121,6 +139,11 @@ impl Throttle {
     }
 
     fn count(&self, charges: Charges, now: Instant) {
+        let (role, charged) = &charges[0];
+        if let Some(full) = self.reserves.lock().get_mut(role) {
+            *full = now.max(*full) + (self.cost - *charged);
+        }
+
         let mut debts = self.debts.lock();
         if debts.len() + charges.len() > DEBTORS_MAX {
             drop_earlier_half(&mut debts);
@@ -192,6 +215,23 @@ mod tests {
         assert_eq!(failures(&throttle, "10.0.0.1", ann, now + Duration::from_secs(25)), 2);
         assert_eq!(failures(&throttle, "10.0.0.1", ann, now + 60 * MINUTE), 6);
         assert_eq!(failures(&Throttle::new(0), "10.0.0.1", ann, now), 1_000);
+    }
+
+    #[test]
+    fn beside_an_application_that_logs_in_guessing_is_twice_as_fast_in_the_long_run() {
+        let (throttle, start) = (Throttle::new(20), Instant::now());
+        let charges = throttle.charges(address("10.0.0.1").into(), "ann");
+        let (mut now, mut guesses) = (start, 0);
+        for (minutes, expected) in [(1, 600..=1_220), (600, 24_000..=25_220)] {
+            while now < start + minutes * MINUTE {
+                throttle.remember(charges[0].0.clone(), now);
+                let charges = throttle.discounted(charges.clone(), now);
+                now += throttle.delay(&charges, now);
+                throttle.count(charges, now);
+                guesses += 1;
+            }
+            assert!(expected.contains(&guesses), "{guesses} in {minutes} minutes");
+        }
     }
 
     #[test]
