@@ -2,7 +2,7 @@
 
 use crate::{Node, Reporter};
 use base::meta_api::{MetaRequest, MetaResponse};
-use base::{BoxFuture, KvResult, Version};
+use base::{BoxFuture, KvResult, NodeId, Version};
 use meta::{Roster, Standing, UpgradeHost, Upgrader};
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use std::time::Duration;
 const SOON: Duration = Duration::from_millis(100);
 
 /// For so many rounds a starting node waits for the others. Without them it serves at the older version.
-const FOUNDING_ROUNDS: usize = 30;
+const RISING_ROUNDS: u32 = 30;
 
 /// Records the node's standing, and learns the cluster's version.
 pub(crate) async fn enter(node: &Arc<Node>, life: u64) {
@@ -28,13 +28,25 @@ pub(crate) async fn enter(node: &Arc<Node>, life: u64) {
     };
 
     // Founders begin together, and their cluster should have its version before its first statement.
-    for _ in 0..FOUNDING_ROUNDS {
-        if roster.is_settled() || node.client.active_version() >= member.standing().versions.max {
+    for round in 0_u32.. {
+        let waits = (SOON * round < node.intervals.founding && is_being_founded(&roster))
+            || (round < RISING_ROUNDS && !roster.is_settled());
+        if !waits || node.client.active_version() >= member.standing().versions.max {
             break;
+        }
+        if round == RISING_ROUNDS {
+            tracing::warn!("waiting for all initial members to agree on the cluster's version");
         }
         node.clock.sleep(SOON).await;
         roster = member.round(&mut upgrader).await.unwrap_or(roster);
     }
+}
+
+/// Only node 1 knows the version of a new cluster, so it has a say even while it counts as dead.
+fn is_being_founded(roster: &Roster) -> bool {
+    let founder = roster.members.iter().find(|member| member.status.descriptor.node == NodeId(1));
+    let has_spoken = founder.is_some_and(|founder| founder.standing.is_some());
+    roster.active == Version::FIRST && !(has_spoken && roster.is_settled())
 }
 
 pub(crate) async fn follow(node: Arc<Node>, life: u64, reporter: Reporter) {

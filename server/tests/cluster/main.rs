@@ -34,6 +34,7 @@ mod fence_batch;
 mod follower_reads;
 mod foreign_key_requests;
 mod foreign_keys;
+mod founding;
 mod gc;
 mod gin;
 mod handover;

@@ -244,6 +244,7 @@ fn intervals(theme: Theme) -> Intervals {
         idle_jobs: if theme.has_jobs() { usual.idle_jobs } else { seldom },
         placement: theme.places().then_some(placement::ROUND),
         colocation: usual.colocation.filter(|_| theme.places()),
+        founding: usual.founding,
         node_events: usual.node_events,
         upgrade_delay: None,
         scrub: None,
