@@ -1,0 +1,33 @@
+# Prints id, pod and state of each node whose pod is beyond REPLICAS.
+surplus() {
+  sharddb cluster nodes --json | jq --raw-output '
+    .nodes[] | select(.rpc_address | endswith(".\(env.DOMAIN):7433"))
+    | (.rpc_address | split(".")[0]) as $pod
+    | select(($pod | split("-")[-1] | tonumber) >= (env.REPLICAS | tonumber))
+    | "\(.node) \($pod) \(.state)"'
+}
+
+# All at once, so that no replica moves to a node that goes next.
+drain() {
+  surplus | cut -d' ' -f1 | xargs --no-run-if-empty --max-args 1 --max-procs 0 sharddb cluster drain
+}
+
+remove() {
+  # A node that is removed while it runs would fail its clients' transactions.
+  while true; do
+    nodes=$(surplus)
+    [ -n "$nodes" ] || return 0
+    grep --invert-match ' dead$' <<<"$nodes" || break
+    sleep 2
+  done
+  drain
+
+  # A later pod could not start on a removed node's volume. The claim goes first, so that a retry still finds the node.
+  while read -r node pod _; do
+    status=$(api "namespaces/$NAMESPACE/persistentvolumeclaims/data-$pod" --request DELETE --output /dev/null --write-out '%{http_code}')
+    case $status in
+      200 | 202 | 404) sharddb cluster remove "$node" ;;
+      *) echo "cannot delete the claim data-$pod: HTTP $status" >&2; return 1 ;;
+    esac
+  done <<<"$nodes"
+}
