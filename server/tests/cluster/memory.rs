@@ -67,7 +67,7 @@ async fn statements_beyond_the_budget_fail_and_their_session_goes_on() {
         ),
         format!("SELECT 1 WHERE 5 IN ({}0)", "1,".repeat(3_000_000)),
         format!("SELECT 1 WHERE 5 IN ({}0)", "1,".repeat(700_000)),
-        "SELECT 1;".repeat(200_000),
+        "SELECT 1;".repeat(400_000),
     ];
     for (sql, count) in statements.iter().zip(1..) {
         assert_eq!(failure(&client, sql).await, "53200 out of memory", "{sql:.200}");

@@ -25,7 +25,13 @@ pub(super) fn statements(tokens: Vec<TokenWithSpan>) -> Vec<Cut> {
         match token.token {
             // `BEGIN ATOMIC …; END` and `DO ALSO (…; …)` are one statement each.
             Token::SemiColon if open + parentheses > 0 => current.push(token),
-            Token::SemiColon => out.push((std::mem::take(&mut current), Some(token))),
+            Token::SemiColon => {
+                // Many short lists with room to grow would exceed what was reserved for their tokens.
+                if !out.is_empty() {
+                    current.shrink_to_fit();
+                }
+                out.push((std::mem::take(&mut current), Some(token)));
+            }
             Token::LParen => {
                 parentheses += 1;
                 current.push(token);
