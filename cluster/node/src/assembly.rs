@@ -108,7 +108,7 @@ fn connect(
     let client = TxnClient::new(TxnEnv {
         transport: sender.clone(),
         clock: clock.clone(),
-        pushdown: Arc::new(FragmentHost),
+        pushdown: Arc::new(FragmentHost(transport.clone())),
         config: config.txn,
     });
     client.set_lease_peers(Box::new(ControlPeers(host.clone())));
@@ -122,7 +122,7 @@ fn connect(
         peers: sender,
         router: plugs.clone(),
         coordinator: plugs,
-        pushdown: Arc::new(FragmentHost),
+        pushdown: Arc::new(FragmentHost(transport.clone())),
         config: config.store,
     });
     local.store.get_or_init(|| store.clone());

@@ -124,6 +124,8 @@ async fn newer_functions_wait_for_the_upgrade_and_stored_stems_stay() {
     let mut cluster = Cluster::plan(&[None]);
     cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
     let client = cluster.client(0).await;
+    let ends = "CREATE TABLE ends AS SELECT timestamp 'infinity' a, localtimestamp b, 'infinity' s, interval '1' i";
+    client.batch_execute(ends).await.expect("fills");
     let newer = [
         "CREATE TABLE u (id uuid DEFAULT uuidv7())",
         "SELECT any_value(1)",
@@ -133,6 +135,16 @@ async fn newer_functions_wait_for_the_upgrade_and_stored_stems_stay() {
         "SELECT * FROM (SELECT 1)",
         "SELECT interval 'infinity'",
         "SELECT timestamp 'infinity' - localtimestamp",
+        "SELECT max(a - b) FROM ends",
+        "UPDATE ends SET i = i * s::float8",
+        "CREATE INDEX ON ends ((a - b))",
+        "ALTER TABLE ends ADD j interval DEFAULT 'infinity'",
+        "ALTER TABLE ends ALTER s TYPE interval USING s::interval",
+        "CREATE VIEW never AS SELECT '{infinity}'::interval[]",
+        "CREATE AGGREGATE total (interval) (SFUNC = interval_pl, STYPE = interval, INITCOND = 'infinity')",
+        "CREATE VIEW here AS SELECT b AT LOCAL FROM ends",
+        "CREATE RULE r AS ON DELETE TO ends DO ALSO SELECT 1_000",
+        "CREATE FUNCTION mask() RETURNS int RETURN 0x1F",
         "CREATE TABLE c (a text COLLATE pg_c_utf8)",
         "CREATE DATABASE fast LOCALE_PROVIDER builtin BUILTIN_LOCALE 'PG_UNICODE_FAST'",
     ];

@@ -43,6 +43,7 @@ mod write;
 pub use body::{body_parts, function_body, text_of_body};
 pub use ignored::with_warnings;
 pub use locate::{LineIndex, Locator};
+pub use numbers::has_newer_numbers;
 pub use plain_strings::standard_strings;
 pub use reference::{
     References, column_reference, function_reference, plain_name, referenced_column,

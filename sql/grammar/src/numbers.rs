@@ -31,6 +31,14 @@ pub(crate) fn normalize(
     Ok(())
 }
 
+/// Whether a text has a number such as `1_000` or `0x1F`.
+pub fn has_newer_numbers(sql: &str) -> bool {
+    let tokens = crate::tokenizer::pieces(sql, &Locator::new(sql)).unwrap_or_default();
+    tokens.iter().any(|found| {
+        matches!(&found.token, Token::Number(text, _) if text.contains('_') || split_radix(text).0 != 10)
+    })
+}
+
 fn make_decimal(text: &mut String) -> SqlResult<()> {
     if split_radix(text).0 != 10 {
         let settings = Settings::default();

@@ -25,7 +25,7 @@ pub fn raw_tokens(sql: &str) -> Option<Vec<TokenWithSpan>> {
 }
 
 /// The tokens as they stand in the text. A string may have several of them.
-fn pieces(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWithSpan>> {
+pub(crate) fn pieces(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWithSpan>> {
     let mut tokens = Vec::new();
 
     // What is still to be read begins here.

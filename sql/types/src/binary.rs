@@ -22,7 +22,10 @@ pub fn decode(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
 /// The same for what a client sends, which may be a value that the cluster cannot store yet.
 pub fn receive(ty: SqlType, input: &[u8], settings: &Settings) -> SqlResult<Datum> {
     let value = decode(ty, input)?;
-    check_storable(&value, settings).map(|()| value)
+    if !settings.allows_infinite_intervals {
+        check_storable(&value, settings)?;
+    }
+    Ok(value)
 }
 
 fn check_storable(value: &Datum, settings: &Settings) -> SqlResult<()> {
@@ -30,6 +33,10 @@ fn check_storable(value: &Datum, settings: &Settings) -> SqlResult<()> {
         Datum::Interval(span) => return span.checked(settings).map(drop),
         Datum::Array(array) => &array.values,
         Datum::Record(record) => &record.values,
+        Datum::Range(range) => {
+            let mut bounds = range.bounds.iter().flat_map(|(lower, upper)| [lower, upper]);
+            return bounds.try_for_each(|bound| check_storable(&bound.value, settings));
+        }
         _ => return Ok(()),
     };
     parts.iter().try_for_each(|part| check_storable(part, settings))

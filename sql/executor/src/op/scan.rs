@@ -226,7 +226,7 @@ impl ScanOp {
         fragment.runtime_filters = runtime_filters.to_vec();
 
         match fragment.has_huge_value() {
-            true => work.local = Some(Box::new(LocalFragment::new(fragment))),
+            true => work.local = Some(Box::new(LocalFragment::new(fragment, env))),
             false if work.merge.is_some() => {
                 work.fragment = Some(buckets::with_keys(fragment)?.encode().into())
             }

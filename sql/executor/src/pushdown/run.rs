@@ -13,7 +13,7 @@ use super::top::TopState;
 use super::wire::encode_batch;
 use base::codec::CodecError;
 use base::{BlockBuilder, ColumnBlock};
-use base::{FragmentRun, KvError, KvResult, Pushdown, RowFlow, StoredRows};
+use base::{FragmentRun, KvError, KvResult, Pushdown, RowFlow, StoredRows, Transport, Version};
 use bytes::Bytes;
 use functions::vector::Vector;
 use plan::Batch;
@@ -32,22 +32,28 @@ const PENDING_BYTES_MAX: usize = 256 << 10;
 /// the host can end the page in time, however slow the rows are.
 const BATCH_GROWTH: usize = 4;
 
-/// Compiles fragments.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct FragmentHost;
+/// Compiles fragments. The transport knows the cluster's version.
+pub struct FragmentHost(pub Arc<dyn Transport>);
 
 impl Pushdown for FragmentHost {
     fn start(&self, fragment: &[u8]) -> KvResult<Box<dyn FragmentRun>> {
         tracing::trace!(target: "statement", "FragmentHost::start");
+        Self::start_at(self.0.active_version(), fragment)
+    }
+}
+
+impl FragmentHost {
+    /// Begins a run whose output all nodes of this version can read.
+    pub(crate) fn start_at(active: Version, fragment: &[u8]) -> KvResult<Box<dyn FragmentRun>> {
         if let Some(sample) = Sample::begin(fragment) {
             return sample;
         }
-        if let Some(writing) = super::writing::begin(fragment) {
+        if let Some(writing) = super::writing::begin(active, fragment) {
             return writing;
         }
         let (fragment, drafts) = Fragment::decode(fragment).map_err(damaged)?;
-        let run = Box::new(drafts.apply(|| Run::new(fragment, Arc::default())));
-        Ok(with_drafts(run, drafts))
+        let run = drafts.apply(|| Run::new(fragment, Arc::default(), active >= Version::INTEGRITY));
+        Ok(with_drafts(Box::new(run), drafts))
     }
 }
 
@@ -106,7 +112,11 @@ impl PendingRows {
 }
 
 impl Run {
-    pub(super) fn new(fragment: Fragment, searched: Arc<SearchedArrays>) -> Run {
+    pub(super) fn new(
+        fragment: Fragment,
+        searched: Arc<SearchedArrays>,
+        allows_infinite_intervals: bool,
+    ) -> Run {
         let is_costly = fragment.is_costly();
         let of_blocks = fragment.takes_blocks().then(|| Wanted::new(&fragment.columns)).flatten();
         let Fragment { columns, with_key, filter, limit, output, runtime_filters } = fragment;
@@ -130,7 +140,7 @@ impl Run {
             of_blocks,
             pending,
             passed,
-            settings: Settings::default(),
+            settings: Settings { allows_infinite_intervals, ..Settings::default() },
             searched,
             bytes: 0,
         }

@@ -9,7 +9,7 @@ use super::run::{FragmentHost, damaged, sql};
 use super::wire::decode_batch;
 use crate::write::fragment::RowProgram;
 use base::codec::CodecError;
-use base::{FragmentRun, KvResult, Pushdown, RowFlow, StoredRows};
+use base::{FragmentRun, KvResult, RowFlow, StoredRows, Version};
 use bytes::Bytes;
 use plan::eval::{Env, SearchedArrays};
 use plan::expr::{Expr, ExprKind};
@@ -62,19 +62,21 @@ pub(crate) fn encode_writing(
 }
 
 /// Begins a run, if these are the bytes of a writing fragment.
-pub(super) fn begin(bytes: &[u8]) -> Option<KvResult<Box<dyn FragmentRun>>> {
-    bytes.strip_prefix(&[KIND]).map(start)
+pub(super) fn begin(active: Version, bytes: &[u8]) -> Option<KvResult<Box<dyn FragmentRun>>> {
+    bytes.strip_prefix(&[KIND]).map(|bytes| start(active, bytes))
 }
 
-fn start(mut bytes: &[u8]) -> KvResult<Box<dyn FragmentRun>> {
+fn start(active: Version, mut bytes: &[u8]) -> KvResult<Box<dyn FragmentRun>> {
     let rest = &mut bytes;
     let drafts = types::take_definitions(rest).map_err(damaged)?;
-    let scan = FragmentHost.start(take_sized(rest).map_err(damaged)?)?;
+    let scan = FragmentHost::start_at(active, take_sized(rest).map_err(damaged)?)?;
     let width = take_varint(rest).map_err(damaged)? as usize;
     let transaction_timestamp = take_varint(rest).map_err(damaged)? as i64;
     let program = drafts.apply(|| take_program(rest, width)).map_err(damaged)?;
 
-    let settings = Settings { transaction_timestamp, ..Settings::default() };
+    let allows_infinite_intervals = active >= Version::INTEGRITY;
+    let settings =
+        Settings { transaction_timestamp, allows_infinite_intervals, ..Settings::default() };
     Ok(with_drafts(Box::new(WritingRun { scan, program, settings }), drafts))
 }
 

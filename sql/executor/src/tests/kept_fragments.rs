@@ -3,7 +3,6 @@
 
 use super::Db;
 use crate::pushdown::FragmentHost;
-use base::Pushdown;
 use std::fmt::Write;
 
 const QUERIES: &[&str] = &[
@@ -47,7 +46,7 @@ fn kept_fragments_give_their_kept_output() {
         let byte = |at: usize| u8::from_str_radix(&fragment[at..at + 2], 16).unwrap();
         let fragment: Vec<u8> = (0..fragment.len()).step_by(2).map(byte).collect();
 
-        let mut run = FragmentHost.start(&fragment).expect(line);
+        let mut run = FragmentHost::start_at(base::Version::LATEST, &fragment).expect(line);
         for (key, value) in db.txn.rows.iter().filter(|(key, _)| key.starts_with(&table)) {
             run.push(key, value).unwrap();
         }

@@ -4,7 +4,7 @@ use crate::pushdown::FragmentHost;
 use crate::spill::ResourceLimits;
 use crate::{Action, ExecResult, Host, Kv};
 use base::api::lock::{LockStrength, LockWait};
-use base::{BoxFuture, Key, KvError, KvResult, NodeId, Pushdown, RangeId, RowFlow, Span};
+use base::{BoxFuture, Key, KvError, KvResult, NodeId, RangeId, RowFlow, Span};
 use bytes::Bytes;
 use functions::FunctionEnv;
 use plan::{CatalogView, HostFunction, Plan, Relation};
@@ -149,7 +149,7 @@ impl MemoryTxn {
         match request.fragment {
             None => page.rows = rows,
             Some(fragment) => {
-                let mut run = FragmentHost.start(&fragment)?;
+                let mut run = FragmentHost::start_at(base::Version::LATEST, &fragment)?;
                 for (key, value) in &rows {
                     self.few_rows.lock().push(run.few_rows());
                     if run.push(key, value)? == RowFlow::Done {

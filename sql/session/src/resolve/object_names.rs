@@ -22,10 +22,6 @@ impl types::ObjectNames for StatementContext {
         self.locale().is_some_and(|locale| locale.order != 0 || locale.case_rules().is_some())
     }
 
-    fn check_new_value(&self, kind: &str) -> SqlResult<()> {
-        plan::CatalogView::require_upgrade(self, kind)
-    }
-
     fn has_revised_stems(&self) -> bool {
         self.catalog.database(self.shared.database).is_some_and(|own| own.has_revised_stems)
     }

@@ -130,8 +130,6 @@ impl Session {
         // Arrays, domains and rows may hold the names of objects.
         let may_name = |ty: &SqlType| {
             ty.oid >= base::layout::FIRST_USER_OID
-                // Infinite ones ask for the version of the cluster.
-                || matches!(ty.oid, oid::INTERVAL | oid::INTERVAL_ARRAY)
                 || (ty.oid > oid::TEXT && types::element_of(ty.oid).is_some_and(types::is_reg))
         };
         let settings =

@@ -322,7 +322,10 @@ impl SessionState {
 
     /// What input and output of values depend on, as of now.
     pub fn settings(&self) -> Settings {
-        self.guc.lock().derived().types.clone()
+        let mut settings = self.guc.lock().derived().types.clone();
+        settings.allows_infinite_intervals =
+            self.engine.client().active_version() >= base::Version::INTEGRITY;
+        settings
     }
 
     /// The settings of a running statement with the present time zone and formats, if it has changed these.
@@ -343,6 +346,7 @@ impl SessionState {
             statement_timestamp: known.statement_timestamp,
             names: known.names.clone(),
             reads_former_labels: known.reads_former_labels,
+            allows_infinite_intervals: known.allows_infinite_intervals,
             ..now.clone()
         })
     }

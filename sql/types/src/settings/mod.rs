@@ -46,6 +46,8 @@ pub struct Settings {
     pub lc_time: FormatLocale,
     /// The session's. Shards and stored texts have the default, so no immutable function may take its result from it.
     pub version: PostgresVersion,
+    /// False while the cluster may have nodes that cannot read one.
+    pub allows_infinite_intervals: bool,
 }
 
 /// Names of the objects of a catalog.
@@ -72,11 +74,6 @@ pub trait ObjectNames: Send + Sync {
     /// True if the database has another locale than C.
     fn has_locale(&self) -> bool {
         false
-    }
-
-    /// Fails while nodes of the last release may be in the cluster, which cannot read a kind of value.
-    fn check_new_value(&self, _kind: &str) -> SqlResult<()> {
-        Ok(())
     }
 
     /// True unless the database keeps the stems of an earlier release: see [`crate::textsearch::config::is_revised`].
@@ -133,6 +130,7 @@ impl Default for Settings {
             lc_numeric: FormatLocale::default(),
             lc_time: FormatLocale::default(),
             version: PostgresVersion::default(),
+            allows_infinite_intervals: true,
         }
     }
 }

@@ -51,12 +51,12 @@ impl Interval {
 
     /// Fails for an infinite interval while the cluster may have nodes that cannot read one.
     pub fn checked(self, settings: &Settings) -> SqlResult<Interval> {
-        match &settings.names {
-            Some(names) if self.is_infinite => {
-                names.0.check_new_value("an infinite interval").map(|()| self)
-            }
-            _ => Ok(self),
+        if !self.is_infinite || settings.allows_infinite_intervals {
+            return Ok(self);
         }
+        let message =
+            "an infinite interval cannot be used before the cluster's upgrade is complete";
+        Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
     }
 
     /// The length for comparisons and keys. Infinity lies one microsecond beyond all others.
