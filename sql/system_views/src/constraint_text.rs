@@ -18,7 +18,7 @@ pub(super) fn constraint_definition(
     if let Some(index) = table.indexes.iter().find(|i| i.is_constraint && i.constraint_oid == oid) {
         return Some(match index.is_exclusion() && !index.has_period {
             true => exclusion(view, table, index, pretty),
-            false => key_constraint(table, index),
+            false => key_constraint(view, table, index),
         });
     }
     if let Some(check) = table.checks.iter().find(|check| check.oid == oid) {
@@ -32,11 +32,11 @@ pub(super) fn constraint_definition(
     Some(not_null::definition(view, table, found.column, pretty))
 }
 
-fn key_constraint(table: &Table, index: &Index) -> String {
+fn key_constraint(view: &StatementContext, table: &Table, index: &Index) -> String {
     let word = if index.is_primary { "PRIMARY KEY" } else { "UNIQUE" };
     let nulls = if index.nulls_not_distinct { " NULLS NOT DISTINCT" } else { "" };
     let ids: Vec<ColumnId> = index.columns.iter().map(|column| column.column).collect();
-    let (columns, include) = (column_list(table, &ids), include_clause(table, index));
+    let (columns, include) = (column_list(view, table, &ids), include_clause(view, table, index));
     let period = if index.has_period { " WITHOUT OVERLAPS" } else { "" };
     format!("{word}{nulls} ({columns}{period}){include}{}", timing_words(index.timing()))
 }
@@ -51,7 +51,7 @@ fn exclusion(view: &StatementContext, table: &Table, index: &Index, pretty: bool
     let elements = elements.collect::<Vec<_>>().join(", ");
     let mut out = format!("EXCLUDE USING {} ({elements})", index.method.name());
 
-    out.push_str(&include_clause(table, index));
+    out.push_str(&include_clause(view, table, index));
     if let Some(predicate) = &index.predicate {
         out.push_str(&format!(" WHERE ({})", expression(view, predicate, Some(table), pretty)));
     }
@@ -90,9 +90,13 @@ fn condition(view: &StatementContext, table: &Table, check: &Check, pretty: bool
 fn foreign_key(view: &StatementContext, table: &Table, key: &ForeignKey) -> String {
     let list = |table: &Table, columns: &[ColumnId]| match columns {
         [first @ .., period] if key.has_period => {
-            format!("{}, PERIOD {}", column_list(table, first), column_list(table, &[*period]))
+            format!(
+                "{}, PERIOD {}",
+                column_list(view, table, first),
+                column_list(view, table, &[*period])
+            )
         }
-        _ => column_list(table, columns),
+        _ => column_list(view, table, columns),
     };
     let parent = view.catalog.table(key.references);
     let referenced = parent.map_or_else(String::new, |t| list(t, &key.referenced_columns));
@@ -116,7 +120,7 @@ fn foreign_key(view: &StatementContext, table: &Table, key: &ForeignKey) -> Stri
 
         // `ON DELETE SET NULL (a)` leaves the other columns of the key as they are.
         if event == "DELETE" && !key.on_delete_columns.is_empty() {
-            out.push_str(&format!(" ({})", column_list(table, &key.on_delete_columns)));
+            out.push_str(&format!(" ({})", column_list(view, table, &key.on_delete_columns)));
         }
     }
 

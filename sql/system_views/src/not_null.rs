@@ -2,7 +2,6 @@
 
 use crate::own;
 use catalog::{Column, Descriptor, NotNullConstraint, Oid, Table, TableKind};
-use sql::common::quote::identifier;
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
 
@@ -56,7 +55,7 @@ pub(crate) fn definition(
     column: &Column,
     pretty: bool,
 ) -> String {
-    let name = identifier(&column.name);
+    let name = view.quoted(&column.name);
     let inherited = if column.not_null.no_inherit { " NO INHERIT" } else { "" };
     let valid = if column.not_null.is_not_valid { " NOT VALID" } else { "" };
 

@@ -4,7 +4,6 @@ use super::own;
 use super::view_text::{view_definition, with_context};
 use catalog::{Condition, Descriptor, Oid, Rule, RuleEvent};
 use plan::CatalogView;
-use sql::common::quote;
 use sql::deparse::sql_names::relation_name;
 use sql::depend::rules_of;
 use sql::resolve::statement_context::StatementContext;
@@ -79,7 +78,7 @@ pub(super) fn rule_definition(view: &StatementContext, found: &RuleRow, is_prett
         );
     };
 
-    let name = quote::identifier(&rule.name);
+    let name = view.quoted(&rule.name);
     let event = rule.event.name();
     let mut out = format!("CREATE RULE {name} AS\n    ON {event} TO {relation}");
     if let Some(condition) = &rule.condition {

@@ -28,7 +28,7 @@ pub(super) fn statistics_definition(
     let shown = |known| shown_expression(view, table, known);
     let mut parts: Vec<String> = object.expressions.iter().map(shown).collect();
     if !object.columns.is_empty() {
-        parts.insert(0, column_list(table, &object.columns));
+        parts.insert(0, column_list(view, table, &object.columns));
     }
     let columns = parts.join(", ");
     if !whole {

@@ -89,8 +89,8 @@ impl TriggerRow {
         let trigger = &self.trigger;
         let constraint = if trigger.constraint == 0 { "" } else { "CONSTRAINT " };
         let timing = self.timing_words();
-        let name = quote::identifier(&trigger.name);
-        let mut out = format!("CREATE {constraint}TRIGGER {name} {timing} {}", self.events());
+        let name = view.quoted(&trigger.name);
+        let mut out = format!("CREATE {constraint}TRIGGER {name} {timing} {}", self.events(view));
 
         // With the schema the statement means the same under every search path.
         let table = |oid: Oid| match is_pretty {
@@ -108,7 +108,7 @@ impl TriggerRow {
             out.push_str(&deferral(trigger));
         }
 
-        push_tables(&mut out, trigger);
+        push_tables(view, &mut out, trigger);
 
         out.push_str(if trigger.is_for_rows { "FOR EACH ROW " } else { "FOR EACH STATEMENT " });
         if let Some(condition) = self.condition(view, is_pretty) {
@@ -119,10 +119,10 @@ impl TriggerRow {
     }
 
     /// `INSERT OR UPDATE OF a, b`
-    fn events(&self) -> String {
+    fn events(&self, view: &StatementContext) -> String {
         let trigger = &self.trigger;
         let columns = trigger.columns.iter().filter_map(|id| self.table.column(*id));
-        let columns: Vec<String> = columns.map(|c| quote::identifier(&c.name)).collect();
+        let columns: Vec<String> = columns.map(|c| view.quoted(&c.name)).collect();
         let update = match columns.as_slice() {
             [] => "UPDATE".to_owned(),
             columns => format!("UPDATE OF {}", columns.join(", ")),
@@ -149,14 +149,14 @@ fn deferral(trigger: &Trigger) -> String {
 }
 
 /// REFERENCING: these tables hold all rows that the statement has changed.
-fn push_tables(out: &mut String, trigger: &Trigger) {
+fn push_tables(view: &StatementContext, out: &mut String, trigger: &Trigger) {
     if trigger.old_table.is_some() || trigger.new_table.is_some() {
         out.push_str("REFERENCING ");
     }
 
     for (word, name) in [("OLD", &trigger.old_table), ("NEW", &trigger.new_table)] {
         if let Some(name) = name {
-            out.push_str(&format!("{word} TABLE AS {} ", quote::identifier(name)));
+            out.push_str(&format!("{word} TABLE AS {} ", view.quoted(name)));
         }
     }
 }
@@ -230,10 +230,10 @@ impl TriggerRow {
 
 /// The name of a function, with its schema where that is asked for or the search path leaves it out.
 fn function_name(view: &StatementContext, function: &Function, has_schema: bool) -> String {
-    let name = quote::identifier(&function.name);
+    let name = view.quoted(&function.name);
     let is_hidden = has_schema || !view.path.contains(&function.schema);
     match view.catalog.schema(function.schema).filter(|_| is_hidden) {
-        Some(schema) => format!("{}.{name}", quote::identifier(&schema.name)),
+        Some(schema) => format!("{}.{name}", view.quoted(&schema.name)),
         None => name,
     }
 }

@@ -162,9 +162,13 @@ impl Binder<'_> {
                 .collation(types::collation::DEFAULT)
                 .is_some_and(|own| own.locale.has_unicode_letters())
         };
+        let is_kept = self.is_stored || self.checks_immutability;
         let name = match function.name {
             _ if self.is_recording() => return function,
-            "age" if self.is_stored || !catalog.postgres_version().is_18() => return function,
+            "age" | "quote_ident" if is_kept || !catalog.postgres_version().is_18() => {
+                return function;
+            }
+            "quote_ident" => "quote_ident.newer",
             "age" if function.args == [oid::TIMESTAMP; 2] => "age.infinite",
             "age" if function.args == [oid::TIMESTAMPTZ; 2] => "age.infinite_zoned",
             name if name.starts_with("pg_trgm.")

@@ -243,6 +243,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("to_hex", &[INT4], TEXT, to_hex),
     Function::new("to_hex", &[INT8], TEXT, to_hex),
     Function::new("quote_ident", T, TEXT, quote_ident),
+    Function::new("quote_ident.newer", &[INTERNAL], TEXT, |args, _| {
+        text_result(grammar::keywords::quoted_for(text_of(&args[0])?, types::PostgresVersion::V18))
+    }),
     Function::new("quote_literal", T, TEXT, quote_literal),
     Function::new("quote_literal", &[ANYELEMENT], TEXT, quote_literal).stable(),
     Function::new("quote_nullable", T, TEXT, quote_nullable).null_aware(),

@@ -1,6 +1,6 @@
 //! `format`.
 
-use super::build::{quote_identifier, quote_literal_text, shown};
+use super::build::{quote_literal_text, shown};
 use super::check_room;
 use crate::errors::{invalid_parameter, null_not_allowed};
 use crate::native::{text as text_result, text_of};
@@ -197,7 +197,7 @@ fn convert(kind: char, args: &[Datum], at: usize, context: &EvalContext<'_>) -> 
     Ok(match kind {
         // `%s` takes the text as it is.
         's' => text,
-        'I' => quote_identifier(&text),
+        'I' => grammar::keywords::quoted_for(&text, context.settings.version),
         _ => quote_literal_text(&text),
     })
 }

@@ -1,6 +1,5 @@
 //! Objects by names that do not depend on the search path, for `pg_identify_object` and event triggers.
 
-use crate::common::quote::identifier;
 use crate::depend::describe::statistics_object;
 use crate::depend::{
     Address, CAST, CONSTRAINT, DEFAULT, EVENT_TRIGGER, EXTENSION, FUNCTION, OPERATOR,
@@ -26,7 +25,7 @@ pub struct Identity {
 }
 
 fn schema_name(view: &StatementContext, schema: Oid) -> String {
-    identifier(&plain_schema(view, schema))
+    view.quoted(&plain_schema(view, schema))
 }
 
 /// The name of a schema. Those of temporary tables have one for all.
@@ -55,11 +54,11 @@ pub fn identify(view: &StatementContext, address: Address) -> Option<Identity> {
         }
         STATISTICS => statistics(view, address.oid),
 
-        SCHEMA => Some(plain("schema", &catalog.schema(address.oid)?.name)),
-        EXTENSION => Some(plain("extension", catalog.object(address.oid)?.name())),
-        EVENT_TRIGGER => Some(plain("event trigger", catalog.object(address.oid)?.name())),
-        PUBLICATION => Some(plain("publication", catalog.object(address.oid)?.name())),
-        SUBSCRIPTION => Some(plain("subscription", catalog.object(address.oid)?.name())),
+        SCHEMA => Some(plain(view, "schema", &catalog.schema(address.oid)?.name)),
+        EXTENSION => Some(plain(view, "extension", catalog.object(address.oid)?.name())),
+        EVENT_TRIGGER => Some(plain(view, "event trigger", catalog.object(address.oid)?.name())),
+        PUBLICATION => Some(plain(view, "publication", catalog.object(address.oid)?.name())),
+        SUBSCRIPTION => Some(plain(view, "subscription", catalog.object(address.oid)?.name())),
         _ => part(view, address),
     }
 }
@@ -115,8 +114,8 @@ fn cast(view: &StatementContext, oid: Oid) -> Option<Identity> {
 }
 
 /// An object that has no schema.
-fn plain(kind: &'static str, name: &str) -> Identity {
-    let (identity, names) = (identifier(name), vec![name.to_owned()]);
+fn plain(view: &StatementContext, kind: &'static str, name: &str) -> Identity {
+    let (identity, names) = (view.quoted(name), vec![name.to_owned()]);
     Identity { kind, name: Some(identity.clone()), identity, names, ..Identity::default() }
 }
 
@@ -124,10 +123,10 @@ fn qualified(view: &StatementContext, kind: &'static str, schema: Oid, name: &st
     let schema = plain_schema(view, schema);
     Identity {
         kind,
-        name: Some(identifier(name)),
-        identity: format!("{}.{}", identifier(&schema), identifier(name)),
+        name: Some(view.quoted(name)),
+        identity: format!("{}.{}", view.quoted(&schema), view.quoted(name)),
         names: vec![schema.clone(), name.to_owned()],
-        schema: Some(identifier(&schema)),
+        schema: Some(view.quoted(&schema)),
         arguments: Vec::new(),
     }
 }
@@ -148,7 +147,7 @@ fn relation(view: &StatementContext, address: Address) -> Option<Identity> {
 
     let (kind, column) = column_of(&found, address.part)?;
 
-    let identity = format!("{}.{}", whole.identity, identifier(&column));
+    let identity = format!("{}.{}", whole.identity, view.quoted(&column));
     let names = whole.names.iter().cloned().chain([column]).collect();
     Some(Identity { kind, identity, names, ..whole })
 }
@@ -211,7 +210,7 @@ fn part(view: &StatementContext, address: Address) -> Option<Identity> {
     let (kind, name) = named_part(address, owner)?;
 
     let whole = relation(view, Address::relation(owner.oid()))?;
-    let shown = if name == "_RETURN" { "\"_RETURN\"".to_owned() } else { identifier(&name) };
+    let shown = if name == "_RETURN" { "\"_RETURN\"".to_owned() } else { view.quoted(&name) };
     Some(Identity {
         kind,
         // Only rules are listed without the schema of their relation.
@@ -230,7 +229,7 @@ fn domain_constraint(view: &StatementContext, ty: &Type, constraint: Oid) -> Opt
     Some(Identity {
         kind: "domain constraint",
         schema: Some(schema_name(view, ty.schema)),
-        identity: format!("{} on {domain}", identifier(&check.name)),
+        identity: format!("{} on {domain}", view.quoted(&check.name)),
         // `pg_get_object_address` takes the domain as the name, and the constraint as the
         // argument.
         names: vec![domain],
@@ -295,12 +294,13 @@ pub(crate) fn type_name(view: &StatementContext, ty: Oid) -> String {
     match view.catalog.object_with(ty) {
         Some(object) if ty > types::BUILT_IN_MAX => {
             let header = object.header();
-            let name = format!("{}.{}", schema_name(view, header.schema), identifier(&header.name));
+            let name =
+                format!("{}.{}", schema_name(view, header.schema), view.quoted(&header.name));
             // The type of rows is not known as such before something uses it.
             if is_array_of_rows(object, ty) { name + "[]" } else { name }
         }
         _ => match types::type_by_oid(ty) {
-            Some(info) => format!("pg_catalog.{}", identifier(info.name)),
+            Some(info) => format!("pg_catalog.{}", grammar::keywords::quoted(info.name)),
             None => "-".to_owned(),
         },
     }
@@ -315,7 +315,7 @@ fn data_type(view: &StatementContext, ty: Oid) -> Option<Identity> {
         return Some(Identity {
             kind: "type",
             schema: Some("pg_catalog".to_owned()),
-            name: Some(identifier(name)),
+            name: Some(view.quoted(name)),
             names: vec![identity.clone()],
             identity,
             ..Identity::default()

@@ -23,7 +23,7 @@ pub fn index_definition(
     let mut out = format!(
         "CREATE {}INDEX {} ON {}{relation} USING {} ({})",
         if index.is_key() { "UNIQUE " } else { "" },
-        quote::identifier(&index.name),
+        view.quoted(&index.name),
         // The indexes of partitions have statements of their own.
         if table.is_partitioned() { "ONLY " } else { "" },
         index.method.name(),
@@ -31,14 +31,14 @@ pub fn index_definition(
     );
 
     // What is usual is left out, as in PostgreSQL.
-    out.push_str(&include_clause(table, index));
+    out.push_str(&include_clause(view, table, index));
     if index.nulls_not_distinct {
         out.push_str(" NULLS NOT DISTINCT");
     }
 
     if !index.options.is_empty() {
         let options: Vec<String> =
-            index.options.iter().map(|option| shown_option(option)).collect();
+            index.options.iter().map(|option| shown_option(view, option)).collect();
         out.push_str(&format!(" WITH ({})", options.join(", ")));
     }
     if let Some(predicate) = &index.predicate {
@@ -112,13 +112,13 @@ fn class_prefix(view: &StatementContext, extension: &str) -> String {
     let extension = view.catalog.extension(view.shared.database, extension);
     let hidden = extension.filter(|extension| !view.path.contains(&extension.schema));
     let schema = hidden.map(|extension| schema_name(view, extension.schema));
-    schema.map_or_else(String::new, |name| quote::identifier(name) + ".")
+    schema.map_or_else(String::new, |name| view.quoted(name) + ".")
 }
 
 /// `fillfactor=70` as `fillfactor='70'`.
-fn shown_option(option: &str) -> String {
+fn shown_option(view: &StatementContext, option: &str) -> String {
     let (name, value) = option.split_once('=').unwrap_or((option, ""));
-    match quote::identifier(value) == value {
+    match view.quoted(value) == value {
         true => format!("{name}={value}"),
         false => format!("{name}={}", quote::literal(value)),
     }
@@ -127,24 +127,24 @@ fn shown_option(option: &str) -> String {
 /// A key column as definitions name it: an expression stands for itself.
 fn key_name(view: &StatementContext, table: &Table, column: &Column, pretty: bool) -> String {
     let Some(stored) = column.generated.as_ref().filter(|_| column.is_hidden) else {
-        return quote::identifier(&column.name);
+        return view.quoted(&column.name);
     };
     let text = expression(view, stored, Some(table), pretty);
     // The column is called like its expression: anything but a call has parentheses around it.
     if column.name.starts_with('(') { format!("({text})") } else { text }
 }
 
-pub fn column_list(table: &Table, columns: &[ColumnId]) -> String {
+pub fn column_list(view: &StatementContext, table: &Table, columns: &[ColumnId]) -> String {
     let names: Vec<String> =
-        columns.iter().filter_map(|id| Some(quote::identifier(&table.column(*id)?.name))).collect();
+        columns.iter().filter_map(|id| Some(view.quoted(&table.column(*id)?.name))).collect();
     names.join(", ")
 }
 
 /// ` INCLUDE (a, b)`; empty for an index without such columns.
-pub fn include_clause(table: &Table, index: &Index) -> String {
+pub fn include_clause(view: &StatementContext, table: &Table, index: &Index) -> String {
     match index.include.as_slice() {
         [] => String::new(),
-        columns => format!(" INCLUDE ({})", column_list(table, columns)),
+        columns => format!(" INCLUDE ({})", column_list(view, table, columns)),
     }
 }
 

@@ -129,7 +129,7 @@ pub fn key_text(view: &StatementContext, table: &Table) -> Option<String> {
         PartitionStrategy::Hash => "HASH",
     };
     let part = |part: &PartitionKeyPart| match &part.expression {
-        None => quote::identifier(table.column(part.column).map_or("", |column| &column.name)),
+        None => view.quoted(table.column(part.column).map_or("", |column| &column.name)),
         Some(stored) => key_expression(view, table, stored),
     };
     let parts: Vec<String> =
@@ -150,7 +150,7 @@ fn key_options(view: &StatementContext, table: &Table, part: &PartitionKeyPart) 
     if let Some(class) = hash_class(view, part) {
         out.push(' ');
         out += &match view.path.contains(&class.schema) {
-            true => quote::identifier(&class.name),
+            true => view.quoted(&class.name),
             false => with_schema(view, class.schema, &class.name),
         };
     }

@@ -156,14 +156,14 @@ impl Routine {
         let schema = self.schema_prefix(view).unwrap_or_default();
         let inputs = self.parameters.iter().filter(|p| matches!(p.mode, 'i' | 'b' | 'v'));
         let types: Vec<String> = inputs.map(|p| type_text(view, p.ty.oid)).collect();
-        format!("{schema}{}({})", quote::identifier(&self.name), types.join(","))
+        format!("{schema}{}({})", view.quoted(&self.name), types.join(","))
     }
 
     /// `schema.` for a user's function that the search path leaves out.
     fn schema_prefix(&self, view: &StatementContext) -> Option<String> {
         let hidden =
             self.written.as_ref().filter(|function| !view.path.contains(&function.schema))?;
-        Some(format!("{}.", quote::identifier(&view.catalog.schema(hidden.schema)?.name)))
+        Some(format!("{}.", view.quoted(&view.catalog.schema(hidden.schema)?.name)))
     }
 }
 
@@ -173,7 +173,7 @@ impl Parameter {
         let ty = type_text(view, self.ty.oid);
         match self.name.as_str() {
             "" => ty,
-            name => format!("{} {ty}", quote::identifier(name)),
+            name => format!("{} {ty}", view.quoted(name)),
         }
     }
 }
@@ -200,7 +200,7 @@ impl Routine {
 
         let mut out = format!(
             "CREATE OR REPLACE FUNCTION {schema}.{}({})\n RETURNS {}\n LANGUAGE {language}\n",
-            quote::identifier(proc.name),
+            view.quoted(proc.name),
             self.arguments(view, true),
             self.result(view).unwrap_or_default()
         );
@@ -287,11 +287,11 @@ impl Routine {
         if let Some(result) = self.result(view) {
             out.push_str(&format!(" RETURNS {result}\n"));
         }
-        out.push_str(&format!(" LANGUAGE {}\n", quote::identifier(&function.language)));
+        out.push_str(&format!(" LANGUAGE {}\n", view.quoted(&function.language)));
 
         out.push_str(&options_line(&options(function)));
         for setting in &function.settings {
-            let name = quote::identifier(&setting.name);
+            let name = view.quoted(&setting.name);
             out.push_str(&format!(" SET {name} TO {}\n", setting_value(setting)));
         }
         match function.is_sql_body {

@@ -1,12 +1,11 @@
 //! Names as the definitions of objects write them.
 
-use crate::common::quote::identifier;
 use crate::resolve::statement_context::StatementContext;
 use catalog::{Header, Oid};
 
 /// `public."T"`: a name with its schema.
 pub fn with_schema(view: &StatementContext, schema: Oid, name: &str) -> String {
-    format!("{}.{}", identifier(schema_name(view, schema)), identifier(name))
+    format!("{}.{}", view.quoted(schema_name(view, schema)), view.quoted(name))
 }
 
 /// The name of a relation. For people it has its schema only where the search path leaves that out.

@@ -6,7 +6,6 @@ use super::{
     OPERATOR_CLASS, POLICY, PUBLICATION, PUBLISHED_SCHEMA, PUBLISHED_TABLE, RELATION, RULE, SCHEMA,
     STATISTICS, SUBSCRIPTION, TRIGGER, TYPE, UNKNOWN,
 };
-use crate::common::quote;
 use crate::deparse::routine;
 use crate::resolve::statement_context::StatementContext;
 use catalog::{
@@ -128,11 +127,11 @@ fn not_null(view: &StatementContext, oid: Oid) -> Option<String> {
 /// A statistics object, with its schema when the name alone does not find it.
 fn statistics(view: &StatementContext, oid: Oid) -> Option<String> {
     let (_, object) = statistics_object(view, oid)?;
-    let name = quote::identifier(&object.name);
+    let name = view.quoted(&object.name);
     if is_visible_statistics(view, oid)? {
         return Some(format!("statistics object {name}"));
     }
-    let schema = quote::identifier(&view.catalog.schema(object.schema)?.name);
+    let schema = view.quoted(&view.catalog.schema(object.schema)?.name);
     Some(format!("statistics object {schema}.{name}"))
 }
 

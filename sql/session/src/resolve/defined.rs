@@ -1,7 +1,6 @@
 //! Collations, configurations and dictionaries by their names, built-in ones and those of users.
 
 use super::statement_context::StatementContext;
-use crate::common::quote;
 use catalog::{Collation, Locale, NameKind, Oid, PG_CATALOG, Type, TypeBody};
 use grammar::utility::definition::DefinedKind;
 use std::sync::Arc;
@@ -69,8 +68,12 @@ impl StatementContext {
     pub(crate) fn shown_defined(&self, kind: DefinedKind, object: Oid) -> Option<String> {
         let (schema, name) = self.defined_name(kind, object)?;
         match self.defined(kind, None, &name) == Some(object) {
-            true => Some(quote::identifier(&name)),
-            false => Some(quote::qualified(&self.catalog.schema(schema)?.name, &name)),
+            true => Some(self.quoted(&name)),
+            false => Some(format!(
+                "{}.{}",
+                self.quoted(&self.catalog.schema(schema)?.name),
+                self.quoted(&name)
+            )),
         }
     }
 

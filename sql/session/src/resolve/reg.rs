@@ -55,8 +55,8 @@ pub(crate) fn name(view: &StatementContext, reg_type: Oid, object: Oid) -> Optio
             }
         },
         oid::REGTYPE => view.type_name(object),
-        oid::REGNAMESPACE => view.catalog.schema(object).map(|s| quote::identifier(&s.name)),
-        oid::REGROLE => view.catalog.role(object).map(|r| quote::identifier(&r.name)),
+        oid::REGNAMESPACE => view.catalog.schema(object).map(|s| view.quoted(&s.name)),
+        oid::REGROLE => view.catalog.role(object).map(|r| view.quoted(&r.name)),
         oid::REGPROC => function_name(view, object),
         oid::REGPROCEDURE => Some(routine::find(view, object)?.signature(view)),
         oid::REGOPER => operator_name(view, object),
@@ -187,12 +187,12 @@ fn function_name(view: &StatementContext, oid: Oid) -> Option<String> {
         }
         None => ("pg_catalog".to_owned(), proc_in(view.version, oid)?.name.to_owned()),
     };
-    let name = quote::identifier(&name);
+    let name = view.quoted(&name);
 
     // The name alone has to lead back to the same function.
     match function(view, &name) {
         Some(found) if found == oid => Some(name),
-        _ => Some(format!("{}.{name}", quote::identifier(&schema))),
+        _ => Some(format!("{}.{name}", view.quoted(&schema))),
     }
 }
 
@@ -256,7 +256,7 @@ impl OperatorEntry {
             return Some(self.symbol.clone());
         }
         let schema = view.catalog.schema(self.schema)?;
-        Some(format!("{}.{}", quote::identifier(&schema.name), self.symbol))
+        Some(format!("{}.{}", view.quoted(&schema.name), self.symbol))
     }
 }
 

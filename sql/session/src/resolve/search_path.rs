@@ -1,7 +1,6 @@
 //! Relations and schemas by their names, as the session's search path finds them.
 
 use super::statement_context::StatementContext;
-use crate::common::quote;
 use crate::state::session_state::SessionState;
 use catalog::{CatalogSnapshot, Oid, Schema};
 use std::sync::Arc;
@@ -65,17 +64,22 @@ impl StatementContext {
         })
     }
 
+    /// A name, in quotes if the session's version of PostgreSQL needs them.
+    pub fn quoted(&self, name: &str) -> String {
+        grammar::keywords::quoted_for(name, self.version)
+    }
+
     /// A relation's name as it must be written here: with its schema unless the path finds it.
     pub fn display_name(&self, relation: Oid) -> String {
         let Some(found) = self.catalog.relation_by_oid(relation) else {
             return relation.to_string();
         };
-        let name = quote::identifier(found.name());
+        let name = self.quoted(found.name());
         if self.is_visible(relation) {
             return name;
         }
         match self.catalog.schema(found.schema()) {
-            Some(schema) => format!("{}.{name}", quote::identifier(&schema.name)),
+            Some(schema) => format!("{}.{name}", self.quoted(&schema.name)),
             None => name,
         }
     }

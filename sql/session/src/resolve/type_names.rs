@@ -60,14 +60,14 @@ impl StatementContext {
         }
 
         let header = object.header();
-        let name = crate::common::quote::identifier(&header.name);
+        let name = self.quoted(&header.name);
 
         // The name alone has to lead back to this type.
         if self.find_type(None, &header.name) == Some(type_oid) {
             return Some(name);
         }
         let schema = self.catalog.schema(header.schema)?;
-        Some(format!("{}.{name}", crate::common::quote::identifier(&schema.name)))
+        Some(format!("{}.{name}", self.quoted(&schema.name)))
     }
 }
 

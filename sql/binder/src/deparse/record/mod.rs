@@ -14,7 +14,8 @@ use crate::expr::host_call::gathered;
 use crate::expr::resolve_call::AnyFunction;
 use crate::make::function_call;
 use crate::query::BoundQuery;
-use functions::{LABELLED, quote_identifier};
+use functions::LABELLED;
+use grammar::keywords::quoted_for;
 use plan::expr::equal::same_expr;
 use plan::expr::{Callee, ColId, Expr, ExprKind};
 use plan::logical::SetOpKind;
@@ -238,7 +239,7 @@ impl WrittenArgs {
     }
 
     /// The arguments to print, of all that the call has.
-    fn shown(&self, args: Vec<Expr>) -> Vec<Expr> {
+    fn shown(&self, args: Vec<Expr>, version: types::PostgresVersion) -> Vec<Expr> {
         let args = match self.array.filter(|_| self.is_loose) {
             Some(first) => gathered(args, first),
             None => args,
@@ -247,7 +248,7 @@ impl WrittenArgs {
         // Further values of a repeated parameter are in its array.
         let given = self.places.iter().filter_map(|(place, name)| {
             let variadic = if self.array == Some(*place) { "VARIADIC " } else { "" };
-            let name = name.as_ref().map(|name| format!("{} => ", quote_identifier(name)));
+            let name = name.as_ref().map(|name| format!("{} => ", quoted_for(name, version)));
             let label = format!("{variadic}{}", name.unwrap_or_default());
             Some(labelled(label, args.get(*place)?.clone()))
         });
@@ -268,17 +269,18 @@ pub(crate) fn labelled(label: String, value: Expr) -> Expr {
 impl Binder<'_> {
     /// A call that is recorded, with the arguments to print.
     pub(crate) fn with_written_args(&mut self, mut call: Expr, written: &WrittenArgs) -> Expr {
+        let version = self.context.catalog.postgres_version();
         match &mut call.kind {
             ExprKind::Call(Callee::Function(function), _) if IN_WORDS.contains(&function.name) => {}
             ExprKind::Call(Callee::Function(_), args) | ExprKind::Host(_, args) => {
-                *args = written.shown(std::mem::take(args));
+                *args = written.shown(std::mem::take(args), version);
             }
             // The call of a function that returns a set is one of the level.
             ExprKind::Column(column, _) => {
                 let sets = self.levels.last().map_or(&[][..], |level| &level.sets[..]);
                 let set = sets.iter().find(|(known, ..)| *known == *column).cloned();
                 if let Some((column, function, args)) = set {
-                    self.record_form(column, || Form::Set(function, written.shown(args)));
+                    self.record_form(column, || Form::Set(function, written.shown(args, version)));
                 }
             }
             _ => {}

@@ -7,8 +7,8 @@ use crate::expr::SortOrder;
 use crate::query::OutputExpr;
 use crate::query::output_reference::Place;
 use crate::scope::{Scope, fold};
-use functions::quote_identifier as quoted;
 use grammar::ast::{self, GroupingElement};
+use grammar::keywords::quoted_for;
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr, ExprKind};
 use types::{Datum, SqlResult};
@@ -56,7 +56,7 @@ impl Binder<'_> {
 
         // The plan has only grouping sets, so ROLLUP and CUBE are taken from the text once more.
         let groups = self.written_groups(&parts)?;
-        let locks = locks(parts.query, &from);
+        let locks = locks(parts.query, &from, self.context.catalog.postgres_version());
         let select = Select {
             distinct,
             outputs: parts.outputs.iter().map(|o| (o.name.clone(), o.expr.clone())).collect(),
@@ -138,7 +138,11 @@ impl Binder<'_> {
 }
 
 /// FOR UPDATE and its kin: one clause for each table that is locked.
-fn locks(query: Option<&ast::Query>, from: &[FromItem]) -> Vec<String> {
+fn locks(
+    query: Option<&ast::Query>,
+    from: &[FromItem],
+    version: types::PostgresVersion,
+) -> Vec<String> {
     let names: Vec<&str> = from
         .iter()
         .filter_map(|item| match item {
@@ -160,7 +164,7 @@ fn locks(query: Option<&ast::Query>, from: &[FromItem]) -> Vec<String> {
         // `FOR UPDATE OF a` locks only the rows of a.
         let named = of.iter().map(String::as_str).filter(|name| names.contains(name));
         for name in if of.is_empty() { names.clone() } else { named.collect() } {
-            let name = functions::quote_identifier(name);
+            let name = quoted_for(name, version);
             out.push(format!("{} OF {name}{wait}", clause.strength.name()));
         }
     }
@@ -179,7 +183,11 @@ impl Binder<'_> {
             columns: cte.alias.columns.iter().map(|column| fold(&column.name)).collect(),
             is_materialized: cte.materialized,
             query,
-            behind: behind(cte, recorder.cycle_values.take()),
+            behind: behind(
+                cte,
+                recorder.cycle_values.take(),
+                self.context.catalog.postgres_version(),
+            ),
         });
     }
 
@@ -201,9 +209,13 @@ impl Binder<'_> {
 }
 
 /// SEARCH and CYCLE of a WITH query.
-fn behind(cte: &ast::Cte, values: Option<(Expr, Expr)>) -> Vec<CtePart> {
+fn behind(
+    cte: &ast::Cte,
+    values: Option<(Expr, Expr)>,
+    version: types::PostgresVersion,
+) -> Vec<CtePart> {
     let ast::Cte { search, cycle, .. } = cte;
-    let name = |ident: &ast::Ident| quoted(&fold(ident));
+    let name = |ident: &ast::Ident| quoted_for(&fold(ident), version);
     let names = |idents: &[ast::Ident]| idents.iter().map(name).collect::<Vec<_>>().join(", ");
     let mut out = Vec::new();
 

@@ -8,7 +8,6 @@ use crate::dml::{RuleRows, clause_scope, given_items, has_clause, is_default};
 use crate::query::{BoundQuery, Clause};
 use crate::scope::{Item, Scope, fold};
 use crate::syntax::from_item;
-use functions::quote_identifier as quoted;
 use grammar::ast::{self, AccessExpr, ColumnTarget, Dml, MergeClauseKind, SelectItem, Subscript};
 use plan::OutputColumn;
 use plan::expr::ColId;
@@ -86,6 +85,10 @@ fn separator(at: usize, first: &str, later: &str) -> Part {
 }
 
 impl WriteRecorder<'_, '_> {
+    fn quoted(&self, name: &str) -> String {
+        grammar::keywords::quoted_for(name, self.binder.context.catalog.postgres_version())
+    }
+
     fn add(&mut self, parts: impl IntoIterator<Item = Part>) {
         self.write.parts.extend(parts);
     }
@@ -135,7 +138,7 @@ impl WriteRecorder<'_, '_> {
         let condition = match condition {
             None => return Ok(()),
             Some(ast::Expr::CurrentOf(cursor)) => {
-                Part::Words(format!("CURRENT OF {}", quoted(&fold(cursor))))
+                Part::Words(format!("CURRENT OF {}", self.quoted(&fold(cursor))))
             }
             Some(condition) => Part::Value(self.binder.condition(condition, "WHERE", scope)?),
         };
@@ -271,7 +274,7 @@ impl WriteRecorder<'_, '_> {
                     vec![lower_bound.as_ref(), upper_bound.as_ref()]
                 }
                 AccessExpr::Field(field) => {
-                    self.add([Part::Words(format!(".{}", quoted(&fold(field))))]);
+                    self.add([Part::Words(format!(".{}", self.quoted(&fold(field))))]);
                     continue;
                 }
                 AccessExpr::Star(_) => return Err(unprintable()),
@@ -361,7 +364,10 @@ impl WriteRecorder<'_, '_> {
         match &on.conflict_target {
             None => {}
             Some(ast::ConflictTarget::OnConstraint(name)) => {
-                self.add([Part::Words(format!(" ON CONSTRAINT {}", quoted(&fold(name.last()))))]);
+                self.add([Part::Words(format!(
+                    " ON CONSTRAINT {}",
+                    self.quoted(&fold(name.last()))
+                ))]);
             }
             Some(ast::ConflictTarget::Index { elements, predicate }) => {
                 for (at, element) in elements.iter().enumerate() {
@@ -425,7 +431,7 @@ impl WriteRecorder<'_, '_> {
         {
             let Some(alias) = alias else { continue };
             if alias != row {
-                options.push(format!("{} AS {}", row.to_uppercase(), quoted(&alias)));
+                options.push(format!("{} AS {}", row.to_uppercase(), self.quoted(&alias)));
             }
             scope.items.push(self.copy_of_target(alias));
         }
