@@ -65,14 +65,18 @@ impl Ddl<'_> {
         change: &FunctionOption,
         database: Option<Oid>,
     ) -> SqlResult<()> {
+        let is_superuser = self.view().is_superuser;
         let (name, value) = match change {
-            // RESET ALL.
+            // RESET ALL leaves what only a superuser may set, except in a function.
             FunctionOption::Reset(None) => {
-                settings.clear();
+                settings.retain(|own| {
+                    database.is_some() && check_may_set(&own.name, is_superuser).is_err()
+                });
                 return Ok(());
             }
             FunctionOption::Reset(Some(name)) => {
                 let name = parts(name).join(".");
+                check_may_set(&name, is_superuser)?;
                 settings.retain(|setting| !setting.name.eq_ignore_ascii_case(&name));
                 return Ok(());
             }
@@ -87,7 +91,7 @@ impl Ddl<'_> {
         };
 
         // The value is checked as SET does it, and the session stays as it is.
-        check_may_set(&name, self.view().is_superuser)?;
+        check_may_set(&name, is_superuser)?;
         if database.is_some() && name.eq_ignore_ascii_case(types::PostgresVersion::PARAMETER) {
             guc::check(&name, &value)?;
         } else {

@@ -1,7 +1,7 @@
 //! Rights do not depend on the version that a client chooses.
 
 use super::{in_version, open};
-use crate::common::{Cluster, connect_to, rows, value};
+use crate::common::{Cluster, connect_to, eventually, rows, value};
 use crate::past::{failure, run};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -71,6 +71,28 @@ async fn login_triggers_run_once_on_any_node_and_keep_roles_out() {
         );
     }
     assert_eq!(rows(&open(&(url("postgres") + off)).await, "TABLE logins").await, [["ann LOGIN"]]);
+
+    let past = open(&(url("postgres") + "?options=-csharddb.read_at%3D-1ms")).await;
+    assert_eq!(value(&past, "SHOW sharddb.read_at").await, "-1ms");
+    assert_eq!(value(&client, "SELECT count(*) FROM logins").await, "2");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_password_does_not_undo_a_concurrent_change_of_its_role() {
+    let cluster = Cluster::start(1).await;
+    let (admin, ann, watcher) =
+        (cluster.client(0).await, cluster.client(0).await, cluster.client(0).await);
+    run(&admin, "CREATE ROLE ann BYPASSRLS").await;
+    run(&ann, "SET ROLE ann").await;
+
+    run(&admin, "BEGIN; ALTER ROLE ann NOBYPASSRLS").await;
+    tokio::join!(run(&ann, "ALTER ROLE ann PASSWORD 'new'"), async {
+        let waits = "SELECT count(*) > 0 FROM pg_locks WHERE NOT granted";
+        eventually("the wait", async || value(&watcher, waits).await == "t").await;
+        run(&admin, "COMMIT").await;
+    });
+    let stored = "SELECT rolbypassrls, rolpassword IS NULL FROM pg_authid WHERE rolname = 'ann'";
+    assert_eq!(rows(&admin, stored).await, [["f", "f"]]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -247,7 +247,12 @@ impl Ddl<'_> {
             return Ok(());
         }
 
+        // A superuser's session may resume the job, so it keeps the path that maintenance has for this role.
+        let owner = self.view.catalog.table(table).map_or(0, |table| table.owner);
+        let before = self.view.begin_maintenance(owner);
         let search_path = self.shared.guc.lock().get("search_path").map(str::to_owned);
+        self.shared.guc.lock().rollback_to(&before);
+
         let build = Build { search_path, ..Build::new(table, index.unwrap_or_default()) };
         let job = build.job(&engine.catalog().current());
         let mut foreground = Foreground::begin(engine.jobs(), job).await.map_err(from_job)?;

@@ -2,9 +2,10 @@
 
 use super::super::Ddl;
 use super::create::check_once;
-use catalog::Role;
+use catalog::{Descriptor, Role};
 use grammar::utility::role::{RoleName, RoleOption};
 use sql::auth::md5;
+use sql::state::errors::catalog_changed;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
@@ -17,19 +18,17 @@ impl Ddl<'_> {
         let role = self.alterable_role(name)?;
         self.check_may_alter_role(&role, options)?;
 
+        // While this statement waits, another one may take an attribute away, or put the role out of reach.
+        let Descriptor::Role(role) = self.lock(role.oid).await? else {
+            return Err(catalog_changed());
+        };
+        self.check_may_alter_role(&role, options)?;
+
         let mut new = Role::clone(&role);
         for option in options {
             self.set_option(&mut new, option)?;
         }
-        self.change_role(&role, |role| {
-            // The locked role may be newer than `new`: only what options can set is taken from
-            // that.
-            let header = role.header.clone();
-            let (memberships, settings) = (role.memberships.clone(), role.settings.clone());
-            let default_acls = role.default_acls.clone();
-            *role = Role { header, memberships, settings, default_acls, ..new };
-        })
-        .await
+        self.change_role(&role, |role| *role = new).await
     }
 
     pub(super) async fn rename_role(&mut self, name: &RoleName, to: &RoleName) -> SqlResult<()> {

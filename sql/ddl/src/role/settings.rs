@@ -41,9 +41,11 @@ impl Ddl<'_> {
         let (name, value) = match change {
             // RESET ALL is about one database, or about the settings for all of them.
             FunctionOption::Reset(None) => {
-                return self
-                    .change_role(&role, |role| role.settings.retain(|s| s.database != database))
-                    .await;
+                let is_superuser = self.view().is_superuser;
+                let stays = move |own: &RoleSetting| {
+                    own.database != database || check_may_set(&own.name, is_superuser).is_err()
+                };
+                return self.change_role(&role, |role| role.settings.retain(stays)).await;
             }
             FunctionOption::Reset(Some(name)) => (parts(name).join("."), None),
             FunctionOption::Set(name, value) => {

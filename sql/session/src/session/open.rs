@@ -11,6 +11,7 @@ use crate::routine::events;
 use crate::state::cancel::CancelToken;
 use crate::state::engine::Engine;
 use crate::state::guc::{Guc, INHERITED};
+use crate::state::past::READ_AT;
 use crate::state::session_state::{SessionState, oldest_superuser};
 use crate::transaction::State;
 use base::BoxFuture;
@@ -87,12 +88,21 @@ impl Session {
             }
             self.note_time();
 
+            // They run in the present, whatever time the client wants to read.
+            let read_at = self.shared.guc.lock().derived().read_at.clone();
+            if read_at.is_some() {
+                self.shared.guc.lock().store_initial(READ_AT.to_owned(), String::new());
+            }
+
             let (drafts, mut sink) = (self.drafts(), NoSink);
             let fired = {
                 let mut work = std::pin::pin!(self.run_job(Job::Login, true, &mut sink));
                 std::future::poll_fn(|cx| drafts.apply(|| work.as_mut().poll(cx))).await
             };
             fired.map_err(|error| error.with_severity(Severity::Fatal))?;
+            if let Some(read_at) = read_at {
+                self.shared.guc.lock().store_initial(READ_AT.to_owned(), read_at);
+            }
 
             let mut notices = std::mem::take(&mut *self.shared.notices.lock());
             notices.retain(|notice| self.shared.guc.lock().derived().wants(notice.severity));
