@@ -137,7 +137,7 @@ pub(super) async fn check_routed(
 
 fn outside_view(target: &WriteTarget, view: &str, row: &[Datum], settings: &Settings) -> SqlError {
     let message = format!("new row violates check option for view \"{view}\"");
-    SqlError::new(sqlstate::WITH_CHECK_OPTION_VIOLATION, message)
+    table_error(target, sqlstate::WITH_CHECK_OPTION_VIOLATION, message)
         .with_detail(failing_row(target, row, settings))
 }
 

@@ -317,7 +317,10 @@ fn of_shard(code: &str, message: String) -> SqlError {
 
 /// What a broken constraint says of a row is told only to roles that may read all of the table.
 pub(crate) fn without_values(mut error: SqlError, view: &StatementContext) -> SqlError {
-    const CODES: [SqlState; 4] = [
+    const CODES: [SqlState; 7] = [
+        sqlstate::FOREIGN_KEY_VIOLATION,
+        sqlstate::RESTRICT_VIOLATION,
+        sqlstate::WITH_CHECK_OPTION_VIOLATION,
         sqlstate::NOT_NULL_VIOLATION,
         sqlstate::CHECK_VIOLATION,
         sqlstate::UNIQUE_VIOLATION,
@@ -326,12 +329,25 @@ pub(crate) fn without_values(mut error: SqlError, view: &StatementContext) -> Sq
 
     // The detail of an error from RAISE is what the code says, not the values of a row.
     let tells = error.detail.is_some() && !error.is_raised && CODES.contains(&error.code);
-    if view.is_superuser || !tells || reads_all(&error, view) {
-        return error;
+    if tells && !view.is_superuser && !reads_all(&error, view) {
+        let is_of_key =
+            [sqlstate::FOREIGN_KEY_VIOLATION, sqlstate::RESTRICT_VIOLATION].contains(&error.code);
+        error.detail = error.detail.take().filter(|_| is_of_key).map(without_key);
     }
 
-    error.detail = None;
+    // This one has named the table under the view only for the question above.
+    if tells && error.code == sqlstate::WITH_CHECK_OPTION_VIOLATION {
+        (error.schema, error.table) = (None, None);
+    }
     error
+}
+
+/// `Key is not present in table "t".`
+fn without_key(detail: String) -> String {
+    match detail.rsplit_once(") is ") {
+        Some((_, rest)) => format!("Key is {rest}"),
+        None => detail,
+    }
 }
 
 /// Whether the role may read all of the table that an error is about.
@@ -340,6 +356,15 @@ fn reads_all(error: &SqlError, view: &StatementContext) -> bool {
     let (Some(schema), Some(table)) = (&error.schema, &error.table) else { return true };
     let schema = view.schema_named(schema);
     let mut next = schema.and_then(|schema| view.catalog.relation(schema.oid, table)).cloned();
+
+    // The error of a foreign key names the referencing table, also where it shows a key of the referenced one.
+    if let Some(Relation::Table(child)) = &next
+        && error.message.starts_with("update or delete")
+    {
+        let key =
+            child.foreign_keys.iter().find(|key| Some(&key.name) == error.constraint.as_ref());
+        next = key.and_then(|key| view.catalog.relation_by_oid(key.references));
+    }
 
     // Who may read a partitioned table reads the partition's rows through it.
     while let Some(Relation::Table(table)) = next {
