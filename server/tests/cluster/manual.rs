@@ -1,6 +1,6 @@
 //! The references of the manual list what the program has, and nothing else.
 
-use crate::common::{Cluster, rows, sharddb};
+use crate::common::{Cluster, sharddb};
 use std::path::{Path, PathBuf};
 
 pub(crate) fn in_repository(file: &str) -> PathBuf {
@@ -70,11 +70,18 @@ async fn views_are_listed_with_their_columns() {
         [cells[1], cells[3]]
     });
 
+    // `pg_class` does not list them, so their names come from their declarations.
+    let source = read("sql/system_views/src/sharddb/mod.rs");
+    let names = source.lines().filter_map(|line| line.strip_prefix("sharddb ")?.split(' ').next());
     let cluster = Cluster::start(1).await;
-    let views = "SELECT relname, string_agg(attname, ', ' ORDER BY attnum)
-        FROM pg_class c JOIN pg_attribute ON attrelid = c.oid
-        WHERE relnamespace = 'sharddb'::regnamespace AND attnum > 0 GROUP BY 1 ORDER BY 1";
-    assert_eq!(rows(&cluster.client(0).await, views).await, listed.collect::<Vec<_>>());
+    let (client, mut views) = (cluster.client(0).await, Vec::new());
+    for name in names {
+        let query = client.prepare(&format!("TABLE sharddb.{name}")).await.expect(name);
+        let columns: Vec<&str> = query.columns().iter().map(|column| column.name()).collect();
+        views.push([name.to_owned(), columns.join(", ")]);
+    }
+    views.sort();
+    assert_eq!(views, listed.collect::<Vec<_>>());
 }
 
 #[test]
