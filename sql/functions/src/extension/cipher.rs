@@ -92,8 +92,11 @@ fn apply(args: &[Datum], is_backward: bool) -> SqlResult<Datum> {
     };
     let (name, padding) = kind.split_once("/pad:").unwrap_or((&kind, "pkcs"));
     let (name, mode) = name.split_once('-').unwrap_or((name, "cbc"));
+    let is_stream = mode == "cfb" && matches!(name, "aes" | "rijndael" | "bf" | "blowfish");
     let cipher = Cipher::new(name, bytes_of(&args[1])?)
-        .filter(|_| matches!(mode, "cbc" | "ecb") && matches!(padding, "pkcs" | "none"))
+        .filter(|_| {
+            (is_stream || matches!(mode, "cbc" | "ecb")) && matches!(padding, "pkcs" | "none")
+        })
         .ok_or_else(unknown)?;
     let failed = || {
         failure(format!(
@@ -104,6 +107,11 @@ fn apply(args: &[Datum], is_backward: bool) -> SqlResult<Datum> {
 
     let (size, mut data, mut before) =
         (cipher.block_bytes, bytes_of(&args[0])?.to_vec(), bytes_of(&args[2])?.to_vec());
+    if is_stream {
+        cipher.feed_back(&before, &mut data, is_backward);
+        return Ok(Datum::Bytea(data.into()));
+    }
+
     before.resize(size, 0);
     if padding == "pkcs" && !is_backward {
         let count = size - data.len() % size;

@@ -25,6 +25,12 @@ const SALT_LEN: usize = 29;
 const COSTS: RangeInclusive<i32> = 4..=31;
 const COST: i32 = 6;
 
+/// The same for the rounds of SHA-crypt.
+const SHA_ROUNDS: RangeInclusive<i32> = 1000..=999_999_999;
+const USUAL_SHA_ROUNDS: i32 = 5000;
+/// SHA-crypt cannot be cancelled, so the bytes that it digests are limited.
+const SHA_BYTES_MAX: u64 = 1 << 29;
+
 /// A digest by its name.
 #[derive(Clone, Copy)]
 enum Algorithm {
@@ -104,6 +110,9 @@ fn random_bytes(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 /// `crypt`: the salt says how the password is hashed, and stands in front of the hash.
 fn crypt(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let (password, salt) = (text_of(&args[0])?, text_of(&args[1])?);
+    if salt.starts_with("$5$") || salt.starts_with("$6$") {
+        return sha_crypt(password, salt);
+    }
     if !salt.starts_with("$2") {
         // MD5 and the two kinds of DES.
         let hash = pwhash::unix::crypt(
@@ -131,6 +140,30 @@ fn crypt(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Text(text.into()))
 }
 
+/// For a salt such as `$5$rounds=5000$letters`.
+fn sha_crypt(password: &str, salt: &str) -> SqlResult<Datum> {
+    let rounds = match salt[3..].strip_prefix("rounds=") {
+        Some(rest) => rest.split_once('$').and_then(|(digits, _)| digits.parse::<u32>().ok()),
+        None => Some(USUAL_SHA_ROUNDS as u32),
+    };
+    let rounds = rounds
+        .ok_or_else(|| SqlError::new(sqlstate::SYNTAX_ERROR, "could not parse salt options"))?;
+
+    // A round digests a block and the password twice. Before that, the password is digested once for each of its bytes.
+    let length = password.len() as u64;
+    if (u64::from(rounds) + length).saturating_mul(2 * length + 128) > SHA_BYTES_MAX {
+        return Err(SqlError::new(
+            sqlstate::PROGRAM_LIMIT_EXCEEDED,
+            "too many rounds for a password of this length",
+        ));
+    }
+
+    let hash = Some(salt)
+        .filter(|salt| salt.is_ascii())
+        .and_then(|salt| pwhash::unix::crypt(password, salt).ok());
+    hash.map(|hash| Datum::Text(hash.into())).ok_or_else(|| invalid_parameter("invalid salt"))
+}
+
 /// The 6 of a salt that begins with `$2a$06$`; `None` if the salt has no valid cost.
 fn cost_of(salt: &str) -> Option<u32> {
     let digits = salt.strip_prefix("$2a$")?.get(..3)?.strip_suffix('$')?;
@@ -145,6 +178,16 @@ fn salt(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
             let rounds = args.get(1).map(int4_of).transpose()?;
             return older_salt(kind, rounds, context.env.secret_u64())
                 .ok_or_else(|| invalid("Incorrect number of rounds"));
+        }
+        kind @ ("sha256crypt" | "sha512crypt") => {
+            let rounds = match args.get(1).map_or(Ok(0), int4_of)? {
+                0 => USUAL_SHA_ROUNDS,
+                rounds if SHA_ROUNDS.contains(&rounds) => rounds,
+                _ => return Err(invalid("Incorrect number of rounds")),
+            };
+            let id = if kind == "sha256crypt" { 5 } else { 6 };
+            let letters = [(); 2].map(|()| digits(context.env.secret_u64(), 8)).concat();
+            return Ok(Datum::Text(format!("${id}$rounds={rounds}${letters}").into()));
         }
         _ => return Err(invalid("Unknown salt algorithm")),
     }
@@ -161,13 +204,13 @@ fn salt(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Text(format!("$2a${cost:02}${}", bcrypt::encode(&bytes)).into()))
 }
 
-fn older_salt(kind: &str, rounds: Option<i32>, random: u64) -> Option<Datum> {
+/// The lowest digits of a number in the base 64 of salts.
+fn digits(number: u64, count: u32) -> String {
     const DIGITS: &[u8] = b"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-    let digits = |number: u64, count: u32| {
-        (0..count)
-            .map(|at| char::from(DIGITS[(number >> (6 * at)) as usize & 63]))
-            .collect::<String>()
-    };
+    (0..count).map(|at| char::from(DIGITS[(number >> (6 * at)) as usize & 63])).collect()
+}
+
+fn older_salt(kind: &str, rounds: Option<i32>, random: u64) -> Option<Datum> {
     let salt = match (kind, rounds) {
         ("md5", None | Some(0 | 1000)) => format!("$1${}", digits(random, 8)),
         ("des", None | Some(0 | 25)) => digits(random, 2),
