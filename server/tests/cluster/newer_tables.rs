@@ -47,7 +47,8 @@ async fn a_dump_of_version_15_keeps_them_or_warns() {
         client.batch_execute(sql).await.expect(sql);
     }
 
-    let output = Command::new("pg_dump").args(["--inserts", &url]).output().expect("runs");
+    let output =
+        Command::new("pg_dump").args(["--inserts", "--verbose", &url]).output().expect("runs");
     let warnings = String::from_utf8_lossy(&output.stderr);
     for change in ["as a stored generated column", "with a check in place", "without NO INHERIT"] {
         assert!(warnings.contains(change), "{warnings}");

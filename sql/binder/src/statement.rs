@@ -6,6 +6,7 @@ use crate::query::{BoundQuery, TopQuery};
 use crate::scope::Scope;
 use crate::{BindContext, Binder};
 use grammar::ast::Statement;
+use plan::logical::LogicalPlan;
 use plan::{BoundStatement, Command};
 use schema::ViewSource;
 use types::{SqlError, SqlResult, oid, sqlstate};
@@ -46,6 +47,15 @@ pub fn bind_in_function<'a>(
 }
 
 impl<'a> Binder<'a> {
+    /// The last passes over every plan that is to run.
+    pub(crate) fn finish_plan(&mut self, rel: &mut LogicalPlan) -> SqlResult<()> {
+        self.apply_collations(rel)?;
+        self.add_security_quals(rel);
+        self.apply_user_orderings(rel);
+        self.expand_virtual_columns(rel);
+        Ok(())
+    }
+
     pub(crate) fn statement(&mut self, statement: &Statement) -> SqlResult<BoundStatement> {
         // The query of a plain INSERT is one within it.
         self.depth = usize::from(!matches!(statement, Statement::Query(_)));
@@ -57,10 +67,7 @@ impl<'a> Binder<'a> {
         // Only now is it known what the whole statement reads.
         self.check_marks()?;
 
-        self.apply_collations(&mut rel)?;
-        self.add_security_quals(&mut rel);
-        self.apply_user_orderings(&mut rel);
-        self.expand_virtual_columns(&mut rel);
+        self.finish_plan(&mut rel)?;
         self.settle_params()?;
 
         let (accesses, functions) = self.accesses.get_mut().take();

@@ -79,9 +79,7 @@ pub fn bind_part(
     let ty = whole.ty;
     let column = binder.new_column("value", ty);
     let mut rel = LogicalPlan::Project { input: Box::new(below), exprs: vec![(column, whole)] };
-    binder.apply_collations(&mut rel)?;
-    binder.add_security_quals(&mut rel);
-    binder.expand_virtual_columns(&mut rel);
+    binder.finish_plan(&mut rel)?;
     let meta = OutputColumn::computed("value".to_owned(), ty);
 
     // Expressions in the target, such as subscripts, may need privileges too.

@@ -8,7 +8,7 @@ use plan::expr::{ColId, Expr};
 use plan::logical::{JoinKind, LogicalPlan};
 use plan::simplify::nulls::null_in_null_out;
 use plan::walk::deep;
-use schema::Table;
+use schema::{Column, Table};
 use std::collections::{BTreeMap, BTreeSet};
 use types::SqlResult;
 
@@ -22,21 +22,33 @@ impl Binder<'_> {
         table: &Table,
         columns: impl Iterator<Item = (ColId, usize)>,
     ) -> SqlResult<()> {
-        if self.is_kept() || table.columns.iter().all(|column| !column.is_virtual) {
-            return Ok(());
+        let values = self.generated_values(table, columns, |column| column.is_virtual)?;
+        self.virtual_columns.extend(values);
+        Ok(())
+    }
+
+    /// The expressions of some generated columns of a row.
+    pub(crate) fn generated_values(
+        &mut self,
+        table: &Table,
+        columns: impl Iterator<Item = (ColId, usize)>,
+        is_wanted: fn(&Column) -> bool,
+    ) -> SqlResult<Substitutes> {
+        let mut values = Substitutes::new();
+        if self.is_kept() || !table.columns.iter().any(is_wanted) {
+            return Ok(values);
         }
 
         let columns: Vec<(ColId, usize)> = columns.collect();
         let scope = Scope::of(vec![Item::of_table(table, &columns)]);
         for (id, position) in columns {
             let column = &table.columns[position];
-            if let Some(text) = column.generated.as_ref().filter(|_| column.is_virtual) {
+            if let Some(text) = column.generated.as_ref().filter(|_| is_wanted(column)) {
                 let value = self.table_expression(text, &scope)?;
-                let value = self.assign(value, column.ty, &column.name)?;
-                self.virtual_columns.insert(id, value);
+                values.insert(id, self.assign(value, column.ty, &column.name)?);
             }
         }
-        Ok(())
+        Ok(values)
     }
 
     /// A write to several tables reads their rows with the expressions of the one that it names, as a query does.

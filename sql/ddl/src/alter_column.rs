@@ -71,7 +71,7 @@ impl Ddl<'_> {
     }
 
     /// See [`Table::with_inherited_identity`].
-    fn inherited_identity(&mut self, table: &Table, column: &Column) -> Option<Column> {
+    pub(super) fn inherited_identity(&mut self, table: &Table, column: &Column) -> Option<Column> {
         let view = self.view();
         table.with_inherited_identity(column, |oid| view.catalog.table(oid).cloned())
     }

@@ -461,6 +461,8 @@ impl Ddl<'_> {
             self.rewrite(&old, &new, &mut ColumnChanges(changes)).await?;
         }
 
+        self.forget_statistics(oid, &converted);
+
         // A check may be false for a value that has changed with its type.
         self.revalidate_checks(&new, &converted).await
     }

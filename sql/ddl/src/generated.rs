@@ -168,6 +168,7 @@ impl Ddl<'_> {
         self.move_storage(&mut new).await?;
         let new = self.replace_table(old, new).await?;
         self.rewrite(old, &new, &mut Regeneration(steps)).await?;
+        self.forget_statistics(new.oid, &[id]);
         self.revalidate_checks(&new, &[id]).await
     }
 }

@@ -149,9 +149,12 @@ impl Ddl<'_> {
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<Vec<Sequence>> {
         let mut sequences = Vec::new();
-        for column in source.visible_columns().filter(|column| column.identity.is_some()) {
+        for column in source.visible_columns() {
+            let inherited =
+                self.inherited_identity(source, column).filter(|_| self.view.version.is_18());
+            let column = inherited.as_ref().unwrap_or(column);
             let found = table.columns.iter().position(|copy| copy.name == column.name);
-            let Some(position) = found else { continue };
+            let Some(position) = found.filter(|_| column.identity.is_some()) else { continue };
             table.columns[position].identity = column.identity;
             let own = self.plan_sequence(table, position, &[], taken).await?;
 

@@ -57,6 +57,22 @@ impl Ddl<'_> {
         self.replace_table(&old, table).await.map(|_| ())
     }
 
+    /// Drops what is known of columns whose values were replaced.
+    pub(super) fn forget_statistics(&mut self, table: Oid, columns: &[ColumnId]) {
+        let is_stale =
+            |known: &catalog::Statistics| columns.iter().any(|id| known.column(*id).is_some());
+        let Some(known) = self.view().statistics_of(table).filter(|known| is_stale(known)) else {
+            return;
+        };
+
+        let mut kept = (*known).clone();
+        kept.columns.retain(|own| !columns.contains(&own.column));
+        kept.joint.retain(|own| !own.columns.iter().any(|id| columns.contains(id)));
+        kept.restored.retain(|own| own.column.is_none_or(|id| !columns.contains(&id)));
+        catalog::statistics::put(&mut self.tx.txn, &mut self.tx.changes, table, kept);
+        self.tx.changed();
+    }
+
     /// For example `t_a_expr_stat`, in the schema of the table.
     fn chosen_statistics_name(&mut self, table: &Table, elements: &[Expr]) -> SqlResult<String> {
         let view = self.view();

@@ -146,6 +146,10 @@ impl Ddl<'_> {
 
                 // The rows of that table would refer to rows that are gone.
                 if !cascade {
+                    if other.enforced_keys().all(|key| key.references != table.oid) {
+                        continue;
+                    }
+
                     // A partition is referenced by way of the whole table.
                     let is_whole =
                         |known: &&Arc<Table>| !known.is_partition() && refers_to(other, known.oid);

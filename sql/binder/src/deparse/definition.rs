@@ -37,8 +37,7 @@ pub fn bind_view_query(view: &View, context: &BindContext<'_>) -> SqlResult<Boun
     let mut binder = Binder::new(context);
     let (mut rel, item) = binder.view(view, &view.name, &[], None)?;
 
-    // The policies of the tables below count here as in any query.
-    binder.add_security_quals(&mut rel);
+    binder.finish_plan(&mut rel)?;
     let output = item.columns.into_iter();
     let output = output.map(|column| (column.id, OutputColumn::computed(column.name, column.ty)));
 

@@ -11,6 +11,7 @@ use crate::virtual_columns::{Substitutes, substitute};
 use grammar::ast;
 use plan::expr::{ColId, Expr};
 use plan::logical::LogicalPlan;
+use schema::Column;
 use types::{SqlError, SqlResult};
 
 impl Binder<'_> {
@@ -67,7 +68,7 @@ impl Binder<'_> {
 
             self.enter(Clause::Set);
             let assigned = self.assignments(assignments, written, &scope)?;
-            let (new, values) = self.changed_row(written, &old, &assigned);
+            let (new, values) = self.changed_row(written, &old, &assigned)?;
             computed = values;
             items = vec![seen_as("old", &old), new];
         }
@@ -108,35 +109,36 @@ impl Binder<'_> {
         written: &ResultRelation,
         old: &Item,
         assigned: &[(usize, Expr)],
-    ) -> (Item, Vec<(ColId, Expr)>) {
-        let (mut new, mut computed) = (seen_as("new", old), Vec::new());
-        let mut changed = Substitutes::new();
-        for column in &mut new.columns {
+    ) -> SqlResult<(Item, Vec<(ColId, Expr)>)> {
+        let (mut new, table) = (seen_as("new", old), &written.table);
+        let places = new.columns.iter().filter_map(|column| {
             // Through views, the row is that of the table.
             let name = match written.is_view() {
-                true => Some(column.name.as_str()),
-                false => written.present_name(&column.name),
+                true => column.name.as_str(),
+                false => written.present_name(&column.name)?,
             };
 
             // A table that inherits has the columns in other places, but by the same names.
-            let is_meant = |(at, _): &&(usize, Expr)| {
-                let known = &written.table.columns[*at];
-                known.is_visible() && Some(known.name.as_str()) == name
-            };
-            if let Some((_, value)) = assigned.iter().find(is_meant) {
-                changed.insert(column.id, value.clone());
+            Some((column.id, table.position(table.column_named(name)?.id)?))
+        });
+        let places: Vec<(ColId, usize)> = places.collect();
+
+        let value_at = |place: usize| {
+            assigned.iter().find(|(at, _)| *at == place).map(|(_, value)| value.clone())
+        };
+        let mut changed: Substitutes =
+            places.iter().filter_map(|(id, at)| Some((*id, value_at(*at)?))).collect();
+        let mut generated = self.generated_values(table, places.into_iter(), Column::is_visible)?;
+        generated.values_mut().for_each(|value| substitute(value, &changed));
+        changed.extend(generated);
+
+        let mut computed = Vec::new();
+        for column in &mut new.columns {
+            if let Some(value) = changed.get(&column.id) {
                 column.id = self.new_column(&column.name, value.ty);
                 computed.push((column.id, value.clone()));
             }
         }
-
-        for column in &mut new.columns {
-            if let Some(mut value) = self.virtual_columns.get(&column.id).cloned() {
-                substitute(&mut value, &changed);
-                column.id = self.new_column(&column.name, value.ty);
-                computed.push((column.id, value));
-            }
-        }
-        (new, computed)
+        Ok((new, computed))
     }
 }

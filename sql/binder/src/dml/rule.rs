@@ -567,7 +567,13 @@ impl Binder<'_> {
             let condition = self.rule_condition(rule, std::slice::from_ref(&item))?;
             rel = rel.filter(is_not_true(condition));
         }
-        Ok((rel, ids.into_iter().map(|id| self.column_expr(id)).collect()))
+
+        // The write computes generated columns itself, after its triggers.
+        let values = ids.into_iter().map(|id| match self.virtual_columns.get(&id) {
+            Some(generated) => Expr::null(generated.ty),
+            None => self.column_expr(id),
+        });
+        Ok((rel, values.collect()))
     }
 
     /// The same for UPDATE and DELETE; `item` is the row as it was.
@@ -584,7 +590,7 @@ impl Binder<'_> {
         let found = found.map(|item| written.as_seen(item));
         let item = found.as_ref().unwrap_or(item);
         for rule in self.excepted.clone() {
-            let (new, computed) = self.changed_row(written, item, assigned);
+            let (new, computed) = self.changed_row(written, item, assigned)?;
             let mut condition = self.rule_condition(&rule, &[seen_as("old", item), new])?;
             spell_out(&mut condition, &computed)?;
             rel = rel.filter(is_not_true(condition));

@@ -13,7 +13,7 @@ use grammar::ast;
 use plan::catalog_view::Relation;
 use plan::expr::ColId;
 use plan::logical::LogicalPlan;
-use schema::Table;
+use schema::{Column, Table};
 use std::sync::Arc;
 use types::SqlResult;
 
@@ -128,6 +128,14 @@ impl Binder<'_> {
         let row = self.row_columns(&written.table, "new");
         self.target = target;
         let (item, ids) = row?;
+
+        // A rule runs before the row is complete, so stored columns are computed for it too.
+        let values = self.generated_values(
+            &written.table,
+            ids.iter().copied().zip(0..),
+            Column::is_visible,
+        )?;
+        self.virtual_columns.extend(values);
         Ok((seen_as("new", &item), ids))
     }
 

@@ -6,8 +6,8 @@ use crate::trigger::trigger_below;
 use grammar::column_reference;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{Target, Triggers};
-use schema::IndexState;
 use schema::descriptor::{Table, Trigger};
+use schema::{IndexState, TriggerTiming};
 use std::sync::Arc;
 use types::SqlResult;
 
@@ -118,10 +118,11 @@ impl Binder<'_> {
 
     /// The triggers of a table. Their conditions name columns of `old` and `new`.
     fn triggers(&mut self, table: &Arc<Table>) -> SqlResult<Option<Box<Triggers>>> {
-        let triggers = self.triggers_of(table);
+        let mut triggers = self.triggers_of(table);
         if triggers.is_empty() {
             return Ok(None);
         }
+        watch_generated_columns(table, &mut triggers);
 
         // Conditions may compare the two rows: `WHEN (old.a <> new.a)`.
         let (old, mut columns) = self.row_columns(table, "old")?;
@@ -167,4 +168,23 @@ fn row_conditions(table: &Table) -> Vec<(String, String)> {
         ))
     });
     not_nulls.chain(checks).chain(periods).collect()
+}
+
+/// UPDATE OF a generated column also means those that it reads, which a BEFORE trigger may change in any update.
+fn watch_generated_columns(table: &Table, triggers: &mut [Trigger]) {
+    let may_change_any = triggers
+        .iter()
+        .any(|own| own.is_for_rows && own.on_update && own.timing == TriggerTiming::Before);
+
+    for trigger in triggers {
+        for id in trigger.columns.clone() {
+            let Some(text) = table.column(id).and_then(|own| own.generated.as_ref()) else {
+                continue;
+            };
+            let read = grammar::referenced_columns(text);
+            let sources =
+                table.visible_columns().filter(|own| may_change_any || read.contains(&own.attnum));
+            trigger.columns.extend(sources.map(|own| own.id));
+        }
+    }
 }

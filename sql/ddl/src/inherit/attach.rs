@@ -75,7 +75,7 @@ impl Ddl<'_> {
         &mut self,
         table: &Arc<Table>,
         condition: &str,
-        violation: fn(&str, &str) -> SqlError,
+        violation: impl Fn(&str, &str) -> SqlError + Send + Sync,
     ) -> SqlResult<()> {
         let mut left = vec![table.clone()];
         while let Some(table) = left.pop() {

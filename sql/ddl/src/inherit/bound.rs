@@ -131,7 +131,11 @@ impl Ddl<'_> {
         };
 
         let condition = expression(&view, &stored, Some(default), false);
-        self.expect_none_in_leaves(default, &condition, row_in_default).await
+        let schema = self.schema_name(default);
+        self.expect_none_in_leaves(default, &condition, |_, _| {
+            row_in_default(&schema, &default.name)
+        })
+        .await
     }
 }
 

@@ -53,7 +53,8 @@ impl Ddl<'_> {
                 let same = new.checks.iter_mut().filter(|known| known.name == check.name);
                 same.for_each(|known| known.name.clone_from(&now.name));
             }
-            // A check that the child has declared itself stays.
+            // A check stays that another parent has, or that the child has declared itself.
+            None if self.is_check_of_parent(&old, &check.name) => return Ok(()),
             None => new.checks.retain(|known| !known.is_inherited || known.name != check.name),
         }
         self.replace_table(&old, new).await?;

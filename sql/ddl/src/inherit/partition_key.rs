@@ -125,7 +125,11 @@ impl Ddl<'_> {
         let text = self.stored_text(element, Some(table), ty)?;
         // A text constant has another error of its own.
         let is_text = matches!(element, Expr::Value(_)) && ty == SqlType::TEXT;
-        if grammar::referenced_columns(&text).is_empty() && !is_text {
+        let read = grammar::referenced_columns(&text);
+        for column in table.visible_columns().filter(|own| read.contains(&own.attnum)) {
+            key_column(table, &column.name)?;
+        }
+        if read.is_empty() && !is_text {
             return Err(invalid("cannot use constant expression as partition key"));
         }
         let unknown = UnknownFields::default();

@@ -95,7 +95,7 @@ impl Ddl<'_> {
     }
 
     /// True for a check that a parent has as well, even if the table has declared it itself.
-    fn is_check_of_parent(&mut self, table: &Table, name: &str) -> bool {
+    pub(super) fn is_check_of_parent(&mut self, table: &Table, name: &str) -> bool {
         let view = self.view();
         let has = |table: &Table| inheritable_checks(table).any(|check| check.name == name);
         has(table) && parents_of(&view.catalog, table).any(|parent| has(parent))

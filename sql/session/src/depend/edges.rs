@@ -442,7 +442,7 @@ impl Edges<'_> {
         // One that holds expressions alone goes with the table, as in PostgreSQL.
         let is_plain = |id: &ColumnId| table.column(*id).is_some_and(|column| !column.is_hidden);
         if !columns.iter().any(is_plain) {
-            self.add(own, Auto, Address::relation(table.oid));
+            self.add(dependent, Auto, Address::relation(table.oid));
         }
 
         if let Some(predicate) = &index.predicate {

@@ -209,6 +209,8 @@ fn restore_column(
     given: &mut Arguments<'_>,
 ) {
     let at = known.columns.iter().position(|own| own.column == column.id).unwrap_or_else(|| {
+        static UNKNOWN_WIDTH: Datum = Datum::Int4(0);
+        given.values.entry("avg_width").or_insert(&UNKNOWN_WIDTH);
         known.columns.push(ColumnStatistics::of_distinct(column.id, 0));
         known.columns.len() - 1
     });
