@@ -1,7 +1,7 @@
 //! Who gets in at the RPC port: certificates, the changeover to them, and removed nodes.
 
 use crate::bank::Bank;
-use crate::common::{Cluster, eventually, fails, http, one_line, succeeds, value};
+use crate::common::{Cluster, eventually, fails, http, one_line, sharddb, succeeds, value};
 use std::path::Path;
 
 const NO_CERTIFICATE: &str = "a node's certificate is required";
@@ -72,6 +72,45 @@ async fn without_a_certificate_nobody_gets_in_and_a_removed_node_stays_out() {
         value(&cluster.client(proxy).await, "SELECT max(node_id) FROM sharddb.nodes").await,
         "6"
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_removed_certificate_stays_out_after_a_recovery_from_an_older_meta() {
+    let root = tempfile::tempdir().expect("a folder");
+    let [shared, own] = ["shared", "own"].map(|name| certificate(root.path(), "ca", name));
+    let mut cluster = Cluster::plan(&[None; 3]);
+    (0..3).for_each(|i| cluster.restart_with(i, &with(&shared)));
+    cluster.client(2).await;
+    for dir in [&own, &shared] {
+        let proxy = cluster.plan_another(Some("proxy"));
+        cluster.restart_with(proxy, &with(dir));
+        cluster.client(proxy).await;
+    }
+
+    let [lagging, proxy] = [2, 4].map(|i| cluster.rpc_address(i));
+    let run = |join: &str, dir: &str, action: &[&str]| {
+        let output = sharddb()
+            .args(["cluster", "--join", join, "--tls-dir", dir])
+            .args(action)
+            .output()
+            .expect("runs");
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+    };
+    let refuses = |join: &str| run(join, &own, &["nodes"]).contains("that of node 4");
+    let command = ["cluster", "--join", &proxy, "--tls-dir", &shared];
+    succeeds(&[&command[..], &["upgrade"]].concat());
+    cluster.kill(2);
+    succeeds(&[&command[..], &["remove", "4"]].concat());
+    eventually("the other proxy knows", async || refuses(&proxy)).await;
+
+    [0, 1, 3].into_iter().for_each(|i| cluster.kill(i));
+    cluster.restart_with(2, &with(&shared));
+    eventually("both answer", async || {
+        run(&proxy, &shared, &["recover"]).contains("surviving nodes: 3, 5")
+    })
+    .await;
+    succeeds(&[&command[..], &["recover", "--accept-loss"]].concat());
+    eventually("both know", async || refuses(&lagging) && refuses(&proxy)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,7 +1,7 @@
 //! What the command and the survivors tell each other, and what a survivor stores.
 
 use base::codec::Blob;
-use base::{ClusterId, Key, NodeDescriptor, NodeId, RangeId, Span};
+use base::{ClusterId, Key, NodeDescriptor, NodeId, RangeId, RemovedNode, Span};
 use bincode::{Decode, Encode};
 use shard::raft::recover::{Holdings, Rebuild, Replay};
 
@@ -49,6 +49,14 @@ pub struct Inventory {
     pub holdings: Holdings,
     /// The id of the last table of which it has keys.
     pub last_table: u32,
+    pub known: KnownNodes,
+}
+
+/// The nodes of which a survivor has heard. What is left of meta may know fewer.
+#[derive(Clone, Debug, Default, Encode, Decode)]
+pub struct KnownNodes {
+    pub members: Vec<NodeId>,
+    pub removed: Vec<RemovedNode>,
 }
 
 /// What a node stores of recoveries.

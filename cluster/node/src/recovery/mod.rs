@@ -17,7 +17,9 @@ mod participant;
 mod plan;
 
 pub use coordinator::{Coordinator, Survivors};
-pub use messages::{Fate, Inventory, Loss, Plan, Record, Report, Request, Response, Stage};
+pub use messages::{
+    Fate, Inventory, KnownNodes, Loss, Plan, Record, Report, Request, Response, Stage,
+};
 pub use participant::{Participant, Process};
 
 /// The error is a line for the operator.

@@ -1,6 +1,6 @@
 //! A survivor's part in a recovery. It needs only the node's store, so it also works while the node cannot start.
 
-use super::{Inventory, Outcome, Plan, Record, Request, Response, Stage, text};
+use super::{Inventory, KnownNodes, Outcome, Plan, Record, Request, Response, Stage, text};
 use base::codec::{Blob, from_message, to_message};
 use base::{ClusterId, Key, NodeDescriptor, NodeId, Span, Version, layout};
 use meta::MetaMachine;
@@ -15,6 +15,8 @@ const PAGE_BYTES: usize = 1 << 20;
 
 /// What a participant needs of its process.
 pub trait Process {
+    /// What it has stored of the other nodes.
+    fn known(&self) -> Outcome<KnownNodes>;
     /// Those of the nodes that answer it.
     fn reached(&self, nodes: Vec<NodeId>) -> Vec<NodeId>;
     /// Bars programs below a version, durably.
@@ -91,6 +93,7 @@ impl<P: Process> Participant<P> {
             is_halted: self.is_halted,
             record,
             holdings,
+            known: self.process.known()?,
             last_table: layout::split_key(keys.key()).map_or(0, |(table, ..)| table),
         })))
     }

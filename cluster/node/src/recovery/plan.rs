@@ -79,6 +79,9 @@ impl<'a> Draft<'a> {
     ) -> Outcome<Plan> {
         let catalog = catalog_of(rows)?;
         let (mut state, meta) = self.meta_state()?;
+        for removed in self.inventories.iter().flat_map(|own| &own.known.removed) {
+            state.removed.entry(removed.node).or_insert(*removed);
+        }
         let lost = self.lost(&state);
         if meta != Fate::Complete && !Bug::RecoveryReusesIds.is_planted() {
             self.skip_ids(&mut state, (&catalog, &lost), meta, wall);
@@ -146,6 +149,8 @@ impl<'a> Draft<'a> {
         let replicas = self.claims.iter().flat_map(|claim| &claim.source.1.descriptor.replicas);
         let mut nodes: BTreeSet<NodeId> =
             replicas.map(|own| own.node).chain(state.nodes.keys().copied()).collect();
+        let members = self.inventories.iter().flat_map(|own| own.known.members.iter().copied());
+        nodes.extend(members.filter(|node| !state.removed.contains_key(node)));
         nodes.retain(|node| self.inventories.iter().all(|own| own.node.node != *node));
         nodes.into_iter().collect()
     }
@@ -158,7 +163,8 @@ impl<'a> Draft<'a> {
         meta: Fate,
         wall: Timestamp,
     ) {
-        let mut ids: Vec<(IdKind, u64)> = lost.iter().map(|node| (IdKind::Node, node.0)).collect();
+        let nodes = lost.iter().chain(state.removed.keys());
+        let mut ids: Vec<(IdKind, u64)> = nodes.map(|node| (IdKind::Node, node.0)).collect();
         ids.extend(catalog.objects().map(|object| (IdKind::Oid, u64::from(object.oid()))));
         let mut time = wall;
         for Inventory { node, holdings, last_table, .. } in self.inventories {

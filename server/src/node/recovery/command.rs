@@ -98,10 +98,9 @@ impl RemoteNodes {
                 let Ok((_, known)) = greeting.map_err(|reason| reasons.push(reason)) else {
                     continue;
                 };
-                let inventory = self
-                    .inspect(&address)
-                    .await
-                    .map_err(|reason| format!("{address}: {reason}"))?;
+                let inventory = self.inspect(&address).await.map_err(|reason| {
+                    format!("the node at {address} cannot take part: {reason}")
+                })?;
                 if are_related(first.get_or_insert_with(|| inventory.clone()), &inventory) {
                     self.addresses.entry(inventory.node.node).or_insert(address);
                     next.extend(known);

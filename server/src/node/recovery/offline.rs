@@ -7,7 +7,8 @@ use crate::node::local_state::{LocalState, failure};
 use base::{BoxFuture, NodeDescriptor, NodeId, Version};
 use futures::executor::block_on;
 use node::recovery::{
-    Coordinator, Fate, Outcome, Participant, Plan, Process, Record, Request, Response, Survivors,
+    Coordinator, Fate, KnownNodes, Outcome, Participant, Plan, Process, Record, Request, Response,
+    Survivors,
 };
 use parking_lot::Mutex;
 use std::path::PathBuf;
@@ -77,6 +78,10 @@ struct Directory {
 }
 
 impl Process for Directory {
+    fn known(&self) -> Outcome<KnownNodes> {
+        super::known(&self.local).map_err(|error| error.to_string())
+    }
+
     fn reached(&self, _: Vec<NodeId>) -> Vec<NodeId> {
         Vec::new()
     }

@@ -9,7 +9,7 @@ use base::codec::{Needs, to_message};
 use base::{NodeId, Version};
 use futures::future::join_all;
 use node::control::{ControlRequest, ControlResponse};
-use node::recovery::{Outcome, Participant, Plan, Process, Request, Stage};
+use node::recovery::{KnownNodes, Outcome, Participant, Plan, Process, Request, Stage};
 use parking_lot::Mutex;
 use rpc::{LocalIdentity, Pool, RpcConfig};
 use std::os::unix::process::CommandExt;
@@ -65,6 +65,10 @@ struct NodeProcess {
 }
 
 impl Process for NodeProcess {
+    fn known(&self) -> Outcome<KnownNodes> {
+        super::known(&self.local).map_err(|error| error.to_string())
+    }
+
     fn reached(&self, nodes: Vec<NodeId>) -> Vec<NodeId> {
         let pool = Pool::new(self.identity.clone(), RpcConfig::default());
         for (node, address) in self.local.addresses().unwrap_or_default() {

@@ -2,7 +2,9 @@
 
 use super::{Node, Site};
 use base::{NodeId, Version};
-use node::recovery::{Outcome, Participant, Plan, Process, Record, Request, Response, Stage};
+use node::recovery::{
+    KnownNodes, Outcome, Participant, Plan, Process, Record, Request, Response, Stage,
+};
 use std::cell::Cell;
 use storage::{Durability, Engine, Identity, WriteBatch};
 
@@ -13,6 +15,10 @@ struct SimProcess {
 
 /// The simulated network finds nodes by their ids, and all run the latest version.
 impl Process for SimProcess {
+    fn known(&self) -> Outcome<KnownNodes> {
+        Ok(KnownNodes::default())
+    }
+
     fn reached(&self, _: Vec<NodeId>) -> Vec<NodeId> {
         Vec::new()
     }
