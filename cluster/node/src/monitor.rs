@@ -63,7 +63,7 @@ impl Node {
         if node == self.id {
             return self.answer(question).await.ok();
         }
-        if matches!(question, Question::Loops(_) | Question::Process(_))
+        if matches!(question, Question::Loops(_) | Question::Process(_) | Question::DdlLog(_))
             && self.client.active_version() < Version::INTEGRITY
         {
             return None;

@@ -20,6 +20,8 @@ export interface Outcome {
   columns: [name: string, type: string][] | null;
   rows: (string | null)[][];
   count: number;
+  /** Some values were too large. */
+  omits_values: boolean;
   tag: string;
 }
 
@@ -33,6 +35,8 @@ export interface Options {
   params?: string[];
   database?: string;
   typed?: boolean;
+  /** A result of typed SQL may have 100,000 rows instead of 1,000. */
+  long?: boolean;
   /** Nothing runs unless the text is a single statement. */
   single?: boolean;
   /** The text is a statement of this role, and is only planned. */
@@ -47,6 +51,11 @@ const KEY = "login";
 
 export function savedLogin(): Login | null {
   return JSON.parse(sessionStorage.getItem(KEY) ?? "null") as Login | null;
+}
+
+/** A name in the browser's storage, of the present role alone. */
+export function ownKey(name: string): string {
+  return `${name} ${savedLogin()?.user}`;
 }
 
 async function post<T>(path: string, body: object, signal?: AbortSignal): Promise<T> {
@@ -77,7 +86,8 @@ export async function logIn(user: string, database: string, password?: string): 
 
 export async function logOut(): Promise<void> {
   await post("logout", {}).catch(() => undefined);
-  sessionStorage.removeItem(KEY);
+  // With the editor's draft and history.
+  sessionStorage.clear();
 }
 
 export async function run(sql: string, { signal, ...options }: Options = {}): Promise<Answer> {

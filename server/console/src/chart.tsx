@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import { nodeColor } from "./format";
+import { bytes, nodeColor } from "./format";
 
 interface Props {
   title: string;
@@ -13,6 +13,15 @@ interface Props {
 }
 
 const HEIGHT = 150;
+
+/** Distances of ticks that are round in units of 1,024. */
+const BYTE_STEPS = Array.from({ length: 56 }, (_, power) => 2 ** power);
+
+/** The values between two gaps, which no line shows. */
+function isolated(plot: uPlot, series: number): number[] {
+  const has = (at: number): boolean => typeof plot.data[series]?.[at] === "number";
+  return [...plot.data[0].keys()].filter((at) => has(at) && !has(at - 1) && !has(at + 1));
+}
 
 /** A line for each node. */
 export function Chart({ title, headline, nodes, data, format }: Props): JSX.Element {
@@ -45,7 +54,12 @@ export function Chart({ title, headline, nodes, data, format }: Props): JSX.Elem
           grid: { show: false },
           values: (_, times, __, ___, step) => times.map((time) => clock(time, step < 60 ? "medium" : "short")),
         },
-        { ...axis, size: 62, values: (_, values) => values.map(format) },
+        {
+          ...axis,
+          size: 62,
+          ...(format === bytes && { incrs: BYTE_STEPS }),
+          values: (_, values) => values.map(format),
+        },
       ],
       series: [
         { label: "time", value: (_, time: number | null) => (time === null ? "" : clock(time, "medium")) },
@@ -53,7 +67,7 @@ export function Chart({ title, headline, nodes, data, format }: Props): JSX.Elem
           label: `node ${node}`,
           stroke: nodeColor(node),
           width: 1.75,
-          points: { show: false },
+          points: { show: false, filter: isolated, size: 4, fill: nodeColor(node) },
           value: (_: uPlot, value: number | null) => (value === null ? "" : format(value)),
         })),
       ],

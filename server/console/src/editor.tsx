@@ -7,11 +7,11 @@ import { EditorView, keymap, lineNumbers, placeholder } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
+import { ownKey } from "./api";
 
 /** Columns by schema and table. */
 export type Names = Record<string, Record<string, string[]>>;
 
-const DRAFT = "draft";
 const language = new Compartment();
 
 const LOOK = [
@@ -64,9 +64,10 @@ export function Editor({
     const made = new EditorView({
       root,
       parent: root,
-      doc: sessionStorage.getItem(DRAFT) ?? "",
+      doc: sessionStorage.getItem(ownKey("draft")) ?? "",
       extensions: [
         LOOK,
+        EditorView.lineWrapping,
         keymap.of(keys),
         language.of(sql({ dialect: PostgreSQL })),
         [
@@ -79,7 +80,7 @@ export function Editor({
         ],
         EditorView.contentAttributes.of({ "aria-label": "SQL" }),
         EditorView.updateListener.of(
-          (update) => update.docChanged && sessionStorage.setItem(DRAFT, update.state.doc.toString()),
+          (update) => update.docChanged && sessionStorage.setItem(ownKey("draft"), update.state.doc.toString()),
         ),
       ],
     });

@@ -7,6 +7,7 @@ export interface Node {
   node_id: number;
   sql_address: string;
   rpc_address: string;
+  http_address: string;
   roles: string;
   zone: string;
   is_live: boolean;

@@ -107,6 +107,38 @@ export function Card({
   );
 }
 
+/** Shows or hides what is below a row. */
+export function Opener<Id>({
+  id,
+  open,
+  set,
+  children,
+}: {
+  id: Id;
+  open: Id | undefined;
+  set: (id: Id | undefined) => void;
+  children: ComponentChildren;
+}): JSX.Element {
+  return (
+    <button class="plain opener" aria-expanded={id === open} onClick={() => set(id === open ? undefined : id)}>
+      {children}
+    </button>
+  );
+}
+
+export function Facts({ facts }: { facts: Record<string, string | null | undefined> }): JSX.Element {
+  return (
+    <dl class="facts">
+      {Object.entries(facts).map(([name, value]) => (
+        <div>
+          <dt>{name}</dt>
+          <dd>{value || "–"}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
 export type Tone = "good" | "warn" | "bad" | "quiet";
 
 export function Badge({ tone, children }: { tone: Tone; children: ComponentChildren }): JSX.Element {

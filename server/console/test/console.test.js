@@ -1,4 +1,5 @@
 // The console in Chromium, against real nodes. SHARDDB names the binary; SHOTS a folder for screenshots.
+// With FROM_DISK the page is that of dist, so that a change needs no new binary.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import fs from "node:fs";
@@ -7,6 +8,7 @@ import net from "node:net";
 import os from "node:os";
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { strFromU8, unzipSync } from "fflate";
 import { chromium } from "playwright-core";
 
 const PATIENCE = 90_000;
@@ -87,8 +89,33 @@ function post(path, headers, body) {
 
 const open = (title) => page.getByRole("link", { name: title }).click();
 const see = (text) => page.getByText(text).first().waitFor();
-const shoot = async (name) =>
-  process.env.SHOTS && (await page.screenshot({ path: `${process.env.SHOTS}/${name}.png` }));
+const press = (name, within = page) => within.getByRole("button", { name, exact: true }).click();
+const card = (name) => page.locator("section").filter({ has: page.getByRole("heading", { name }) });
+const rowWith = (hasText) => page.getByRole("row").filter({ hasText }).last();
+const assertNoMarkup = async () =>
+  assert.equal(await page.evaluate(() => window.hacked ?? document.querySelector("main script, main img")), null);
+
+async function shoot(name) {
+  for (const theme of process.env.SHOTS ? ["dark", "light"] : []) {
+    await page.evaluate((theme) => (document.documentElement.dataset.theme = theme), theme);
+    await page.screenshot({ path: `${process.env.SHOTS}/${name}-${theme}.png`, animations: "disabled" });
+  }
+}
+
+async function openTable(name, tab) {
+  await open("Data");
+  await page.reload();
+  await page
+    .getByRole("button")
+    .and(page.getByText(name, { exact: true }))
+    .click();
+  await press(tab);
+}
+
+async function exported(format) {
+  const [file] = await Promise.all([page.waitForEvent("download"), press(`Export ${format}`)]);
+  return { name: file.suggestedFilename(), bytes: fs.readFileSync(await file.path()) };
+}
 
 async function clearEditor() {
   await page.getByRole("textbox", { name: "SQL" }).press("ControlOrMeta+a");
@@ -125,6 +152,9 @@ before(async () => {
   page.on("pageerror", (error) => problems.push(error.message));
   page.on("console", (message) => message.text().includes("Content Security Policy") && problems.push(message.text()));
   page.on("request", (request) => new URL(request.url()).host !== address(0) && problems.push(request.url()));
+  if (process.env.FROM_DISK)
+    for (const file of ["main.js", "main.css"])
+      await page.route(`**/console/${file}`, (route) => route.fulfill({ path: `dist/${file}` }));
   await page.goto(`http://${address(0)}/`);
 });
 
@@ -172,21 +202,188 @@ test("a running query is cancelled", async () => {
 });
 
 test("a statement of another node has its plan", async () => {
-  sql(2, "SELECT balance FROM accounts WHERE id = 7");
+  execFileSync("pgbench", ["-n", "-t1", "-Mprepared", "-Did=7", "-f-", psqlArguments(2).at(-1)], {
+    input: "SELECT balance FROM accounts WHERE id = :id",
+  });
   await open("Statements");
   await page.getByRole("button", { name: "SELECT balance FROM accounts WHERE id = $1" }).click();
-  await see("Index Cond: (id = ");
+  await see("Index Cond: (id = $1)");
 });
 
 test("names, statements and values stay text", async () => {
   await type(`TABLE "${EVIL}"`);
-  await page.getByRole("cell", { name: EVIL }).waitFor();
+  await page.getByRole("cell", { name: EVIL, exact: true }).waitFor();
   for (const title of ["Data", "Ranges", "Statements"]) {
     await open(title);
     await page.getByRole("heading", { name: title, level: 1 }).waitFor();
     await see(EVIL);
-    assert.equal(await page.evaluate(() => window.hacked ?? document.querySelector("main script, main img")), null);
+    await assertNoMarkup();
   }
+});
+
+test("a node shows its version and free space", async () => {
+  await open("Overview");
+  await rowWith(/node 2.*\d+\.\d+\.\d+.*B[\d.,]+ [MGT]B$/).waitFor();
+  await see("Errors a second");
+  await shoot("overview");
+  await page.getByRole("button", { name: "node 2" }).click();
+  await see(execFileSync(process.env.SHARDDB, ["--version"], { encoding: "utf8" }).match(/\d.*?\)/)[0]);
+  await see("Load of node 2");
+  await see(/background loop/i);
+  await shoot("node");
+});
+
+test("the range under load is the hottest", async () => {
+  const load = session(1, "UPDATE accounts SET balance = 100 WHERE id = 700 \\watch 0.01");
+  await open("Ranges");
+  await card("Hottest ranges").getByRole("row").nth(1).getByText("/accounts/1/500").waitFor();
+  await shoot("ranges");
+  load.kill();
+});
+
+test("statements have percentiles, failures and retries", async () => {
+  for (const at of [1, 2]) assert.throws(() => sql(at, "INSERT INTO accounts VALUES (1, 1)"), /duplicate key/);
+  for (const seconds of ["0.0", "0.0", "0.3"]) sql(1, `SELECT pg_sleep(${seconds}) AS nap`);
+  const recent = "FROM sharddb.statement_windows WHERE minutes = 15 AND query LIKE";
+  assert.equal(sql(0, `SELECT calls, median_ms <= p99_ms, p99_ms > 270 ${recent} '%AS nap'`), "3|t|t");
+  assert.equal(sql(0, "SELECT count(*) FROM sharddb.statements WHERE calls = 0"), "0");
+
+  // The second one finds its row changed, and begins again.
+  const holder = session(1, "BEGIN; UPDATE accounts SET balance = 99 WHERE id = 2 RETURNING id;");
+  await eventually("the lock", () => holder.said);
+  session(
+    2,
+    "SET default_transaction_isolation = 'repeatable read'; UPDATE accounts again SET balance = balance + 1 WHERE id < 3 AND id > 1;",
+  ).stdin.end();
+  await eventually("the wait", () => sql(0, "SELECT pid FROM sharddb.waits WHERE blocked_by <> '{}'"));
+  holder.stdin.end("COMMIT;");
+  await eventually("the retry", () => sql(0, `SELECT calls, retries > 0 ${recent} 'UPDATE accounts again%'`) === "1|t");
+
+  await open("Statements");
+  await press("15 min");
+  await press("Failures");
+  await page.getByRole("button", { name: "INSERT INTO accounts VALUES ($1, $2)" }).click();
+  await see("2 × 23505");
+  await see("Insert on accounts");
+  await shoot("statements");
+});
+
+test("a table shows its columns, rows, grants and policies, whatever their names", async () => {
+  const name = `'"; DROP TABLE accounts; --\\<img src=x>`;
+  const quoted = `"${name.replaceAll('"', '""')}"`;
+  sql(
+    0,
+    `CREATE TABLE ${quoted} (id int PRIMARY KEY, ${quoted} text DEFAULT '${EVIL}'); INSERT INTO ${quoted} SELECT generate_series(1, 5);
+    GRANT SELECT (${quoted}) ON ${quoted} TO clerk; CREATE POLICY ${quoted} ON ${quoted} TO clerk USING (id < 3)`,
+  );
+  await openTable(`public.${name}`, "Columns");
+  assert.equal(await rowWith(`public.${name}`).getByRole("cell").nth(2).textContent(), "5");
+
+  const expected = {
+    Columns: `'${EVIL}'::text`,
+    Rows: "Rows 1 to 5",
+    Indexes: "CREATE UNIQUE INDEX",
+    DDL: `CREATE TABLE public.${quoted}`,
+    Grants: `column ${name}`,
+    Policies: "row security is off",
+  };
+  for (const [tab, text] of Object.entries(expected)) {
+    await press(tab);
+    await see(text);
+    await assertNoMarkup();
+    await shoot(`data-${tab}`);
+  }
+
+  await openTable("public.accounts", "Rows");
+  await press("Next");
+  await see("Rows 101 to 200");
+  assert.equal(await page.locator(".grid td").first().textContent(), "101");
+});
+
+test("the DDL that is shown makes the same tables", async () => {
+  sql(
+    0,
+    `CREATE SCHEMA shop;
+    CREATE TABLE shop.orders (id bigint GENERATED ALWAYS AS IDENTITY (START 7) PRIMARY KEY, line serial, "Note" text COLLATE "C" UNIQUE,
+      price numeric(9, 2) NOT NULL DEFAULT 0 CHECK (price >= 0), twice numeric GENERATED ALWAYS AS (2 * price) STORED,
+      follows bigint REFERENCES shop.orders ON DELETE CASCADE) WITH (fillfactor = 70);
+    CREATE INDEX ON shop.orders (lower("Note")) WHERE price > 1; COMMENT ON COLUMN shop.orders."Note" IS 'the buyer''s';
+    CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+    CREATE TRIGGER pass BEFORE UPDATE ON shop.orders FOR EACH ROW EXECUTE FUNCTION pass();
+    CREATE POLICY cheap ON shop.orders AS RESTRICTIVE FOR UPDATE TO clerk USING (price < 9) WITH CHECK (price < 10);
+    ALTER TABLE shop.orders ENABLE ROW LEVEL SECURITY, DISABLE TRIGGER pass, OWNER TO clerk;
+    CREATE TABLE shop.log (day int PRIMARY KEY CHECK (day > 0)) PARTITION BY RANGE (day);
+    CREATE TABLE shop.early PARTITION OF shop.log FOR VALUES FROM (1) TO (9);
+    CREATE MATERIALIZED VIEW shop.total AS SELECT sum(price) FROM shop.orders`,
+  );
+  const dump = () =>
+    execFileSync("pg_dump", ["-s", "-n", "shop", psqlArguments(0).at(-1)], { encoding: "utf8" }).replace(/^\\.*/gm, "");
+
+  const [before, shown] = [dump(), []];
+  for (const table of ["orders", "log", "early", "total"]) {
+    await openTable(`shop.${table}`, "DDL");
+    shown.push(await page.locator("pre").textContent());
+  }
+  for (const text of ["DROP SCHEMA shop CASCADE; CREATE SCHEMA shop", ...shown]) sql(0, text);
+  assert.equal(dump(), before);
+});
+
+test("an export keeps text as text, and says if it is incomplete", async () => {
+  await type(
+    `SELECT '=1+1' AS "@a", '007' AS b, -1.5 AS c, 12345678901234567 AS d, NULL AS e, E'"<é>;-2\\x01_x0041_' AS f`,
+  );
+  await page.getByRole("cell", { name: "007", exact: true }).waitFor();
+  await shoot("sql");
+  assert.equal(
+    (await exported("CSV")).bytes.toString(),
+    `\ufeff"'@a","b","c","d","e","f"\r\n"'=1+1","007",-1.5,12345678901234567,,"""<é>;'-2\x01_x0041_"\r\n`,
+  );
+
+  const sheet = strFromU8(unzipSync((await exported("XLSX")).bytes)["xl/worksheets/sheet1.xml"]);
+  const cells = await page.evaluate((xml) => {
+    const all = new DOMParser().parseFromString(xml, "text/xml").querySelectorAll("row:last-child c");
+    return [...all].map((cell) =>
+      cell.getAttribute("t") === "inlineStr" ? cell.textContent : JSON.parse(cell.textContent || "null"),
+    );
+  }, sheet);
+  assert.deepEqual(cells, ["=1+1", "007", -1.5, "12345678901234567", null, '"<é>;-2_x0001__x005F_x0041_']);
+
+  await type("SELECT generate_series(1, 1500)");
+  await see("an export has 1,000");
+  assert.equal((await exported("CSV")).name, "result-first-1000-of-1500.csv");
+  await page.getByLabel("Most rows").selectOption("100,000 rows");
+  await press("Run");
+  await see("an export has 1,500");
+  assert.match((await exported("CSV")).bytes.toString(), /\n1500\r\n$/);
+});
+
+test("the editor recalls and saves queries, but no passwords", async () => {
+  await type("SELECT 'kept'");
+  await press("Save", rowWith("SELECT 'kept'"));
+  await type("ALTER ROLE clerk PASSWORD 'secret'");
+  await page.locator(".note").getByText("ALTER ROLE").waitFor();
+  await page.reload();
+  await press("Remove", rowWith("SELECT 'kept'"));
+  assert.doesNotMatch(await card("Earlier queries").textContent(), /secret|kept/);
+
+  await press("Saved");
+  await press("SELECT 'kept'");
+  assert.equal(await page.getByRole("textbox", { name: "SQL" }).textContent(), "SELECT 'kept'");
+});
+
+test("DDL of all nodes is listed with its outcome, and without passwords", async () => {
+  sql(1, "CREATE ROLE auditor PASSWORD 'hush'");
+  sql(1, "BEGIN; DROP ROLE auditor; ROLLBACK");
+  assert.throws(() => sql(2, "DROP TABLE absent"), /does not exist/);
+  assert.equal(sql(0, "SET ROLE auditor; SELECT count(*) FROM sharddb.ddl_log"), "0");
+
+  await open("Events");
+  await press("DDL");
+  await rowWith("CREATE ROLE auditor PASSWORD $1").getByText("committed").waitFor();
+  await rowWith("DROP ROLE auditor").getByText("ran in a transaction").waitFor();
+  await rowWith("DROP TABLE absent").getByText("failed: 42P01").waitFor();
+  await assertNoMarkup();
+  await shoot("ddl");
 });
 
 test("a blocked session of another node is found and cancelled", async () => {
@@ -200,17 +397,29 @@ test("a blocked session of another node is found and cancelled", async () => {
     .first();
   await row.getByText(`node ${idOf(2)}`).waitFor();
   await shoot("sessions");
+  await page.getByLabel("Find a session").fill("idle in transaction");
+  await eventually(
+    "one session",
+    async () =>
+      (await card(/\d sessions/)
+        .locator("tbody")
+        .count()) === 1,
+  );
   await row.getByRole("button", { name: "Cancel" }).click();
   await eventually("the error", () => waiter.said.includes("canceling statement due to user request"));
   await see("No session waits for a lock");
   holder.stdin.end();
 });
 
-test("a backup is listed", async () => {
+test("a backup shows what it can restore, and a schedule when it is due", async () => {
   sql(1, `SELECT sharddb.backup('file://${dir}/backup', continuous => true)`);
   await open("Jobs");
+  await see("Can restore each moment from");
+  await see(/s behind$/);
   await page.getByRole("button", { name: "Pause" }).click();
   await see("paused");
+  sql(1, `SELECT sharddb.schedule_backup('file://${dir}/daily')`);
+  await see(/^due /);
   await shoot("jobs");
 });
 
@@ -250,15 +459,25 @@ test("a token is good for its own role only", async () => {
   assert.equal(await status({ user: "other" }), 401);
 });
 
-test("a killed node is shown, and so is its repair", async () => {
+test("a killed node is shown with its history, and so is its repair", async () => {
   await open("Overview");
   const id = idOf(2);
+  const first = `SELECT min(time) FROM sharddb.samples WHERE node_id = ${id} AND seconds < 60`;
+  const began = sql(2, first);
+  assert.ok(began);
   nodes[2].process.kill("SIGKILL");
   await see(`Node ${id} is down. No node can be lost now`);
   await shoot("down");
   start(3);
   await see(`Node ${id} is down. Any one node can be lost now`);
+  await page.reload();
+  await card("Memory").getByText(`node ${id}`).waitFor();
+  await eventually("the history on a node that never met it", () => sql(3, first) === began);
+
   await open("Events");
+  await see(`node ${id} is dead`);
+  await shoot("events");
+  await page.getByLabel("Find an event").fill("range");
   await page
     .getByRole("row")
     .filter({ hasText: `node ${id}` })
@@ -280,6 +499,20 @@ test("a role logs in with its password, and sees only its own", async () => {
   await see("No statement that you may see");
   await type("TABLE accounts");
   await see("permission denied for table accounts");
+  assert.equal(await card("Earlier queries").locator("tbody").count(), 1);
+  await press("Saved");
+  await see("There is no such query");
+
+  await openTable("public.accounts", "Rows");
+  await see("permission denied for table accounts");
+  sql(
+    0,
+    "GRANT SELECT (id) ON accounts TO clerk; ALTER TABLE accounts ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON accounts USING (id < 3)",
+  );
+  await press("Try again");
+  await see("Rows 1 to 2");
+  assert.deepEqual(await page.locator(".grid td").allTextContents(), ["1", "2"]);
+
   sql(0, "ALTER ROLE clerk PASSWORD 'another'");
   await open("Overview");
   await page.getByLabel("Password").waitFor();
@@ -292,7 +525,7 @@ test("without a majority, a new page shows whom the node reaches", async () => {
   await page.reload();
   await see(/It reaches 1 of the \d voters of meta/);
   await see(`127.0.0.1:${nodes[1].ports.rpc}: connection refused`);
-  await see("Statements a second");
+  await card("Memory").getByText("node 2").waitFor();
   await shoot("outage");
 });
 

@@ -3,7 +3,8 @@ import { useState } from "preact/hooks";
 import { query, savedLogin } from "../api";
 import { bytes, count } from "../format";
 import { Loaded, useLive } from "../live";
-import { Badge, Bar, Card, type Column, Filter, Table, figure, matches } from "../parts";
+import { Bar, Card, type Column, Filter, Opener, Table, figure, matches } from "../parts";
+import { TableDetails } from "../table/details";
 
 interface Database {
   name: string;
@@ -18,7 +19,7 @@ interface Relation {
   relid: string;
   name: string;
   size: number;
-  n_live_tup: number;
+  estimate: number | null;
   seq_scan: number;
   idx_scan: number | null;
   n_tup_ins: number;
@@ -26,46 +27,12 @@ interface Relation {
   n_tup_del: number;
 }
 
-interface Index {
-  name: string;
-  definition: string;
-  is_unique: boolean;
-  is_primary: boolean;
-  size: number;
-  idx_scan: number;
-  idx_tup_read: number;
-}
-
 const DATABASES = `SELECT s.datname AS name, pg_database_size(datid) AS size, numbackends, xact_commit, xact_rollback, deadlocks
   FROM pg_stat_database s JOIN pg_database d ON d.oid = datid WHERE NOT datistemplate AND has_database_privilege(datid, 'CONNECT') ORDER BY 2 DESC, 1`;
-const TABLES = `SELECT relid::text, schemaname || '.' || relname AS name, pg_total_relation_size(relid) AS size, n_live_tup, seq_scan, idx_scan,
+/** Until ANALYZE has seen rows, the counters of writes are the best estimate. */
+const TABLES = `SELECT relid::text, schemaname || '.' || relname AS name, pg_total_relation_size(relid) AS size, seq_scan, idx_scan,
+    CASE WHEN n_live_tup > 0 THEN n_live_tup WHEN n_tup_ins > n_tup_del THEN n_tup_ins - n_tup_del END AS estimate,
     n_tup_ins, n_tup_upd, n_tup_del FROM pg_stat_user_tables ORDER BY 3 DESC, 2`;
-const INDEXES = `SELECT indexrelname AS name, pg_get_indexdef(indexrelid) AS definition, indisunique AS is_unique, indisprimary AS is_primary,
-    pg_relation_size(indexrelid) AS size, idx_scan, idx_tup_read FROM pg_stat_user_indexes JOIN pg_index USING (indexrelid) WHERE relid = $1 ORDER BY 1`;
-
-const INDEX_COLUMNS: Column<Index>[] = [
-  {
-    title: "Index",
-    cell: (own) => (
-      <>
-        {own.name} {own.idx_scan === 0 && !own.is_unique && <Badge tone="warn">not used</Badge>}
-      </>
-    ),
-  },
-  { title: "Definition", wide: true, cell: (own) => <code title={own.definition}>{own.definition}</code> },
-  figure("Size", (own) => (own.is_primary ? null : own.size), bytes),
-  figure("Scans", (own) => own.idx_scan, count),
-  figure("Rows read", (own) => own.idx_tup_read, count),
-];
-
-function Indexes({ database, table }: { database: string; table: string }): JSX.Element {
-  const live = useLive((signal) => query<Index>(INDEXES, { database, params: [table], signal }), 10_000, [table]);
-  return (
-    <Loaded live={live}>
-      {(all) => <Table columns={INDEX_COLUMNS} rows={all} id={(own) => own.name} empty="This table has no index." />}
-    </Loaded>
-  );
-}
 
 interface Member {
   name: string;
@@ -114,13 +81,9 @@ function Tables({ database }: { database: string }): JSX.Element {
       title: "Table",
       wide: true,
       cell: (own) => (
-        <button
-          class="plain opener"
-          aria-expanded={own.relid === open}
-          onClick={() => setOpen(own.relid === open ? undefined : own.relid)}
-        >
+        <Opener id={own.relid} open={open} set={setOpen}>
           {own.name}
-        </button>
+        </Opener>
       ),
     },
     {
@@ -128,7 +91,7 @@ function Tables({ database }: { database: string }): JSX.Element {
       number: (own) => own.size,
       cell: (own) => <Bar share={own.size / (live.data?.[0]?.size ?? 1)} label={bytes(own.size)} />,
     },
-    figure("Rows", (own) => own.n_live_tup, count),
+    figure("Rows, about", (own) => own.estimate, count),
     figure("Full scans", (own) => own.seq_scan, count),
     figure("Index scans", (own) => own.idx_scan, count),
     figure("Inserted", (own) => own.n_tup_ins, count),
@@ -144,7 +107,7 @@ function Tables({ database }: { database: string }): JSX.Element {
             rows={all.filter((own) => matches(own.name, filter))}
             id={(own) => own.relid}
             empty="There is no such table."
-            below={(own) => own.relid === open && <Indexes database={database} table={own.relid} />}
+            below={(own) => own.relid === open && <TableDetails database={database} table={own.relid} />}
           />
         )}
       </Loaded>
@@ -180,7 +143,7 @@ export function Data(): JSX.Element {
           <Card>
             <Table columns={columns} rows={all} id={(own) => own.name} empty="You may connect to no database." />
           </Card>
-          <Tables database={database} />
+          <Tables key={database} database={database} />
           <Colocation database={database} />
         </>
       )}

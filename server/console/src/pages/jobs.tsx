@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { query } from "../api";
-import { bytes, count, moment } from "../format";
+import { bytes, count, duration, moment } from "../format";
 import { Failure, Loaded, useLive } from "../live";
 import { Badge, Bar, Card, type Column, Table, type Tone, figure } from "../parts";
 
@@ -13,6 +13,10 @@ interface Job {
   progress: number | null;
   bytes_done: number;
   as_of: string | null;
+  restorable_from: string | null;
+  next_run: string | null;
+  /** Milliseconds since `as_of`. */
+  lag: number | null;
   created: string;
   error: string | null;
 }
@@ -25,8 +29,9 @@ interface Command {
   total: number | null;
 }
 
-const JOBS = `SELECT job_id::text AS id, kind, description, state, progress, bytes_done, as_of, created, error FROM sharddb.jobs
-  ORDER BY finished IS NULL DESC, created DESC`;
+const JOBS = `SELECT job_id::text AS id, kind, description, state, progress, bytes_done, as_of, created, error,
+    restorable_from, next_run, 1000 * extract(epoch FROM now() - as_of) AS lag
+  FROM sharddb.jobs ORDER BY finished IS NULL DESC, created DESC`;
 const COMMANDS = `SELECT pid, command, datname, tuples_done AS done, tuples_total AS total FROM pg_stat_progress_create_index
   UNION ALL SELECT pid, command, datname, tuples_processed, NULL FROM pg_stat_progress_copy`;
 
@@ -42,6 +47,48 @@ const COMMAND_COLUMNS: Column<Command>[] = [
     cell: ({ done, total }) => (total ? <Bar share={(done ?? 0) / total} label={count(done)} /> : count(done)),
   },
 ];
+
+function progress(job: Job): JSX.Element | string {
+  if (job.next_run !== null && job.state === "running") return `due ${moment(job.next_run)}`;
+
+  // A backup that goes on after its first layer is continuous, and has no end to come near.
+  if (job.kind === "backup" && job.as_of !== null && job.state !== "succeeded")
+    return ["running", "paused"].includes(job.state) ? `${duration(job.lag)} behind` : "–";
+  return job.progress === null ? "–" : <Bar share={job.progress} label={`${Math.round(100 * job.progress)} %`} />;
+}
+
+function remarks({ restorable_from: from, as_of: to, state, error }: Job): JSX.Element | null {
+  if (to === null && error === null) return null;
+
+  // Its place may have been pruned since it last looked.
+  const can = state === "running" ? "Can restore" : "When it stopped, it could restore";
+
+  // A restore needs the exact time.
+  const time = (own: string): JSX.Element => (
+    <time dateTime={own} title={own}>
+      {moment(own)}
+    </time>
+  );
+  return (
+    <>
+      {to !== null && (
+        <div class="quiet">
+          {from === null ? (
+            "As of "
+          ) : from === to ? (
+            `${can} `
+          ) : (
+            <>
+              {can} each moment from {time(from)} to{" "}
+            </>
+          )}
+          {time(to)}
+        </div>
+      )}
+      {error !== null && <div class="problem">{error}</div>}
+    </>
+  );
+}
 
 export function Jobs(): JSX.Element {
   const [error, setError] = useState<string>();
@@ -59,6 +106,7 @@ export function Jobs(): JSX.Element {
     return <button onClick={give}>{word}</button>;
   };
   const columns: Column<Job>[] = [
+    { title: "Job", cell: (job) => job.id },
     { title: "Kind", cell: (job) => <span title={`Begun ${moment(job.created)}`}>{job.kind}</span> },
     { title: "Of", wide: true, cell: (job) => <code title={job.description}>{job.description}</code> },
     {
@@ -67,14 +115,8 @@ export function Jobs(): JSX.Element {
         <Badge tone={job.state === "running" && job.error ? "warn" : (TONES[job.state] ?? "quiet")}>{job.state}</Badge>
       ),
     },
-    {
-      title: "Progress",
-      cell: ({ progress }) =>
-        progress === null ? "–" : <Bar share={progress} label={`${Math.round(100 * progress)} %`} />,
-    },
+    { title: "Progress", cell: progress },
     figure("Data", (job) => job.bytes_done, bytes),
-    { title: "As of", cell: (job) => moment(job.as_of) },
-
     {
       title: "Control",
       cell: (job) =>
@@ -99,7 +141,7 @@ export function Jobs(): JSX.Element {
               rows={all}
               id={(job) => job.id}
               empty="There is no job that you may see. Start a backup with: sharddb backup create"
-              below={(job) => job.error && <span class="problem">{job.error}</span>}
+              below={remarks}
             />
           )}
         </Loaded>

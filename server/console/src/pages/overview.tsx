@@ -5,7 +5,8 @@ import { Chart } from "../chart";
 import { bytes, count, duration } from "../format";
 import { type Node, type Placement, health } from "../health";
 import { Loaded, useLive } from "../live";
-import { Badge, Card, Choice, type Column, NodeName, Table, figure } from "../parts";
+import { Nodes } from "../nodes";
+import { Card, Choice } from "../parts";
 import { Peers, useOwnView } from "../peers";
 
 interface Sample {
@@ -16,18 +17,25 @@ interface Sample {
   cores: number;
   memory: number;
   disk: number;
+  free: number;
+  errors: number;
   connections: number;
 }
 
 type Measure = Exclude<keyof Sample, "node" | "time">;
 
-const CHARTS: [Measure, string, (value: number | null) => string][] = [
-  ["statements", "Statements a second", count],
-  ["p99", "Latency, 99th percentile", duration],
-  ["connections", "Connections", count],
-  ["cores", "Processor cores in use", count],
-  ["memory", "Memory", bytes],
-  ["disk", "Disk", bytes],
+const sum = (...values: number[]): number => values.reduce((sum, value) => sum + value, 0);
+
+/** Each with the way in which its headline combines the nodes. */
+const CHARTS: [Measure, string, (value: number | null) => string, typeof sum][] = [
+  ["statements", "Statements a second", count, sum],
+  ["p99", "Latency, 99th percentile", duration, Math.max],
+  ["errors", "Errors a second", count, sum],
+  ["connections", "Connections", count, sum],
+  ["cores", "Processor cores in use", count, sum],
+  ["memory", "Memory", bytes, sum],
+  ["disk", "Disk", bytes, sum],
+  ["free", "Least free space", bytes, Math.min],
 ];
 
 /** Which samples each span shows. */
@@ -37,28 +45,10 @@ const SPANS = {
   "6 h": "seconds >= 60",
 };
 
-function state(node: Node): JSX.Element {
-  if (!node.is_live) return <Badge tone="bad">down</Badge>;
-  if (node.is_damaged) return <Badge tone="bad">damaged</Badge>;
-  if (node.disk_state !== "healthy")
-    return <Badge tone={node.disk_state === "low" ? "warn" : "bad"}>disk {node.disk_state}</Badge>;
-  return node.is_draining ? <Badge tone="warn">draining</Badge> : <Badge tone="good">up</Badge>;
-}
-
-const COLUMNS: Column<Node>[] = [
-  { title: "Node", cell: (node) => <NodeName node={node.node_id} /> },
-  { title: "State", cell: state },
-  { title: "Address", cell: (node) => <code>{node.sql_address || node.rpc_address}</code> },
-  { title: "Roles", cell: (node) => node.roles.replaceAll(",", ", ") + (node.leads_meta ? " · leads meta" : "") },
-  { title: "Zone", cell: (node) => node.zone || "–" },
-  figure("Replicas", (node) => (node.is_live ? node.replicas : null), count),
-  figure("Leaders", (node) => (node.is_live ? node.leaders : null), count),
-  figure("Disk", (node) => (node.is_live ? node.bytes : null), bytes),
-];
-
-function Charts({ samples }: { samples: Sample[] }): JSX.Element {
+function Charts({ samples, only }: { samples: Sample[]; only?: number }): JSX.Element {
   const distinct = (values: number[]): number[] => [...new Set(values)].sort((a, b) => a - b);
-  const [times, nodes] = [distinct(samples.map((own) => own.time)), distinct(samples.map((own) => own.node))];
+  const times = distinct(samples.map((own) => own.time));
+  const nodes = only === undefined ? distinct(samples.map((own) => own.node)) : [only];
   if (times.length < 2)
     return (
       <Card>
@@ -67,11 +57,11 @@ function Charts({ samples }: { samples: Sample[] }): JSX.Element {
     );
   const known = new Map(samples.map((own) => [`${own.node} ${own.time}`, own]));
 
-  const chart = ([measure, title, format]: (typeof CHARTS)[number]): JSX.Element => {
+  const chart = ([measure, title, format, combine]: (typeof CHARTS)[number]): JSX.Element => {
     const series = nodes.map((node) => times.map((time) => known.get(`${node} ${time}`)?.[measure] ?? null));
     // A node may be a moment late with its newest sample.
-    const last = series.map((values) => values.at(-1) ?? values.at(-2) ?? 0);
-    const headline = measure === "p99" ? Math.max(...last) : last.reduce((sum, value) => sum + value, 0);
+    const last = series.flatMap((values) => values.at(-1) ?? values.at(-2) ?? []);
+    const headline = last.length > 0 ? combine(...last) : null;
     return <Chart title={title} headline={format(headline)} nodes={nodes} data={[times, ...series]} format={format} />;
   };
   return <div class="charts">{CHARTS.map(chart)}</div>;
@@ -79,6 +69,7 @@ function Charts({ samples }: { samples: Sample[] }): JSX.Element {
 
 export function Overview(): JSX.Element {
   const [span, setSpan] = useState<keyof typeof SPANS>("15 min");
+  const [open, setOpen] = useState<number>();
   const cluster = useLive(
     (signal) =>
       Promise.all([
@@ -90,19 +81,20 @@ export function Overview(): JSX.Element {
     2000,
   );
   const load = `SELECT node_id AS node, extract(epoch FROM time) AS time, statements / seconds AS statements, p99_ms AS p99, connections,
-    processor_seconds / seconds AS cores, memory_bytes AS memory, disk_bytes AS disk FROM sharddb.samples WHERE ${SPANS[span]}`;
+    processor_seconds / seconds AS cores, memory_bytes AS memory, disk_bytes AS disk, free_bytes AS free, errors / seconds AS errors
+    FROM sharddb.samples WHERE ${SPANS[span]}`;
   const samples = useLive((signal) => query<Sample>(load, { signal }), 5000, [span]);
 
-  // Without meta no query is answered, so only this node's own view and load can be shown.
-  const view = useOwnView<Omit<Sample, "node"> & { seconds: number }>();
+  // Without meta no query is answered, so only this node's own view and its copies of the samples can be shown.
+  const view = useOwnView<Sample & { seconds: number }>();
   const own = view.error === undefined ? view.data : undefined;
   if (own && !own.report.reaches_meta) {
     const recent = own.samples.filter((sample) => sample.seconds < 60);
     return (
       <>
         <Peers report={own.report} />
-        <h2>Load of this node</h2>
-        <Charts samples={recent.map((sample) => ({ ...sample, node: own.report.node }))} />
+        <h2>Load, as far as this node knows it</h2>
+        <Charts samples={recent} />
       </>
     );
   }
@@ -120,19 +112,17 @@ export function Overview(): JSX.Element {
               <p class={`health ${tone}`} role="status">
                 {text}
               </p>
-              <Card>
-                <Table columns={COLUMNS} rows={nodes} id={(node) => node.node_id} empty="No node has joined." />
-              </Card>
+              <Nodes nodes={nodes} open={open} setOpen={setOpen} />
             </>
           );
         }}
       </Loaded>
       {own && <Peers report={own.report} />}
       <div class="tools">
-        <h2>Load</h2>
+        <h2>{open === undefined ? "Load" : `Load of node ${open}`}</h2>
         <Choice label="Time" value={span} options={["15 min", "1 h", "6 h"]} set={setSpan} />
       </div>
-      <Loaded live={samples}>{(samples) => <Charts samples={samples} />}</Loaded>
+      <Loaded live={samples}>{(samples) => <Charts samples={samples} only={open} />}</Loaded>
     </>
   );
 }

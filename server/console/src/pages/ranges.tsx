@@ -4,11 +4,12 @@ import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { query } from "../api";
 import { bytes, count, nodeColor, plural } from "../format";
+import { type Reading, type Requests, rates, read } from "../heat";
 import { Loaded, useLive } from "../live";
-import { Card, Filter, NodeName, matches } from "../parts";
+import { Bar, Card, type Column, Filter, NodeName, Table, figure, matches } from "../parts";
 
 /** One span of a range. */
-interface Range {
+interface Range extends Requests {
   range_id: number;
   start_key: string;
   end_key: string;
@@ -33,6 +34,7 @@ const CELLS_MAX = 48;
 const STRIPS_MAX = 30;
 const LANES_MAX = 12;
 const SPANS_MAX = 6;
+const HOTTEST_MAX = 5;
 
 const RANGES = `SELECT range_id, start_key, end_key, coalesce(database_name || '.' || table_name, '') AS name, leader, replicas, learners, bytes
   FROM sharddb.ranges`;
@@ -163,28 +165,55 @@ function Strip({ name, ranges, lanes }: { name: string; ranges: Range[]; lanes: 
   );
 }
 
+function Hottest({ spans }: { spans: Range[] }): JSX.Element {
+  const busy = distinct(spans).filter((range) => range.heat > 0);
+  const total = sum(busy, "heat");
+  const starts = (range: Range): string => range.spans.map((span) => span.start_key).join(", ");
+
+  const columns: Column<Range>[] = [
+    { title: "Range", cell: (range) => range.range_id },
+    { title: "Begins at", wide: true, cell: (range) => <code title={starts(range)}>{starts(range)}</code> },
+    { title: "Leader", cell: ({ leader }) => (leader === null ? "–" : <NodeName node={leader} />) },
+    {
+      title: "Share",
+      number: (range) => range.heat,
+      cell: ({ heat }) => <Bar share={heat / total} label={`${Math.round((100 * heat) / total)} %`} />,
+    },
+    figure("Reads/s", (range) => range.reads, count),
+    figure("Writes/s", (range) => range.writes, count),
+    figure("Size", (range) => sum(range.spans, "bytes"), bytes),
+  ];
+  return (
+    <Card title="Hottest ranges">
+      <div class="hottest">
+        <Table
+          columns={columns}
+          rows={busy.sort((a, b) => b.heat - a.heat).slice(0, HOTTEST_MAX)}
+          id={(range) => range.range_id}
+          empty="No range has requests now."
+        />
+      </div>
+    </Card>
+  );
+}
+
 export function Ranges(): JSX.Element {
   const [filter, setFilter] = useState("");
-  const before = useRef({ time: 0, served: new Map<string, number>() });
+  const before = useRef<Reading | null>(null);
 
   const live = useLive(async (signal) => {
+    // The first picture needs two readings too.
+    if (!before.current) {
+      before.current = await read(signal);
+      await new Promise((resolve) => setTimeout(resolve, 500));
+    }
     const [ranges, lanes, requests] = await Promise.all([
       query<Range>(RANGES, { signal }),
       query<Lane>("SELECT node_id, is_live FROM sharddb.nodes WHERE roles LIKE '%shard%' ORDER BY 1", { signal }),
-      query<{ range_id: number; node_id: number; served: number }>(
-        "SELECT range_id, node_id, reads + writes AS served FROM sharddb.range_requests",
-        { signal },
-      ),
+      read(signal),
     ]);
-
-    const [time, heat, served] = [performance.now(), new Map<number, number>(), new Map<string, number>()];
-    for (const row of requests) {
-      const key = `${row.range_id} ${row.node_id}`;
-      const more = Math.max(row.served - (before.current.served.get(key) ?? row.served), 0);
-      heat.set(row.range_id, (heat.get(row.range_id) ?? 0) + (1000 * more) / (time - before.current.time));
-      served.set(key, row.served);
-    }
-    before.current = { time, served };
+    const heat = rates(before.current, requests);
+    before.current = requests;
 
     const [tables, byRange] = [new Map<string, Range[]>(), new Map<number, Range[]>()];
     for (const range of ranges) {
@@ -192,7 +221,8 @@ export function Ranges(): JSX.Element {
       const spans = byRange.get(range.range_id) ?? [];
       spans.push(range);
       byRange.set(range.range_id, spans);
-      own.push({ ...range, spans, heat: heat.get(range.range_id) ?? 0 });
+      const { reads, writes } = heat.get(range.range_id) ?? { reads: 0, writes: 0 };
+      own.push({ ...range, spans, reads, writes, heat: reads + writes });
       tables.set(range.name, own);
     }
     return {
@@ -233,6 +263,7 @@ export function Ranges(): JSX.Element {
           const found = tables.filter(([name]) => matches(name, filter));
           return (
             <>
+              <Hottest spans={found.flatMap(([, spans]) => spans)} />
               {found.slice(0, STRIPS_MAX).map(([name, ranges]) => (
                 <Strip key={name} name={name} ranges={ranges} lanes={lanes} />
               ))}

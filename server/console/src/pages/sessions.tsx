@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { query } from "../api";
 import { duration, plural } from "../format";
 import { Failure, Loaded, useLive } from "../live";
-import { Badge, Card, Choice, type Column, NodeName, Table, figure } from "../parts";
+import { Badge, Card, Choice, type Column, Filter, NodeName, Table, figure, matches } from "../parts";
 
 interface Session {
   pid: number;
@@ -51,8 +51,13 @@ function state({ state, blocked_by }: Session): JSX.Element {
   );
 }
 
+function words(own: Session): string {
+  return `${own.pid} node ${own.node_id} ${own.usename}@${own.datname} ${own.application_name} ${own.state} ${own.query}`;
+}
+
 export function Sessions(): JSX.Element {
   const [shown, setShown] = useState<"Busy" | "All">("All");
+  const [filter, setFilter] = useState("");
   const [error, setError] = useState<string>();
   const live = useLive((signal) => query<Session>(SESSIONS, { signal }), 1500);
 
@@ -114,11 +119,16 @@ export function Sessions(): JSX.Element {
           </Card>
           <Card
             title={plural(all.length, "session")}
-            tools={<Choice label="Sessions" value={shown} options={["All", "Busy"]} set={setShown} />}
+            tools={
+              <div class="tools">
+                <Filter label="Find a session" value={filter} set={setFilter} />
+                <Choice label="Sessions" value={shown} options={["All", "Busy"]} set={setShown} />
+              </div>
+            }
           >
             <Table
               columns={columns}
-              rows={all.filter((own) => shown === "All" || own.state !== "idle")}
+              rows={all.filter((own) => (shown === "All" || own.state !== "idle") && matches(words(own), filter))}
               id={(own) => own.pid}
               empty="There is no such session."
             />

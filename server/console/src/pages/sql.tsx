@@ -4,6 +4,8 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { type Answer, type Outcome, type Report, query, run, savedLogin } from "../api";
 import { Editor, type Names, chosenText } from "../editor";
 import { duration, plural } from "../format";
+import { Grid } from "../grid";
+import { type Entry, History, remember } from "../history";
 import { Failure, useLive } from "../live";
 import { Card } from "../parts";
 import { Plan, parsePlan } from "../plan";
@@ -13,7 +15,6 @@ const DATABASES =
 const COLUMNS = `SELECT nspname, relname, array_agg(attname ORDER BY attnum) AS columns
   FROM pg_attribute JOIN pg_class c ON c.oid = attrelid JOIN pg_namespace n ON n.oid = relnamespace
   WHERE relkind IN ('r', 'p', 'v', 'm') AND attnum > 0 AND NOT attisdropped GROUP BY 1, 2`;
-const NUMBERS = /^(smallint|integer|bigint|numeric|real|double precision)/;
 
 async function loadNames(database: string, signal: AbortSignal): Promise<Names> {
   // A schema may be called __proto__.
@@ -38,7 +39,8 @@ function Message({ report }: { report: Report }): JSX.Element {
   );
 }
 
-function Result({ outcome: { columns, rows, count, tag } }: { outcome: Outcome }): JSX.Element {
+function Result({ outcome }: { outcome: Outcome }): JSX.Element {
+  const { columns, rows, count, tag } = outcome;
   const plan = columns?.[0]?.[0] === "QUERY PLAN" ? parsePlan(rows[0]?.[0]) : undefined;
   if (plan)
     return (
@@ -57,43 +59,34 @@ function Result({ outcome: { columns, rows, count, tag } }: { outcome: Outcome }
         <code>{tag}</code>
       </p>
     );
+  return <Grid title={plural(count, "row")} outcome={outcome} />;
+}
 
-  const kind = (at: number): string => (NUMBERS.test(columns[at]?.[1] ?? "") ? "number" : "");
+function Results({ answer }: { answer: Answer | Error }): JSX.Element {
+  if (answer instanceof Error) return <Failure>{answer.message}</Failure>;
   return (
-    <Card
-      title={plural(count, "row")}
-      tools={rows.length < count && <span class="quiet">the first {rows.length.toLocaleString("en")} are shown</span>}
-    >
-      <div class="scroll grid" tabIndex={0}>
-        <table>
-          <thead>
-            <tr>
-              {columns.map(([name, type], at) => (
-                <th class={kind(at)}>
-                  {name}
-                  <small>{type}</small>
-                </th>
-              ))}
-            </tr>
-          </thead>
-          <tbody>
-            {rows.map((row) => (
-              <tr>
-                {row.map((value, at) => (
-                  <td class={kind(at)}>{value ?? <em>NULL</em>}</td>
-                ))}
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
-    </Card>
+    <>
+      {answer.error && (
+        <Failure>
+          <Message report={answer.error} />
+        </Failure>
+      )}
+      {answer.notices.map((notice) => (
+        <p class="note">
+          <Message report={notice} />
+        </p>
+      ))}
+      {answer.results.map((outcome) => (
+        <Result outcome={outcome} />
+      ))}
+    </>
   );
 }
 
 export function Sql(): JSX.Element {
   const view = useRef<EditorView | null>(null);
   const [database, setDatabase] = useState(sessionStorage.getItem("database") ?? savedLogin()?.database ?? "");
+  const [long, setLong] = useState(false);
   const [running, setRunning] = useState<AbortController>();
   const [last, setLast] = useState<{ answer: Answer | Error; millis: number }>();
   const databases = useLive((signal) => query<{ datname: string }>(DATABASES, { signal }), 0);
@@ -109,9 +102,11 @@ export function Sql(): JSX.Element {
     const answer = await run(prefix + text, {
       database,
       typed: true,
+      long,
       single: prefix !== "",
       signal: stop.signal,
     }).catch((error: Error) => error);
+    remember(text, database, answer instanceof Error || answer.error !== null);
     setLast({ answer, millis: performance.now() - begun });
     setRunning(undefined);
 
@@ -125,7 +120,16 @@ export function Sql(): JSX.Element {
       view.current.dispatch({ selection: { anchor: Math.min(anchor, view.current.state.doc.length) } });
   };
 
-  const answer = last?.answer;
+  const recall = ({ text, database }: Entry): void => {
+    view.current?.dispatch({
+      changes: { from: 0, to: view.current.state.doc.length, insert: text },
+      selection: { anchor: 0 },
+      scrollIntoView: true,
+    });
+    view.current?.focus();
+    setDatabase(database);
+  };
+
   return (
     <>
       <section class="card">
@@ -156,6 +160,10 @@ export function Sql(): JSX.Element {
                 <option value={name}>{name}</option>
               ))}
             </select>
+            <select aria-label="Most rows" onChange={(event) => setLong(event.currentTarget.selectedIndex > 0)}>
+              <option>1,000 rows</option>
+              <option>100,000 rows</option>
+            </select>
           </span>
           <span class="quiet" role="status">
             {running
@@ -166,24 +174,8 @@ export function Sql(): JSX.Element {
           </span>
         </div>
       </section>
-      {answer instanceof Error && <Failure>{answer.message}</Failure>}
-      {answer && !(answer instanceof Error) && (
-        <>
-          {answer.error && (
-            <Failure>
-              <Message report={answer.error} />
-            </Failure>
-          )}
-          {answer.notices.map((notice) => (
-            <p class="note">
-              <Message report={notice} />
-            </p>
-          ))}
-          {answer.results.map((outcome) => (
-            <Result outcome={outcome} />
-          ))}
-        </>
-      )}
+      {last && <Results answer={last.answer} />}
+      <History choose={recall} />
     </>
   );
 }

@@ -2,6 +2,7 @@
 //! all of them.
 
 pub mod counters;
+pub mod ddl_log;
 pub(crate) mod events;
 pub(crate) mod fingerprint;
 pub mod sessions;
@@ -55,6 +56,7 @@ pub enum Question {
     SamplesAfter(Needs<{ Version::INTEGRITY.0 }>, u64),
     /// Its samples, and its copies of those of others.
     AllSamples(Needs<{ Version::INTEGRITY.0 }>),
+    DdlLog(Needs<{ Version::INTEGRITY.0 }>),
 }
 
 /// A node's part.
@@ -77,6 +79,7 @@ pub enum Answer {
     StatementWindows(Needs<{ Version::INTEGRITY.0 }>, Vec<statements::Window>),
     Process(Needs<{ Version::INTEGRITY.0 }>, ProcessReport),
     AllSamples(Needs<{ Version::INTEGRITY.0 }>, Vec<(NodeId, Sample)>),
+    DdlLog(Needs<{ Version::INTEGRITY.0 }>, Vec<ddl_log::DdlEntry>),
 }
 
 /// The running program of a node.
@@ -166,6 +169,7 @@ impl Engine {
             Question::StatementWindows(_) => {
                 return Answer::StatementWindows(Needs, self.statement_statistics.windows());
             }
+            Question::DdlLog(_) => return Answer::DdlLog(Needs, self.ddl_log.entries()),
             Question::CachedTables(_) => {
                 let tables = self.client().cached_tables().into_iter();
                 let tables = tables.map(|copy| (copy.table, copy.since, copy.bytes, copy.hits));

@@ -4,6 +4,7 @@ use super::Session;
 use crate::common::sink::RowSink;
 use crate::execute::job::Output;
 use crate::monitor::counters::Counter;
+use crate::monitor::ddl_log::DdlEntry;
 use crate::monitor::sessions::{self, Wait};
 use crate::monitor::statements::Measurement;
 use crate::monitor::statements::redaction::{has_secret, redacted};
@@ -129,6 +130,18 @@ impl Session {
         }
         if !self.info.is_untracked && !statement.is_empty() {
             let failure = error.map(|error| error.code.0);
+            if statement.class == Class::Ddl {
+                self.engine().ddl_log.push(DdlEntry {
+                    time: self.clock().wall_millis(),
+                    role: begun.role,
+                    database,
+                    text: statement.shared().fingerprint().text.clone(),
+                    millis,
+                    failure: failure.map(str::to_owned),
+                    is_in_transaction: !self.is_idle(),
+                });
+            }
+
             let measurement = Measurement { millis, rows: self.rows, costs: begun.costs, failure };
             match &mut self.shadowing {
                 Some(own) => {

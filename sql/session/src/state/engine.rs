@@ -11,6 +11,7 @@ use crate::common::api::HbaRule;
 use crate::delegation::Delegation;
 use crate::locks::advisory;
 use crate::locks::fence::{self, FenceWaits};
+use crate::monitor::ddl_log::DdlLog;
 use crate::monitor::statements::StatementStatistics;
 use crate::monitor::{Nodes, counters};
 use crate::prepare::statement_cache::StatementCache;
@@ -78,6 +79,7 @@ pub struct Engine {
     /// Those of the sessions that have ended.
     pub(crate) ended_counters: Mutex<counters::Counters>,
     pub(crate) statement_statistics: StatementStatistics,
+    pub(crate) ddl_log: DdlLog,
     pub delegation: Delegation,
     pub joins: Arc<executor::parallel::Worker>,
     pub sort_peers: OnceLock<Arc<dyn SortPeers>>,
@@ -112,6 +114,7 @@ impl Engine {
             nodes: OnceLock::new(),
             ended_counters: Mutex::default(),
             statement_statistics: StatementStatistics::default(),
+            ddl_log: DdlLog::default(),
             publishers: OnceLock::new(),
             client: env.client,
             clock: env.clock,

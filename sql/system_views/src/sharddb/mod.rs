@@ -3,6 +3,7 @@
 mod background_loops;
 mod cached_tables;
 mod colocation;
+mod ddl_log;
 mod events;
 mod jobs;
 mod nodes;
@@ -34,6 +35,7 @@ min_ms:701 max_ms:701 mean_ms:701 stddev_ms:701 evictions:20 mean_round_trips:70
 sharddb statement_windows 13115 v 0 0 minutes:20 role_id:26 database_id:26 query_id:20 query:25 sample:25 calls:20 rows:20 \
 total_ms:701 median_ms:701 p95_ms:701 p99_ms:701 max_ms:701 retries:20 failures:20 sqlstates:1009 sqlstate_counts:1016
 sharddb processes 13116 v 0 0 node_id:20 version:25 started:1184 free_bytes:20
+sharddb ddl_log 13117 v 0 0 node_id:20 time:1184 role_id:26 database_id:26 query:25 duration_ms:701 sqlstate:25 in_transaction:16
 sharddb samples 13107 v 0 0 node_id:20 time:1184 seconds:701 statements:20 errors:20 median_ms:701 p99_ms:701 \
 processor_seconds:701 connections:20 memory_bytes:20 disk_bytes:20 free_bytes:20
 sharddb range_requests 13108 v 0 0 range_id:20 node_id:20 reads:20 writes:20
@@ -47,6 +49,7 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &background_loops::SOURCE,
     &cached_tables::SOURCE,
     &colocation::SOURCE,
+    &ddl_log::SOURCE,
     &events::SOURCE,
     &jobs::SOURCE,
     &nodes::SOURCE,
