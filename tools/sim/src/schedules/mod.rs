@@ -66,6 +66,8 @@ macro_rules! schedules {
 /// All of them.
 pub const SCHEDULES: &[Schedule] = schedules! {
     Schema: [
+        periods::period_shrinks_under_a_reference => Some(Bug::PeriodOnlyKeyShared),
+        periods::reference_to_a_shrinking_period => None,
         recoveries::counters_lag_behind_rows => Some(Bug::RecoveryReusesIds),
         cached_tables::holder_is_cut_off => Some(Bug::ExpiredCopyRead),
         cached_tables::holder_is_cut_off_from_the_writer => None,
@@ -191,8 +193,6 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         index_builds::load_without_an_answer => Some(Bug::LoadIgnoresVersions),
         index_builds::feed_beside_a_load => Some(Bug::JournalMissesLoad),
         commits::load_through_an_outage => None,
-        periods::period_shrinks_under_a_reference => Some(Bug::PeriodOnlyKeyShared),
-        periods::reference_to_a_shrinking_period => None,
         key_checks::children_share_syncs => Some(Bug::ChecksNotShared),
         key_checks::children_share_syncs_across_ranges => Some(Bug::ChecksNotShared),
         key_checks::delete_at_a_new_leader => Some(Bug::NewLeaderForgetsChecks),
