@@ -56,7 +56,7 @@ async fn without_a_certificate_nobody_gets_in_and_a_removed_node_stays_out() {
     succeeds(&[&command[..], &["upgrade"]].concat());
     one_line(&fails(&remove("2")).1, "needs 3 other nodes with the role meta");
     one_line(&fails(&remove("17")).1, "there is no node 17");
-    succeeds(&remove("4"));
+    assert_eq!(crate::common::json_of(&remove("4")).1["is_removed"], true);
     succeeds(&remove("5"));
     assert_eq!(value(&client, "SELECT count(*) FROM sharddb.nodes").await, "3");
     removed.batch_execute("CREATE TABLE late ()").await.expect_err("it has no lease");

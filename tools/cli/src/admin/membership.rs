@@ -55,17 +55,22 @@ fn no_upgrade(roster: &Roster) -> Result<(), Failure> {
     Err(Failure::new(format!("the cluster stays at version {active} because of {old}")))
 }
 
-/// Waits until a node holds no replicas. The drain goes on if the command is interrupted.
 pub(super) async fn drain(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
+    await_drained(cluster, node).await?;
+    print_result(
+        &format!("node {} is drained", node.0),
+        &json!({ "node": node.0, "is_draining": true }),
+    );
+    Ok(())
+}
+
+/// Waits until a node holds no replicas. The drain goes on if the command is interrupted.
+async fn await_drained(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
     check_version(cluster).await?;
     let (mut told, mut next_report) = (0, Instant::now());
     loop {
         let held = set_draining(cluster, node, true).await?;
         if held == 0 {
-            print_result(
-                &format!("node {} is drained", node.0),
-                &json!({ "node": node.0, "is_draining": true }),
-            );
             return Ok(());
         }
         if held != told && Instant::now() >= next_report {
@@ -109,7 +114,8 @@ async fn check_version(cluster: &Cluster) -> Result<(), Failure> {
 
 /// Drains a node, removes it, and waits until it has left the list.
 pub(super) async fn remove(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
-    drain(cluster, node).await?;
+    await_drained(cluster, node).await?;
+    print_line(&format!("node {} is drained", node.0));
     cluster.meta(MetaRequest::RemoveNode { node, needs: Needs }).await?;
     let is_gone = |roster: &Roster| roster.members.iter().all(|m| m.status.descriptor.node != node);
     wait_until(cluster, is_gone).await?;
