@@ -230,6 +230,16 @@ impl Binder<'_> {
         accesses.reach(target.table, columns.filter_map(there));
     }
 
+    /// The same for the visible columns of a row that a view's query or a rule's action makes.
+    pub(crate) fn note_target_item(&mut self, written: &ResultRelation, item: &Item) {
+        let Some(access) = written.access else { return };
+        let columns = &written.table.columns;
+        let places = (0..columns.len()).filter(|at| columns[*at].is_visible());
+        self.accesses
+            .get_mut()
+            .reach(access.table, item.columns.iter().map(|own| own.id).zip(places));
+    }
+
     /// The same as one of the views shows it; `depth`: how many views stand between it and the statement.
     pub(crate) fn note_target_view(&mut self, written: &ResultRelation, depth: usize, item: &Item) {
         if let Some(access) = written.access {

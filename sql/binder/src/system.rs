@@ -50,6 +50,11 @@ impl Binder<'_> {
             return Ok(None);
         }
         self.check_kept(name)?;
+
+        // These are made of the row's values, so they would tell what a role may not read.
+        if let "ctid" | "xmin" = name {
+            self.note_read_row(item);
+        }
         if self.clause() == Clause::Trigger(TriggerTiming::Before) && item.name == "new" {
             let message = "BEFORE trigger's WHEN condition cannot reference NEW system columns";
             return Err(SqlError::not_supported(message));

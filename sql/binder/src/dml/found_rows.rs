@@ -90,6 +90,7 @@ impl Binder<'_> {
         let key = self.new_row_key();
         let rel = with_columns(rel, vec![(key, Expr::null(SqlType::BYTEA))]);
         let old = item.columns.iter().map(|column| column.id).collect();
+        self.note_target_item(written, &item);
         Ok((rel, item, key, old))
     }
 }

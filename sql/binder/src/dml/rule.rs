@@ -199,7 +199,7 @@ impl Binder<'_> {
         // The action returns a row of the relation, of which the statement returns what it wants.
         let has_images = dml.returning().is_some_and(|list| self.wants_images(list));
         let (row, images) = row.split_at(if has_images { row.len() / 3 } else { row.len() });
-        let written = ruled.is_below.then(|| self.written_for(dml, ruled)).transpose()?;
+        let written = self.written_for(dml, ruled)?;
         let item_of = |row: &[(ColId, OutputColumn)]| {
             let columns = ruled.columns.iter().zip(row);
             let columns =
@@ -207,18 +207,23 @@ impl Binder<'_> {
             Item::new(dml.alias().unwrap_or_else(|| ruled.name.clone()), columns.collect())
         };
 
+        self.note_target_item(&written, &item_of(row));
+
         // Views above show it in their own way.
-        let (rel, item) = match &written {
-            Some(written) => self.through(written, rel, item_of(row), false)?,
-            None => (rel, item_of(row)),
+        let (rel, item) = match ruled.is_below {
+            true => self.through(&written, rel, item_of(row), false)?,
+            false => (rel, item_of(row)),
         };
         self.returning(rel, dml.returning(), vec![item], |binder, _| {
             let (old, new) = images.split_at(row.len() + 1);
             let [old, new] = [old, new].map(|image| -> SqlResult<RowImage> {
                 let (item, is_absent) =
                     (item_of(&image[..row.len()]), binder.column_expr(image[row.len()].0));
-                let Some(written) = &written else { return Ok(RowImage::new(&item, is_absent)) };
-                let (item, computed) = binder.shown(written, item)?;
+                binder.note_target_item(&written, &item);
+                if !ruled.is_below {
+                    return Ok(RowImage::new(&item, is_absent));
+                }
+                let (item, computed) = binder.shown(&written, item)?;
                 Ok(RowImage { item, is_absent, computed })
             });
             Ok([old?, new?])
