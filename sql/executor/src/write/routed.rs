@@ -1,5 +1,7 @@
 //! Rows on their way to the partitions of the table that a statement names.
 
+use super::has_triggers_before_rows;
+use super::row::{check_row_conditions, has_row_conditions};
 use super::row_writer::{Destination, RowWriter};
 use crate::errors::{ExecResult, shown};
 use crate::state::Cx;
@@ -45,6 +47,8 @@ pub(super) async fn move_rows(
     cx.state.seen = seen;
 
     let from = positions_in_root(&plan.target, routes);
+    let checks_again = has_row_conditions(&plan.target)
+        && routes.leaves.iter().any(|leaf| has_triggers_before_rows(&leaf.target));
     for (at, mut row) in moved {
         let (place, old, behind) = &mut left[at];
 
@@ -57,6 +61,9 @@ pub(super) async fn move_rows(
         // RETURNING expects the columns as the old partition has them.
         let value = |position: &Option<usize>| position.map_or(Datum::Null, |at| row[at].clone());
         let mut returned: Vec<Datum> = from.iter().map(value).collect();
+        if checks_again {
+            check_row_conditions(&plan.target, &returned, cx).await?;
+        }
         returned.append(behind);
         returned.extend(partition.filter(|_| plan.tells_place));
         out[*place] = returned;

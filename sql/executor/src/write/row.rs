@@ -135,6 +135,21 @@ pub(super) async fn check_routed(
     .await
 }
 
+/// True if policies or views ask something of new rows.
+pub(super) fn has_row_conditions(target: &WriteTarget) -> bool {
+    !target.policy_checks.is_empty() || !target.view_checks.is_empty()
+}
+
+/// Asks both about a row as the triggers of its partition have left it.
+pub(super) async fn check_row_conditions(
+    target: &WriteTarget,
+    row: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    check_policies(target, &target.policy_checks, row, cx).await?;
+    check_routed(target, row, cx).await
+}
+
 fn outside_view(target: &WriteTarget, view: &str, row: &[Datum], settings: &Settings) -> SqlError {
     let message = format!("new row violates check option for view \"{view}\"");
     table_error(target, sqlstate::WITH_CHECK_OPTION_VIOLATION, message)

@@ -9,7 +9,9 @@ use super::conflict::Arbiter;
 use super::inherited_write::tell;
 use super::inserter::Inserter;
 use super::returning::ReturningRows;
-use super::row::{check_policies, check_routed, complete, complete_proposed};
+use super::row::{
+    check_policies, check_row_conditions, complete, complete_proposed, has_row_conditions,
+};
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{ENTRY_BYTES, borrowed, foreign, is_instead, routed};
 use crate::errors::ExecResult;
@@ -173,6 +175,12 @@ impl RowWriter {
         if !target.policy_checks.is_empty() {
             check_policies(target, &target.policy_checks, &self.row, cx).await?;
         }
+        if let (Some(leaf), Some(Inserter { target: named, .. })) = (to.leaf(leaf), to.named)
+            && has_row_conditions(named)
+        {
+            Box::pin(check_row_conditions(named, &leaf.from.row(&self.row), cx)).await?;
+        }
+
         let table = &mut self.tables[self.current];
         let at_once = table.has_triggers_before || cx.state.plan.row_by_row && !self.is_unwatched;
         let ends_portion = table.is_checked_singly || at_once && way.conflict.is_some();
@@ -201,10 +209,6 @@ impl RowWriter {
         cx: &mut Cx<'_>,
     ) -> ExecResult<usize> {
         let RowWriter { row, scratch, .. } = self;
-        if let Some(Inserter { target, .. }) = to.named {
-            check_policies(target, &target.policy_checks, row, cx).await?;
-            check_routed(target, row, cx).await?;
-        }
         let leaf = cx.evaluate(|env| routed::leaf_of(routes, row, scratch, env)).await?;
 
         let positions = routes.leaves[leaf].from.positions.iter();
