@@ -281,7 +281,7 @@ COPY parent TO stdout (missing true);
 EXPLAIN (VERBOSE maybe) SELECT 1;
 EXPLAIN (TIMING) SELECT 1;
 EXPLAIN (WAL) SELECT 1;
-EXPLAIN (GENERIC_PLAN) SELECT 1;
+EXPLAIN (MISSING) SELECT 1;
 EXPLAIN (FORMAT missing) SELECT 1;
 
 -- Names with the name of a database, and names in quotes

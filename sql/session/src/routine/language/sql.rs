@@ -12,7 +12,6 @@ use crate::prepare::planning::plan_in_function;
 use crate::prepare::text::parse_body;
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::functions::host_function;
-use crate::state::errors::with_context_line;
 use crate::state::offload::{self, Trees};
 use binder::notes::Meaning;
 use binder::{BindContext, TextIndex, Uses, can_coerce, uses_of_statement};
@@ -35,9 +34,10 @@ pub(super) async fn run(mut call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
 
     // All statements run, and the last one gives the result.
     for at in 0..statements.len() {
-        (types, rows) = run_statement(&mut call, &statements, at)
-            .await
-            .map_err(|error| in_function(error, &call, at))?;
+        let mark = call.transaction.calls.enter_sql(&call.function.name, at);
+        let result = run_statement(&mut call, &statements, at).await;
+        call.transaction.calls.leave_sql(mark);
+        (types, rows) = result.map_err(|error| in_function(error, &call, at))?;
     }
 
     check_called(call.function, &types)?;
@@ -67,13 +67,17 @@ pub(super) async fn run_lazily(
                     break;
                 }
             }
+            let mark = call.transaction.calls.enter_sql(&call.function.name, at);
             let result = run_statement(&mut call, &statements, at).await;
+            call.transaction.calls.leave_sql(mark);
             (types, rows) = result.map_err(|error| in_function(error, &call, at))?;
         }
     }
 
     if let Some(mut query) = query {
+        let mark = call.transaction.calls.enter_sql(&call.function.name, query.at);
         let next = query.reading.next(call.transaction, 1).await;
+        call.transaction.calls.leave_sql(mark);
         rows = Vec::from(next.map_err(|error| in_function(error, &call, query.at))?);
         types = query
             .reading
@@ -95,8 +99,11 @@ pub(super) async fn run_lazily(
 
 /// Tells where an error has happened.
 fn in_function(error: SqlError, call: &Call<'_>, at: usize) -> SqlError {
-    let line = format!("SQL function \"{}\" statement {}", call.function.name, at + 1);
-    with_context_line(without_place(error), &line)
+    super::plpgsql::added(without_place(error), &context_line(&call.function.name, at))
+}
+
+pub(super) fn context_line(function: &str, at: usize) -> String {
+    format!("SQL function \"{function}\" statement {}", at + 1)
 }
 
 /// What the body of a new function names, if that was not written as a string: it cannot be dropped

@@ -4,6 +4,7 @@
 use super::Interpreter;
 use super::loop_query::LoopQuery;
 use super::program::{Prepared, Program};
+use crate::routine::language::sql::context_line;
 use crate::state::errors::with_context_line;
 use grammar::plpgsql::Misread;
 use std::sync::{Arc, Weak};
@@ -11,7 +12,18 @@ use types::SqlError;
 
 /// The code that is running, one called by the other.
 #[derive(Default)]
-pub struct CodeStack(Vec<Level>);
+pub struct CodeStack {
+    levels: Vec<Level>,
+    sql_calls: Vec<SqlCall>,
+}
+
+/// A running statement of an SQL function.
+struct SqlCall {
+    /// How many calls of PL/pgSQL are around it.
+    depth: usize,
+    function: String,
+    statement: usize,
+}
 
 /// A call, and what it was doing when it called the next one.
 pub(crate) struct Level {
@@ -27,7 +39,7 @@ pub(crate) struct Level {
 
 impl CodeStack {
     pub(super) fn enter(&mut self, program: Arc<Program>) {
-        self.0.push(Level {
+        self.levels.push(Level {
             program,
             line: 0,
             doing: "",
@@ -38,29 +50,29 @@ impl CodeStack {
     }
 
     pub(super) fn leave(&mut self) {
-        self.0.pop();
+        self.levels.pop();
     }
 
     /// A loop begins; `writes`: the statement that gives it rows does more than read.
     pub(super) fn enter_loop(&mut self, writes: bool) {
-        if let Some(level) = self.0.last_mut() {
+        if let Some(level) = self.levels.last_mut() {
             level.writing_loops += u32::from(writes);
         }
     }
 
     pub(super) fn leave_loop(&mut self, writes: bool) {
-        if let Some(level) = self.0.last_mut() {
+        if let Some(level) = self.levels.last_mut() {
             level.writing_loops = level.writing_loops.saturating_sub(u32::from(writes));
         }
     }
 
     /// Whether such a loop runs, in this code or in what has called it.
     pub(super) fn is_in_writing_loop(&self) -> bool {
-        self.0.iter().any(|level| level.writing_loops > 0)
+        self.levels.iter().any(|level| level.writing_loops > 0)
     }
 
     pub(super) fn add_query(&mut self, query: &Arc<LoopQuery>) {
-        if let Some(level) = self.0.last_mut() {
+        if let Some(level) = self.levels.last_mut() {
             level.queries.retain(|known| known.strong_count() > 0);
             level.queries.push(Arc::downgrade(query));
         }
@@ -68,26 +80,45 @@ impl CodeStack {
 
     /// The outermost query of a loop that has effects still to come.
     pub(super) fn paused_query(&self) -> Option<Arc<LoopQuery>> {
-        let queries = self.0.iter().flat_map(|level| &level.queries);
+        let queries = self.levels.iter().flat_map(|level| &level.queries);
         queries.filter_map(Weak::upgrade).find(|query| query.is_paused())
     }
 
     /// True when no code runs.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.levels.is_empty()
     }
 
     /// Forgets calls that were left without an end.
     pub(crate) fn clear(&mut self) {
-        self.0.clear();
+        self.levels.clear();
+        self.sql_calls.clear();
+    }
+
+    /// Answers the mark for [`CodeStack::leave_sql`].
+    pub(crate) fn enter_sql(&mut self, function: &str, statement: usize) -> usize {
+        self.sql_calls.push(SqlCall {
+            depth: self.levels.len(),
+            function: function.to_owned(),
+            statement,
+        });
+        self.sql_calls.len() - 1
+    }
+
+    pub(crate) fn leave_sql(&mut self, mark: usize) {
+        self.sql_calls.truncate(mark);
     }
 
     /// CONTEXT as it is now, the innermost call first, without some of them.
     fn lines(&self, skipped: usize) -> String {
         let mut lines = Vec::new();
-        for level in self.0.iter().rev().skip(skipped) {
-            lines.extend(level.sql.as_deref().map(str::to_owned));
-            lines.push(shown(&level.program, level.line, level.doing));
+        for (depth, level) in self.levels.iter().enumerate().rev() {
+            if depth + skipped < self.levels.len() {
+                lines.extend(level.sql.as_deref().map(str::to_owned));
+                lines.push(shown(&level.program, level.line, level.doing));
+            }
+            let callers = self.sql_calls.iter().rev().filter(|call| call.depth == depth);
+            lines.extend(callers.map(|call| context_line(&call.function, call.statement)));
         }
         lines.join("\n")
     }
@@ -101,7 +132,7 @@ impl Interpreter<'_> {
 
     /// Calls and notices from here on tell that this SQL runs.
     pub(super) fn note_place(&mut self, sql: Option<Arc<str>>) {
-        if let Some(level) = self.transaction.calls.0.last_mut() {
+        if let Some(level) = self.transaction.calls.levels.last_mut() {
             (level.line, level.doing, level.sql) = (self.line, self.doing, sql);
         }
     }
