@@ -271,7 +271,9 @@ fn catalogs() -> SqlError {
 /// True for a relation of `pg_catalog` and the other built-in schemas.
 fn is_catalog(relation: &Relation) -> bool {
     match relation {
-        Relation::Table(table) | Relation::Index(table, _) => table.kind == TableKind::Virtual,
+        Relation::Table(table) | Relation::Index(table, _) => {
+            table.kind == TableKind::Virtual && table.schema == catalog::PG_CATALOG
+        }
         Relation::View(view) => view.oid <= types::BUILT_IN_MAX,
         Relation::Sequence(_) => false,
     }

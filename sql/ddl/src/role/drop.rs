@@ -50,6 +50,7 @@ impl Ddl<'_> {
             };
 
             match self.role_named(name) {
+                Ok(role) if dropped.contains(&role) => {}
                 Ok(role) => {
                     self.check_may_drop_role(&role)?;
                     dropped.push(role);

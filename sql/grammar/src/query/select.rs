@@ -72,6 +72,7 @@ fn is_end_of_targets(parser: &Parser<'_>) -> bool {
         "offset",
         "fetch",
         "for",
+        "returning",
     ];
 
     matches!(parser.ahead(0), Token::EOF | Token::RParen | Token::SemiColon)
