@@ -76,6 +76,24 @@ fn origins(view: &StatementContext, found: &View) -> SqlResult<Vec<(Oid, i16)>> 
     })
 }
 
+/// The collation of each column, 0 for its type's own. They are not stored, so the query is bound if `is_wanted`.
+pub(super) fn collations(view: &StatementContext, found: &View, is_wanted: bool) -> Vec<Oid> {
+    let is_text = |column: &ViewColumn| view.effective_collation(0, column.ty.oid) != 0;
+    let mut out = Vec::new();
+    if is_wanted
+        && found.oid >= FIRST_OF_USERS
+        && found.columns.iter().any(is_text)
+        && let Ok(grammar::ast::Statement::Query(query)) = grammar::parse_statement(&found.query)
+        && let Ok(bound) = with_context(view, &found.query, &found.search_path, |context| {
+            binder::bind_view(&query, &found.sources, context)
+        })
+    {
+        out.extend(bound.collations.into_iter().map(Option::unwrap_or_default));
+    }
+    out.resize(found.columns.len(), 0);
+    out
+}
+
 /// Binds a stored query. Its names mean what they meant under the search path of its making.
 pub(super) fn with_context<T>(
     view: &StatementContext,

@@ -82,9 +82,9 @@ pub fn key_element(
     let column = table.column(key.column)?;
     let mut out = key_name(view, table, column, pretty);
 
-    // A key has the collation of its column unless the index names another one.
-    let is_written = column.is_hidden && column.name.contains(" COLLATE ");
-    if key.collation != column.collation && !is_written {
+    // Earlier releases kept a named collation only in the expression.
+    let is_written = key.collation == 0 && column.is_hidden && column.name.contains(" COLLATE ");
+    if !is_written && Some(key.collation) != implicit_collation(view, table, column) {
         let shown = view.shown_defined(
             DefinedKind::Collation,
             view.effective_collation(key.collation, column.ty.oid),
@@ -104,6 +104,20 @@ pub fn key_element(
         (Direction::Desc, true) => " DESC NULLS LAST",
     });
     Some(out)
+}
+
+/// The collation that a key has unless the index names one; `None` if those of an expression conflict.
+fn implicit_collation(view: &StatementContext, table: &Table, column: &Column) -> Option<Oid> {
+    let is_derived = column.is_hidden && view.effective_collation(0, column.ty.oid) != 0;
+    let Some(stored) = column.generated.as_ref().filter(|_| is_derived) else {
+        return Some(column.collation);
+    };
+
+    let settings = types::Settings::default();
+    let context = view.bind_context(stored, &settings);
+    grammar::parse_expression(stored)
+        .and_then(|expr| binder::collation_of_stored(&expr, table, &context))
+        .unwrap_or(Some(column.collation))
 }
 
 /// `schema.` for an operator class of an extension that the search path leaves out; else nothing.

@@ -4,7 +4,7 @@ use super::parts::relations;
 use crate::cell::{int4, opt_text, text, yes_no};
 use crate::shape::is_view;
 use crate::source::{Items, ScanRequest, source};
-use crate::{not_null, own, writable};
+use crate::{not_null, own, view_text, writable};
 use catalog::{Column, Descriptor, Header, Identity, Oid, ViewColumn};
 use grammar::utility::definition::DefinedKind;
 use sql::deparse::sql_names::schema_name;
@@ -127,10 +127,14 @@ fn columns(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<ColumnRow> 
                 out.extend(columns.map(found));
             }
             Descriptor::View(found) => {
+                let is_wanted = ["collation_catalog", "collation_schema", "collation_name"]
+                    .iter()
+                    .any(|name| wanted.reads(name));
+                let collations = view_text::collations(view, found, is_wanted);
                 let columns = found.columns.iter().enumerate();
-                let columns = columns
-                    .filter(|(at, _)| view.may_use_column(&object, *at))
-                    .map(|(at, column)| as_column(at, column));
+                let columns = columns.filter(|(at, _)| view.may_use_column(&object, *at)).map(
+                    |(at, column)| Column { collation: collations[at], ..as_column(at, column) },
+                );
                 let found =
                     |column| ColumnRow { relation: relation.clone(), column, is_of_table: false };
                 out.extend(columns.map(found));

@@ -2,7 +2,7 @@
 
 use crate::cell::{id, int2, int4, letter, opt_text, text, texts, yes};
 use crate::source::{Items, ScanRequest, source};
-use crate::{not_null, older_dump, own};
+use crate::{not_null, older_dump, own, view_text};
 use catalog::{Column, ColumnId, Descriptor, Identity, Oid, Table, View};
 use sql::access::acl_value;
 use sql::deparse::index_text::index_column_names;
@@ -27,7 +27,8 @@ enum AttributeOwner {
     Table(Arc<Table>, usize),
     /// The index repeats a column of its table.
     Index(Arc<Table>, ColumnId, String),
-    View(Arc<View>, usize),
+    /// With its collation.
+    View(Arc<View>, usize, Oid),
     Sequence(usize),
 }
 
@@ -36,7 +37,7 @@ impl Attribute {
         match &self.of {
             AttributeOwner::Table(table, place) => &table.columns[*place].name,
             AttributeOwner::Index(_, _, name) => name,
-            AttributeOwner::View(view, place) => &view.columns[*place].name,
+            AttributeOwner::View(view, place, _) => &view.columns[*place].name,
             AttributeOwner::Sequence(place) => SEQUENCE[*place].0,
         }
     }
@@ -53,7 +54,7 @@ impl Attribute {
                     table.index_by_oid(self.relation).filter(|own| place < own.columns.len());
                 index.map_or(ty, |index| key_type(index.method, index.class(place), ty))
             }
-            AttributeOwner::View(view, place) => view.columns[*place].ty,
+            AttributeOwner::View(view, place, _) => view.columns[*place].ty,
             AttributeOwner::Sequence(place) => SEQUENCE[*place].1,
         }
     }
@@ -127,7 +128,7 @@ source! {
             _ => attribute.is(|column| not_null::is_marked(view, column)),
         }),
         atthasdef => yes(match &attribute.of {
-            AttributeOwner::View(view, place) => view.columns[*place].default.is_some(),
+            AttributeOwner::View(view, place, _) => view.columns[*place].default.is_some(),
             _ => attribute.is(|column| {
                 !column.is_dropped && (column.default.is_some() || column.generated.is_some())
             }),
@@ -150,12 +151,15 @@ source! {
             _ => 0,
         }),
         attcollation => {
-            let named = attribute.own().map_or(0, |column| column.collation);
+            let named = match &attribute.of {
+                AttributeOwner::View(_, _, collation) => *collation,
+                _ => attribute.own().map_or(0, |column| column.collation),
+            };
             id(view.effective_collation(named, attribute.ty().oid))
         },
         attacl => acl_value(view, match &attribute.of {
             AttributeOwner::Table(table, place) => table.columns[*place].acl.as_ref(),
-            AttributeOwner::View(view, place) => view.columns[*place].acl.as_ref(),
+            AttributeOwner::View(view, place, _) => view.columns[*place].acl.as_ref(),
             _ => None,
         }),
         attoptions => texts(attribute.own().map_or(&[], |column| &column.options)),
@@ -180,7 +184,9 @@ fn attributes(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Attribut
         match &object {
             Descriptor::Table(table) => add_table(table, &mut out),
             Descriptor::View(found) => {
-                let column = |place| AttributeOwner::View(found.clone(), place);
+                let collations = view_text::collations(view, found, wanted.reads("attcollation"));
+                let column =
+                    |place: usize| AttributeOwner::View(found.clone(), place, collations[place]);
                 add(found.oid, (0..found.columns.len()).map(column), &mut out);
             }
             // A sequence can be read like a table, so it has columns.
