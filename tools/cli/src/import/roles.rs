@@ -29,6 +29,13 @@ fn array<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
     format!("(ARRAY[{}]::name[])", names.join(", "))
 }
 
+fn comments(is_new: &str) -> String {
+    format!(
+        "SELECT format('COMMENT ON ROLE %I IS %L', rolname, remark) \
+         FROM pg_roles r, shobj_description(r.oid, 'pg_authid') remark WHERE {is_new} AND remark IS NOT NULL"
+    )
+}
+
 impl Import {
     /// The roles that the target lacks, with their memberships and settings, and the properties of the database.
     pub(super) async fn roles(&mut self) -> SqlResult<Roles> {
@@ -48,6 +55,7 @@ impl Import {
                 roles.unsupported.extend(Some(remark).filter(|text| !text.is_empty()));
             }
         }
+        roles.before.extend(self.source.column(&comments(&is_new)).await?);
         roles.before.extend(database::properties(&mut self.source, &name).await?);
         roles.after.extend(self.source.column(&settings(&is_new, &literal(&name))).await?);
         Ok(roles)
