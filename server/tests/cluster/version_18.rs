@@ -28,6 +28,11 @@ async fn the_version_is_chosen_at_login() {
     assert_eq!(failure(&first, "ALTER SYSTEM SET sharddb.postgres_version = 17").await, "22023");
 
     run(&first, "ALTER SYSTEM SET sharddb.postgres_version = 18").await;
+    assert_eq!(value(&first, "SELECT pg_reload_conf()").await, "t");
+    assert_eq!(
+        failure(&first, "SET LOCAL ROLE pg_monitor; SELECT pg_reload_conf()").await,
+        "42501"
+    );
     let second = open(&url).await;
     run(&first, "ALTER DATABASE postgres SET sharddb.postgres_version = 15").await;
     run(&second, "DISCARD ALL").await;

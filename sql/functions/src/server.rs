@@ -158,6 +158,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::session("pg_database_size", &[OID], INT8),
     Function::session("pg_tablespace_size", &[NAME], INT8),
     Function::session("pg_tablespace_size", &[OID], INT8),
+    Function::session("pg_reload_conf", &[], BOOL),
     Function::session("pg_stat_reset", &[], VOID),
     Function::session("pg_stat_reset_single_table_counters", &[OID], VOID),
     Function::session("pg_stat_reset_subscription_stats", &[OID], VOID).null_aware(),

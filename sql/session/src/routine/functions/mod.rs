@@ -123,6 +123,7 @@ pub(crate) async fn call(
             let text = |at| text_arg(&args, at).unwrap_or_default();
             notify::send(&view.shared, text(0), text(1)).map(|()| void())
         }
+        "pg_reload_conf" => Ok(settings::reload(view)),
         "pg_sleep" => activity::sleep(view, &args).await,
         "pg_blocking_pids" => blocking::pids(view, &args).await,
         "pg_isolation_test_session_is_blocked" => blocking::is_blocked(view, &args).await,
