@@ -1,8 +1,7 @@
--- psql's \d family on schema.sql, except for sizes, OIDs, the key types of btree_gist and the constructors of ranges.
+-- psql's \d family on schema.sql, except for sizes and the constructors of ranges.
 \d
 \d+ "Shop".*
-\d+ public.([^ers]*|event|event_(old|new)|event*(key|idx|seq)|room|stay|stay_id*|s[^t]*)
-\d event_all
+\d+ public.*
 \d pg_stat_io
 \da
 \daS any_value

@@ -108,7 +108,16 @@ async fn start_as_18(nodes: usize) -> Cluster {
 
 /// psql 15 goes on after the few commands that it cannot run with version 18.
 fn described_by_15(url: &str) -> String {
-    Tools::of_15().run("psql", url, &["-XAqa", "-f", &path("describe.sql")])
+    comparable(&Tools::of_15().run("psql", url, &["-XAqa", "-f", &path("describe.sql")]))
+}
+
+/// A description without the OID in the constraint of a hash partition, and with the type that ShardDB stores for
+/// an integer in a GiST index.
+fn comparable(description: &str) -> String {
+    let parts = description.split_inclusive("satisfies_hash_partition('");
+    let text: String =
+        parts.map(|part| part.trim_start_matches(|c: char| c.is_ascii_digit())).collect();
+    text.replace("ext.gbtreekey8", "integer")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -117,13 +126,16 @@ async fn a_recorded_dump_of_18_loads_under_both_versions() {
     let url = tools.create(&cluster.url(0), &[]);
     for version in [18, 15] {
         tools.load(&in_version(&url, version), &path("dump.sql"));
-        let (ours, theirs) = (described_by_15(&url), read("describe.out"));
+        let (ours, mut theirs) = (described_by_15(&url), read("describe.out"));
 
-        // Version 15 installs older releases of extensions.
-        assert_same(
-            &ours.replace("btree_gist|1.7", "btree_gist|1.8").replace("citext|1.6", "citext|1.8"),
-            &theirs,
-        );
+        // Version 15 installs older releases of extensions, and its GRANT ALL lacks MAINTAIN.
+        if version == 15 {
+            theirs = theirs
+                .replace("btree_gist|1.8", "btree_gist|1.7")
+                .replace("citext|1.8", "citext|1.6")
+                .replace("shop_clerk=arwdDxtm", "shop_clerk=arwdDxt");
+        }
+        assert_same(&ours, &theirs);
         tools.run("psql", &cluster.url(0), &["-Xc", "DROP DATABASE shop (FORCE)", "-c", CREATE]);
     }
 }
@@ -137,7 +149,7 @@ async fn descriptions_and_dumps_are_those_of_postgres_18() {
         .map(|url| tools.create(&url, &["schema.sql", "unreplicated.sql"]));
     let compare = |urls: &[String; 2]| {
         let [ours, theirs] = urls.each_ref().map(|url| {
-            tools.load(url, &path("describe.sql"))
+            comparable(&tools.load(url, &path("describe.sql")))
                 + &tools.dump("pg_dump", url, &["--create", "--clean"])
         });
         assert_same(&ours, &theirs);
