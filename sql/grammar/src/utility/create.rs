@@ -22,6 +22,9 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     }
     let or_replace = parser.take("or replace");
     ignored::create_modifiers(parser)?;
+    if parser.is_any_ahead(0, &["local", "global"]) {
+        parser.note_partial_match(1);
+    }
     let (temporary, unlogged) = (parser.take_temporary(), parser.take("unlogged"));
     let modifiers = Modifiers { or_replace, temporary, unlogged };
     if parser.is_any_ahead(0, &["view", "recursive", "materialized"]) {
