@@ -11,6 +11,8 @@ pub fn output_name(expr: &Expr) -> String {
 /// A suggested name and how strong the suggestion is: a cast's type gives way to a name inside.
 fn name_of(expr: &Expr) -> Option<(String, u8)> {
     let strong = |name: &str| Some((name.to_owned(), 2));
+    // In a stored `t.f` the field may be a reference to a function.
+    let field_name = |field: &ast::Ident| strong(grammar::plain_name(&fold(field)));
 
     match expr {
         // A reference stands for a literal, which has a name only behind its type.
@@ -18,13 +20,13 @@ fn name_of(expr: &Expr) -> Option<(String, u8)> {
             grammar::plain_name(&ident.value).strip_suffix("::").map(|ty| (ty.to_owned(), 1))
         }
         Expr::Identifier(ident) | Expr::ValueFunction { name: ident, .. } => Some((fold(ident), 2)),
-        Expr::CompoundIdentifier(idents) => idents.last().map(|i| (fold(i), 2)),
+        Expr::CompoundIdentifier(idents) => idents.last().and_then(field_name),
         // `(t).a[1]` is called `a`.
         Expr::CompoundFieldAccess { root, access_chain } => access_chain
             .iter()
             .rev()
             .find_map(|access| match access {
-                ast::AccessExpr::Field(field) => Some((fold(field), 2)),
+                ast::AccessExpr::Field(field) => field_name(field),
                 ast::AccessExpr::Star(_) | ast::AccessExpr::Subscript(_) => None,
             })
             .or_else(|| name_of(root)),

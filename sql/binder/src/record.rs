@@ -5,7 +5,7 @@
 
 use crate::Binder;
 use crate::deparse::tree::Form;
-use crate::expr::call::CallName;
+use crate::expr::call::call_name;
 use crate::notes::Meaning;
 use crate::query::all_fields_of;
 use crate::scope::{Item, Scope, ScopeColumn};
@@ -221,11 +221,11 @@ impl Binder<'_> {
         row: &Expr,
         name: &ast::Ident,
     ) -> SqlResult<Option<Expr>> {
-        let wanted = crate::scope::fold(name);
+        let name = call_name(&name.clone().into())?;
 
         // Mostly there is no function of this name, and then the row need not be looked at.
-        let name = CallName::plain(&wanted, name.span);
-        if !self.has_function(&name) || !self.takes_row(&name, row)? {
+        let exists = name.oid.is_some() || self.has_function(&name);
+        if !exists || !self.takes_row(&name, row)? {
             return Ok(None);
         }
         self.call(&name, vec![row.clone()]).map(Some)

@@ -145,7 +145,15 @@ impl Binder<'_> {
     pub fn sort_item(&mut self, item: &ast::OrderByExpr, scope: &Scope<'_>) -> SqlResult<SortKey> {
         let expr = self.expr(&item.expr, scope)?;
         self.check_order(expr.ty, item.expr.span())?;
-        Ok(SortOrder::of(item)?.key(self.decided(expr)?))
+
+        // The last release took any other operator after USING for ASC here, and its views have to go on working.
+        let order = match SortOrder::of(item) {
+            Err(_) if self.view_depth > 0 || self.is_recording() => {
+                SortOrder::of(&ast::OrderByExpr { sort: None, ..item.clone() })
+            }
+            order => order,
+        };
+        Ok(order?.key(self.decided(expr)?))
     }
 
     /// Fails if an aggregate with DISTINCT orders by something else than its arguments.

@@ -61,6 +61,16 @@ impl Binder<'_> {
         };
         let all = functions::aggregates(&name.name).iter().copied();
         let (newer, older): (Vec<_>, Vec<_>) = all.partition(|own| own.is_newer());
-        if is_builtin(name) && fits(&newer) && !fits(&older) { newer } else { older }
+        let is_newer = is_builtin(name) && fits(&newer) && !fits(&older);
+        if is_newer && !self.has_plain_function(name, actual) { newer } else { older }
+    }
+
+    /// Whether a user's function that is no aggregate takes these arguments.
+    fn has_plain_function(&self, name: &CallName, actual: &[Oid]) -> bool {
+        let named = self.host_functions_named(name);
+        let plain = named.iter().filter(|own| !own.is_aggregate());
+        let (signatures, _) =
+            spread_all(plain.map(|own| (0, &own.args[..], own.variadic)), actual.len());
+        self.choose(&signatures, actual) != Choice::None
     }
 }

@@ -215,13 +215,14 @@ impl Binder<'_> {
         }
 
         let ast::JsonArraySubquery { keyword, query, format, returning } = array.clone();
-        let element = ast::JsonArgument { value: ast::Expr::Identifier(Ident::new("a")), format };
+        // PostgreSQL prints `a`, but a function may have a variable of that name.
+        let column = Ident::new(if self.is_recording() { "a" } else { "json_array element" });
+        let element = ast::JsonArgument { value: ast::Expr::Identifier(column.clone()), format };
         let aggregate = ast::JsonConstructor {
             returning,
             ..ast::JsonConstructor::new(keyword, Kind::ArrayAgg, vec![element])
         };
-        let alias =
-            ast::TableAlias { name: Ident::new("q"), columns: vec![Ident::new("a").into()] };
+        let alias = ast::TableAlias { name: Ident::new("q"), columns: vec![column.into()] };
         let rows =
             ast::TableFactor::Derived { lateral: false, subquery: query, alias: Some(alias) };
         let projection =
