@@ -125,8 +125,9 @@ impl Binder<'_> {
         {
             return only.value();
         }
-        let table = item.table.and_then(|oid| self.context.catalog.table_by_oid(oid));
-        let row = self.row_value(table.as_deref(), item.table.or(item.view), &columns);
+        let relation = item.row_of.or(item.table);
+        let table = relation.and_then(|oid| self.context.catalog.table_by_oid(oid));
+        let row = self.row_value(table.as_deref(), relation, &columns);
         self.note_whole_row(row.ty.oid);
 
         let row = self.if_present(item, row);

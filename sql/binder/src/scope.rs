@@ -34,14 +34,14 @@ pub struct Item {
     pub qualified_only: bool,
     /// The table that the reference names; `None` for views, subqueries and functions.
     pub table: Option<Oid>,
-    /// The view that the reference names.
-    pub view: Option<Oid>,
+    /// The relation whose type its whole rows have, unless that is `table`: a view, or the parent that a write names.
+    pub row_of: Option<Oid>,
 }
 
 impl Item {
     /// A reference to rows that are no table's own: those of a subquery, a function, a view.
     pub(crate) fn new(name: String, columns: Vec<ScopeColumn>) -> Item {
-        Item { name, schema: None, columns, qualified_only: false, table: None, view: None }
+        Item { name, schema: None, columns, qualified_only: false, table: None, row_of: None }
     }
 }
 

@@ -44,7 +44,7 @@ impl Binder<'_> {
             columns: visible,
             qualified_only: false,
             table: Some(table.oid),
-            view: None,
+            row_of: None,
         };
         Ok((item, ids))
     }

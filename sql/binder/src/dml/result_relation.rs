@@ -277,7 +277,7 @@ impl ResultRelation {
         if columns.is_empty() {
             columns.extend(item.columns.first().map(|first| key_column(first.id, first.ty)));
         }
-        Item { columns, ..item }
+        Item { columns, row_of: Some(root.oid), ..item }
     }
 
     /// Fails if one of the first columns cannot be written, or if two of them are one of the table.

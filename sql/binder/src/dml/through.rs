@@ -160,7 +160,7 @@ impl Binder<'_> {
 
         let name = view.name.clone();
         let schema = self.context.catalog.schema_name(view.schema);
-        let item = Item { schema, ..Item::new(name, columns) };
+        let item = Item { schema, row_of: Some(view.oid), ..Item::new(name, columns) };
         Ok(ViewProjection { predicate, computed, item })
     }
 
@@ -244,7 +244,7 @@ impl Binder<'_> {
             columns,
             qualified_only: false,
             table: below.table,
-            view: None,
+            row_of: below.row_of,
         })
     }
 }

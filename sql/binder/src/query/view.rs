@@ -45,7 +45,7 @@ impl<'a> Binder<'a> {
             self.facts.added.extend(added.iter().map(|column| (first.id, column.clone())));
         }
 
-        let item = Item { view: Some(view.oid), ..Item::new(alias.to_owned(), columns.to_vec()) };
+        let item = Item { row_of: Some(view.oid), ..Item::new(alias.to_owned(), columns.to_vec()) };
         Ok((rel, item))
     }
 
