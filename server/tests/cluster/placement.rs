@@ -164,7 +164,7 @@ async fn wrong_settings_are_refused() {
     for setting in [
         "'replication.factor', '4'",
         "'placement.mode', 'on'",
-        "'range.max_bytes', '1GB'",
+        "'range.max_bytes', '1h'",
         "'range.max_colocated_bytes', '0'",
         "'repair.after_ms', '1'",
     ] {
