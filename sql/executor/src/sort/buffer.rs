@@ -12,6 +12,8 @@ use types::{Datum, SqlResult, SqlType};
 
 /// Rows gathered beyond the wanted ones before they are cut back.
 const SLACK_ROWS: usize = 1024;
+/// The same under a locale. Its keys cost so much that a shard's time slice would end before the first cut.
+const LOCALE_SLACK_ROWS: usize = 32;
 /// Bytes that a row's entry takes beside its key.
 const ENTRY_BYTES: usize = 32;
 
@@ -69,6 +71,17 @@ impl SortBuffer {
             return Ok(());
         }
 
+        let has_locale = self.keys.first().is_some_and(|key| Rules::of(key.ty.oid).is_some());
+        if !has_locale || self.wanted.is_none_or(|wanted| wanted > SLACK_ROWS) {
+            return self.push_with_slack(batch, SLACK_ROWS);
+        }
+        let step = 2 * LOCALE_SLACK_ROWS;
+        (0..batch.rows).step_by(step).try_for_each(|from| {
+            self.push_with_slack(batch.slice(from, step.min(batch.rows - from)), LOCALE_SLACK_ROWS)
+        })
+    }
+
+    fn push_with_slack(&mut self, batch: Batch, slack: usize) -> SqlResult<()> {
         let mut kept = KeyArena::default();
         for row in 0..batch.rows {
             kept.push_with(row as u32, |keys| self.put_key(&batch, row, keys))?;
@@ -83,7 +96,7 @@ impl SortBuffer {
 
         // A cut looks at all rows, so it waits until many more than the wanted ones are there.
         if let Some(wanted) = self.wanted
-            && self.rows > wanted.saturating_add(wanted.max(SLACK_ROWS))
+            && self.rows > wanted.saturating_add(wanted.max(slack))
         {
             self.cut(wanted);
         }
@@ -107,8 +120,8 @@ impl SortBuffer {
     /// Appends the sort key of a row; false when the row lies behind all that are kept.
     fn put_key(&self, batch: &Batch, row: usize, keys: &mut Vec<u8>) -> SqlResult<bool> {
         if let Some((rules, Datum::Text(bound))) = &self.bound_text
-            && let Vector::Text(texts) = &*batch.columns[self.keys[0].slot]
-            && let Some(order) = texts.get(row).and_then(|text| rules.quick_order(text, bound))
+            && let Datum::Text(text) = batch.get(self.keys[0].slot, row)
+            && let Some(order) = rules.quick_order(&text, bound)
             && order.is_lt() == self.keys[0].desc
         {
             return Ok(false);
