@@ -151,15 +151,18 @@ fn uses_only(predicate: &Expr, map: &BTreeMap<ColId, &Expr>) -> bool {
 fn can_substitute(predicate: &Expr, map: &BTreeMap<ColId, &Expr>) -> bool {
     let is_plain = |e: &Expr| !e.has_subquery() && !e.has_volatile();
     let columns = predicate.columns();
-    can_move(predicate, |kind| matches!(kind, SubqueryKind::Scalar | SubqueryKind::Array))
+    can_move(predicate)
         && columns.iter().all(|c| map.get(c).is_none_or(|e| is_plain(e)))
         && stays_small(predicate, &|id| map.get(&id).copied())
 }
 
-/// It is not volatile, and its subqueries are of these kinds and depend on no row: they are as good as constants.
-fn can_move(predicate: &Expr, is_kind: impl Fn(&SubqueryKind) -> bool) -> bool {
+/// It is not volatile, and its subqueries are values that depend on no row: they are as good as constants.
+fn can_move(predicate: &Expr) -> bool {
     let stays = |e: &Expr| match &e.kind {
-        ExprKind::Subquery(sub) => !is_kind(&sub.kind) || !sub.rel.free_columns().is_empty(),
+        ExprKind::Subquery(sub) => {
+            !matches!(sub.kind, SubqueryKind::Scalar | SubqueryKind::Array)
+                || !sub.rel.free_columns().is_empty()
+        }
         _ => false,
     };
     !predicate.has_volatile() && !predicate.any(&stays)
@@ -167,10 +170,8 @@ fn can_move(predicate: &Expr, is_kind: impl Fn(&SubqueryKind) -> bool) -> bool {
 
 fn push_set(mut op: SetOp, predicates: Vec<Expr>) -> LogicalPlan {
     let (down, up) = split(predicates, |p| {
-        // The copies of a scalar subquery share one run.
-        let is_plain =
-            can_move(p, |kind| matches!(kind, SubqueryKind::Scalar)) && !p.columns().is_empty();
-        is_plain && op.kind != SetOpKind::Except
+        // The copies of a subquery share one run.
+        can_move(p) && !p.columns().is_empty() && op.kind != SetOpKind::Except
     });
     let side = |columns: &[ColId]| -> Vec<Expr> {
         // Each side has its own numbers for the columns.

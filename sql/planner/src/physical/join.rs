@@ -390,7 +390,7 @@ impl Sides {
     }
 
     /// The operands that an index could search by values of the other side, in a condition that is no plain equality.
-    fn searched_operands<'e>(&self, part: &'e Expr) -> Vec<&'e Expr> {
+    pub(super) fn searched_operands<'e>(&self, part: &'e Expr) -> Vec<&'e Expr> {
         let searches = |symbol: &str| {
             symbol != "=" && turned(symbol).is_some() || matches!(symbol, "&&" | "@>" | "<@" | "@@")
         };

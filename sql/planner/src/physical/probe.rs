@@ -19,6 +19,7 @@ use plan::expr::{ColId, Expr, ExprKind, turned};
 use plan::logical::{Get, JoinKind, LogicalPlan};
 use plan::physical::{HashJoin, KeySpec, LookupJoin, Op, PhysicalPlan};
 use plan::volatility::is_pure;
+use plan::walk::deep;
 use types::{Datum, SqlResult, SqlType};
 
 /// Rows that are read and hashed in the time that it takes to fetch one by its key.
@@ -145,10 +146,8 @@ impl PhysicalPlanner<'_> {
         needed: &NeededColumns,
     ) -> Option<(LogicalPlan, f64)> {
         let sides = Sides::new(outer.rel, right);
-        let compares =
-            |symbol: &str| turned(symbol).is_some() || matches!(symbol, "&&" | "@>" | "<@");
         let (keys, rest): (Vec<Expr>, Vec<Expr>) =
-            on.iter().cloned().partition(|part| sides.comparison(part).is_some_and(compares));
+            on.iter().cloned().partition(|part| may_be_key(&sides, part));
         if keys.is_empty()
             || has_open_search(right)
             || on.iter().any(Expr::has_volatile)
@@ -284,6 +283,20 @@ impl PhysicalPlanner<'_> {
         let right_id = self.new_node_id();
         let join = LookupJoin { kind, left, right, right_types, residual, right_id };
         Ok(self.node(Op::LookupJoin(Box::new(join)), columns, rows))
+    }
+}
+
+/// Whether a condition only compares values of one side with those of the other.
+fn may_be_key(sides: &Sides, part: &Expr) -> bool {
+    let compares = |symbol: &str| turned(symbol).is_some() || matches!(symbol, "&&" | "@>" | "<@");
+    match &part.kind {
+        ExprKind::Or(parts) | ExprKind::And(parts) => {
+            parts.iter().all(|part| deep(|| may_be_key(sides, part)))
+        }
+        ExprKind::InList { eq: op, .. } | ExprKind::AnyAll { op, .. } => {
+            op.symbol == "=" && !sides.searched_operands(part).is_empty()
+        }
+        _ => sides.comparison(part).is_some_and(compares),
     }
 }
 

@@ -115,6 +115,7 @@ impl PhysicalPlanner<'_> {
         let row_key = get.row_key.filter(|k| needed.contains(k) || decode.contains(k));
         layout.extend(row_key);
 
+        self.input_rows = entries;
         let (pushed, local) = self.split_filter(rest, &layout, &get)?;
         let keys = self.lower_keys(found.spec, outer_layout)?;
         if let Some(skip) = &mut skip {
@@ -177,7 +178,6 @@ impl PhysicalPlanner<'_> {
         layout: &[ColId],
         get: &Get,
     ) -> SqlResult<(Option<Expr>, Option<Expr>)> {
-        self.input_rows = table_rows(get.rows());
         let silent: Vec<bool> = parts.iter().map(|part| may_go_first(part, get)).collect();
         let lowered = self.exprs(parts, layout)?;
 
