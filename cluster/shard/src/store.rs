@@ -99,6 +99,7 @@ impl Store {
             ingested_keys: Default::default(),
             journal_bytes: Arc::default(),
         });
+
         let ranges = ReplicaSet { env, replicas: RwLock::default(), by_start: RwLock::default() };
         Arc::new(Store { ranges: Arc::new(ranges) })
     }

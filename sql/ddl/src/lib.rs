@@ -127,6 +127,7 @@ impl<'a> Ddl<'a> {
     ) -> Ddl<'a> {
         let view = Arc::new(make_view(shared, Some(tx)));
         let view_version = tx.changes_version;
+
         Ddl {
             shared,
             tx,

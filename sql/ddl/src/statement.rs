@@ -172,6 +172,7 @@ impl Ddl<'_> {
                     self.attach_index(found, partition).await?;
                 }
             }
+
             Utility::SetSchema { kind, name, if_exists, schema } => {
                 if self.is_there(name, *if_exists)? {
                     let found = self.find_to_alter(*kind, name)?;

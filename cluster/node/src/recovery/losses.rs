@@ -25,6 +25,7 @@ pub(super) fn of(catalog: &CatalogSnapshot, ranges: &[PlannedRange]) -> Vec<Loss
     let (objects, mut losses) = (objects(catalog), Vec::new());
     let shown =
         |key: &Key| system_views::describe_key(catalog, key).unwrap_or_else(|| key.to_string());
+
     for range in ranges.iter().filter(|range| range.fate != Fate::Complete) {
         for span in &range.descriptor.spans {
             let later = &objects[objects.partition_point(|(own, _)| own.end <= span.start)..];

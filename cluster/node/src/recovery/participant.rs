@@ -63,6 +63,7 @@ impl<P: Process> Participant<P> {
         let identity =
             Identity::load(&self.disk).map_err(text)?.ok_or("the node has joined no cluster")?;
         let record = Record::load(&self.disk)?;
+
         match request {
             Request::Inspect => self.inspect(identity, record),
             Request::Read(span) => self.read(&span).map_err(text),

@@ -268,6 +268,7 @@ impl RowSink for Answer {
                 _ if functions::is_large(value) => Some("(too large to show)".to_owned()),
                 _ => Some(types::text::to_string(value, field.ty, settings)),
             };
+
             let row: Vec<Option<String>> = row.iter().zip(fields.iter()).map(text).collect();
             self.bytes +=
                 row.iter().map(|value| 8 + value.as_ref().map_or(0, String::len)).sum::<usize>();

@@ -140,6 +140,7 @@ impl RemoteNodes {
                 answer?;
                 is_sent = true;
             }
+
             if is_sent
                 && let Ok(now) = self.inspect(address).await
                 && (!now.is_halted).then_some(now.cluster) == cluster

@@ -227,6 +227,7 @@ impl Assigner<'_, '_> {
         if name == "array_sort" {
             return self.needed(inputs).map(|inputs| self.order(inputs, ty));
         }
+
         let Some(what) = by_bytes(name).filter(|_| is_collatable(ty)) else { return Ok(None) };
         let rules = self.equality(inputs, ty);
         if rules.is_none() || functions::lookup(&format!("collation.{name}")).is_empty() {

@@ -163,6 +163,7 @@ impl Binder<'_> {
                 .is_some_and(|own| own.locale.has_unicode_letters())
         };
         let is_kept = self.is_stored || self.checks_immutability;
+
         let name = match function.name {
             _ if self.is_recording() => return function,
             "age" | "quote_ident" if is_kept || !catalog.postgres_version().is_18() => {
@@ -179,6 +180,7 @@ impl Binder<'_> {
             }
             _ => return function,
         };
+
         functions::lookup(name)
             .iter()
             .copied()

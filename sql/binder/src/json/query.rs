@@ -206,6 +206,7 @@ impl Binder<'_> {
     ) -> SqlResult<SqlType> {
         let ty = self.json_returning(returning)?;
         let Some(format) = returning.format else { return Ok(ty) };
+
         let error = match kind {
             Kind::Query if is_string(ty) || matches!(ty.oid, oid::JSON | oid::JSONB) => {
                 return Ok(ty);

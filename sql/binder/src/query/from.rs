@@ -72,6 +72,7 @@ impl Binder<'_> {
             TableFactor::Function(functions) => self.function_table(functions, scope),
             TableFactor::XmlTable(table) => self.function_table(&table.to_call(), scope),
             TableFactor::JsonTable(table) => self.json_table(table, scope),
+
             TableFactor::Derived { lateral, subquery, alias } => {
                 self.derived_table(*lateral, subquery, alias.as_ref(), scope)
             }

@@ -157,6 +157,7 @@ fn set_columns(
             );
             return Err(SqlError::new(sqlstate::INVALID_COLUMN_REFERENCE, message));
         }
+
         if !out.contains(&column.id) {
             out.push(column.id);
         }

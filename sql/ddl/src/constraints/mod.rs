@@ -75,6 +75,7 @@ impl Ddl<'_> {
                 let (position, own) = not_null::resolve(table, written)?;
                 not_null::declare(&mut table.columns[position], own)
             }
+
             TableConstraint::UsingIndex(_) => {
                 Err(SqlError::not_supported("cannot use an existing index in CREATE TABLE"))
             }

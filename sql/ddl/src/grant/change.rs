@@ -250,6 +250,7 @@ impl Ddl<'_> {
         let name = object.name().to_owned();
         let allowed = self.allowed(change, is_all, whole, &grantor, holds_any, &name);
         let allowed = allowed.ok_or_else(|| denied(word(object), &name))?;
+
         if !change.is_grant
             && !change.grant_option
             && !is_all

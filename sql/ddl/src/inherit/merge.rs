@@ -44,6 +44,7 @@ fn inherit_expressions(table: &mut Table, parent: &Table, defs: &[ColumnDef]) ->
     };
     let overridden: Vec<String> =
         defs.iter().filter(is_generated).map(|def| fold(&def.name)).collect();
+
     for column in parent.visible_columns() {
         let Some(stored) = &column.generated else { continue };
         let text = in_child(stored, parent, table)?;

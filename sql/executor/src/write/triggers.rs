@@ -309,6 +309,7 @@ async fn note_statement(
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
     let width = target.table.columns.len();
+
     for (number, _, condition) in
         triggers_at(triggers, target, TriggerTiming::After, false, trigger_op)
     {

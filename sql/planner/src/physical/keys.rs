@@ -271,6 +271,7 @@ fn as_list(part: usize, arms: &[Arm]) -> Option<Restriction> {
             _ => return None,
         }
     }
+
     Some(Restriction { part, position, test: Test::Equal(all), is_exact: true, rules })
 }
 

@@ -155,6 +155,7 @@ fn table_query(
 fn readable(found: &Relation) -> SqlResult<&Arc<Table>> {
     let wrong = |message| SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message);
     let name = found.name();
+
     let what = match found {
         Relation::Table(table)
             if table.materialized.as_ref().is_some_and(|own| !own.is_populated) =>

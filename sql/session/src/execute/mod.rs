@@ -7,6 +7,7 @@ pub mod internal;
 pub(crate) mod job;
 mod kv;
 pub(crate) mod notices;
+pub(crate) mod periods;
 pub mod pins;
 pub(crate) mod publish;
 pub(crate) mod query;

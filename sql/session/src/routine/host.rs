@@ -2,9 +2,10 @@
 
 use super::{functions, language, large_objects, statistics, transaction_functions, user_ordering};
 use crate::delegation::reserve::Counter;
+use crate::execute::periods;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::{acting_owner, errors};
-use crate::transaction::{action_order, exclusion, periods, referential, shared_snapshot};
+use crate::transaction::{action_order, exclusion, referential, shared_snapshot};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use catalog::{Index, Oid, Table, Timing};
 use executor::host::PausedCall;
@@ -77,6 +78,7 @@ impl Host for StatementContext {
             {
                 Box::pin(async move { Err(error.into()) })
             }
+
             false if statistics::has(&function.name) => Box::pin(async move {
                 Ok(vec![vec![statistics::call(self, &function.name, &args, txn).await?]])
             }),

@@ -8,7 +8,6 @@ pub mod info;
 pub(crate) mod key_lines;
 pub(crate) mod misplaced;
 pub(crate) mod modes;
-pub(crate) mod periods;
 pub mod prepared;
 pub(crate) mod prepared_reads;
 pub(crate) mod referential;

@@ -147,7 +147,7 @@ fn check_published(view: &StatementContext, table: Oid, is_update: bool) -> SqlR
 
 /// Plans a statement that a constraint asks for. `declared`: the types of its parameters. It sees all rows, whatever
 /// policies the session's role has to keep to.
-pub(super) fn plan_text(
+pub(crate) fn plan_text(
     view: &StatementContext,
     sql: &str,
     declared: &[Oid],

@@ -424,6 +424,7 @@ fn compute(
 ) -> SqlResult<Vector> {
     let mut out = Vector::for_type(call.ty.oid, rows.rows);
     let mut from = 0;
+
     while from < wanted {
         let rest = begins[from + 1..].iter().position(|begins| *begins == Boundary::Partition);
         let to = rest.map_or(rows.rows, |rest| from + 1 + rest);

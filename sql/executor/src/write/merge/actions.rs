@@ -242,6 +242,7 @@ impl<'p> MergeWriter<'p> {
             let hint = "Ensure that not more than one source row matches any one target row.";
             return Err(second_time("MERGE", hint).into());
         }
+
         if row.old.is_empty() {
             return mismatch();
         }

@@ -214,6 +214,7 @@ fn restore_column(
         known.columns.push(ColumnStatistics::of_distinct(column.id, 0));
         known.columns.len() - 1
     });
+
     column::restore(
         &mut known.columns[at],
         column,

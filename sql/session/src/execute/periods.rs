@@ -1,10 +1,10 @@
 //! The queries of temporal foreign keys.
 
-use super::exclusion::operator;
-use super::referential::plan_text;
-use crate::execute::violations::{only_keyword, quoted_names};
+use super::violations::{only_keyword, quoted_names};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors::catalog_changed;
+use crate::transaction::exclusion::operator;
+use crate::transaction::referential::plan_text;
 use catalog::{ColumnId, Oid, Table};
 use executor::PeriodQuery;
 use plan::Plan;
