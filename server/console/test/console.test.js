@@ -72,9 +72,9 @@ function session(at, text) {
   return own;
 }
 
-function post(path, headers, body) {
+function post(path, headers, body, at = 0) {
   return new Promise((resolve, reject) => {
-    const request = http.request(`http://${address(0)}/console/${path}`, {
+    const request = http.request(`http://${address(at)}/console/${path}`, {
       method: "POST",
       headers: { "content-type": "application/json", ...headers },
     });
@@ -202,9 +202,8 @@ test("a running query is cancelled", async () => {
 });
 
 test("a statement of another node has its plan", async () => {
-  execFileSync("pgbench", ["-n", "-t1", "-Mprepared", "-Did=7", "-f-", psqlArguments(2).at(-1)], {
-    input: "SELECT balance FROM accounts WHERE id = :id",
-  });
+  const body = { sql: "SELECT balance FROM accounts WHERE id = $1", params: ["7"], typed: true };
+  assert.equal((await post("query", { origin: `http://${address(2)}` }, body, 2)).body.error, null);
   await open("Statements");
   await page.getByRole("button", { name: "SELECT balance FROM accounts WHERE id = $1" }).click();
   await see("Index Cond: (id = $1)");
@@ -525,7 +524,7 @@ test("without a majority, a new page shows whom the node reaches", async () => {
   await page.reload();
   await see(/It reaches 1 of the \d voters of meta/);
   await see(`127.0.0.1:${nodes[1].ports.rpc}: connection refused`);
-  await card("Memory").getByText("node 2").waitFor();
+  for (const id of [1, 2, 3]) await card("Memory").getByText(`node ${id}`).waitFor();
   await shoot("outage");
 });
 

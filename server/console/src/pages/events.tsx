@@ -32,8 +32,9 @@ interface Ddl {
 }
 
 const EVENTS = "SELECT * FROM sharddb.events ORDER BY event_id DESC";
-const DDL = `SELECT l.*, concat(rolname, '@', datname) AS client FROM sharddb.ddl_log l
-  LEFT JOIN pg_roles r ON r.oid = role_id LEFT JOIN pg_database d ON d.oid = database_id ORDER BY time DESC`;
+/** Within a millisecond the order is that of the view. */
+const DDL = `SELECT l.*, concat(rolname, '@', datname) AS client FROM (SELECT *, row_number() OVER () AS place FROM sharddb.ddl_log) l
+  LEFT JOIN pg_roles r ON r.oid = role_id LEFT JOIN pg_database d ON d.oid = database_id ORDER BY time DESC, place`;
 
 function outcome({ sqlstate, in_transaction }: Ddl): JSX.Element {
   if (sqlstate !== null) return <Badge tone="bad">failed: {sqlstate}</Badge>;
