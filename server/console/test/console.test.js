@@ -522,6 +522,7 @@ test("without a majority, a new page shows whom the node reaches", async () => {
   await eventually("the outage", async () => (await fetch(`http://${address(0)}/ready`)).status === 503);
   await page.evaluate(() => window.sessionStorage.clear());
   await page.reload();
+  await open("Overview");
   await see(/It reaches 1 of the \d voters of meta/);
   await see(`127.0.0.1:${nodes[1].ports.rpc}: connection refused`);
   for (const id of [1, 2, 3]) await card("Memory").getByText(`node ${id}`).waitFor();
