@@ -22,9 +22,9 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
  && install -D target/release/sharddb /out/sharddb
 
 FROM debian:bookworm-slim AS run
-# curl and jq are for the health check and the Helm chart. The home has no files in it: a data directory begins empty.
+# curl, jq and openssl are for the health check and the Helm chart. The home has no files in it: a data directory begins empty.
 RUN apt-get update \
- && apt-get install -y --no-install-recommends ca-certificates curl jq \
+ && apt-get install -y --no-install-recommends ca-certificates curl jq openssl \
  && rm -rf /var/lib/apt/lists/* \
  && useradd --no-create-home --home-dir /data --uid 7433 sharddb \
  && install --directory --owner sharddb --group sharddb /data /tls

@@ -12,6 +12,21 @@ drain() {
   surplus | cut -d' ' -f1 | xargs --no-run-if-empty --max-args 1 --max-procs 0 sharddb cluster drain
 }
 
+# Removal bars a certificate that no other node has. During a renewal, that could be the one that all are about to load.
+await_shared_certificate() {
+  while true; do
+    own=$(openssl x509 -in /tls/tls.crt)
+    for address in ${SHARDDB_JOIN//,/ }; do
+      shown=$(timeout 10 openssl s_client -connect "${address%:*}:8080" </dev/null 2>/dev/null) || true
+      [[ $shown != *"$own"* ]] || break 2
+    done
+    echo "waiting for a node with the current certificate"
+    sleep 5
+  done
+  # A node reports its certificate once a second.
+  sleep 5
+}
+
 remove() {
   # A node that is removed while it runs would fail its clients' transactions.
   while true; do
@@ -21,6 +36,7 @@ remove() {
     sleep 2
   done
   drain
+  await_shared_certificate
 
   # A later pod could not start on a removed node's volume. The claim goes first, so that a retry still finds the node.
   while read -r node pod _; do
