@@ -59,7 +59,11 @@ impl Ddl<'_> {
             }
             RoleCommand::Revoke { roles, from, options, by, cascade } => {
                 let members = self.roles_named(from)?;
-                let grantor = by.as_ref().map(|by| self.role_named(by)).transpose()?;
+                let grantor = match by.as_ref().map(|by| self.role_named(by)) {
+                    // PostgreSQL 15 does not look this name up.
+                    Some(Err(_)) if !self.view().version.is_18() => None,
+                    found => found.transpose()?,
+                };
                 for role in self.roles_named(roles)? {
                     self.remove_members(&role, &members, (grantor.as_deref(), *cascade), *options)
                         .await?;
