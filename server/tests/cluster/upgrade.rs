@@ -142,6 +142,7 @@ async fn newer_functions_wait_for_the_upgrade_and_stored_stems_stay() {
         "ALTER TABLE ends ALTER s TYPE interval USING s::interval",
         "CREATE VIEW never AS SELECT '{infinity}'::interval[]",
         "CREATE AGGREGATE total (interval) (SFUNC = interval_pl, STYPE = interval, INITCOND = 'infinity')",
+        "CREATE EXTENSION ltree; SELECT 'a-b'::ltree",
         "CREATE VIEW here AS SELECT b AT LOCAL FROM ends",
         "CREATE RULE r AS ON DELETE TO ends DO ALSO SELECT 1_000",
         "CREATE FUNCTION mask() RETURNS int RETURN 0x1F",

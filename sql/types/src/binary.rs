@@ -2,7 +2,7 @@
 //! receive functions.
 
 use crate::extension::hstore;
-use crate::extension::{cube, vector};
+use crate::extension::{cube, ltree, vector};
 use crate::oid::{self, Oid};
 use crate::{
     Datum, Settings, Shape, SqlError, SqlResult, SqlType, array, bits, datetime, enums, geometry,
@@ -22,24 +22,33 @@ pub fn decode(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
 /// The same for what a client sends, which may be a value that the cluster cannot store yet.
 pub fn receive(ty: SqlType, input: &[u8], settings: &Settings) -> SqlResult<Datum> {
     let value = decode(ty, input)?;
-    if !settings.allows_infinite_intervals {
-        check_storable(&value, settings)?;
+    if !settings.allows_newer_values {
+        check_storable(&value, ty.oid, settings)?;
     }
     Ok(value)
 }
 
-fn check_storable(value: &Datum, settings: &Settings) -> SqlResult<()> {
-    let parts = match value {
-        Datum::Interval(span) => return span.checked(settings).map(drop),
-        Datum::Array(array) => &array.values,
-        Datum::Record(record) => &record.values,
+fn check_storable(value: &Datum, ty: Oid, settings: &Settings) -> SqlResult<()> {
+    match value {
+        Datum::Interval(span) => span.checked(settings).map(drop),
+        Datum::Text(path) if crate::base_oid(ty) == oid::LTREE => {
+            ltree::check_storable(path, settings)
+        }
+        Datum::Array(array) => array
+            .values
+            .iter()
+            .try_for_each(|part| check_storable(part, array.element_oid, settings)),
+        Datum::Record(record) => {
+            let mut fields = record.values.iter().zip(&record.row_type.fields);
+            fields.try_for_each(|(part, field)| check_storable(part, field.ty.oid, settings))
+        }
         Datum::Range(range) => {
             let mut bounds = range.bounds.iter().flat_map(|(lower, upper)| [lower, upper]);
-            return bounds.try_for_each(|bound| check_storable(&bound.value, settings));
+            let subtype = crate::subtype_of(ty).unwrap_or(ty);
+            bounds.try_for_each(|bound| check_storable(&bound.value, subtype, settings))
         }
-        _ => return Ok(()),
-    };
-    parts.iter().try_for_each(|part| check_storable(part, settings))
+        _ => Ok(()),
+    }
 }
 
 fn decode_plain(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {

@@ -6,6 +6,7 @@
 //! column may have this type.
 
 use crate::collation::Rules;
+use crate::extension::ltree;
 use crate::oid::{self, Oid};
 use crate::{Array, Datum, record};
 use std::cmp::Ordering;
@@ -53,6 +54,9 @@ pub fn cmp_as(type_oid: Oid, a: &Datum, b: &Datum) -> Ordering {
             let lower = |byte: u8| byte.to_ascii_lowercase();
             a.bytes().map(lower).cmp(b.bytes().map(lower))
         }
+        (oid::LTREE, Datum::Text(a), Datum::Text(b)) => {
+            ltree::key_bytes(a).cmp(ltree::key_bytes(b))
+        }
         // An `xid8` has no sign.
         (oid::XID8, Datum::Int8(a), Datum::Int8(b)) => (*a as u64).cmp(&(*b as u64)),
         // By the keys, so that indexes and comparisons cannot disagree.
@@ -90,9 +94,10 @@ pub fn cmp_float(a: f64, b: f64) -> Ordering {
     a.partial_cmp(&b).unwrap_or_else(|| a.is_nan().cmp(&b.is_nan()))
 }
 
-/// Texts whose bytes tell nothing of their order: blanks or case do not count, or a locale decides.
+/// Texts whose bytes tell nothing of their order: blanks or case do not count, or a locale or labels decide.
 pub fn is_folded(type_oid: Oid) -> bool {
-    matches!(crate::base_oid(type_oid), oid::BPCHAR | oid::CITEXT) || Rules::of(type_oid).is_some()
+    matches!(crate::base_oid(type_oid), oid::BPCHAR | oid::CITEXT | oid::LTREE)
+        || Rules::of(type_oid).is_some()
 }
 
 fn cmp_lists(element: Oid, a: &[Datum], b: &[Datum]) -> Ordering {

@@ -78,10 +78,7 @@ fn parse_special(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Dat
         oid::VECTOR | oid::HALFVEC => vector::parse(input, ty.oid)?,
         oid::CUBE => cube::parse(input)?,
         oid::XML => crate::xml::parse(input, settings.xml_is_document)?,
-        oid::LTREE => {
-            ltree::check(input)?;
-            Datum::Text(input.into())
-        }
+        oid::LTREE => ltree::parse(input, settings)?,
         // As for `jsonpath`, the canonical text stands for the condition.
         oid::LQUERY => Datum::Text(ltree::parse_pattern(input)?.to_string().into()),
         oid::LTXTQUERY => Datum::Text(ltree::parse_condition(input)?.to_string().into()),

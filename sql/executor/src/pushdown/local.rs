@@ -20,19 +20,19 @@ use types::SqlResult;
 pub(crate) struct LocalFragment {
     fragment: Fragment,
     searched: Arc<SearchedArrays>,
-    allows_infinite_intervals: bool,
+    allows_newer_values: bool,
 }
 
 impl LocalFragment {
     pub(crate) fn new(fragment: Fragment, env: &Env<'_>) -> LocalFragment {
-        let allows_infinite_intervals = env.settings.allows_infinite_intervals;
-        LocalFragment { fragment, searched: Arc::default(), allows_infinite_intervals }
+        let allows_newer_values = env.settings.allows_newer_values;
+        LocalFragment { fragment, searched: Arc::default(), allows_newer_values }
     }
 
     /// The output that a shard would have sent for these rows.
     pub(crate) fn run(&self, rows: &[(Key, Bytes)]) -> KvResult<Bytes> {
         let mut run =
-            Run::new(self.fragment.clone(), self.searched.clone(), self.allows_infinite_intervals);
+            Run::new(self.fragment.clone(), self.searched.clone(), self.allows_newer_values);
         for (key, value) in rows {
             if run.push(key, value)? == RowFlow::Done {
                 break;

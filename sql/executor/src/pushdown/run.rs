@@ -115,7 +115,7 @@ impl Run {
     pub(super) fn new(
         fragment: Fragment,
         searched: Arc<SearchedArrays>,
-        allows_infinite_intervals: bool,
+        allows_newer_values: bool,
     ) -> Run {
         let is_costly = fragment.is_costly();
         let of_blocks = fragment.takes_blocks().then(|| Wanted::new(&fragment.columns)).flatten();
@@ -140,7 +140,7 @@ impl Run {
             of_blocks,
             pending,
             passed,
-            settings: Settings { allows_infinite_intervals, ..Settings::default() },
+            settings: Settings { allows_newer_values, ..Settings::default() },
             searched,
             bytes: 0,
         }

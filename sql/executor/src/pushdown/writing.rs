@@ -74,9 +74,8 @@ fn start(active: Version, mut bytes: &[u8]) -> KvResult<Box<dyn FragmentRun>> {
     let transaction_timestamp = take_varint(rest).map_err(damaged)? as i64;
     let program = drafts.apply(|| take_program(rest, width)).map_err(damaged)?;
 
-    let allows_infinite_intervals = active >= Version::INTEGRITY;
-    let settings =
-        Settings { transaction_timestamp, allows_infinite_intervals, ..Settings::default() };
+    let allows_newer_values = active >= Version::INTEGRITY;
+    let settings = Settings { transaction_timestamp, allows_newer_values, ..Settings::default() };
     Ok(with_drafts(Box::new(WritingRun { scan, program, settings }), drafts))
 }
 

@@ -104,10 +104,10 @@ impl Comparator for Folded {
     }
 }
 
-/// Vectors and cubes, whose bytes are not in their order.
-struct Numbers<const TYPE: types::Oid>;
+/// Vectors, cubes and paths, whose bytes are not in their order.
+struct Typed<const TYPE: types::Oid>;
 
-impl<const TYPE: types::Oid> Comparator for Numbers<TYPE> {
+impl<const TYPE: types::Oid> Comparator for Typed<TYPE> {
     fn cmp(a: &Datum, b: &Datum, _: &EvalContext<'_>) -> SqlResult<Ordering> {
         Ok(compare::cmp_as(TYPE, a, b))
     }
@@ -222,10 +222,10 @@ pub(super) const OPERATORS: &[&[Operator]] = &[
     &six!(XID8, XID8, Unsigned),
     &six!(BPCHAR, BPCHAR, Padded),
     &six!(CITEXT, CITEXT, Folded),
-    &six!(LTREE),
-    &six!(VECTOR, VECTOR, Numbers<VECTOR>),
-    &six!(HALFVEC, HALFVEC, Numbers<HALFVEC>),
-    &six!(CUBE, CUBE, Numbers<CUBE>),
+    &six!(LTREE, LTREE, Typed<LTREE>),
+    &six!(VECTOR, VECTOR, Typed<VECTOR>),
+    &six!(HALFVEC, HALFVEC, Typed<HALFVEC>),
+    &six!(CUBE, CUBE, Typed<CUBE>),
     &[
         Operator::test("=", HSTORE, HSTORE, eq::<Same>),
         Operator::test("<>", HSTORE, HSTORE, ne::<Same>),

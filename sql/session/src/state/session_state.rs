@@ -323,7 +323,7 @@ impl SessionState {
     /// What input and output of values depend on, as of now.
     pub fn settings(&self) -> Settings {
         let mut settings = self.guc.lock().derived().types.clone();
-        settings.allows_infinite_intervals =
+        settings.allows_newer_values =
             self.engine.client().active_version() >= base::Version::INTEGRITY;
         settings
     }
@@ -346,7 +346,7 @@ impl SessionState {
             statement_timestamp: known.statement_timestamp,
             names: known.names.clone(),
             reads_former_labels: known.reads_former_labels,
-            allows_infinite_intervals: known.allows_infinite_intervals,
+            allows_newer_values: known.allows_newer_values,
             ..now.clone()
         })
     }

@@ -96,8 +96,8 @@ fn read_value(ty: SqlType, reader: &mut KeyReader<'_>, depth: u32) -> Result<Dat
 /// Types whose values are kept as texts or bytes, and types that contain others.
 fn read_other(type_oid: Oid, reader: &mut KeyReader<'_>, depth: u32) -> Result<Datum, CodecError> {
     Ok(match type_oid {
-        oid::LTREE
-        | oid::LQUERY
+        oid::LTREE => Datum::Text(crate::extension::ltree::of_key(&read_str(reader)?).into()),
+        oid::LQUERY
         | oid::LTXTQUERY
         | oid::QUERY_INT
         | oid::CSTRING

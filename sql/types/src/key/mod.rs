@@ -83,6 +83,9 @@ fn put_value(value: &Datum, type_oid: Oid, out: &mut Vec<u8>) {
         Datum::Text(value) if type_oid == oid::CITEXT => {
             put_bytes(out, value.to_ascii_lowercase().as_bytes());
         }
+        Datum::Text(path) if type_oid == oid::LTREE => {
+            put_bytes(out, &crate::extension::ltree::key_bytes(path).collect::<Vec<_>>());
+        }
         Datum::Text(value) => put_bytes(out, value.as_bytes()),
         Datum::Bytea(value)
             if let Some(numbers) = crate::extension::numbers_of(value, type_oid) =>

@@ -46,8 +46,8 @@ pub struct Settings {
     pub lc_time: FormatLocale,
     /// The session's. Shards and stored texts have the default, so no immutable function may take its result from it.
     pub version: PostgresVersion,
-    /// False while the cluster may have nodes that cannot read one.
-    pub allows_infinite_intervals: bool,
+    /// False while the cluster may have nodes that cannot read infinite intervals or the newer labels of `ltree`.
+    pub allows_newer_values: bool,
 }
 
 /// Names of the objects of a catalog.
@@ -130,7 +130,7 @@ impl Default for Settings {
             lc_numeric: FormatLocale::default(),
             lc_time: FormatLocale::default(),
             version: PostgresVersion::default(),
-            allows_infinite_intervals: true,
+            allows_newer_values: true,
         }
     }
 }

@@ -51,7 +51,7 @@ impl Interval {
 
     /// Fails for an infinite interval while the cluster may have nodes that cannot read one.
     pub fn checked(self, settings: &Settings) -> SqlResult<Interval> {
-        if !self.is_infinite || settings.allows_infinite_intervals {
+        if !self.is_infinite || settings.allows_newer_values {
             return Ok(self);
         }
         let message =
