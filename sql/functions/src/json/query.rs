@@ -37,13 +37,13 @@ fn search(
 
     let is_silent = is_silent || asks_for_silence(args)?;
     let mut items = Vec::new();
-    let error =
-        match find(&path, jsonb_of(&args[0])?, (variables, &[][..]), session, goal, &mut items) {
-            Ok(()) => None,
-            // A lax search is content with what it has found before.
-            Err(error) if can_be_silent(&error) && is_silent => Some(error),
-            Err(error) => return Err(error),
-        };
+    let error = match find(&path, jsonb_of(&args[0])?, (variables, None), session, goal, &mut items)
+    {
+        Ok(()) => None,
+        // A lax search is content with what it has found before.
+        Err(error) if can_be_silent(&error) && is_silent => Some(error),
+        Err(error) => return Err(error),
+    };
     let items = items.into_iter().map(Item::into_json).collect::<SqlResult<_>>()?;
     Ok(PathResult { items, error })
 }

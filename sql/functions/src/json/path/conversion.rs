@@ -47,7 +47,7 @@ impl<'a> Search<'a> {
         let unknown = || {
             problem(NO_MOMENT, format!("{} format is not recognized: \"{text}\"", method.name()))
         };
-        let read = moment::read_iso(text, &["", "TZ"]).ok_or_else(unknown)?;
+        let read = moment::read_iso(text, &moment::NEWER_ZONES).ok_or_else(unknown)?;
 
         Ok(match self.cast(read, method)?.ok_or_else(unknown)? {
             date @ Moment::Date(_) => date,

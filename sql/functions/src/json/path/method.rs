@@ -44,7 +44,7 @@ impl<'a> Search<'a> {
             let code = sqlstate::INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION;
             return Err(misfit(code, "datetime", "a string"));
         };
-        moment::read(text, template)
+        moment::read(text, template, self.moments.is_some())
     }
 
     /// `.keyvalue()`: the members as objects. All members of one object have the same id.

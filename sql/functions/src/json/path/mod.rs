@@ -48,11 +48,11 @@ pub(super) fn parsed(text: &str) -> SqlResult<Rc<JsonPath>> {
 pub(super) type Moments = [(Arc<str>, Moment)];
 
 /// Finds values. What was found before an error is in `out`. With a session, times of different zones
-/// can be compared.
+/// can be compared. `moments`: only the functions of SQL/JSON have them. Those also read abbreviations of zones.
 pub(super) fn find<'a>(
     path: &'a JsonPath,
     document: &'a Jsonb,
-    (variables, moments): (&'a Jsonb, &'a Moments),
+    (variables, moments): (&'a Jsonb, Option<&'a Moments>),
     session: Option<&'a Settings>,
     goal: Goal,
     out: &mut Vec<Item<'a>>,
@@ -86,7 +86,7 @@ pub(super) fn can_be_silent(error: &SqlError) -> bool {
 struct Search<'a> {
     document: &'a Jsonb,
     variables: &'a Jsonb,
-    moments: &'a Moments,
+    moments: Option<&'a Moments>,
     session: Option<&'a Settings>,
     is_strict: bool,
     objects_made: Cell<i64>,
@@ -119,10 +119,12 @@ impl<'a> Search<'a> {
             Path::Current => place.current.clone(),
             Path::Last => Item::Made(Jsonb::Number(Numeric::from(place.last))),
             Path::Value(value) => Item::Part(value),
-            Path::Variable(name) => match self.moments.iter().find(|(own, _)| own == name) {
-                Some((_, moment)) => Item::Moment(*moment),
-                None => Item::Part(self.variable(name)?),
-            },
+            Path::Variable(name) => {
+                match self.moments.into_iter().flatten().find(|(own, _)| own == name) {
+                    Some((_, moment)) => Item::Moment(*moment),
+                    None => Item::Part(self.variable(name)?),
+                }
+            }
             Path::Step(inner, step) => {
                 let mut items = Vec::new();
                 // Values that were found before an error still take the step, because the caller

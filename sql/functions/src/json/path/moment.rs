@@ -13,9 +13,10 @@ use types::{Settings, SqlError, SqlResult, TimeZone, sqlstate};
 const DATE: &str = "yyyy-mm-dd";
 const CLOCKS: [&str; 2] = ["HH24:MI:SS", "HH24:MI:SS.US"];
 const ZONES: [&str; 3] = ["", "TZH", "TZH:TZM"];
+pub(super) const NEWER_ZONES: [&str; 2] = ["", "TZ"];
 
 /// The text's value by a template, or by one of the forms of ISO 8601.
-pub(super) fn read(text: &str, template: Option<&str>) -> SqlResult<Moment> {
+pub(super) fn read(text: &str, template: Option<&str>, is_newer: bool) -> SqlResult<Moment> {
     if template == Some("") {
         let message = "datetime format is not dated and not timed";
         return Err(SqlError::new(sqlstate::INVALID_DATETIME_FORMAT, message));
@@ -25,7 +26,7 @@ pub(super) fn read(text: &str, template: Option<&str>) -> SqlResult<Moment> {
     }
 
     // PostgreSQL 15 knows no `Z` here, and its filters pass over such texts.
-    read_iso(text, &ZONES).ok_or_else(|| unknown_format(text))
+    read_iso(text, if is_newer { &NEWER_ZONES } else { &ZONES }).ok_or_else(|| unknown_format(text))
 }
 
 /// The forms of ISO 8601 that PostgreSQL knows, with one of these templates for the zone.

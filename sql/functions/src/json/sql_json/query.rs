@@ -131,7 +131,14 @@ impl Variables {
         settings: &'a Settings,
     ) -> SqlResult<Vec<Item<'a>>> {
         let mut items = Vec::new();
-        find(path, document, (&self.object, &self.moments), Some(settings), goal, &mut items)?;
+        find(
+            path,
+            document,
+            (&self.object, Some(&self.moments[..])),
+            Some(settings),
+            goal,
+            &mut items,
+        )?;
         Ok(items)
     }
 }
