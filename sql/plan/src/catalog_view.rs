@@ -291,6 +291,21 @@ pub struct States {
     pub is_step_strict: bool,
     /// NULL is the result of NULL.
     pub is_last_strict: bool,
+    /// The code has a last statement that takes a row out of the state.
+    pub has_inverse: bool,
+    /// The code and states for frames that rows also leave.
+    pub moving: Option<Box<(String, States)>>,
+}
+
+impl States {
+    /// With the types that polymorphic ones have in a call.
+    pub fn instantiated(&self, actual: &dyn Fn(SqlType) -> SqlType) -> States {
+        let moving = self
+            .moving
+            .as_deref()
+            .map(|(body, own)| Box::new((body.clone(), own.instantiated(actual))));
+        States { ty: actual(self.ty), moving, ..self.clone() }
+    }
 }
 
 impl HostFunction {
@@ -325,6 +340,19 @@ impl HostFunction {
     /// True for an aggregate: a call gives it an array of rows.
     pub fn is_aggregate(&self) -> bool {
         self.code.as_ref().is_some_and(|code| code.states.is_some())
+    }
+
+    /// The same aggregate in moving-aggregate mode, if it has one.
+    pub fn moving(&self) -> Option<HostFunction> {
+        let code = self.code.as_deref()?;
+        let (body, states) = code.states.as_ref()?.moving.as_deref()?.clone();
+        let code = Code { body, states: Some(states), ..code.clone() };
+        Some(HostFunction { code: Some(Arc::new(code)), ..self.clone() })
+    }
+
+    /// True for an aggregate that can take a row out of its state.
+    pub fn has_inverse(&self) -> bool {
+        self.code.iter().flat_map(|code| &code.states).any(|states| states.has_inverse)
     }
 
     /// True for a procedure: only CALL runs it.

@@ -88,6 +88,8 @@ pub struct Aggregate {
     pub deserialize: Oid,
     /// FINALFUNC_MODIFY: `r` if empty, `s` or `w`.
     pub modify: String,
+    /// Stored from cluster version 7 on.
+    pub moving: Option<MovingAggregate>,
     pub unknown: UnknownFields,
 }
 record!(Aggregate {
@@ -101,6 +103,40 @@ record!(Aggregate {
     8: serialize,
     9: deserialize,
     10: modify,
+    11: moving,
+});
+
+/// The functions of an aggregate for window frames that rows also leave.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct MovingAggregate {
+    /// MSTYPE.
+    pub state: Oid,
+    /// MSFUNC.
+    pub step: Oid,
+    /// MINVFUNC, which is as strict as the step.
+    pub inverse: Oid,
+    pub is_step_strict: bool,
+    /// MFINALFUNC, 0 without.
+    pub last: Oid,
+    pub is_last_strict: bool,
+    /// MINITCOND.
+    pub initial: Option<String>,
+    /// MFINALFUNC_MODIFY: `r` if empty, `s` or `w`.
+    pub modify: String,
+    /// Like the aggregate's own, with the inverse as a last statement.
+    pub body: String,
+    pub unknown: UnknownFields,
+}
+record!(MovingAggregate {
+    1: state,
+    2: step,
+    3: inverse,
+    4: is_step_strict,
+    5: last,
+    6: is_last_strict,
+    7: initial,
+    8: modify,
+    9: body,
 });
 
 /// `prokind`.

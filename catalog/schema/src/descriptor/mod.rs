@@ -47,8 +47,8 @@ pub use db_role_setting::{DbRoleSetting, SYSTEM};
 pub use event_trigger::{DdlEvent, EventTrigger};
 pub use extension::Extension;
 pub use function::{
-    Aggregate, Function, FunctionKind, FunctionVolatility, Parallel, Parameter, ParameterMode,
-    Setting,
+    Aggregate, Function, FunctionKind, FunctionVolatility, MovingAggregate, Parallel, Parameter,
+    ParameterMode, Setting,
 };
 pub use header::{AclItem, Dependency, DependencyKind, Header};
 pub use index::{Index, IndexColumn, IndexMethod, IndexState};

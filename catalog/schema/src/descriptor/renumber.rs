@@ -253,6 +253,15 @@ impl Places<'_> {
         if let Some(parts) = &mut function.aggregate {
             self.all([&mut parts.state, &mut parts.step, &mut parts.last]);
             self.all([&mut parts.combine, &mut parts.serialize, &mut parts.deserialize]);
+            if let Some(moving) = &mut parts.moving {
+                self.all([
+                    &mut moving.state,
+                    &mut moving.step,
+                    &mut moving.inverse,
+                    &mut moving.last,
+                ]);
+                self.query(&mut moving.body, &mut Vec::new());
+            }
         }
     }
 

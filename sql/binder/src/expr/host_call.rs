@@ -8,7 +8,7 @@ use crate::polymorphic::Polymorphic;
 use functions::Function;
 use plan::expr::{Expr, ExprKind};
 use plan::logical::FunctionSource;
-use plan::{Code, HostFunction, States};
+use plan::{Code, HostFunction};
 use std::sync::Arc;
 use types::{Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -127,7 +127,7 @@ pub(super) fn concrete(
     // The state of an aggregate may have a polymorphic type, too.
     let code = function.code.as_ref().map(|code| match &code.states {
         Some(states) => {
-            let states = Some(States { ty: actual(states.ty), ..states.clone() });
+            let states = Some(states.instantiated(&actual));
             Arc::new(Code { states, ..Code::clone(code) })
         }
         None => code.clone(),

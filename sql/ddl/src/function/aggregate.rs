@@ -6,16 +6,18 @@ use crate::schema::{reaches_built_in, searched_schemas};
 use crate::type_kinds::{is_pseudo_type, is_string_type, type_list};
 use binder::{can_coerce, returned};
 use catalog::{
-    Aggregate, Dependency, Descriptor, Function, FunctionKind, FunctionVolatility, Header, Oid,
-    Parallel, Parameter, ParameterMode,
+    Aggregate, Dependency, Descriptor, Function, FunctionKind, FunctionVolatility, Header,
+    MovingAggregate, Oid, Parallel, Parameter, ParameterMode,
 };
 use functions::postgres::procs_in;
 use grammar::ast::{DataType, Ident, ObjectName};
 use grammar::function_reference;
 use grammar::utility::aggregate::{AggregateValue, CreateAggregate};
 use grammar::utility::function::{self, Mode};
+use plan::CatalogView;
 use sql::common::missing::no_object;
 use sql::depend::FUNCTION;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::cast::CastContext;
 use types::{BUILT_IN_MAX, SqlError, SqlResult, SqlType, TypeKind, oid, sqlstate};
@@ -31,7 +33,8 @@ impl Ddl<'_> {
         let (state, step) = self.transition(&said, &inputs)?;
 
         let last = said.last.map(|last| self.part(last, &[state])).transpose()?;
-        self.check_moving(&said.moving, &inputs)?;
+        let returns = last.as_ref().map_or(state, |last| last.returns);
+        let moving = self.moving_parts(&said.moving, &parameters, returns)?;
         let others = self.parallel_parts(&said, state)?;
 
         // What is not supported here comes after all errors that PostgreSQL has, too.
@@ -39,15 +42,14 @@ impl Ddl<'_> {
             return Err(unsupported(refused));
         }
 
-        self.check_first_state(&said, state)?;
+        self.check_first_state(said.initial, state)?;
 
         let mut function = Function {
             header: Header::new(0, schema.oid, name),
             kind: FunctionKind::Aggregate,
-            // Without a final function the state is the result.
-            returns: last.as_ref().map_or(state, |last| last.returns),
+            returns,
             language: "internal".to_owned(),
-            body: body(&step, last.as_ref(), &parameters),
+            body: body(&step, last.as_ref(), None, &parameters),
             parameters,
             // PostgreSQL lists all aggregates as immutable.
             volatility: FunctionVolatility::Immutable,
@@ -60,12 +62,13 @@ impl Ddl<'_> {
                 is_last_strict: last.as_ref().is_some_and(|last| last.is_strict),
                 initial: said.initial.map(str::to_owned),
                 modify: said.modify.map(String::from).unwrap_or_default(),
+                moving,
                 ..others
             }),
             ..Function::default()
         };
 
-        function.header.dependencies = needs_of_parts(&step, last.as_ref());
+        function.header.dependencies = function.aggregate.iter().flat_map(needs_of_parts).collect();
         self.keep_aggregate(function, create.or_replace).await
     }
 
@@ -136,8 +139,13 @@ fn check_inputs(arguments: &[function::Parameter]) -> SqlResult<()> {
     Ok(())
 }
 
-/// The body has a statement for each row, and one for the result.
-fn body(step: &Part, last: Option<&Part>, parameters: &[Parameter]) -> String {
+/// The body has a statement for each row, one for the result, and one for each row that leaves a frame.
+fn body(
+    step: &Part,
+    last: Option<&Part>,
+    inverse: Option<&Part>,
+    parameters: &[Parameter],
+) -> String {
     // The last parameter has the remaining arguments as one array, and the step takes it as such.
     let is_repeated = parameters.last().is_some_and(|p| p.mode == ParameterMode::Variadic);
     let count = parameters.len() + 1;
@@ -149,6 +157,9 @@ fn body(step: &Part, last: Option<&Part>, parameters: &[Parameter]) -> String {
     let mut body = format!("SELECT {}({})", step.reference(), places.join(", "));
     if let Some(last) = last {
         body.push_str(&format!("; SELECT {}($1)", last.reference()));
+    }
+    if let Some(inverse) = inverse {
+        body.push_str(&format!("; SELECT {}({})", inverse.reference(), places.join(", ")));
     }
     body
 }
@@ -179,14 +190,15 @@ struct RawOptions<'a> {
     refused: Option<&'static str>,
 }
 
-/// The functions for moving frames. Frames are computed anew here, but what is wrong stays wrong.
+/// The functions for moving frames.
 #[derive(Default)]
 struct MovingOptions<'a> {
     state: Option<&'a AggregateValue>,
     step: Option<&'a ObjectName>,
     inverse: Option<&'a ObjectName>,
     last: Option<&'a ObjectName>,
-    has_initial: bool,
+    initial: Option<&'a str>,
+    modify: Option<char>,
     has_space: bool,
 }
 
@@ -217,7 +229,7 @@ impl MovingOptions<'_> {
             MovingOptions { inverse: Some(_), .. } => refuse("minvfunc", without),
             MovingOptions { last: Some(_), .. } => refuse("mfinalfunc", without),
             MovingOptions { has_space: true, .. } => refuse("msspace", without),
-            MovingOptions { has_initial: true, .. } => refuse("minitcond", without),
+            MovingOptions { initial: Some(_), .. } => refuse("minitcond", without),
             _ => Ok(()),
         }
     }
@@ -244,13 +256,12 @@ fn said<'a>(
             "basetype" => out.base = Some(value),
             "parallel" => out.parallel = parallel(text.unwrap_or_default())?,
             "finalfunc_modify" => out.modify = Some(modify("finalfunc_modify", text)?),
-            // The word is only checked, since no function for moving frames is called.
-            "mfinalfunc_modify" => drop(modify("mfinalfunc_modify", text)?),
+            "mfinalfunc_modify" => out.moving.modify = Some(modify("mfinalfunc_modify", text)?),
             "msfunc" => out.moving.step = value.name.as_ref(),
             "minvfunc" => out.moving.inverse = value.name.as_ref(),
             "mfinalfunc" => out.moving.last = value.name.as_ref(),
             "mstype" => out.moving.state = Some(value),
-            "minitcond" => out.moving.has_initial = true,
+            "minitcond" => out.moving.initial = text,
             "msspace" => out.moving.has_space = true,
             "finalfunc_extra" if is_on => out.refused = Some("FINALFUNC_EXTRA"),
             "hypothetical" if is_on => out.refused = Some("HYPOTHETICAL"),
@@ -313,10 +324,11 @@ pub(crate) fn is_switched_on(text: Option<&str>) -> bool {
 // The functions that an aggregate is made of.
 
 /// Built-in functions cannot be dropped, so only those of users are noted.
-fn needs_of_parts(step: &Part, last: Option<&Part>) -> Vec<Dependency> {
-    let parts = [Some(step), last].into_iter().flatten();
-    let of_users = parts.map(|part| part.oid).filter(|oid| *oid > BUILT_IN_MAX);
-    of_users.map(|oid| Dependency::on(FUNCTION, oid)).collect()
+fn needs_of_parts(parts: &Aggregate) -> Vec<Dependency> {
+    let moving = parts.moving.iter().flat_map(|own| [own.step, own.inverse, own.last]);
+    let all = [parts.step, parts.last].into_iter().chain(moving);
+    let of_users: BTreeSet<Oid> = all.filter(|oid| *oid > BUILT_IN_MAX).collect();
+    of_users.into_iter().map(|oid| Dependency::on(FUNCTION, oid)).collect()
 }
 
 impl Ddl<'_> {
@@ -431,6 +443,22 @@ fn needs_conversion(name: &ObjectName, arguments: &[Oid]) -> SqlError {
 
 // The state of an aggregate, and what the functions over it have to return.
 
+/// A strict function is not called for NULL. Without a first state, the first value becomes the state.
+fn check_beginning(
+    step: &Part,
+    initial: Option<&str>,
+    state: Oid,
+    inputs: &[Oid],
+) -> SqlResult<()> {
+    if step.is_strict && initial.is_none() && !begins_with_first(state, inputs) {
+        return Err(invalid(
+            "must not omit initial value when transition function is strict and transition \
+             type is not compatible with input type",
+        ));
+    }
+    Ok(())
+}
+
 impl Ddl<'_> {
     /// The type of the state, and the function that makes the next one.
     fn transition(&mut self, said: &RawOptions<'_>, inputs: &[Oid]) -> SqlResult<(Oid, Part)> {
@@ -447,40 +475,40 @@ impl Ddl<'_> {
         let step = self.part(step, &arguments)?;
         check_returned(&step, state, "transition")?;
 
-        // A strict function is not called for NULL. Without a first state, the first value becomes
-        // the state.
-        if step.is_strict && said.initial.is_none() && !begins_with_first(state, inputs) {
-            return Err(invalid(
-                "must not omit initial value when transition function is strict and transition \
-                 type is not compatible with input type",
-            ));
-        }
+        check_beginning(&step, said.initial, state, inputs)?;
         Ok((state, step))
     }
 
     /// The type of a polymorphic state is known with a call only, so its first value cannot be
     /// checked here.
-    fn check_first_state(&self, said: &RawOptions<'_>, state: Oid) -> SqlResult<()> {
+    fn check_first_state(&self, initial: Option<&str>, state: Oid) -> SqlResult<()> {
         let is_general =
             types::type_by_oid(state).is_some_and(|info| info.kind == TypeKind::Pseudo);
-        if let Some(text) = said.initial.filter(|_| !is_general) {
+        if let Some(text) = initial.filter(|_| !is_general) {
             types::text::parse(SqlType::new(state), text, &self.shared.settings())?;
         }
         Ok(())
     }
 
-    /// Looks at the functions for moving frames, which nothing here needs.
-    fn check_moving(&mut self, moving: &MovingOptions<'_>, inputs: &[Oid]) -> SqlResult<()> {
+    /// The functions for moving frames. `returns`: the result of the plain ones.
+    fn moving_parts(
+        &mut self,
+        moving: &MovingOptions<'_>,
+        parameters: &[Parameter],
+        returns: Oid,
+    ) -> SqlResult<Option<MovingAggregate>> {
         let (Some(state), Some(step), Some(inverse)) = (moving.state, moving.step, moving.inverse)
         else {
-            return Ok(());
+            return Ok(None);
         };
+        let inputs: &[Oid] = &parameters.iter().map(|own| own.ty.oid).collect::<Vec<_>>();
         let state = self.type_or_shell(type_of(state)?)?.oid;
         check_state(state, inputs, "moving-aggregate transition")?;
         let arguments = step_arguments(state, inputs);
 
         let step = self.part(step, &arguments)?;
         check_returned(&step, state, "transition")?;
+        check_beginning(&step, moving.initial, state, inputs)?;
         let inverse = self.part(inverse, &arguments)?;
         check_returned(&inverse, state, "inverse transition")?;
 
@@ -490,8 +518,34 @@ impl Ddl<'_> {
                 "strictness of aggregate's forward and inverse transition functions must match",
             ));
         }
-        moving.last.map(|last| self.part(last, &[state])).transpose()?;
-        Ok(())
+        let last = moving.last.map(|last| self.part(last, &[state])).transpose()?;
+        let own = last.as_ref().map_or(state, |last| last.returns);
+        if own != returns {
+            return Err(invalid(format!(
+                "moving-aggregate implementation returns type {}, but plain implementation returns type {}",
+                type_list(&[own]),
+                type_list(&[returns])
+            )));
+        }
+        self.check_first_state(moving.initial, state)?;
+
+        // A node of the last release would not follow their OIDs in a copy. The plain functions give the same results.
+        if let Err(early) = self.view().require_upgrade("a moving-aggregate implementation") {
+            self.warn(early.code, early.message.clone());
+            return Ok(None);
+        }
+        Ok(Some(MovingAggregate {
+            state,
+            step: step.oid,
+            inverse: inverse.oid,
+            is_step_strict: step.is_strict,
+            last: last.as_ref().map_or(0, |last| last.oid),
+            is_last_strict: last.as_ref().is_some_and(|last| last.is_strict),
+            initial: moving.initial.map(str::to_owned),
+            modify: moving.modify.map(String::from).unwrap_or_default(),
+            body: body(&step, last.as_ref(), Some(&inverse), parameters),
+            ..MovingAggregate::default()
+        }))
     }
 
     /// The functions that join and carry states. The catalog shows them; nothing here calls them.

@@ -397,6 +397,8 @@ pub struct WindowNode {
     pub function: WindowFunction,
     /// The [`Awaited`] call for which `function` gathers rows.
     pub user_aggregate: Option<usize>,
+    /// That aggregate can take rows out of its state.
+    pub has_inverse: bool,
     pub args: Vec<Expr>,
     pub filter: Option<Expr>,
     pub partition: Vec<Expr>,

@@ -227,6 +227,7 @@ impl PhysicalPlanner<'_> {
         self.is_read_only &= call.user_aggregate.is_none();
         Ok(WindowNode {
             function: call.function,
+            has_inverse: call.user_aggregate.as_ref().is_some_and(|own| own.has_inverse()),
             user_aggregate: call.user_aggregate.map(|own| self.add_awaited(Awaited::Call(own))),
             args: self.exprs(call.args, layout)?,
             filter: self.optional_expr(call.filter, layout)?,

@@ -632,7 +632,6 @@ pub(super) fn streaming_order(input: &LogicalPlan, calls: &[WindowCall]) -> Opti
         !matches!(call.function, CumeDist | Ntile | PercentRank)
             && !matches!(call.frame.end, FrameBound::UnboundedFollowing)
             && !call.order.is_empty()
-            && call.user_aggregate.is_none()
             && !call.operands().chain(offsets).any(Expr::has_volatile)
     };
     shared_order(calls).filter(|_| calls.iter().all(streams) && is_pure(input))

@@ -16,7 +16,12 @@ source! {
         aggserialfn => id(pair.1.serialize),
         aggdeserialfn => id(pair.1.deserialize),
         aggfinalmodify => letter(pair.1.modify.chars().next().unwrap_or('r')),
-        aggmfinalmodify => letter('r'),
+        aggmtransfn => id(pair.1.moving.as_ref().map_or(0, |own| own.step)),
+        aggminvtransfn => id(pair.1.moving.as_ref().map_or(0, |own| own.inverse)),
+        aggmfinalfn => id(pair.1.moving.as_ref().map_or(0, |own| own.last)),
+        aggmfinalmodify => letter(pair.1.moving.as_ref().and_then(|own| own.modify.chars().next()).unwrap_or('r')),
+        aggmtranstype => id(pair.1.moving.as_ref().map_or(0, |own| own.state)),
+        aggminitval => opt_text(pair.1.moving.as_ref().and_then(|own| own.initial.as_deref())),
         aggtranstype => id(pair.1.state),
         agginitval => opt_text(pair.1.initial.as_deref()),
     }

@@ -1,12 +1,14 @@
 //! Window functions over sorted rows, which give their first values before the partition ends.
 //!
 //! The open partition is computed again whenever it has doubled, as far as no later row can change the values.
+//! User-defined aggregates go on from their state instead.
 
+use super::volatile::{VolatileCalls, is_volatile};
 use super::{Boundary, Order, Partition, ROW_BYTES, compute, note_begins};
 use crate::errors::ExecResult;
 use crate::op::Operator;
 use crate::state::{Cx, State};
-use plan::batch::{BATCH_ROWS, Batch};
+use plan::batch::{BATCH_ROWS, Batch, null_column};
 use plan::eval::Env;
 use plan::logical::WindowFunction;
 use plan::physical::{PhysicalPlan, WindowNode};
@@ -27,6 +29,8 @@ pub(super) struct Stream {
     /// Rows with their values, and those of them that are still to be given.
     ready: Batch,
     pending: Range<usize>,
+    /// The user-defined aggregates, if they have begun the open partition.
+    begun: Option<VolatileCalls>,
     /// Bytes that are charged.
     held: usize,
     is_at_end: bool,
@@ -43,6 +47,7 @@ impl Stream {
             settled: 0,
             ready: Batch::default(),
             pending: 0..0,
+            begun: None,
             held: 0,
             is_at_end: false,
         }
@@ -73,7 +78,7 @@ impl Stream {
                 || self.begins.len() >= 2 * self.seen
                 || self.begins[known..].contains(&Boundary::Partition);
             if is_due && !self.begins.is_empty() {
-                let open = self.settle(calls, &cx.state.env())?;
+                let open = self.settle(calls, cx).await?;
                 cx.state.release(std::mem::take(&mut self.held));
                 self.hold(open, cx.state)?;
             }
@@ -95,14 +100,39 @@ impl Stream {
     }
 
     /// Computes the values that are certain by now. Answers the rows of the open partition.
-    fn settle(&mut self, calls: &[WindowNode], env: &Env<'_>) -> SqlResult<Batch> {
+    async fn settle(&mut self, calls: &[WindowNode], cx: &mut Cx<'_>) -> ExecResult<Batch> {
         let rows = Batch::chained(std::mem::take(&mut self.rows));
         let last = self.begins.iter().rposition(|begins| *begins == Boundary::Partition);
         let open = last.filter(|_| !self.is_at_end).unwrap_or(rows.rows);
 
+        let settled = self.compute_settled(calls, &rows, open, &cx.state.env())?;
+        if calls.iter().any(is_volatile) {
+            let begins = self.begins.clone();
+            let mut own = match self.begun.take() {
+                Some(begun) => begun.continued(begins, calls, &rows, &cx.state.env())?,
+                None => VolatileCalls::new(begins),
+            };
+            let columns = &mut self.ready.columns[rows.columns.len()..];
+            Box::pin(own.fill(calls, &rows, self.settled..settled, columns, cx)).await?;
+            self.begun = (settled > open).then_some(own);
+        }
+
+        self.begins.drain(..open);
+        (self.seen, self.settled) = (rows.rows - open, settled - open);
+        Ok(rows.slice_from(open))
+    }
+
+    /// Makes the rows ready that have become certain, but for user-defined aggregates. Answers where they end.
+    fn compute_settled(
+        &mut self,
+        calls: &[WindowNode],
+        rows: &Batch,
+        open: usize,
+        env: &Env<'_>,
+    ) -> SqlResult<usize> {
         let mut settled = rows.rows;
         for call in calls {
-            let partition = Partition::new(call, &rows, open, &self.begins[open..], env)?;
+            let partition = Partition::new(call, rows, open, &self.begins[open..], env)?;
             let mut row = open.max(self.settled);
             while row < settled && partition.is_settled(row - open, env)? {
                 env.go_on(row)?;
@@ -111,13 +141,16 @@ impl Stream {
             settled = row;
         }
 
-        (self.ready, self.pending) = (rows.slice(0, settled), self.settled..settled);
+        let mut ready = rows.slice(0, settled);
         for call in calls {
-            self.ready.columns.push(Arc::new(compute(call, &rows, &self.begins, settled, env)?));
+            ready.columns.push(match is_volatile(call) {
+                true => null_column(settled),
+                false => Arc::new(compute(call, rows, &self.begins, settled, env)?),
+            });
         }
-        self.begins.drain(..open);
-        (self.seen, self.settled) = (rows.rows - open, settled - open);
-        Ok(rows.slice_from(open))
+        self.ready = ready.slice_from(self.settled);
+        self.pending = 0..self.ready.rows;
+        Ok(settled)
     }
 }
 

@@ -54,6 +54,8 @@ struct Progress {
     value: Option<Datum>,
     /// The last answer of a user-defined aggregate: a record of its value and state. `state` has the rows since then.
     answer: Option<Datum>,
+    /// The rows that have left the frame since that answer.
+    left: Range<usize>,
 }
 
 type Running<'a> = (Partition<'a>, Progress);
@@ -87,7 +89,7 @@ impl VolatileCalls {
 
             feed(&mut running, cx).await?;
             for ((partition, progress), values) in running.iter_mut().zip(&mut values) {
-                progress.run_user_aggregate(partition.call, cx).await?;
+                progress.run_user_aggregate(partition, cx).await?;
                 values.push(progress.value(partition.call, &mut held, &cx.state.env())?);
             }
         }
@@ -98,6 +100,24 @@ impl VolatileCalls {
         let columns = columns.iter_mut().zip(calls).filter(|(_, call)| is_volatile(call));
         columns.zip(values).for_each(|((column, _), values)| *column = Arc::new(values));
         Ok(())
+    }
+
+    /// Goes on in the open partition, which has grown and now begins the rows.
+    pub(super) fn continued(
+        self,
+        begins: Vec<Boundary>,
+        calls: &[WindowNode],
+        rows: &Batch,
+        env: &Env<'_>,
+    ) -> SqlResult<VolatileCalls> {
+        let own: Vec<&WindowNode> = calls.iter().filter(|call| is_volatile(call)).collect();
+        let mut next = VolatileCalls::new(begins);
+        for ((grown, _), (_, progress)) in next.begin(&own, rows, env)?.into_iter().zip(self.paused)
+        {
+            let Partition { peers, groups, range, .. } = grown;
+            next.paused.push((Peers { peers, groups, range }, progress));
+        }
+        Ok(next)
     }
 
     fn resume<'a>(&mut self, calls: &[&'a WindowNode], rows: &'a Batch) -> Vec<Running<'a>> {
@@ -146,9 +166,12 @@ impl Progress {
         match partition.call.function {
             WindowFunction::Aggregate(function) => {
                 let (from, to) = partition.frame(at, &cx.state.env())?;
-                let only_grows = from == self.frame.0 && to >= self.frame.1;
-                if at > 0 && only_grows && partition.call.frame.exclude.is_none() {
-                    self.missing = vec![(self.frame.1, to)];
+                let (start, end) = self.frame;
+                let moves = partition.call.has_inverse && start < from && from < end;
+                let goes_on = (from == start || moves) && to >= end;
+                if at > 0 && goes_on && partition.call.frame.exclude.is_none() {
+                    (self.missing, self.left) = (vec![(end.max(from), to)], start..from);
+                    self.value = self.value.take().filter(|_| !moves);
                 } else {
                     self.missing = partition.pieces(at, &cx.state.env())?;
                     (self.state, self.value, self.answer) = (Some(function.start()), None, None);
@@ -171,7 +194,12 @@ impl Progress {
         Ok(())
     }
 
-    async fn run_user_aggregate(&mut self, call: &WindowNode, cx: &mut Cx<'_>) -> ExecResult<()> {
+    async fn run_user_aggregate(
+        &mut self,
+        partition: &Partition<'_>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let call = partition.call;
         let (Some(at), WindowFunction::Aggregate(gather), None) =
             (call.user_aggregate, call.function, &self.value)
         else {
@@ -184,10 +212,20 @@ impl Progress {
             None => Datum::Null,
         };
 
-        let question = Question { at, args: vec![rows, self.answer.take().unwrap_or(Datum::Null)] };
-        let Datum::Record(answer) = Box::pin(cx.answer(&question)).await? else {
-            return mismatch();
-        };
+        let left = std::mem::take(&mut self.left);
+        let left = gathered(&self.types, partition, gather, left, cx).await?;
+        let earlier = self.answer.take().unwrap_or(Datum::Null);
+        let mut answer =
+            Box::pin(cx.answer(&Question { at, args: vec![rows, earlier, left] })).await?;
+
+        // The inverse function has given up.
+        if matches!(answer, Datum::Null) {
+            let rows =
+                gathered(&self.types, partition, gather, self.frame.0..self.frame.1, cx).await?;
+            let args = vec![rows, Datum::Null, Datum::Null];
+            answer = Box::pin(cx.answer(&Question { at, args })).await?;
+        }
+        let Datum::Record(answer) = answer else { return mismatch() };
         self.value = answer.values.first().cloned();
         self.answer = Some(Datum::Record(answer));
         Ok(())
@@ -201,6 +239,25 @@ impl Progress {
         }
         Ok(self.value.clone().unwrap_or(Datum::Null))
     }
+}
+
+/// The arguments of some rows, as a user-defined aggregate takes them.
+async fn gathered(
+    types: &[SqlType],
+    partition: &Partition<'_>,
+    gather: &'static functions::Aggregate,
+    rows: Range<usize>,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Datum> {
+    let (mut state, ty) = (gather.start(), gathered_type(partition.call));
+    for row in rows {
+        cx.state.env().go_on(row)?;
+        cx.evaluate(|env| {
+            partition.feed(gather, state.as_mut(), row, &env.context().typed(types, ty), env)
+        })
+        .await?;
+    }
+    Ok(state.finish(&cx.state.env().context().typed(types, ty))?)
 }
 
 /// The result of the call's built-in aggregate.

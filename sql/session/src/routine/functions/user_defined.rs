@@ -128,8 +128,24 @@ fn code_of(view: &StatementContext, function: &Function, written: Vec<usize>) ->
             initial: parts.initial.clone(),
             is_step_strict: parts.is_step_strict,
             is_last_strict: parts.is_last_strict,
+            has_inverse: false,
+            moving: parts
+                .moving
+                .as_ref()
+                .map(|own| Box::new((own.body.clone(), moving_states(own)))),
         }),
         settings: own_settings(function),
+    }
+}
+
+fn moving_states(parts: &catalog::MovingAggregate) -> States {
+    States {
+        ty: SqlType::new(parts.state),
+        initial: parts.initial.clone(),
+        is_step_strict: parts.is_step_strict,
+        is_last_strict: parts.is_last_strict,
+        has_inverse: true,
+        moving: None,
     }
 }
 

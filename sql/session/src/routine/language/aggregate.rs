@@ -1,80 +1,115 @@
 //! Aggregates that users have made: a function takes the state from row to row, and another one makes the
 //! result of the last state. The call gives all rows at once, as an array of records.
 //!
-//! A window gives only the new rows, and as a second argument the answer to go on from, or NULL. Its answers are records of the
-//! result and, if there is one yet, the state.
+//! A window gives only the new rows, then the answer to go on from, or NULL, and then the rows that have left the frame. Its
+//! answers are records of the result, the state and the number of rows in that. NULL asks it for the whole frame.
 
 use super::Call;
 use super::statement::{Cached, run_statement};
 use crate::common::values::{first_value, has_null};
 use functions::Volatility;
-use plan::HostFunction;
+use plan::{HostFunction, States};
 use std::sync::Arc;
-use types::{Datum, Oid, Record, RowType, SqlError, SqlResult};
+use types::{Datum, Oid, Record, RowType, SqlError, SqlResult, SqlType, sqlstate};
+
+/// A state, and how many rows it has taken in.
+struct State {
+    value: Datum,
+    rows: i64,
+}
 
 pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
     let Call { shared, transaction, function, args } = call;
     let Some(states) = function.code.as_ref().and_then(|code| code.states.as_ref()) else {
         return Err(SqlError::internal(format!("{} is no aggregate", function.name)));
     };
-
-    // The rows of the group come all at once, as an array of records.
-    let rows = match args.first() {
-        Some(Datum::Array(rows)) => rows.values.as_slice(),
-        _ => &[],
+    let first = || -> SqlResult<State> {
+        let parse = |text: &String| types::text::parse(states.ty, text, &shared.settings());
+        Ok(State { value: states.initial.as_ref().map_or(Ok(Datum::Null), parse)?, rows: 0 })
     };
-    let first = match (args.get(1), &states.initial) {
-        (Some(Datum::Record(earlier)), _) => earlier.values.get(1).cloned(),
-        (_, Some(text)) => Some(types::text::parse(states.ty, text, &shared.settings())?),
-        (_, None) => None,
-    };
-    let mut has_begun = first.is_some() || !states.is_step_strict;
-    let mut state = first.unwrap_or(Datum::Null);
+    let mut state = earlier_state(args.get(1)).map_or_else(first, Ok)?;
 
-    // The first statement of the body takes a row into the state. A second one makes the result of
-    // the last state.
+    // The first statement of the body takes a row into the state, and the last one may take one out. Another one
+    // makes the result of the last state.
     let step = taking(function, [states.ty.oid].into_iter().chain(function.args.iter().copied()));
     let mut call = Call { shared, transaction, function: &step, args: Arc::new([]) };
     let statements = Cached::of(&mut call).await?;
-    for row in rows {
-        let Datum::Record(row) = row else { continue };
-        if states.is_step_strict {
-            if has_null(&row.values) {
-                continue;
-            }
-            // Without a first state the first row is it.
-            if !has_begun {
-                has_begun = true;
-                state = row.values.first().cloned().unwrap_or(Datum::Null);
-                continue;
-            }
-
-            // A strict function is not called for NULL, so the state would stay NULL.
-            if matches!(state, Datum::Null) {
-                break;
-            }
+    for row in rows_of(args.get(2), states) {
+        // An empty frame has the first state, whatever the inverse function would leave.
+        if state.rows == 1 {
+            state = first()?;
+            continue;
         }
-        call.args = [state].into_iter().chain(row.values.iter().cloned()).collect();
-        state = first_value(run_statement(&mut call, &statements, 0).await?.1);
+        call.args = [state.value].into_iter().chain(row.iter().cloned()).collect();
+        let inverse = statements.len() - 1;
+        state.value = first_value(run_statement(&mut call, &statements, inverse).await?.1);
+        state.rows -= 1;
+        if matches!(state.value, Datum::Null) {
+            return Ok(vec![vec![Datum::Null]]);
+        }
+    }
+    for row in rows_of(args.first(), states) {
+        state.value = next_state(&mut call, &statements, states, &mut state, row).await?;
+        state.rows += 1;
     }
 
-    let kept = (args.len() > 1 && has_begun).then(|| state.clone());
-
-    // Without a second statement, the last state is the result.
-    if statements.len() > 1 && !(states.is_last_strict && matches!(state, Datum::Null)) {
+    // Without a final function, the last state is the result.
+    let kept = (args.len() > 1).then(|| state.value.clone());
+    let mut result = state.value;
+    if statements.len() > 1 + usize::from(states.has_inverse)
+        && !(states.is_last_strict && matches!(result, Datum::Null))
+    {
         let last = taking(function, [states.ty.oid].into_iter());
-        let mut call = Call { function: &last, args: Arc::new([state]), ..call };
+        let mut call = Call { function: &last, args: Arc::new([result]), ..call };
         let statements = Cached::of(&mut call).await?;
-        state = first_value(run_statement(&mut call, &statements, 1).await?.1);
+        result = first_value(run_statement(&mut call, &statements, 1).await?.1);
     }
 
-    if args.len() > 1 {
-        let values: Vec<Datum> = [state].into_iter().chain(kept).collect();
-        let row_type =
-            RowType::unnamed([function.returns, states.ty].into_iter().take(values.len()));
-        state = Datum::Record(Arc::new(Record { row_type: Arc::new(row_type), values }));
+    if let Some(kept) = kept {
+        let row_type = RowType::unnamed([function.returns, states.ty, SqlType::INT8].into_iter());
+        let values = vec![result, kept, Datum::Int8(state.rows)];
+        result = Datum::Record(Arc::new(Record { row_type: Arc::new(row_type), values }));
     }
-    Ok(vec![vec![state]])
+    Ok(vec![vec![result]])
+}
+
+/// Takes the value out of a state, and answers the one that follows it.
+async fn next_state(
+    call: &mut Call<'_>,
+    statements: &Cached,
+    states: &States,
+    state: &mut State,
+    row: &[Datum],
+) -> SqlResult<Datum> {
+    // A strict function is not called for NULL. Without a first state the first row is it.
+    if states.is_step_strict && matches!(state.value, Datum::Null) {
+        return Ok(row.first().filter(|_| state.rows == 0).cloned().unwrap_or(Datum::Null));
+    }
+
+    let before = std::mem::replace(&mut state.value, Datum::Null);
+    call.args = [before].into_iter().chain(row.iter().cloned()).collect();
+    let next = first_value(run_statement(call, statements, 0).await?.1);
+    if states.has_inverse && matches!(next, Datum::Null) {
+        let message = "moving-aggregate transition function must not return null";
+        return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+    }
+    Ok(next)
+}
+
+fn earlier_state(answer: Option<&Datum>) -> Option<State> {
+    let Some(Datum::Record(answer)) = answer else { return None };
+    let [_, value, Datum::Int8(rows)] = &answer.values[..] else { return None };
+    Some(State { value: value.clone(), rows: *rows })
+}
+
+/// The arguments of each row in an array. A strict step does not see those with a NULL.
+fn rows_of<'a>(array: Option<&'a Datum>, states: &States) -> Vec<&'a [Datum]> {
+    let Some(Datum::Array(array)) = array else { return Vec::new() };
+    let rows = array.values.iter().filter_map(|row| match row {
+        Datum::Record(row) => Some(&row.values[..]),
+        _ => None,
+    });
+    rows.filter(|row| !(states.is_step_strict && has_null(row))).collect()
 }
 
 /// The function with other arguments.

@@ -49,7 +49,8 @@ impl Cached {
             (current_view(call.shared, call.transaction), call.function, call.body());
         let (types_key, has_tables) =
             (call.shared.guc.lock().derived().types_key, view.transition.is_some());
-        let surroundings = FxBuildHasher.hash_one((&called.args, types_key, view.role, has_tables));
+        let mode = (has_tables, called.has_inverse());
+        let surroundings = FxBuildHasher.hash_one((&called.args, types_key, view.role, mode));
         let (key, function) =
             ((called.oid, called.collation, surroundings), view.catalog.function(called.oid));
 
