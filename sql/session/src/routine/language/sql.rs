@@ -221,7 +221,9 @@ fn result_of(
     }
 
     // A single column may hold the whole row.
-    let is_whole = is_whole_row(types, returns.oid);
+    // That is not so for the only output of a procedure, which may be a row itself.
+    let is_procedure = call.function.code.as_ref().is_some_and(|code| code.is_procedure);
+    let is_whole = is_whole_row(types, returns.oid) && !(is_procedure && wanted.len() == 1);
     if call.function.columns.is_empty() && returns.oid == oid::RECORD && !is_whole {
         return Ok(as_records(types, rows));
     }
