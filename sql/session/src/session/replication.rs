@@ -76,7 +76,7 @@ impl Session {
                     .now()
                     .await
                     .map_err(|error| errors::from_job(error.into()))?;
-                let system = self.engine().stores()?.cluster().0 as u64 >> 1;
+                let system = self.engine().system_identifier()?;
                 let row = [
                     text(&system),
                     Datum::Int4(1),

@@ -198,6 +198,11 @@ impl Engine {
             .ok_or_else(|| SqlError::not_supported("this process has no place for backups"))
     }
 
+    /// The cluster's id, as a positive `bigint`.
+    pub(crate) fn system_identifier(&self) -> SqlResult<i64> {
+        Ok((self.stores()?.cluster().0 as u64 >> 1) as i64)
+    }
+
     pub fn publishers(&self) -> SqlResult<&Arc<dyn Publishers>> {
         self.publishers
             .get()

@@ -108,3 +108,17 @@ async fn split(view: &StatementContext, key: &Key) -> SqlResult<Datum> {
 fn type_of(value: &Datum) -> SqlType {
     SqlType::new(types::compare::natural_oid(value))
 }
+
+/// `pg_control_system`: the formats of the reported version, the cluster's identifier, and the start of this node.
+pub(super) fn control_system(view: &StatementContext) -> SqlResult<Vec<Datum>> {
+    let engine = &view.shared.engine;
+    let (control, catalog) =
+        if view.version.is_18() { (1800, 202_506_291) } else { (1300, 202_209_061) };
+    let started = engine.system_views.call(view, "pg_postmaster_start_time", &[]).transpose()?;
+    Ok(vec![
+        Datum::Int4(control),
+        Datum::Int4(catalog),
+        Datum::Int8(engine.system_identifier()?),
+        started.unwrap_or(Datum::Null),
+    ])
+}

@@ -124,6 +124,9 @@ pub(crate) async fn call(
             notify::send(&view.shared, text(0), text(1)).map(|()| void())
         }
         "pg_reload_conf" => Ok(settings::reload(view)),
+        "pg_control_system" => Ok(one_value(function, cluster::control_system(view)?)),
+        // Each statement reads the counters anew, and a transaction's are in them when it ends.
+        "pg_stat_clear_snapshot" | "pg_stat_force_next_flush" => Ok(void()),
         "pg_sleep" => activity::sleep(view, &args).await,
         "pg_blocking_pids" => blocking::pids(view, &args).await,
         "pg_isolation_test_session_is_blocked" => blocking::is_blocked(view, &args).await,
@@ -142,7 +145,8 @@ pub(crate) async fn call(
         | "pg_indexes_size"
         | "pg_database_size"
         | "pg_tablespace_size") => {
-            Ok(view.shared.engine.system_views.size(view, name, args.first()).await)
+            let size = view.shared.engine.system_views.size(view, name, args.first()).await;
+            size_of_fork(size, args.get(1))
         }
         "split_table" => cluster::split_table(view, oid_arg(&args, 0)?, &args[1..]).await,
         "split_at_key" => cluster::split_at_key(view, &args).await,
@@ -303,5 +307,16 @@ mod tests {
 
         let declared = FUNCTIONS.iter().filter(|own| own.schema == "sharddb").map(|own| cells(own));
         assert_eq!(listed.collect::<BTreeSet<_>>(), declared.collect());
+    }
+}
+
+/// Rows lie in the main fork. There are no maps of free space or visibility.
+fn size_of_fork(size: Datum, fork: Option<&Datum>) -> SqlResult<Datum> {
+    let (Some(Datum::Text(fork)), Datum::Int8(_)) = (fork, &size) else { return Ok(size) };
+    match &**fork {
+        "main" => Ok(size),
+        "fsm" | "vm" | "init" => Ok(Datum::Int8(0)),
+        _ => Err(SqlError::new(types::sqlstate::INVALID_PARAMETER_VALUE, "invalid fork name")
+            .with_hint("Valid fork names are \"main\", \"fsm\", \"vm\", and \"init\".")),
     }
 }
