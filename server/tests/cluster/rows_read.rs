@@ -170,8 +170,9 @@ async fn ten_times_the_rows_are_not_read() {
 }
 
 /// Scripts of `testdata/sql` in which a line `# reads at most 10` stands above queries. Other tests check the answers.
-const SCRIPTS: [&str; 6] = [
+const SCRIPTS: [&str; 7] = [
     "query/bounded_reads",
+    "query/shared_reads",
     "privileges/barrier_keys",
     "privileges/policy_keys",
     "indexes/index_conditions",

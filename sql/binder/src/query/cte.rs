@@ -9,11 +9,16 @@ use crate::suggest::with_later;
 use crate::syntax::{alias_columns, aliased, is_merge};
 use grammar::ast::{self, SetExpr, Span};
 use plan::OutputColumn;
-use plan::expr::ColId;
+use plan::expr::{ColId, Expr};
 use plan::logical::{Cte, LogicalPlan};
+use plan::volatility::is_pure;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
+
+/// A statement gets no more copies once it has so many WITH queries: a chain of self-joins would double them at each step.
+const COPIES_MAX: usize = 100;
 
 /// A WITH query in sight.
 #[derive(Clone, Debug)]
@@ -30,6 +35,8 @@ pub(crate) struct CteEntry {
     pub is_read: bool,
     /// What it needs privileges for, by the places in the list of the text.
     pub accesses: Range<usize>,
+    /// With NOT MATERIALIZED: the query, which each further reference binds anew.
+    pub repeated: Option<Arc<ast::Query>>,
 }
 
 impl Binder<'_> {
@@ -69,6 +76,11 @@ impl Binder<'_> {
         // A write without RETURNING gives no rows.
         let readable = !is_write(&cte.query) || !bound.output.is_empty();
 
+        let is_repeated = cte.materialized == Some(false)
+            && !is_recursive
+            && is_pure(&bound.rel)
+            && bound.rel.free_columns().is_empty();
+
         // The queries that follow may read this one.
         self.ctes.push(CteEntry {
             name: name.clone(),
@@ -78,6 +90,7 @@ impl Binder<'_> {
             readable,
             is_read: false,
             accesses: first_access..self.accesses.get_mut().count(),
+            repeated: is_repeated.then(|| Arc::new(ast::Query::clone(&cte.query))),
         });
         let ids = column_ids(&bound.output);
         let is_materialized = cte.materialized == Some(true);
@@ -247,11 +260,11 @@ impl Binder<'_> {
         span: Span,
     ) -> SqlResult<Option<(LogicalPlan, Item)>> {
         // The innermost WITH query of a name hides the others.
-        let Some(entry) = self.ctes.iter_mut().rev().find(|e| e.name == name) else {
+        let Some(at) = self.ctes.iter().rposition(|e| e.name == name) else {
             return Ok(None);
         };
-        entry.is_read = true;
-        let entry = entry.clone();
+        let entry = self.ctes[at].clone();
+        self.ctes[at].is_read = true;
         if !entry.readable {
             return Err(self.error_at(
                 span,
@@ -264,10 +277,31 @@ impl Binder<'_> {
 
         let item = Item::new(alias.to_owned(), visible);
         self.record_reference(|| Source::Cte(name.to_owned()), table_alias, &item, None);
-        Ok(Some((
-            LogicalPlan::CteRef { cte: entry.cte, name: name.to_owned(), columns, rows: None },
-            item,
-        )))
+        let rel = match self.bind_again(&entry, at)? {
+            Some(BoundQuery { rel, output, .. }) => {
+                let value = |at: usize| Expr::column(output[at].0, output[at].1.ty);
+                let exprs = columns.iter().map(|(id, at)| (*id, value(*at))).collect();
+                LogicalPlan::Project { input: Box::new(rel), exprs }
+            }
+            None => {
+                LogicalPlan::CteRef { cte: entry.cte, name: name.to_owned(), columns, rows: None }
+            }
+        };
+        Ok(Some((rel, item)))
+    }
+
+    /// A copy of a NOT MATERIALIZED query that is read already, so that the conditions of each reader reach its tables.
+    /// `at`: its place among the WITH queries in sight.
+    fn bind_again(&mut self, entry: &CteEntry, at: usize) -> SqlResult<Option<BoundQuery>> {
+        let may_copy = entry.is_read && !self.is_recording() && self.next_cte < COPIES_MAX;
+        let Some(query) = entry.repeated.as_ref().filter(|_| may_copy) else { return Ok(None) };
+        self.new_cte_number();
+
+        // It sees only the queries in front of it.
+        let later = self.ctes.split_off(at);
+        let bound = self.query(query, &Scope::default());
+        self.ctes.extend(later);
+        bound.map(Some)
     }
 
     /// Columns for a reference to a WITH query, with their places in its rows, and what names see

@@ -184,6 +184,7 @@ impl Binder<'_> {
             readable: true,
             is_read: true,
             accesses: 0..0,
+            repeated: None,
         });
         let next = self.set_expr(step, &inner(scope));
         self.ctes.pop();

@@ -24,6 +24,8 @@ pub struct Get {
     pub predicates: Vec<(u16, Expr)>,
     /// The planner moves those here that its conditions do not imply. An arm of an OR still may.
     pub unproven: Vec<(u16, Expr)>,
+    /// Partial indexes that have all rows which the conditions above a security barrier let pass.
+    pub proven: Vec<u16>,
     /// The hidden columns of indexed expressions, with these expressions.
     pub computed: Vec<(ColId, Expr)>,
     /// For a partition: what the tables above it say of its rows, the nearest first.
@@ -62,6 +64,7 @@ impl Get {
             columns,
             predicates: Vec::new(),
             unproven: Vec::new(),
+            proven: Vec::new(),
             computed: Vec::new(),
             partition: Vec::new(),
             is_guarded: false,

@@ -40,12 +40,14 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
         ExprKind::Call(callee, args) if is_immutable(callee) && all_const(args) => {
             compute(expr, settings);
         }
-        // `f() + NULL` calls nothing.
+        // `f() + NULL` calls nothing, and `a = NULL` needs no row. `1 / 0 + NULL` keeps its error.
         ExprKind::Call(callee, args)
             if args.iter().any(Expr::is_null_const)
                 && callee.is_strict()
                 && !matches!(&*callee, Callee::Function(function) if function.variadic)
-                && args.iter().any(Expr::has_volatile) =>
+                && (args.iter().any(Expr::has_volatile)
+                    || matches!(callee, Callee::Operator(_))
+                        && args.iter().all(|arg| !arg.any(&is_unfolded))) =>
         {
             *expr = Expr::null(expr.ty);
         }
@@ -75,6 +77,14 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
             }
         }
 
+        ExprKind::InList { eq, arg, list, .. }
+            if eq.strict
+                && list.iter().all(Expr::is_null_const)
+                && !list.is_empty()
+                && !arg.any(&is_unfolded) =>
+        {
+            *expr = Expr::null(expr.ty);
+        }
         // A hash table of a long list is faster than one comparison after the other.
         ExprKind::InList { eq, arg, list, negated }
             if list.len() >= HASHED_MIN && all_const(list) =>
@@ -107,6 +117,15 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
             *expr = args.swap_remove(0);
         }
         _ => {}
+    }
+}
+
+/// True for an operation on constants that is left, perhaps because it fails.
+fn is_unfolded(expr: &Expr) -> bool {
+    match &expr.kind {
+        ExprKind::Call(callee, args) => is_immutable(callee) && all_const(args),
+        ExprKind::Cast { arg, .. } => is_const(arg),
+        _ => false,
     }
 }
 

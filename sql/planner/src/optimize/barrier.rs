@@ -10,9 +10,10 @@ use super::ors::restriction;
 use functions::{EvalContext, Function, Volatility};
 use plan::expr::{Callee, ColId, Expr, ExprKind, SubqueryKind};
 use plan::logical::LogicalPlan;
+use plan::simplify::{fold_expr, is_implied_by};
 use plan::walk::deep;
-use std::collections::BTreeSet;
-use types::{Datum, SqlResult, SqlType, oid};
+use std::collections::{BTreeSet, VecDeque};
+use types::{Datum, Settings, SqlResult, SqlType, oid};
 
 /// True, whatever its argument is. It is only stable, so it is neither folded nor sent to another node.
 static PRECOMPUTED: Function = Function {
@@ -50,8 +51,50 @@ pub(super) fn push_barrier(mut input: LogicalPlan, predicates: Vec<Expr>) -> Log
     }
     down.extend(up.iter().filter_map(|part| restriction(part, &passes)));
 
+    prove_partial_indexes(&mut input, &up);
     guard(&mut input);
     push(input, down).filter(Expr::and(one_time)).filter(Expr::and(up))
+}
+
+/// A condition that stays above the barrier may still choose a partial index: that runs it on no row.
+fn prove_partial_indexes(input: &mut LogicalPlan, above: &[Expr]) {
+    let mut has_partial = false;
+    input.visit(&mut |rel| {
+        has_partial |= matches!(rel, LogicalPlan::Get(get) if !get.predicates.is_empty())
+    });
+    if above.is_empty() || !has_partial || !is_checked_by_scans(input) {
+        return;
+    }
+
+    // Such a plan has the same scans in the same order, wherever its conditions stand.
+    let mut proven = VecDeque::new();
+    implied_at_scans(&push(input.clone(), above.to_vec()), &[], &mut proven);
+    note_proven(input, &mut proven);
+}
+
+fn implied_at_scans(rel: &LogicalPlan, parts: &[Expr], out: &mut VecDeque<Vec<u16>>) {
+    deep(|| match rel {
+        LogicalPlan::Get(get) => {
+            let implied = get.predicates.iter().filter(|(_, holds)| {
+                // A predicate is immutable, so any settings will do.
+                let mut holds = holds.clone();
+                fold_expr(&mut holds, &Settings::default());
+                is_implied_by(&holds, parts)
+            });
+            out.push_back(implied.map(|(index, _)| *index).collect());
+        }
+        LogicalPlan::Filter { input, predicate } => {
+            implied_at_scans(input, predicate.and_parts(), out)
+        }
+        _ => rel.inputs(&mut |input| implied_at_scans(input, &[], out)),
+    });
+}
+
+fn note_proven(rel: &mut LogicalPlan, proven: &mut VecDeque<Vec<u16>>) {
+    if let LogicalPlan::Get(get) = rel {
+        get.proven.extend(proven.pop_front().into_iter().flatten());
+    }
+    deep(|| rel.inputs_mut(&mut |input| note_proven(input, proven)));
 }
 
 /// The barrier's own conditions get their final order, and all others stay behind them.

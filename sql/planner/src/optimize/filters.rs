@@ -14,10 +14,11 @@
 //! becomes an inner one if the condition refuses NULLs.
 //!
 //! It does not hold for volatile conditions, which count how often they are asked; for those that would become very
-//! large; for a LIMIT, which would let other rows pass; and for EXCEPT: values that are equal there may differ for the
-//! condition (`1.0` and `1.00` as text).
+//! large; for those that split a group (`grouping_keys`); for a LIMIT, which would let other rows pass; and for EXCEPT:
+//! values that are equal there may differ for the condition (`1.0` and `1.00` as text).
 
 use super::barrier::push_barrier;
+use super::grouping_keys::{splits_groups, splits_keys, splits_set};
 use super::ors::restriction;
 use super::reduce_outer_joins::{reduce_outer_joins, reduced_kind};
 use plan::expr::parts::{replace, stays_small};
@@ -85,9 +86,13 @@ fn push_inner(rel: LogicalPlan, mut predicates: Vec<Expr>) -> LogicalPlan {
 fn push_aggregate(mut aggregation: Aggregation, predicates: Vec<Expr>) -> LogicalPlan {
     // With GROUPING SETS a column is NULL in the groups that leave it out. A condition has
     // to see that.
-    let plain = aggregation.sets.is_none();
+    let is_in_all = |at: &usize| aggregation.sets.iter().flatten().all(|set| set.contains(at));
+    let common: BTreeSet<ColId> = (0..aggregation.groups.len())
+        .filter(is_in_all)
+        .map(|at| aggregation.groups[at].0)
+        .collect();
     let (down, up) = split_below(predicates, &aggregation.groups, |p, groups| {
-        plain && uses_only(p, groups) && can_substitute(p, groups)
+        p.reads_only(&common) && can_substitute(p, groups) && !splits_groups(p, &aggregation)
     });
     *aggregation.input = push(aggregation.input.take(), down);
     LogicalPlan::Aggregate(aggregation).filter(Expr::and(up))
@@ -96,8 +101,9 @@ fn push_aggregate(mut aggregation: Aggregation, predicates: Vec<Expr>) -> Logica
 fn push_distinct(input: LogicalPlan, on: Vec<ColId>, predicates: Vec<Expr>) -> LogicalPlan {
     // `DISTINCT ON (a)` keeps one row for each `a`. A condition on `b` below it could make
     // that another row.
-    let (down, up) =
-        split(predicates, |p| !p.has_volatile() && p.columns().iter().all(|c| on.contains(c)));
+    let (down, up) = split(predicates, |p| {
+        !p.has_volatile() && p.columns().iter().all(|c| on.contains(c)) && !splits_keys(p)
+    });
     let distinct = LogicalPlan::Distinct { input: Box::new(push(input, down)), on };
     distinct.filter(Expr::and(up))
 }
@@ -139,12 +145,7 @@ fn is_of_whole_partitions(predicate: &Expr, calls: &[WindowCall]) -> bool {
     let is_partitioned_by =
         |column: &ColId| calls.iter().all(|call| call.is_partitioned_by(*column));
     let columns = predicate.columns();
-    !columns.is_empty() && columns.iter().all(is_partitioned_by)
-}
-
-fn uses_only(predicate: &Expr, map: &BTreeMap<ColId, &Expr>) -> bool {
-    let columns = predicate.columns();
-    !columns.is_empty() && columns.iter().all(|c| map.contains_key(c))
+    !columns.is_empty() && columns.iter().all(is_partitioned_by) && !splits_keys(predicate)
 }
 
 /// May the columns of a condition be replaced by what computes them?
@@ -171,7 +172,10 @@ fn can_move(predicate: &Expr) -> bool {
 fn push_set(mut op: SetOp, predicates: Vec<Expr>) -> LogicalPlan {
     let (down, up) = split(predicates, |p| {
         // The copies of a subquery share one run.
-        can_move(p) && !p.columns().is_empty() && op.kind != SetOpKind::Except
+        can_move(p)
+            && !p.columns().is_empty()
+            && op.kind != SetOpKind::Except
+            && !splits_set(p, &op)
     });
     let side = |columns: &[ColId]| -> Vec<Expr> {
         // Each side has its own numbers for the columns.

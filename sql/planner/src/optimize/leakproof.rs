@@ -7,7 +7,11 @@ use plan::logical::Get;
 use plan::volatility::has_effect;
 use plan::walk::deep;
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use types::{Oid, oid};
+
+/// PostgreSQL's may fail in the catalog, and are not leakproof. Ours cannot fail.
+const ENUM_COMPARISONS: RangeInclusive<Oid> = 3516..=3521;
 
 /// True when evaluating a condition tells nothing but whether it holds: no error, no side effect.
 pub fn is_leakproof(condition: &Expr) -> bool {
@@ -61,13 +65,13 @@ pub fn leaks(expr: &Expr) -> bool {
             function.name != functions::collation::RELABEL
                 && !postgres::is_leakproof(function.oid())
         }
-        ExprKind::Call(Callee::Operator(operator), _) => {
-            !postgres::is_leakproof_operator(operator.oid)
-        }
-        ExprKind::Distinct { eq, .. }
+        ExprKind::Call(Callee::Operator(eq), _)
+        | ExprKind::Distinct { eq, .. }
         | ExprKind::NullIf(eq, _)
         | ExprKind::AnyAll { op: eq, .. }
-        | ExprKind::InList { eq, .. } => !postgres::is_leakproof_operator(eq.oid),
+        | ExprKind::InList { eq, .. } => {
+            !postgres::is_leakproof_operator(eq.oid) && !ENUM_COMPARISONS.contains(&eq.oid)
+        }
         ExprKind::Cast { arg, .. } => {
             // Values that only get another name cannot fail.
             let (from, to) = (arg.ty.oid, expr.ty.oid);

@@ -7,6 +7,7 @@ mod decorrelate;
 mod distinct;
 mod estimate;
 mod filters;
+mod grouping_keys;
 mod indexed_expressions;
 mod join_order;
 mod leakproof;
@@ -19,7 +20,7 @@ mod reduce_outer_joins;
 mod restrict;
 mod run_condition;
 mod selectivity;
-mod shared_effects;
+mod shared_subqueries;
 mod unnest;
 mod window_aggregates;
 
@@ -78,8 +79,8 @@ impl Optimizer<'_> {
         checker.after("partial_columns", &rel);
         prune_columns::prune(&mut rel);
         checker.after("prune_columns", &rel);
-        shared_effects::share(&mut rel);
-        checker.after("shared_effects", &rel);
+        shared_subqueries::share(&mut rel);
+        checker.after("shared_subqueries", &rel);
         let rel = unnest::unnest(rel);
         checker.after("unnest", &rel);
         self.go_on()?;

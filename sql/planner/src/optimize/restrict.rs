@@ -3,6 +3,7 @@
 //! The plan's own conditions stay where they are: those above a security barrier must not pass it.
 
 use super::barrier::{is_guarded, precomputed};
+use super::grouping_keys::{splits_groups, splits_keys, splits_set};
 use super::join_order::reorder;
 use super::leakproof::cannot_fail;
 use plan::expr::parts::replace;
@@ -10,7 +11,7 @@ use plan::expr::{ColId, Expr};
 use plan::logical::{JoinKind, LogicalPlan, SetOpKind};
 use plan::walk::deep;
 
-/// The rows of a plan that satisfy conditions which only compare values, and tell equal values not apart.
+/// The rows of a plan that satisfy conditions which only compare values.
 pub(crate) fn restrict(mut rel: LogicalPlan, conditions: Vec<Expr>) -> LogicalPlan {
     let (own, is_hiding) = (rel.column_set(), hides_above_scans(&rel));
     let (mut one_time, mut above) = (Vec::new(), Vec::new());
@@ -73,7 +74,9 @@ fn add_below(rel: &mut LogicalPlan, condition: &Expr) -> Option<()> {
         LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } => {
             add(input, spelled_out(condition, exprs)?);
         }
-        LogicalPlan::Aggregate(aggregation) if aggregation.sets.is_none() => {
+        LogicalPlan::Aggregate(aggregation)
+            if aggregation.sets.is_none() && !splits_groups(condition, aggregation) =>
+        {
             let groups = &aggregation.groups;
             columns.iter().all(|column| groups.iter().any(|(id, _)| id == column)).then_some(())?;
             add(
@@ -86,13 +89,16 @@ fn add_below(rel: &mut LogicalPlan, condition: &Expr) -> Option<()> {
         {
             add(input, condition.clone());
         }
-        LogicalPlan::Distinct { input, on } if columns.iter().all(|column| on.contains(column)) => {
+        LogicalPlan::Distinct { input, on }
+            if columns.iter().all(|column| on.contains(column)) && !splits_keys(condition) =>
+        {
             add(input, condition.clone());
         }
         LogicalPlan::Window { input, calls }
             if calls
                 .iter()
-                .all(|call| columns.iter().all(|column| call.is_partitioned_by(*column))) =>
+                .all(|call| columns.iter().all(|column| call.is_partitioned_by(*column)))
+                && !splits_keys(condition) =>
         {
             add(input, condition.clone());
         }
@@ -106,7 +112,7 @@ fn add_below(rel: &mut LogicalPlan, condition: &Expr) -> Option<()> {
         {
             add(right, condition.clone());
         }
-        LogicalPlan::SetOp(op) if op.kind == SetOpKind::Union => {
+        LogicalPlan::SetOp(op) if op.kind == SetOpKind::Union && !splits_set(condition, op) => {
             for (side, columns) in
                 [(&mut op.left, &op.left_columns), (&mut op.right, &op.right_columns)]
             {

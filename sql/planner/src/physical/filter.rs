@@ -20,7 +20,9 @@ impl PhysicalPlanner<'_> {
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
         // No row can pass, so the input need not run.
-        if matches!(predicate.kind, ExprKind::Const(ref v) if !plan::eval::is_true(v)) {
+        let never_holds =
+            |part: &Expr| part.as_const().is_some_and(|value| !plan::eval::is_true(value));
+        if predicate.and_parts().iter().any(never_holds) {
             let columns = input.columns();
             return Ok(self.node(Op::Empty, columns, 0.0));
         }

@@ -3,7 +3,7 @@
 //! ```text
 //! lookup      a table, through an index: the keys of a batch of left rows go into one request
 //! batched     any plan: it runs for each batch of left rows under `key = ANY (their keys)`, and is joined by hash
-//! each row    any plan, run for each left row: for a search index, for bounds, or where the first row is enough
+//! each row    any plan, run for each left row: for a search index, a skip scan or bounds, or where the first row is enough
 //! ```
 
 use super::access_path::{AccessPath, access_paths, cheapest};
@@ -12,6 +12,7 @@ use super::equality::keyed;
 use super::join::{Sides, output_columns};
 use super::nearest::has_open_search;
 use super::search::searched_for_each;
+use super::skip_scan::scan_paths;
 use super::{NeededColumns, PhysicalPlanner, with_read};
 use crate::optimize::{estimate, partners, restrict, table_rows};
 use plan::expr::parts::{conjuncts_of, read_by};
@@ -93,8 +94,9 @@ impl PhysicalPlanner<'_> {
         match right.below_filter() {
             (LogicalPlan::Get(get), _) if get.lock.is_some() => None,
             (LogicalPlan::Get(get), filter) if !filter.is_some_and(Expr::waits) => {
-                let by_key =
-                    self.probe_table(outer, (right, get), conjuncts_of(filter), on, needed);
+                let by_key = self
+                    .probe_table(outer, (right, get), conjuncts_of(filter), on, needed)
+                    .or_else(|| self.probe_skipping(outer, (right, get), on, needed));
                 let by_search = self.probe_search(outer, (right, get), on, needed);
                 by_key.into_iter().chain(by_search).min_by(|a, b| a.1.total_cmp(&b.1))
             }
@@ -106,6 +108,22 @@ impl PhysicalPlanner<'_> {
                 Some((Probe::EachRow(Box::new(right)), cost))
             }
         }
+    }
+
+    /// A skip scan for each left row, where the join's conditions give only a later column of an index.
+    fn probe_skipping(
+        &self,
+        outer: Outer<'_>,
+        (right, get): (&LogicalPlan, &Get),
+        on: &[Expr],
+        needed: &NeededColumns,
+    ) -> Option<(Probe, f64)> {
+        let has_later = get.table.indexes.iter().any(|index| index.columns.len() > 1);
+        if !has_later || !scan_paths(get, on, needed).iter().any(|path| path.skip.is_some()) {
+            return None;
+        }
+        let (right, cost) = self.restricted_for_each(outer, right, on, needed)?;
+        Some((Probe::EachRow(Box::new(right)), cost))
     }
 
     /// A GiST or GIN search for each left row, if it beats a hash join. That tests all pairs that its equalities leave.

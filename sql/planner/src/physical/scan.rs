@@ -79,7 +79,7 @@ impl PhysicalPlanner<'_> {
         let settings = self.planner.settings;
         for (index, mut predicate) in std::mem::take(&mut get.predicates) {
             fold_expr(&mut predicate, settings);
-            match is_implied_by(&predicate, parts) {
+            match get.proven.contains(&index) || is_implied_by(&predicate, parts) {
                 true => get.predicates.push((index, predicate)),
                 false => get.unproven.push((index, predicate)),
             }

@@ -24,6 +24,9 @@ use variable::UNKNOWN_BOUND;
 /// The share of rows between two bounds that are not known, or that contradict each other.
 const UNKNOWN_RANGE: f64 = 0.005;
 
+/// The share of rows that a search operator of an extension finds, as in PostgreSQL.
+const UNKNOWN_MATCH: f64 = 0.01;
+
 /// The share of a table's rows that all these conditions let pass.
 pub fn selectivity(get: &Get, parts: &[Expr]) -> f64 {
     let parts: Vec<&Expr> = parts.iter().collect();
@@ -122,6 +125,7 @@ impl<'a> Estimator<'a> {
         let share = match &part.kind {
             ExprKind::Const(Datum::Bool(true)) => 1.0,
             ExprKind::Const(_) => 0.0,
+            _ if is_extension_match(part) => UNKNOWN_MATCH,
             ExprKind::And(parts) => self.all(&parts.iter().collect::<Vec<_>>()),
             ExprKind::Or(parts) => self.any(&parts.iter().collect::<Vec<_>>()),
             ExprKind::Not(arg) => {
@@ -205,6 +209,20 @@ impl<'a> Estimator<'a> {
             }
             _ => None,
         }
+    }
+}
+
+/// True for what operators such as `%` of `pg_trgm` and `<@` of `ltree` become when they are inlined.
+fn is_extension_match(condition: &Expr) -> bool {
+    let calls = |expr: &Expr, extensions: &[&str]| match &expr.kind {
+        ExprKind::Call(Callee::Function(function), _) => {
+            function.name.split_once('.').is_some_and(|(own, _)| extensions.contains(&own))
+        }
+        _ => false,
+    };
+    match condition.as_binary() {
+        Some((op, similarity, _)) => op.symbol == ">=" && calls(similarity, &["pg_trgm"]),
+        None => calls(condition, &["hstore", "intarray", "ltree"]),
     }
 }
 

@@ -1,8 +1,10 @@
 //! A write to partitions has a plan for each, with its own copies of the subqueries. Those that have effects and depend on
-//! no row become WITH queries, so that they run once and all partitions see the same rows:
+//! no row become WITH queries, so that they run once and all partitions see the same rows. So do those that no condition
+//! can enter, which would otherwise cost the square of the number of partitions:
 //!
 //! ```text
 //! DELETE FROM jobs WHERE id IN (SELECT id FROM jobs LIMIT 1 FOR UPDATE SKIP LOCKED)      takes one job
+//! DELETE FROM events WHERE id IN (SELECT id FROM events ORDER BY at LIMIT 1000)           merges the partitions once
 //! ```
 
 use plan::logical::{Cte, LogicalPlan};
@@ -74,7 +76,7 @@ impl Sharer {
     }
 
     fn replace(&mut self, rel: &mut LogicalPlan, text: Arc<str>) {
-        if is_pure(rel) || !rel.free_columns().is_empty() {
+        if (is_pure(rel) && !is_computed_whole(rel)) || !rel.free_columns().is_empty() {
             return;
         }
         let count = self.seen.entry(text.clone()).or_default();
@@ -94,5 +96,17 @@ impl Sharer {
         });
         let columns = columns.into_iter().zip(0..).collect();
         *rel = LogicalPlan::CteRef { cte: cte.cte, name: cte.name.clone(), columns, rows: None };
+    }
+}
+
+/// True for a LIMIT and for an aggregate without groups.
+fn is_computed_whole(mut rel: &LogicalPlan) -> bool {
+    while let LogicalPlan::Project { input, .. } | LogicalPlan::Extend { input, .. } = rel {
+        rel = input;
+    }
+    match rel {
+        LogicalPlan::Limit { limit, .. } => limit.is_some(),
+        LogicalPlan::Aggregate(aggregation) => aggregation.groups.is_empty(),
+        _ => false,
     }
 }
