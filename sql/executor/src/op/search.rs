@@ -83,6 +83,13 @@ enum Rows {
     Some(usize, Vec<Rows>),
 }
 
+impl Rows {
+    /// True for the entries of a range or a shape, which lie in several spans.
+    fn is_spread(&self) -> bool {
+        matches!(self, Rows::Behind(spans) if spans.len() > 1)
+    }
+}
+
 struct Resolver<'a> {
     table: &'a Table,
     env: &'a Env<'a>,
@@ -122,8 +129,8 @@ impl Resolver<'_> {
             }
         }
 
-        // Ranges and shapes tend to be rarer than the plain values beside them, which then need not be read.
-        kept.sort_by_key(|part| !matches!(part, Rows::Behind(spans) if spans.len() > 1));
+        // Ranges and shapes tend to be rarer than frequent values beside them, which then need not be read whole.
+        kept.sort_by_key(|part| !part.is_spread());
         Ok(if kept.is_empty() { Rows::All } else { Rows::Some(kept.len(), kept) })
     }
 
@@ -294,6 +301,17 @@ async fn read_some(
 ) -> ExecResult<Option<Vec<Key>>> {
     if parts.len() < least {
         return Ok(Some(Vec::new()));
+    }
+
+    // In a temporal table most periods overlap, but an entity has few of them. A short look tells.
+    if least == parts.len() && parts.iter().any(Rows::is_spread) {
+        for value in
+            parts.iter().filter(|part| matches!(part, Rows::Behind(spans) if spans.len() == 1))
+        {
+            if let Some(keys) = read(table, value, FEW_ROWS.min(most), cx).await? {
+                return Ok(Some(keys));
+            }
+        }
     }
     let mut found: Vec<Option<Vec<Key>>> = parts.iter().map(|_| None).collect();
 
