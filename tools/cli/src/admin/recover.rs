@@ -46,6 +46,9 @@ pub(super) async fn run(
         return Err(Failure::new("nothing is changed without --accept-loss"));
     }
 
+    print_line(
+        "The cluster has a new id: begin its backups at a new place, and copy its subscribers' tables again.",
+    );
     print_line("The cluster is recovered. Its data is being checked.");
     let url =
         args.url.clone().or(sql_address.map(|address| format!("postgresql://postgres@{address}")));
