@@ -85,6 +85,7 @@ export function Nodes({
   const process = (node: Node): Process | undefined =>
     processes?.find((own) => node.is_live && own.node_id === node.node_id);
 
+  const zone: Column<Node> = { title: "Zone", cell: (node) => node.zone || "–" };
   const columns: Column<Node>[] = [
     {
       title: "Node",
@@ -103,7 +104,7 @@ export function Nodes({
       ),
     },
     { title: "Address", wide: true, cell: (node) => <code>{node.sql_address || node.rpc_address}</code> },
-    { title: "Zone", cell: (node) => node.zone || "–" },
+    ...(nodes.some((node) => node.zone) ? [zone] : []),
     { title: "Version", cell: (node) => process(node)?.version.split(" ")[0] ?? "–" },
     figure("Uptime", (node) => process(node)?.uptime ?? null, duration),
     figure("Replicas", (node) => (node.is_live ? node.replicas : null), count),
