@@ -43,9 +43,11 @@ pub(crate) struct Settings {
     pub tls_dir: PathBuf,
     /// Log filter, as in `RUST_LOG`.
     pub log: String,
+    #[serde(deserialize_with = "word")]
     pub log_format: LogFormat,
     /// From where SQL clients are let in without a password: `none`, `loopback`, `private` networks too, or
     /// `any`.
+    #[serde(deserialize_with = "word")]
     pub sql_trust: Trust,
     /// What becomes of the others: `trust` refuses them, `scram` asks for their passwords.
     pub sql_auth: Auth,
@@ -454,6 +456,16 @@ fn file_mode<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<u32, D
     mode.ok_or_else(|| {
         serde::de::Error::custom("unix_socket_permissions must be a text from \"0000\" to \"0777\"")
     })
+}
+
+/// Reads a variant of an enum. Unlike that of `config`, the error lists the allowed ones.
+fn word<'de, D, T>(deserializer: D) -> Result<T, D::Error>
+where
+    D: serde::Deserializer<'de>,
+    T: serde::de::DeserializeOwned,
+{
+    let text = serde_json::Value::String(String::deserialize(deserializer)?);
+    serde_json::from_value(text).map_err(serde::de::Error::custom)
 }
 
 /// Reads a list, or one string with commas.

@@ -126,3 +126,13 @@ fn the_packaged_file_is_valid_with_its_examples_uncommented() {
     let settings = load(&StartArgs { config: Some(file.path().into()), ..args() }, &[]).unwrap();
     assert_eq!((settings.rpc_listen.as_str(), settings.join.len()), ("0.0.0.0:7433", 3));
 }
+
+#[test]
+fn a_wrong_word_is_told_the_allowed_ones() {
+    for (variable, allowed) in
+        [("SHARDDB_SQL_TRUST", "`loopback`"), ("SHARDDB_LOG_FORMAT", "`json`")]
+    {
+        let error = load(&args(), &[(variable, "LOOPBACK")]).unwrap_err();
+        assert!(error.contains(allowed) && error.contains("LOOPBACK"), "{error}");
+    }
+}
