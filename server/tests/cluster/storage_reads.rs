@@ -5,7 +5,7 @@ use crate::common::Cluster;
 const RUNS: u64 = 40;
 
 /// A statement, and its snapshots, new iterators and seeks. `$` is a number that no earlier statement has had.
-const STATEMENTS: [(&str, [u64; 3]); 13] = [
+const STATEMENTS: [(&str, [u64; 3]); 14] = [
     ("SELECT v FROM t WHERE id = 1", [0, 0, 0]),
     ("SELECT v FROM t WHERE id = -1", [0, 0, 0]),
     ("SELECT v FROM t WHERE id = $", [0, 0, 1]),
@@ -14,6 +14,7 @@ const STATEMENTS: [(&str, [u64; 3]); 13] = [
     ("SELECT v FROM t WHERE id BETWEEN 3 AND 6", [0, 0, 1]),
     ("SELECT v FROM t ORDER BY id DESC LIMIT 1", [0, 0, 1]),
     ("SELECT a.v, b.v FROM t a JOIN t b ON b.id = a.k WHERE a.id = 1", [0, 0, 0]),
+    ("SELECT k FROM periods WHERE k = 1 AND during && '[1,2)'", [0, 0, 1]),
     ("UPDATE t SET v = v + 1 WHERE id = 2", [0, 0, 0]),
     ("SELECT transfer()", [0, 0, 0]),
     ("INSERT INTO child VALUES ($, 1)", [0, 0, 1]),
@@ -44,7 +45,10 @@ async fn short_statements_need_no_snapshot_and_few_seeks() {
              RETURN (SELECT v FROM t WHERE id = 10); END'")
     .await;
     run("INSERT INTO t SELECT n, n, n, 0 FROM generate_series(1, 2000) n").await;
-    run("ANALYZE t").await;
+    run("CREATE EXTENSION btree_gist; CREATE TABLE periods AS SELECT k, int4range(0, k) during FROM t;
+         CREATE INDEX ON periods USING gist (k, during)")
+    .await;
+    run("ANALYZE t, periods").await;
 
     let (mut number, mut wrong) = (100, Vec::new());
     for (sql, expected) in STATEMENTS {
