@@ -9,7 +9,7 @@ use crate::suggest::with_later;
 use crate::syntax::{alias_columns, aliased, is_merge};
 use grammar::ast::{self, SetExpr, Span};
 use plan::OutputColumn;
-use plan::expr::{ColId, Expr};
+use plan::expr::ColId;
 use plan::logical::{Cte, LogicalPlan};
 use plan::volatility::is_pure;
 use std::collections::{BTreeMap, BTreeSet};
@@ -277,31 +277,32 @@ impl Binder<'_> {
 
         let item = Item::new(alias.to_owned(), visible);
         self.record_reference(|| Source::Cte(name.to_owned()), table_alias, &item, None);
+        let reference =
+            |cte| LogicalPlan::CteRef { cte, name: name.to_owned(), columns, rows: None };
         let rel = match self.bind_again(&entry, at)? {
-            Some(BoundQuery { rel, output, .. }) => {
-                let value = |at: usize| Expr::column(output[at].0, output[at].1.ty);
-                let exprs = columns.iter().map(|(id, at)| (*id, value(*at))).collect();
-                LogicalPlan::Project { input: Box::new(rel), exprs }
+            // As a WITH query of its own, the copy is out of the reach of FOR UPDATE.
+            Some(copy) => {
+                LogicalPlan::With { body: Box::new(reference(copy.cte)), ctes: vec![copy] }
             }
-            None => {
-                LogicalPlan::CteRef { cte: entry.cte, name: name.to_owned(), columns, rows: None }
-            }
+            None => reference(entry.cte),
         };
         Ok(Some((rel, item)))
     }
 
     /// A copy of a NOT MATERIALIZED query that is read already, so that the conditions of each reader reach its tables.
     /// `at`: its place among the WITH queries in sight.
-    fn bind_again(&mut self, entry: &CteEntry, at: usize) -> SqlResult<Option<BoundQuery>> {
+    fn bind_again(&mut self, entry: &CteEntry, at: usize) -> SqlResult<Option<Cte>> {
         let may_copy = entry.is_read && !self.is_recording() && self.next_cte < COPIES_MAX;
         let Some(query) = entry.repeated.as_ref().filter(|_| may_copy) else { return Ok(None) };
-        self.new_cte_number();
+        let cte = self.new_cte_number();
 
         // It sees only the queries in front of it.
         let later = self.ctes.split_off(at);
         let bound = self.query(query, &Scope::default());
         self.ctes.extend(later);
-        bound.map(Some)
+        let BoundQuery { rel, output, .. } = bound?;
+        let (name, columns) = (entry.name.clone(), column_ids(&output));
+        Ok(Some(Cte { cte, name, rel, columns, is_materialized: false }))
     }
 
     /// Columns for a reference to a WITH query, with their places in its rows, and what names see

@@ -263,6 +263,17 @@ pub(super) fn void() -> Datum {
     Datum::Text("".into())
 }
 
+/// Rows lie in the main fork. There are no maps of free space or visibility.
+fn size_of_fork(size: Datum, fork: Option<&Datum>) -> SqlResult<Datum> {
+    let (Some(Datum::Text(fork)), Datum::Int8(_)) = (fork, &size) else { return Ok(size) };
+    match &**fork {
+        "main" => Ok(size),
+        "fsm" | "vm" | "init" => Ok(Datum::Int8(0)),
+        _ => Err(SqlError::new(types::sqlstate::INVALID_PARAMETER_VALUE, "invalid fork name")
+            .with_hint("Valid fork names are \"main\", \"fsm\", \"vm\", and \"init\".")),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -307,16 +318,5 @@ mod tests {
 
         let declared = FUNCTIONS.iter().filter(|own| own.schema == "sharddb").map(|own| cells(own));
         assert_eq!(listed.collect::<BTreeSet<_>>(), declared.collect());
-    }
-}
-
-/// Rows lie in the main fork. There are no maps of free space or visibility.
-fn size_of_fork(size: Datum, fork: Option<&Datum>) -> SqlResult<Datum> {
-    let (Some(Datum::Text(fork)), Datum::Int8(_)) = (fork, &size) else { return Ok(size) };
-    match &**fork {
-        "main" => Ok(size),
-        "fsm" | "vm" | "init" => Ok(Datum::Int8(0)),
-        _ => Err(SqlError::new(types::sqlstate::INVALID_PARAMETER_VALUE, "invalid fork name")
-            .with_hint("Valid fork names are \"main\", \"fsm\", \"vm\", and \"init\".")),
     }
 }

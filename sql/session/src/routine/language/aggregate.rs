@@ -66,7 +66,7 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
     }
 
     if let Some(kept) = kept {
-        let row_type = RowType::unnamed([function.returns, states.ty, SqlType::INT8].into_iter());
+        let row_type = RowType::unnamed([function.returns, states.ty, SqlType::INT8]);
         let values = vec![result, kept, Datum::Int8(state.rows)];
         result = Datum::Record(Arc::new(Record { row_type: Arc::new(row_type), values }));
     }
