@@ -243,7 +243,7 @@ async fn isolate(cluster: &Cluster, node: NodeId, time: Duration) {
     // a single neighbour.
     let (inbound, outbound) =
         world.pick(&[(true, false), (false, true), (true, true), (true, true)]);
-    if world.chance(0.15) {
+    if world.chance(0.15) && !others.is_empty() {
         others = vec![world.pick(&others)];
     }
     let ways = others
