@@ -13,6 +13,9 @@ use std::time::{Duration, Instant};
 /// next one gets the error instead.
 const GRACE: Duration = Duration::from_millis(250);
 
+/// The transaction of an evicted session is rolled back by another task. For so long it may still hold its writes.
+const ROLLBACK_TIME: Duration = Duration::from_secs(5);
+
 pub(super) struct Account {
     pub(super) pool: &'static Pool,
     /// The allocator takes this lock, so nothing is allocated or freed under it.
@@ -45,8 +48,8 @@ struct Ledger {
     has_new_job: bool,
     /// Since when it is among the largest takers of a process that is over its budget.
     chosen: Option<Instant>,
-    /// The owner was evicted, and is freeing its memory.
-    is_leaving: bool,
+    /// When the owner was evicted, and began to free its memory.
+    left: Option<Instant>,
     is_closed: bool,
 }
 
@@ -170,7 +173,8 @@ impl Account {
     pub(super) fn standing(&self) -> Standing {
         self.change(|ledger| {
             let is_refused = self.is_busy.load(Relaxed) && self.verdict.load(Relaxed) != 0;
-            let is_ending = is_refused || ledger.is_leaving;
+            let is_leaving = |left: Instant| !ledger.is_closed || left.elapsed() < ROLLBACK_TIME;
+            let is_ending = is_refused || ledger.left.is_some_and(is_leaving);
             let (size, leaving) =
                 if is_ending { (0, ledger.charge()) } else { (ledger.size(), ledger.leftover) };
             Standing { size, leaving, staying: ledger.charge() - leaving }
@@ -222,7 +226,7 @@ impl Account {
 
     /// The owner has heard of its eviction. Nobody else is to blame for what it holds until it has ended.
     pub(super) fn leave(&self) {
-        self.change(|ledger| ledger.is_leaving = true);
+        self.change(|ledger| ledger.left = Some(Instant::now()));
     }
 
     /// A session that waits, for a lock or for its client, has to hear a verdict too.
@@ -279,7 +283,6 @@ impl Account {
     pub(super) fn close(&self) {
         self.epoch.fetch_add(1, SeqCst);
         self.change(|ledger| {
-            ledger.is_leaving = false;
             ledger.is_closed = true;
             ledger.leftover = ledger.charge();
         });

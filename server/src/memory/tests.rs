@@ -180,3 +180,16 @@ fn pages_that_are_freed_during_a_measurement_are_nobody_elses_fault() {
     pool.judge(Duration::ZERO);
     assert_eq!(other.account.verdict(None), None);
 }
+
+#[test]
+fn the_writes_of_an_evicted_session_are_nobody_elses_fault_until_its_rollback() {
+    let usage = |_| Usage { resident: 120 * MB, allocated: 120 * MB };
+    let pool: &Pool = Box::leak(Box::new(Pool::new(Limits::new(100 << 20, None), usage)));
+
+    let (evicted, other) = (holding(pool, 70 * MB), holding(pool, 50 * MB));
+    pool.note_eviction(&evicted.account);
+    evicted.account.close();
+    other.account.begin_message();
+    pool.judge(Duration::ZERO);
+    assert_eq!(other.account.verdict(None), None);
+}
