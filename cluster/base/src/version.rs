@@ -33,6 +33,16 @@ impl Version {
     pub const MERGED_LAYERS: Version = Version(8);
     /// Ranges list their locks, and tell writers from transactions that only lock.
     pub const LISTED_LOCKS: Version = Version(8);
+    /// Followers serve reads under leases.
+    pub const READ_LEASES: Version = Version(8);
+    /// Ranges have non-voting replicas, and a node may hold only those.
+    pub const NON_VOTERS: Version = Version(8);
+    /// Snapshots travel as table files, and resume.
+    pub const SNAPSHOT_FILES: Version = Version(8);
+    /// The leader of a sequence hands out its values in order.
+    pub const ORDERED_SEQUENCES: Version = Version(8);
+    /// The leader draws the timestamp of a one-phase commit.
+    pub const LEADER_DRAWS: Version = Version(8);
 
     /// The highest version that this program knows.
     pub const LATEST: Version = Version(8);
