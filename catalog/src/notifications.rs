@@ -17,7 +17,7 @@ use schema::descriptor::Oid;
 use schema::layout::NOTIFICATION_TABLE;
 use schema::record::{get_field, plain_record};
 use schema::wire::Wire;
-use txn::{Isolation, Txn, TxnClient, TxnLocked, TxnScan};
+use txn::{Isolation, Txn, TxnClient, TxnLocked, TxnScan, ViewScope};
 
 /// How long rows stay at least.
 const KEPT_MILLIS: u64 = 10 * 60 * 1000;
@@ -61,8 +61,9 @@ pub async fn append(txn: &mut Txn, batch: &Batch) -> Result<u64, CatalogError> {
 async fn lock_end(txn: &mut Txn) -> Result<u64, CatalogError> {
     loop {
         // The queue's end is no part of the transaction's snapshot.
-        txn.read_newest().await?;
-        let locked = txn.lock(vec![number_key(0)], LockStrength::Exclusive, LockWait::Block).await;
+        let mut latest = ViewScope::latest(&mut *txn).await?;
+        let locked =
+            latest.lock(vec![number_key(0)], LockStrength::Exclusive, LockWait::Block).await;
         match locked.as_deref() {
             Ok([TxnLocked::Held { value: Some(value), .. }]) => return Ok(get_field(value)?),
             Ok(_) => return Ok(FIRST),

@@ -72,6 +72,7 @@ mod stretches;
 mod ticket;
 mod txn;
 mod view;
+mod view_scope;
 mod watch;
 
 pub use cache::{
@@ -96,4 +97,5 @@ pub use scan_types::{TxnScan, TxnScanPage};
 pub use snapshots::PinnedSnapshot;
 pub use spawned::Spawned;
 pub use txn::{Isolation, SavepointId, TouchLog, Txn, TxnLocked};
+pub use view_scope::ViewScope;
 pub use watch::TxnWatch;

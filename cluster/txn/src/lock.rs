@@ -228,11 +228,13 @@ impl Txn {
 
     /// True if the locked version is newer than the statement's snapshot.
     pub(crate) fn has_changed(&self, key: &Key, observed: Timestamp) -> KvResult<bool> {
-        let view = match &self.aside {
-            Some(own) if self.locks_as_seen && self.isolation != Isolation::ReadCommitted => own,
-            _ => &self.view,
+        let snapshot = match self.suspended {
+            Some(own) if own.is_crosschecked && self.isolation != Isolation::ReadCommitted => {
+                own.ts
+            }
+            _ => self.view.ts(),
         };
-        let changed = view.ts().is_some_and(|ts| observed > ts);
+        let changed = snapshot.is_some_and(|ts| observed > ts);
 
         // As in PostgreSQL: `could not serialize access due to concurrent update`.
         if changed && self.isolation != Isolation::ReadCommitted {

@@ -4,12 +4,12 @@
 
 use crate::txn::{Isolation, Txn};
 use crate::view::View;
+use crate::view_scope::SuspendedView;
 
 /// What the calling statement sees, kept until its function returns.
 pub struct Caller {
     view: Option<View>,
-    aside: Option<View>,
-    locks_as_seen: bool,
+    suspended: Option<SuspendedView>,
     /// Changes were hidden from it.
     was_hiding: bool,
 }
@@ -30,8 +30,7 @@ impl Txn {
         }
         Caller {
             view: is_fresh.then(|| std::mem::take(&mut self.view)),
-            aside: self.aside.take(),
-            locks_as_seen: std::mem::take(&mut self.locks_as_seen),
+            suspended: self.suspended.take(),
             was_hiding,
         }
     }
@@ -43,7 +42,6 @@ impl Txn {
 
     /// The next statement of a function begins.
     pub fn next_in_function(&mut self, fresh: bool) {
-        self.read_snapshot();
         self.keeps_hidden = !fresh;
         if fresh {
             self.buffer.hide(false);
@@ -55,12 +53,10 @@ impl Txn {
 
     /// The function has returned.
     pub fn leave_function(&mut self, caller: Caller) {
-        self.read_snapshot();
         if let Some(view) = caller.view {
             self.view = view;
         }
-        self.aside = caller.aside;
-        self.locks_as_seen = caller.locks_as_seen;
+        self.suspended = caller.suspended;
         self.keeps_hidden = false;
         self.buffer.leave(caller.was_hiding);
     }

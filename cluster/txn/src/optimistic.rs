@@ -77,9 +77,8 @@ impl Txn {
         is_allowed
     }
 
-    /// The same for the search of rows that the statement goes on to lock. No storage that it reads is younger than `floor`.
-    /// [`Txn::end_search`] has to follow.
-    pub fn begin_search(&mut self, floor: Timestamp) -> bool {
+    /// See [`crate::ViewScope::search`].
+    pub(crate) fn begin_search(&mut self, floor: Timestamp) -> bool {
         let is_allowed = self.takes_newest() && !self.has_spilled() && self.begin_optimistic();
         if let (true, View::Optimistic(snapshot)) = (is_allowed, &mut self.view) {
             let recent = Timestamp(self.core.recent.load(Ordering::Relaxed));
@@ -96,11 +95,6 @@ impl Txn {
                 false => View::Drawn(self.core.snapshots.pin(snapshot.ts)),
             };
         }
-    }
-
-    /// Gives up the snapshot of a search. The next read draws another.
-    pub fn end_search(&mut self) {
-        self.view = View::Open;
     }
 
     /// True while the snapshot may still advance.

@@ -12,7 +12,7 @@ use super::type_kinds::default_of_domain;
 use catalog::{
     Column, ColumnId, Descriptor, Identity, Index, Oid, Sequence, StatisticsObject, Table,
 };
-use executor::{Kv, RowExpr};
+use executor::{RowExpr, TxnOwner};
 use grammar::ast::{AlterColumnOperation, ColumnDef, IdentityDef};
 use sql::common::names::fold;
 use sql::common::place::unplaced;
@@ -155,7 +155,7 @@ struct NewColumn {
 }
 
 impl RowChange for NewColumn {
-    fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn Kv) -> Changed<'a> {
+    fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {
         Box::pin(async move {
             let value = self.expr.value(&row, txn).await?;
             row.push(types::cast::cast(value, self.expr.ty(), self.to, false, &self.settings)?);
@@ -453,7 +453,7 @@ pub(super) fn is_about(table: &Table, index: &Index, column: ColumnId) -> bool {
 pub(super) struct FreshRowIds;
 
 impl RowChange for FreshRowIds {
-    fn change<'a>(&'a mut self, mut row: Vec<Datum>, _: &'a mut dyn Kv) -> Changed<'a> {
+    fn change<'a>(&'a mut self, mut row: Vec<Datum>, _: &'a mut dyn TxnOwner) -> Changed<'a> {
         row.push(Datum::Null);
         changed(Ok(row))
     }

@@ -13,7 +13,7 @@ use sql::load::LoadMode;
 use sql::monitor::sessions::LongCommand;
 use sql::state::errors::{self, catalog_changed};
 use std::sync::Arc;
-use txn::{Isolation, Txn, TxnScan, TxnScanPage};
+use txn::{Isolation, Txn, TxnScan, TxnScanPage, ViewScope};
 use types::{Datum, SqlError, SqlResult};
 
 /// A smaller table is indexed by the session alone, unless `sharddb.transaction_spill_bytes` is smaller still.
@@ -108,12 +108,11 @@ impl Ddl<'_> {
         let view = self.view();
 
         // Rows that others have committed since the snapshot can break the constraint as well.
-        self.tx.txn.read_newest().await.map_err(|e| self.kv(e))?;
-        let row = internal::first_row(self.shared, self.tx, &view, sql).await;
-
-        // The transaction goes on with its own snapshot, also after a failed query.
-        self.tx.txn.read_snapshot();
-        match row? {
+        let row = async {
+            let mut latest = ViewScope::latest(&mut *self.tx).await?;
+            Ok(internal::first_row(self.shared, &mut latest, &view, sql).await)
+        };
+        match row.await.map_err(|e| self.kv(e))?? {
             Some(row) => Err(violation(&row)),
             None => Ok(()),
         }
@@ -192,10 +191,7 @@ impl Ddl<'_> {
             Some(fresh) => fresh.scan(request).await,
             None => {
                 // Its snapshot may be older than the fence, and would hide rows committed in between.
-                self.tx.txn.read_newest().await.map_err(|e| self.kv(e))?;
-                let page = self.tx.txn.scan(request).await;
-                self.tx.txn.read_snapshot();
-                page
+                async { ViewScope::latest(&mut self.tx.txn).await?.scan(request).await }.await
             }
         };
         page.map_err(|e| self.kv(e))

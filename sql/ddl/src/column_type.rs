@@ -10,7 +10,7 @@ use super::widening::Conversion;
 use super::{Ddl, typed};
 use binder::Stored;
 use catalog::{Column, Oid, Table};
-use executor::{Kv, RowExpr};
+use executor::{RowExpr, TxnOwner};
 use grammar::ast::{AlterTableOperation, ColumnType, DataType, Expr, ObjectName, SequenceOption};
 use sql::common::names::fold;
 use sql::common::place::unplaced;
@@ -399,7 +399,7 @@ fn used_by_generated(column: &str, generated: &str) -> SqlError {
 struct ColumnChanges(Vec<(usize, Box<dyn RowChange>)>);
 
 impl RowChange for ColumnChanges {
-    fn change<'a>(&'a mut self, row: Vec<Datum>, txn: &'a mut dyn Kv) -> Changed<'a> {
+    fn change<'a>(&'a mut self, row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {
         // A single change can have the row itself. Several need a copy each.
         if self.0.len() == 1 {
             return self.0[0].1.change(row, txn);

@@ -6,7 +6,7 @@ use super::related::family_of;
 use super::rewrite::{Changed, ComputeColumn, RowChange};
 use super::table_facts::is_computed_from;
 use catalog::{Column, Oid, PublishedTable, Table};
-use executor::Kv;
+use executor::TxnOwner;
 use grammar::References;
 use grammar::ast::Expr;
 use sql::common::place::unplaced;
@@ -177,7 +177,7 @@ impl Ddl<'_> {
 struct Regeneration(Vec<ComputeColumn>);
 
 impl RowChange for Regeneration {
-    fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn Kv) -> Changed<'a> {
+    fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {
         Box::pin(async move {
             for step in &mut self.0 {
                 row = step.change(row, &mut *txn).await?;

@@ -6,7 +6,7 @@ use base::layout::{PRIMARY_INDEX, table_span};
 use base::{BoxFuture, KvError};
 use catalog::Table;
 use catalog::layout::{RowReader, row_span};
-use executor::{ExecError, ExecResult, Kv, RowExpr, RowOrigin};
+use executor::{ExecError, ExecResult, RowExpr, RowOrigin, TxnOwner};
 use std::sync::Arc;
 use txn::TxnScan;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType};
@@ -17,7 +17,7 @@ pub(super) const CHUNK_BYTES: u64 = 2 << 20;
 /// How rows change on their way.
 pub(super) trait RowChange: Send {
     /// Makes a row of the new table from a row of the old one. Functions of users run in the transaction.
-    fn change<'a>(&'a mut self, row: Vec<Datum>, txn: &'a mut dyn Kv) -> Changed<'a>;
+    fn change<'a>(&'a mut self, row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a>;
 }
 
 /// A row on its way.
@@ -32,7 +32,7 @@ pub(super) fn changed<'a>(row: SqlResult<Vec<Datum>>) -> Changed<'a> {
 pub(super) struct NoChange;
 
 impl RowChange for NoChange {
-    fn change<'a>(&'a mut self, row: Vec<Datum>, _: &'a mut dyn Kv) -> Changed<'a> {
+    fn change<'a>(&'a mut self, row: Vec<Datum>, _: &'a mut dyn TxnOwner) -> Changed<'a> {
         changed(Ok(row))
     }
 }
@@ -126,7 +126,7 @@ pub(super) struct CastColumn {
 }
 
 impl RowChange for CastColumn {
-    fn change<'a>(&'a mut self, mut row: Vec<Datum>, _: &'a mut dyn Kv) -> Changed<'a> {
+    fn change<'a>(&'a mut self, mut row: Vec<Datum>, _: &'a mut dyn TxnOwner) -> Changed<'a> {
         let value = std::mem::replace(&mut row[self.position], Datum::Null);
         let value = types::cast::cast(value, self.from, self.to, false, &self.settings);
         changed(value.map(|value| {
@@ -145,7 +145,7 @@ pub(super) struct ComputeColumn {
 }
 
 impl RowChange for ComputeColumn {
-    fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn Kv) -> Changed<'a> {
+    fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {
         Box::pin(async move {
             let value = self.expr.value(&row, txn).await?;
             row[self.position] =

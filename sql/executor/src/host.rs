@@ -1,7 +1,7 @@
 //! What the executor asks of the session around it.
 
 use crate::errors::ExecResult;
-use crate::kv::Kv;
+use crate::owner::TxnOwner;
 use crate::spill::ResourceLimits;
 use crate::write::{Action, PeriodQuery, TransitionRows, TransitionTables};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
@@ -105,14 +105,14 @@ pub trait Host: Send + Sync {
         &'a self,
         function: &'a HostFunction,
         args: Vec<Datum>,
-        txn: &'a mut dyn Kv,
+        txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<Datum>>;
     /// Calls one for its rows.
     fn call_rows<'a>(
         &'a self,
         function: &'a HostFunction,
         args: Vec<Datum>,
-        txn: &'a mut dyn Kv,
+        txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>>;
     /// Calls one for its next rows. If more may follow, it leaves in `paused` what the next call needs in place of arguments.
     fn call_lazily<'a>(
@@ -120,7 +120,7 @@ pub trait Host: Send + Sync {
         function: &'a HostFunction,
         args: Vec<Datum>,
         _paused: &'a mut Option<PausedCall>,
-        txn: &'a mut dyn Kv,
+        txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
         self.call_rows(function, args, txn)
     }
@@ -166,7 +166,7 @@ pub trait Host: Send + Sync {
     fn fire<'a>(
         &'a self,
         firing: &'a Firing<'a>,
-        _txn: &'a mut dyn Kv,
+        _txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<Option<Arc<Record>>>> {
         let message = format!("trigger \"{}\" cannot run here", firing.trigger.name);
         Box::pin(async move { Err(SqlError::internal(message).into()) })

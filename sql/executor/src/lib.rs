@@ -23,9 +23,10 @@ pub mod explain;
 mod grouping;
 pub mod host;
 mod keys;
-pub mod kv;
+mod kv;
 mod one_time;
 mod op;
+mod owner;
 pub mod pushdown;
 mod reuse;
 mod row_expr;
@@ -42,8 +43,8 @@ pub use deep::Deep;
 pub use errors::{ExecError, ExecResult};
 pub use host::{Acting, Firing, Host, Surroundings, TableUse, TriggerEvent, WantedRows};
 pub use keys::KeySet;
-pub use kv::Kv;
 pub use op::{Operator, ScanDirection, build, key_set, parallel};
+pub use owner::{InsertObserver, TxnOwner};
 pub use reuse::{Frame, FrameFuture};
 pub use row_expr::RowExpr;
 pub use simple::{is_calculated, is_simple, simple_row, simple_value};
@@ -204,7 +205,7 @@ impl Execution {
 
     /// The next rows; `None` at the end. A write without RETURNING gives no rows: its work is done
     /// when this answers `None`.
-    pub async fn next_batch(&mut self, txn: &mut dyn Kv) -> ExecResult<Option<Batch>> {
+    pub async fn next_batch(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<Option<Batch>> {
         if self.phase == Phase::Done && self.result.is_none() {
             return Ok(None);
         }
@@ -225,7 +226,7 @@ impl Execution {
     }
 
     /// A client cannot give rows back, so it gets none before the statement has all its locks.
-    async fn next_held(&mut self, txn: &mut dyn Kv) -> ExecResult<Option<Batch>> {
+    async fn next_held(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<Option<Batch>> {
         let mut result = self.result.take().unwrap_or_default();
         while self.phase != Phase::Done
             && let Some(batch) = self.pull(txn).await?
@@ -240,13 +241,13 @@ impl Execution {
     }
 
     /// Pulls from the plan itself, also under EXPLAIN ANALYZE.
-    pub async fn pull(&mut self, txn: &mut dyn Kv) -> ExecResult<Option<Batch>> {
+    pub async fn pull(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<Option<Batch>> {
         let plan = &*self.plan;
         let mut cx = Cx { txn, state: &mut self.state };
         if self.phase == Phase::New {
             self.phase = Phase::Running;
             // A statement must not meet the rows that it has written itself.
-            cx.txn.hide_writes(plan.hides_writes);
+            cx.txn.begin_command(plan.hides_writes);
         }
 
         // Without RETURNING, the rows of a write are not for the client.
@@ -266,8 +267,8 @@ impl Execution {
                 None => {
                     // Foreign keys and triggers look at the result of the whole statement.
                     write::check_references(&mut cx).await?;
-                    if let Some(spill) = cx.txn.spill_log() {
-                        spill.await?;
+                    if cx.txn.is_log_full() {
+                        Box::pin(cx.txn.spill_log()).await?;
                     }
                     self.phase = Phase::Done;
                     return Ok(None);
@@ -277,10 +278,10 @@ impl Execution {
     }
 
     /// Runs a statement inside of another one; what its writes mean for foreign keys is the other's.
-    async fn run_inside(&mut self, txn: &mut dyn Kv) -> ExecResult<References> {
+    async fn run_inside(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<References> {
         let plan = self.plan.clone();
         let mut cx = Cx { txn, state: &mut self.state };
-        cx.txn.hide_writes(plan.hides_writes);
+        cx.txn.begin_command(plan.hides_writes);
         while self.root.next(&plan.root, &mut cx).await?.is_some() {}
         write::settle(&mut cx).await?;
         self.phase = Phase::Done;
@@ -288,13 +289,13 @@ impl Execution {
     }
 
     /// Runs a query inside of another statement, for its rows.
-    async fn rows_inside(&mut self, txn: &mut dyn Kv) -> ExecResult<Vec<Vec<Datum>>> {
-        txn.hide_writes(self.plan.hides_writes);
+    async fn rows_inside(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<Vec<Vec<Datum>>> {
+        txn.begin_command(self.plan.hides_writes);
         self.rows_beside(txn).await
     }
 
     /// The same in the midst of a statement that goes on to write: what is hidden from that one stays hidden.
-    async fn rows_beside(&mut self, txn: &mut dyn Kv) -> ExecResult<Vec<Vec<Datum>>> {
+    async fn rows_beside(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<Vec<Vec<Datum>>> {
         let plan = self.plan.clone();
         let mut cx = Cx { txn, state: &mut self.state };
         let mut out = Vec::new();

@@ -3,8 +3,8 @@
 
 use crate::Context;
 use crate::errors::ExecResult;
-use crate::kv::Kv;
 use crate::op::below_projection;
+use crate::owner::TxnOwner;
 use crate::state::{Cx, State};
 use plan::Plan;
 use plan::eval::eval_row;
@@ -54,7 +54,7 @@ impl RowExpr {
     }
 
     /// The value for a row, a datum for each of the table's columns. Functions of users run in the transaction.
-    pub async fn value(&mut self, row: &[Datum], txn: &mut dyn Kv) -> ExecResult<Datum> {
+    pub async fn value(&mut self, row: &[Datum], txn: &mut dyn TxnOwner) -> ExecResult<Datum> {
         let lost = || SqlError::internal("the plan of an expression has another shape");
         let plan = self.plan.clone();
         let scan = scan(&plan.root).ok_or_else(lost)?;

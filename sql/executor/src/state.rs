@@ -5,8 +5,8 @@ use crate::cte::CteRows;
 use crate::errors::ExecResult;
 use crate::host::Surroundings;
 use crate::host::TableUse;
-use crate::kv::Kv;
 use crate::op::{BuildSide, Operator, PrefetchedRows, ScanDirection, build};
+use crate::owner::TxnOwner;
 use crate::reuse::BatchPool;
 use crate::runtime_filters::RuntimeFilters;
 use crate::spill::ResourceLimits;
@@ -356,6 +356,12 @@ pub(crate) fn out_of_memory() -> SqlError {
 
 /// What operators are handed on every call.
 pub struct Cx<'a> {
-    pub txn: &'a mut dyn Kv,
+    pub txn: &'a mut dyn TxnOwner,
     pub state: &'a mut State,
+}
+
+impl AsMut<txn::Txn> for Cx<'_> {
+    fn as_mut(&mut self) -> &mut txn::Txn {
+        self.txn
+    }
 }

@@ -168,10 +168,6 @@ impl Txn {
         txn: TxnId,
         interrupt: Pin<&mut impl Future<Output = ()>>,
     ) -> KvResult<Done> {
-        // The last statement may have read the newest state. The commit compares with the
-        // transaction's own snapshot.
-
-        self.read_snapshot();
         let _leases = self.omit_cached_checks();
         self.early_ts.take_if(|ts| !self.core.cache.writers.allows(*ts));
         self.early_ts.take_if(|_| {

@@ -55,7 +55,6 @@ impl Txn {
 
     /// Fails if what it has read has changed until now. The caller keeps later writers out: the commit does not look again.
     pub async fn refresh_reads(&mut self) -> KvResult<()> {
-        self.read_snapshot();
         let (from, now) =
             (self.view.ts().unwrap_or(Timestamp::ZERO), self.core.oracle.now().await?);
         let sending = SendOptions::new(self.id, self.core.env.config.outage);
@@ -65,7 +64,6 @@ impl Txn {
     /// Writes the intents, and a record at `anchor` unless it has another place. The caller stores the answer before
     /// [`Txn::prepare`]: without it nobody could end the transaction.
     pub async fn write_intents(&mut self, anchor: &Key) -> KvResult<PreparedTxn> {
-        self.read_snapshot();
         let record = self.spill_all(anchor).await?;
         let now = self.core.oracle.now().await?;
         match end_txn(&self.core, &record, EndTxnAction::Heartbeat { now }).await {

@@ -19,6 +19,7 @@ use crate::private::PrivateSpans;
 use crate::read_log::ReadLog;
 use crate::release;
 use crate::view::View;
+use crate::view_scope::SuspendedView;
 use crate::watch::TxnWatch;
 use base::api::ticket::Receipt;
 use base::meta_api::LeaseEpoch;
@@ -78,10 +79,8 @@ pub struct Txn {
     pub(crate) is_read_only: bool,
     pub(crate) id: Option<TxnId>,
     pub(crate) view: View,
-    /// The transaction's own view while the newest state is looked at.
-    pub(crate) aside: Option<View>,
-    /// Locks are refused where that view does not show what is locked.
-    pub(crate) locks_as_seen: bool,
+    /// Set within [`crate::ViewScope::latest`].
+    pub(crate) suspended: Option<SuspendedView>,
     /// The next query begins with what is hidden already ([`Txn::look_back`]).
     pub(crate) keeps_hidden: bool,
     /// The statement is a transaction of its own.
@@ -141,8 +140,7 @@ impl Txn {
             is_read_only,
             id: None,
             view: View::Open,
-            aside: None,
-            locks_as_seen: false,
+            suspended: None,
             keeps_hidden: false,
             is_alone: false,
             follower_reads: false,

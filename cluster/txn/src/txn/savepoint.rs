@@ -92,7 +92,6 @@ impl Txn {
         let Ok(at) = self.savepoints.binary_search_by_key(&savepoint, |other| other.id) else {
             return Err(KvError::Fatal("the savepoint is not one of this transaction".into()));
         };
-        self.read_snapshot();
         self.buffer.hide(false);
         self.savepoints.truncate(at + 1);
         let marks = self.savepoints[at];

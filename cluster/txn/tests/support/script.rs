@@ -11,7 +11,9 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use txn::{Isolation, SavepointId, Txn, TxnClient, TxnConfig, TxnEnv, TxnLocked, TxnScan};
+use txn::{
+    Isolation, SavepointId, Txn, TxnClient, TxnConfig, TxnEnv, TxnLocked, TxnScan, ViewScope,
+};
 
 /// The state of one script.
 struct Interpreter {
@@ -323,8 +325,7 @@ async fn statement(
         "confirm" => txn.confirm_spilled().await?,
         "hold" => txn.hold(args.iter().map(|arg| key(arg)).collect()).await?,
         "require-lease" => txn.require_lease(LeaseEpoch::default()),
-        "newest" => txn.read_newest().await?,
-        "snapshot" => txn.read_snapshot(),
+        "scan-latest" => answer = scan(&mut *ViewScope::latest(txn).await?, args).await?,
         "savepoint" => return Ok(Answer::Savepoint(txn.savepoint())),
         "rollback-to" => txn.rollback_to(savepoint.expect("a savepoint")).await?,
         "undo-writes" => txn.undo_writes(savepoint.expect("a savepoint"))?,

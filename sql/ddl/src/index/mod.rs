@@ -23,7 +23,7 @@ use base::codec::Direction;
 use binder::Stored;
 use catalog::acl::right;
 use catalog::{ColumnId, Index, IndexColumn, IndexMethod, Oid, Table};
-use executor::{Kv, RowExpr};
+use executor::{RowExpr, TxnOwner};
 use grammar::ast::{CreateIndex, Expr, Ident, IndexElement, ObjectName};
 use grammar::utility::IndexChange;
 use plan::TypeOrder;
@@ -331,7 +331,7 @@ impl Ddl<'_> {
 struct AddColumns(Vec<RowExpr>);
 
 impl RowChange for AddColumns {
-    fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn Kv) -> Changed<'a> {
+    fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {
         Box::pin(async move {
             // All expressions read the row as it was, so their values are added at the end.
             let mut values = Vec::with_capacity(self.0.len());

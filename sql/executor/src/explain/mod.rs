@@ -10,7 +10,7 @@ mod text;
 mod xml;
 mod yaml;
 
-use crate::{ExecError, ExecResult, Execution, Kv, SortUse};
+use crate::{ExecError, ExecResult, Execution, SortUse, TxnOwner};
 use base::{BoxFuture, NodeId, RangeId};
 use node::PlanNode;
 use plan::batch::BatchBuilder;
@@ -32,7 +32,7 @@ struct Requests {
 #[inline(never)]
 pub fn run<'a>(
     execution: &'a mut Execution,
-    txn: &'a mut dyn Kv,
+    txn: &'a mut dyn TxnOwner,
 ) -> BoxFuture<'a, ExecResult<Batch>> {
     Box::pin(async move {
         let plan = execution.plan().clone();
@@ -53,7 +53,7 @@ pub fn run<'a>(
                 }
             }
             micros = execution.state().host.functions().clock_timestamp() - before;
-            requests.touched = txn.touched();
+            requests.touched = txn.touched().touched.to_vec();
             requests.commit_groups = txn.commit_groups().await;
         }
 

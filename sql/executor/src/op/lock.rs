@@ -169,15 +169,13 @@ pub(super) async fn lock_rows(
     answers: &mut Vec<TxnLocked>,
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
-    if lock.strength == LockStrength::KeyShared
-        && let Some(txn) = cx.txn.as_txn()
-    {
+    if lock.strength == LockStrength::KeyShared {
         let host = &cx.state.host;
         let same_keys = |key: &Key, versions: [&[u8]; 2]| {
             host.table_of_key(key)
                 .is_some_and(|table| have_same_keys(&table, versions).unwrap_or(false))
         };
-        *answers = txn.read_key_shared(keys, lock.wait, &same_keys).await?;
+        *answers = cx.txn.read_key_shared(keys, lock.wait, &same_keys).await?;
         return Ok(());
     }
 
@@ -206,7 +204,7 @@ async fn follow(
 
         let changed: Vec<_> = locked[at].iter_mut().filter(|(_, row)| row.is_changed).collect();
         let keys = changed.iter().map(|(key, _)| Key::clone(key)).collect();
-        let fates = cx.txn.follow_rows(keys, lock.mode(), lock.wait).await?;
+        let fates = Box::pin(cx.txn.follow_rows(keys, lock.mode(), lock.wait)).await?;
         for ((_, row), fate) in changed.into_iter().zip(fates) {
             match fate {
                 RowFate::InPlace => {}

@@ -296,7 +296,7 @@ impl Lookup {
             Lookup::add(&mut self.rows, found.filter_map(|(key, value)| Some((key, value?))));
         } else if !self.read_local_spans(cx).await? {
             self.rows.clear();
-            let found = cx.txn.probe(disjoint(self.spans.clone())).await?;
+            let found = Box::pin(cx.txn.probe(disjoint(self.spans.clone()))).await?;
             Lookup::add(&mut self.rows, found);
         }
 

@@ -169,14 +169,17 @@ impl Wanted {
         let mut first = self.lists[..probes.min(self.lists.len())].to_vec();
         first.sort_unstable();
         let spans = first.iter().map(|list| list_span(table, index, *list)).collect();
-        let at_once = match self.lists.len() {
-            1 => None,
-            _ => {
-                cx.txn
-                    .probe_within(spans, AT_ONCE_BYTES / (quantizer.code_bytes() + ENTRY_BYTES))
+        let at_once =
+            match self.lists.len() {
+                1 => None,
+                _ => {
+                    Box::pin(cx.txn.probe_within(
+                        spans,
+                        AT_ONCE_BYTES / (quantizer.code_bytes() + ENTRY_BYTES),
+                    ))
                     .await?
-            }
-        };
+                }
+            };
         let done =
             at_once.map(|entries| best.add(&entries)).transpose()?.map_or(0, |()| first.len());
 

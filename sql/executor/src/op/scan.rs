@@ -531,7 +531,7 @@ impl ScanOp {
 
     /// All rows of some short spans.
     async fn probe(&mut self, scan: &Scan, spans: Vec<Span>, cx: &mut Cx<'_>) -> ExecResult<()> {
-        let rows = cx.txn.probe(spans).await?;
+        let rows = Box::pin(cx.txn.probe(spans)).await?;
         cx.state.count_read(self.id, scan, rows.len() as u64);
         match has_all_columns(scan) {
             true => self.gather(scan, rows, false, cx).await,
@@ -547,7 +547,8 @@ impl ScanOp {
         let Some(work) = &mut self.plan else { return mismatch() };
         let spans: Vec<Span> = work.spans.iter().take(PROBED_SPANS).cloned().collect();
         let count = spans.len();
-        let Some(rows) = cx.txn.probe_within(spans, count * LOCKED_SPAN_ROWS).await? else {
+        let Some(rows) = Box::pin(cx.txn.probe_within(spans, count * LOCKED_SPAN_ROWS)).await?
+        else {
             work.has_long_spans = true;
             return Ok(());
         };

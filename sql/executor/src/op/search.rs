@@ -253,7 +253,8 @@ type Entries = Vec<(Key, Bytes)>;
 /// What some spans hold; `None` if that is more than `most` entries.
 async fn read_spans(spans: &[Span], most: usize, cx: &mut Cx<'_>) -> ExecResult<Option<Entries>> {
     if (2..=FIRST_ROWS).contains(&spans.len())
-        && let Some(entries) = cx.txn.probe_within(spans.to_vec(), most.min(FIRST_ROWS)).await?
+        && let Some(entries) =
+            Box::pin(cx.txn.probe_within(spans.to_vec(), most.min(FIRST_ROWS))).await?
     {
         cx.state.charge(entries.iter().map(|(_, value)| KEY_BYTES + value.len()).sum())?;
         return Ok((entries.len() <= most).then_some(entries));

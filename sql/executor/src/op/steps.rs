@@ -29,8 +29,7 @@ impl Step for StepsOp {
                 Some(running) => running,
                 None => {
                     // A statement sees all former ones, and not itself.
-                    cx.txn.hide_writes(false);
-                    cx.txn.hide_writes(true);
+                    cx.txn.begin_command(true);
                     cx.state.affected = 0;
                     if let Some(columns) = columns {
                         cx.state.tell(columns);

@@ -24,7 +24,7 @@ fn hex(bytes: &[u8]) -> String {
 #[test]
 fn kept_fragments_give_their_kept_output() {
     let mut db = Db::new();
-    db.txn.has_long_pages = true;
+    db.store.lock().has_long_pages = true;
     db.run("insert into people values (1, 'ann', 1, 2.5), (2, null, 2, null), (3, 'bo', 1, 10)");
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../testdata/forms/fragment");
     let mut kept = std::fs::read_to_string(path).unwrap_or_default();
@@ -33,7 +33,7 @@ fn kept_fragments_give_their_kept_output() {
         if !kept.contains(query) {
             assert!(testkit::is_update(), "no kept fragment: {query}");
             db.run(query);
-            let (fragment, output) = db.txn.fragment.lock().take().expect(query);
+            let (fragment, output) = db.store.lock().fragment.take().expect(query);
             writeln!(kept, "{} {} {query}", hex(&fragment), hex(&output)).unwrap();
             std::fs::write(path, &kept).unwrap();
         }
@@ -47,7 +47,7 @@ fn kept_fragments_give_their_kept_output() {
         let fragment: Vec<u8> = (0..fragment.len()).step_by(2).map(byte).collect();
 
         let mut run = FragmentHost::start_at(base::Version::LATEST, &fragment).expect(line);
-        for (key, value) in db.txn.rows.iter().filter(|(key, _)| key.starts_with(&table)) {
+        for (key, value) in db.store.lock().rows.iter().filter(|(key, _)| key.starts_with(&table)) {
             run.push(key, value).unwrap();
         }
         assert_eq!(hex(&run.finish().unwrap()), output, "{line}");

@@ -126,11 +126,11 @@ fn a_condition_with_a_huge_array_does_not_travel_to_the_shards() {
     let sql = "select count(*) from people where pay = any($1::numeric[])";
     for (count, travels) in [(1_000, true), (200_000, false)] {
         let mut db = Db::filled();
-        db.txn.few_rows.lock().clear();
+        db.store.lock().few_rows.clear();
 
         let (rows, _) = db.try_run(sql, &[&format!("{{{}}}", numbers(count))]).expect("a count");
         assert_eq!(rows, ["1"]);
-        assert_eq!(!db.txn.few_rows.lock().is_empty(), travels, "{count} elements");
+        assert_eq!(!db.store.lock().few_rows.is_empty(), travels, "{count} elements");
     }
 }
 

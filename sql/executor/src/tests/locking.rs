@@ -18,9 +18,9 @@ fn a_cancel_is_heard_between_the_portions_of_a_page() {
         ));
 
         // The first lock cancels the statement.
-        db.txn.has_long_pages = true;
-        db.txn.locked = db.cancelled_by.clone();
+        db.store.lock().has_long_pages = true;
+        db.store.lock().locked = db.cancelled_by.clone();
         assert_eq!(db.try_run(sql, &[]).expect_err(sql).message, "cancelled");
-        assert_eq!(db.txn.locked.load(Ordering::Relaxed), BATCH_ROWS, "{sql}");
+        assert_eq!(db.store.lock().locked.load(Ordering::Relaxed), BATCH_ROWS, "{sql}");
     }
 }

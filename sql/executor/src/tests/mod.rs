@@ -7,23 +7,25 @@ mod memory;
 mod plans;
 mod portions;
 mod spilling;
+mod store;
 
 use crate::spill::ResourceLimits;
 use crate::{Context, ExecError, start};
 use base::KvError;
 use binder::{BindContext, bind_statement};
-use futures::executor::block_on;
-use memory::{MemoryCatalog, MemoryHost, MemoryTxn, index, table};
+use memory::{MemoryCatalog, MemoryHost, index, table};
+use parking_lot::Mutex;
 use plan::Plan;
 use plan::walk::deep;
 use planner::{PlanContext, plan};
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
+use store::{Store, with_txn};
 use types::{Datum, Direction, Settings, SqlError, SqlResult, SqlType, text};
 
 #[derive(Default)]
 struct Db {
-    txn: MemoryTxn,
+    store: Arc<Mutex<Store>>,
     catalog: MemoryCatalog,
     limits: ResourceLimits,
     /// See [`MemoryHost`].
@@ -102,33 +104,37 @@ impl Db {
         });
         let context = Context { host, settings: settings.clone() };
         let mut execution = start(&prepared, values?.into(), context);
-        let mut lines = Vec::new();
-        self.batch_rows.clear();
-        loop {
-            match block_on(execution.next_batch(&mut self.txn)) {
-                Ok(None) => break,
-                Ok(Some(batch)) => {
-                    self.batch_rows.push(batch.rows);
-                    for row in 0..batch.rows {
-                        let shown = batch.row(row).into_iter().enumerate().map(|(i, value)| {
-                            let ty = prepared.output.get(i).map_or(SqlType::TEXT, |c| c.ty);
-                            match value {
-                                Datum::Null => "null".to_owned(),
-                                value => text::to_string(&value, ty, &settings),
-                            }
-                        });
-                        lines.push(shown.collect::<Vec<_>>().join("|"));
-                    }
-                }
-                Err(ExecError::Sql(error)) => return Err(error),
-                Err(other) => panic!("{sql}: {other}"),
+        let batches = with_txn(&self.store, async |mut txn| {
+            let mut batches = Vec::new();
+            txn.begin_statement(true);
+            while let Some(batch) = execution.next_batch(&mut txn).await? {
+                batches.push(batch);
             }
-        }
-        if let Err(KvError::KeyExists { key }) = self.txn.check() {
-            let storage = base::layout::table_of(&key).unwrap();
-            let table = self.catalog.tables.iter().find(|t| t.storage_id == storage).unwrap();
-            return Err(unique_violation(table, &key));
-        }
+            txn.commit().await?;
+            Ok::<_, ExecError>(batches)
+        });
+        let batches = batches.map_err(|error| match error {
+            ExecError::Sql(error) => error,
+            ExecError::Kv(KvError::KeyExists { key }) => {
+                let storage = base::layout::table_of(&key).unwrap();
+                let table = self.catalog.tables.iter().find(|t| t.storage_id == storage).unwrap();
+                unique_violation(table, &key)
+            }
+            other => panic!("{sql}: {other}"),
+        })?;
+
+        self.batch_rows = batches.iter().map(|batch| batch.rows).collect();
+        let show = |(i, value): (usize, Datum)| {
+            let ty = prepared.output.get(i).map_or(SqlType::TEXT, |c| c.ty);
+            match value {
+                Datum::Null => "null".to_owned(),
+                value => text::to_string(&value, ty, &settings),
+            }
+        };
+        let rows = batches.iter().flat_map(|batch| (0..batch.rows).map(|row| batch.row(row)));
+        let lines = rows
+            .map(|row| row.into_iter().enumerate().map(show).collect::<Vec<_>>().join("|"))
+            .collect();
         Ok((lines, execution.rows_affected()))
     }
 

@@ -28,7 +28,7 @@ fn a_fragment_with_a_call_begins_with_few_rows() {
     db.run("insert into teams select g, g from generate_series(1, 400) g");
     let mut sizes = |condition: &str| {
         assert_eq!(db.run(&format!("select count(*) from teams where {condition}")), ["400"]);
-        let mut sizes = std::mem::take(&mut *db.txn.few_rows.lock());
+        let mut sizes = std::mem::take(&mut db.store.lock().few_rows);
         sizes.dedup();
         sizes
     };

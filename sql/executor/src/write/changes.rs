@@ -417,8 +417,7 @@ impl Changes {
     /// Locks the rows exclusively that lose a key.
     pub(super) async fn upgrade_locks(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
         if !self.upgrades.is_empty()
-            && let Some(txn) = cx.txn.as_txn()
-            && txn.upgrade_rows(std::mem::take(&mut self.upgrades), self.lock_mark).await?
+            && cx.txn.upgrade_rows(std::mem::take(&mut self.upgrades), self.lock_mark).await?
         {
             // The locks are kept. So the next attempt finds the rows as they are now.
             return Err(ExecError::Restart);
@@ -495,7 +494,7 @@ impl Changes {
         }
 
         for keys in self.keys_from_elsewhere().chunks(BATCH_ROWS) {
-            let found = cx.txn.lock_free(keys.to_vec(), None).await?;
+            let found = Box::pin(cx.txn.lock_free(keys.to_vec(), None)).await?;
             if found.iter().any(|own| matches!(own, txn::TxnLocked::Held { value: Some(_), .. })) {
                 return Ok(false);
             }
@@ -564,7 +563,12 @@ impl Changes {
                     check_untouched(&key, TriggerOp::UPDATE, cx)?;
                     cx.txn.put(key, value);
                 }
-                NewEntry::Insert(key, value) => cx.txn.insert(key, value),
+                NewEntry::Insert(key, value) => {
+                    if let Some(observer) = cx.txn.insert_observer() {
+                        observer.note(&key);
+                    }
+                    cx.txn.insert(key, value);
+                }
                 NewEntry::Numbered(key, value) => cx.txn.insert_numbered(key, value),
                 NewEntry::Entry(key, value) => cx.txn.put_unconditional(key, value),
             }

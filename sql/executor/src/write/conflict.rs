@@ -431,7 +431,7 @@ impl Arbitration<'_> {
         keys.sort_unstable();
         keys.dedup();
         for chunk in keys.chunks(BATCH_ROWS) {
-            let locked = cx.txn.lock_free(chunk.to_vec(), taken).await?;
+            let locked = Box::pin(cx.txn.lock_free(chunk.to_vec(), taken)).await?;
             for (key, found) in chunk.iter().zip(locked) {
                 let held = match found {
                     // A row that this statement has written must not be changed by it again.

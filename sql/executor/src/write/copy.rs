@@ -8,7 +8,7 @@ use super::inserter::Inserter;
 use super::row_writer::{Destination, RowWriter};
 use crate::Context;
 use crate::errors::ExecResult;
-use crate::kv::Kv;
+use crate::owner::TxnOwner;
 use crate::state::{Cx, State};
 use functions::Volatility;
 use plan::Plan;
@@ -87,15 +87,19 @@ impl CopyWriter {
     }
 
     /// Runs the triggers BEFORE the statement.
-    pub async fn begin(&mut self, txn: &mut dyn Kv) -> ExecResult<()> {
+    pub async fn begin(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<()> {
         self.may_keep_stable = !self.shares_table();
-        txn.hide_writes(self.plan.hides_writes);
+        txn.begin_command(self.plan.hides_writes);
         let mut cx = Cx { txn, state: &mut self.state };
         begin_statement(parts(&self.plan)?.0, &mut cx).await.map(drop)
     }
 
     /// Writes a row, whose given values it takes. [`CopyWriter::take_entries`] has what the transaction has not got.
-    pub async fn write(&mut self, values: &mut Vec<Datum>, txn: &mut dyn Kv) -> ExecResult<()> {
+    pub async fn write(
+        &mut self,
+        values: &mut Vec<Datum>,
+        txn: &mut dyn TxnOwner,
+    ) -> ExecResult<()> {
         let (insert, condition) = parts(&self.plan)?;
         let (mut cx, row) = (Cx { txn, state: &mut self.state }, &mut self.writer.row);
         row.clone_from(&self.template);
@@ -131,14 +135,14 @@ impl CopyWriter {
     }
 
     /// Counts and logs the rows so far, and notes them for foreign keys and triggers.
-    pub async fn flush(&mut self, txn: &mut dyn Kv) -> ExecResult<()> {
+    pub async fn flush(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<()> {
         let mut cx = Cx { txn, state: &mut self.state };
         self.writer.flush(&Destination::of(parts(&self.plan)?.0), &mut cx).await?;
         cx.state.pause().await
     }
 
     /// Checks foreign keys and runs AFTER triggers. Answers the number of rows, and what waits for the commit.
-    pub async fn finish(&mut self, txn: &mut dyn Kv) -> ExecResult<(u64, Deferred)> {
+    pub async fn finish(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<(u64, Deferred)> {
         let (insert, _) = parts(&self.plan)?;
         let mut cx = Cx { txn, state: &mut self.state };
         end_statement(&mut self.writer, insert, InheritedRows::default(), &mut cx).await?;

@@ -5,7 +5,7 @@ use super::row::know_entries;
 use super::row_writer::{Destination, RowWriter};
 use crate::Context;
 use crate::errors::ExecResult;
-use crate::kv::Kv;
+use crate::owner::TxnOwner;
 use crate::state::{Cx, State};
 use plan::Plan;
 use plan::physical::{Op, WriteTarget};
@@ -80,14 +80,14 @@ impl FillWriter {
     }
 
     /// Writes a row with its entries. It gets a new row id, if the table has those.
-    pub async fn write(&mut self, row: Vec<Datum>, txn: &mut dyn Kv) -> ExecResult<()> {
+    pub async fn write(&mut self, row: Vec<Datum>, txn: &mut dyn TxnOwner) -> ExecResult<()> {
         self.writer.row = row;
         let to = Destination::table(Inserter::new(&self.target));
         self.writer.write(&to, &mut Cx { txn, state: &mut self.state }).await
     }
 
     /// Writes the entries of a row that stays where it is.
-    pub async fn index(&mut self, row: &[Datum], txn: &mut dyn Kv) -> ExecResult<()> {
+    pub async fn index(&mut self, row: &[Datum], txn: &mut dyn TxnOwner) -> ExecResult<()> {
         know_entries(&self.target, row, &mut Cx { txn, state: &mut self.state }).await?;
         Ok(self.writer.changes.insert_entries(&self.target, row, &self.state.env())?)
     }
@@ -98,7 +98,7 @@ impl FillWriter {
     }
 
     /// Counts and logs the rows so far as inserted.
-    pub fn log(&mut self, txn: &mut dyn Kv) -> ExecResult<()> {
+    pub fn log(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<()> {
         self.writer.changes.apply(&mut Cx { txn, state: &mut self.state })
     }
 }

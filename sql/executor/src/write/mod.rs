@@ -69,7 +69,7 @@ async fn lock_found(keys: &[Key], strength: LockStrength, cx: &mut Cx<'_>) -> Ex
 async fn lock_all(keys: &[Key], strength: LockStrength, cx: &mut Cx<'_>) -> ExecResult<bool> {
     let mut has_changed = false;
     for chunk in lock_order(keys).chunks(BATCH_ROWS) {
-        let locked = cx.txn.lock(chunk.to_vec(), strength, LockWait::Block).await?;
+        let locked = cx.txn.lock_rows(chunk.to_vec(), strength, LockWait::Block).await?;
         has_changed |= locked.iter().any(is_changed);
     }
     Ok(has_changed)

@@ -27,7 +27,7 @@ pub(crate) struct Spilling {
 /// True if so many bytes are too many to keep, and the statement may spill.
 pub(super) fn is_large(bytes: usize, cx: &mut Cx<'_>) -> bool {
     let state = &mut *cx.state;
-    cx.txn.is_spill_due(bytes)
+    cx.txn.wants_spill(bytes)
         && (cx.txn.can_undo_spills()
             || *state.spilling.is_allowed.get_or_insert_with(|| is_allowed(&state.plan)))
 }
@@ -45,7 +45,7 @@ pub(super) fn is_due(pending: usize, cx: &mut Cx<'_>) -> bool {
 
 /// True if so many rows are too many to keep a list of.
 pub(super) fn are_many(rows: usize, cx: &Cx<'_>) -> bool {
-    rows > 0 && cx.txn.is_spill_due(rows * LISTED_ROW_BYTES)
+    rows > 0 && cx.txn.wants_spill(rows * LISTED_ROW_BYTES)
 }
 
 /// Before the first write of a large statement: its reads will not see its writes, and the transaction will know them.
@@ -56,7 +56,7 @@ pub(super) fn track_writes(cx: &mut Cx<'_>) {
     }
 }
 
-/// True if a set of so many rows that the transaction has got should be dropped: `Kv::is_hidden` tells them.
+/// True if a set of so many rows that the transaction has got should be dropped: `Txn::is_hidden` tells them.
 pub(super) fn may_forget(rows: usize, cx: &Cx<'_>) -> bool {
     (cx.state.spilling.is_tracking || cx.state.plan.hides_writes)
         && are_many(rows, cx)
@@ -83,7 +83,7 @@ pub(crate) async fn bound_locks(cx: &mut Cx<'_>) -> ExecResult<()> {
 
 pub(super) async fn spill(cx: &mut Cx<'_>) -> ExecResult<()> {
     cx.state.spilling.has_begun = true;
-    cx.txn.spill().await?;
+    cx.txn.spill_user_rows().await?;
     cx.state.spilling.base = Some(cx.txn.buffered_bytes());
     Ok(())
 }
@@ -91,10 +91,10 @@ pub(super) async fn spill(cx: &mut Cx<'_>) -> ExecResult<()> {
 /// Waits for what the statement has spilled: a duplicate key comes before all that follows the writes.
 pub(crate) async fn settle(cx: &mut Cx<'_>) -> ExecResult<()> {
     if std::mem::take(&mut cx.state.spilling.is_tracking) {
-        cx.txn.hide_writes(false);
+        cx.txn.begin_command(false);
     }
     if std::mem::take(&mut cx.state.spilling.has_begun) {
-        cx.txn.settle().await?;
+        Box::pin(cx.txn.settle_spilled()).await?;
     }
     Ok(())
 }

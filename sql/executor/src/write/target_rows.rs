@@ -234,10 +234,7 @@ async fn upgrade_ahead(
 ) -> ExecResult<bool> {
     let Op::Update(plan) = &write.op else { return Ok(false) };
     let keys = rekeyed_rows(plan, batch, &cx.state.env());
-    match cx.txn.as_txn().filter(|_| !keys.is_empty()) {
-        Some(txn) => Ok(txn.upgrade_rows(keys, Some(mark)).await?),
-        None => Ok(false),
-    }
+    Ok(!keys.is_empty() && cx.txn.upgrade_rows(keys, Some(mark)).await?)
 }
 
 /// The rows that get another key. A value that cannot be computed twice, or not yet, counts as another one.
@@ -274,8 +271,8 @@ impl HeldLocks {
     async fn note(&mut self, keys: Vec<Key>, cx: &mut Cx<'_>) -> ExecResult<()> {
         self.count += keys.len();
         match self.mark {
-            Some(mark) => cx.txn.spill_locks(keys, mark).await?,
-            None if cx.txn.is_spill_due(self.count * SPILLED_LOCK_BYTES) => {
+            Some(mark) => Box::pin(cx.txn.spill_locks(keys, mark)).await?,
+            None if cx.txn.wants_spill(self.count * SPILLED_LOCK_BYTES) => {
                 self.mark = Some(cx.txn.lock_mark())
             }
             None => {}

@@ -13,7 +13,7 @@ use crate::transaction::Transaction;
 use crate::transaction::misplaced::read_only;
 use base::KvError;
 use catalog::Table;
-use executor::{CopyWriter, ExecError, ExecResult};
+use executor::{CopyWriter, ExecError, ExecResult, InsertObserver};
 use grammar::ast::{Ident, ObjectName};
 use plan::CatalogView;
 use std::sync::Arc;
@@ -122,7 +122,7 @@ impl Target {
         self.announce(shared, tx).await?;
         self.sink.send(shared, &mut tx.txn).await?;
         if tx.is_buffer_full() {
-            tx.spill().await?;
+            tx.txn.spill_user_rows().await?;
         }
         Ok(tx.txn.spill_log().await?)
     }

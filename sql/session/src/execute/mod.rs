@@ -5,7 +5,6 @@ pub(crate) mod domain_condition;
 pub(crate) mod ending;
 pub mod internal;
 pub(crate) mod job;
-mod kv;
 pub(crate) mod notices;
 pub(crate) mod periods;
 pub mod pins;

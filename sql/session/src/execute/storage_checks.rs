@@ -195,7 +195,6 @@ pub(super) async fn secure_reads(
         return Ok(());
     }
 
-    transaction.txn.read_snapshot();
     let tables: BTreeSet<Oid> = transaction
         .pins
         .tables()

@@ -168,7 +168,7 @@ impl Load {
 pub fn spill_if_full(tx: &mut Transaction) -> BoxFuture<'_, KvResult<()>> {
     Box::pin(async move {
         if tx.is_buffer_full() {
-            tx.spill().await?;
+            tx.txn.spill_user_rows().await?;
             tx.txn.settle_spilled().await?;
         }
         Ok(())

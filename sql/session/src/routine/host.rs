@@ -11,7 +11,7 @@ use catalog::{Index, Oid, Table, Timing};
 use executor::host::PausedCall;
 use executor::parallel::Parallelism;
 use executor::spill::ResourceLimits;
-use executor::{Acting, Action, ExecResult, Firing, Host, Kv, PeriodQuery, WantedRows};
+use executor::{Acting, Action, ExecResult, Firing, Host, PeriodQuery, TxnOwner, WantedRows};
 use plan::Plan;
 use plan::catalog_view::{HostFunction, Relation};
 use plan::references::ChildKey;
@@ -32,7 +32,7 @@ impl Host for StatementContext {
         &'a self,
         function: &'a HostFunction,
         args: Vec<Datum>,
-        txn: &'a mut dyn Kv,
+        txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<Datum>> {
         match function.code.is_some() {
             true => Box::pin(language::call(self, function, args, txn)),
@@ -67,7 +67,7 @@ impl Host for StatementContext {
         &'a self,
         function: &'a HostFunction,
         args: Vec<Datum>,
-        txn: &'a mut dyn Kv,
+        txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
         match function.code.is_some() {
             true => Box::pin(language::call_rows(self, function, args, txn)),
@@ -94,7 +94,7 @@ impl Host for StatementContext {
         function: &'a HostFunction,
         args: Vec<Datum>,
         paused: &'a mut Option<PausedCall>,
-        txn: &'a mut dyn Kv,
+        txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
         if language::can_pause(function) {
             Box::pin(language::call_lazily(self, function, args, paused, txn))
@@ -184,7 +184,7 @@ impl Host for StatementContext {
     fn fire<'a>(
         &'a self,
         firing: &'a Firing<'a>,
-        txn: &'a mut dyn Kv,
+        txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<Option<Arc<Record>>>> {
         Box::pin(language::fire(self, firing, txn))
     }

@@ -11,7 +11,7 @@ use crate::transaction::Transaction;
 use catalog::acl::{AclKind, held, right};
 use catalog::large_objects::{Address, LargeObject, SIZE_MAX};
 use catalog::{CatalogError, Oid, large_objects as store};
-use executor::{ExecError, Kv};
+use executor::{ExecError, TxnOwner};
 use txn::Isolation;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -32,7 +32,7 @@ pub(super) async fn call(
     view: &StatementContext,
     name: &str,
     args: &[Datum],
-    txn: &mut dyn Kv,
+    txn: &mut dyn TxnOwner,
 ) -> Result<Datum, ExecError> {
     if has_null(args) {
         return Ok(Datum::Null);

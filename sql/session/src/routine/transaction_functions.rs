@@ -5,7 +5,7 @@ use crate::state::engine::Engine;
 use crate::state::errors;
 use crate::transaction::Transaction;
 use crate::transaction::id::{TransactionId, whole};
-use executor::{ExecError, Kv};
+use executor::{ExecError, TxnOwner};
 use std::sync::Arc;
 use txn::Txn;
 use types::{Datum, SqlError, SqlResult, sqlstate};
@@ -30,7 +30,7 @@ pub(super) async fn call(
     view: &StatementContext,
     name: &str,
     args: &[Datum],
-    txn: &mut dyn Kv,
+    txn: &mut dyn TxnOwner,
 ) -> Result<Datum, ExecError> {
     let engine = &view.shared.engine;
     let to_sql = |error| errors::from_kv(error, &view.catalog);
@@ -41,7 +41,7 @@ pub(super) async fn call(
     let id = view.shared.transaction.id.lock().clone();
     let known = id.lock().as_ref().map(|id| id.number);
     match name {
-        "txid_current_snapshot" | "pg_current_snapshot" => snapshot(view, name, txn).await,
+        "txid_current_snapshot" | "pg_current_snapshot" => snapshot(view, txn).await,
         // In PostgreSQL every transaction that writes has a number.
         "txid_current_if_assigned" | "pg_current_xact_id_if_assigned"
             if known.is_none() && !has_written(txn) =>
@@ -61,17 +61,10 @@ pub(super) async fn call(
     }
 }
 
-async fn snapshot(
-    view: &StatementContext,
-    name: &str,
-    txn: &mut dyn Kv,
-) -> Result<Datum, ExecError> {
+async fn snapshot(view: &StatementContext, txn: &mut Txn) -> Result<Datum, ExecError> {
     let engine = &view.shared.engine;
     let to_sql = |error| errors::from_kv(error, &view.catalog);
-    let Some(reader) = reader(txn) else {
-        return Err(errors::not_callable(name).into());
-    };
-    let at = reader.snapshot().await.map_err(to_sql)?;
+    let at = txn.snapshot().await.map_err(to_sql)?;
     let mut all = engine.catalog().transactions_elsewhere(at).await.map_err(to_sql)?;
     all.push(engine.running_transactions(at).await);
 
@@ -82,16 +75,7 @@ async fn snapshot(
     Ok(Datum::Text(snapshot.to_string().into()))
 }
 
-/// What a query reads with: the session's transaction, or for cursors a reader of it.
-fn reader(txn: &mut dyn Kv) -> Option<&mut Txn> {
-    let any = txn.as_any()?;
-    match any.is::<Transaction>() {
-        true => any.downcast_mut::<Transaction>().map(|transaction| &mut transaction.txn),
-        false => any.downcast_mut::<Txn>(),
-    }
-}
-
-fn has_written(txn: &mut dyn Kv) -> bool {
+fn has_written(txn: &mut dyn TxnOwner) -> bool {
     Transaction::behind(txn).is_some_and(|transaction| !transaction.written.is_empty())
 }
 

@@ -7,7 +7,7 @@ use super::functions::host_function;
 use super::language;
 use crate::resolve::statement_context::StatementContext;
 use binder::{ORDER_KEY, ORDER_VALUE};
-use executor::{ExecError, Kv};
+use executor::{ExecError, TxnOwner};
 use plan::catalog_view::HostFunction;
 use rustc_hash::FxHashMap;
 use std::cmp::Ordering;
@@ -52,7 +52,7 @@ pub(super) async fn call(
     view: &StatementContext,
     name: &str,
     args: &[Datum],
-    txn: &mut dyn Kv,
+    txn: &mut dyn TxnOwner,
 ) -> Result<Datum, ExecError> {
     let [value, Datum::Oid(compare)] = args else {
         return Err(SqlError::internal("a value without its comparison function").into());
@@ -83,7 +83,7 @@ impl Order {
         view: &StatementContext,
         function: &HostFunction,
         value: &Datum,
-        txn: &mut dyn Kv,
+        txn: &mut dyn TxnOwner,
     ) -> Result<Arc<Place>, ExecError> {
         let mut encoded = Vec::new();
         types::tuple::put_value(&mut encoded, value);

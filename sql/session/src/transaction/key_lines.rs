@@ -2,6 +2,7 @@
 //! rows were read, and the error tells only the key.
 
 use base::{Key, KvError};
+use executor::InsertObserver;
 use rustc_hash::FxBuildHasher;
 use std::collections::VecDeque;
 use std::hash::BuildHasher;
@@ -24,14 +25,6 @@ impl KeyLines {
         KeyLines { table: table.to_owned(), line: 0, keys: VecDeque::new() }
     }
 
-    /// The row at hand inserts this key.
-    pub(crate) fn note(&mut self, key: &Key) {
-        if self.keys.len() == KEYS_MAX {
-            self.keys.pop_front();
-        }
-        self.keys.push_back((hash(key), self.line));
-    }
-
     /// `COPY t, line 7`, if the error is about one of the keys.
     pub(crate) fn context(&self, error: &KvError) -> Option<String> {
         let KvError::KeyExists { key } = error else { return None };
@@ -40,6 +33,15 @@ impl KeyLines {
         // Of two rows with one key the second is refused.
         let (_, line) = self.keys.iter().filter(|(hash, _)| *hash == wanted).take(2).last()?;
         Some(place(&self.table, *line))
+    }
+}
+
+impl InsertObserver for KeyLines {
+    fn note(&mut self, key: &Key) {
+        if self.keys.len() == KEYS_MAX {
+            self.keys.pop_front();
+        }
+        self.keys.push_back((hash(key), self.line));
     }
 }
 

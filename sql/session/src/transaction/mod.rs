@@ -8,6 +8,7 @@ pub mod info;
 pub(crate) mod key_lines;
 pub(crate) mod misplaced;
 pub(crate) mod modes;
+mod owner;
 pub mod prepared;
 pub(crate) mod prepared_reads;
 pub mod prepared_recovery;

@@ -11,7 +11,7 @@ use crate::state::session_state::SessionState;
 use base::codec::Needs;
 use base::{Timestamp, Version};
 use catalog::Oid;
-use executor::{ExecError, Kv};
+use executor::{ExecError, TxnOwner};
 use std::sync::{Arc, Weak};
 use txn::Txn;
 use types::{Datum, SqlError};
@@ -38,7 +38,10 @@ fn change_exports(shared: &SessionState, change: impl FnOnce(&mut Exports)) {
 }
 
 /// `pg_export_snapshot()`: an identifier that is good until the transaction ends.
-pub(crate) async fn export(shared: &SessionState, txn: &mut dyn Kv) -> Result<Datum, ExecError> {
+pub(crate) async fn export(
+    shared: &SessionState,
+    txn: &mut dyn TxnOwner,
+) -> Result<Datum, ExecError> {
     let Some(transaction) = Transaction::behind(txn) else {
         return Err(SqlError::not_supported("a snapshot cannot be exported here").into());
     };

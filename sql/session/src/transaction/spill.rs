@@ -2,7 +2,7 @@
 
 use super::Transaction;
 use base::KvResult;
-use base::layout::{FIRST_USER_OID, table_span};
+use executor::TxnOwner;
 
 impl Transaction {
     /// Below cluster version 7 nothing may ask for the writes back: neither a savepoint, nor a statement that has called a
@@ -12,26 +12,15 @@ impl Transaction {
             || self.savepoints.is_empty() && self.guards == 0 && self.functions_running == 0
     }
 
-    /// True if it may, and so many bytes are worth a spill.
-    pub(crate) fn is_spill_due(&self, bytes: usize) -> bool {
-        self.txn.is_spill_due(bytes) && self.may_spill()
-    }
-
-    /// Begins to spill the rows of users' tables. Other transactions of the session use the system's tables, and would
-    /// wait for intents there.
-    pub(crate) async fn spill(&mut self) -> KvResult<()> {
-        self.txn.spill_buffer(&table_span(FIRST_USER_OID).start).await
-    }
-
     /// True between two statements, or two rows of COPY, if the buffer is large.
     pub(crate) fn is_buffer_full(&self) -> bool {
-        self.is_spill_due(self.txn.unspilled_bytes()) || self.txn.has_many_locks()
+        self.wants_spill(self.txn.unspilled_bytes()) || self.txn.has_many_locks()
     }
 
     /// Ends a statement after which the transaction goes on.
     pub(crate) async fn finish_spills(&mut self) -> KvResult<()> {
         if self.is_buffer_full() {
-            self.spill().await?;
+            self.txn.spill_user_rows().await?;
         }
         self.txn.confirm_spilled().await
     }

@@ -7,7 +7,7 @@ use base::{KvResult, NodeId, Span};
 use futures::future::{join, join_all, try_join_all};
 use std::sync::Arc;
 use storage::mvcc;
-use txn::Txn;
+use txn::{Txn, ViewScope};
 
 const PARENT: u32 = 2;
 const CHILD: u32 = 3;
@@ -45,8 +45,7 @@ async fn new_child(script: &Script, row: u32) -> Txn {
 async fn delete_parent(script: &Script) -> KvResult<()> {
     let mut txn = script.begin(PROXY);
     txn.hold(vec![key(PARENT)]).await?;
-    txn.read_newest().await?;
-    if get(&mut txn, CHILD).await?.is_none() {
+    if get(&mut *ViewScope::latest(&mut txn).await?, CHILD).await?.is_none() {
         txn.delete(key(PARENT));
     }
     txn.commit().await.map(drop)

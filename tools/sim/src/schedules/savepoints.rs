@@ -76,7 +76,7 @@ pub(super) async fn readers_keep_their_view(script: Script) -> Verdict {
     spill(&mut txn, &[1], 1).await;
     let mut cursor = txn.reader().await.expect("a reader");
     spill(&mut txn, &[1], 2).await;
-    txn.hide_writes(true);
+    txn.begin_command(true);
     spill(&mut txn, &[1, 2], 3).await;
     script.split(2).await;
 

@@ -110,6 +110,13 @@ impl Txn {
         bytes >= self.spill_bytes.min(least) && self.can_spill()
     }
 
+    /// Begins to spill the rows of users' tables. Other transactions of the session use the system's tables, and would
+    /// wait for intents there.
+    pub fn spill_user_rows(&mut self) -> BoxFuture<'_, KvResult<()>> {
+        let from = base::layout::table_span(base::layout::FIRST_USER_OID).start;
+        Box::pin(async move { self.spill_buffer(&from).await })
+    }
+
     /// What the buffer has gained since the last spill.
     pub fn unspilled_bytes(&self) -> usize {
         self.buffer.bytes_with_history().saturating_sub(self.unspillable_bytes)

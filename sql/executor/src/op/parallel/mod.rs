@@ -146,10 +146,10 @@ impl GatherOp {
         {
             (distributed, aggregate) = (&plan.input, Some(&**plan));
         }
-        let Some(txn) = cx.txn.as_txn().filter(|_| strategy.is_distributed(distributed)) else {
+        if !strategy.is_distributed(distributed) {
             return Ok(None);
-        };
-        let snapshot = txn.share_snapshot().await?;
+        }
+        let snapshot = cx.txn.share_snapshot().await?;
 
         // A runtime filter from above lets other rows pass in each run.
         let is_filtered =

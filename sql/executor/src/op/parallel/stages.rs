@@ -497,9 +497,8 @@ impl StageBuilder {
 }
 
 async fn note_reads(spans: &[Span], cx: &mut Cx<'_>) -> ExecResult<()> {
-    let Some(txn) = cx.txn.as_txn() else { return mismatch() };
     for span in spans {
-        txn.note_shared(span).await?;
+        cx.txn.note_shared(span).await?;
     }
     Ok(())
 }

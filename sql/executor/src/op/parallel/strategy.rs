@@ -282,9 +282,7 @@ fn is_shared(scan: &Scan, cx: &mut Cx<'_>) -> bool {
         scan.limit.is_none() && scan.top.is_none() && scan.search.is_none() && !scan.has_groups();
     let is_plain =
         scan.local_filter.is_none() && scan.lock.is_none() && !scan.ordered && !scan.reverse;
-    is_whole
-        && is_plain
-        && cx.txn.as_txn().is_some_and(|txn| txn.may_share(&table_span(scan.table.storage_id)))
+    is_whole && is_plain && cx.txn.may_share(&table_span(scan.table.storage_id))
 }
 
 fn spans_of(scan: &Scan, env: &Env<'_>) -> SqlResult<Option<Vec<Span>>> {

@@ -14,7 +14,7 @@ use crate::pushdown::stage::{decode_exprs, decode_groups, decode_operators};
 use crate::pushdown::{KeyFilter, PartialCall, PartialState, decode_batch};
 use crate::spill::ResourceLimits;
 use crate::state::{Cx, NodeStats, State};
-use crate::{Action, Context, Kv};
+use crate::{Action, Context, TxnOwner};
 use base::{BoxFuture, Clock, Key, NodeId, RangeId, Span};
 use bytes::Bytes;
 use functions::FunctionEnv;
@@ -418,7 +418,7 @@ impl Host for TaskHost {
         &'a self,
         _: &'a HostFunction,
         _: Vec<Datum>,
-        _: &'a mut dyn Kv,
+        _: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<Datum>> {
         Box::pin(ready(Err(wrong_node())))
     }
@@ -427,7 +427,7 @@ impl Host for TaskHost {
         &'a self,
         _: &'a HostFunction,
         _: Vec<Datum>,
-        _: &'a mut dyn Kv,
+        _: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
         Box::pin(ready(Err(wrong_node())))
     }

@@ -157,7 +157,7 @@ impl ScanOp {
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
         let keys = rows.iter().filter(|row| row.is_changed).map(|row| row.key.clone()).collect();
-        let fates = cx.txn.follow_rows(keys, lock.mode(), lock.wait).await?;
+        let fates = Box::pin(cx.txn.follow_rows(keys, lock.mode(), lock.wait)).await?;
         let has_moved = fates.iter().any(|fate| matches!(fate, RowFate::Moved(..)));
         let wanted = match has_moved && scan.index == PRIMARY_INDEX {
             true => Some(cx.evaluate(|env| key_set(scan, env)).await?),

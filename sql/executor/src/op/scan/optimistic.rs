@@ -13,7 +13,7 @@ use base::{Key, KvError, Span};
 use plan::batch::BATCH_ROWS;
 use plan::logical::RowLock;
 use plan::physical::{Awaited, Op, PhysicalPlan, Scan};
-use txn::TxnScan;
+use txn::{TxnScan, ViewScope};
 
 /// Beside more expected rows a draw does not count.
 const ROWS_MAX: f64 = 256.0;
@@ -62,16 +62,18 @@ impl ScanOp {
             return Ok(());
         };
         let is_one_read = work.spans.len() <= 1 && work.keys.len() <= BATCH_ROWS;
-        if !is_one_read || self.left == Some(0) || !cx.txn.begin_search(floor) {
+        if !is_one_read || self.left == Some(0) {
             return Ok(());
         }
+        let Some(mut search) = ViewScope::search(cx, floor) else { return Ok(()) };
+        let cx = &mut *search;
         let (keys, spans) = (std::mem::take(&mut work.keys), std::mem::take(&mut work.spans));
 
         self.is_searching = true;
         let found = self.find_all(scan, keys.clone().into(), spans.front().cloned(), cx).await;
         self.is_searching = false;
 
-        let result = match found {
+        match found {
             Ok(true) => {
                 cx.txn.pin_search();
                 self.lock_next(scan, lock, cx).await
@@ -86,9 +88,7 @@ impl ScanOp {
                 Ok(())
             }
             Err(error) => Err(error),
-        };
-        cx.txn.end_search();
-        result
+        }
     }
 
     /// Queues rows for their locks. False unless these are all, and may be locked in one step.

@@ -41,11 +41,11 @@ impl ScanOp {
             return false;
         };
         let (plan, is_large) =
-            (&cx.state.plan, cx.txn.is_spill_due(self.unlocked.len() * ROW_BYTES));
+            (&cx.state.plan, cx.txn.wants_spill(self.unlocked.len() * ROW_BYTES));
         let is_open = (is_large || !work.spans.is_empty())
             && plan.command != Command::Select
             && work.spans.len() <= SPANS_MAX
-            && cx.txn.is_spill_due(LOOKAHEAD_ROWS_MAX * ROW_BYTES)
+            && cx.txn.wants_spill(LOOKAHEAD_ROWS_MAX * ROW_BYTES)
             && work.merge.is_none()
             && work.groups.is_none()
             && (work.locker == Locker::Undecided || writing::program(plan, self.id).is_some());

@@ -7,6 +7,7 @@ use crate::{Context, start};
 use plan::Plan;
 use schema::descriptor::{ColumnId, ForeignKey, Table};
 use std::sync::Arc;
+use txn::ViewScope;
 use types::Datum;
 
 /// What happens to the rows that reference a key.
@@ -53,12 +54,10 @@ impl QueueRun<'_> {
         let context = Context { host, settings: self.settings.clone() };
 
         // A transaction with one snapshot does not change rows that it cannot see.
-        self.txn.lock_as_seen(true);
+        let mut checked = ViewScope::crosschecked(self);
         let mut run = start(&plan, params.into(), context);
         run.state.references.is_action = true;
-        let done = run.run_inside(self.txn).await;
-        self.txn.lock_as_seen(false);
-        done.map(References::with_parents_queued)
+        run.run_inside(checked.txn).await.map(References::with_parents_queued)
     }
 
     /// [`crate::Host::may_batch_actions`], asked once for each table.

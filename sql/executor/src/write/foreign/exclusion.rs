@@ -19,7 +19,7 @@ use schema::RowEncoder;
 use schema::descriptor::{Index, Table};
 use schema::layout::{self, RowReader};
 use std::sync::Arc;
-use txn::Isolation;
+use txn::{Isolation, ViewScope};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Notes rows that were written, unless they have the same key as the one that they replace. `are_checked`:
@@ -69,9 +69,6 @@ pub(in crate::write) async fn check_exclusions(
         if excludes_at_once(index) {
             let rows = vec![layout::row_key(&target.table, row)?];
             QueueRun::new(cx.txn, cx.state.context()).check_apart(target, index.id, rows).await?;
-
-            // Its query has shown all writes.
-            cx.txn.hide_writes(cx.state.plan.hides_writes);
         }
     }
     Ok(())
@@ -117,13 +114,11 @@ impl ExclusionCheck {
         // row of the first one.
         let (mut run, rows) = (QueueRun::new(cx.txn, cx.state.context()), [(Key::MIN, values)]);
         let found = run.lock_and_search(&target.table, &self.index, &self.plan, &rows).await?;
-        cx.txn.read_snapshot();
 
         // As for a unique key, the row in the way is read, and a transaction with one snapshot has to see it.
         let Some(conflict) = found else { return Ok(false) };
-        if let Some(txn) = cx.txn.as_txn().filter(|txn| txn.isolation() != Isolation::ReadCommitted)
-        {
-            txn.lock_free(vec![conflict.key], None).await?;
+        if cx.txn.isolation() != Isolation::ReadCommitted {
+            Box::pin(cx.txn.lock_free(vec![conflict.key], None)).await?;
         }
         Ok(true)
     }
@@ -179,23 +174,21 @@ impl QueueRun<'_> {
         // PostgreSQL waits and fails in the order of the indexes.
         let comes_later =
             target.table.indexes.iter().any(|own| own.is_unique && own.oid < index.oid);
-        if let Some(txn) = self.txn.as_txn().filter(|_| comes_later || index.is_deferrable) {
-            txn.check_inserts().await?;
+        if comes_later || index.is_deferrable {
+            self.txn.check_inserts().await?;
         }
 
-        self.txn.read_newest().await?;
-        let rows = self.rows_that_count(target, index, rows).await?;
+        let mut latest = ViewScope::latest(&mut *self).await?;
+        let rows = latest.rows_that_count(target, index, rows).await?;
         if !rows.is_empty() {
-            let plan = self.host.plan_exclusion(&target.table, index)?;
-            self.txn.hide_writes(plan.hides_writes);
-            if let Some(found) = self.lock_and_search(&target.table, index, &plan, &rows).await? {
-                return Err(self
+            let plan = latest.host.plan_exclusion(&target.table, index)?;
+            if let Some(found) = latest.lock_and_search(&target.table, index, &plan, &rows).await? {
+                return Err(latest
                     .violation(target, index, &rows[found.place].1, &found.values)
                     .into());
             }
         }
 
-        self.txn.read_snapshot();
         Ok(())
     }
 
@@ -238,18 +231,18 @@ impl QueueRun<'_> {
         loop {
             // Another transaction may have committed while this one waited. Its rows are seen only from here on.
             locks = self.lock_values(table, index, &values, locks).await?;
-            self.txn.read_newest().await?;
-            let conflict = match self.search(plan, rows).await? {
+            let mut latest = ViewScope::latest(&mut *self).await?;
+            let conflict = match latest.search(plan, rows).await? {
                 Some(conflict) => conflict,
                 None if matches!(locks, ValueLocks::Blocked(_)) => continue,
                 None => return Ok(None),
             };
 
-            if let (ValueLocks::Granted(request), Some(txn)) = (&locks, self.txn.as_txn()) {
-                txn.withdraw_predicates(request).await;
+            if let ValueLocks::Granted(request) = &locks {
+                latest.txn.withdraw_predicates(request).await;
             }
             locks = ValueLocks::None;
-            if !self.await_writer(conflict.key.clone(), &mut awaited).await? {
+            if !latest.await_writer(conflict.key.clone(), &mut awaited).await? {
                 return Ok(Some(conflict));
             }
         }

@@ -41,20 +41,18 @@ impl QueueRun<'_> {
             groups.entry(group).or_default().push(values);
         }
 
-        let Some(txn) = self.txn.as_txn() else { return Ok(ValueLocks::None) };
         let is_repeated = matches!(last, ValueLocks::Blocked(_));
         if let ValueLocks::Blocked(key) = last {
-            txn.await_unlock(key).await?;
+            self.txn.await_unlock(key).await?;
         }
-        let request = txn.request_predicates(&wanted, is_repeated).await?;
+        let request = self.txn.request_predicates(&wanted, is_repeated).await?;
         let conflict = self.first_conflict(table, index, &groups, &request.foreign).await?;
 
-        let Some(txn) = self.txn.as_txn() else { return Ok(ValueLocks::None) };
         if let Some(key) = conflict {
-            txn.withdraw_predicates(&request).await;
+            self.txn.withdraw_predicates(&request).await;
             return Ok(ValueLocks::Blocked(key));
         }
-        txn.grant_predicates(&request).await;
+        self.txn.grant_predicates(&request).await;
         Ok(ValueLocks::Granted(request))
     }
 

@@ -32,7 +32,7 @@ use super::changes::{keeps_columns, keeps_key};
 use super::triggers::TransitionTables;
 use crate::errors::ExecResult;
 use crate::host::{Firing, Surroundings, TriggerEvent};
-use crate::kv::Kv;
+use crate::owner::TxnOwner;
 use crate::spill::ResourceLimits;
 use crate::state::Cx;
 use crate::{Context, ExecError};
@@ -45,6 +45,7 @@ use statement_writes::{StatementWrites, join};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use stored::{Spool, StoredEvents, is_large};
+use txn::Txn;
 use types::{Datum, Oid, Record, Settings, SqlResult};
 use wanted::{ParentChecks, WantedKeys};
 
@@ -319,7 +320,7 @@ impl Deferred {
     }
 
     /// True when [`Deferred::spill`] should be called.
-    pub fn is_large(&self, txn: &dyn Kv) -> bool {
+    pub fn is_large(&self, txn: &dyn TxnOwner) -> bool {
         is_large(self.spool.bytes, txn)
     }
 
@@ -358,7 +359,7 @@ impl Deferred {
     }
 
     /// Looks at all of it now.
-    pub async fn check(self, txn: &mut dyn Kv, context: Context) -> ExecResult<()> {
+    pub async fn check(self, txn: &mut dyn TxnOwner, context: Context) -> ExecResult<()> {
         // Actions are never deferred, so nothing is left to wait for.
         let events = self.events.into_iter().map(Arc::unwrap_or_clone).collect();
         QueueRun::new(txn, context).run(events).await.map(|_| ())
@@ -389,7 +390,7 @@ type ActionId = (Oid, Change, Vec<ColumnId>, usize);
 
 /// The queue at work.
 struct QueueRun<'a> {
-    txn: &'a mut dyn Kv,
+    txn: &'a mut dyn TxnOwner,
     host: Arc<dyn Surroundings>,
     settings: Settings,
     /// Plans of actions.
@@ -398,8 +399,14 @@ struct QueueRun<'a> {
     batched: BTreeMap<Oid, bool>,
 }
 
+impl AsMut<Txn> for QueueRun<'_> {
+    fn as_mut(&mut self) -> &mut Txn {
+        self.txn
+    }
+}
+
 impl<'a> QueueRun<'a> {
-    fn new(txn: &'a mut dyn Kv, context: Context) -> QueueRun<'a> {
+    fn new(txn: &'a mut dyn TxnOwner, context: Context) -> QueueRun<'a> {
         QueueRun {
             txn,
             host: context.host,
@@ -497,13 +504,13 @@ impl<'a> QueueRun<'a> {
     /// Before a row counts as a violation: waits for a transaction that is changing it, once for each row. True if the
     /// newest state has to be searched again.
     async fn await_writer(&mut self, row: Key, awaited: &mut Vec<Key>) -> ExecResult<bool> {
-        let Some(txn) = self.txn.as_txn().filter(|_| !awaited.contains(&row)) else {
+        if awaited.contains(&row) {
             return Ok(false);
-        };
+        }
         awaited.push(row.clone());
-        let has_waited = txn.await_writer(row).await?;
+        let has_waited = self.txn.await_writer(row).await?;
         if has_waited {
-            txn.read_newest().await?;
+            self.txn.advance_latest().await?;
         }
         Ok(has_waited)
     }
@@ -511,8 +518,8 @@ impl<'a> QueueRun<'a> {
     /// Spills what many small actions and checks add up to. True if the events have moved to a file.
     async fn bound(&mut self, noted: &mut References) -> ExecResult<bool> {
         if self.txn.is_buffer_full() {
-            self.txn.spill().await?;
-            self.txn.settle().await?;
+            self.txn.spill_user_rows().await?;
+            Box::pin(self.txn.settle_spilled()).await?;
         }
         let is_large = is_large(noted.memory(), &*self.txn);
         if is_large {

@@ -8,7 +8,7 @@ use super::keys::{
 use super::unreferenced::may_have_rows;
 use super::{Event, QueueRun, References};
 use crate::errors::ExecResult;
-use crate::kv::{Kv, is_changed};
+use crate::kv::is_changed;
 use crate::op::RowKeys;
 use crate::rows::RowDecoder;
 use crate::state::Cx;
@@ -24,7 +24,7 @@ use rustc_hash::FxHashMap;
 use schema::descriptor::{ColumnId, ForeignKeyAction, IndexColumn, Table};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use txn::TxnScan;
+use txn::{Txn, TxnScan, ViewScope};
 use types::collation::Rules;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -238,22 +238,22 @@ impl QueueRun<'_> {
         let Some(change) = left.first().map(RemovedKey::change) else { return Ok(more) };
         let keys = row_keys(target, number, &left)?;
         self.txn.hold(keys.clone()).await?;
-        self.txn.read_newest().await?;
+        let mut latest = ViewScope::latest(&mut *self).await?;
 
-        let rows = self.txn.get(&keys).await?;
+        let rows = latest.txn.get(&keys).await?;
         if let Some(change) = change {
             // Where another row has taken a key over, a referencing row may change twice.
             let is_batched = left.len() > 1
                 && rows.iter().all(Option::is_none)
-                && self.may_batch(&target.children[number].table);
+                && latest.may_batch(&target.children[number].table);
             let most = if is_batched { ACTION_KEYS_MAX } else { 1 };
             for (part, rows) in left.chunks(most).zip(rows.chunks(most)) {
-                more.extend(self.act(target, number, change, part).await?);
-                self.bound(&mut more).await?;
+                more.extend(latest.act(target, number, change, part).await?);
+                latest.bound(&mut more).await?;
 
                 // Rows that had their defaults before did not change: nothing else looks at them.
                 if change == Change::SetDefault && rows[0].is_none() {
-                    self.refuse_references(target, number, part).await?;
+                    latest.refuse_references(target, number, part).await?;
                 }
             }
         } else {
@@ -262,11 +262,8 @@ impl QueueRun<'_> {
                 .filter(|(left, row)| row.is_none() || left.action == ForeignKeyAction::Restrict)
                 .map(|(left, _)| left)
                 .collect();
-            self.refuse_references(target, number, &gone).await?;
+            latest.refuse_references(target, number, &gone).await?;
         }
-
-        // Only the search for references reads the newest state.
-        self.txn.read_snapshot();
         Ok(more)
     }
 
@@ -311,14 +308,11 @@ impl QueueRun<'_> {
 
         // As in PostgreSQL, a referencing row is locked: another transaction may be deleting it.
         while let Some((at, row)) = self.first_referenced(target, child, &keys).await? {
-            let locked = match self.txn.as_txn() {
-                Some(txn) => txn.read_key_shared(&[row], LockWait::Block, &|_, _| true).await?,
-                None => Vec::new(),
-            };
+            let locked = self.txn.read_key_shared(&[row], LockWait::Block, &|_, _| true).await?;
             if !locked.iter().any(is_changed) {
                 return Err(self.still_referenced(target, child, &gone[at]).into());
             }
-            self.txn.read_newest().await?;
+            self.txn.advance_latest().await?;
         }
         Ok(())
     }
@@ -435,7 +429,7 @@ fn begins_with(index: &[IndexColumn], columns: &[ColumnId]) -> bool {
 async fn first_in_index(
     table: &Table,
     mut spans: Vec<(usize, Span)>,
-    txn: &mut dyn Kv,
+    txn: &mut Txn,
 ) -> ExecResult<Option<(usize, Key)>> {
     if spans.len() > 1 {
         spans = may_have_rows(spans, txn).await?;
@@ -458,10 +452,7 @@ async fn first_in_index(
 }
 
 /// A row or index entry in any of some spans.
-async fn any_entry(
-    spans: impl Iterator<Item = Span>,
-    txn: &mut dyn Kv,
-) -> ExecResult<Option<Bytes>> {
+async fn any_entry(spans: impl Iterator<Item = Span>, txn: &mut Txn) -> ExecResult<Option<Bytes>> {
     let mut spans: Vec<Span> = spans.collect();
     while let Some((span, also)) = spans.split_first() {
         let page = txn
@@ -487,7 +478,7 @@ async fn first_in_table(
     columns: &[ColumnId],
     rules: &[Option<Rules>],
     wanted: &[WantedKey],
-    txn: &mut dyn Kv,
+    txn: &mut Txn,
 ) -> ExecResult<Option<(usize, Key)>> {
     let mut types: Vec<_> = columns.iter().map(|column| type_of(table, *column)).collect();
     for (ty, rules) in types.iter_mut().zip(rules) {

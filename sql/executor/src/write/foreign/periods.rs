@@ -19,7 +19,7 @@ use schema::descriptor::{ForeignKey, Index, Table};
 use schema::layout::{RowReader, row_key};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use txn::TxnLocked;
+use txn::{TxnLocked, ViewScope};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// A query for a foreign key of a table. Its parameters are the values of the key, with the period last.
@@ -55,19 +55,20 @@ impl QueueRun<'_> {
         let reader = RowReader::new(&target.table)?;
 
         for keys in written.chunks(BATCH_ROWS) {
-            self.txn.read_newest().await?;
+            let mut latest = ViewScope::latest(&mut *self).await?;
             let mut references = Vec::with_capacity(keys.len());
-            for value in self.txn.get(keys).await?.into_iter().flatten() {
+            for value in latest.txn.get(keys).await?.into_iter().flatten() {
                 let row = reader.read(&value)?;
                 if refers(target, number, &row)? {
                     references.push(values_of(&target.table, &parent.key.columns, &row));
                 }
             }
 
-            let uncovered = self.lock_covering(&plan, &references).await?;
-            self.txn.read_snapshot();
+            let uncovered = latest.lock_covering(&plan, &references).await?;
             if let Some(at) = uncovered {
-                return Err(missing_parent(target, parent, &references[at], &self.settings).into());
+                return Err(
+                    missing_parent(target, parent, &references[at], &latest.settings).into()
+                );
             }
         }
         Ok(())
@@ -104,7 +105,7 @@ impl QueueRun<'_> {
             if keys.is_empty() {
                 return Ok(None);
             }
-            let found = self.txn.lock(keys.clone(), strength, LockWait::Block).await?;
+            let found = self.txn.lock_rows(keys.clone(), strength, LockWait::Block).await?;
             let is_gone = |own: &TxnLocked| matches!(own, TxnLocked::Held { value: None, .. });
             if !found.iter().any(|own| is_changed(own) || is_gone(own)) {
                 return Ok(None);
@@ -114,7 +115,7 @@ impl QueueRun<'_> {
             locked.extend(
                 keys.into_iter().zip(&found).filter(|(_, own)| !is_gone(own)).map(|(key, _)| key),
             );
-            self.txn.read_newest().await?;
+            self.txn.advance_latest().await?;
         }
     }
 
@@ -135,14 +136,12 @@ impl QueueRun<'_> {
             .map(|own| key_of(&target.table, &own.values[width..]))
             .collect::<SqlResult<_>>()?;
         self.txn.hold(keys).await?;
-        self.txn.read_newest().await?;
+        let mut latest = ViewScope::latest(&mut *self).await?;
         for removed in left {
-            if !self.query(&plan, &removed.values[..width]).await?.is_empty() {
-                self.txn.read_snapshot();
-                return Err(self.still_referenced(target, child, removed).into());
+            if !latest.query(&plan, &removed.values[..width]).await?.is_empty() {
+                return Err(latest.still_referenced(target, child, removed).into());
             }
         }
-        self.txn.read_snapshot();
         Ok(())
     }
 

@@ -5,7 +5,7 @@
 
 use super::parents::RemovedKey;
 use super::{Event, trigger_at};
-use crate::kv::Kv;
+use crate::owner::TxnOwner;
 use crate::spill::ResourceLimits;
 use crate::spill::shared_file::{
     BLOCK_BYTES, SharedBlock, SharedFile, put_row, row_memory, take_row,
@@ -20,8 +20,8 @@ use types::{Oid, Record, SqlResult};
 /// Fewer bytes are not worth a file, however early the transaction spills.
 const SPILLED_BYTES_MIN: usize = 4 << 10;
 
-pub(super) fn is_large(bytes: usize, txn: &dyn Kv) -> bool {
-    bytes >= SPILLED_BYTES_MIN && txn.is_spill_due(bytes)
+pub(super) fn is_large(bytes: usize, txn: &dyn TxnOwner) -> bool {
+    bytes >= SPILLED_BYTES_MIN && txn.wants_spill(bytes)
 }
 
 /// The file of a queue.

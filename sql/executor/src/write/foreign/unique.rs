@@ -15,6 +15,7 @@ use plan::physical::WriteTarget;
 use schema::descriptor::{Index, Table};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use txn::ViewScope;
 use types::{Datum, SqlError, sqlstate};
 
 /// Notes the keys of rows that were written. Each row comes with the one that it replaces, if there is one:
@@ -64,20 +65,17 @@ impl QueueRun<'_> {
         let Some(index) = target.table.index(index) else { return Ok(()) };
 
         // The keys that cannot be deferred come first. Whoever holds one may still have to make this check.
-        if let Some(txn) = self.txn.as_txn() {
-            txn.check_inserts().await?;
-        }
+        self.txn.check_inserts().await?;
         let places = keys.keys().map(|prefix| place_behind(&target.table, prefix));
         self.txn.hold(places.collect()).await?;
-        self.txn.read_newest().await?;
+        let mut latest = ViewScope::latest(&mut *self).await?;
 
         for (prefix, values) in keys {
             let span = Span::prefix(prefix.into());
-            if self.has_two_rows(&target.table, span).await? {
-                return Err(self.not_single(target, index, &values).into());
+            if latest.has_two_rows(&target.table, span).await? {
+                return Err(latest.not_single(target, index, &values).into());
             }
         }
-        self.txn.read_snapshot();
         Ok(())
     }
 

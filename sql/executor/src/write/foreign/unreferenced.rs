@@ -6,11 +6,11 @@ use super::keys::{equality_rules, referring_values};
 use super::parents::{RemovedKey, index_prefixes, row_keys};
 use super::{Event, QueueRun};
 use crate::errors::ExecResult;
-use crate::kv::Kv;
 use base::Span;
 use plan::batch::BATCH_ROWS;
 use plan::physical::WriteTarget;
 use std::collections::VecDeque;
+use txn::{Txn, ViewScope};
 use types::SqlResult;
 
 /// A probe gives up after so many rows for each of its spans.
@@ -60,11 +60,10 @@ impl QueueRun<'_> {
 
         // As in `settle_left`: no other transaction can add a reference from here on.
         self.txn.hold(keys).await?;
-        self.txn.read_newest().await?;
-        for (at, _) in may_have_rows(spans, self.txn).await? {
+        let mut latest = ViewScope::latest(&mut *self).await?;
+        for (at, _) in may_have_rows(spans, latest.txn).await? {
             kept[at] = true;
         }
-        self.txn.read_snapshot();
 
         let mut kept = kept.into_iter();
         for (_, _, left) in events {
@@ -111,7 +110,7 @@ impl QueueRun<'_> {
 /// Leaves out those of some numbered prefixes that a probe finds empty.
 pub(super) async fn may_have_rows(
     mut spans: Vec<(usize, Span)>,
-    txn: &mut dyn Kv,
+    txn: &mut Txn,
 ) -> ExecResult<Vec<(usize, Span)>> {
     spans.sort_unstable_by(|(_, a), (_, b)| a.start.cmp(&b.start));
     let mut kept = Vec::new();
@@ -120,7 +119,7 @@ pub(super) async fn may_have_rows(
         let mut apart: Vec<Span> = part.iter().map(|(_, span)| span.clone()).collect();
         apart.dedup_by(|later, earlier| earlier.covers(later));
 
-        let Some(rows) = txn.probe_within(apart, part.len() * SPAN_ROWS).await? else {
+        let Some(rows) = Box::pin(txn.probe_within(apart, part.len() * SPAN_ROWS)).await? else {
             kept.extend_from_slice(part);
             continue;
         };

@@ -4,13 +4,15 @@ use super::children::{missing_parent, mixed_nulls};
 use super::keys::{referenced_index, type_of};
 use crate::errors::ExecResult;
 use crate::host::Surroundings;
-use crate::kv::{Kv, lock_order};
+use crate::kv::lock_order;
 use crate::op::RowKeys;
+use crate::owner::TxnOwner;
 use crate::reuse;
 use crate::spill::Sorter;
 use crate::spill::shared_file::{put_row, row_memory, take_row};
 use crate::state::{Cx, State};
 use base::Key;
+use base::api::local::LockMode;
 use base::api::lock::{LockStrength, LockWait};
 use base::layout::{PRIMARY_INDEX, split_key};
 use bytes::Bytes;
@@ -121,9 +123,9 @@ impl ParentChecks {
         all.values.append(&mut more.values);
     }
 
-    pub(super) fn is_large(&self, txn: &dyn Kv) -> bool {
+    pub(super) fn is_large(&self, txn: &dyn TxnOwner) -> bool {
         let keys = self.wanted.keys.len();
-        keys > 1 && (keys >= KEYS_MAX || txn.is_spill_due(keys * KEY_BYTES))
+        keys > 1 && (keys >= KEYS_MAX || txn.wants_spill(keys * KEY_BYTES))
     }
 
     /// Moves the keys so far to the external sort.
@@ -180,18 +182,18 @@ impl ParentChecks {
             self.check(cx.txn, &*cx.state.host, &cx.state.settings).await?;
             keys.append(&mut self.rows);
             count += keys.len();
-            if cx.txn.is_spill_due(count * KEY_BYTES) {
-                cx.txn.spill_locks(keys, mark).await?;
+            if cx.txn.wants_spill(count * KEY_BYTES) {
+                Box::pin(cx.txn.spill_locks(keys, mark)).await?;
             }
             cx.state.pause().await?;
         }
-        Ok(cx.txn.settle().await?)
+        Ok(Box::pin(cx.txn.settle_spilled()).await?)
     }
 
     /// Checks the keys that are in memory.
     pub(super) async fn check(
         &mut self,
-        txn: &mut dyn Kv,
+        txn: &mut dyn TxnOwner,
         host: &dyn Surroundings,
         settings: &Settings,
     ) -> ExecResult<()> {
@@ -208,7 +210,13 @@ impl ParentChecks {
             let mark = txn.lock_mark();
             loop {
                 self.locked.clear();
-                txn.lock_parents_into(&self.asked, &mut self.locked).await?;
+                if txn.insert_observer().is_some() {
+                    let mode = LockMode::rows(LockStrength::KeyShared);
+                    txn.lock_rows_into(&self.asked, mode, LockWait::Block, &mut self.locked)
+                        .await?;
+                } else {
+                    txn.lock_parents_into(&self.asked, &mut self.locked).await?;
+                }
                 self.wanted.refuse_missing(chunk, &self.locked, settings)?;
 
                 let rows = rows_behind(&self.asked, &self.locked, host)?;
@@ -277,12 +285,12 @@ async fn lock_behind(
     entries: &[Key],
     rows: &[Key],
     mark: usize,
-    txn: &mut dyn Kv,
+    txn: &mut dyn TxnOwner,
 ) -> ExecResult<bool> {
     let wanted = lock_order(rows.iter().filter(|row| !txn.holds_row(row)));
-    let found = txn.lock(wanted.clone(), LockStrength::KeyShared, LockWait::Skip).await?;
+    let found = txn.lock_rows(wanted.clone(), LockStrength::KeyShared, LockWait::Skip).await?;
     let first = found.iter().position(|own| *own == TxnLocked::Skipped);
-    let (Some(first), Some(txn)) = (first, txn.as_txn()) else { return Ok(true) };
+    let Some(first) = first else { return Ok(true) };
 
     let given_up = lock_order(entries.iter().chain(&wanted[first..]));
     txn.unlock_since(mark, &|key| given_up.binary_search(key).is_ok()).await;

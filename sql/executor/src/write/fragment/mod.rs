@@ -44,7 +44,8 @@ pub(crate) async fn run(
     (fragment, is_update): (Vec<u8>, bool),
     cx: &mut Cx<'_>,
 ) -> ExecResult<Option<Vec<Key>>> {
-    let (Some(txn), Some(lock)) = (cx.txn.as_txn(), scan.lock) else { return Ok(None) };
+    let Some(lock) = scan.lock else { return Ok(None) };
+    let txn: &mut Txn = cx.txn;
     let Some(mut pages) = txn.begin_write_scan(spans, fragment.into(), lock.strength).await? else {
         return Ok(None);
     };

@@ -7,7 +7,7 @@ use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::modes::NamedMode;
 use catalog::{CatalogSnapshot, Oid};
-use executor::{ExecError, Kv};
+use executor::{ExecError, TxnOwner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use types::{SqlError, SqlResult, sqlstate};
@@ -64,7 +64,7 @@ impl Entry<'_> {
     pub(super) fn enter<'t>(
         self,
         shared: &Arc<SessionState>,
-        txn: &'t mut dyn Kv,
+        txn: &'t mut dyn TxnOwner,
     ) -> Result<(&'t mut Transaction, CallerState), ExecError> {
         // Only the transaction of a session can run statements.
         let Some(transaction) = Transaction::behind(txn) else {

@@ -34,7 +34,7 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use executor::host::PausedCall;
-use executor::{Deep, ExecError, Kv};
+use executor::{Deep, ExecError, TxnOwner};
 use functions::Volatility;
 use plan::HostFunction;
 use std::sync::Arc;
@@ -120,7 +120,7 @@ pub(crate) async fn call(
     view: &StatementContext,
     function: &HostFunction,
     args: Vec<Datum>,
-    txn: &mut dyn Kv,
+    txn: &mut dyn TxnOwner,
 ) -> Result<Datum, ExecError> {
     // A function that returns no row answers NULL.
     let Some(mut row) = run(view, function, args, txn).await?.into_iter().next() else {
@@ -141,7 +141,7 @@ pub(crate) async fn call_rows(
     view: &StatementContext,
     function: &HostFunction,
     args: Vec<Datum>,
-    txn: &mut dyn Kv,
+    txn: &mut dyn TxnOwner,
 ) -> Result<Vec<Vec<Datum>>, ExecError> {
     Ok(by_columns(function, run(view, function, args, txn).await?))
 }
@@ -159,7 +159,7 @@ pub(crate) async fn call_lazily(
     function: &HostFunction,
     args: Vec<Datum>,
     paused: &mut Option<PausedCall>,
-    txn: &mut dyn Kv,
+    txn: &mut dyn TxnOwner,
 ) -> Result<Vec<Vec<Datum>>, ExecError> {
     let shared = &view.shared;
     let (transaction, around) = entry_of(view, function).enter(shared, txn)?;
@@ -199,7 +199,7 @@ async fn run(
     view: &StatementContext,
     function: &HostFunction,
     args: Vec<Datum>,
-    txn: &mut dyn Kv,
+    txn: &mut dyn TxnOwner,
 ) -> Result<Vec<Vec<Datum>>, ExecError> {
     let language = function.code.as_ref().map_or("", |code| &code.language);
     let Some((_, run)) = LANGUAGES.iter().find(|(name, _)| *name == language) else {

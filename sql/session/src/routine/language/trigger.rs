@@ -7,7 +7,7 @@ use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use catalog::layout::is_stored_alike;
 use catalog::{Column, FunctionVolatility, Header, Oid, Table, TableKind, TriggerTiming};
-use executor::{ExecError, Firing, Kv, TransitionRows, TransitionTables, TriggerEvent};
+use executor::{ExecError, Firing, TransitionRows, TransitionTables, TriggerEvent, TxnOwner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use types::{Record, SqlError, SqlResult, SqlType, sqlstate};
@@ -79,7 +79,7 @@ fn table_of(oid: Oid, name: &str, fields: &[(String, SqlType)]) -> Table {
 pub async fn fire(
     view: &StatementContext,
     firing: &Firing<'_>,
-    txn: &mut dyn Kv,
+    txn: &mut dyn TxnOwner,
 ) -> Result<Option<Arc<Record>>, ExecError> {
     let shared = &view.shared;
     // The row goes on as if the trigger had returned it.

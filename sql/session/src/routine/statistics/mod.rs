@@ -19,7 +19,7 @@ use catalog::statistics::RestoredValue;
 use catalog::{
     Column, ColumnStatistics, Index, Relation, Statistics, Table, TableKind, TableLock, statistics,
 };
-use executor::{ExecError, Kv};
+use executor::{ExecError, TxnOwner};
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -70,7 +70,7 @@ pub(super) async fn call(
     view: &StatementContext,
     name: &str,
     args: &[Datum],
-    txn: &mut dyn Kv,
+    txn: &mut dyn TxnOwner,
 ) -> Result<Datum, ExecError> {
     let Some(tx) = Transaction::behind(txn) else { return Err(errors::not_callable(name).into()) };
     if tx.refuses_writes(&view.shared) {

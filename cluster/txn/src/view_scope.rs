@@ -1,0 +1,110 @@
+//! Reads at another snapshot than the statement's, for the lifetime of a guard.
+//!
+//! **The previous snapshot is back when the guard is dropped**, also after an error or a cancel. Scopes nest.
+
+use crate::txn::Txn;
+use crate::view::View;
+use base::{BoxFuture, KvResult, Timestamp};
+use std::mem::replace;
+use std::ops::{Deref, DerefMut};
+
+/// The statement's own snapshot, while the latest state is read instead.
+#[derive(Clone, Copy)]
+pub(crate) struct SuspendedView {
+    pub(crate) ts: Option<Timestamp>,
+    /// See [`ViewScope::crosschecked`].
+    pub(crate) is_crosschecked: bool,
+}
+
+/// Borrows a transaction, or something that holds one, and dereferences to it.
+#[must_use]
+pub struct ViewScope<'a, T: AsMut<Txn>> {
+    holder: &'a mut T,
+    view: Option<View>,
+    suspended: Option<SuspendedView>,
+}
+
+impl<'a, T: AsMut<Txn>> ViewScope<'a, T> {
+    /// Reads see all that is committed by now, and all own writes: for constraints, and DDL behind its fence. COMMIT does not
+    /// check these reads, so the caller's locks must keep them true.
+    pub async fn latest(holder: &'a mut T) -> KvResult<Self> {
+        let txn: &mut Txn = holder.as_mut();
+        let (view, suspended) = (txn.draw_latest().await?, txn.suspended);
+        txn.suspended.get_or_insert(SuspendedView { ts: view.ts(), is_crosschecked: false });
+        Ok(ViewScope { holder, view: Some(view), suspended })
+    }
+
+    /// Within [`ViewScope::latest`]: above READ COMMITTED, a lock fails on a version that the transaction's snapshot does not
+    /// show. This is PostgreSQL's crosscheck snapshot for the actions of foreign keys.
+    pub fn crosschecked(holder: &'a mut T) -> Self {
+        let txn: &mut Txn = holder.as_mut();
+        let suspended = txn.suspended;
+        txn.suspended = suspended.map(|own| SuspendedView { is_crosschecked: true, ..own });
+        ViewScope { holder, view: None, suspended }
+    }
+
+    /// An optimistic snapshot to find rows that the statement goes on to lock; `None` if it may not have one. No storage that
+    /// it reads is younger than `floor`. [`Txn::pin_search`] precedes the locks.
+    pub fn search(holder: &'a mut T, floor: Timestamp) -> Option<Self> {
+        let txn: &mut Txn = holder.as_mut();
+        if !txn.begin_search(floor) {
+            return None;
+        }
+        let suspended = txn.suspended;
+        Some(ViewScope { holder, view: Some(View::Open), suspended })
+    }
+}
+
+impl<T: AsMut<Txn>> Drop for ViewScope<'_, T> {
+    fn drop(&mut self) {
+        let txn: &mut Txn = self.holder.as_mut();
+        txn.suspended = self.suspended;
+        if let Some(view) = self.view.take() {
+            txn.view = view;
+        }
+    }
+}
+
+impl<T: AsMut<Txn>> Deref for ViewScope<'_, T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        self.holder
+    }
+}
+
+impl<T: AsMut<Txn>> DerefMut for ViewScope<'_, T> {
+    fn deref_mut(&mut self) -> &mut T {
+        self.holder
+    }
+}
+
+impl AsRef<Txn> for Txn {
+    fn as_ref(&self) -> &Txn {
+        self
+    }
+}
+
+impl AsMut<Txn> for Txn {
+    fn as_mut(&mut self) -> &mut Txn {
+        self
+    }
+}
+
+impl Txn {
+    /// Within [`ViewScope::latest`], after a wait: reads see what has been committed meanwhile.
+    pub async fn advance_latest(&mut self) -> KvResult<()> {
+        assert!(self.reads_newest(), "a statement's snapshot cannot advance");
+        self.draw_latest().await.map(drop)
+    }
+
+    /// Returns the view that it replaces.
+    #[inline(never)]
+    fn draw_latest(&mut self) -> BoxFuture<'_, KvResult<View>> {
+        Box::pin(async move {
+            self.early_ts = None;
+            let ts = self.core.oracle.now().await?;
+            Ok(replace(&mut self.view, View::Drawn(self.core.snapshots.pin(ts))))
+        })
+    }
+}
