@@ -11,9 +11,10 @@ use plan::eval::{Env, eval_row};
 use plan::expr::{Expr, ExprKind};
 use plan::{CatalogView, Relation};
 use schema::Table;
-use std::collections::HashMap;
 use std::ops::Range;
-use std::sync::{Arc, LazyLock, PoisonError, RwLock};
+use std::sync::{Arc, LazyLock};
+use types::cache::{Cache, SharedCache};
+use types::memory::{Meter, share};
 use types::{Datum, Domain, Oid, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
 /// A condition with the name of its constraint.
@@ -26,9 +27,12 @@ enum Meaning {
     Text(String),
 }
 
+/// Bound conditions take at most the memory budget divided by this.
+const BUDGET_SHARE: usize = 64;
+
 /// Bound conditions by the place of the domain's definition, which never moves.
-static BOUND: LazyLock<RwLock<HashMap<usize, Arc<Vec<Condition>>>>> =
-    LazyLock::new(RwLock::default);
+static BOUND: LazyLock<SharedCache<usize, Arc<Vec<Condition>>>> =
+    LazyLock::new(|| Cache::new(share(BUDGET_SHARE), usize::MAX).shared());
 
 /// Fails when a value does not satisfy the conditions of a domain ([`types::DomainChecker`]).
 pub fn check_domain_value(
@@ -79,10 +83,11 @@ fn violation(type_oid: Oid, name: &str, settings: &Settings) -> SqlError {
 
 fn conditions(domain: &'static Domain) -> SqlResult<Arc<Vec<Condition>>> {
     let place = std::ptr::from_ref(domain) as usize;
-    if let Some(found) = BOUND.read().unwrap_or_else(PoisonError::into_inner).get(&place) {
-        return Ok(found.clone());
+    if let Some(found) = BOUND.get(&place) {
+        return Ok(found);
     }
 
+    let meter = Meter::start();
     let mut bound = Vec::with_capacity(domain.checks.len());
     for (name, text) in &domain.checks {
         let ast = grammar::parse_expression(text)?;
@@ -96,8 +101,7 @@ fn conditions(domain: &'static Domain) -> SqlResult<Arc<Vec<Condition>>> {
 
     // Two threads may bind the same conditions at once, which does no harm.
     let bound = Arc::new(bound);
-    let mut known = BOUND.write().unwrap_or_else(PoisonError::into_inner);
-    known.insert(place, bound.clone());
+    BOUND.insert(place, bound.clone(), meter.bytes());
     Ok(bound)
 }
 

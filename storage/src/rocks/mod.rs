@@ -4,6 +4,7 @@
 //! older programs may still open the directory. A synced write first appends to the log and then syncs it in a second
 //! step. So buffered writes of other threads need not wait for the disk.
 
+mod block_cache;
 mod database;
 mod errors;
 mod iter;
@@ -22,6 +23,7 @@ use crate::cursor::Reach;
 use crate::damage::DamageLog;
 use crate::{BatchOp, DiskUsage, Durability, EngineOptions, Keyspace};
 use crate::{StorageError, StorageResult, WriteBatch, directory};
+use block_cache::BlockCache;
 use bytes::Bytes;
 use database::Database;
 use errors::{read_error, sync_error, write_error};
@@ -49,6 +51,8 @@ const DAMAGED: &str = "DAMAGED";
 /// An open RocksDB.
 pub(crate) struct RocksEngine {
     db: Arc<Database>,
+    /// The memory budget has only a weak reference.
+    _block_cache: Arc<BlockCache>,
     path: PathBuf,
     sync_mark: SyncMark,
     /// Empty while RocksDB's log is used.
@@ -79,7 +83,10 @@ impl RocksEngine {
             may_begin_own_log: has_log || options.may_begin_own_log,
             ..options.clone()
         };
-        let db = Recovery { path, store: &store, options, listener: &listener, synced }.run()?;
+        let block_cache = BlockCache::new(options.cache_bytes);
+        let cache = &block_cache.blocks;
+        let db =
+            Recovery { path, store: &store, options, listener: &listener, cache, synced }.run()?;
         let db = Arc::new(Database::new(db, listener));
         db.damage_log().keep_in(path.join(DAMAGED));
 
@@ -93,6 +100,7 @@ impl RocksEngine {
         let _ = table_files::remove_leftovers(&path.join(INCOMING));
         let engine = RocksEngine {
             db,
+            _block_cache: block_cache,
             sync_mark,
             log: log.map(OnceLock::from).unwrap_or_default(),
             wal: Mutex::default(),

@@ -16,7 +16,7 @@ use super::wal::{self, Prefix, Seal};
 use crate::directory::unusable;
 use crate::{EngineOptions, StorageError, StorageResult};
 use rocksdb::properties::MIN_LOG_NUMBER_TO_KEEP;
-use rocksdb::{DB, ErrorKind};
+use rocksdb::{Cache, DB, ErrorKind};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::io::Errno;
 use std::fs::{self, File};
@@ -31,6 +31,7 @@ pub(super) struct Recovery<'a> {
     pub(super) store: &'a Path,
     pub(super) options: &'a EngineOptions,
     pub(super) listener: &'a Arc<Listener>,
+    pub(super) cache: &'a Cache,
     pub(super) synced: Synced,
 }
 
@@ -43,7 +44,13 @@ impl Recovery<'_> {
 
         let is_whole = |prefix: Prefix| prefix.hole.is_none() && self.check(&prefix).is_ok();
         if wal::scan(self.store, 0).is_ok_and(is_whole) {
-            match setup::open(self.store, self.options, BadRecord::Refuse, self.listener) {
+            match setup::open(
+                self.store,
+                self.options,
+                BadRecord::Refuse,
+                self.listener,
+                self.cache,
+            ) {
                 Err(error) if error.kind() == ErrorKind::Corruption => {}
                 opened => {
                     let db = opened.map_err(|error| self.failed(error))?;
@@ -68,7 +75,8 @@ impl Recovery<'_> {
             return Err(refusal);
         }
 
-        let db = setup::open(self.store, self.options, BadRecord::CutThere, self.listener);
+        let db =
+            setup::open(self.store, self.options, BadRecord::CutThere, self.listener, self.cache);
         let db = db.map_err(|error| self.failed(error))?;
         let last = db.latest_sequence_number();
         tracing::warn!("the log was torn behind its last sync: it ends at change {last}");

@@ -56,27 +56,31 @@ pub(super) fn open(
     options: &EngineOptions,
     bad_record: BadRecord,
     listener: &Arc<Listener>,
+    cache: &Cache,
 ) -> Result<DB, rocksdb::Error> {
     let mut process = process_options(options, bad_record);
     listener.register(&mut process);
-    DB::open_cf_descriptors(&process, path, columns(options))
+    DB::open_cf_descriptors(&process, path, columns(options, cache))
 }
 
 /// The state before the first damaged record. Leaves the files as they are.
 pub(crate) fn open_read_only(path: &Path, options: &EngineOptions) -> Result<DB, rocksdb::Error> {
     let process = process_options(options, BadRecord::CutThere);
-    DB::open_cf_descriptors_read_only(&process, path, columns(options), false)
+    DB::open_cf_descriptors_read_only(
+        &process,
+        path,
+        columns(options, &Cache::new_lru_cache(0)),
+        false,
+    )
 }
 
-fn columns(options: &EngineOptions) -> Vec<ColumnFamilyDescriptor> {
-    // All keyspaces share one cache, so the one that is read most gets the largest part.
-    let cache = Cache::new_hyper_clock_cache(options.cache_bytes, 0);
+fn columns(options: &EngineOptions, cache: &Cache) -> Vec<ColumnFamilyDescriptor> {
     let keyspaces = Keyspace::ALL.map(|keyspace| {
-        ColumnFamilyDescriptor::new(keyspace.name(), keyspace_options(keyspace, options, &cache))
+        ColumnFamilyDescriptor::new(keyspace.name(), keyspace_options(keyspace, options, cache))
     });
 
     // It only counts batches, but gets a file with each flush, and must not slow down writes for that.
-    let counts = keyspace_options(Keyspace::Local, options, &cache);
+    let counts = keyspace_options(Keyspace::Local, options, cache);
     let counts = ColumnFamilyDescriptor::new(rocksdb::DEFAULT_COLUMN_FAMILY_NAME, counts);
     keyspaces.into_iter().chain([counts]).collect()
 }

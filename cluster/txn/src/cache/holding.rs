@@ -3,6 +3,7 @@
 use super::registry::{self, LEASES, ReadLease};
 use crate::client::{Core, TxnClient};
 use crate::span_copy::SpanCopy;
+use base::memory::{Reclaim, reclaimable};
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
 use base::{Key, KvResult, Span, Timestamp, TxnId, layout};
@@ -28,7 +29,7 @@ pub(crate) struct Holding {
 
 #[derive(Default)]
 pub(super) struct State {
-    /// `None` before it is loaded, and once the lease is ending.
+    /// `None` before it is loaded, once it is reclaimed, and once the lease is ending.
     pub(super) copy: Option<Arc<SpanCopy>>,
     pub(super) is_ending: bool,
     /// The rows that open transactions have locked FOR KEY SHARE in the copy.
@@ -69,6 +70,13 @@ impl Holding {
     }
 }
 
+/// The lease still guards the locks in the copy, until the manager's next round gives it back.
+impl Reclaim for Holding {
+    fn reclaim(&self) {
+        let _copy = self.state.lock().copy.take();
+    }
+}
+
 impl TxnClient {
     /// Notes a lease before anybody can hear of it. `None` if the table has one, or the process takes none.
     pub(super) fn begin_holding(&self, table: u32, id: Timestamp) -> Option<Arc<Holding>> {
@@ -80,7 +88,7 @@ impl TxnClient {
 
         let (lease, span) = (ReadLease { table, node: self.node(), id }, layout::table_span(table));
         let (hits, state) = Default::default();
-        let holding = Arc::new(Holding { lease, epoch, span, hits, state });
+        let holding = reclaimable(Arc::new(Holding { lease, epoch, span, hits, state }));
         holdings.insert(table, holding.clone());
         cache.has_holdings.store(true, Ordering::Release);
         cache.may_be_listed.store(true, Ordering::Release);

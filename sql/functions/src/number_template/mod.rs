@@ -9,8 +9,7 @@ use super::{EvalContext, Function};
 use print::print;
 pub(super) use special::roman_value;
 use special::{roman, scientific, scientific_float};
-use std::cell::RefCell;
-use std::rc::Rc;
+use std::sync::Arc;
 use types::oid::*;
 use types::{Datum, Numeric, ParseCache, Settings, SqlResult, numeric};
 
@@ -95,13 +94,13 @@ pub(super) struct Symbols {
 
 thread_local! {
     /// A query has the same template for all rows.
-    static READ: RefCell<ParseCache<Template>> = const { RefCell::new(ParseCache::new()) };
+    static READ: ParseCache<Template> = ParseCache::default();
 }
 
 impl Template {
     /// Reads a template, unless that was done before.
-    pub(super) fn of(text: &str) -> SqlResult<Rc<Template>> {
-        READ.with_borrow_mut(|kept| kept.get(text, Template::parse))
+    pub(super) fn of(text: &str) -> SqlResult<Arc<Template>> {
+        READ.with(|kept| kept.get(text, Template::parse))
     }
 
     pub(super) fn symbols(&self, settings: &Settings) -> Symbols {

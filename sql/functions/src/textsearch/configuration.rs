@@ -3,8 +3,10 @@
 use super::dictionary::{Answer, Dictionary, Form, unknown};
 use super::parser::{KINDS, Kind, Token, Tokens};
 use super::thesaurus::Thesaurus;
-use std::collections::{BTreeSet, VecDeque};
-use std::sync::{LazyLock, Mutex, PoisonError};
+use std::borrow::Cow;
+use std::collections::VecDeque;
+use std::collections::btree_map::{BTreeMap, Entry};
+use std::sync::LazyLock;
 use types::oid::REGCONFIG;
 use types::textsearch::config::{self, LANGUAGES, SIMPLE};
 use types::textsearch::{POSITION_MAX, WORD_MAX};
@@ -13,8 +15,8 @@ use types::{Oid, Settings, SqlResult};
 /// The dictionaries for each kind of token, by its number.
 type Mappings = Vec<Vec<Dictionary>>;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Configuration(&'static Mappings);
+#[derive(Debug)]
+pub(super) struct Configuration(Cow<'static, [Vec<Dictionary>]>);
 
 /// Those of the languages, and then `simple`: each with the earlier stems and with the revised ones.
 static BUILT_IN: LazyLock<Vec<[Mappings; 2]>> = LazyLock::new(|| {
@@ -48,23 +50,24 @@ impl Configuration {
         {
             let is_revised =
                 config::is_revised(oid, REGCONFIG) && super::stemmer::is_revised(settings);
-            return Ok(Configuration(&BUILT_IN[at][usize::from(is_revised)]));
+            return Ok(Configuration(Cow::Borrowed(&BUILT_IN[at][usize::from(is_revised)][..])));
         }
 
         let found = settings.names.as_ref().and_then(|names| names.0.search_mappings(oid));
         let mut mappings = vec![Vec::new(); KINDS.len() + 1];
+
+        // A thesaurus is known by its address, which another look into the cache may change.
+        let mut dictionaries: BTreeMap<Oid, Dictionary> = BTreeMap::new();
         for (token, dictionary) in found.ok_or_else(|| unknown("configuration", oid))? {
+            let dictionary: &Dictionary = match dictionaries.entry(dictionary) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => new.insert(Dictionary::find(dictionary, settings)?),
+            };
             if let Some(own) = mappings.get_mut(usize::from(token)) {
-                own.push(Dictionary::find(dictionary, settings)?);
+                own.push(dictionary.clone());
             }
         }
-
-        // Each content is kept once for the process, as the definitions of types are.
-        static KEPT: Mutex<BTreeSet<&'static Mappings>> = Mutex::new(BTreeSet::new());
-        let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = kept.get(&mappings).copied().unwrap_or_else(|| Box::leak(Box::new(mappings)));
-        kept.insert(known);
-        Ok(Configuration(known))
+        Ok(Configuration(Cow::Owned(mappings)))
     }
 }
 
@@ -89,8 +92,8 @@ impl ParsedWord<'_> {
 }
 
 /// Cuts a text into tokens and looks each up.
-pub(super) struct Lexemes<'a> {
-    mappings: &'static Mappings,
+pub(super) struct Lexemes<'c, 'a> {
+    mappings: &'c [Vec<Dictionary>],
     tokens: Tokens<'a>,
     /// Those that a thesaurus has looked at.
     ahead: VecDeque<Token<'a>>,
@@ -101,10 +104,14 @@ pub(super) struct Lexemes<'a> {
 }
 
 /// Positions go on behind `start`.
-pub(super) fn lexemes(configuration: Configuration, text: &str, start: u16) -> Lexemes<'_> {
+pub(super) fn lexemes<'c, 'a>(
+    configuration: &'c Configuration,
+    text: &'a str,
+    start: u16,
+) -> Lexemes<'c, 'a> {
     let (ahead, repeated) = Default::default();
     Lexemes {
-        mappings: configuration.0,
+        mappings: &configuration.0,
         tokens: Tokens::new(text),
         ahead,
         repeated,
@@ -112,7 +119,7 @@ pub(super) fn lexemes(configuration: Configuration, text: &str, start: u16) -> L
     }
 }
 
-impl<'a> Lexemes<'a> {
+impl<'a> Lexemes<'_, 'a> {
     /// PostgreSQL leaves out what is too long for a lexeme.
     fn read(&mut self) -> Option<Token<'a>> {
         self.tokens.find(|token| token.text.len() < WORD_MAX)
@@ -125,7 +132,7 @@ impl<'a> Lexemes<'a> {
             let word = filtered.as_deref().unwrap_or(token.text);
             match dictionary {
                 Dictionary::Thesaurus(thesaurus) => {
-                    if let Some(found) = self.phrase(*dictionary, thesaurus, word) {
+                    if let Some(found) = self.phrase(dictionary, thesaurus, word) {
                         return Some(found);
                     }
                 }
@@ -143,7 +150,7 @@ impl<'a> Lexemes<'a> {
     /// A phrase passes over tokens without a dictionary, and ends at those with other ones.
     fn phrase(
         &mut self,
-        own: Dictionary,
+        own: &Dictionary,
         thesaurus: &Thesaurus,
         first: &str,
     ) -> Option<(Vec<Form>, usize)> {
@@ -160,7 +167,7 @@ impl<'a> Lexemes<'a> {
                 let dictionaries = &self.mappings[token.kind as usize];
                 if !dictionaries.is_empty() {
                     ends.push(at);
-                    return dictionaries.contains(&own).then_some(token.text);
+                    return dictionaries.contains(own).then_some(token.text);
                 }
             }
         });
@@ -169,7 +176,7 @@ impl<'a> Lexemes<'a> {
     }
 }
 
-impl<'a> Iterator for Lexemes<'a> {
+impl<'a> Iterator for Lexemes<'_, 'a> {
     type Item = ParsedWord<'a>;
 
     fn next(&mut self) -> Option<ParsedWord<'a>> {

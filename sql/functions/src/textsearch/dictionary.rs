@@ -5,9 +5,11 @@ use super::stemmer;
 use super::thesaurus::Thesaurus;
 use crate::extension::unaccented;
 use crate::text::lower_case;
-use std::cmp::Ordering;
-use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::{LazyLock, Mutex, PoisonError};
+use std::collections::{HashMap, HashSet};
+use std::hash::{Hash, Hasher};
+use std::sync::{Arc, LazyLock};
+use types::cache::{Cache, SharedCache};
+use types::memory::{Meter, share};
 use types::oid::REGDICTIONARY;
 use types::textsearch::config::{
     self, Definition, ISPELL_TEMPLATE, LANGUAGES, SIMPLE_DICTIONARY, SIMPLE_TEMPLATE,
@@ -18,24 +20,29 @@ use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, sqlstate};
 type StopWords = Option<Kept<HashSet<String>>>;
 
 /// Those of the Snowball project, as PostgreSQL brings them: in each line a language and its words.
-static STOP_WORDS: LazyLock<HashMap<&str, HashSet<String>>> = LazyLock::new(|| {
+static STOP_WORDS: LazyLock<HashMap<&str, Kept<HashSet<String>>>> = LazyLock::new(|| {
     let lists = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/data/stop_words.txt")).lines();
     lists
         .filter_map(|line| line.split_once('\t'))
-        .map(|(language, words)| (language, words.split(' ').map(str::to_owned).collect()))
+        .map(|(language, words)| {
+            (language, Kept::new(words.split(' ').map(str::to_owned).collect()))
+        })
         .collect()
 });
 
 /// Longer words are not stemmed.
 const STEMMED_MAX: usize = 1000;
 
-/// What the process keeps once, so that its address tells it from others.
+/// Dictionaries take at most the memory budget divided by this. One of Ispell has tens of megabytes.
+const BUDGET_SHARE: usize = 2;
+
+/// The shared content of a file. Its address tells it from others.
 #[derive(Debug)]
-pub struct Kept<T: 'static>(&'static T);
+pub struct Kept<T>(Arc<T>);
 
 impl<T> Kept<T> {
     fn new(value: T) -> Kept<T> {
-        Kept(Box::leak(Box::new(value)))
+        Kept(Arc::new(value))
     }
 }
 
@@ -43,27 +50,19 @@ impl<T> std::ops::Deref for Kept<T> {
     type Target = T;
 
     fn deref(&self) -> &T {
-        self.0
+        &self.0
     }
 }
-
-impl<T> Copy for Kept<T> {}
 
 impl<T> Clone for Kept<T> {
     fn clone(&self) -> Self {
-        *self
+        Kept(self.0.clone())
     }
 }
 
-impl<T> Ord for Kept<T> {
-    fn cmp(&self, other: &Self) -> Ordering {
-        std::ptr::from_ref(self.0).cmp(&std::ptr::from_ref(other.0))
-    }
-}
-
-impl<T> PartialOrd for Kept<T> {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
+impl<T> Hash for Kept<T> {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        Arc::as_ptr(&self.0).hash(state);
     }
 }
 
@@ -71,11 +70,11 @@ impl<T> Eq for Kept<T> {}
 
 impl<T> PartialEq for Kept<T> {
     fn eq(&self, other: &Self) -> bool {
-        self.cmp(other).is_eq()
+        Arc::ptr_eq(&self.0, &other.0)
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Dictionary {
     /// Small letters. Unless it accepts words, it leaves all but stop words to the next dictionary.
     Simple {
@@ -176,7 +175,7 @@ impl<'a> Options<'a> {
     fn stop_words(&self) -> StopWords {
         let (name, file) = self.get("stopwords")?;
         let own = file.lines().filter_map(|line| line.split_whitespace().next()).map(lower_case);
-        Some(STOP_WORDS.get(name).map_or_else(|| Kept::new(own.collect()), Kept))
+        Some(STOP_WORDS.get(name).map_or_else(|| Kept::new(own.collect()), Kept::clone))
     }
 }
 
@@ -187,7 +186,7 @@ impl Dictionary {
         Dictionary::Snowball {
             language,
             is_revised,
-            stop_words: STOP_WORDS.get(LANGUAGES[language]).map(Kept),
+            stop_words: STOP_WORDS.get(LANGUAGES[language]).cloned(),
         }
     }
 
@@ -211,10 +210,11 @@ impl Dictionary {
         }
     }
 
-    /// Each definition is read once by a process.
+    /// Reads a definition, unless the cache has it.
     pub fn new(definition: Definition<'_>, settings: &Settings) -> SqlResult<Dictionary> {
         type Key = (Vec<u8>, Option<Dictionary>, bool);
-        static KEPT: Mutex<BTreeMap<Key, Dictionary>> = Mutex::new(BTreeMap::new());
+        static CACHE: LazyLock<SharedCache<Key, Dictionary>> =
+            LazyLock::new(|| Cache::new(share(BUDGET_SHARE), usize::MAX).shared());
 
         let defined =
             settings.names.as_ref().and_then(|names| names.0.search_dictionary(definition.base));
@@ -226,15 +226,16 @@ impl Dictionary {
             .transpose()?;
 
         let is_revised = stemmer::is_revised(settings);
-        let (key, kept) = ((definition.digest.to_vec(), base, is_revised), || {
-            KEPT.lock().unwrap_or_else(PoisonError::into_inner)
-        });
-        if let Some(known) = kept().get(&key) {
-            return Ok(*known);
+        let key = (definition.digest.to_vec(), base.clone(), is_revised);
+        if let Some(known) = CACHE.get(&key) {
+            return Ok(known);
         }
+
+        let meter = Meter::start();
         let made =
             Dictionary::read(definition.template, &Options::of(definition)?, base, is_revised)?;
-        Ok(*kept().entry(key).or_insert(made))
+        CACHE.insert(key, made.clone(), size_of::<(Key, Dictionary)>() + meter.bytes());
+        Ok(made)
     }
 
     fn read(
@@ -288,17 +289,17 @@ impl Dictionary {
         })
     }
 
-    pub(super) fn answer(self, word: &str) -> Answer {
+    pub(super) fn answer(&self, word: &str) -> Answer {
         let one = |word: String| Answer::Forms(vec![Form { word, ..Form::default() }]);
-        let stops = |list: StopWords, word: &str| {
-            word.is_empty() || list.is_some_and(|list| list.contains(word))
+        let stops = |list: &StopWords, word: &str| {
+            word.is_empty() || list.as_ref().is_some_and(|list| list.contains(word))
         };
         match self {
             Dictionary::Simple { stop_words, .. } | Dictionary::Snowball { stop_words, .. } => {
                 match (self, lower_case(word)) {
                     (_, word) if stops(stop_words, &word) => Answer::Forms(Vec::new()),
                     (Dictionary::Simple { accepts: false, .. }, _) => Answer::Unknown,
-                    (Dictionary::Snowball { language, is_revised, .. }, word)
+                    (&Dictionary::Snowball { language, is_revised, .. }, word)
                         if word.len() <= STEMMED_MAX =>
                     {
                         let stem = if is_revised { stemmer::revised_stem } else { stemmer::stem };
@@ -312,7 +313,8 @@ impl Dictionary {
                 .map_or(Answer::Unknown, Answer::Filtered),
 
             Dictionary::Synonym { words, keeps_case } => {
-                let found = if keeps_case { words.get(word) } else { words.get(&lower_case(word)) };
+                let found =
+                    if *keeps_case { words.get(word) } else { words.get(&lower_case(word)) };
                 let Some(found) = found else { return Answer::Unknown };
                 let word = found.strip_suffix('*').unwrap_or(found).to_owned();
                 Answer::Forms(vec![Form { is_prefix: word != *found, word, ..Form::default() }])

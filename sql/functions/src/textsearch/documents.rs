@@ -15,7 +15,7 @@ pub(super) struct Document {
 }
 
 impl Document {
-    pub(super) fn add(&mut self, configuration: Configuration, text: &str) {
+    pub(super) fn add(&mut self, configuration: &Configuration, text: &str) {
         let mut words = lexemes(configuration, text, self.position);
         for (at, form) in words.by_ref().flat_map(ParsedWord::into_new) {
             self.lexemes.push(Lexeme {
@@ -48,7 +48,7 @@ impl Document {
 fn to_tsvector(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let (configuration, args) = configured(args, context)?;
     let mut document = Document::default();
-    document.add(configuration, text_at(args, 0)?);
+    document.add(&configuration, text_at(args, 0)?);
     put_vector(&document.finish())
 }
 

@@ -128,7 +128,7 @@ fn document(args: Args<'_>, context: Context<'_, '_>, is_filtered: bool) -> SqlR
     let mut document = Document::default();
     for text in texts {
         let before = document.len();
-        document.add(configuration, &text);
+        document.add(&configuration, &text);
         // Words of different values are not neighbours in a phrase.
         if document.len() > before {
             document.add_gap();

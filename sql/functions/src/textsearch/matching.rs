@@ -252,7 +252,7 @@ fn query_vector(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 fn text_query(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let (configuration, args) = configured(args, context)?;
     let mut document = Document::default();
-    document.add(configuration, text_of(&args[0])?);
+    document.add(&configuration, text_of(&args[0])?);
     is_match(&document.finish(), &args[1])
 }
 

@@ -23,7 +23,7 @@ enum Joint {
 
 /// The condition that an operand means: each of its lexemes. `None` if it has none.
 fn condition(
-    configuration: Configuration,
+    configuration: &Configuration,
     operand: &Operand<'_>,
     joint: Joint,
 ) -> SqlResult<Option<Node>> {
@@ -70,7 +70,7 @@ fn make(args: Args<'_>, context: Context<'_, '_>, style: Style, joint: Joint) ->
     let mut words = 0;
     let query = parse_query(text_at(args, 0)?, style, &mut |operand| {
         words += 1;
-        condition(configuration, &operand, joint)
+        condition(&configuration, &operand, joint)
     })?;
 
     // Such a query finds nothing, which may surprise.

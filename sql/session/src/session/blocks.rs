@@ -27,7 +27,7 @@ impl Session {
         // It begins with its first statement, whose constants, such as `'now'::timestamp`, are known by now.
         let started = self.shared.guc.lock().derived().types.statement_timestamp;
         let mut transaction = ending::begin_transaction(&self.shared, started);
-        transaction.functions = self.kept.functions.take();
+        transaction.functions = std::mem::take(&mut self.kept.functions);
         transaction
     }
 
@@ -37,13 +37,13 @@ impl Session {
         mut transaction: Box<Transaction>,
     ) -> SqlResult<()> {
         tracing::trace!(target: "statement", "Session::commit_transaction");
-        self.kept.functions.keep(&mut transaction.functions);
+        self.kept.functions = transaction.functions.take_lasting();
         commit_within_budget(&mut self.kept.commit, &self.shared, transaction).await
     }
 
     /// Rolls a transaction back and gives up what it holds.
     pub(super) async fn roll_back(&mut self, mut transaction: Box<Transaction>) {
-        self.kept.functions.keep(&mut transaction.functions);
+        self.kept.functions = transaction.functions.take_lasting();
         ending::roll_back(&self.shared, transaction).await;
     }
 

@@ -95,7 +95,7 @@ use crate::common::sink::{Format, RowSink};
 use crate::locks::advisory;
 use crate::logical;
 use crate::resolve::statement_context::{StatementContext, statement_view};
-use crate::routine::language::IdleCache;
+use crate::routine::language::Cache as FunctionCache;
 use crate::state::cancel::CancelToken;
 use crate::state::engine::Engine;
 use crate::state::listed_session::SessionInfo;
@@ -137,7 +137,7 @@ struct Kept {
     params: Vec<Datum>,
     /// Those of the last Bind message.
     formats: Arc<[Format]>,
-    functions: IdleCache,
+    functions: FunctionCache,
 }
 
 /// What a view was made from: a new one is needed when it differs.

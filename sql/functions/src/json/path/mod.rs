@@ -12,8 +12,7 @@ mod step;
 
 use crate::long_work::Steps;
 pub(super) use item::Item;
-use std::cell::{Cell, RefCell};
-use std::rc::Rc;
+use std::cell::Cell;
 use std::sync::Arc;
 use types::datetime::template::Moment;
 use types::jsonpath::{Arithmetic, JsonPath, Path, Step};
@@ -28,20 +27,12 @@ pub(super) enum Goal {
     Existence,
 }
 
-/// Longer paths are not kept: no memory budget counts the cache.
-const CACHED_BYTES_MAX: usize = 1024;
-
 /// A `jsonpath` is kept as text, and all rows of a query have the same few.
-pub(super) fn parsed(text: &str) -> SqlResult<Rc<JsonPath>> {
+pub(super) fn parsed(text: &str) -> SqlResult<Arc<JsonPath>> {
     thread_local! {
-        static PATHS: RefCell<ParseCache<JsonPath>> = const { RefCell::new(ParseCache::new()) };
+        static PATHS: ParseCache<JsonPath> = ParseCache::default();
     }
-    match text.len() {
-        ..=CACHED_BYTES_MAX => {
-            PATHS.with_borrow_mut(|paths| paths.get(text, types::jsonpath::parse))
-        }
-        _ => types::jsonpath::parse(text).map(Rc::new),
-    }
+    PATHS.with(|paths| paths.get(text, types::jsonpath::parse))
 }
 
 /// Variables that are dates or times, which no document can hold.

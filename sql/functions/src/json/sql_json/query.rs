@@ -8,7 +8,6 @@ use crate::json::{is_container, jsonb_at};
 use crate::native::optional_text;
 use grammar::ast::{JsonBehaviorKind as Behavior, JsonQueryKind as Kind, JsonWrapper};
 use std::ops::Range;
-use std::rc::Rc;
 use std::sync::Arc;
 use types::datetime::ZonedTime;
 use types::datetime::template::Moment;
@@ -158,7 +157,7 @@ fn moment_of(value: &Datum, ty: SqlType) -> Option<Moment> {
 
 /// A query function apart from its document and variables.
 pub(super) struct PathQuery<'a> {
-    path: Option<Rc<JsonPath>>,
+    path: Option<Arc<JsonPath>>,
     options: Options,
     column: Option<&'a str>,
     ty: SqlType,

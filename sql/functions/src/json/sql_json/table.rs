@@ -6,13 +6,13 @@ use crate::SetRows;
 use crate::json::path::{Goal, Item, can_be_silent, parsed};
 use crate::long_work::Steps;
 use std::borrow::Cow;
-use std::rc::Rc;
+use std::sync::Arc;
 use types::jsonpath::JsonPath;
 use types::{Datum, Jsonb, Settings, SqlResult};
 
 /// A path whose items make rows.
 struct RowPath<'a> {
-    path: Rc<JsonPath>,
+    path: Arc<JsonPath>,
     /// The place of its first column in a row.
     first: usize,
     /// `None` is FOR ORDINALITY.

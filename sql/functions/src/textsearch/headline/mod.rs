@@ -25,7 +25,7 @@ struct Marker {
 
 impl Marker {
     fn mark(&self, document: &str) -> String {
-        let mut text = Text::new(self.configuration, document, self.query.root.as_ref());
+        let mut text = Text::new(&self.configuration, document, self.query.root.as_ref());
 
         // PostgreSQL shows a single piece unless MaxFragments asks for more.
         if self.options.fragments_max == 0 {

@@ -38,7 +38,7 @@ pub(super) struct Piece {
 
 impl<'a> Text<'a> {
     pub(super) fn new(
-        configuration: Configuration,
+        configuration: &Configuration,
         document: &'a str,
         root: Option<&'a Node>,
     ) -> Text<'a> {

@@ -10,7 +10,7 @@ use crate::transaction::Transaction;
 use base::Timestamp;
 use base::memory::{Reclaim, reclaimable, share};
 use executor::Frame;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
 use types::Oid;
@@ -25,10 +25,8 @@ const FRAMES_MAX: usize = 8;
 
 #[derive(Default)]
 pub struct Cache {
-    /// Of functions in SQL, by OID, collation, and a hash of whatever else their meaning depends on.
-    pub(super) bodies: FxHashMap<(Oid, Oid, u64), Arc<Cached>>,
-    /// By function, and the table of a trigger. A call takes its program out, so each has its own.
-    pub(super) programs: FxHashMap<(Oid, Oid), Box<SessionProgram>>,
+    /// `None` until the first call, so that other sessions take no lock.
+    code: Option<Arc<SharedCode>>,
     view: Option<(ViewKey, Arc<StatementContext>)>,
     /// The view has nothing that belongs to one transaction.
     is_view_plain: bool,
@@ -37,34 +35,25 @@ pub struct Cache {
     /// There are bodies that [`Cache::take_lasting`] has not looked at.
     pub(super) has_new_bodies: bool,
     frames: Vec<Frame>,
+}
+
+#[derive(Default)]
+pub(super) struct Code {
+    /// Of functions in SQL, by OID, collation, and a hash of whatever else their meaning depends on.
+    pub(super) bodies: FxHashMap<(Oid, Oid, u64), Arc<Cached>>,
+    /// By function, and the table of a trigger. A call takes its program out, so each has its own.
+    pub(super) programs: FxHashMap<(Oid, Oid), Box<SessionProgram>>,
     /// Of all code and plans that were added since it was last emptied.
     bytes: usize,
 }
 
-/// The cache between two transactions, when the memory budget can empty it.
+/// The memory budget can empty it at any time.
 #[derive(Default)]
-pub(crate) struct IdleCache(Option<Arc<Slot>>);
+struct SharedCode(Mutex<Code>);
 
-#[derive(Default)]
-struct Slot(Mutex<Cache>);
-
-impl IdleCache {
-    pub(crate) fn take(&self) -> Cache {
-        self.0.as_ref().map(|slot| std::mem::take(&mut *slot.0.lock())).unwrap_or_default()
-    }
-
-    /// A transaction ends. A session that has called no function takes no lock.
-    pub(crate) fn keep(&mut self, cache: &mut Cache) {
-        if self.0.is_some() || cache.view.is_some() {
-            let lasting = cache.take_lasting();
-            *self.0.get_or_insert_with(|| reclaimable(Arc::default())).0.lock() = lasting;
-        }
-    }
-}
-
-impl Reclaim for Slot {
+impl Reclaim for SharedCode {
     fn reclaim(&self) {
-        self.0.lock().clear();
+        let _code = std::mem::take(&mut *self.0.lock());
     }
 }
 
@@ -73,29 +62,35 @@ type ViewKey = (u64, u64, u64, usize, Option<Timestamp>);
 
 impl Cache {
     /// The transaction ends. Returns what may serve the next one.
-    fn take_lasting(&mut self) -> Cache {
-        if std::mem::take(&mut self.has_new_bodies) {
-            let are_few = self.bodies.len() <= FUNCTIONS_MAX;
-            self.bodies.retain(|_, body| are_few && body.may_last());
+    pub(crate) fn take_lasting(&mut self) -> Cache {
+        if let Some(code) = &self.code {
+            let mut code = code.0.lock();
+            if std::mem::take(&mut self.has_new_bodies) {
+                let are_few = code.bodies.len() <= FUNCTIONS_MAX;
+                code.bodies.retain(|_, body| are_few && body.may_last());
+            }
+            if !self.is_view_plain || code.programs.len() > FUNCTIONS_MAX {
+                self.view = None;
+                code.programs.clear();
+            }
         }
-        if !self.is_view_plain || self.programs.len() > FUNCTIONS_MAX {
-            self.view = None;
-            self.programs.clear();
-        }
+
         self.is_view_inherited = true;
         std::mem::take(self)
     }
 
-    /// Code or a plan of this size is about to be added.
-    pub(super) fn make_room(&mut self, bytes: usize) {
-        if self.bytes + bytes > share(BUDGET_SHARE) {
-            self.clear();
-        }
-        self.bytes += bytes;
+    /// Nobody may ask the memory budget under this lock.
+    pub(super) fn code(&mut self) -> MutexGuard<'_, Code> {
+        self.code.get_or_insert_with(|| reclaimable(Arc::default())).0.lock()
     }
 
-    fn clear(&mut self) {
-        (self.bodies, self.programs, self.bytes) = Default::default();
+    /// Code or a plan of this size is about to be added.
+    pub(super) fn make_room(&mut self, bytes: usize) {
+        let mut code = self.code();
+        if code.bytes + bytes > share(BUDGET_SHARE) {
+            *code = Code::default();
+        }
+        code.bytes += bytes;
     }
 
     pub(super) fn has_view(&self, view: &Arc<StatementContext>) -> bool {
@@ -147,7 +142,7 @@ pub(super) fn borrow_view<'t>(
         let mut view = statement_view(shared, Some(&*transaction));
         view.transition.clone_from(&transaction.transition);
         transaction.functions.is_view_plain = is_plain(transaction);
-        transaction.functions.programs.clear();
+        transaction.functions.code().programs.clear();
         (key, Arc::new(view))
     });
     &transaction.functions.view.insert(entry).1

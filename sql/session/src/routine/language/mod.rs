@@ -19,7 +19,7 @@ mod tablefunc;
 mod trigger;
 
 use base::BoxFuture;
-pub(crate) use cache::{Cache, IdleCache};
+pub(crate) use cache::Cache;
 pub(crate) use cursors::NestedReader;
 use enter::Entry;
 pub use plpgsql::built_in::trigger as built_in_trigger;

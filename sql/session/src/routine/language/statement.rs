@@ -62,7 +62,7 @@ impl Cached {
                 && known.args == called.args
                 && known.text == text
         };
-        if let Some(cached) = call.transaction.functions.bodies.get(&key).filter(is_same) {
+        if let Some(cached) = call.transaction.functions.code().bodies.get(&key).filter(is_same) {
             return Ok(cached.clone());
         }
 
@@ -75,7 +75,7 @@ impl Cached {
             ..Cached::new(text, statements)
         });
         call.transaction.functions.make_room(text.len() * SYNTAX_BYTES);
-        call.transaction.functions.bodies.insert(key, cached.clone());
+        call.transaction.functions.code().bodies.insert(key, cached.clone());
         call.transaction.functions.has_new_bodies = true;
         Ok(cached)
     }

@@ -1,9 +1,8 @@
 //! Splits a template into fields and literal text. For example, `DD "of" Month` has two fields.
 
 use crate::ParseCache;
-use std::cell::RefCell;
 use std::convert::Infallible;
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// The meaning of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -141,13 +140,13 @@ const FIELDS: &[(&str, Field)] = &[
 
 thread_local! {
     /// A query has the same template for all rows.
-    static SPLIT: RefCell<ParseCache<Vec<Token>>> = const { RefCell::new(ParseCache::new()) };
+    static SPLIT: ParseCache<Vec<Token>> = ParseCache::default();
 }
 
 /// Splits a template, unless that was done before.
-pub(super) fn tokens_of(template: &str) -> Rc<Vec<Token>> {
+pub(super) fn tokens_of(template: &str) -> Arc<Vec<Token>> {
     let split = |template: &str| Ok::<_, Infallible>(tokenize(template));
-    let Ok(tokens) = SPLIT.with_borrow_mut(|kept| kept.get(template, split));
+    let Ok(tokens) = SPLIT.with(|kept| kept.get(template, split));
     tokens
 }
 

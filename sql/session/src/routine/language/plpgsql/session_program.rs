@@ -52,8 +52,11 @@ impl SessionProgram {
                 && origin.args == called.args
                 && origin.surroundings == surroundings
         };
-        if let Some(known) =
-            cache.programs.remove(&key).filter(|known| known.origin.as_ref().is_some_and(fits))
+        if let Some(known) = cache
+            .code()
+            .programs
+            .remove(&key)
+            .filter(|known| known.origin.as_ref().is_some_and(fits))
         {
             return Ok(known);
         }
@@ -73,7 +76,7 @@ impl SessionProgram {
         if let Some(key) =
             self.origin.as_ref().filter(|own| cache.has_view(&own.view)).map(|own| own.key)
         {
-            cache.programs.insert(key, self);
+            cache.code().programs.insert(key, self);
         }
     }
 }
