@@ -58,7 +58,9 @@ impl Binder<'_> {
         }
         if let Some(cast) =
             self.element_cast(from.oid, to.oid).filter(|cast| cast.context <= context)
+            && !(self.has_legacy_resolution() && can_coerce(from.oid, to.oid, context))
         {
+            self.require_bindings("a user-defined cast of array elements")?;
             return self.cast_elements(expr, to, context, &cast).map(Some);
         }
         if context == CastContext::Explicit && types::cast::has_integer_bytes(from, to) {
@@ -76,7 +78,9 @@ impl Binder<'_> {
 
     /// True when a cast of a user applies in any expression.
     pub(crate) fn casts_implicitly(&self, from: Oid, to: Oid) -> bool {
-        let written = self.user_cast(from, to).or_else(|| self.element_cast(from, to));
+        let written = self
+            .user_cast(from, to)
+            .or_else(|| self.element_cast(from, to).filter(|_| !self.has_legacy_resolution()));
         written.is_some_and(|written| written.context == CastContext::Implicit)
     }
 

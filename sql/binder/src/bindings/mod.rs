@@ -11,7 +11,7 @@ use grammar::{Binding, Bindings};
 use plan::catalog_view::{UserCast, UserOperator};
 use schema::Table;
 use std::sync::Arc;
-use types::Oid;
+use types::{Oid, SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
     /// Binds a stored expression within another text. It has its own bindings, and no place in the notes.
@@ -31,6 +31,21 @@ impl Binder<'_> {
         let is_definition =
             self.is_stored || is_view || self.is_recording() || !self.sources.is_empty();
         self.bindings.is_none() && (is_definition || !self.context.catalog.stores_bindings())
+    }
+
+    /// True while a text is bound that will be stored for nodes of cluster version 7 to read.
+    pub(crate) fn is_storing_legacy_text(&self) -> bool {
+        self.notes.is_some() && !self.context.catalog.stores_bindings()
+    }
+
+    /// Keeps out of such a text what those nodes cannot bind.
+    pub(crate) fn require_bindings(&self, construct: &str) -> SqlResult<()> {
+        if !self.is_storing_legacy_text() {
+            return Ok(());
+        }
+        let message =
+            format!("{construct} cannot be stored before the cluster's upgrade is complete");
+        Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
     }
 
     fn each_binding(&self) -> impl Iterator<Item = &Binding> {

@@ -17,7 +17,7 @@ impl Binder<'_> {
     ) -> SqlResult<(Vec<Expr>, bool)> {
         // A printed definition has `('t'::regclass)::oid`.
         let constant = args.first().map(|table| match &table.kind {
-            ExprKind::Cast { arg, .. } => &arg.kind,
+            ExprKind::Cast { arg, .. } if !self.has_legacy_resolution() => &arg.kind,
             other => other,
         });
         let table = match constant {

@@ -79,7 +79,10 @@ impl Binder<'_> {
         // which chooses its operator and computes the left side again.
         let is_mixed = !items.iter().all(|item| compares_alike(arg.ty.oid, item.ty.oid));
         let is_fixed = |item: &Expr| item.columns().is_empty();
-        if (is_mixed || arg.has_volatile()) && (items.len() == 1 || !items.iter().all(is_fixed)) {
+        let is_mixed = is_mixed && !self.has_legacy_resolution();
+        if (is_mixed || arg.has_volatile())
+            && (is_mixed && items.len() == 1 || !items.iter().all(is_fixed))
+        {
             if items.iter().filter(|item| is_fixed(item)).count() < 2 {
                 return self.compared_with_each(arg, items, negated);
             }
@@ -129,7 +132,8 @@ impl Binder<'_> {
         let is_list = items.len() > 1;
         let mut list = Vec::with_capacity(items.len());
         for mut item in items {
-            if is_list && (item.ty.oid == oid::UNKNOWN || !compares_alike(common, item.ty.oid)) {
+            let differs = !compares_alike(common, item.ty.oid) && !self.has_legacy_resolution();
+            if is_list && (item.ty.oid == oid::UNKNOWN || differs) {
                 item = self.implicit(item, SqlType::new(common))?;
             }
             list.push(self.implicit(item, SqlType::new(element))?);

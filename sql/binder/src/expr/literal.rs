@@ -146,12 +146,23 @@ impl Binder<'_> {
         }
 
         // Arrays among the items are the rows of a wider one, unless they convert to an element: a domain, or a `vector`.
-        nested |= bound.iter().any(|item| {
+        // In cluster version 7 they also convert to a string.
+        let is_string = |item: &Expr| {
+            self.has_legacy_resolution()
+                && crate::can_coerce(item.ty.oid, element.oid, types::cast::CastContext::Explicit)
+        };
+        let is_row = |item: &Expr| {
             types::element_of(item.ty.oid).is_some()
                 && !is_vector(item.ty.oid)
                 && types::element_of(types::base_oid(element.oid)).is_none()
                 && self.user_cast(item.ty.oid, element.oid).is_none()
-        });
+                && !is_string(item)
+        };
+        nested |= bound.iter().any(is_row);
+        if nested && !elements.iter().all(|item| matches!(item, ast::Expr::Array(_))) {
+            self.require_bindings("a cast of ARRAY over arrays")?;
+        }
+
         let to = if nested { array } else { element };
         let bound =
             bound.into_iter().map(|item| self.explicit(item, to)).collect::<SqlResult<_>>()?;

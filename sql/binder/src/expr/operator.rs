@@ -235,13 +235,7 @@ impl Binder<'_> {
             U::Plus => "+",
             U::Custom(symbol) => symbol,
             U::Qualified { schema, symbol } => {
-                if self.notes.is_some() && !self.context.catalog.stores_bindings() {
-                    let message = "a qualified prefix operator cannot be stored before the cluster's upgrade is complete";
-                    return Err(SqlError::new(
-                        types::sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE,
-                        message,
-                    ));
-                }
+                self.require_bindings("a qualified prefix operator")?;
                 return self.prefix_operator((Some(&**schema), &**symbol), arg, scope);
             }
         };
