@@ -15,7 +15,7 @@ use plan::partition::Partitions;
 use sql::common::quote::identifier;
 use sql::load::Sink;
 use sql::resolve::statement_context::{StatementContext, make_view};
-use sql::resolve::stored::expression_text;
+use sql::resolve::stored::inherited_text;
 use sql::state::errors::{catalog_changed, is_retryable};
 use sql::state::session_state::SessionState;
 use sql::transaction::Transaction;
@@ -263,7 +263,7 @@ impl Ddl<'_> {
         let (view, mut exprs) = (self.owner_view(table)?, Vec::new());
         for part in table.partition_key.iter().flat_map(|key| &key.parts) {
             let mut text = match &part.expression {
-                Some(stored) => expression_text(&view, stored, Some(table), false)?,
+                Some(stored) => inherited_text(stored, table, origin)?,
                 None => identifier(&table.column(part.column).ok_or_else(catalog_changed)?.name),
             };
             if part.hash != 0 {

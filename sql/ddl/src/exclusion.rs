@@ -187,7 +187,7 @@ impl Ddl<'_> {
             return Ok(());
         }
         self.validate_periods(table, index).await?;
-        let sql = conflicting_rows(&self.view(), table, index)? + " LIMIT 1";
+        let sql = conflicting_rows(&self.view(), table, index) + " LIMIT 1";
         self.expect_no_rows(&sql, |row| rows_in_conflict(table, index, row)).await
     }
 }

@@ -9,6 +9,7 @@ use crate::Binder;
 use crate::scope::{Item, Scope};
 use grammar::{Binding, Bindings};
 use plan::catalog_view::{UserCast, UserOperator};
+use plan::expr::Expr;
 use schema::Table;
 use std::sync::Arc;
 use types::{Oid, SqlError, SqlResult, sqlstate};
@@ -21,6 +22,19 @@ impl Binder<'_> {
         let notes = self.notes.take();
         let bound = bind(self);
         (self.bindings, self.is_stored, self.notes) = (bindings, is_stored, notes);
+        bound
+    }
+
+    /// Binds a [`grammar::expression_reference`].
+    pub(crate) fn embedded_expression(
+        &mut self,
+        stored: &str,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Expr> {
+        let ast = grammar::parse_expression(stored)?;
+        self.view_depth += 1;
+        let bound = self.in_stored(stored, |binder| binder.expr(&ast, scope));
+        self.view_depth -= 1;
         bound
     }
 

@@ -146,6 +146,10 @@ impl Binder<'_> {
     }
 
     fn identifier(&mut self, ident: &ast::Ident, scope: &Scope<'_>) -> SqlResult<Expr> {
+        if let Some(stored) = grammar::referenced_expression(ident) {
+            return self.embedded_expression(stored, scope);
+        }
+
         // A stored text names a type, a function or an object of text search.
         if let Some(object) = grammar::referenced_object(&ident.value)
             && let Some(ty) = crate::referenced_reg_type(grammar::plain_name(&ident.value))

@@ -316,7 +316,7 @@ impl Ddl<'_> {
 
         let mut columns = Vec::new();
         for column in &table.columns[old.columns.len()..] {
-            let text = self.view().computed_text(&table, column)?;
+            let text = sql::resolve::stored::computed_text(&table, column);
             columns.push(self.row_expression(old, &text)?);
         }
 

@@ -39,6 +39,16 @@ pub fn type_reference(oid: u32, name: &str) -> String {
     format!("[t:{oid}:{}]", quoted(name))
 }
 
+/// A stored expression as an operand in one of the server's own queries. It keeps its bindings to itself.
+pub fn expression_reference(stored: &str) -> String {
+    format!("[e:0:'{}']", stored.replace('\'', "''"))
+}
+
+/// The inverse of [`expression_reference`].
+pub fn referenced_expression(ident: &Ident) -> Option<&str> {
+    ident.value.strip_prefix(MARK)?.strip_prefix("e:")
+}
+
 /// A text to be stored, with the list of the operators of users that it needs.
 pub fn with_operators(mut text: String, operators: &[u32]) -> String {
     // The text may end with a comment, so each one begins a line.
@@ -342,6 +352,13 @@ fn reference(tokens: &[TokenWithSpan]) -> Option<(String, usize)> {
     match (kind.quote_style, kind.value.as_str(), token(4)?) {
         // `[c:3]`
         (None, "c", Token::RBracket) => Some((format!("{MARK}{number}"), 5)),
+        // `[e:0:'[c:3] > 0']`
+        (None, "e", Token::Colon) => match (token(5)?, token(6)?) {
+            (Token::SingleQuotedString(text), Token::RBracket) => {
+                Some((format!("{MARK}e:{text}"), 7))
+            }
+            _ => None,
+        },
         // `[f:16390:"lowest"]`
         (None, kind @ ("f" | "t"), Token::Colon) => {
             let (Some(Token::Word(name)), Some(Token::RBracket)) = (token(5), token(6)) else {

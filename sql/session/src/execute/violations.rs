@@ -2,10 +2,8 @@
 
 use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
-use crate::resolve::stored::expression_text;
 use crate::transaction::exclusion::{elements, operators};
 use catalog::{Collation, Column, ColumnId, ForeignKey, Index, Table};
-use types::SqlResult;
 
 /// The condition under which a row `c` of a table refers to a row `p`.
 pub fn matching_keys(
@@ -84,12 +82,8 @@ pub fn mixed_nulls(view: &StatementContext, table: &Table, key: &ForeignKey) -> 
 }
 
 /// The keys of a unique index that several rows have.
-pub(crate) fn duplicate_keys(
-    view: &StatementContext,
-    table: &Table,
-    index: &Index,
-) -> SqlResult<String> {
-    let (rows, names) = indexed_rows(view, table, index)?;
+pub(crate) fn duplicate_keys(view: &StatementContext, table: &Table, index: &Index) -> String {
+    let (rows, names) = indexed_rows(view, table, index);
     let present = match index.nulls_not_distinct {
         true => "true".to_owned(),
         false => list(&names, " AND ", |name| format!("{name} IS NOT NULL")),
@@ -107,36 +101,32 @@ pub(crate) fn duplicate_keys(
         }
     });
     let keys: Vec<String> = keys.collect();
-    Ok(format!(
+    format!(
         "SELECT {} FROM {rows} r WHERE {present} GROUP BY {} HAVING pg_catalog.count(*) > 1",
         list(&keys, ", ", |key| format!("{key}::text")),
         keys.join(", ")
-    ))
+    )
 }
 
 /// The rows that an exclusion constraint forbids, each with a row that it conflicts with.
-pub fn conflicting_rows(
-    view: &StatementContext,
-    table: &Table,
-    index: &Index,
-) -> SqlResult<String> {
-    let (rows, names) = indexed_rows(view, table, index)?;
+pub fn conflicting_rows(view: &StatementContext, table: &Table, index: &Index) -> String {
+    let (rows, names) = indexed_rows(view, table, index);
 
     // A join compares all pairs that the equalities leave. The index finds the partners of each row.
     if index.is_readable() && index.exclusion.iter().any(|operator| operator != "=") {
-        let elements = elements(view, table, index)?;
+        let elements = elements(table, index);
         let tests = elements.iter().zip(operators(view, table, index)).zip(&names);
         let tests: Vec<String> = tests
             .map(|((element, operator), name)| format!("{element} {operator} a.{name}"))
             .collect();
-        return Ok(format!(
+        return format!(
             "SELECT {}, b.* FROM {rows} a, LATERAL (SELECT {} FROM ONLY {} other WHERE ({}) AND {} AND ctid::text <> a.place LIMIT 1) b",
             list(&names, ", ", |name| format!("a.{name}::text")),
             list(&elements, ", ", |element| format!("{element}::text")),
             view.display_name(table.oid),
-            predicate(view, table, index)?,
+            predicate(index),
             tests.join(" AND ")
-        ));
+        );
     }
 
     // Two rows conflict only if all operators hold for them. A row does not conflict with itself.
@@ -144,38 +134,28 @@ pub fn conflicting_rows(
         .iter()
         .zip(operators(view, table, index))
         .map(|(name, operator)| format!("a.{name} {operator} b.{name}"));
-    Ok(format!(
+    format!(
         "SELECT {}, {} FROM {rows} a JOIN {rows} b ON {} AND a.place <> b.place",
         list(&names, ", ", |name| format!("a.{name}::text")),
         list(&names, ", ", |name| format!("b.{name}::text")),
         conflicts.collect::<Vec<_>>().join(" AND ")
-    ))
+    )
 }
 
 /// A subquery for the rows that belong to an index, and the names that it gives to the parts of their keys.
-fn indexed_rows(
-    view: &StatementContext,
-    table: &Table,
-    index: &Index,
-) -> SqlResult<(String, Vec<String>)> {
-    let elements = elements(view, table, index)?;
+fn indexed_rows(view: &StatementContext, table: &Table, index: &Index) -> (String, Vec<String>) {
+    let elements = elements(table, index);
     let names: Vec<String> = (0..elements.len()).map(|at| format!("c{at}")).collect();
     let named: Vec<String> =
         elements.iter().zip(&names).map(|(key, name)| format!("{key} AS {name}")).collect();
-    let condition = predicate(view, table, index)?;
+    let condition = predicate(index);
 
     let (named, table) = (named.join(", "), view.display_name(table.oid));
-    Ok((
-        format!("(SELECT ctid::text AS place, {named} FROM ONLY {table} WHERE {condition})"),
-        names,
-    ))
+    (format!("(SELECT ctid::text AS place, {named} FROM ONLY {table} WHERE {condition})"), names)
 }
 
-fn predicate(view: &StatementContext, table: &Table, index: &Index) -> SqlResult<String> {
-    match &index.predicate {
-        Some(predicate) => expression_text(view, predicate, Some(table), false),
-        None => Ok("true".to_owned()),
-    }
+fn predicate(index: &Index) -> String {
+    index.predicate.as_deref().map_or("true".to_owned(), grammar::expression_reference)
 }
 
 fn list(names: &[String], separator: &str, text: impl Fn(&String) -> String) -> String {

@@ -1,7 +1,7 @@
 //! What a session gives a decoder: its settings, row filters and temporary files.
 
 use crate::resolve::statement_context::StatementContext;
-use crate::resolve::stored::expression_text;
+use crate::resolve::stored::inherited_text;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use base::BoxFuture;
@@ -36,7 +36,7 @@ fn plan(
     table: &Table,
     (of, stored): (&Table, &str),
 ) -> SqlResult<RowExpr> {
-    view.row_expression(table, &expression_text(view, stored, Some(of), false)?)
+    view.row_expression(table, &inherited_text(stored, of, table)?)
 }
 
 impl DecoderHost for SessionHost {

@@ -2,7 +2,7 @@
 
 use crate::prepare::planning::plan_single;
 use crate::resolve::statement_context::StatementContext;
-use crate::resolve::stored::{expression_text, query_text};
+use crate::resolve::stored::{computed_text, query_text};
 use catalog::{Column, POSTGRES_ROLE, Table};
 use executor::{Context, RowExpr};
 use std::sync::Arc;
@@ -44,38 +44,6 @@ impl StatementContext {
         table: &Table,
         column: &Column,
     ) -> SqlResult<RowExpr> {
-        self.row_expression(table, &self.computed_text(table, column)?)
+        self.row_expression(table, &computed_text(table, column))
     }
-
-    /// The same as a query would write it.
-    pub fn computed_text(&self, table: &Table, column: &Column) -> SqlResult<String> {
-        // Bindings count for the whole query, so a text without them cannot stand beside one that has them.
-        let mut texts = column.generated.as_deref().into_iter().chain(table.predicate_of(column));
-        let is_bound = texts.all(|stored| grammar::Bindings::of(stored).is_some());
-        match is_bound {
-            true => computed_with(table, column, |stored| query_text(self, stored, table)),
-            false => self.printed_computed_text(table, column),
-        }
-    }
-
-    /// The same for a query that has other expressions too.
-    pub(crate) fn printed_computed_text(
-        &self,
-        table: &Table,
-        column: &Column,
-    ) -> SqlResult<String> {
-        computed_with(table, column, |stored| expression_text(self, stored, Some(table), false))
-    }
-}
-
-fn computed_with(
-    table: &Table,
-    column: &Column,
-    text: impl Fn(&str) -> SqlResult<String>,
-) -> SqlResult<String> {
-    let value = text(column.generated.as_deref().unwrap_or_default())?;
-    Ok(match table.predicate_of(column) {
-        Some(predicate) => format!("CASE WHEN {} THEN {value} END", text(predicate)?),
-        None => value,
-    })
 }

@@ -6,12 +6,12 @@ use crate::deparse::sql_names::with_schema;
 use binder::BindContext;
 use binder::deparse::Style;
 use catalog::{
-    CatalogSnapshot, ColumnId, Condition, Function, FunctionVolatility, Oid, Table, View,
+    CatalogSnapshot, Column, ColumnId, Condition, Function, FunctionVolatility, Oid, Table, View,
     ViewColumn,
 };
 use functions::Volatility;
 use functions::postgres::Proc;
-use grammar::{References, referenced_columns};
+use grammar::{References, expression_reference, referenced_columns};
 use plan::CatalogView;
 use plan::catalog_view::{HostFunction, UserOperator};
 use std::sync::Arc;
@@ -45,6 +45,28 @@ pub fn query_text(view: &StatementContext, stored: &str, table: &Table) -> SqlRe
         Some(_) => Ok(format!("({stored})")),
         None => expression_text(view, stored, Some(table), false),
     }
+}
+
+/// What the hidden column of an indexed expression holds, for such a query.
+pub fn computed_text(table: &Table, column: &Column) -> String {
+    let value = expression_reference(column.generated.as_deref().unwrap_or_default());
+    match table.predicate_of(column) {
+        Some(predicate) => {
+            format!("CASE WHEN ({}) THEN ({value}) END", expression_reference(predicate))
+        }
+        None => value,
+    }
+}
+
+/// A stored expression of `owner` for a query over a relative, which has its columns under the same names.
+pub fn inherited_text(stored: &str, owner: &Table, relative: &Table) -> SqlResult<String> {
+    let number = |attnum| {
+        let column = owner.columns.iter().find(|own| own.attnum == attnum)?;
+        Some(relative.column_named(&column.name)?.attnum)
+    };
+    let text =
+        grammar::renumbered(stored, number).ok_or_else(crate::state::errors::catalog_changed)?;
+    Ok(expression_reference(&text))
 }
 
 /// The condition of a policy as PostgreSQL prints it.

@@ -3,8 +3,9 @@
 use super::referential::plan_text;
 use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
-use crate::resolve::stored::{expression_text, operator_schema};
+use crate::resolve::stored::operator_schema;
 use catalog::{Column, Index, Oid, Table};
+use grammar::expression_reference;
 use plan::{CatalogView, Plan};
 use std::sync::Arc;
 use types::SqlResult;
@@ -15,7 +16,7 @@ pub(crate) fn plan_query(
     table: &Table,
     index: &Index,
 ) -> SqlResult<Arc<Plan>> {
-    let elements = elements(view, table, index)?;
+    let elements = elements(table, index);
 
     // The operators of the constraint say which rows conflict, as `&&` in EXCLUDE USING gist
     // (during WITH &&).
@@ -28,7 +29,7 @@ pub(crate) fn plan_query(
 
     // A constraint with WHERE compares only the rows for which that is true.
     if let Some(predicate) = &index.predicate {
-        conditions.push(format!("({})", expression_text(view, predicate, Some(table), false)?));
+        conditions.push(expression_reference(predicate));
     }
 
     // The new row may be found too, so a second one is asked for.
@@ -79,19 +80,12 @@ pub fn operator(view: &StatementContext, symbol: &str, ty: Oid) -> String {
 }
 
 /// The columns and expressions of an index's key, as a query writes them.
-pub(crate) fn elements(
-    view: &StatementContext,
-    table: &Table,
-    index: &Index,
-) -> SqlResult<Vec<String>> {
-    key_columns(table, index).map(|column| element(view, table, column)).collect()
-}
-
-fn element(view: &StatementContext, table: &Table, column: &Column) -> SqlResult<String> {
-    match column.generated.as_ref().filter(|_| column.is_hidden) {
-        Some(stored) => Ok(format!("({})", expression_text(view, stored, Some(table), false)?)),
-        None => Ok(quote::identifier(&column.name)),
-    }
+pub(crate) fn elements(table: &Table, index: &Index) -> Vec<String> {
+    let element = |column: &Column| match column.generated.as_ref().filter(|_| column.is_hidden) {
+        Some(stored) => expression_reference(stored),
+        None => quote::identifier(&column.name),
+    };
+    key_columns(table, index).map(element).collect()
 }
 
 fn key_columns<'t>(table: &'t Table, index: &Index) -> impl Iterator<Item = &'t Column> {

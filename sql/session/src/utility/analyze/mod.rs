@@ -8,7 +8,7 @@ mod sample;
 
 use crate::common::quote::identifier;
 use crate::resolve::statement_context::StatementContext;
-use crate::resolve::stored::expression_text;
+use crate::resolve::stored::computed_text;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use catalog::{Statistics, StatisticsObject, Table, statistics};
@@ -32,7 +32,7 @@ pub(super) async fn analyze(
         return Ok(());
     }
 
-    let parts = parts(view, table)?;
+    let parts = parts(table);
     let mut seen: Vec<Values> = parts.iter().map(|part| Values::new(part.ty)).collect();
     let rows = sample::look(shared, tx, view, table, &parts, &mut seen).await?;
     let mut found = Statistics::of_rows(rows);
@@ -65,14 +65,14 @@ struct Part {
 
 /// The columns of a table, those behind indexes on expressions, and the expressions of its statistics
 /// objects.
-fn parts(view: &StatementContext, table: &Table) -> SqlResult<Vec<Part>> {
+fn parts(table: &Table) -> Vec<Part> {
     let mut parts = Vec::new();
     for column in table.columns.iter().filter(|column| !column.is_dropped) {
         // A hidden column holds the values of an index on an expression.
         let stored = column.generated.clone().filter(|_| column.is_hidden);
         let text = match &stored {
             Some(_) if table.is_unfilled(column) => continue,
-            Some(_) => view.printed_computed_text(table, column)?,
+            Some(_) => computed_text(table, column),
             // This is the row number of a table without a primary key.
             None if column.is_hidden => continue,
             None if column.is_virtual => continue,
@@ -89,12 +89,12 @@ fn parts(view: &StatementContext, table: &Table) -> SqlResult<Vec<Part>> {
     for expression in table.statistics.iter().flat_map(|object| &object.expressions) {
         // An index, or another statistics object, may have the same expression.
         if parts.iter().all(|part| part.stored != expression.text) {
-            let text = expression_text(view, &expression.text, Some(table), false)?;
+            let text = grammar::expression_reference(&expression.text);
             let (stored, ty) = (expression.text.clone(), expression.ty);
             parts.push(Part { column: None, stored, text, ty, target: TARGET });
         }
     }
-    Ok(parts)
+    parts
 }
 
 /// What a statistics object asks for.

@@ -52,11 +52,11 @@ impl Check {
                 let catalog =
                     if suspects.is_empty() { &self.view.catalog } else { &self.unindexed };
                 let view = self.query_view(catalog, table, &columns);
-                let sql = conflicting_rows(&view, table, index)?;
+                let sql = conflicting_rows(&view, table, index);
                 self.violations(&view, &constraint(Problem::ExclusionViolation), &sql).await?;
             } else if index.is_deferrable || index.is_unique && suspects.contains(&index.oid) {
                 let view = self.query_view(&self.unindexed, table, &columns);
-                let sql = duplicate_keys(&view, table, index)?;
+                let sql = duplicate_keys(&view, table, index);
                 self.violations(&view, &constraint(Problem::DuplicateKey), &sql).await?;
             }
         }
