@@ -63,7 +63,7 @@ impl Ddl<'_> {
         self.link_counterparts(&operator, self.view.version.is_18()).await
     }
 
-    /// ALTER OPERATOR … SET (…).
+    /// ALTER OPERATOR … SET (…) or SET SCHEMA.
     pub(super) async fn alter_operator(&mut self, alter: &AlterOperator) -> SqlResult<()> {
         let operands = (self.operand(alter.left.as_ref())?, self.operand(Some(&alter.right))?);
         let found = self.operator_named(&alter.name, operands)?;
@@ -72,12 +72,32 @@ impl Ddl<'_> {
         let Descriptor::Operator(known) = &old else { return Ok(()) };
 
         let mut new = Operator::clone(known);
+        if let Some(schema) = &alter.schema {
+            new.header.schema = self.new_operator_schema(known, &schema.folded())?;
+            return self.replace(&old, new.into()).await;
+        }
         for option in &alter.options {
             self.set_operator_option(&mut new, option)?;
             check_change(known, &new, option)?;
         }
         self.replace(&old, new.clone().into()).await?;
         self.link_counterparts(&new, true).await
+    }
+
+    fn new_operator_schema(&mut self, operator: &Operator, name: &str) -> SqlResult<Oid> {
+        // Without bindings, no view would follow it.
+        if !self.view().stores_bindings() {
+            let message = "an operator cannot be moved before the cluster's upgrade is complete";
+            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        }
+
+        let schema = self.new_schema_of(operator.schema, name)?;
+        let known = self.find_operator(schema, &operator.name, (operator.left, operator.right));
+        if known.is_some_and(|known| known.oid != operator.oid) {
+            let message = "duplicate key value violates unique constraint \"pg_operator_oprname_l_r_n_index\"";
+            return Err(SqlError::new(sqlstate::UNIQUE_VIOLATION, message));
+        }
+        Ok(schema)
     }
 
     /// Makes the commutator and the negator of an operator name it in turn. `is_strict`: they must not name another one.

@@ -212,6 +212,8 @@ pub struct AlterOperator {
     pub left: Option<DataType>,
     pub right: DataType,
     pub options: Vec<OperatorOption>,
+    /// SET SCHEMA, in place of options.
+    pub schema: Option<Ident>,
 }
 
 /// DROP OPERATOR.

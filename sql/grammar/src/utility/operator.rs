@@ -40,6 +40,16 @@ fn alter(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     let start = parser.index();
     parser.need("alter operator")?;
     let (name, left, right) = operator_with_operands(parser)?;
+    if parser.take("set schema") {
+        let (options, schema) = (Vec::new(), Some(parser.name()?));
+        return Ok(Some(Utility::AlterOperator(AlterOperator {
+            name,
+            left,
+            right,
+            options,
+            schema,
+        })));
+    }
     if *parser.ahead(1) != Token::LParen || !parser.take("set") {
         parser.rewind(start);
         return Ok(None);
@@ -54,7 +64,7 @@ fn alter(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
             None => parser.refuse(at, &format!("operator attribute \"{name}\" {problem}")),
         }
     })?;
-    Ok(Some(Utility::AlterOperator(AlterOperator { name, left, right, options })))
+    Ok(Some(Utility::AlterOperator(AlterOperator { name, left, right, options, schema: None })))
 }
 
 /// `IF EXISTS s.### (int, int), @@@ (NONE, int) CASCADE`
