@@ -2,7 +2,6 @@
 
 use super::Ddl;
 use super::load::fill_writer;
-use super::table::table_options;
 use super::type_kinds::column_type_for;
 use catalog::{Column, Descriptor, Table};
 use executor::{RowExpr, RowOrigin};
@@ -35,7 +34,7 @@ impl Ddl<'_> {
 
         let mut empty = self.empty_table(schema.oid, name, create.temporary).await?;
         empty.is_unlogged = create.unlogged;
-        empty.options = table_options(&create.options)?;
+        self.set_table_options(&mut empty, &create.options)?;
         empty.on_commit = self.on_commit(create)?;
 
         let count = self.fill_from_query(empty, query, columns, *with_data).await?;

@@ -29,7 +29,7 @@ impl Ddl<'_> {
         self.refuse_parameters(&create.query)?;
         let (query, bound) = self.bind_view(&create.query)?;
         let mut table = self.empty_table(schema.oid, name, false).await?;
-        table.options = super::table::table_options(&create.options)?;
+        self.set_table_options(&mut table, &create.options)?;
         for (column, collation) in columns_of(create, &bound)?.into_iter().zip(&bound.collations) {
             let column =
                 self.with_collation(Column::new(0, 0, &column.name, column.ty), *collation)?;

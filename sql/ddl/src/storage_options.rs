@@ -4,8 +4,9 @@
 use super::Ddl;
 use super::messages::{invalid_option_value, unknown_parameter};
 use Kind::{Bool, Int, Real, Word};
-use catalog::{IndexMethod, Oid};
+use catalog::{IndexMethod, Oid, Table};
 use grammar::ast::{ObjectName, StorageParameter};
+use plan::CatalogView;
 use sql::common::names::{parts, simple};
 use sql::state::guc::parse_bool;
 use types::{SqlError, SqlResult, sqlstate};
@@ -19,11 +20,31 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let old = self.lock_table(oid).await?;
         let mut new = (*old).clone();
-        set_of_table(&mut new.options, changes)?;
-        match new.options == old.options {
+        self.set_table_options(&mut new, changes)?;
+        match new == *old {
             true => Ok(()),
             false => self.replace_table(&old, new).await.map(|_| ()),
         }
+    }
+
+    /// Sets parameters of a table and of its TOAST table.
+    pub(super) fn set_table_options(
+        &mut self,
+        table: &mut Table,
+        changes: &[StorageParameter],
+    ) -> SqlResult<()> {
+        set_of_table(&mut table.options, changes)?;
+        if !self.view().stores_bindings() {
+            return Ok(());
+        }
+
+        // All other namespaces are refused by now.
+        let mut toast = changes.to_vec();
+        toast.retain(|change| change.name.0.len() > 1);
+        for change in &mut toast {
+            change.name.0.remove(0);
+        }
+        set(&mut table.toast_options, &toast, TABLE)
     }
 
     /// ALTER TABLE … RESET (…).
@@ -35,19 +56,19 @@ impl Ddl<'_> {
         let old = self.lock_table(oid).await?;
         let mut new = (*old).clone();
 
-        // `toast.fillfactor` is not a parameter of the table itself.
-        let own =
-            names.iter().map(|parameter| parts(&parameter.name)).filter(|parts| parts.len() == 1);
-        reset(&mut new.options, &own.flatten().collect::<Vec<_>>());
+        for parameter in names {
+            match parts(&parameter.name).as_slice() {
+                name @ [_] => reset(&mut new.options, name),
+                [space, name @ ..] if space == "toast" => reset(&mut new.toast_options, name),
+                _ => {}
+            }
+        }
         self.replace_table(&old, new).await.map(|_| ())
     }
 }
 
 /// Sets parameters of a table.
-pub(super) fn set_of_table(
-    options: &mut Vec<String>,
-    changes: &[StorageParameter],
-) -> SqlResult<()> {
+fn set_of_table(options: &mut Vec<String>, changes: &[StorageParameter]) -> SqlResult<()> {
     let mut others = changes.to_vec();
     others.retain(|change| !is_oids(change));
     for change in changes.iter().filter(|change| is_oids(change)) {
@@ -105,7 +126,7 @@ fn set(
     for change in changes {
         let (key, value) = (&change.name, change.text());
 
-        // Parameters of `toast` are accepted and not kept.
+        // Parameters of `toast` have a list of their own.
         let Some(name) = name_of(key)? else { continue };
         if names.contains(&name) {
             return Err(invalid(format!("parameter \"{name}\" specified more than once")));
@@ -123,7 +144,7 @@ fn set(
     Ok(())
 }
 
-/// The name of a parameter; `None` for one of the storage of long values, which there is none of here.
+/// The name of a parameter; `None` for one of the storage of long values.
 fn name_of(key: &ObjectName) -> SqlResult<Option<String>> {
     let mut names = parts(key);
     let name = names.pop().unwrap_or_default();

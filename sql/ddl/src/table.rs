@@ -1,13 +1,11 @@
 //! CREATE TABLE.
 
+use super::Ddl;
 use super::columns::ColumnPlan;
 use super::messages::column_named_twice;
 use super::typed::own_columns;
-use super::{Ddl, storage_options};
 use catalog::{Descriptor, Header, NameKind, OnCommit, Schema, Sequence, Table, TableKind};
-use grammar::ast::{
-    ColumnDef, CreateTable, Ident, NewTable, Spanned, StorageParameter, TableConstraint, TableLike,
-};
+use grammar::ast::{ColumnDef, CreateTable, Ident, NewTable, Spanned, TableConstraint, TableLike};
 use sql::common::names::fold;
 use sql::common::place::placed;
 use sql::state::errors::name_taken;
@@ -269,7 +267,7 @@ impl Ddl<'_> {
             let message = "only temporary relations may be created in temporary schemas";
             return Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
         }
-        table.options = table_options(&create.options)?;
+        self.set_table_options(&mut table, &create.options)?;
         table.on_commit = self.on_commit(create)?;
         Ok(table)
     }
@@ -321,11 +319,4 @@ impl Ddl<'_> {
         let kind = if is_temporary { TableKind::Temporary } else { TableKind::Ordinary };
         Ok(Table::new(Header::new(oid, schema, name), kind))
     }
-}
-
-/// WITH (…) as `pg_class.reloptions` shows it.
-pub(super) fn table_options(options: &[StorageParameter]) -> SqlResult<Vec<String>> {
-    let mut out = Vec::new();
-    storage_options::set_of_table(&mut out, options)?;
-    Ok(out)
 }

@@ -28,6 +28,7 @@ mod sharddb;
 mod size;
 mod source;
 mod statistics_text;
+mod toast;
 mod trigger;
 mod view_text;
 mod writable;

@@ -40,6 +40,8 @@ pub struct Table {
     pub next_index: u16,
     /// Storage parameters, kept to be shown (`fillfactor=100`).
     pub options: Vec<String>,
+    /// Those of the namespace `toast`. Since [`base::Version::BOUND_DEFINITIONS`].
+    pub toast_options: Vec<String>,
     /// Texts of COMMENT ON CONSTRAINT, by the constraint's OID.
     pub constraint_comments: Vec<PartComment>,
     /// For a partition: texts of COMMENT ON TRIGGER on triggers of the tables above it, by the OID that the
@@ -115,6 +117,7 @@ record!(Table {
     80: replica_identity,
     81: trigger_comments,
     82: truncations,
+    90: toast_options,
 });
 
 impl Object for Table {

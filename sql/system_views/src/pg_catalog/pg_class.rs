@@ -4,7 +4,7 @@ use crate::cell::{id, int2, int4, letter, opt_text, text, texts, yes};
 use crate::shape::is_view;
 use crate::source::{Items, ScanRequest, source};
 use crate::trigger::triggers;
-use crate::{not_null, own};
+use crate::{not_null, own, toast};
 use catalog::{CheckOption, Header, Index, Oid, Relation, Sequence, Table, TableKind, View};
 use sql::access::acl_value;
 use sql::deparse::partition_text::bound_text;
@@ -40,6 +40,10 @@ source! {
         ),
         relallvisible => Datum::Int4(restored(view, relation, "relallvisible").unwrap_or(0)),
         relallfrozen => Datum::Int4(restored(view, relation, "relallfrozen").unwrap_or(0)),
+        reltoastrelid => id(match relation {
+            Relation::Table(table) => toast::of(table).map_or(0, |toast| toast.oid()),
+            _ => 0,
+        }),
         relhasindex => yes(matches!(relation, Relation::Table(t) if t.all_indexes().next().is_some())),
         relpersistence => letter(match relation {
             Relation::Table(t) | Relation::Index(t, _) if t.kind == TableKind::Temporary => 't',
@@ -53,6 +57,7 @@ source! {
             Relation::Table(table) if table.kind == TableKind::Composite => 'c',
             Relation::Table(table) if table.materialized.is_some() => 'm',
             Relation::Table(table) if table.is_partitioned() => 'p',
+            Relation::Table(table) if table.schema == catalog::PG_TOAST => 't',
             Relation::Table(_) => 'r',
             Relation::View(_) => 'v',
             Relation::Sequence(_) => 'S',
@@ -125,18 +130,29 @@ source! {
 }
 
 fn relations(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Relation> {
+    let toast_of = |table: Oid| {
+        toast::of(
+            view.catalog.table(table).filter(|table| own::schema(view, table.schema).is_some())?,
+        )
+    };
+
     // A query for single relations need not look at the whole catalog.
     if let Some(oids) = wanted.oids("oid") {
         let of_oid = |oid: &Oid| match view.catalog.relation_by_oid(*oid) {
             Some(found) => own::schema(view, found.schema()).is_some().then_some(found),
-            None => own::composites(view, Some(&[*oid])).pop().map(Relation::Table),
+            None => own::composites(view, Some(&[*oid]))
+                .pop()
+                .map(Relation::Table)
+                .or_else(|| toast_of(toast::main_table(*oid)?)),
         };
         return oids.iter().filter_map(of_oid).collect();
     }
 
     // With a condition on the name, the other relations need not be looked at.
     if let Some(names) = wanted.names("relname") {
-        return own::named(view, &names);
+        let toasts =
+            names.iter().filter_map(|name| toast_of(name.strip_prefix("pg_toast_")?.parse().ok()?));
+        return own::named(view, &names).into_iter().chain(toasts).collect();
     }
 
     if let Some(types) = wanted.nonzero_oids("reltype") {
@@ -153,6 +169,7 @@ fn relations(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Relation>
 
         // In PostgreSQL an index is a relation, but here it is a part of its table.
         if let catalog::Descriptor::Table(table) = object {
+            out.extend(toast::of(table));
             let indexes = table.all_indexes();
             out.extend(indexes.map(|index| Relation::Index(table.clone(), index.oid)));
         }
