@@ -116,11 +116,12 @@ impl Binder<'_> {
 
 /// The columns that expressions read. `whole_rows`: the types of relations whose rows are read as one value, as in
 /// `to_json(t)`. Such a value has the columns that the relation has by then, so it needs none of them.
-fn used_columns(rel: &LogicalPlan, mut whole_rows: Vec<Oid>) -> BTreeSet<ColId> {
-    // A query that takes fields out of such a value needs them.
+fn used_columns(rel: &LogicalPlan, whole_rows: Vec<Oid>) -> BTreeSet<ColId> {
+    // A query that takes fields out of such a value needs those.
+    let mut fields = BTreeSet::new();
     rel.visit_exprs(&mut |expr| {
-        if let ExprKind::Field(row, _) = &expr.kind {
-            whole_rows.retain(|ty| *ty != row.ty.oid);
+        if let ExprKind::Field(row, at) = &expr.kind {
+            fields.insert((row.ty.oid, *at));
         }
     });
 
@@ -133,7 +134,9 @@ fn used_columns(rel: &LogicalPlan, mut whole_rows: Vec<Oid>) -> BTreeSet<ColId> 
     rel.visit_exprs(&mut |expr| match &expr.kind {
         // The walk comes to each of these columns too, and counts it.
         ExprKind::Row(_, columns) if whole_rows.contains(&expr.ty.oid) => {
-            columns.iter().for_each(|column| count(column, -1));
+            let unread =
+                columns.iter().enumerate().filter(|(at, _)| !fields.contains(&(expr.ty.oid, *at)));
+            unread.for_each(|(_, column)| count(column, -1));
         }
         _ => count(expr, 1),
     });
