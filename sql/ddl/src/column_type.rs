@@ -449,10 +449,10 @@ impl Ddl<'_> {
         }
 
         // Checked when all columns have their new types, since an expression may read several.
-        self.rebind_conditions(&old, &mut table).map_err(unplaced)?;
         for new in types {
             self.check_with_new_type(&old, &table, new.position).map_err(unplaced)?;
         }
+        self.rebind_conditions(&old, &mut table).map_err(unplaced)?;
 
         // Other sessions read the old rows until the commit, so the new ones get storage of their own.
         for key in &table.foreign_keys {
