@@ -71,17 +71,27 @@ impl Printer<'_> {
         }
     }
 
+    /// The same of an aggregate. Those of `citext` are in the schema of that type.
+    pub(super) fn aggregate_schema(&mut self, function: &functions::Aggregate, args: &[Expr]) {
+        match args {
+            [arg] if function.args == [oid::CITEXT] => {
+                let name = self.type_name(types::plain_type(arg.ty));
+                self.out.push_str(name.strip_suffix("citext").unwrap_or_default());
+            }
+            _ => self.built_in_schema(function.proc, args),
+        }
+    }
+
     /// Functions that have words of their own in SQL: `a IS NFC NORMALIZED`. False for all others.
     fn in_words(&mut self, name: &str, args: &[Expr]) -> bool {
-        let form = |expr: &Expr| match &expr.kind {
-            // NFC goes without saying.
-            ExprKind::Const(Datum::Text(form)) if &**form == "NFC" => Some(String::new()),
-            ExprKind::Const(Datum::Text(form)) => Some(form.to_string()),
+        let form = |rest: &[Expr]| match rest {
+            [] => Some(String::new()),
+            [Expr { kind: ExprKind::Const(Datum::Text(form)), .. }] => Some(form.to_string()),
             _ => None,
         };
         match (name, args) {
             ("pg_collation_for", [_]) => self.words("COLLATION FOR ", args),
-            ("normalize", [text, kind]) => {
+            ("normalize", [text, kind @ ..]) => {
                 let Some(kind) = form(kind) else { return false };
                 self.out.push_str("NORMALIZE(");
                 self.expr(text, false);
@@ -89,7 +99,7 @@ impl Printer<'_> {
                 self.out.push_str(&kind);
                 self.out.push(')');
             }
-            ("is_normalized", [text, kind]) => {
+            ("is_normalized", [text, kind @ ..]) => {
                 let Some(kind) = form(kind) else { return false };
                 self.out.push('(');
                 self.operand(text);
@@ -173,7 +183,7 @@ impl Printer<'_> {
 
     /// `count(*)`, `string_agg(DISTINCT a, b ORDER BY a) FILTER (WHERE c)`.
     pub(super) fn aggregate(&mut self, call: &AggregateCall, is_ordered_set: bool) {
-        self.built_in_schema(call.function.proc, &call.args);
+        self.aggregate_schema(call.function, &call.args);
         self.aggregate_called(call.function.name, call, is_ordered_set);
     }
 

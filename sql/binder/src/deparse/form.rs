@@ -14,7 +14,7 @@ impl Printer<'_> {
             Form::Aggregate { call, is_ordered_set } => self.aggregate(call, *is_ordered_set),
             Form::Window { call, name, window, frame } => {
                 if let WindowFunction::Aggregate(function) = &call.function {
-                    self.built_in_schema(function.proc, &call.args);
+                    self.aggregate_schema(function, &call.args);
                 }
                 self.window_call(call, name, window.as_deref(), *frame);
             }

@@ -48,6 +48,10 @@ impl Printer<'_> {
             self.out.push_str("LATERAL ");
         }
 
+        let mut names = reference
+            .first_column()
+            .and_then(|first| self.lists.get(&first).cloned())
+            .unwrap_or_default();
         match &reference.source {
             Source::Relation(oid, _) => return self.relation(reference, *oid, &name),
             Source::Cte(cte) => {
@@ -66,9 +70,9 @@ impl Printer<'_> {
                 self.json_table(table);
                 is_named |= self.lists_columns(reference) || name != reference.name;
             }
-            Source::Function { calls, .. } if self.xml_table(calls) => {
-                self.alias(&name, true);
-                return self.column_names(reference);
+            Source::Function { calls, .. } if self.xml_table(calls, &mut names) => {
+                self.alias(&name, name != "xmltable" || !names.is_empty());
+                return self.names(&names);
             }
             Source::Function { calls, has_ordinality, definitions } => {
                 self.function(calls, *has_ordinality);

@@ -3,7 +3,7 @@
 use super::Printer;
 use super::tree::Form;
 use plan::expr::{Expr, ExprKind};
-use types::Datum;
+use types::{Datum, SqlType, oid};
 
 fn constant(expr: &Expr) -> Option<&Datum> {
     match &expr.kind {
@@ -127,14 +127,18 @@ impl Printer<'_> {
         });
     }
 
-    /// False for all other functions in FROM.
-    pub(super) fn xml_table(&mut self, calls: &[Expr]) -> bool {
+    /// False for all other functions in FROM. Clears the `names` for its alias if COLUMNS has the same.
+    pub(super) fn xml_table(&mut self, calls: &[Expr], names: &mut Vec<String>) -> bool {
         let [Expr { kind: ExprKind::Column(id, _), .. }] = calls else { return false };
         let args = match self.written.forms.get(id) {
             Some(Form::Set(function, args)) if function.name() == "xml.table" => args.clone(),
             _ => return false,
         };
         let [namespaces, path, document, columns @ ..] = &args[..] else { return false };
+
+        if columns.iter().step_by(4).map(text).eq(names.iter().map(String::as_str)) {
+            names.clear();
+        }
 
         self.out.push_str("XMLTABLE(");
         for (at, pair) in elements(namespaces).iter().enumerate() {
@@ -156,7 +160,16 @@ impl Printer<'_> {
             if !is_null(&column[2]) {
                 self.xml_around(" DEFAULT (", &column[2], ")");
             }
-            self.xml_around(" PATH (", &column[1], if is_nullable { ")" } else { ") NOT NULL" });
+            match column[1].ty.oid {
+                oid::NAME if text(&column[1]) == text(&column[0]) => {}
+                oid::UNKNOWN => self.xml_around(
+                    " PATH (",
+                    &Expr { ty: SqlType::TEXT, ..column[1].clone() },
+                    ")",
+                ),
+                _ => self.xml_around(" PATH (", &column[1], ")"),
+            }
+            self.out.push_str(if is_nullable { "" } else { " NOT NULL" });
         }
         self.out.push(')');
         true

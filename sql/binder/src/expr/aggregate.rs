@@ -133,7 +133,18 @@ impl Binder<'_> {
             self.check_distinct_order(&args, &order, order_asts)?;
         }
 
-        let is_written = is_written && self.means_user_aggregate(call, name, &args, star);
+        let is_of_citext = self
+            .citext_of(name)
+            .is_some_and(|ty| matches!(&args[..], [arg] if types::plain_type(arg.ty).oid == ty));
+        if is_of_citext {
+            // The extension may move to another schema.
+            self.note(name.span, name.end, || {
+                crate::notes::Meaning::BuiltIn(functions::aggregates(&name.name)[0].name)
+            });
+        }
+
+        let is_written =
+            is_written && !is_of_citext && self.means_user_aggregate(call, name, &args, star);
         let ((function, args, ty), over_rows) = match is_written {
             true => {
                 let (gathering, function) = self.gathering(name, Args { values: args, ..given })?;
@@ -156,6 +167,14 @@ impl Binder<'_> {
             ty,
         };
         Ok((call, over_rows))
+    }
+
+    /// The type, if this is `min` or `max` in the schema of `citext`. They are built in here.
+    pub(super) fn citext_of(&self, name: &CallName) -> Option<types::Oid> {
+        let schema =
+            name.schema.as_deref().filter(|_| matches!(name.name.as_str(), "min" | "max"))?;
+        let ty = self.context.catalog.type_named(Some(schema), "citext")?;
+        (types::code_of(ty) == types::oid::CITEXT).then_some(ty)
     }
 
     /// DISTINCT compares the arguments, so their types have to allow that.

@@ -52,6 +52,13 @@ impl Binder<'_> {
             return self.aggregate(call, &name, true, scope);
         }
 
+        if self.citext_of(&name).is_some() && self.host_functions_named(&name).is_empty() {
+            let bound = self.aggregate(call, &name, false, scope)?;
+            if types::code_of(bound.ty.oid) == oid::CITEXT {
+                return Ok(bound);
+            }
+        }
+
         // DISTINCT, FILTER and the like belong to aggregates.
         self.check_plain_call(call, &name)?;
         let args = self.arguments(call, &name, scope)?;

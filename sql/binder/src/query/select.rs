@@ -166,6 +166,7 @@ impl Binder<'_> {
         self.enter(Clause::OrderBy);
         let keys = self.order_keys(order, &outputs, &named, scope)?;
         let distinct_on = self.distinct_on(select, &outputs, &named, &keys, scope)?;
+        self.keep_named_windows(select, scope)?;
         Ok(Clauses { outputs, named, groups, having, keys, distinct_on })
     }
 }

@@ -323,6 +323,24 @@ impl Binder<'_> {
         }
     }
 
+    /// A definition shows its unused windows too, and depends on what they name. So each window gets a call that nothing reads.
+    pub(super) fn keep_named_windows(
+        &mut self,
+        select: &ast::Select,
+        scope: &Scope<'_>,
+    ) -> SqlResult<()> {
+        if (self.notes.is_some() || self.is_recording()) && !self.has_legacy_resolution() {
+            for window in &select.named_window {
+                let over = WindowType::NamedWindow(window.name.clone());
+                let function = (WindowFunction::RowNumber, Vec::new(), None, SqlType::INT8);
+                self.over_window(&CallName::built_in("row_number"), &over, scope, |_| {
+                    Ok((function, ()))
+                })?;
+            }
+        }
+        Ok(())
+    }
+
     /// Names of WINDOW are different.
     pub(super) fn check_named_windows(&self, select: &ast::Select) -> SqlResult<()> {
         for (at, window) in select.named_window.iter().enumerate() {

@@ -132,7 +132,12 @@ impl XmlTable {
         let mut args = vec![namespaces, path, document];
         for XmlTableColumn { name, data_type, path, default, not_null } in columns {
             let is_nullable = data_type.is_some().then_some(!not_null);
-            let own_path = if data_type.is_some() { string(name.folded()) } else { string(".") };
+            // The cast tells a missing PATH from one that repeats the name.
+            let as_name = DataType::new(TypeName::Named(
+                vec![Ident::new("pg_catalog"), Ident::new("name")].into(),
+            ));
+            let own_path =
+                if data_type.is_some() { string(name.folded()).cast(as_name) } else { string(".") };
             let ty = data_type.unwrap_or(DataType::new(TypeName::Keyword(TypeKeyword::Integer)));
             let default = default.unwrap_or(Expr::value(Value::Null)).cast(ty.clone());
             args.extend([

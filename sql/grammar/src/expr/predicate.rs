@@ -48,9 +48,9 @@ pub(super) fn is_predicate(parser: &mut Parser<'_>, left: Box<Expr>) -> Parsed<E
         }))
     } else {
         // `IS NFC NORMALIZED`; NFC goes without saying.
-        let form = parser.take_one(NORMAL_FORMS).unwrap_or("NFC");
+        let form = parser.take_one(NORMAL_FORMS).map(form_argument);
         parser.need("normalized")?;
-        special::call_of(Ident::new("is_normalized"), vec![*left, form_argument(form)])
+        special::call_of(Ident::new("is_normalized"), std::iter::once(*left).chain(form).collect())
     };
     if !negated {
         return Ok(test);

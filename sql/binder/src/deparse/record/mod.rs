@@ -221,9 +221,6 @@ impl Recorder {
 // Calls as they were written, for those who print them: without the defaults of parameters, with names and with
 // VARIADIC. A printed call means the same when it is read again.
 
-/// Functions that are printed with words, for which the printer needs all arguments.
-const IN_WORDS: [&str; 2] = ["normalize", "is_normalized"];
-
 /// What the arguments of a call look like.
 pub(crate) struct WrittenArgs {
     /// The parameter of each argument, and the name that was written.
@@ -286,7 +283,6 @@ impl Binder<'_> {
     pub(crate) fn with_written_args(&mut self, mut call: Expr, written: &WrittenArgs) -> Expr {
         let version = self.context.catalog.postgres_version();
         match &mut call.kind {
-            ExprKind::Call(Callee::Function(function), _) if IN_WORDS.contains(&function.name) => {}
             ExprKind::Call(Callee::Function(_), args) | ExprKind::Host(_, args) => {
                 *args = written.shown(std::mem::take(args), version);
             }
