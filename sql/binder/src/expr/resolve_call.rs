@@ -116,6 +116,16 @@ impl Binder<'_> {
                 Err(self.place(ambiguous(&args.shown(name)), name.span))
             }
             Choice::One(at) => self.chosen(name, candidates.swap_remove(at), args),
+            // Its native variants are shortcuts, which must not compete with PostgreSQL's one function.
+            Choice::Ambiguous
+                if name.name == "_pg_expandarray"
+                    && is_builtin(name)
+                    && let Some(at) =
+                        signatures.iter().position(|own| own.args == [oid::ANYARRAY]) =>
+            {
+                self.require_bindings("_pg_expandarray of this type")?;
+                self.chosen(name, candidates.swap_remove(at), args)
+            }
             Choice::None => self
                 .without_function(name, &args, Choice::None)
                 .or_else(|error| self.newer_call(name, args, error)),
