@@ -33,6 +33,8 @@ impl Version {
     pub const MERGED_LAYERS: Version = Version(8);
     /// Ranges list their locks, and tell writers from transactions that only lock.
     pub const LISTED_LOCKS: Version = Version(8);
+    /// Sessions report that they wait for the cluster.
+    pub const REQUEST_WAITS: Version = Version(8);
     /// Followers serve reads under leases.
     pub const READ_LEASES: Version = Version(8);
     /// Ranges have non-voting replicas, and a node may hold only those.

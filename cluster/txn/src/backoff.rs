@@ -49,6 +49,7 @@ impl Backoff {
 
         // Most outages are planned changes of leader, and take a few syncs. The last pause should not be longer.
         self.pause = (self.pause * 3 / 2).clamp(env.config.backoff_min, env.config.backoff_max);
+        let _still_open = crate::costs::RoundTrip::begin();
         env.clock.sleep(self.pause).await;
         Ok(())
     }

@@ -11,6 +11,9 @@ thread_local! {
     /// Those of the future that is being polled.
     static CURRENT: Cell<Costs> =
         const { Cell::new(Costs { round_trips: 0, draws: 0, commits: 0, distributed_commits: 0, retries: 0 }) };
+
+    /// Requests that have begun on this thread, less those that have ended on it.
+    pub(crate) static OPEN_REQUESTS: Cell<i64> = const { Cell::new(0) };
 }
 
 /// The requests of some work.
@@ -83,6 +86,7 @@ pub(crate) struct RoundTrip(u64);
 
 impl RoundTrip {
     pub(crate) fn begin() -> RoundTrip {
+        OPEN_REQUESTS.set(OPEN_REQUESTS.get() + 1);
         RoundTrip(CURRENT.get().round_trips)
     }
 
@@ -93,6 +97,12 @@ impl RoundTrip {
                 costs.round_trips = costs.round_trips.max(self.0.min(costs.round_trips) + 1)
             });
         }
+    }
+}
+
+impl Drop for RoundTrip {
+    fn drop(&mut self) {
+        OPEN_REQUESTS.set(OPEN_REQUESTS.get() - 1);
     }
 }
 

@@ -2,18 +2,23 @@
 //! `pg_blocking_pids`, `pg_locks` and `pg_stat_activity`.
 
 use crate::client::TxnClient;
+use crate::costs::OPEN_REQUESTS;
 use crate::lock_order::LockOrder;
 use crate::sender::{Attempt, SendOptions};
 use base::api::lock::BlockersRequest;
 use base::api::{RangeOp, RangeResponse};
 use base::{Key, KvResult, MonoTime, Span, TxnId};
 use parking_lot::Mutex;
+use std::future::poll_fn;
+use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The watch of one session, which it gives to each of its transactions.
 #[derive(Debug, Default)]
 pub struct TxnWatch {
     state: Mutex<WatchState>,
+    awaits_request: AtomicBool,
     pub(crate) order: Mutex<LockOrder>,
 }
 
@@ -37,6 +42,27 @@ impl TxnWatch {
         let state = self.state.lock();
         let (since, keys) = state.wanted.as_ref()?;
         Some((*since, keys.first()?.clone()))
+    }
+
+    /// True while the observed statement is suspended with a request to a range or to meta under way.
+    pub fn awaits_request(&self) -> bool {
+        self.awaits_request.load(Ordering::Relaxed)
+    }
+
+    /// Runs a statement of the session, for [`Self::awaits_request`].
+    pub fn observe<T>(
+        &self,
+        mut statement: Pin<&mut impl Future<Output = T>>,
+    ) -> impl Future<Output = T> {
+        let mut open = 0;
+        poll_fn(move |cx| {
+            self.awaits_request.store(false, Ordering::Relaxed);
+            let before = OPEN_REQUESTS.get();
+            let polled = statement.as_mut().poll(cx);
+            open += OPEN_REQUESTS.get() - before;
+            self.awaits_request.store(polled.is_pending() && open > 0, Ordering::Relaxed);
+            polled
+        })
     }
 
     /// The transaction has got its id.

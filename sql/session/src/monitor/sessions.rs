@@ -5,7 +5,7 @@ use crate::state::engine::Engine;
 use crate::state::listed_session::{SessionInfo, has_process_id};
 use crate::state::session_state::SessionState;
 use crate::transaction::info::AwaitedLock;
-use base::codec::Since;
+use base::codec::{Needs, Since};
 use base::session_wait::SessionId;
 use base::{NodeId, TxnId, Version};
 use bincode::{Decode, Encode};
@@ -51,6 +51,8 @@ pub enum Wait {
     Table(Oid, u8),
     /// True for a shared one.
     Advisory(AdvisoryKey, bool),
+    /// The answer of a range or of meta.
+    Request(Needs<{ Version::REQUEST_WAITS.0 }>),
 }
 
 /// What a session holds, and who is in its way.
@@ -121,7 +123,10 @@ fn report(engine: &Engine, session: &SessionInfo) -> SessionReport {
         state: activity.state.to_owned(),
         query: super::statements::redaction::redacted(activity.shown_query()),
         txn: transaction.rows.txn(),
-        wait: wait_of(engine, session),
+        wait: wait_of(engine, session).or_else(|| {
+            let is_known = engine.client().active_version() >= Version::REQUEST_WAITS;
+            (is_known && transaction.rows.awaits_request()).then_some(Wait::Request(Needs))
+        }),
         progress: activity.progress,
         skipped_rows: match engine.client().active_version() >= Version::INTEGRITY {
             true => Since(activity.skipped_rows),

@@ -51,7 +51,9 @@ impl Session {
             .lock_waits
             .map(|after| Box::pin(log_lock_waits(self.shared.clone(), after)));
         let result = {
+            let requests = self.shared.info.transaction.rows.clone();
             let work = pin!(self.run_unmeasured(statement, params, output, alone, sink));
+            let work = pin!(requests.observe(work));
             let work = pin!(begun.costs.measure(work));
             match watch {
                 None => work.await,
@@ -227,6 +229,7 @@ async fn log_lock_waits(shared: Arc<SessionState>, after: Duration) -> Infallibl
             .map(|own| own.blockers(&all, &catalog))
             .unwrap_or_default();
         let lock = match wait {
+            Wait::Request(_) => continue,
             Wait::Row => "a row".to_owned(),
             Wait::Table(table, _) => format!("relation {table}"),
             Wait::Advisory(..) => "an advisory lock".to_owned(),

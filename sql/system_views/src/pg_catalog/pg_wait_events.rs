@@ -3,8 +3,9 @@
 use crate::cell::text;
 use crate::source::{Items, source};
 
-const EVENTS: [[&str; 3]; 4] = [
+const EVENTS: [[&str; 3]; 5] = [
     ["Client", "ClientRead", "Waiting to read data from the client"],
+    ["IPC", "ClusterRequest", "Waiting for the answer of a range or of meta"],
     ["Lock", "advisory", "Waiting to acquire an advisory user lock"],
     ["Lock", "relation", "Waiting to acquire a lock on a relation"],
     ["Lock", "transactionid", "Waiting for a transaction to finish"],
