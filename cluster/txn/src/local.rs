@@ -6,6 +6,7 @@
 use crate::footprint::Footprint;
 use crate::router::Route;
 use crate::scan::{PAGE_BYTES, part_read, rest_behind};
+use crate::shortcuts::Shortcut;
 use crate::txn::Txn;
 use crate::view::View;
 use base::api::ReadAt;
@@ -202,6 +203,7 @@ impl Txn {
 
     /// Makes a call, and counts it like a request.
     fn call_local(&mut self, route: &Route, op: LocalOp<'_>) -> Option<Timestamp> {
+        self.allows(Shortcut::LocalCall).then_some(())?;
         let (range, node) = (route.descriptor.range, route.leader?);
         let mut call = LocalCall { range, epoch: route.descriptor.epoch, txn: self.id, op };
         let ts = self.core.env.transport.call_local(&mut call)?;

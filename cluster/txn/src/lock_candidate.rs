@@ -5,6 +5,7 @@
 
 use crate::lock_point::held_value;
 use crate::reply::Reply;
+use crate::shortcuts::Shortcut;
 use crate::txn::{Isolation, Txn};
 use crate::view::View;
 use base::api::local::LockMode;
@@ -70,7 +71,7 @@ impl Txn {
     }
 
     fn locks_at_once(&self, key: &Key) -> bool {
-        self.is_untouched(key) && !self.reads_newest()
+        self.is_untouched(key) && !self.reads_newest() && self.allows(Shortcut::LockingRead)
     }
 
     /// True if nobody else can have changed the row.

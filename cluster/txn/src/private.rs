@@ -4,6 +4,7 @@
 //! snapshots, and with the write buffer it answers them without a request. That ends when own writes reach the ranges before
 //! the commit, by a spill or a load. Nor does it hold for a snapshot that is older than the transaction.
 
+use crate::shortcuts::Shortcut;
 use crate::span_copy::SpanCopy;
 use crate::txn::Txn;
 use base::{Key, KvResult, Span, Timestamp};
@@ -36,7 +37,9 @@ struct PrivateSpan {
 
 impl PrivateSpans {
     pub(crate) fn exclude(&mut self, span: Span) {
-        self.excluded.push(span);
+        if !self.excluded.contains(&span) {
+            self.excluded.push(span);
+        }
     }
 
     /// When the span of a key was copied, if it was.
@@ -62,7 +65,11 @@ impl PrivateSpans {
 impl Txn {
     /// Says that no other transaction writes in a span while this one runs. Different such spans must not overlap.
     pub fn set_private(&mut self, span: &Span) {
-        if self.private.spans.len() < SPANS_MAX && !self.private.spans.contains_key(&span.start) {
+        if !self.allows(Shortcut::TemporaryCopy) {
+            self.private.exclude(span.clone());
+        } else if self.private.spans.len() < SPANS_MAX
+            && !self.private.spans.contains_key(&span.start)
+        {
             let private = PrivateSpan { span: span.clone(), reads: 0, copy: None };
             self.private.spans.insert(span.start.clone(), private);
         }

@@ -63,6 +63,16 @@ fn sessions_do_the_same_when_every_write_spills() {
 }
 
 #[test]
+#[ignore = "long: make crossed"]
+fn sessions_do_the_same_without_shortcuts() {
+    assert!(!testkit::is_update(), "only PostgreSQL's results are recorded");
+    let runtime = Arc::new(Runtime::new().expect("a runtime"));
+    let cluster = runtime.block_on(Cluster::start(1));
+    let setup = ["ALTER DATABASE sessions SET sharddb.disabled_shortcuts = 'all'"];
+    testkit::run_scripts(&folder(), || World::new(&runtime, &cluster.url(0), &setup), World::run);
+}
+
+#[test]
 fn rows_are_locked_alike_on_three_nodes() {
     if testkit::is_update() {
         return;

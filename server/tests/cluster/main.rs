@@ -81,6 +81,7 @@ mod restarts;
 mod rolling;
 mod rows_read;
 mod rpc_tls;
+mod scan_methods;
 mod sequences;
 mod sessions;
 mod shutdown;

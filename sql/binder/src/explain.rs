@@ -4,7 +4,7 @@ use crate::Binder;
 use crate::errors::syntax_error;
 use grammar::Utility;
 use grammar::ast::{self, Statement};
-use plan::{BoundStatement, Command, ExplainFormat, ExplainOptions};
+use plan::{BoundStatement, ExplainFormat, ExplainOptions};
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Binder<'_> {
@@ -20,7 +20,6 @@ impl Binder<'_> {
         }
         let mut bound = self.statement(filling.as_ref().unwrap_or(statement))?;
         bound.explain = Some(explained);
-        bound.command = Command::Explain;
         Ok(bound)
     }
 

@@ -81,12 +81,7 @@ impl KeyBuffer {
         spans: &mut impl Extend<Span>,
     ) -> SqlResult<()> {
         let (spec, table) = (&scan.keys, &scan.table);
-        let has_one_prefix = spec.union.is_empty()
-            && spec.row.is_none()
-            && !spec.is_tid_range
-            && spec.equal.iter().all(KeyColumn::has_one_value)
-            && table.scattered_over(scan.index, spec.equal.len()) == 0;
-        if !has_one_prefix {
+        if !scan.has_one_prefix() {
             match resolve(spec, table, scan.index, row, env)? {
                 KeySet::Points(found) => keys.extend(found),
                 KeySet::Spans(found) => spans.extend(found),

@@ -61,6 +61,7 @@ use plan::physical::{Awaited, Op, Pace};
 use reuse::idle::{self, Buffers, OperatorTree};
 use std::mem::take;
 use std::sync::Arc;
+use txn::Shortcut;
 use types::{Datum, Settings};
 
 /// What a run needs from the session.
@@ -246,6 +247,7 @@ impl Execution {
         let mut cx = Cx { txn, state: &mut self.state };
         if self.phase == Phase::New {
             self.phase = Phase::Running;
+            self.kept_as = self.kept_as.filter(|_| cx.txn.allows(Shortcut::OperatorReuse));
             // A statement must not meet the rows that it has written itself.
             cx.txn.begin_command(plan.hides_writes);
         }

@@ -4,7 +4,6 @@ use crate::pushdown::Reader;
 use crate::reuse::BatchPool;
 use base::Key;
 use base::codec::CodecError;
-use base::layout::PRIMARY_INDEX;
 use functions::vector::Vector;
 use plan::Batch;
 use plan::expr::Expr;
@@ -100,11 +99,6 @@ impl BatchDecoder {
         columns.extend(self.columns.drain(..).map(|vector| pool.share(vector)));
         Ok(Batch::new(columns, count))
     }
-}
-
-/// Whether the index of a scan has all columns that it reads. The entries of others only lead to the rows.
-pub(crate) fn has_all_columns(scan: &Scan) -> bool {
-    scan.index == PRIMARY_INDEX || scan.covering
 }
 
 /// The conditions of a scan: first the one that shards can check, then the other.

@@ -95,8 +95,6 @@ pub struct State {
     pub(crate) search_round: crate::op::SearchRound,
     /// What was read for subqueries before they run.
     pub(crate) ahead: PrefetchedRows,
-    /// The scan whose one row goes nowhere but into its next version, unless the write confirms it first.
-    pub(crate) blind_scan: Option<usize>,
     pub(crate) pool: BatchPool,
     /// For stored rows between their read and their decoding.
     pub(crate) stored: RowBuffer,
@@ -174,7 +172,6 @@ impl State {
             runtime_filters: RuntimeFilters::default(),
             search_round: Default::default(),
             ahead: PrefetchedRows::default(),
-            blind_scan: None,
             pool: BatchPool::default(),
             stored: RowBuffer::default(),
             subplans: FxHashMap::default(),

@@ -67,3 +67,18 @@ fn may_be_known(expr: &Expr) -> bool {
         _ => false,
     }
 }
+
+/// Operators that take no row long.
+pub const CHEAP: [&str; 11] = ["=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%"];
+
+/// True if an expression waits for nothing and takes little time for each row.
+pub fn is_cheap(expr: &Expr) -> bool {
+    !expr.any(&|part| match &part.kind {
+        ExprKind::Call(Callee::Operator(op), _) | ExprKind::AnyAll { op, .. } => {
+            !CHEAP.contains(&op.symbol)
+        }
+        ExprKind::Call(..) => part.any(&|arg| matches!(arg.kind, ExprKind::Slot(_))),
+        ExprKind::Awaited { .. } => true,
+        _ => false,
+    })
+}

@@ -88,7 +88,6 @@ pub(crate) struct CacheUse {
     locked: Vec<(Arc<Holding>, TxnId)>,
     /// The locks that the last run of its commit has left out.
     unchecked: Vec<(Key, HeldLock)>,
-    is_bypassed: bool,
 }
 
 /// System tables are never cached.

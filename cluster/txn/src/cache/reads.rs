@@ -3,20 +3,16 @@
 use super::holding::Holding;
 use super::user_table;
 use crate::client::{Core, TxnClient};
+use crate::shortcuts::Shortcut;
 use crate::span_copy::SpanCopy;
 use crate::txn::Txn;
 use base::{Key, Span, Timestamp};
 use std::sync::Arc;
 
 impl Txn {
-    /// From now on it reads cached tables from their ranges: for checks of what is stored.
-    pub fn bypass_table_cache(&mut self) {
-        self.cache.is_bypassed = true;
-    }
-
     /// The lease under which it may read a span.
     pub(crate) fn holding_of(&self, span: &Span) -> Option<Arc<Holding>> {
-        self.core.cache.covering(span).filter(|_| !self.cache.is_bypassed)
+        self.core.cache.covering(span).filter(|_| self.allows(Shortcut::TableCache))
     }
 
     pub(crate) fn has_cached_copy(&self, span: &Span) -> bool {

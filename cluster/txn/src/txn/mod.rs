@@ -18,6 +18,7 @@ use crate::locks::LockSet;
 use crate::private::PrivateSpans;
 use crate::read_log::ReadLog;
 use crate::release;
+use crate::shortcuts::Shortcuts;
 use crate::view::View;
 use crate::view_scope::SuspendedView;
 use crate::watch::TxnWatch;
@@ -124,6 +125,7 @@ pub struct Txn {
     pub(crate) shadowed: BTreeSet<Key>,
     pub(crate) private: PrivateSpans,
     pub(crate) cache: CacheUse,
+    pub(crate) disabled: Shortcuts,
     pub(crate) touched: TouchLog,
     pub(crate) used: UsedRanges,
     /// Shows others what it waits for.
@@ -168,6 +170,7 @@ impl Txn {
             shadowed: BTreeSet::new(),
             private: PrivateSpans::default(),
             cache: CacheUse::default(),
+            disabled: Shortcuts::default(),
             touched: TouchLog::default(),
             used: UsedRanges::begin(),
             watch: None,
@@ -223,6 +226,7 @@ impl Txn {
         reader.view = View::Drawn(self.core.snapshots.pin(ts));
         reader.follower_reads = self.follower_reads;
         reader.shadowed = self.shadowed.clone();
+        reader.disabled = self.disabled;
         reader.buffer = self.buffer.to_read();
         reader.readers = Some(self.readers.get_or_insert_default().clone());
         reader.reads_for = self.reads_for.or(self.id.filter(|_| self.spilled.is_some()));

@@ -57,7 +57,7 @@ pub fn run<'a>(
             requests.commit_groups = txn.commit_groups().await;
         }
 
-        let mut tree = PlanNode::of_plan(&plan, execution.state());
+        let mut tree = PlanNode::of_plan(&plan, execution.state(), txn);
         let host = execution.state().host.clone();
         tree.find_ranges(&*host).await;
 

@@ -9,6 +9,7 @@ use plan::Plan;
 use plan::expr::{ColId, Expr};
 use plan::logical::{JoinKind, SetOpKind};
 use plan::physical::*;
+use txn::{Shortcut, Txn};
 use types::SqlType;
 
 /// An operator.
@@ -34,8 +35,8 @@ pub(super) struct PlanNode {
 
 impl PlanNode {
     /// The whole plan.
-    pub(super) fn of_plan(plan: &Plan, state: &State) -> PlanNode {
-        let maker = Maker { plan, state };
+    pub(super) fn of_plan(plan: &Plan, state: &State, txn: &Txn) -> PlanNode {
+        let maker = Maker { plan, state, txn };
         let mut root = maker.node(&plan.root);
         let queries = plan.awaited.iter().enumerate().filter_map(|(at, awaited)| match awaited {
             Awaited::Query(sub) => Some((at, sub)),
@@ -77,6 +78,7 @@ impl PlanNode {
 pub(super) struct Maker<'a> {
     plan: &'a Plan,
     pub(super) state: &'a State,
+    pub(super) txn: &'a Txn,
 }
 
 impl Maker<'_> {
@@ -236,7 +238,7 @@ impl Maker<'_> {
         let is_expected = || input.rows >= USUAL_ROWS_MIN && program(self.plan, input.id).is_some();
         match self.stats(input.id).map(|stats| stats.rows_written) {
             Some(rows @ 1..) => out.details.push(("Rows Written on Shards", rows.to_string())),
-            None if is_expected() => {
+            None if self.txn.allows(Shortcut::WritingFragment) && is_expected() => {
                 out.details.push(("Rows Written on Shards", "expected".into()))
             }
             _ => {}

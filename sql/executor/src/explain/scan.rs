@@ -2,6 +2,7 @@
 
 use super::deparse::conjunction;
 use super::node::{Maker, PlanNode, direction, strategy};
+use crate::op::allowed_method;
 use crate::{KeySet, key_set};
 use base::Span;
 use base::layout::PRIMARY_INDEX;
@@ -50,6 +51,10 @@ impl Maker<'_> {
         out.properties.push(("Relation Name", scan.table.name.clone()));
         out.properties.push(("Alias", scan.alias.clone()));
         self.scan_details(scan, &mut out);
+        if let Some(method) = self.state.plan.scan_method(node.id) {
+            add_method(scan, allowed_method(method, self.txn), &mut out);
+        }
+
         out.spans = Some(match key_set(scan, &self.state.env()) {
             Ok(KeySet::Points(keys)) => keys.into_iter().map(Span::point).collect(),
             Ok(KeySet::Spans(spans)) => spans,
@@ -158,6 +163,30 @@ impl Maker<'_> {
         self.scan_details(scan, &mut out);
         out
     }
+}
+
+fn add_method(scan: &Scan, method: ScanMethod, out: &mut PlanNode) {
+    let mut words = vec![match method.source {
+        KeySource::Keys => "keys",
+        KeySource::Spans => "spans",
+        KeySource::Buckets => "merged buckets",
+        KeySource::Groups => "groups",
+        KeySource::Search => "index search",
+    }];
+    words.extend((!scan.has_all_columns()).then_some("row lookup"));
+    words.extend(method.is_local_first.then_some("local first"));
+    words.extend((method.batching != Batching::None).then_some("batched"));
+    words.extend((method.is_concurrent && scan.limit.is_none()).then_some("concurrent"));
+    out.details.push(("Read Method", words.join(", ")));
+
+    let locking = match method.locking {
+        Locking::None => return,
+        Locking::Snapshot => "snapshot",
+        Locking::Optimistic => "optimistic",
+        Locking::Point => "point",
+        Locking::Blind => "blind",
+    };
+    out.details.push(("Lock Method", locking.to_owned()));
 }
 
 /// One node, or several under one with this name.

@@ -7,7 +7,7 @@ use crate::errors::ExecResult;
 use crate::host::TableUse;
 use crate::keys::{KeyBuffer, KeySet, disjoint};
 use crate::reuse::{BatchPool, clear};
-use crate::rows::{BatchDecoder, filters, has_all_columns};
+use crate::rows::{BatchDecoder, filters};
 use crate::state::Cx;
 use base::{Key, Span};
 use bytes::Bytes;
@@ -300,7 +300,7 @@ impl Lookup {
             Lookup::add(&mut self.rows, found);
         }
 
-        match has_all_columns(scan) || self.rows.is_empty() {
+        match scan.has_all_columns() || self.rows.is_empty() {
             true => Ok(()),
             false => self.follow_entries(scan, cx).await,
         }

@@ -37,8 +37,8 @@ pub(crate) use hash_join::build::BuildSide;
 pub(crate) use hash_join::join_batch;
 pub(crate) use nearest::SearchRound;
 pub(crate) use prefetch::{PrefetchedRows, Prefetcher};
-pub(crate) use scan::RowKeys;
 pub use scan::key_set;
+pub(crate) use scan::{RowKeys, allowed_method};
 pub use scroll::ScanDirection;
 pub(crate) use scroll::build_scrolling;
 

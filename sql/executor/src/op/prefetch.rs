@@ -16,9 +16,11 @@ use base::{Key, Span};
 use bytes::Bytes;
 use plan::batch::Batch;
 use plan::expr::{Expr, ExprKind};
+use plan::physical::ScanFeature::{Filter, Limit, LocalFilter, Order, Pruning};
 use plan::physical::{Awaited, Op, PhysicalPlan, Plan, Scan, SubPlan};
 use rustc_hash::FxHashMap;
 use std::ops::Range;
+use txn::Shortcut;
 
 /// Rows of the surrounding query for which is read at first. If that is little, it doubles each time.
 const FIRST_ROWS: usize = 16;
@@ -97,7 +99,7 @@ impl Prefetcher {
         batch: &Batch,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        if self.queries.is_empty() || row < self.next {
+        if self.queries.is_empty() || row < self.next || !cx.txn.allows(Shortcut::Prefetch) {
             return Ok(());
         }
         let to = batch.rows.min(row + self.width);
@@ -182,12 +184,7 @@ fn find<'p>(node: &'p PhysicalPlan, sub: &SubPlan, out: &mut Vec<(usize, &'p Sca
     match &node.op {
         Op::Scan(scan) => {
             // Rows that are read ahead come without locks, and in no order.
-            let is_plain = scan.lock.is_none()
-                && scan.partial.is_none()
-                && scan.top.is_none()
-                && scan.search.is_none()
-                && !scan.reverse;
-            if is_plain
+            if scan.has_only(&[Filter, LocalFilter, Order, Limit, Pruning])
                 && scan.looks_up_few(node.rows)
                 && !scan.keys.any(&|part| !is_argument(part, sub))
             {

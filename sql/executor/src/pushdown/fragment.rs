@@ -10,6 +10,7 @@ use base::codec::CodecError;
 use functions::{self, Aggregate};
 use plan::batch::add_slots;
 use plan::expr::{Callee, Expr, ExprKind};
+use plan::pushable::CHEAP;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::tuple::{put_value, put_varint, take_value, take_varint};
@@ -17,9 +18,6 @@ use types::{Datum, Drafts, Oid, SqlType};
 
 /// Version of the encoding.
 const VERSION: u8 = 2;
-
-/// Operators that take no row long.
-pub(super) const CHEAP: [&str; 11] = ["=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%"];
 
 /// Operators and functions whose time is in proportion to the bytes of their first argument, given a short constant as
 /// the second.

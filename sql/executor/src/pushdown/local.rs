@@ -4,14 +4,13 @@
 //! `id = ANY ($1)` with a million elements that takes far longer than reading the page. So the rows
 //! come to the fragment, and its arrays are hashed once.
 
-use super::fragment::{CHEAP, Fragment, PartialCall};
+use super::fragment::{Fragment, PartialCall};
 use super::partial::PartialState;
 use super::run::{Run, sql};
 use base::{FragmentRun, Key, KvResult, RowFlow};
 use bytes::Bytes;
 use plan::Batch;
 use plan::eval::{Env, SearchedArrays};
-use plan::expr::{Callee, Expr, ExprKind};
 use plan::physical::{AggregateSlot, PartialAggregate};
 use std::sync::Arc;
 use types::SqlResult;
@@ -47,18 +46,6 @@ impl LocalFragment {
         }
         Box::new(run).finish()
     }
-}
-
-/// True if an expression waits for nothing and takes little time for each row.
-pub(crate) fn is_cheap(expr: &Expr) -> bool {
-    !expr.any(&|part| match &part.kind {
-        ExprKind::Call(Callee::Operator(op), _) | ExprKind::AnyAll { op, .. } => {
-            !CHEAP.contains(&op.symbol)
-        }
-        ExprKind::Call(..) => part.any(&|arg| matches!(arg.kind, ExprKind::Slot(_))),
-        ExprKind::Awaited { .. } => true,
-        _ => false,
-    })
 }
 
 /// The groups and states that a shard would have sent for these rows.

@@ -31,7 +31,7 @@ mod writing;
 
 pub use fragment::{Fragment, Output, PartialCall};
 pub use key_filter::KeyFilter;
-pub(crate) use local::{LocalFragment, aggregate_rows, is_cheap};
+pub(crate) use local::{LocalFragment, aggregate_rows};
 pub(crate) use partial::PartialState;
 pub use run::FragmentHost;
 pub use sample::Sample;

@@ -366,6 +366,7 @@ fn plans_are_explained() {
             "Index Scan using people_pkey on people",
             "  Index Cond: (id = 3)",
             "  Filter: (pay > 1)",
+            "  Read Method: keys",
             "  Ranges: r1 (n1)",
         ]
     );
@@ -377,6 +378,7 @@ fn plans_are_explained() {
             "        ->  Partial Aggregate",
             "              ->  Seq Scan on people",
             "                    Filter: (pay > 1)",
+            "                    Read Method: spans, concurrent",
             "                    Ranges: r1 (n1)",
         ]
     );

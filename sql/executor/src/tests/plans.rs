@@ -50,8 +50,9 @@ impl Db {
             Ok((lines, _)) => lines,
             Err(error) => return format!("{}: {}", error.code.0, error.message),
         };
-        // All tables lie in one range here.
-        let lines = lines.iter().filter(|line| !line.trim_start().starts_with("Ranges:"));
+        // All tables lie in one range here, and the methods of scans have their own tests.
+        let lines =
+            lines.iter().filter(|line| !line.contains(" Ranges: ") && !line.contains(" Method: "));
         lines.map(|line| format!("{line}\n")).collect()
     }
 

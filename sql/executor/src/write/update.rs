@@ -18,7 +18,7 @@ use crate::state::Cx;
 use base::Key;
 use plan::batch::Batch;
 use plan::eval::eval_row;
-use plan::physical::{Awaited, Op, PhysicalPlan, UpdateNode};
+use plan::physical::{Awaited, Locking, Op, PhysicalPlan, UpdateNode};
 use plan::routes::RoutesNode;
 use std::collections::{BTreeSet, VecDeque};
 use std::mem::take;
@@ -70,8 +70,8 @@ impl UpdateOp {
         self.buffers.changes.begin(&plan.target, cx);
         let strength = (!plan.locked).then(|| update_strength(&plan.target, &self.assigned));
         let locks = Locks { strength, row_key: plan.row_key };
-        let is_blind = is_blind(node, plan, cx);
-        cx.state.blind_scan = is_blind.then_some(plan.input.id);
+        let method = cx.state.plan.scan_method(plan.input.id);
+        let is_blind = method.is_some_and(|method| method.locking == Locking::Blind);
         let input = (&mut self.input, &mut self.batches);
         let found = TargetRows::new(input, (node, &plan.input), locks, cx).await?;
 
@@ -118,22 +118,6 @@ impl Step for UpdateOp {
             self.input.reset()
         }
     }
-}
-
-/// True if the one row that the statement locks goes nowhere but into its next version
-/// (`docs/design/transactions.md#early-lock-release`). A check that it passes would tell something about it.
-fn is_blind(node: &PhysicalPlan, plan: &UpdateNode, cx: &Cx<'_>) -> bool {
-    let (whole, target) = (&cx.state.plan, &plan.target);
-    matches!(&plan.input.op, Op::Scan(scan) if scan.keys.is_point())
-        && node.id == whole.root.id
-        && whole.output.is_empty()
-        && whole.awaited.is_empty()
-        && whole.explain.is_none()
-        && target.triggers.is_none()
-        && target.checks.is_empty()
-        && target.view_checks.is_empty()
-        && target.policy_checks.is_empty()
-        && target.memberships.is_empty()
 }
 
 /// An UPDATE under way.

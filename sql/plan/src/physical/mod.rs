@@ -3,6 +3,7 @@
 mod lock;
 mod partition_lookup;
 mod scan;
+mod scan_method;
 mod tree;
 mod write;
 
@@ -12,6 +13,7 @@ pub use scan::{
     ColumnFacts, IndexSearch, KeyColumn, KeyRange, KeySpec, NEAREST, PartialAggregate,
     PartitionTest, Scan, ScanColumn, SearchFor, SearchTest, SkipScan, TopRows, key_columns,
 };
+pub use scan_method::{Batching, KeySource, Locking, ScanFeature, ScanMethod};
 pub use write::{
     ConflictNode, DeleteNode, InheritedMerge, InheritedWriteNode, InsertNode, MergeHolder,
     MergeNode, TargetTriggers, UpdateNode, WriteTarget,
@@ -34,7 +36,7 @@ pub struct Plan {
     pub output: Vec<OutputColumn>,
     /// Types of the parameters.
     pub params: Vec<SqlType>,
-    /// What its command tag is made of.
+    /// The kind of statement, also under EXPLAIN.
     pub command: Command,
     /// Its constants cannot be computed: each run ends with this error before it reads a row.
     pub fails: Option<SqlError>,
@@ -56,6 +58,8 @@ pub struct Plan {
     pub row_by_row: bool,
     /// By the numbers of the operators. Empty if nothing in the plan has an effect.
     pub pace: Vec<Pace>,
+    /// By the same numbers.
+    pub scan_methods: Vec<Option<ScanMethod>>,
     /// A row that has changed since the snapshot may send it back to its start.
     pub may_restart: bool,
     /// Its locks go on with the newest version of such a row, unless that has left its partition.

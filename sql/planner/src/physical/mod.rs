@@ -29,6 +29,7 @@ mod restrictions;
 mod routes;
 mod row_lock;
 mod scan;
+mod scan_method;
 mod search;
 mod set_op;
 mod skip_scan;
@@ -89,8 +90,7 @@ pub fn plan_first_rows(
 
     let values_matter = !bound.params.is_empty() && parameters::values_matter(&rel);
     let mut lower = PhysicalPlanner::new(optimizer.columns, planner);
-    lower.rechecks_rows =
-        bound.command == Command::Select && bound.explain.is_none() && !rel.writes();
+    lower.rechecks_rows = bound.command == Command::Select && !rel.writes();
 
     let wanted: Vec<ColId> = bound.output.iter().map(|(id, _)| *id).collect();
     let needed = wanted.iter().copied().collect();
@@ -114,6 +114,7 @@ pub fn plan_first_rows(
     let pace = pace::pace(&root, &lower.awaited, lower.node_count);
     let may_restart = !lower.is_read_only && row_lock::may_restart(&root, &lower.awaited);
     let hides_writes = row_by_row || lower.reads_while_it_writes();
+    let scan_methods = scan_method::choose(&root, &lower.awaited, !wanted.is_empty());
     Ok(Plan {
         identity: plan::physical::PlanIdentity::unique(),
         output: bound.output.into_iter().map(|(_, column)| column).collect(),
@@ -128,6 +129,7 @@ pub fn plan_first_rows(
         hides_writes,
         row_by_row,
         pace,
+        scan_methods,
         may_restart,
         rechecks_rows: lower.rechecks_rows,
         writes_aside: lower.writes_aside,

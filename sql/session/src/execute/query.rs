@@ -17,6 +17,7 @@ use plan::Batch;
 use std::collections::VecDeque;
 use std::pin::pin;
 use std::sync::Arc;
+use txn::Shortcut;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Runs a plan to its end; the command tag.
@@ -81,7 +82,9 @@ async fn next_batch(
     transaction: &mut Transaction,
     run: &mut Run,
 ) -> SqlResult<Option<Batch>> {
-    if std::mem::take(&mut run.may_read_ahead) {
+    if std::mem::take(&mut run.may_read_ahead)
+        && transaction.txn.allows(Shortcut::OptimisticSnapshot)
+    {
         read_ahead(shared, transaction, run).await?;
     }
     if let Some(batch) = run.ahead.pop_front() {

@@ -222,8 +222,8 @@ fn plan_bound(
     let runs_code = runs_code(&bound.rel);
     let refusal = super::published::check(&view.catalog, &bound.rel, view.version).err();
 
-    let command = bound.command;
-    let runs = if command == Command::Explain { explained_command(&bound.rel) } else { command };
+    let runs = bound.command;
+    let command = if bound.explain.is_some() { Command::Explain } else { runs };
 
     // Privileges may change while the plan is kept, so it says what it needs, and each run checks
     // that.
@@ -289,17 +289,6 @@ fn is_small(rel: &LogicalPlan) -> bool {
     let mut nodes = 0;
     rel.visit_exprs(&mut |_| nodes += 1);
     nodes <= CUSTOM_NODES_MAX
-}
-
-/// What EXPLAIN would run.
-fn explained_command(rel: &LogicalPlan) -> Command {
-    match rel {
-        LogicalPlan::Insert(_) => Command::Insert,
-        LogicalPlan::Update(_) => Command::Update,
-        LogicalPlan::Delete(_) => Command::Delete,
-        LogicalPlan::Merge(_) => Command::Merge,
-        _ => Command::Select,
-    }
 }
 
 /// What plans are checked against, as numbers that differ when it does.

@@ -185,6 +185,7 @@ impl Session {
             State::Implicit(open) | State::Block(open) => {
                 open.txn.set_lock_timeout(guc.derived().lock_timeout);
                 open.txn.set_spill_bytes(guc.derived().spill_bytes);
+                open.txn.disable_shortcuts(guc.derived().disabled_shortcuts);
                 guc.set_times(open.started, now);
             }
             // The time of its text, so that `now()` and `'now'` are the same.

@@ -250,6 +250,7 @@ pub fn begin(shared: &SessionState, guc: &Guc, isolation: Isolation) -> Txn {
     txn.set_watch(shared.transaction.rows.clone());
     txn.set_lock_timeout(guc.derived().lock_timeout);
     txn.set_spill_bytes(guc.derived().spill_bytes);
+    txn.disable_shortcuts(guc.derived().disabled_shortcuts);
     txn.set_follower_reads(guc.derived().follower_reads);
     txn
 }

@@ -9,7 +9,6 @@ use crate::op::hash_join::is_left_first;
 use crate::op::join::returns_right;
 use crate::op::key_set;
 use crate::pushdown::stage::StageEncoder;
-use crate::rows::has_all_columns;
 use crate::state::{Cx, State};
 use base::codec::Blob;
 use base::layout::table_span;
@@ -253,7 +252,7 @@ fn is_portable(node: &PhysicalPlan, cx: &mut Cx<'_>) -> bool {
             let plan = &cx.state.plan;
             let is_effect = |part: &Expr| has_effect(part, plan);
             let is_known = !scan.keys.any(&is_effect) && !scan.is_pruned_by(&is_effect);
-            is_known && has_all_columns(scan) && !scan.keys.is_points() && is_shared(scan, cx)
+            is_known && scan.has_all_columns() && !scan.keys.is_points() && is_shared(scan, cx)
         }
         Op::LookupJoin(join) => {
             let keys = &join.right.keys;
@@ -278,11 +277,9 @@ fn is_portable(node: &PhysicalPlan, cx: &mut Cx<'_>) -> bool {
 
 /// True if tasks would find the same rows as the transaction.
 fn is_shared(scan: &Scan, cx: &mut Cx<'_>) -> bool {
-    let is_whole =
-        scan.limit.is_none() && scan.top.is_none() && scan.search.is_none() && !scan.has_groups();
-    let is_plain =
-        scan.local_filter.is_none() && scan.lock.is_none() && !scan.ordered && !scan.reverse;
-    is_whole && is_plain && cx.txn.may_share(&table_span(scan.table.storage_id))
+    use plan::physical::ScanFeature::{Aggregate, Filter, Pruning};
+    scan.has_only(&[Filter, Aggregate, Pruning])
+        && cx.txn.may_share(&table_span(scan.table.storage_id))
 }
 
 fn spans_of(scan: &Scan, env: &Env<'_>) -> SqlResult<Option<Vec<Span>>> {

@@ -109,6 +109,7 @@ fn bare_plan(root: PhysicalPlan, node_count: usize) -> Plan {
         writes_aside: false,
         row_by_row: false,
         pace: Vec::new(),
+        scan_methods: Vec::new(),
         may_restart: false,
         rechecks_rows: false,
         outer_count: 0,

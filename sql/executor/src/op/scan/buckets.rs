@@ -2,11 +2,11 @@
 //!
 //! **A row comes out only when no bucket has unread keys before it.**
 
-use super::{FILTERED_ROWS_MIN, PAGE_BYTES, ScanOp};
+use super::pages::PAGE_BYTES;
+use super::{FILTERED_ROWS_MIN, ScanOp, Source};
 use crate::errors::ExecResult;
 use crate::op::mismatch;
 use crate::pushdown::{Fragment, Output, decode_batch};
-use crate::rows::has_all_columns;
 use crate::state::Cx;
 use base::layout::{INDEX_PREFIX_LEN, bucket_of, index_prefix};
 use base::{Key, Span};
@@ -63,7 +63,7 @@ impl BucketMerge {
         // Entries that only lead to rows would otherwise take a round trip for each bucket.
         let count = scan.table.buckets(scan.index);
         let is_wanted =
-            scan.ordered || (!has_all_columns(scan) && spans.len() <= usize::from(count));
+            scan.ordered || (!scan.has_all_columns() && spans.len() <= usize::from(count));
         if !is_wanted || bucket_of(&spans.first()?.start) == bucket_of(&spans.last()?.end) {
             return None;
         }
@@ -171,16 +171,15 @@ impl ScanOp {
     pub(super) async fn merged_page(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
         let limit = self.row_limit(scan);
         self.grow_pages();
-        let Some(work) = &mut self.plan else { return mismatch() };
-        let Some(merge) = &mut work.merge else { return mismatch() };
+        let Source::Buckets(merge) = &mut self.source else { return mismatch() };
         if merge.is_done() {
-            work.merge = None;
-            work.spans.clear();
+            self.source = Source::Exhausted;
+            self.spans.clear();
             return Ok(());
         }
 
         if merge.ready() == 0 {
-            let pages = cx.txn.scan_each(merge.requests(limit, work.fragment.as_ref())).await?;
+            let pages = cx.txn.scan_each(merge.requests(limit, self.fetch.fragment())).await?;
             cx.state.count_read(self.id, scan, pages.iter().map(|page| page.rows_read).sum());
             merge.add(pages)?;
         }

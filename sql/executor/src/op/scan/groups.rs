@@ -3,7 +3,7 @@
 //!
 //! **Each span is handed out once, and only keys that the filters would refuse are left out.**
 
-use super::ScanOp;
+use super::{ScanOp, Source};
 use crate::errors::ExecResult;
 use crate::keys::{KeySet, resolve};
 use crate::op::mismatch;
@@ -110,17 +110,16 @@ impl Groups {
 impl ScanOp {
     /// One step towards the next spans, with at most one request.
     pub(super) async fn next_group(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
-        let Some(work) = &mut self.plan else { return mismatch() };
-        let Some(groups) = &mut work.groups else { return mismatch() };
+        let Source::Groups(groups) = &mut self.source else { return mismatch() };
         let Some((at, mut spans)) = groups.stack.pop() else {
-            work.groups = None;
+            self.source = Source::Exhausted;
             return Ok(());
         };
         let Some(first) = spans.front().cloned() else { return Ok(()) };
 
         let mut prefix = groups.root.clone();
         match groups.levels.get(at).map(|level| (level.columns, level.groups_left)) {
-            None => work.spans = spans,
+            None => self.spans = spans,
             Some((_, 0)) => groups.stack.push((at + 1, spans)),
             Some((0, _)) => groups.divide(at, spans, prefix.into(), scan.reverse),
             Some((columns, _)) => {

@@ -1,11 +1,9 @@
 //! Pages that this node has itself are read as stored rows. For few rows that costs far less than a fragment, which has to
 //! be made, encoded and decoded, and its output too. A scan that turns out to be long goes on with one.
 
-use super::{FILTERED_ROWS_MIN, ScanOp, needs_key};
+use super::{FILTERED_ROWS_MIN, Fetch, LockPhase, ScanOp, needs_key};
 use crate::errors::ExecResult;
-use crate::op::mismatch;
-use crate::pushdown::{aggregate_rows, is_cheap};
-use crate::rows::has_all_columns;
+use crate::pushdown::aggregate_rows;
 use crate::state::Cx;
 use base::{Key, Span};
 use bytes::Bytes;
@@ -13,30 +11,12 @@ use plan::batch::{BATCH_ROWS, Batch};
 use plan::eval::{Env, eval_scalar};
 use plan::expr::{Expr, ExprKind};
 use plan::is_known_before;
-use plan::physical::{PhysicalPlan, Scan};
+use plan::physical::Scan;
 use plan::walk::deep;
 use types::SqlResult;
 
 /// From about so many rows on, a fragment is faster.
 const ROWS_MAX: u64 = 256;
-
-/// What a fragment would evaluate, apart from sort keys: the sort above has its own.
-fn expressions(scan: &Scan) -> impl Iterator<Item = &Expr> {
-    let aggregated = scan.partial.iter().flat_map(|partial| {
-        let calls = partial.calls.iter().flat_map(|call| call.args.iter().chain(&call.filter));
-        partial.groups.iter().chain(calls)
-    });
-    scan.filter.iter().chain(aggregated)
-}
-
-/// True for a scan that may well be short.
-pub(super) fn is_eligible(node: &PhysicalPlan, scan: &Scan) -> bool {
-    let is_reduced = scan.filter.is_some() || scan.partial.is_some() || scan.top.is_some();
-    let is_small = !is_reduced && node.rows <= ROWS_MAX as f64;
-    let is_cheap = expressions(scan).all(is_cheap)
-        && scan.top.iter().flat_map(|top| &top.keys).all(|key| is_cheap(&key.0));
-    is_cheap && (is_small || scan.limit.is_some() || !scan.keys.is_full())
-}
 
 /// Computes the stable values of a filter that nothing guards. PostgreSQL does so for its estimates, so
 /// `a = current_setting('missing')` fails without any row.
@@ -65,7 +45,7 @@ fn check_unguarded(expr: &Expr, env: &Env<'_>) -> SqlResult<()> {
 /// Asks for the subqueries whose values a fragment would hold: [`ScanOp::take_local`] waits for nothing.
 pub(super) fn require_subqueries(scan: &Scan, env: &Env<'_>) -> SqlResult<()> {
     let mut result = Ok(());
-    for expr in expressions(scan) {
+    for expr in scan.pushed_exprs() {
         expr.visit(&mut |part| {
             if result.is_ok() && matches!(part.kind, ExprKind::Awaited { .. }) {
                 result = eval_scalar(part, env).map(drop);
@@ -76,16 +56,17 @@ pub(super) fn require_subqueries(scan: &Scan, env: &Env<'_>) -> SqlResult<()> {
 }
 
 impl ScanOp {
-    /// Takes a page of a span, and queues its rest. If not, it answers false, and the scan has any fragment that it needs.
+    /// Takes a page of a span, and queues its rest. False if that needs a request.
     pub(super) async fn local_page(
         &mut self,
         scan: &Scan,
         span: &Span,
         cx: &mut Cx<'_>,
     ) -> ExecResult<bool> {
-        let is_first = self.plan.as_ref().is_some_and(|work| work.defers_fragment);
-        if (has_all_columns(scan) && !is_first) || !cx.txn.is_local(span, scan.reverse) {
-            return self.add_deferred_fragment(scan, cx).await.map(|()| false);
+        let is_first = matches!(self.fetch, Fetch::LocalFirst);
+        let is_lookup = matches!(self.fetch, Fetch::Lookup) && self.method.is_local_first;
+        if !(is_first || is_lookup) || !cx.txn.is_local(span, scan.reverse) {
+            return Ok(false);
         }
 
         tracing::trace!(target: "statement", "ScanOp::local_page");
@@ -96,7 +77,7 @@ impl ScanOp {
         // Sums of floats and the order of equal rows would depend on where this page ends.
         if rest.is_some() && is_first && (scan.partial.is_some() || scan.top.is_some()) {
             cx.state.clear_stored();
-            return self.add_deferred_fragment(scan, cx).await.map(|()| false);
+            return Ok(false);
         }
         cx.state.count_read(self.id, scan, count as u64);
         self.grow_pages();
@@ -110,9 +91,11 @@ impl ScanOp {
             self.fetch(scan, cx).await?;
         }
 
-        let (Some(rest), Some(work)) = (rest, &mut self.plan) else { return Ok(true) };
-        work.spans.push_front(rest);
-        work.is_fragment_due = std::mem::take(&mut work.defers_fragment);
+        let Some(rest) = rest else { return Ok(true) };
+        self.spans.push_front(rest);
+        if is_first {
+            self.fetch = Fetch::Deferred;
+        }
         if self.ready.is_empty() {
             cx.state.pause().await?;
         }
@@ -121,23 +104,17 @@ impl ScanOp {
 
     fn local_rows(&self, scan: &Scan) -> u64 {
         // An optimistic search has one page for all its rows.
-        let most =
-            if has_all_columns(scan) && !self.is_searching { ROWS_MAX } else { BATCH_ROWS as u64 };
+        let most = if scan.has_all_columns() && self.locks.phase != LockPhase::Searching {
+            ROWS_MAX
+        } else {
+            BATCH_ROWS as u64
+        };
         let wanted = self.left.map_or(most, |left| left.max(FILTERED_ROWS_MIN));
         match self.row_limit(scan) {
             0 => wanted.min(most),
-            rows if has_all_columns(scan) => rows.min(wanted).min(most),
+            rows if scan.has_all_columns() => rows.min(wanted).min(most),
             rows => rows.min(most),
         }
-    }
-
-    async fn add_deferred_fragment(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
-        let Some(mut work) = self.plan.take() else { return mismatch() };
-        if std::mem::take(&mut work.defers_fragment) || std::mem::take(&mut work.is_fragment_due) {
-            cx.evaluate(|env| self.add_fragment(&mut work, scan, &[], env)).await?;
-        }
-        self.plan = Some(work);
-        Ok(())
     }
 
     fn decode_stored(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> SqlResult<Batch> {

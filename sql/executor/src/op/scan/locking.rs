@@ -5,6 +5,7 @@ use super::{ScanOp, key_set};
 use crate::errors::{ExecError, ExecResult};
 use crate::keys::KeySet;
 use crate::op::lock::lock_rows;
+use crate::reuse::{clear, clear_queue};
 use crate::rows::filters;
 use crate::state::Cx;
 use base::Key;
@@ -16,7 +17,43 @@ use plan::Command;
 use plan::batch::{BATCH_ROWS, Batch};
 use plan::logical::RowLock;
 use plan::physical::Scan;
+use std::collections::VecDeque;
 use txn::{RowFate, TxnLocked};
+
+/// The rows between their fetch and their lock.
+#[derive(Default)]
+pub(super) struct LockQueue {
+    pub(super) phase: LockPhase,
+    pub(super) unlocked: VecDeque<Key>,
+    /// Locked rows under new keys, which come behind all others.
+    pub(super) moved: Vec<(Key, Bytes)>,
+    /// The row of a unique key, as it has satisfied the conditions.
+    tested: Option<Bytes>,
+    /// Room for the answer to one request.
+    locked: Vec<TxnLocked>,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum LockPhase {
+    #[default]
+    Undecided,
+    /// Rows are being found at an optimistic snapshot, so none may be locked yet.
+    Searching,
+    /// Rows are counted. If there are many, the shards write them.
+    LookingAhead,
+    /// The session locks them as they come.
+    Locking,
+}
+
+impl LockQueue {
+    pub(super) fn reset(&mut self) {
+        let LockQueue { phase, unlocked, moved, tested, locked } = self;
+        (*phase, *tested) = (LockPhase::Undecided, None);
+        clear_queue(unlocked);
+        clear(moved);
+        clear(locked);
+    }
+}
 
 /// A row of the snapshot, as its lock has found it.
 #[derive(Clone)]
@@ -35,12 +72,12 @@ impl ScanOp {
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
         if filters(scan).next().is_none() {
-            self.unlocked.extend(keys.iter().cloned());
+            self.locks.unlocked.extend(keys.iter().cloned());
             return Ok(());
         }
 
         if let ([key], Some(lock), true) =
-            (keys, scan.lock, scan.keys.is_point() && !self.is_searching)
+            (keys, scan.lock, scan.keys.is_point() && self.locks.phase != LockPhase::Searching)
         {
             return Box::pin(self.queue_point(scan, key, lock, cx)).await;
         }
@@ -66,8 +103,8 @@ impl ScanOp {
         self.gather(scan, rows, true, cx).await?;
 
         if !candidate.is_locked && self.ready.pop_back().is_some() {
-            self.tested = value;
-            self.unlocked.push_back(key.clone());
+            self.locks.tested = value;
+            self.locks.unlocked.push_back(key.clone());
             return Ok(());
         }
         cx.state.count_read(self.id, scan, 1);
@@ -88,7 +125,7 @@ impl ScanOp {
             batch = cx.filtered(filter, batch).await?;
         }
         let last = batch.columns.len().saturating_sub(1);
-        self.unlocked.extend((0..batch.rows).filter_map(|row| batch.key_at(last, row)));
+        self.locks.unlocked.extend((0..batch.rows).filter_map(|row| batch.key_at(last, row)));
         cx.state.pool.recycle(batch);
         Ok(())
     }
@@ -101,22 +138,25 @@ impl ScanOp {
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
         let most = if cx.state.is_paced(self.id) { cx.state.stride(self.id) } else { BATCH_ROWS };
-        let count = self.left.map_or(most, |left| most.min(left as usize)).min(self.unlocked.len());
+        let count =
+            self.left.map_or(most, |left| most.min(left as usize)).min(self.locks.unlocked.len());
         crate::write::bound_locks(cx).await?;
-        self.keys.extend(self.unlocked.drain(..count));
+        self.keys.extend(self.locks.unlocked.drain(..count));
         cx.state.count_read(self.id, scan, count as u64);
-        lock_rows(&self.keys, lock, &mut self.locked, cx).await?;
+        lock_rows(&self.keys, lock, &mut self.locks.locked, cx).await?;
 
         // Mostly there is nothing to check again. The lock of a unique key may be the first read of its statement.
         let is_certain =
             !scan.keys.is_point() || scan.index == PRIMARY_INDEX && filters(scan).next().is_none();
-        if !is_certain || self.locked.iter().any(crate::kv::is_changed) {
+        if !is_certain || self.locks.locked.iter().any(crate::kv::is_changed) {
             return Box::pin(self.recheck(scan, lock, cx)).await;
         }
         let rows =
-            self.keys.drain(..).zip(self.locked.drain(..)).filter_map(|(key, found)| match found {
-                TxnLocked::Held { value, .. } if !cx.txn.is_hidden(&key) => Some((key, value?)),
-                _ => None,
+            self.keys.drain(..).zip(self.locks.locked.drain(..)).filter_map(|(key, found)| {
+                match found {
+                    TxnLocked::Held { value, .. } if !cx.txn.is_hidden(&key) => Some((key, value?)),
+                    _ => None,
+                }
             });
         let batch = self.decoder.decode(rows, &mut cx.state.pool)?;
         self.ready.extend((batch.rows > 0).then(|| cx.state.pool.project(batch, &scan.emit)));
@@ -132,7 +172,7 @@ impl ScanOp {
             TxnLocked::Skipped | TxnLocked::Younger => None,
         };
         let mut rows: Vec<LockedRow> =
-            self.keys.drain(..).zip(self.locked.drain(..)).filter_map(held).collect();
+            self.keys.drain(..).zip(self.locks.locked.drain(..)).filter_map(held).collect();
 
         if rows.iter().any(|row| row.is_changed) && follows_rows(scan, lock) {
             // While a row has the unique key, no other one can. So a hot row costs no further request.
@@ -181,7 +221,7 @@ impl ScanOp {
                 }
                 RowFate::Moved(key, value) if comes_last => {
                     cx.state.charge(key.len() + value.len())?;
-                    self.moved.push((key, value));
+                    self.locks.moved.push((key, value));
                     row.value = None;
                 }
                 RowFate::Moved(key, value) => (row.key, row.value) = (key, Some(value)),
@@ -192,7 +232,7 @@ impl ScanOp {
 
     /// Takes the moved rows that have waited for the end of the scan.
     pub(super) async fn take_moved(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
-        let moved = std::mem::take(&mut self.moved);
+        let moved = std::mem::take(&mut self.locks.moved);
         cx.state.release(moved.iter().map(|(key, value)| key.len() + value.len()).sum());
         self.gather(scan, moved, true, cx).await
     }
@@ -214,7 +254,7 @@ impl ScanOp {
             let run: Vec<(Key, Bytes)> =
                 run.filter_map(|row| Some((row.key, row.value?))).collect();
             let is_tested = !scan.keys.is_point()
-                || run.first().map(|(_, value)| value) == self.tested.as_ref();
+                || run.first().map(|(_, value)| value) == self.locks.tested.as_ref();
             if is_changed || !is_tested {
                 self.gather(scan, run, true, cx).await?;
             } else {

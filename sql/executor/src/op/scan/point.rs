@@ -3,33 +3,12 @@
 
 use super::ScanOp;
 use crate::errors::ExecResult;
-use crate::op::below_projection;
 use crate::rows::filters;
 use crate::state::Cx;
 use base::Key;
-use base::api::lock::LockWait;
-use base::layout::PRIMARY_INDEX;
+use plan::Batch;
 use plan::logical::RowLock;
-use plan::physical::{Op, PhysicalPlan, Scan};
-use plan::{Batch, Plan};
-
-/// True for the scan of such a statement.
-pub(super) fn is_eligible(node: &PhysicalPlan, scan: &Scan, plan: &Plan) -> bool {
-    let (target, input) = match &below_projection(&plan.root).0.op {
-        Op::Update(update) if update.moves.is_none() => (&update.target, update.input.id),
-        Op::Delete(delete) => (&delete.target, delete.input.id),
-        _ => return false,
-    };
-
-    let runs_code = target.triggers.is_some()
-        || target.seen_by.is_some()
-        || plan.row_by_row
-        || !plan.awaited.is_empty();
-    let is_point = scan.index == PRIMARY_INDEX && scan.keys.is_point() && scan.search.is_none();
-    let is_whole = scan.limit.is_none() && scan.partition.is_empty();
-    let blocks = scan.lock.is_some_and(|lock| lock.wait == LockWait::Block);
-    input == node.id && is_point && is_whole && blocks && !runs_code && plan.explain.is_none()
-}
+use plan::physical::{Locking, Scan};
 
 impl ScanOp {
     /// Locks the row, and gives it if it satisfies the conditions.
@@ -39,7 +18,7 @@ impl ScanOp {
         lock: RowLock,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Option<Batch>> {
-        let Some(key) = self.plan.as_mut().and_then(|work| work.keys.pop_front()) else {
+        let Some(key) = self.points.pop_front() else {
             return Ok(None);
         };
         cx.state.count_read(self.id, scan, 1);
@@ -61,7 +40,7 @@ impl ScanOp {
             }
         }
 
-        let is_blind = cx.state.blind_scan == Some(self.id) && tested.is_none();
+        let is_blind = self.method.locking == Locking::Blind;
         let value = cx.txn.lock_point(key.clone(), lock.strength, is_blind).await?;
         match tested {
             Some((seen, row)) if seen == value => Ok(Some(row)),

@@ -1,7 +1,7 @@
 //! Hands the rows of a large UPDATE or DELETE to a writing fragment. Estimates do not decide that: the scan reads on,
 //! without locking, until it has found many rows or all.
 
-use super::{ScanOp, key_set};
+use super::{LockPhase, ScanOp, Source, key_set};
 use crate::errors::{ExecError, ExecResult};
 use crate::keys::KeySet;
 use crate::op::fragment::{fragment, with_values};
@@ -13,6 +13,7 @@ use base::Span;
 use plan::eval::Env;
 use plan::physical::Scan;
 use plan::{Command, Plan};
+use txn::Shortcut;
 use types::SqlResult;
 
 /// A fragment travels with each page.
@@ -24,33 +25,25 @@ const SPANS_MAX: usize = base::layout::BUCKETS_MAX as usize;
 /// A transaction that would not spill even so many rows locks them as they come.
 const LOOKAHEAD_ROWS_MAX: usize = 1 << 20;
 
-/// Who locks the rows that a scan has found.
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum Locker {
-    #[default]
-    Unknown,
-    /// The shards, if more rows follow.
-    Undecided,
-    Session,
-}
-
 impl ScanOp {
     /// Called with rows to lock. True if it is time for [`ScanOp::write_at_shards`].
     pub(super) fn is_bulk_write(&mut self, cx: &mut Cx<'_>) -> bool {
-        let Some(work) = self.plan.as_mut().filter(|work| work.locker != Locker::Session) else {
+        if self.locks.phase == LockPhase::Locking {
             return false;
-        };
+        }
         let (plan, is_large) =
-            (&cx.state.plan, cx.txn.wants_spill(self.unlocked.len() * ROW_BYTES));
-        let is_open = (is_large || !work.spans.is_empty())
+            (&cx.state.plan, cx.txn.wants_spill(self.locks.unlocked.len() * ROW_BYTES));
+        let is_open = (is_large || !self.spans.is_empty())
             && plan.command != Command::Select
-            && work.spans.len() <= SPANS_MAX
+            && self.spans.len() <= SPANS_MAX
             && cx.txn.wants_spill(LOOKAHEAD_ROWS_MAX * ROW_BYTES)
-            && work.merge.is_none()
-            && work.groups.is_none()
-            && (work.locker == Locker::Undecided || writing::program(plan, self.id).is_some());
+            && matches!(self.source, Source::Spans)
+            && cx.txn.allows(Shortcut::WritingFragment)
+            && (self.locks.phase == LockPhase::LookingAhead
+                || writing::program(plan, self.id).is_some());
 
-        work.locker = if is_open && !is_large { Locker::Undecided } else { Locker::Session };
+        self.locks.phase =
+            if is_open && !is_large { LockPhase::LookingAhead } else { LockPhase::Locking };
         is_open && is_large
     }
 
@@ -66,13 +59,12 @@ impl ScanOp {
         };
 
         // What was read in front of the first row and behind the last one need not be read again.
-        let Some(work) = &mut self.plan else { return mismatch() };
-        let found = self.unlocked.iter().min().zip(self.unlocked.iter().max());
+        let found = self.locks.unlocked.iter().min().zip(self.locks.unlocked.iter().max());
         let Some(mut hull) = found.map(|(first, last)| Span::new(first.clone(), last.after()))
         else {
             return mismatch();
         };
-        for unread in &work.spans {
+        for unread in &self.spans {
             hull =
                 Span::new(hull.start.min(unread.start.clone()), hull.end.max(unread.end.clone()));
         }
@@ -80,8 +72,8 @@ impl ScanOp {
         let spans = spans.iter().map(|span| span.intersect(&hull)).collect();
 
         if let Some(left) = writing::run((id, scan), spans, fragment, cx).await? {
-            work.spans.clear();
-            self.unlocked = left.into();
+            self.spans.clear();
+            self.locks.unlocked = left.into();
         }
         Ok(())
     }

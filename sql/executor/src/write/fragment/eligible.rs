@@ -6,6 +6,7 @@ use base::layout::PRIMARY_INDEX;
 use plan::Plan;
 use plan::batch::add_slots;
 use plan::expr::Expr;
+use plan::physical::ScanFeature::{Filter, Lock, Pruning};
 use plan::physical::{Awaited, DeleteNode, Op, PhysicalPlan, Scan, UpdateNode, WriteTarget};
 use plan::pushable::is_pushable;
 use schema::Table;
@@ -62,9 +63,8 @@ fn unobserved_scan<'a>(
     let Op::Scan(scan) = &input.op else { return None };
     let fires = target.triggers.iter().flat_map(|all| &all.list).any(|(own, _)| event.is_of(own));
     let is_observed = fires || target.seen_by.is_some() || target.published_in.is_some();
-    let is_of_spans =
-        scan.index == PRIMARY_INDEX && !scan.keys.is_points() && scan.search.is_none();
-    let takes_all = scan.local_filter.is_none() && scan.limit.is_none() && scan.top.is_none();
+    let is_of_spans = scan.index == PRIMARY_INDEX && !scan.keys.is_points();
+    let takes_all = scan.has_only(&[Filter, Lock, Pruning]);
     let is_own = scan.lock.is_some() && scan.table.oid == target.table.oid;
     (is_own && is_of_spans && takes_all && !is_observed).then_some(&**scan)
 }

@@ -9,7 +9,7 @@ use ::functions::Charset;
 use rustc_hash::FxHasher;
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
-use txn::Isolation;
+use txn::{Isolation, Shortcuts};
 use types::locale::FormatLocale;
 use types::{ByteaOutput, DateOrder, DateStyle, PostgresVersion, Settings, TimeZone};
 
@@ -52,6 +52,7 @@ pub struct Derived {
     pub(crate) transaction_bytes_max: usize,
     /// From so many on it spills, where it can.
     pub spill_bytes: usize,
+    pub(crate) disabled_shortcuts: Shortcuts,
     /// Bytes that an operator may hold, once `work_mem` is set. Until then the executor decides: it can
     /// use far more memory than PostgreSQL's default allows.
     pub(crate) work_mem: Option<usize>,
@@ -95,6 +96,7 @@ impl Default for Derived {
             custom_plans: None,
             transaction_bytes_max: TRANSACTION_BYTES_MAX,
             spill_bytes: SPILL_BYTES,
+            disabled_shortcuts: Shortcuts::default(),
             work_mem: None,
             parallel_join_rows: Some(PARALLEL_JOIN_ROWS),
             temp_file_limit: None,
@@ -157,6 +159,8 @@ impl Derived {
             transaction_bytes_max,
             // So low a limit is meant for all that a transaction writes.
             spill_bytes: if spill_bytes < transaction_bytes_max { spill_bytes } else { usize::MAX },
+            disabled_shortcuts: Shortcuts::parse(text("sharddb.disabled_shortcuts"))
+                .unwrap_or_default(),
             work_mem: guc.written("work_mem").and_then(|text| text.parse().ok()).map(kilobytes),
             parallel_join_rows: (text("max_parallel_workers_per_gather") != "0")
                 .then(|| text("sharddb.parallel_join_rows").parse().unwrap_or(PARALLEL_JOIN_ROWS)),

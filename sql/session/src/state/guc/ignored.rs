@@ -76,6 +76,9 @@ fn reason(name: &str, value: &str) -> Option<&'static str> {
         "sharddb.delegation" => {
             (crate::delegation::Mode::parse(value).is_none(), "Available values: on, off, always.")
         }
+        "sharddb.disabled_shortcuts" => {
+            (txn::Shortcuts::parse(value).is_none(), "A list of shortcuts, or all, is required.")
+        }
         "sharddb.parallel_join_rows" => {
             (value.parse::<u64>().is_err(), "A number of rows is required.")
         }
