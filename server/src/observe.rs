@@ -238,7 +238,9 @@ impl HttpState for Observed {
 
     fn metrics(&self) -> String {
         let running = self.running.get();
-        let sample = running.map_or_else(Sample::default, |r| r.sample(self.is_shard()));
+        let sample = running.map_or_else(Sample::default, |r| {
+            r.sample(self.is_shard() || self.settings.has(Role::Reader))
+        });
         self.metrics.render(&sample)
     }
 

@@ -1,6 +1,6 @@
 //! Descriptors of ranges, replicas and nodes: where data lies and how to reach it.
 
-use crate::codec::Since;
+use crate::codec::{Needs, Since};
 
 use crate::{Key, NodeId, RangeId, ReplicaId, SpanSet, Version};
 use bincode::{Decode, Encode};
@@ -10,8 +10,14 @@ use bincode::{Decode, Encode};
 pub enum ReplicaKind {
     /// Votes and may lead.
     Voter,
-    /// Receives the log only; the state in which every new replica starts.
+    /// Receives the log only; the state in which a new voter starts.
     Learner,
+    /// A Raft learner that stays, to serve the reads of its node.
+    NonVoter(Needs<{ Version::NON_VOTERS.0 }>),
+}
+
+impl ReplicaKind {
+    pub const NON_VOTER: ReplicaKind = ReplicaKind::NonVoter(Needs);
 }
 
 /// One replica of a range.
@@ -21,7 +27,7 @@ pub struct ReplicaDescriptor {
     pub node: NodeId,
     /// Its id in the Raft group.
     pub replica: ReplicaId,
-    /// Its role: voter or learner.
+    /// Its role.
     pub kind: ReplicaKind,
 }
 
@@ -33,7 +39,7 @@ pub struct RangeDescriptor {
     pub range: RangeId,
     /// The keys it holds.
     pub spans: SpanSet,
-    /// All replicas, learners included.
+    /// The replicas of all kinds.
     pub replicas: Vec<ReplicaDescriptor>,
     /// Grows by one with every change of bounds or replicas. Newer wins.
     pub epoch: u64,
@@ -128,8 +134,26 @@ impl RangeDescriptor {
 
     /// The nodes of the voters.
     pub fn voters(&self) -> impl Iterator<Item = NodeId> {
-        let voters = self.replicas.iter().filter(|replica| replica.kind == ReplicaKind::Voter);
-        voters.map(|replica| replica.node)
+        self.nodes_with(ReplicaKind::Voter)
+    }
+
+    /// The nodes of the non-voting replicas.
+    pub fn non_voters(&self) -> impl Iterator<Item = NodeId> {
+        self.nodes_with(ReplicaKind::NON_VOTER)
+    }
+
+    /// True while a replica is on its way to becoming a voter.
+    pub fn has_learner(&self) -> bool {
+        self.nodes_with(ReplicaKind::Learner).next().is_some()
+    }
+
+    /// The kind of the replica on a node.
+    pub fn kind_on(&self, node: NodeId) -> Option<ReplicaKind> {
+        self.replica_on(node).map(|replica| replica.kind)
+    }
+
+    fn nodes_with(&self, kind: ReplicaKind) -> impl Iterator<Item = NodeId> {
+        self.replicas.iter().filter(move |replica| replica.kind == kind).map(|replica| replica.node)
     }
 
     /// The lowest key of the range.

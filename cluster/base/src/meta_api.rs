@@ -92,6 +92,8 @@ pub enum MetaRequest {
     RecordEvent(Box<crate::placement::Event>, Needs<{ Version::INTEGRITY.0 }>),
     /// Which voters lag, and which nodes may stop. Answers [`MetaResponse::Quorums`].
     Quorums(Needs<{ Version::REPLICA_PROGRESS.0 }>),
+    /// Answers [`MetaResponse::Bottleneck`].
+    Bottleneck(Needs<{ Version::NON_VOTERS.0 }>),
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.
@@ -145,6 +147,7 @@ pub enum MetaResponse {
     TablesWanted(Needs<{ Version::INTEGRITY.0 }>),
     Memberships(Vec<Membership>, Needs<{ Version::INTEGRITY.0 }>),
     Quorums(Vec<NodeQuorum>, Needs<{ Version::REPLICA_PROGRESS.0 }>),
+    Bottleneck(Box<crate::placement::Bottleneck>, Needs<{ Version::NON_VOTERS.0 }>),
 }
 
 /// The time between two revocations of a node's lease. What the node's sessions hold (pins, fences,
@@ -201,6 +204,8 @@ pub struct NodeHeartbeat {
     pub traffic: Since<{ Version::REPAIR.0 }, Traffic>,
     /// The voters that lag in the groups which it leads, meta included. Sorted.
     pub lagging: Since<{ Version::REPLICA_PROGRESS.0 }, Vec<(RangeId, NodeId)>>,
+    /// How much of its processors it has used in the last seconds.
+    pub processor_percent: Since<{ Version::NON_VOTERS.0 }, u8>,
 }
 
 /// What a live node means for the majorities of its groups, meta included.
@@ -231,9 +236,24 @@ pub struct Traffic {
     pub requests: Vec<RangeTraffic>,
     /// Only older programs fill and read it: how often two ranges were in one commit.
     pub commits: Vec<((RangeId, RangeId), u64)>,
+    /// The statements that a replica at their gateway has served, or could have.
+    pub reads: Since<{ Version::NON_VOTERS.0 }, Vec<RangeCalls>>,
+    /// The writers' part of `requests`.
+    pub writes: Since<{ Version::NON_VOTERS.0 }, Vec<RangeWrites>>,
 }
 
-/// How many transactions from the clients of one node have used a range.
+/// The requests that only the leader of a range can serve.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct RangeWrites {
+    pub range: RangeId,
+    pub epoch: u64,
+    pub locks: u64,
+    pub commits: u64,
+    /// Parts of commits across ranges.
+    pub prewrites: u64,
+}
+
+/// How many transactions or statements from the clients of one node have used a range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct RangeCalls {
     pub range: RangeId,
@@ -257,6 +277,8 @@ pub struct NodeCondition {
     /// It has found damage in its files.
     pub is_damaged: bool,
     pub disk: Since<{ Version::INTEGRITY.0 }, DiskState>,
+    /// It has the role reader: it holds only non-voting replicas.
+    pub is_reader: Since<{ Version::NON_VOTERS.0 }, bool>,
 }
 
 /// How a node's disk is doing (`docs/design/replication.md#unhealthy-disks`).
@@ -363,6 +385,15 @@ pub struct NodeStatus {
     pub condition: Since<{ Version::REPAIR.0 }, NodeCondition>,
     /// True if its replicas are to move away.
     pub is_draining: Since<{ Version::REPAIR.0 }, bool>,
+}
+
+impl NodeStatus {
+    /// The names of its roles.
+    pub fn roles(&self) -> Vec<&'static str> {
+        let mut roles = self.descriptor.roles();
+        roles.extend(self.condition.0.is_reader.0.then_some("reader"));
+        roles
+    }
 }
 
 /// A transaction waits for others.

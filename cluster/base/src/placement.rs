@@ -34,12 +34,33 @@ pub const REPAIR_AFTER_MS: NumberSetting =
 pub const RANGE_MAX_BYTES: NumberSetting =
     NumberSetting { name: "range.max_bytes", default: 256 << 20, allowed: 1 << 10..=1 << 40 };
 
-/// What commits together stays in one range up to this size.
+/// What commits together stays in one range up to this size. By default only the disks bound it.
 pub const RANGE_MAX_COLOCATED_BYTES: NumberSetting = NumberSetting {
     name: "range.max_colocated_bytes",
-    default: 8 << 30,
-    allowed: 1 << 10..=1 << 40,
+    default: 1 << 50,
+    allowed: 1 << 10..=1 << 50,
 };
+
+/// A cluster setting that is on or off.
+#[derive(Clone, Debug)]
+pub struct BoolSetting {
+    pub name: &'static str,
+    pub default: bool,
+}
+
+impl BoolSetting {
+    /// The value that a text names.
+    pub fn parse(&self, text: &[u8]) -> Option<bool> {
+        match &text.to_ascii_lowercase()[..] {
+            b"on" | b"true" | b"yes" | b"1" => Some(true),
+            b"off" | b"false" | b"no" | b"0" => Some(false),
+            _ => None,
+        }
+    }
+}
+
+/// Followers serve reads under leases, and ranges get non-voting replicas for that.
+pub const RANGE_READ_LEASES: BoolSetting = BoolSetting { name: "range.read_leases", default: true };
 
 /// A range with more requests a second is split, if that spreads them.
 pub const RANGE_MAX_LOAD: NumberSetting =
@@ -89,6 +110,8 @@ pub struct Step {
 pub enum Action {
     /// Changes the voters. The new ones are up to date before the old ones go.
     Change { add: Vec<NodeId>, remove: Vec<NodeId> },
+    /// Changes the non-voting replicas.
+    NonVoters { add: Vec<NodeId>, remove: Vec<NodeId> },
     /// Makes this node the leader.
     Transfer(NodeId),
     /// Splits the range in its middle, if it has more bytes than this.
@@ -116,12 +139,56 @@ impl fmt::Display for Action {
             Action::Change { add, remove } => {
                 write!(f, "move from {} to {}", ids(remove), ids(add))
             }
+            Action::NonVoters { add, remove } => {
+                let parts = [("add non-voter on", add), ("remove non-voter from", remove)];
+                let parts = parts.iter().filter(|(_, nodes)| !nodes.is_empty());
+                let parts: Vec<_> =
+                    parts.map(|(verb, nodes)| format!("{verb} {}", ids(nodes))).collect();
+                f.write_str(&parts.join("; "))
+            }
+
             Action::Transfer(node) => write!(f, "lead on {}", node.0),
             Action::Split { .. }
             | Action::SplitByLoad
             | Action::Divide(_)
             | Action::SplitOff(_) => f.write_str("split"),
             Action::Merge { right, .. } => write!(f, "merge with range {}", right.0),
+        }
+    }
+}
+
+/// What limits the cluster now.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Bottleneck {
+    pub resource: Resource,
+    pub node: Option<NodeId>,
+    pub range: Option<RangeId>,
+    /// The figures that show it.
+    pub detail: String,
+    /// What would help.
+    pub hint: Option<String>,
+}
+
+/// What a cluster can run out of.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub enum Resource {
+    #[default]
+    None,
+    Disk,
+    LeaderWrites,
+    Processor,
+}
+
+impl Resource {
+    pub const ALL: [Resource; 4] =
+        [Resource::None, Resource::Disk, Resource::LeaderWrites, Resource::Processor];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Resource::None => "none",
+            Resource::Disk => "disk",
+            Resource::LeaderWrites => "leader_writes",
+            Resource::Processor => "processor",
         }
     }
 }

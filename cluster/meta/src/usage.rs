@@ -3,12 +3,15 @@
 
 mod callers;
 mod load;
+mod readers;
 
 use crate::placement::{Demand, RangeView};
+use base::colocation::{COMMIT_COST, CROSSING_COST, system_span};
 use base::meta_api::Traffic;
 use base::{MonoTime, NodeId, RangeId, SpanSet};
 use callers::{Callers, Draws};
 use load::LoadEstimate;
+use readers::Readers;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -26,6 +29,9 @@ const DECAY: f64 = 31.0 / 32.0;
 
 /// A range that no layout has named for so long is gone.
 const FORGET_AFTER: Duration = Duration::from_secs(600);
+
+/// So many reads of the system tables in a report may be those of background loops.
+const BACKGROUND_READS: u64 = 8;
 
 /// The use of all ranges.
 #[derive(Debug, Default)]
@@ -47,8 +53,11 @@ struct RangeUsage {
     busy: MonoTime,
     /// In this period.
     requests: u64,
+    writes: u64,
     load: LoadEstimate,
+    write_load: LoadEstimate,
     callers: Callers,
+    readers: Readers,
 }
 
 impl Usage {
@@ -80,8 +89,31 @@ impl Usage {
             }
         }
 
+        self.hear_reads_and_writes(traffic, now);
         if now.since(self.since) >= PERIOD_MIN.max(window / 2) {
             self.end_period(now, load_max);
+        }
+    }
+
+    fn hear_reads_and_writes(&mut self, traffic: &Traffic, now: MonoTime) {
+        let system = system_span();
+        for reads in &traffic.reads.0 {
+            if let Some(own) = self.ranges.get_mut(&reads.range) {
+                let background = BACKGROUND_READS * u64::from(own.spans.overlaps(&system));
+                own.readers.add_reads(reads.gateway, reads.count.saturating_sub(background), now);
+            }
+        }
+
+        for served in &traffic.writes.0 {
+            if let Some(own) =
+                self.ranges.get_mut(&served.range).filter(|own| served.epoch >= own.epoch)
+            {
+                let commits = served.commits + served.prewrites;
+                own.writes += served.locks
+                    + commits
+                    + served.prewrites * u64::from(CROSSING_COST - COMMIT_COST);
+                own.readers.add_commits(commits);
+            }
         }
     }
 
@@ -98,6 +130,7 @@ impl Usage {
                 own.busy = now;
             }
             own.load.add(requests, seconds);
+            own.write_load.add(std::mem::take(&mut own.writes) as f64, seconds);
             own.callers.end_period();
             own.callers
                 .counts()
@@ -112,6 +145,7 @@ impl Usage {
     pub(crate) fn describe(&mut self, range: &mut RangeView, now: MonoTime, window: Duration) {
         if range.range == RangeId::META {
             range.demand.caller = self.draws.dominant();
+            range.demand.is_shared = self.draws.is_shared();
             return;
         }
 
@@ -123,6 +157,8 @@ impl Usage {
             let (spans, epoch) = (range.spans.clone(), range.epoch);
             *own = RangeUsage { spans, epoch, since: now, busy: own.busy, ..RangeUsage::default() };
         }
+        let horizon = readers::horizon(window, range.bytes);
+        own.readers.decay(now.since(own.seen), horizon);
         own.seen = now;
 
         range.load = own.load.rate().unwrap_or(0.0).round() as u64;
@@ -132,6 +168,9 @@ impl Usage {
             is_shared: own.callers.is_shared(),
             variance: own.load.variance().round() as u64,
             is_unmeasured: own.load.rate().is_none(),
+            write_load: own.write_load.rate().unwrap_or(0.0).round() as u64,
+            reads: own.readers.demands(),
+            knows_readers: now.since(own.since) >= horizon,
         };
     }
 }

@@ -14,6 +14,8 @@ pub struct NodeConfig {
     /// The nodes with which the cluster began: the first voters of meta and of the first range.
     pub founders: Vec<NodeId>,
     pub zone: String,
+    /// It holds only non-voting replicas.
+    pub is_reader: bool,
     pub intervals: Intervals,
     pub txn: TxnConfig,
     pub store: StoreConfig,

@@ -142,16 +142,18 @@ impl Node {
             is_damaged: self.disk.is_damaged(),
             ..NodeCondition::default()
         };
+        let [calls, reads] = self.client.take_calls();
+        let mut traffic = Traffic { requests: found.traffic, ..Traffic::default() };
+        let mut processor_percent = Since(0);
+
         if self.client.active_version() >= Version::INTEGRITY {
-            condition.disk.0 = self.store.disks().own();
+            (condition.disk.0, traffic.calls.0) = (self.store.disks().own(), calls);
         }
-        let calls = self.client.take_calls();
-        let calls = Since(if self.client.active_version() >= Version::INTEGRITY {
-            calls
-        } else {
-            Vec::new()
-        });
-        let traffic = Traffic { requests: found.traffic, commits: Vec::new(), calls };
+        if self.client.active_version() >= Version::NON_VOTERS {
+            (traffic.reads.0, traffic.writes.0) = (reads, found.writes);
+            condition.is_reader.0 = self.is_reader;
+            processor_percent.0 = self.host.processor_percent();
+        }
 
         let is_known = self.client.active_version() >= Version::REPAIR;
         let reports_lag = self.client.active_version() >= Version::REPLICA_PROGRESS;
@@ -168,6 +170,7 @@ impl Node {
             min_snapshot: self.client.oldest_snapshot().min(self.watermark.drawn()),
             leads: found.reports,
             leaders: found.leaders,
+            processor_percent,
         }
     }
 }

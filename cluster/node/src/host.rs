@@ -61,6 +61,11 @@ pub trait Host: Outbox + Send + Sync + 'static {
     /// The recent load of the process.
     fn samples(&self) -> Vec<Sample>;
 
+    /// How much of its processors the process has used in the last seconds, if the host measures that.
+    fn processor_percent(&self) -> u8 {
+        0
+    }
+
     /// Runs SQL for the command line, as a superuser and within the memory budget.
     fn run_sql(
         &self,

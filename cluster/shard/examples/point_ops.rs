@@ -130,6 +130,14 @@ impl Replication for Here {
         self.0.engine.write(batch, Durability::Buffered).expect("write");
         now(Ok(()))
     }
+    fn change_non_voters(
+        &self,
+        add: Vec<NodeId>,
+        remove: Vec<NodeId>,
+    ) -> BoxFuture<'static, KvResult<RangeDescriptor>> {
+        self.change_replicas(add, remove)
+    }
+
     fn change_replicas(
         &self,
         _add: Vec<NodeId>,

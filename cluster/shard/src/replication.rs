@@ -40,6 +40,12 @@ pub trait Replication: Send + Sync {
         add: Vec<NodeId>,
         remove: Vec<NodeId>,
     ) -> BoxFuture<'static, KvResult<RangeDescriptor>>;
+    /// The same for non-voters, without waiting for their snapshots.
+    fn change_non_voters(
+        &self,
+        add: Vec<NodeId>,
+        remove: Vec<NodeId>,
+    ) -> BoxFuture<'static, KvResult<RangeDescriptor>>;
     /// Transfers leadership to the voter on `target`, or to the one with the most entries. Completes when that has
     /// succeeded or failed.
     fn transfer_leader(&self, target: Option<NodeId>) -> BoxFuture<'static, KvResult<()>>;

@@ -5,7 +5,7 @@ use crate::eval::stats::bytes_of;
 use crate::replica::Replica;
 use base::RangeId;
 use base::codec::Since;
-use base::meta_api::{RangeReport, RangeTraffic};
+use base::meta_api::{RangeReport, RangeTraffic, RangeWrites};
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -29,6 +29,7 @@ pub struct Findings {
     pub leaders: u64,
     pub reports: Vec<RangeReport>,
     pub traffic: Vec<RangeTraffic>,
+    pub writes: Vec<RangeWrites>,
 }
 
 /// The memory from round to round.
@@ -79,6 +80,10 @@ impl Survey {
             known.look(replica, &mut found);
             self.led.insert(replica.range, known);
         }
+
+        // A range that another node leads now needs no samples here.
+        let resigned = replicas.iter().filter(|replica| before.contains_key(&replica.range));
+        resigned.for_each(|replica| replica.load.clear_samples());
         trim_caches(&replicas);
         found
     }
@@ -89,6 +94,7 @@ impl Known {
     fn at(replica: &Replica) -> Known {
         let mut known = Known::default();
         replica.load.take_count(&mut known.requests);
+        replica.load.take_writes(replica.range, 0);
         known
     }
 
@@ -98,6 +104,7 @@ impl Known {
         let (range, epoch) = (descriptor.range, descriptor.epoch);
         let requests = replica.load.take_count(&mut self.requests);
         found.traffic.extend((requests > 0).then_some(RangeTraffic { range, epoch, requests }));
+        found.writes.extend(replica.load.take_writes(range, epoch));
 
         let writes = replica.writes.load(Ordering::Relaxed);
         let reported = self.reported.filter(|known| (known.0, known.1) == (epoch, term));

@@ -411,6 +411,7 @@ impl Txn {
 
     /// Remembers where locks may be.
     pub(crate) fn note_range(&mut self, id: TxnId, spans: &SpanSet) {
+        self.used.note_lock();
         self.kept.get_or_insert_with(|| KeptLocks::new(&self.core, id)).note(spans);
     }
 

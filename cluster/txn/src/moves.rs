@@ -57,7 +57,7 @@ impl TxnClient {
         let from = replica_to_remove(&route, &nodes, from)?;
 
         // One change does both, so that the range never has fewer replicas than before.
-        let change = ChangeReplicasRequest { add: vec![to], remove: vec![from] };
+        let change = ChangeReplicasRequest::voters(vec![to], vec![from]);
         self.administer(range, MOVE_WAIT, RangeOp::ChangeReplicas(change)).await?;
         Ok(from)
     }
@@ -110,6 +110,9 @@ fn replica_to_remove(
         Some(from) if route.descriptor.replica_on(from).is_none() => {
             Err(refused(format!("range {} has no replica on node {}", range.0, from.0)))
         }
+        Some(from) if route.descriptor.kind_on(from) == Some(ReplicaKind::NON_VOTER) => Err(
+            refused(format!("the replica of range {} on node {} does not vote", range.0, from.0)),
+        ),
         Some(from) => Ok(from),
         None => {
             giver(route, nodes).ok_or_else(|| refused(format!("range {} has no replica", range.0)))

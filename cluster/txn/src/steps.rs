@@ -23,7 +23,10 @@ impl TxnClient {
             matches!(&action, Action::Change { remove, .. } if remove.contains(&leader));
         let (body, wait) = match action {
             Action::Change { add, remove } => {
-                (RangeOp::ChangeReplicas(ChangeReplicasRequest { add, remove }), MOVE_WAIT)
+                (RangeOp::ChangeReplicas(ChangeReplicasRequest::voters(add, remove)), MOVE_WAIT)
+            }
+            Action::NonVoters { add, remove } => {
+                (RangeOp::ChangeReplicas(ChangeReplicasRequest::non_voters(add, remove)), MOVE_WAIT)
             }
             Action::Transfer(target) => (
                 RangeOp::TransferLeader(TransferLeaderRequest { target }),

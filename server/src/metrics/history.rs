@@ -18,6 +18,7 @@ const BUCKETS: usize = 128;
 pub(crate) struct History {
     /// Milliseconds since 1970.
     pub(crate) started: u64,
+    processors: u64,
     latencies: [AtomicU64; BUCKETS],
     errors: AtomicU64,
     /// Each with the totals at the end of its last sample.
@@ -47,6 +48,7 @@ impl Default for History {
         };
         History {
             started: now(),
+            processors: std::thread::available_parallelism().map_or(1, |count| count.get() as u64),
             latencies: [const { AtomicU64::new(0) }; BUCKETS],
             errors: AtomicU64::new(0),
             series: Mutex::new([begin(), begin()]),
@@ -65,6 +67,13 @@ impl History {
 
     pub(crate) fn samples(&self) -> Vec<Sample> {
         self.series.lock().iter().flat_map(|(_, samples)| samples.iter().cloned()).collect()
+    }
+
+    /// The share of its processors that the process has used in the last sample.
+    pub(crate) fn processor_percent(&self) -> u8 {
+        let series = self.series.lock();
+        let percent = |last: &Sample| last.processor_micros / (10 * last.millis * self.processors);
+        series[0].1.back().map_or(0, percent).min(100) as u8
     }
 
     /// Never returns. Samples end at whole multiples of their length, so that those of all nodes can be added up.

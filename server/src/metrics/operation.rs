@@ -70,6 +70,7 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::Ranges { .. } => "ranges",
         MetaRequest::Nodes => "nodes",
         MetaRequest::Quorums(_) => "quorums",
+        MetaRequest::Bottleneck(_) => "bottleneck",
         MetaRequest::ReportRange(_) => "report_range",
         MetaRequest::ReportSplit { .. } => "report_split",
         MetaRequest::ReportColocation(_) => "report_colocation",

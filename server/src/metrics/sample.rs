@@ -3,8 +3,10 @@
 use super::histogram::SampledHistogram;
 use super::role;
 use base::meta_api::DiskState;
+use base::placement::Resource;
 use meta::MetaCounts;
 use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use shard::LockWaits;
@@ -332,11 +334,18 @@ struct MetaMetrics {
     ranges: Gauge,
     under_replicated: Gauge,
     unavailable: Gauge,
+    non_voters: Gauge,
+    bottleneck: Family<[(&'static str, &'static str); 1], Gauge>,
 }
 
 impl MetaMetrics {
     fn register(to: &mut Registry) -> MetaMetrics {
+        let bottleneck = Family::default();
+        to.register("bottleneck", "1 for what limits the cluster now", bottleneck.clone());
+
         MetaMetrics {
+            bottleneck,
+            non_voters: gauge(to, "meta_non_voters", "Non-voting replicas of all ranges"),
             is_leader: gauge(to, "meta_is_leader", "1 on the meta group's leader"),
             nodes: gauge(to, "meta_nodes", "Nodes registered"),
             ranges: gauge(to, "meta_ranges", "Ranges in the RangeMap"),
@@ -355,6 +364,11 @@ impl MetaMetrics {
         set(&self.under_replicated, sample.under_replicated);
         set(&self.unavailable, sample.unavailable);
         set(&self.ranges, sample.ranges);
+        set(&self.non_voters, sample.non_voters);
+        for resource in Resource::ALL {
+            let gauge = self.bottleneck.get_or_create(&[("resource", resource.name())]);
+            set(&gauge, (sample.bottleneck == Some(resource)).into());
+        }
     }
 }
 

@@ -144,6 +144,7 @@ impl Foundation {
             descriptor: NodeDescriptor { node: identity.node, ..self.descriptor()? },
             founders: identity.member_ids(),
             zone: settings.zone.clone(),
+            is_reader: settings.has(Role::Reader),
             intervals: Intervals {
                 founding: if self.is_first_start { FOUNDING } else { Duration::ZERO },
                 placement: unless_zero(Duration::from_millis(settings.placement_every_ms)),

@@ -119,6 +119,10 @@ impl Host for ProcessHost {
         self.metrics.history.samples()
     }
 
+    fn processor_percent(&self) -> u8 {
+        self.metrics.history.processor_percent()
+    }
+
     fn run_sql(
         &self,
         engine: Arc<sql::Engine>,

@@ -247,7 +247,7 @@ impl Settings {
 
     /// True when the process has the role.
     pub(crate) fn has(&self, role: Role) -> bool {
-        self.roles.contains(&role)
+        self.roles.contains(&role) || (role == Role::Proxy && self.roles.contains(&Role::Reader))
     }
 
     /// Checks the settings that depend on each other. Wrong ones must be found before the data
@@ -278,7 +278,14 @@ impl Settings {
         }
 
         if self.roles.is_empty() {
-            return Err(SettingsError("roles must name at least one of meta, shard, proxy".into()));
+            return Err(SettingsError(
+                "roles must name at least one of meta, shard, proxy, reader".into(),
+            ));
+        }
+        if self.has(Role::Reader) && (self.has(Role::Meta) || self.has(Role::Shard)) {
+            return Err(SettingsError(
+                "a reader never votes, so it cannot have the role meta or shard".into(),
+            ));
         }
 
         self.check_join()?;

@@ -110,7 +110,7 @@ pub struct StartArgs {
     /// Nodes of one zone may fail together, so replicas are kept in different ones.
     #[arg(long, value_name = "NAME")]
     pub zone: Option<String>,
-    /// The roles of this process: meta, shard, proxy [default: all three].
+    /// The roles of this process: meta, shard, proxy, or reader [default: meta,shard,proxy].
     #[arg(long, value_name = "ROLES", value_delimiter = ',')]
     pub roles: Option<Vec<Role>>,
     /// The advertised addresses of the first nodes, the same list on each of them.
@@ -137,6 +137,8 @@ pub enum Role {
     Shard,
     /// Serves SQL clients.
     Proxy,
+    /// Serves SQL clients, and holds non-voting replicas of what they read.
+    Reader,
 }
 
 /// The arguments of `sharddb demo`.

@@ -360,7 +360,7 @@ async fn move_replica(clients: &Clients, node: NodeId) {
 
     let change = format!("change of {}, add {add:?}, remove {remove:?}", descriptor.range);
     let range = descriptor.range;
-    let op = RangeOp::ChangeReplicas(ChangeReplicasRequest { add, remove });
+    let op = RangeOp::ChangeReplicas(ChangeReplicasRequest::voters(add, remove));
     let run =
         clients.through_some_node(|client| Box::pin(async move { client.admin(range, op).await }));
     let result = run.await;

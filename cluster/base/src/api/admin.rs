@@ -59,6 +59,19 @@ pub struct ChangeReplicasRequest {
     pub add: Vec<NodeId>,
     /// Nodes that will no longer hold one.
     pub remove: Vec<NodeId>,
+    /// The lists name non-voters. These change one by one, and the answer does not wait for their snapshots.
+    pub are_non_voters: Since<{ Version::NON_VOTERS.0 }, bool>,
+}
+
+impl ChangeReplicasRequest {
+    /// A non-voter on an added node is promoted.
+    pub fn voters(add: Vec<NodeId>, remove: Vec<NodeId>) -> ChangeReplicasRequest {
+        ChangeReplicasRequest { add, remove, are_non_voters: Since(false) }
+    }
+
+    pub fn non_voters(add: Vec<NodeId>, remove: Vec<NodeId>) -> ChangeReplicasRequest {
+        ChangeReplicasRequest { add, remove, are_non_voters: Since(true) }
+    }
 }
 
 /// Makes the replica on `target` the leader.
@@ -83,7 +96,7 @@ pub struct MergeRequest {
 /// The steps of a merge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum MergeStep {
-    /// Takes the keys of the right range, whose voters are on the same nodes. Answers the new descriptor.
+    /// Takes the keys of the right range, whose replicas are on the same nodes. Answers the new descriptor.
     Absorb,
     /// Stops serving, and answers the row locks.
     Freeze { left: RangeId },

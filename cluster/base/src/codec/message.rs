@@ -120,7 +120,7 @@ impl<'de, const V: u8, C, T: Decode<C> + Default> BorrowDecode<'de, C> for Since
 }
 
 /// Marks a variant that version `V` has added. It takes no bytes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Needs<const V: u8>;
 
 impl<const V: u8> Encode for Needs<V> {

@@ -1,7 +1,7 @@
 //! Colocation groups and affinity sets, as spans of keys.
 
 use super::LeadingColumn;
-use crate::codec::Needs;
+use crate::codec::{Needs, Since};
 use crate::layout::{index_prefix, index_span, split_key};
 use crate::{Key, Span, SpanSet, Version};
 use bincode::{Decode, Encode};
@@ -84,7 +84,7 @@ impl Group {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AffinitySet {
     pub groups: Vec<Group>,
-    /// Its size is no reason to divide it. False for a single group whose commits keep to one value.
+    /// It may exceed the usual size of a range. False for a single group whose commits keep to one value.
     pub is_kept_whole: bool,
 }
 
@@ -119,9 +119,11 @@ pub struct CutRequest {
     pub sets: Vec<AffinitySet>,
     /// A larger range is cut between sets or values.
     pub bytes_max: u64,
-    /// A larger value is cut too.
+    /// A larger set or value is cut too.
     pub colocated_bytes_max: u64,
     /// If its size gives no cut, its load may.
     pub is_busy: bool,
+    /// Over how many leaders its writes should be spread. Below two, no load divides a set that is kept whole.
+    pub leaders: Since<{ Version::NON_VOTERS.0 }, u32>,
     pub needs: Needs<{ Version::INTEGRITY.0 }>,
 }

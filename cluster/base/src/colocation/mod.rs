@@ -16,6 +16,8 @@ use bincode::{Decode, Encode};
 pub const COMMIT_COST: u32 = 2;
 /// What a commit across ranges costs each of their leaders.
 pub const CROSSING_COST: u32 = 4;
+/// A transaction asks each further range at least once, and a request to another node costs so much more.
+pub const REMOTE_COST: u32 = 2;
 
 /// A commit of more keys is bulk work, which gains little from a single range.
 pub const SMALL_COMMIT_KEYS: usize = 128;

@@ -1,15 +1,12 @@
 //! Whether some ranges do their work better apart or as one. It is the cost model of splits by load, with a margin to them.
 
-use crate::placement::{Goal, Layout, Owners};
+use crate::placement::{Goal, Layout, Owners, ReadDemand};
 use base::MonoTime;
-use base::colocation::{COMMIT_COST, CROSSING_COST, CommitSample};
+use base::colocation::{COMMIT_COST, CROSSING_COST, CommitSample, REMOTE_COST};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Ranges stay apart if their busiest leader has less than this share of what a single one would have.
 const APART_BELOW: f64 = 0.95;
-
-/// A transaction asks each further range at least once, and a request to another node costs so much more.
-const REMOTE_COST: f64 = 2.0;
 
 /// Commits a second, by the places of their ranges in the layout.
 pub(super) struct CommitRates(BTreeMap<BTreeSet<usize>, f64>);
@@ -40,11 +37,19 @@ impl CommitRates {
         CommitRates(rates)
     }
 
+    /// Those of some ranges that share commits with another of them.
+    pub(super) fn crossed(&self, ranges: &BTreeSet<usize>) -> BTreeSet<usize> {
+        let shared = self.0.keys().map(|used| used & ranges).filter(|used| used.len() > 1);
+        shared.flatten().collect()
+    }
+
+    /// Reads do not count for an affinity set, since its replicas can take them.
     pub(super) fn estimate(
         &self,
         ranges: &BTreeSet<usize>,
         layout: &Layout,
         goal: &Goal,
+        is_set: bool,
     ) -> Estimate {
         let price = |crosses: bool| f64::from(if crosses { CROSSING_COST } else { COMMIT_COST });
         // The commits and their cost for each range, and for the merged one.
@@ -62,9 +67,14 @@ impl CommitRates {
             remote += rate * (used.intersection(ranges).count() - 1) as f64;
         }
 
-        let (mut sum, mut busiest) = (remote * REMOTE_COST, 0.0_f64);
+        let (mut sum, mut busiest) = (remote * f64::from(REMOTE_COST), 0.0_f64);
         for (range, (commits, cost)) in each {
-            let others = (layout.ranges[range].load as f64 - commits).max(0.0);
+            let range = &layout.ranges[range];
+            let others = match is_set {
+                true => range.demand.write_load as f64 - (cost - commits * (price(false) - 1.0)),
+                false => range.load as f64 - commits,
+            };
+            let others = others.max(0.0);
             requests += others;
             merged += others;
             sum += others + cost;
@@ -73,6 +83,14 @@ impl CommitRates {
 
         let nodes =
             layout.nodes.iter().filter(|node| node.holds_ranges && node.is_up()).count().max(1);
+
+        // If most nodes apply every part of a commit for their reads, it is as if there were only the voters.
+        let reads = ReadDemand::sums(ranges.iter().flat_map(|at| &layout.ranges[*at].demand.reads));
+        let is_reading = |id| reads.get(&id).is_some_and(|(reads, commits)| reads > commits);
+        let readers = layout.nodes.iter().filter(|node| node.holds_ranges && is_reading(node.id));
+        let nodes =
+            if is_set && 2 * readers.count() > nodes { nodes.min(goal.factor) } else { nodes };
+
         let apart = busiest.max(sum / nodes as f64);
         let is_bearable =
             requests <= goal.range_load_max as f64 / 2.0 || apart >= APART_BELOW * merged;

@@ -6,7 +6,7 @@ use super::cost::{CommitRates, Estimate};
 use super::{Colocator, Grouping};
 use crate::placement::{Colocation, Goal, Handover, Layout, Owners};
 use base::colocation::{AffinitySet, Group, IndexRef, Member, with_gaps};
-use base::{Key, MonoTime, Span, SpanSet};
+use base::{Key, MonoTime, NodeId, Span, SpanSet};
 use std::cell::OnceCell;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,9 +39,12 @@ pub(super) struct Memory {
 
 #[derive(Debug, Default)]
 struct SetState {
-    /// While it is gathered: a key of the range that takes it.
-    home: Option<Key>,
+    /// While it is gathered: a key of the range that takes it, and the keys that go there.
+    target: Option<(Key, SpanSet)>,
     apart_until: Option<MonoTime>,
+    /// In how many ranges it was last seen, and until when no part of it is gathered because that number has grown.
+    ranges: usize,
+    split_until: MonoTime,
 }
 
 #[derive(Debug, Default)]
@@ -82,6 +85,27 @@ impl Memory {
 /// Keys that are not in their range, by the range that has them and the one that should.
 type Strays = BTreeMap<(usize, usize), Vec<Span>>;
 
+/// The bytes that the disks allow one range. Where every node stores everything, a cut frees no space.
+fn room(layout: &Layout, goal: &Goal) -> u64 {
+    if layout.shards() <= goal.factor {
+        return u64::MAX;
+    }
+
+    // Non-voters give way, so their space counts as free.
+    let shards = layout.nodes.iter().filter(|node| node.holds_ranges && node.is_up());
+    let mut free: BTreeMap<NodeId, u64> = shards.map(|node| (node.id, node.free_bytes)).collect();
+    for range in &layout.ranges {
+        for node in &range.non_voters {
+            free.entry(*node).and_modify(|free| *free = free.saturating_add(range.bytes));
+        }
+    }
+
+    // The median, so that one full node does not take all sets apart.
+    let mut free: Vec<u64> = free.into_values().collect();
+    free.sort_unstable();
+    free.get(free.len() / 2).map_or(u64::MAX, |free| free / FREE_SHARE)
+}
+
 /// One comparison.
 pub(super) struct Targets<'a> {
     colocator: &'a Colocator,
@@ -102,16 +126,7 @@ impl<'a> Targets<'a> {
         goal: &'a Goal,
         (now, window): (MonoTime, Duration),
     ) -> Targets<'a> {
-        // The median, so that one full node does not take all sets apart.
-        let mut free: Vec<u64> = layout
-            .nodes
-            .iter()
-            .filter(|node| node.holds_ranges && node.is_up())
-            .map(|node| node.free_bytes)
-            .collect();
-        free.sort_unstable();
-        let room = free.get(free.len() / 2).map_or(u64::MAX, |free| free / FREE_SHARE);
-        let bytes_max = goal.colocated_bytes_max.min(room).max(goal.range_bytes_max);
+        let bytes_max = goal.colocated_bytes_max.min(room(layout, goal)).max(goal.range_bytes_max);
         Targets {
             colocator,
             layout,
@@ -140,27 +155,18 @@ impl<'a> Targets<'a> {
 
         let mut memory = Memory::default();
         for set in &grouping.sets {
-            let ranges = self.owners.of_keys(&set.spans());
-            if set.is_kept_whole && self.bytes(&ranges) <= self.bytes_max {
-                let id = identity(set.members());
+            found.sets.push(set.clone());
+            if set.is_kept_whole {
+                let (id, ranges) = (identity(set.members()), self.owners.of_keys(&set.spans()));
                 let mut state = before.sets.remove(&id).unwrap_or_default();
-                let home = self.home_of_set(set, &ranges, &mut state);
+                let strays = self.gather(set, &ranges, &mut state);
                 memory.sets.insert(id, state);
-                found.sets.push(set.clone());
+                found.divided_sets.extend((ranges.len() > 1).then_some(ranges));
 
-                if let Some(home) = home {
-                    let mut strays = Strays::new();
-                    set.members()
-                        .for_each(|member| self.add_strays(&member.span(), home, &mut strays));
+                if !strays.is_empty() {
                     self.hand_over(strays, &set.members().collect::<Vec<_>>(), false, &mut found);
                     continue;
                 }
-            } else {
-                let groups = set.groups.iter().filter(|group| group.members.len() > 1);
-                found.sets.extend(groups.map(|group| AffinitySet {
-                    groups: vec![group.clone()],
-                    is_kept_whole: false,
-                }));
             }
 
             for group in set.groups.iter().filter(|group| group.members.len() > 1) {
@@ -174,41 +180,92 @@ impl<'a> Targets<'a> {
         (found, memory)
     }
 
-    /// The range in which a set is being gathered.
-    fn home_of_set(
+    /// Brings a set into one range, or else its written parts into few.
+    fn gather(&self, set: &AffinitySet, ranges: &BTreeSet<usize>, state: &mut SetState) -> Strays {
+        let (spans, mut strays) = (set.spans(), Strays::new());
+        let after_split = self.now + self.window * WINDOWS_AFTER_SPLIT;
+        let is_split_by_hand =
+            ranges.iter().any(|range| !self.layout.ranges[*range].fixed_keys().is_disjoint(&spans));
+        if ranges.len() == 1 || is_split_by_hand {
+            *state = SetState { apart_until: Some(after_split), ranges: 1, ..SetState::default() };
+            return strays;
+        }
+
+        let before = std::mem::replace(&mut state.ranges, ranges.len());
+        if state.target.is_none() && (1..ranges.len()).contains(&before) {
+            state.split_until = after_split;
+        }
+        state.target.take_if(|(_, keys)| {
+            let holders = self.owners.of_keys(keys);
+            holders.len() == 1 || self.bytes(&holders) > self.bytes_max
+        });
+
+        if state.target.is_none()
+            && let Some(parts) = self.parts_to_gather(set, ranges, state)
+        {
+            let parts = parts.iter().map(|range| &self.layout.ranges[*range]);
+            let keys: SpanSet = parts.clone().flat_map(|range| &range.spans).cloned().collect();
+            let largest = parts.max_by_key(|range| range.bytes);
+            state.target = largest.map(|range| {
+                (range.spans.intersect(&spans).start().clone(), keys.intersect(&spans))
+            });
+        }
+        if let Some((key, keys)) = &state.target
+            && let Some(home) = self.owners.of_key(key)
+        {
+            keys.iter().for_each(|span| self.add_strays(span, home, &mut strays));
+        }
+        strays
+    }
+
+    fn parts_to_gather(
         &self,
         set: &AffinitySet,
         ranges: &BTreeSet<usize>,
         state: &mut SetState,
-    ) -> Option<usize> {
-        let spans = set.spans();
-        let is_split_by_hand =
-            ranges.iter().any(|range| !self.layout.ranges[*range].fixed_keys().is_disjoint(&spans));
-        if ranges.len() == 1 || is_split_by_hand {
-            *state = SetState {
-                home: None,
-                apart_until: Some(self.now + self.window * WINDOWS_AFTER_SPLIT),
-            };
+    ) -> Option<BTreeSet<usize>> {
+        let fits = |ranges: &BTreeSet<usize>| {
+            self.bytes(ranges) <= self.bytes_max / 2
+                && self.rates().estimate(ranges, self.layout, self.goal, true).is_bearable
+        };
+
+        // An idle set stays as its load has left it, unless it is new.
+        let written = self.rates().crossed(ranges);
+        let is_useful = !written.is_empty() || (state.apart_until.is_none() && self.was_used(set));
+        if is_useful && fits(ranges) {
+            return (state.apart_until <= Some(self.now)).then(|| ranges.clone());
+        }
+        state.apart_until =
+            state.apart_until.max(Some(self.now + self.window * WINDOWS_AFTER_LOAD));
+
+        let is_unmeasured = |range: &usize| self.layout.ranges[*range].demand.is_unmeasured;
+        if written.is_empty() || self.now < state.split_until || written.iter().any(is_unmeasured) {
             return None;
         }
+        if fits(&written) { Some(written) } else { self.parts_of_one_leader(&written) }
+    }
 
-        if state.home.is_none() {
-            // An idle set stays as its load has left it, unless it is new.
-            let estimate = self.estimate(ranges);
-            let is_useful =
-                estimate.saves_crossings || (state.apart_until.is_none() && self.was_used(set));
-            if !is_useful || !estimate.is_bearable || self.bytes(ranges) > self.bytes_max / 2 {
-                state.apart_until =
-                    state.apart_until.max(Some(self.now + self.window * WINDOWS_AFTER_LOAD));
-            } else if state.apart_until <= Some(self.now) {
-                let largest = ranges
-                    .iter()
-                    .map(|range| &self.layout.ranges[*range])
-                    .max_by_key(|range| range.bytes)?;
-                state.home = Some(largest.spans.intersect(&spans).start().clone());
+    /// Ranges with the same leader spread no work. They merge while they stay clearly below what would be split again.
+    fn parts_of_one_leader(&self, written: &BTreeSet<usize>) -> Option<BTreeSet<usize>> {
+        let load_max = (self.layout.write_share() * 6 / 5).max(self.goal.range_load_max / 2);
+        let mut sorted: Vec<usize> = written.iter().copied().collect();
+        sorted.sort_by_key(|at| self.layout.ranges[*at].bytes);
+
+        let mut leaders: BTreeMap<NodeId, (BTreeSet<usize>, u64, u64)> = BTreeMap::new();
+        for at in sorted {
+            let range = &self.layout.ranges[at];
+            let (parts, bytes, load) = leaders.entry(range.leader).or_default();
+            let sums = (*bytes + range.bytes, *load + range.demand.write_load);
+            if sums.0 <= self.bytes_max / 2 && sums.1 <= load_max {
+                parts.insert(at);
+                (*bytes, *load) = sums;
             }
         }
-        self.owners.of_key(state.home.as_ref()?)
+        leaders
+            .into_values()
+            .map(|(parts, ..)| parts)
+            .filter(|parts| parts.len() > 1)
+            .max_by_key(BTreeSet::len)
     }
 
     fn was_used(&self, set: &AffinitySet) -> bool {
@@ -278,8 +335,8 @@ impl<'a> Targets<'a> {
                 group.with_value(&value),
                 parts.iter().map(|range| self.layout.ranges[*range].load).sum::<u64>(),
             );
-            let estimate =
-                (load > self.goal.range_load_max / PART_SHARE).then(|| self.estimate(&all));
+            let estimate = (load > self.goal.range_load_max / PART_SHARE)
+                .then(|| self.rates().estimate(&all, self.layout, self.goal, false));
             let overload = estimate.filter(|estimate| !estimate.is_bearable);
 
             // Only a split by load has weighed the commits that cross it. Other cuts are undone, and the leader judges anew.
@@ -327,10 +384,7 @@ impl<'a> Targets<'a> {
         ranges.iter().map(|range| self.layout.ranges[*range].bytes).sum()
     }
 
-    fn estimate(&self, ranges: &BTreeSet<usize>) -> Estimate {
-        let rates = self
-            .rates
-            .get_or_init(|| CommitRates::of(&self.colocator.recent, &self.owners, self.now));
-        rates.estimate(ranges, self.layout, self.goal)
+    fn rates(&self) -> &CommitRates {
+        self.rates.get_or_init(|| CommitRates::of(&self.colocator.recent, &self.owners, self.now))
     }
 }

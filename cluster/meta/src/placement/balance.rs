@@ -48,7 +48,7 @@ impl Round<'_> {
         }
 
         self.spread_leaders(layout, &pinned);
-        self.follow_draws(layout);
+        self.follow_draws(layout, &pinned);
     }
 
     /// True if no voter would hand the range back for its load.

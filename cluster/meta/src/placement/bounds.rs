@@ -1,7 +1,7 @@
 //! Splits large and busy ranges, and merges small quiet ones.
 
 use super::{Layout, Owners, RangeView, Reason, Round};
-use base::codec::Needs;
+use base::codec::{Needs, Since};
 use base::colocation::CutRequest;
 use base::placement::Action;
 use base::{NodeId, RangeDescriptor, RangeId};
@@ -33,11 +33,13 @@ impl Round<'_> {
     pub(super) fn split(&mut self, layout: &Layout, unsplit: &BTreeSet<RangeId>) {
         let (above, load_max) = (self.goal.range_bytes_max, self.goal.range_load_max);
         let is_amiss = |range: &&RangeView| {
-            range.range != RangeId::META && (range.bytes > above || range.load > load_max)
+            range.range != RangeId::META
+                && (range.bytes > above || range.load.max(range.demand.write_load) > load_max)
         };
         let mut amiss: Vec<&RangeView> = layout.ranges.iter().filter(is_amiss).collect();
         amiss.sort_by_key(|range| Reverse(range.bytes));
 
+        let (shards, write_share) = (layout.shards(), layout.write_share());
         for range in amiss {
             if self.tally.splits >= RESHAPES_MAX
                 || !self.is_ready(range)
@@ -45,7 +47,8 @@ impl Round<'_> {
             {
                 continue;
             }
-            let is_busy = range.load > load_max && self.exceeds_share(range);
+            let leaders = self.leaders_for_writes(range, shards, write_share);
+            let is_busy = (range.load > load_max || leaders > 1) && self.exceeds_share(range);
             let reason = match (range.bytes > above, is_busy) {
                 (true, true) => Reason::LargeAndBusy(range.bytes, range.load),
                 (true, false) => Reason::Large(range.bytes),
@@ -66,6 +69,7 @@ impl Round<'_> {
                         bytes_max: above,
                         colocated_bytes_max: colocation.bytes_max,
                         is_busy,
+                        leaders: Since(leaders),
                         needs: Needs,
                     })
                 }
@@ -74,6 +78,23 @@ impl Round<'_> {
             };
             self.take(range, action, reason);
         }
+    }
+
+    /// How many nodes' shares of all writes a range has, if those fill its leader. So a set ends in about one range a node.
+    fn leaders_for_writes(&self, range: &RangeView, shards: usize, write_share: u64) -> u32 {
+        let writes = range.demand.write_load;
+        if writes <= self.goal.range_load_max {
+            return 0;
+        }
+
+        // If most nodes apply every part of a commit, more parts only add to their work.
+        let readers = range.demand.reads.iter().filter(|own| 2 * own.reads > own.commits);
+        let appliers: BTreeSet<NodeId> =
+            readers.map(|own| own.node).chain(range.holders()).collect();
+        let is_shard =
+            |node: &&NodeId| self.tally.is_up(**node) && self.tally.node(**node).view.holds_ranges;
+        let most = if 2 * appliers.iter().filter(is_shard).count() > shards { 2 } else { shards };
+        ((writes + write_share / 2) / write_share.max(1)).min(most as u64) as u32
     }
 
     /// True if its leader has a fifth more than the mean of the nodes that could lead it, and the range is too large a part of
@@ -121,9 +142,9 @@ impl Round<'_> {
         self.busy.extend(waiting);
     }
 
-    /// Merges two ranges on the same nodes.
+    /// Merges two ranges whose voters are on the same nodes.
     pub(super) fn absorb(&mut self, left: &RangeView, right: &RangeView, reason: Reason) {
-        if self.tally.splits < RESHAPES_MAX {
+        if self.align_non_voters(left, right, reason) && self.tally.splits < RESHAPES_MAX {
             self.take(left, Action::Merge { right: right.range, epoch: right.epoch }, reason);
             self.busy.insert(right.range);
         }

@@ -1,6 +1,7 @@
 //! What placement knows of the cluster, what it aims at, and the reasons that it gives.
 
 use super::Colocation;
+use base::meta_api::DiskState;
 use base::placement::PlacementMode;
 use base::{MergePhase, NodeId, RangeDescriptor, RangeId, SpanSet};
 use std::fmt;
@@ -16,6 +17,19 @@ pub struct Layout {
     pub colocation: Option<Colocation>,
 }
 
+impl Layout {
+    /// How many nodes have the role shard, and stay.
+    pub(crate) fn shards(&self) -> usize {
+        let stays = |node: &&NodeView| node.health != Health::Dead && !node.is_draining;
+        self.nodes.iter().filter(stays).filter(|node| node.holds_ranges).count().max(1)
+    }
+
+    /// The write load of each of them, if it were even.
+    pub(crate) fn write_share(&self) -> u64 {
+        self.ranges.iter().map(|range| range.demand.write_load).sum::<u64>() / self.shards() as u64
+    }
+}
+
 /// A node.
 #[derive(Clone, Debug)]
 pub struct NodeView {
@@ -25,7 +39,10 @@ pub struct NodeView {
     pub health: Health,
     pub is_draining: bool,
     pub is_damaged: bool,
-    pub is_full: bool,
+    pub disk: DiskState,
+    pub processor_percent: u8,
+    /// It has the role reader.
+    pub is_reader: bool,
     /// It has the role shard.
     pub holds_ranges: bool,
     /// It has the role meta.
@@ -50,12 +67,17 @@ impl NodeView {
         matches!(self.health, Health::Live | Health::Starting)
     }
 
-    /// Why its replicas have to go, if they have to.
+    /// Why its voters have to go, if they have to.
     pub(super) fn departure(&self) -> Option<Reason> {
+        self.evacuation().or(self.is_reader.then_some(Reason::Role(self.id)))
+    }
+
+    /// The same for replicas of any kind.
+    pub(super) fn evacuation(&self) -> Option<Reason> {
         let reasons = [
             (self.health == Health::Dead, Reason::Dead(self.id)),
             (self.is_damaged, Reason::Damaged(self.id)),
-            (self.is_full, Reason::Full(self.id)),
+            (self.disk == DiskState::Full, Reason::Full(self.id)),
             (self.is_draining, Reason::Draining(self.id)),
         ];
         reasons.into_iter().find_map(|(holds, reason)| holds.then_some(reason))
@@ -75,6 +97,7 @@ pub struct RangeView {
     pub epoch: u64,
     pub spans: SpanSet,
     pub voters: Vec<NodeId>,
+    pub non_voters: Vec<NodeId>,
     /// It has a learner, or takes part in a merge.
     pub is_changing: bool,
     /// 0 if it is not known.
@@ -92,19 +115,42 @@ pub struct RangeView {
 }
 
 /// Where a range's load comes from, and how well it is known.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Demand {
     /// The gateway of clearly most of its transactions. For meta: the node that draws most timestamps.
     pub caller: Option<NodeId>,
-    /// It has transactions, and no gateway has the share of a dominant one.
+    /// It has transactions, and no gateway has the share of a dominant one. For meta: no node has drawn most for long.
     pub is_shared: bool,
     /// That of the estimated load.
     pub variance: u64,
     /// Its spans are too new for an estimate.
     pub is_unmeasured: bool,
+    /// Locks and commits a second. A part of a commit across ranges counts with its extra cost.
+    pub write_load: u64,
+    /// The gateways that have read it lately.
+    pub reads: Vec<ReadDemand>,
+    /// It was watched for long enough to tell that the others do not.
+    pub knows_readers: bool,
+}
+
+/// What a replica on one node would have saved and cost lately.
+#[derive(Clone, Copy, Debug)]
+pub struct ReadDemand {
+    pub node: NodeId,
+    /// Statements of that node's clients.
+    pub reads: u64,
+    /// Commits of all clients in the same time.
+    pub commits: u64,
+    /// It is more than a burst.
+    pub is_lasting: bool,
 }
 
 impl RangeView {
+    /// The nodes of its voters and non-voters.
+    pub(crate) fn holders(&self) -> impl Iterator<Item = NodeId> {
+        self.voters.iter().chain(&self.non_voters).copied()
+    }
+
     pub(crate) fn of(
         descriptor: &RangeDescriptor,
         leader: Option<NodeId>,
@@ -116,8 +162,8 @@ impl RangeView {
             range: descriptor.range,
             epoch: descriptor.epoch,
             spans: descriptor.spans.clone(),
-            is_changing: voters.len() < descriptor.replicas.len()
-                || descriptor.merge_phase() != MergePhase::Idle,
+            non_voters: descriptor.non_voters().collect(),
+            is_changing: descriptor.has_learner() || descriptor.merge_phase() != MergePhase::Idle,
             load: 0,
             is_quiet: false,
             may_merge: descriptor.merging.0.is_allowed,
@@ -141,12 +187,15 @@ pub struct Goal {
     pub colocated_bytes_max: u64,
     /// Requests a second.
     pub range_load_max: u64,
+    /// Without them non-voters are of no use.
+    pub has_read_leases: bool,
 }
 
 impl Goal {
-    /// What a replica counts for: 1 if it is nearly empty, and 5 if it is full.
+    /// What a replica counts for: 1 if it is nearly empty, 5 if it is full, and more if it holds a large set.
     pub(super) fn weight(&self, range: &RangeView) -> usize {
-        1 + (4 * range.bytes / self.range_bytes_max).min(8) as usize
+        let bytes = range.bytes.min(self.colocated_bytes_max.max(2 * self.range_bytes_max));
+        1 + (4 * bytes / self.range_bytes_max) as usize
     }
 }
 
@@ -157,6 +206,11 @@ pub enum Reason {
     Damaged(NodeId),
     Full(NodeId),
     Draining(NodeId),
+    Role(NodeId),
+    LowDisk(NodeId),
+    LeasesOff,
+    Reads,
+    FewReads,
     TooFew {
         has: usize,
         wanted: usize,
@@ -177,6 +231,7 @@ pub enum Reason {
     Small(u64),
     Caller(NodeId),
     Oracle,
+    Busiest(NodeId),
     PreferredZone,
     /// The requests a second on the node that gives and on the one that takes.
     Load(u64, u64),
@@ -194,6 +249,12 @@ impl fmt::Display for Reason {
             Reason::Damaged(node) => write!(f, "node {} is damaged", node.0),
             Reason::Full(node) => write!(f, "the disk of node {} is full", node.0),
             Reason::Draining(node) => write!(f, "node {} is draining", node.0),
+            Reason::Role(node) => write!(f, "node {} lacks the role for it", node.0),
+            Reason::LowDisk(node) => write!(f, "node {} is short of space", node.0),
+            Reason::LeasesOff => f.write_str("range.read_leases is off"),
+            Reason::Reads => f.write_str("reads there outweigh the commits"),
+            Reason::FewReads => f.write_str("too few reads there"),
+
             Reason::TooFew { has, wanted } | Reason::TooMany { has, wanted } => {
                 write!(f, "{has} of {wanted} replicas")
             }
@@ -210,6 +271,7 @@ impl fmt::Display for Reason {
             Reason::Small(bytes) => write!(f, "{bytes} bytes with its quiet neighbour"),
             Reason::Caller(node) => write!(f, "mostly used through node {}", node.0),
             Reason::Oracle => f.write_str("most of the load, and meta is led there"),
+            Reason::Busiest(node) => write!(f, "node {} leads most of the writes", node.0),
             Reason::PreferredZone => f.write_str("its database prefers that zone"),
             Reason::Load(more, fewer) => write!(f, "{more} requests a second against {fewer}"),
             Reason::SameZone(node) => {

@@ -26,6 +26,21 @@ fn data_ranges(layout: &Layout) -> impl Iterator<Item = &RangeView> {
     layout.ranges.iter().filter(|range| range.range != RangeId::META)
 }
 
+/// The node that leads three fifths of all writes, or is about to.
+fn busiest_leader(layout: &Layout, pinned: &Pinned) -> Option<NodeId> {
+    let mut loads: BTreeMap<NodeId, u64> = BTreeMap::new();
+    for range in data_ranges(layout) {
+        if range.demand.is_unmeasured {
+            return None;
+        }
+        *loads.entry(*pinned.get(&range.range).unwrap_or(&range.leader)).or_default() +=
+            range.demand.write_load;
+    }
+
+    let least = MAIN_LOAD_MIN.max(loads.values().sum::<u64>() * 3 / 5);
+    loads.into_iter().find(|(_, load)| *load > least).map(|(node, _)| node)
+}
+
 impl<'a> Round<'a> {
     /// Brings leaders to their dominant gateways, and the main range to the oracle, as far as those have room.
     pub(super) fn follow_callers(&mut self, layout: &Layout) -> Pinned {
@@ -80,7 +95,12 @@ impl<'a> Round<'a> {
 
         // Otherwise a gateway may be about to prove dominant.
         let is_known = main.demand.is_shared || main.demand.caller.is_some();
-        let is_due = is_known && main.load > least.max(MAIN_LOAD_MIN);
+        // Rather than copy a large range, the oracle comes to it.
+        let is_in_reach = self.is_cheap_to_copy(main) || main.holders().any(|node| node == oracle);
+        // The oracle follows the writes, and would lead a range that is mostly read from node to node.
+        let writes: u64 = data_ranges(layout).map(|range| range.demand.write_load).sum();
+        let has_writes = writes <= MAIN_LOAD_MIN || 5 * main.demand.write_load >= 2 * writes;
+        let is_due = is_known && is_in_reach && has_writes && main.load > least.max(MAIN_LOAD_MIN);
         (is_due && self.tally.is_up(oracle) && self.may_lead(main, self.tally.node(oracle)))
             .then_some((main, oracle))
     }
@@ -102,13 +122,28 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Brings the oracle to the voter that draws most. A new leader of meta knows of no running step, so there is none.
-    pub(super) fn follow_draws(&mut self, layout: &Layout) {
-        if let Some(meta) = layout.ranges.first().filter(|first| first.range == RangeId::META)
-            && let Some(node) = meta.demand.caller.filter(|node| meta.voters.contains(node))
-            && self.tally.changes + self.tally.transfers + self.tally.splits == 0
-        {
-            self.lead_on(meta, node, Reason::Caller(node));
+    /// Brings the oracle to the node that draws most, or else to the one that leads most writes. A new leader of meta knows of no
+    /// running step, so there is none.
+    pub(super) fn follow_draws(&mut self, layout: &Layout, pinned: &Pinned) {
+        let Some(meta) = layout.ranges.first().filter(|first| first.range == RangeId::META) else {
+            return;
+        };
+        let tally = &self.tally;
+        if tally.changes + tally.non_voter_changes + tally.transfers + tally.splits > 0 {
+            return;
+        }
+
+        // A dominant gateway attracts the ranges, so it is worth a voter once it has them.
+        let busiest = busiest_leader(layout, pinned);
+        let target = match meta.demand.caller {
+            Some(node) => (meta.voters.contains(&node) || busiest == Some(node))
+                .then_some((node, Reason::Caller(node))),
+            None => {
+                busiest.filter(|_| meta.demand.is_shared).map(|node| (node, Reason::Busiest(node)))
+            }
+        };
+        if let Some((node, reason)) = target.filter(|(node, _)| tally.is_up(*node)) {
+            self.lead_on(meta, node, reason);
         }
     }
 

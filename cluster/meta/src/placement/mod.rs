@@ -1,6 +1,6 @@
 //! Decides what the cluster does to its ranges next. [`plan`] is a pure function of a [`Layout`].
 //!
-//! In the order of urgency: repair, regroup, split, merge, keep zones apart, spread replicas, spread leaders.
+//! In the order of urgency: repair, add non-voters, regroup, split, merge, remove non-voters, keep zones apart, spread replicas, spread leaders.
 //!
 //! * **One step a range at a time**, and only for a range whose majority is alive.
 //! * **No step leaves a range with fewer voters than it should have**: a replacement adds and removes in
@@ -10,15 +10,18 @@
 //!   and two ranges merge only far below the size and the load at which they would split.
 
 mod balance;
+mod bottleneck;
 mod bounds;
 mod layout;
 mod leaders;
+mod non_voters;
 mod owners;
 mod regroup;
 mod repair;
 mod tally;
 
-pub use layout::{Demand, Goal, Health, Layout, NodeView, RangeView, Reason};
+pub use bottleneck::bottleneck;
+pub use layout::{Demand, Goal, Health, Layout, NodeView, RangeView, ReadDemand, Reason};
 pub(crate) use owners::Owners;
 pub use regroup::{Colocation, Handover};
 
@@ -72,14 +75,17 @@ pub fn plan(layout: &Layout, goal: &Goal, pending: &Pending) -> Vec<(Step, Reaso
 
     if goal.mode >= PlacementMode::Repair {
         round.repair(layout);
+        round.evict_non_voters(layout);
     }
     if goal.mode >= PlacementMode::Balance {
+        round.add_non_voters(layout);
         if !layout.colocation.as_ref().is_some_and(|colocation| colocation.is_incomplete) {
             if let Some(colocation) = &layout.colocation {
                 round.regroup(layout, colocation);
             }
             round.split(layout, &pending.unsplit);
             round.merge(layout);
+            round.remove_non_voters(layout);
         }
         round.balance(layout);
     }

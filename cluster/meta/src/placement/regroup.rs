@@ -8,7 +8,7 @@ use base::colocation::{AffinitySet, system_span};
 use base::layout::{INDEX_PREFIX_LEN, index_span, split_key};
 use base::placement::Action;
 use base::{Key, RangeDescriptor, RangeId, Span, SpanSet};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A range sheds spans between indexes when it has so many.
 const GAPS_MAX: usize = 8;
@@ -19,6 +19,8 @@ pub struct Colocation {
     /// What splits must respect.
     pub sets: Vec<AffinitySet>,
     pub handovers: Vec<Handover>,
+    /// The ranges of each affinity set that has several, by their places in the layout.
+    pub divided_sets: Vec<BTreeSet<usize>>,
     /// The keys of all indexes and of the system tables. The others go with whatever lies beside them.
     pub known: SpanSet,
     /// The keys of the databases that prefer a zone.
@@ -110,6 +112,7 @@ impl Round<'_> {
         };
         to.voters.len() == from.voters.len()
             && to.voters.iter().chain(&from.voters).all(stays)
+            && to.holders().chain(from.holders()).all(|node| self.tally.is_up(node))
             && only_in(to, from).iter().all(|node| self.tally.node(*node).suits(from))
             && to.bytes <= colocation.bytes_max
             && RangeDescriptor::can_hold(&to.spans.union(keys))

@@ -91,15 +91,17 @@ impl Round<'_> {
         ))
     }
 
-    /// The best node for a replica beside `others`: in the emptiest zone, then with the fewest replicas.
+    /// The best node for a replica beside `others`: in the emptiest zone, then with a non-voter to promote, then with the fewest replicas.
     /// If the nodes of that zone are busy, the range waits for them.
     fn target(&self, range: &RangeView, others: &[NodeId]) -> Option<NodeId> {
         let is_free =
             |holder: &&Holder<'_>| holder.suits(range) && !others.contains(&holder.view.id);
         let is_busy = |holder: &Holder<'_>| holder.incoming >= INCOMING_MAX;
+        let needs_copy = |holder: &Holder<'_>| !range.non_voters.contains(&holder.view.id);
         let free = self.tally.takers().filter(is_free);
-        let best =
-            free.min_by_key(|holder| (self.tally.beside(holder, others), is_busy(holder)))?;
+        let best = free.min_by_key(|holder| {
+            (self.tally.beside(holder, others), is_busy(holder), needs_copy(holder))
+        })?;
         (!is_busy(best)).then_some(best.view.id)
     }
 

@@ -26,6 +26,7 @@ pub(super) struct Holder<'a> {
     pub(super) is_in_change: bool,
     /// Snapshots on their way to it.
     pub(super) incoming: usize,
+    non_voter_bytes: u64,
 }
 
 /// The numbers of all nodes, and of the running steps.
@@ -35,6 +36,7 @@ pub(super) struct Tally<'a> {
     /// The nodes that are up and stay, those with the fewest replicas first.
     takers: Vec<NodeId>,
     pub(super) changes: usize,
+    pub(super) non_voter_changes: usize,
     pub(super) transfers: usize,
     /// Merges count too.
     pub(super) splits: usize,
@@ -58,18 +60,30 @@ impl<'a> Tally<'a> {
                     has_unmeasured: false,
                     is_in_change: false,
                     incoming: 0,
+                    non_voter_bytes: 0,
                 },
             );
         }
 
         let takers = layout.nodes.iter().filter(|node| node.is_up() && node.departure().is_none());
         let takers = takers.map(|node| node.id).collect();
-        let mut tally = Tally { goal, nodes, takers, changes: 0, transfers: 0, splits: 0 };
+        let mut tally = Tally {
+            goal,
+            nodes,
+            takers,
+            changes: 0,
+            non_voter_changes: 0,
+            transfers: 0,
+            splits: 0,
+        };
         for range in layout.ranges.iter().filter(|range| range.range != RangeId::META) {
             range
                 .voters
                 .iter()
                 .for_each(|node| tally.change(*node, |own| own.replicas += goal.weight(range)));
+            for node in &range.non_voters {
+                tally.change(*node, |own| own.non_voter_bytes += range.bytes);
+            }
             tally.change(range.leader, |own| own.lead(range));
         }
         tally.sort();
@@ -99,6 +113,15 @@ impl<'a> Tally<'a> {
                     self.change(*node, |own| own.replicas = own.replicas.saturating_sub(weight));
                 }
                 self.sort();
+            }
+            Action::NonVoters { add, .. } => {
+                self.non_voter_changes += running;
+                for node in add {
+                    let new = range.filter(|range| !range.non_voters.contains(node));
+                    self.change(*node, |own| {
+                        own.non_voter_bytes += new.map_or(0, |range| range.bytes)
+                    });
+                }
             }
             Action::Transfer(to) => {
                 self.transfers += running;
@@ -163,6 +186,16 @@ impl Holder<'_> {
     pub(super) fn suits(&self, range: &RangeView) -> bool {
         self.view.may_hold(range.range)
             && !range.voters.contains(&self.view.id)
-            && self.view.free_bytes >= range.bytes.saturating_mul(2).saturating_add(SPARE_BYTES)
+            && (range.non_voters.contains(&self.view.id)
+                || self.has_room(range.bytes.saturating_mul(2)))
+    }
+
+    /// Its non-voters count although most are on its disk already: some may be on their way, and repairs need room too.
+    pub(super) fn has_room_for_non_voter(&self, range: &RangeView) -> bool {
+        self.has_room(range.bytes.saturating_mul(2).saturating_add(self.non_voter_bytes))
+    }
+
+    fn has_room(&self, bytes: u64) -> bool {
+        self.view.free_bytes >= bytes.saturating_add(SPARE_BYTES)
     }
 }

@@ -2,6 +2,7 @@
 
 use super::MetaService;
 use super::quorums::Quorums;
+use base::placement::Resource;
 
 /// The numbers as this process's replica of the meta group sees them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -16,6 +17,10 @@ pub struct MetaCounts {
     pub under_replicated: u64,
     /// On the leader: groups without a majority of them.
     pub unavailable: u64,
+    /// Non-voting replicas of all ranges.
+    pub non_voters: u64,
+    /// On the leader: what limits the cluster.
+    pub bottleneck: Option<Resource>,
 }
 
 impl MetaService {
@@ -23,7 +28,15 @@ impl MetaService {
     pub fn counts(&self) -> MetaCounts {
         let is_leader = self.group.lead(self.clock.now()).is_ok();
         let Quorums { under_replicated, unavailable, .. } = self.quorums().unwrap_or_default();
+        let bottleneck = self.bottleneck().ok().map(|found| found.resource);
+
         self.view.read(|state| MetaCounts {
+            bottleneck,
+            non_voters: state
+                .ranges
+                .first_pieces()
+                .map(|own| own.descriptor.non_voters().count() as u64)
+                .sum(),
             under_replicated,
             unavailable,
             is_leader,

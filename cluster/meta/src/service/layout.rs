@@ -4,14 +4,15 @@
 use super::MetaService;
 use crate::command::Command;
 use crate::liveness::Liveness;
-use crate::placement::{Goal, Health, Layout, NodeView, RangeView};
+use crate::placement::{Goal, Health, Layout, NodeView, RangeView, bottleneck};
 use crate::roster;
 use crate::state::MetaState;
 use base::codec::{Blob, Needs};
 use base::meta_api::{DiskState, MetaResponse};
 use base::placement::{
-    LOAD_WINDOW_MS, NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES,
-    RANGE_MAX_COLOCATED_BYTES, RANGE_MAX_LOAD, REPAIR_AFTER_MS, REPLICATION_FACTOR,
+    Bottleneck, LOAD_WINDOW_MS, NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES,
+    RANGE_MAX_COLOCATED_BYTES, RANGE_MAX_LOAD, RANGE_READ_LEASES, REPAIR_AFTER_MS,
+    REPLICATION_FACTOR,
 };
 use base::{Key, KvError, KvResult, MonoTime, NodeDescriptor, NodeId, RangeId, Version};
 use std::collections::BTreeSet;
@@ -29,12 +30,15 @@ impl MetaService {
     /// What the settings ask for.
     pub(super) fn goal(&self) -> Goal {
         let mode = self.setting(PLACEMENT_MODE).and_then(|text| PlacementMode::parse(&text));
+        let leases =
+            self.setting(RANGE_READ_LEASES.name).and_then(|text| RANGE_READ_LEASES.parse(&text));
         Goal {
             mode: mode.unwrap_or_default(),
             factor: self.number(&REPLICATION_FACTOR) as usize,
             range_bytes_max: self.number(&RANGE_MAX_BYTES),
             colocated_bytes_max: self.number(&RANGE_MAX_COLOCATED_BYTES),
             range_load_max: self.number(&RANGE_MAX_LOAD),
+            has_read_leases: leases.unwrap_or(RANGE_READ_LEASES.default),
         }
     }
 
@@ -64,8 +68,7 @@ impl MetaService {
                 all.map(|range| RangeView::of(&range.descriptor, range.leader, range.bytes)),
             );
         });
-        let holders: BTreeSet<NodeId> =
-            ranges.iter().flat_map(|range| &range.voters).copied().collect();
+        let holders: BTreeSet<NodeId> = ranges.iter().flat_map(RangeView::holders).collect();
 
         self.in_term(term, |leading| {
             for range in &mut ranges {
@@ -80,6 +83,10 @@ impl MetaService {
             });
             Layout { nodes, ranges, colocation: None }
         })
+    }
+
+    pub(super) fn bottleneck(&self) -> KvResult<Bottleneck> {
+        Ok(bottleneck(&self.layout()?, &self.goal()))
     }
 
     fn node_view(
@@ -123,7 +130,9 @@ impl MetaService {
             health: if state.removed.contains_key(&id) { Health::Dead } else { health },
             is_draining: state.settings.contains_key(&drain_setting(id)),
             is_damaged: condition.is_some_and(|own| own.is_damaged),
-            is_full: disk == DiskState::Full,
+            disk,
+            processor_percent: heartbeat.map_or(0, |last| last.processor_percent.0),
+            is_reader: condition.is_some_and(|own| own.is_reader.0),
             holds_ranges: descriptor.is_some_and(|own| own.is_shard),
             holds_meta: descriptor.is_some_and(|own| own.is_meta),
             free_bytes: heartbeat
@@ -140,7 +149,7 @@ impl MetaService {
         };
 
         let held: Vec<&RangeView> =
-            layout.ranges.iter().filter(|r| r.voters.contains(&node)).collect();
+            layout.ranges.iter().filter(|r| r.holders().any(|own| own == node)).collect();
         if is_draining {
             held.iter().try_for_each(|range| self.check_replaceable(&layout, range, node))?;
         }
@@ -161,7 +170,7 @@ impl MetaService {
         let needed = range.voters.len().min(goal.factor);
         let others =
             layout.nodes.iter().filter(|other| other.id != node && other.may_hold(range.range));
-        if others.take(needed).count() < needed {
+        if range.voters.contains(&node) && others.take(needed).count() < needed {
             let role = if range.range == RangeId::META { "meta" } else { "shard" };
             let reason = format!(
                 "the cluster needs {needed} other nodes with the role {role}: add one first"

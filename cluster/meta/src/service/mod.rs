@@ -128,6 +128,9 @@ impl MetaService {
             MetaRequest::Quorums(_) => {
                 Ok(MetaResponse::Quorums(self.quorums()?.into_nodes(), Needs))
             }
+            MetaRequest::Bottleneck(_) => {
+                Ok(MetaResponse::Bottleneck(Box::new(self.bottleneck()?), Needs))
+            }
             MetaRequest::ReportRange(report) => {
                 self.report(vec![report]).await?;
                 Ok(MetaResponse::Done)

@@ -100,6 +100,8 @@ pub(super) struct Draws {
     fresh: BTreeMap<NodeId, u64>,
     /// The node that has had two thirds of them, and in how many periods.
     streak: Option<(NodeId, u32)>,
+    /// For how many periods none has.
+    shared_periods: u32,
 }
 
 impl Draws {
@@ -116,6 +118,12 @@ impl Draws {
                     self.streak.filter(|(last, _)| *last == node).map_or(0, |(_, periods)| periods);
                 (node, before.saturating_add(1))
             });
+        self.shared_periods =
+            if self.streak.is_some() { 0 } else { self.shared_periods.saturating_add(1) };
+    }
+
+    pub(super) fn is_shared(&self) -> bool {
+        self.shared_periods >= DRAW_PERIODS_MIN
     }
 
     pub(super) fn dominant(&self) -> Option<NodeId> {

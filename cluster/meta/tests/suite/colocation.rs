@@ -1,5 +1,6 @@
 //! Colocation on a model in which every step succeeds: what commits show, and random layouts that have to regroup.
 
+use crate::placement::{change_non_voters, set_reads};
 use base::codec::{Direction, put_i32, put_i64, put_present};
 use base::colocation::{ColocationReport, CommitSample, KeyForm, LeadingColumn, TableKeys};
 use base::layout::{FIRST_USER_OID, index_prefix};
@@ -72,6 +73,7 @@ impl Model {
             epoch: 1,
             spans: Span::new(pair[0].0.clone(), pair[1].0.clone()).into(),
             voters: (id..id + 3).map(|node| NodeId(node % NODES + 1)).collect(),
+            non_voters: Vec::new(),
             is_changing: false,
             leader: NodeId(id % NODES + 1),
             bytes: 100,
@@ -88,7 +90,9 @@ impl Model {
             health: Health::Live,
             is_draining: false,
             is_damaged: false,
-            is_full: false,
+            disk: Default::default(),
+            processor_percent: 0,
+            is_reader: false,
             holds_ranges: true,
             holds_meta: false,
             free_bytes: 1 << 40,
@@ -102,6 +106,7 @@ impl Model {
                 range_bytes_max: 1000,
                 colocated_bytes_max: 100_000,
                 range_load_max: 1000,
+                has_read_leases: true,
             },
             tables: (0..TABLES).map(table).collect(),
             colocator: Colocator::default(),
@@ -163,10 +168,15 @@ impl Model {
         let mut range = self.remove(step.range, step.epoch);
         range.epoch += 1;
         match &step.action {
-            Action::Transfer(node) => range.leader = *node,
+            Action::Transfer(node) => {
+                assert!(range.voters.contains(node));
+                range.leader = *node;
+            }
+            Action::NonVoters { add, remove } => change_non_voters(&mut range, add, remove),
             Action::Change { add, remove } => {
                 range.voters.retain(|node| !remove.contains(node));
                 range.voters.extend(add);
+                range.non_voters.retain(|node| !add.contains(node));
                 range.leader =
                     if remove.contains(&range.leader) { range.voters[0] } else { range.leader };
             }
@@ -190,6 +200,7 @@ impl Model {
                 let gone = self.remove(*right, *epoch);
                 assert!(gone.voters.iter().all(|node| range.voters.contains(node)));
                 range.spans = range.spans.union(&gone.spans);
+                assert_eq!(range.non_voters, gone.non_voters);
                 range.bytes += gone.bytes;
                 range.may_merge &= gone.may_merge;
             }
@@ -282,14 +293,67 @@ fn a_set_is_gathered_unless_disk_or_load_forbid_it() {
     );
     assert_eq!(
         ranges_with(|model| model.layout.ranges.iter_mut().for_each(|range| range.load = 900)),
-        4,
+        1,
         "mostly reads"
     );
+    assert_eq!(
+        ranges_with(|model| model
+            .layout
+            .ranges
+            .iter_mut()
+            .for_each(|range| range.demand.write_load = 5000)),
+        4,
+        "writes that seldom cross"
+    );
+
     assert_eq!(ranges_with(|model| model.goal.colocated_bytes_max = 700), 4);
     assert_eq!(
         ranges_with(|model| model.layout.nodes.iter_mut().for_each(|node| node.free_bytes = 2000)),
         4
     );
+}
+
+#[test]
+fn disks_divide_no_set_where_every_node_stores_all() {
+    let mut model = Model::split_apart();
+    model.goal.range_bytes_max = 200;
+    model.layout.nodes.truncate(3);
+    model.layout.nodes.iter_mut().for_each(|node| node.free_bytes = 2000);
+    for range in &mut model.layout.ranges {
+        (range.voters, range.leader) = ([1, 2, 3].map(NodeId).into(), NodeId(1));
+    }
+
+    model.commit(100, unrelated_keys);
+    model.settle();
+    assert_eq!(model.holders(&[3, 4], 0..TENANTS).len(), 1);
+}
+
+#[test]
+fn the_written_parts_of_an_oversized_set_are_gathered() {
+    let mut model = Model::split_apart();
+    (model.goal.range_bytes_max, model.goal.colocated_bytes_max) = (200, 700);
+    model.commit(100, |n| vec![key(3, 10 + n % 5, 0), key(4, 15 + n % 5, 0)]);
+    model.settle();
+    assert_eq!(model.holders(&[3, 4], 10..TENANTS).len(), 1);
+    assert_eq!(model.holders(&[3, 4], 0..TENANTS).len(), 3);
+}
+
+#[test]
+fn the_ranges_of_a_set_pay_for_non_voters_together() {
+    let mut model = Model::split_apart();
+    (model.goal.range_bytes_max, model.goal.colocated_bytes_max) = (200, 200);
+    let (set, tail) = (model.holders(&[3, 4], 0..TENANTS), model.holders(&[4], 19..TENANTS));
+    for range in &mut model.layout.ranges {
+        let reads =
+            if set.contains(&range.range) && !tail.contains(&range.range) { 300 } else { 20 };
+        (1..=NODES).for_each(|node| set_reads(range, NodeId(node), reads, 100));
+    }
+
+    model.commit(100, unrelated_keys);
+    model.settle();
+    for range in &model.layout.ranges {
+        assert_eq!(range.non_voters.len(), if set.contains(&range.range) { 2 } else { 0 });
+    }
 }
 
 #[test]
@@ -327,11 +391,13 @@ proptest! {
         has_operator in any::<bool>(),
         is_quiet in any::<bool>(),
         first_term in 0..8,
+        readers in prop::collection::vec(1..=NODES, 0..25),
     ) {
         let bounds = bounds.into_iter().map(|(table, tenant, row, by_hand)| (key(table, tenant, row), by_hand && has_operator));
         let mut model = Model::new(bounds.collect());
         model.tables[5].leader_zone = Some("2".into());
         model.layout.ranges.iter_mut().for_each(|range| range.is_quiet = is_quiet);
+        model.layout.ranges.iter_mut().zip(readers).for_each(|(range, node)| set_reads(range, NodeId(node), 100, 0));
         let fixed = model.fixed_bounds();
 
         model.commit(20, unrelated_keys);

@@ -116,6 +116,7 @@ fn heartbeat(id: u64, facts: &[&str]) -> MetaRequest {
         condition: Default::default(),
         traffic: Default::default(),
         lagging: Default::default(),
+        processor_percent: Default::default(),
     };
     for fact in facts {
         match fact.split_once('=').expect("fact=value") {
@@ -221,6 +222,7 @@ fn show(response: MetaResponse) -> String {
         ),
         MetaResponse::TablesWanted(_) => "tables wanted".into(),
         MetaResponse::Memberships(found, _) => format!("{found:?}"),
+        MetaResponse::Bottleneck(found, _) => format!("{found:?}"),
         MetaResponse::Quorums(found, _) => format!("{found:?}"),
         MetaResponse::Held(groups, _) => format!("in {groups} groups"),
         MetaResponse::Revoked(is_revoked) => format!("revoked: {is_revoked}"),

@@ -1,9 +1,12 @@
 //! Placement on a model in which every step succeeds: golden scripts under `testdata/placement`, and
 //! random clusters that have to come to rest.
 
+use base::meta_api::DiskState;
 use base::placement::{Action, PlacementMode, Step};
 use base::{Key, NodeId, RangeId, Span};
-use meta::placement::{Goal, Health, Layout, NodeView, Pending, RangeView, plan};
+use meta::placement::{
+    Goal, Health, Layout, NodeView, Pending, RangeView, ReadDemand, bottleneck, plan,
+};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -22,6 +25,7 @@ impl Model {
             range_bytes_max: 1000,
             colocated_bytes_max: 1000,
             range_load_max: 1000,
+            has_read_leases: true,
         };
         Model { layout: Layout::default(), goal, next_range: 0 }
     }
@@ -34,7 +38,9 @@ impl Model {
             health: Health::Live,
             is_draining: false,
             is_damaged: false,
-            is_full: false,
+            disk: Default::default(),
+            processor_percent: 0,
+            is_reader: false,
             holds_ranges: true,
             holds_meta: true,
             free_bytes: 1 << 40,
@@ -53,6 +59,7 @@ impl Model {
             epoch: 1,
             spans: Span::new(key(range.0 << 32), key((range.0 + 1) << 32)).into(),
             voters,
+            non_voters: Vec::new(),
             is_changing: false,
             load: 0,
             is_quiet: false,
@@ -103,13 +110,18 @@ impl Model {
                 assert!(add.iter().all(|node| !range.voters.contains(node)));
                 range.voters.retain(|node| !remove.contains(node));
                 range.voters.extend(add);
+                range.non_voters.retain(|node| !add.contains(node));
                 assert!(range.voters.len() >= least, "{step:?} loses a voter");
                 range.epoch += 1;
                 if remove.contains(&range.leader) {
                     range.leader = range.voters[0];
                 }
             }
-            Action::Transfer(node) => range.leader = *node,
+            Action::Transfer(node) => {
+                assert!(range.voters.contains(node));
+                range.leader = *node;
+            }
+            Action::NonVoters { add, remove } => change_non_voters(range, add, remove),
             Action::Split { .. } | Action::SplitByLoad => {
                 (range.bytes, range.load) = (range.bytes / 2, range.load / 2);
                 let Span { start, end } = range.spans.hull();
@@ -133,6 +145,7 @@ impl Model {
                     gone.range == *right
                         && gone.voters.iter().all(|node| left.voters.contains(node))
                 );
+                assert_eq!(left.non_voters, gone.non_voters);
                 left.bytes += gone.bytes;
                 left.spans = left.spans.union(&gone.spans);
             }
@@ -158,6 +171,21 @@ impl Model {
         }
         counts
     }
+}
+
+pub(crate) fn change_non_voters(range: &mut RangeView, add: &[NodeId], remove: &[NodeId]) {
+    assert!(
+        add.iter().all(|node| !range.voters.contains(node) && !range.non_voters.contains(node))
+    );
+    range.non_voters.retain(|node| !remove.contains(node));
+    range.non_voters.extend(add);
+    range.non_voters.sort_unstable();
+}
+
+pub(crate) fn set_reads(range: &mut RangeView, node: NodeId, reads: u64, commits: u64) {
+    range.demand.knows_readers = true;
+    range.demand.reads.retain(|own| own.node != node);
+    range.demand.reads.push(ReadDemand { node, reads, commits, is_lasting: true });
 }
 
 fn key(number: u64) -> Key {
@@ -191,6 +219,11 @@ fn run(model: &mut Model, words: &[&str]) -> String {
                 "draining" => node.is_draining = true,
                 "damaged" => node.is_damaged = true,
                 "full" => node.free_bytes = 0,
+                "low" => node.disk = DiskState::Low,
+                "saturated" => node.processor_percent = 95,
+                "reader" => {
+                    (node.is_reader, node.holds_ranges, node.holds_meta) = (true, false, false)
+                }
                 "without-meta" => node.holds_meta = false,
                 other => panic!("unknown state {other}"),
             }
@@ -201,6 +234,14 @@ fn run(model: &mut Model, words: &[&str]) -> String {
                 let range = &mut model.layout.ranges[place];
                 match facts {
                     ["load", load] => range.load = number(load),
+                    ["writes", load] => {
+                        (range.load, range.demand.write_load) = (number(load), number(load))
+                    }
+                    ["reads", reads, "commits", commits, "on", nodes] => {
+                        for node in ids(nodes) {
+                            set_reads(range, node, number(reads), number(commits));
+                        }
+                    }
                     ["quiet"] => range.is_quiet = true,
                     ["automatic"] => range.may_merge = true,
                     ["caller", node] => range.demand.caller = Some(NodeId(number(node))),
@@ -214,6 +255,14 @@ fn run(model: &mut Model, words: &[&str]) -> String {
         }
         ["factor", factor] => model.goal.factor = number(factor) as usize,
         ["mode", mode] => model.goal.mode = PlacementMode::parse(mode.as_bytes()).expect("a mode"),
+        ["leases", "off"] => model.goal.has_read_leases = false,
+        ["bottleneck"] => {
+            let found = bottleneck(&model.layout, &model.goal);
+            let lines = [format!("{}: {}", found.resource.name(), found.detail)]
+                .into_iter()
+                .chain(found.hint);
+            return lines.collect::<Vec<_>>().join("\n");
+        }
         ["loads"] => {
             let mut loads = vec![0; model.layout.nodes.len()];
             model
@@ -253,6 +302,7 @@ proptest! {
         leaving in 0..9_usize,
         uses in prop::collection::vec((any::<bool>(), 0..3000_u64), 40),
         wishes in prop::collection::vec((prop::option::of(1..9_u64), prop::option::weighted(0.2, "[a-d]")), 0..40),
+        readers in prop::collection::vec((1..40_usize, 1..5_u64, 0..300_u64), 0..60),
     ) {
         let mut model = Model::new();
         zones.iter().for_each(|zone| model.add_node(zone));
@@ -269,6 +319,12 @@ proptest! {
             range.demand.is_shared = caller.is_none();
         }
         let leaving = NodeId((leaving % zones.len()) as u64 + 1);
+        for (at, node, reads) in readers {
+            if let Some(range) = model.layout.ranges.get_mut(at) {
+                set_reads(range, NodeId(node), reads, 100);
+            }
+        }
+        model.round();
         model.node(leaving.0).is_draining = true;
         model.settle();
 
@@ -283,6 +339,11 @@ proptest! {
         for range in &model.layout.ranges {
             prop_assert!(range.voters.len() == 3 && !range.voters.contains(&leaving) && range.bytes <= 1000);
             prop_assert_eq!(zones_of(&range.voters), zones_of(&staying).min(3));
+            prop_assert!(!range.non_voters.contains(&leaving));
+            for own in range.demand.reads.iter().filter(|own| own.node != leaving && !range.voters.contains(&own.node)) {
+                let has_replica = range.non_voters.contains(&own.node);
+                prop_assert!((has_replica || own.reads < 150) && (!has_replica || own.reads > 50));
+            }
             let is_preferred = |node: &NodeId| range.leader_zone.as_ref() == Some(&zones[node.0 as usize - 1]);
             prop_assert_eq!(is_preferred(&range.leader), staying.iter().any(is_preferred));
         }

@@ -2,7 +2,7 @@
 
 use super::{Fate, Inventory};
 use base::zoo::Bug;
-use base::{Key, MergePhase, NodeId, RangeId, Span, SpanSet};
+use base::{Key, MergePhase, NodeId, RangeId, ReplicaKind, Span, SpanSet};
 use shard::raft::recover::{Replay, Survivor};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +18,7 @@ pub(super) struct Claim<'a> {
     pub(super) spans: SpanSet,
     pub(super) source: Located<'a>,
     /// The replicas that go on as the source's range. Empty if better ones have that id.
-    pub(super) members: Vec<Located<'a>>,
+    pub(super) members: Vec<(Located<'a>, ReplicaKind)>,
     pub(super) fate: Fate,
 }
 
@@ -123,24 +123,32 @@ impl<'a> Replicas<'a> {
         (claims, free.take(&Span::all()))
     }
 
-    /// The replicas with the best log, and at most as many that lag: more could elect one of their own.
-    fn members(&self, best: &Survivor, is_whole: bool) -> Vec<Located<'a>> {
-        let alike = self
-            .group(best.descriptor.range)
-            .iter()
-            .filter(|(_, own)| own.descriptor == best.descriptor);
-        let mut members: Vec<Located<'a>> =
-            alike.clone().filter(|(_, own)| own.last == best.last).copied().collect();
-
-        // Under other bounds or in another phase, they might accept an entry that the best have refused.
+    /// The voters with the best log, and at most as many that lag: more could elect one of their own. Non-voters stay what they
+    /// are, unless no voter has that log.
+    fn members(&self, best: &Survivor, is_whole: bool) -> Vec<(Located<'a>, ReplicaKind)> {
+        // Under other bounds or in another phase, those that lag might accept an entry that the best have refused.
         let is_steady = is_whole
             && best.descriptor.merge_phase() == MergePhase::Idle
             && best.membership.outgoing.is_empty()
-            && best.membership.learners.is_empty();
-        let room = if Bug::RecoveryKeepsLaggards.is_planted() { usize::MAX } else { members.len() };
-        members
-            .extend(alike.filter(|(_, own)| is_steady && own.last < best.last).take(room).copied());
-        members.sort_by_key(|(_, own)| own.replica);
+            && !best.descriptor.has_learner();
+        let alike = self.group(best.descriptor.range).iter().copied().filter(|(_, own)| {
+            own.descriptor == best.descriptor
+                && (own.last == best.last || (is_steady && own.last < best.last))
+        });
+        let (mut non_voters, mut voters): (Vec<Located<'a>>, Vec<Located<'a>>) = alike
+            .partition(|(node, _)| best.descriptor.kind_on(*node) == Some(ReplicaKind::NON_VOTER));
+
+        // Both lists begin with their best logs.
+        if voters.first().is_none_or(|(_, own)| own.last < best.last) {
+            voters.insert(0, non_voters.remove(0));
+        }
+        if !Bug::RecoveryKeepsLaggards.is_planted() {
+            voters.truncate(2 * voters.iter().filter(|(_, own)| own.last == best.last).count());
+        }
+
+        let mut members: Vec<_> = voters.into_iter().map(|own| (own, ReplicaKind::Voter)).collect();
+        members.extend(non_voters.into_iter().map(|own| (own, ReplicaKind::NON_VOTER)));
+        members.sort_by_key(|((_, own), _)| own.replica);
         members
     }
 }

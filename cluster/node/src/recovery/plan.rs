@@ -213,8 +213,11 @@ impl<'a> Draft<'a> {
     fn continued(&self, claim: &Claim<'_>) -> RangeDescriptor {
         let mut descriptor = claim.source.1.descriptor.clone();
         descriptor.spans = claim.spans.clone();
-        descriptor.replicas =
-            claim.members.iter().map(|(node, own)| voter(*node, own.replica)).collect();
+        descriptor.replicas = claim
+            .members
+            .iter()
+            .map(|&((node, own), kind)| ReplicaDescriptor { node, replica: own.replica, kind })
+            .collect();
         descriptor.next_replica = ReplicaId(self.first_replica);
         descriptor.merging.0.phase = MergePhase::Idle;
         descriptor

@@ -1,9 +1,9 @@
 //! Cuts by load. The older half of the samples proposes cuts, and one counts only if it would relieve the leader of the newer
 //! ones too. Ascending keys and a single hot row fail that test, and so do cuts that most commits would cross.
 
-use super::{around, from_key};
+use super::{around, from_key, spread};
 use crate::replica::load::{RequestKind, Sample};
-use base::colocation::{AffinitySet, COMMIT_COST, CROSSING_COST, Group, with_gaps};
+use base::colocation::{AffinitySet, COMMIT_COST, CROSSING_COST, CutRequest, Group, with_gaps};
 use base::layout::{INDEX_PREFIX_LEN, bucket_of, index_span, split_key};
 use base::{Key, Span, SpanSet};
 use std::collections::BTreeMap;
@@ -19,13 +19,44 @@ const MARGIN_FACTOR: u32 = 8;
 const GROUPS_MAX: usize = 8;
 
 /// Finds the first row among some keys. A sample may be the bound of a scan, and a cut lies in front of a row.
-type RowFinder<'a> = &'a dyn Fn(&SpanSet) -> Option<Key>;
+pub(super) type RowFinder<'a> = &'a dyn Fn(&SpanSet) -> Option<Key>;
+
+/// A cut for all requests. It divides no affinity set, since replicas can take its reads.
+pub(crate) fn by_load(
+    samples: Vec<Sample>,
+    owned: &SpanSet,
+    sets: &[AffinitySet],
+    row: RowFinder<'_>,
+) -> Option<SpanSet> {
+    best_cut(samples, owned, sets, false, row)
+}
+
+/// A cut for the requests of writers, if those alone fill the leader.
+pub(crate) fn by_writes(
+    mut samples: Vec<Sample>,
+    owned: &SpanSet,
+    request: &CutRequest,
+    row: RowFinder<'_>,
+) -> Option<SpanSet> {
+    let leaders = request.leaders.0 as usize;
+    if leaders < 2 {
+        return None;
+    }
+
+    samples.retain(|sample| sample.keys.iter().all(|key| owned.contains(key)));
+    best_cut(samples.clone(), owned, &request.sets, true, row).or_else(|| {
+        let is_possible = leaders > 2 && samples.len() >= SAMPLES_FOR_CROSSING;
+        let mut sets = request.sets.iter().filter(|set| is_possible && set.is_kept_whole);
+        sets.find_map(|set| spread::first_cut(&samples, owned, set, leaders, row))
+    })
+}
 
 /// Of the cuts that relieve the leader, the one that fewest commits cross.
-pub(crate) fn by_load(
+fn best_cut(
     mut samples: Vec<Sample>,
     owned: &SpanSet,
     sets: &[AffinitySet],
+    is_for_writes: bool,
     row: RowFinder<'_>,
 ) -> Option<SpanSet> {
     let older = older_keys(&mut samples, owned)?;
@@ -63,11 +94,17 @@ pub(crate) fn by_load(
     // With a global index beside a group, no side gains unless both are divided.
     tiers[1].push(halves.iter().flatten().cloned().collect());
 
+    let divides_set = |cut: &SpanSet| {
+        let mut whole = sets.iter().zip(&units).filter(|(set, _)| set.is_kept_whole);
+        whole.any(|(_, unit)| !cut.is_disjoint(unit) && !cut.is_superset(unit))
+    };
     let cuts =
         tiers.iter().enumerate().flat_map(|(tier, cuts)| cuts.iter().map(move |cut| (tier, cut)));
     let relieving = cuts.filter_map(|(tier, cut)| {
         let cost = relief(&samples, cut, tier == 2)?;
-        Some(((tier == 2, cost.crossing, tier, cost.busier_side()), cut))
+        let parts_commits = divides_set(cut) || (tier == 2 && 4 * cost.crossing > cost.commits);
+        (is_for_writes || !parts_commits)
+            .then_some(((tier == 2, cost.crossing, tier, cost.busier_side()), cut))
     });
     let Some((_, cut)) = relieving.min_by_key(|(rank, _)| *rank) else {
         return between_buckets(&samples, &older).map(|cut| cut.intersect(owned));
@@ -312,6 +349,58 @@ mod tests {
             cut_for(2, |n| vec![key(1, 7, scattered(n))]).is_some(),
             "its rows are independent"
         );
+    }
+
+    /// The tables as one set, each a group of its own.
+    fn set_of(tables: &[u32], leaders: u32) -> CutRequest {
+        let group = |&storage: &u32| Group {
+            members: vec![Member { storage, index: 1, key: None, gap_end: Key::MIN }],
+        };
+        CutRequest {
+            sets: vec![AffinitySet {
+                groups: tables.iter().map(group).collect(),
+                is_kept_whole: true,
+            }],
+            bytes_max: 0,
+            colocated_bytes_max: 0,
+            is_busy: true,
+            leaders: base::codec::Since(leaders),
+            needs: base::codec::Needs,
+        }
+    }
+
+    fn start(keys: &SpanSet) -> Option<Key> {
+        Some(keys.start().clone())
+    }
+
+    #[test]
+    fn reads_do_not_divide_a_set() {
+        let read =
+            |n| Sample { keys: vec![key(1 + n % 2, scattered(n), 0)], kind: RequestKind::Lookup };
+        let cut = |tables: &[u32]| {
+            by_load((0..256).map(read).collect(), &SpanSet::all(), &set_of(tables, 0).sets, &start)
+        };
+        assert_eq!(cut(&[1, 2]), None);
+        assert!(cut(&[1]).is_some(), "unrelated tables part");
+    }
+
+    #[test]
+    fn writes_divide_a_set_if_there_are_enough_leaders() {
+        let cut = |leaders, value: fn(u32) -> u32| {
+            let samples = (0..128).flat_map(|n| {
+                let keys = [1, 2, 3].map(|table| key(table, value(n * table), 0));
+                let locks =
+                    keys.clone().map(|key| Sample { keys: vec![key], kind: RequestKind::Lock });
+                locks.into_iter().chain([Sample { keys: keys.into(), kind: RequestKind::Commit }])
+            });
+            by_writes(samples.collect(), &SpanSet::all(), &set_of(&[1, 2, 3], leaders), &start)
+        };
+
+        assert_eq!(
+            [0, 2, 3, 9].map(|leaders| cut(leaders, scattered).is_some()),
+            [false, false, false, true]
+        );
+        assert_eq!(cut(9, |n| n), None, "every commit would still reach the last ranges");
     }
 
     #[test]

@@ -1,8 +1,9 @@
 //! Cuts by size: between unrelated data first, then between the values of a group, and inside a value only if that is too large.
 
 use super::rows::{TOLERANCE, bytes_in, first_row, median};
-use super::{around, from_key};
+use super::{around, from_key, slices};
 use crate::eval::stats::size_by;
+use crate::replica::load::Sample;
 use base::colocation::{AffinitySet, CutRequest, Group, system_span, with_gaps};
 use base::{Key, Span, SpanSet};
 use storage::Engine;
@@ -13,7 +14,12 @@ const NEGLIGIBLE: u64 = 64;
 const SIDE_MIN: u64 = 8;
 
 /// The keys for the new range. There are none if what the range holds is to stay together.
-pub(crate) fn by_size(engine: &Engine, owned: &SpanSet, request: &CutRequest) -> Option<SpanSet> {
+pub(crate) fn by_size(
+    engine: &Engine,
+    owned: &SpanSet,
+    request: &CutRequest,
+    writes: &[Sample],
+) -> Option<SpanSet> {
     let total = bytes_in(engine, owned);
     if total <= request.bytes_max {
         return None;
@@ -39,17 +45,31 @@ pub(crate) fn by_size(engine: &Engine, owned: &SpanSet, request: &CutRequest) ->
     if rest.overlaps(&system_span()) || !is_negligible(&rest) {
         return Some(unit.clone());
     }
-    let group = set.groups.first().filter(|_| !set.is_kept_whole)?;
+
+    if set.is_kept_whole {
+        let limit = request.colocated_bytes_max;
+        if total <= limit || bytes_for_split(engine, unit) <= limit {
+            return None;
+        }
+        if let Some(cut) = slices::in_set(engine, unit, set, writes) {
+            return Some(padded(&cut, set));
+        }
+    }
+
+    let groups = set.groups.iter().map(|group| (group, group.spans().intersect(owned)));
+    let (group, _) = groups.max_by_key(|(_, keys)| bytes_in(engine, keys))?;
     Some(padded(&in_group(engine, unit, group, request)?, set))
 }
 
+/// A cut on one side of a value.
+pub(super) struct ValueCut {
+    value: Key,
+    pub(super) upper: SpanSet,
+    smaller_side: u64,
+}
+
 /// Cuts beside the value in the middle of the largest member. The others may still be empty.
-fn in_group(
-    engine: &Engine,
-    owned: &SpanSet,
-    group: &Group,
-    request: &CutRequest,
-) -> Option<SpanSet> {
+pub(super) fn beside_middle(engine: &Engine, owned: &SpanSet, group: &Group) -> Option<ValueCut> {
     let parts = group.members.iter().map(|member| (member, owned.intersect(&member.span().into())));
     let (member, part) = parts.max_by_key(|(_, part)| bytes_in(engine, part))?;
     let middle = median(engine, &part).unwrap_or_default();
@@ -61,12 +81,22 @@ fn in_group(
         let bytes = bytes_in(engine, &cut);
         (bytes.min(total.saturating_sub(bytes)), cut)
     });
-    let (smaller_side, cut) = cuts.into_iter().max_by_key(|(bytes, _)| *bytes)?;
+    let (smaller_side, upper) = cuts.into_iter().max_by_key(|(bytes, _)| *bytes)?;
+    Some(ValueCut { value, upper, smaller_side })
+}
+
+fn in_group(
+    engine: &Engine,
+    owned: &SpanSet,
+    group: &Group,
+    request: &CutRequest,
+) -> Option<SpanSet> {
+    let ValueCut { value, upper, smaller_side } = beside_middle(engine, owned, group)?;
     if smaller_side >= request.bytes_max / SIDE_MIN {
-        return Some(cut);
+        return Some(upper);
     }
 
-    let tenant = group.with_value(&value).intersect(owned);
+    let (total, tenant) = (bytes_in(engine, owned), group.with_value(&value).intersect(owned));
     let key = (total > request.colocated_bytes_max).then(|| median(engine, &tenant))??;
     Some(from_key(&tenant, key))
 }

@@ -14,12 +14,15 @@ use base::{Span, Timestamp};
 pub(super) async fn run(call: &Call, request: ChangeReplicasRequest) -> KvResult<RangeDescriptor> {
     call.leading().await?;
     let descriptor = call.descriptor()?;
-    let ChangeReplicasRequest { add, remove } = request;
+    let ChangeReplicasRequest { add, remove, are_non_voters } = request;
 
     // The new epoch refuses commands that are under way. None of them may have passed its locks on.
     let _changing = call.replica.member_changes.clone();
     call.replica.sequencer.settle(LatchSpans::spans(&[Span::all()]), Timestamp::MAX).await;
 
+    if are_non_voters.0 {
+        return call.replica.replication.change_non_voters(add, remove).await;
+    }
     if remove.contains(&call.replica.env.node) {
         match descriptor.voters().find(|voter| !remove.contains(voter)) {
             // The sender asks the new leader. If there is none, the change goes on without the locks.
@@ -46,7 +49,7 @@ async fn replace_all(
 
     // If this fails, the removal tries it again.
     let _ = hand_over(&Call::own(&call.replica), Some(successor)).await;
-    let removal = RangeOp::ChangeReplicas(ChangeReplicasRequest { add: Vec::new(), remove });
+    let removal = RangeOp::ChangeReplicas(ChangeReplicasRequest::voters(Vec::new(), remove));
     match Dispatch::of(call).send(grown.start(), removal).await {
         Ok(RangeResponse::Descriptor(descriptor)) => Ok(descriptor),
         other => Err(KvError::Ambiguous(format!(

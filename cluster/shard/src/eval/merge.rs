@@ -90,9 +90,9 @@ fn right_range(call: &Call, request: MergeRequest) -> KvResult<Arc<RangeDescript
         right.epoch == request.epoch
             && right.spans.is_disjoint(&left.spans)
             && [&left, right].iter().all(|range| range.merge_phase() == MergePhase::Idle)
-            && [&left, right].iter().all(|range| range.replicas.len() == left.voters().count())
-            && right.voters().count() == left.replicas.len()
-            && right.voters().all(|node| left.replica_on(node).is_some())
+            && !left.has_learner()
+            && right.replicas.len() == left.replicas.len()
+            && right.replicas.iter().all(|own| left.kind_on(own.node) == Some(own.kind))
     };
 
     let refuse = |why: &str| {
@@ -187,7 +187,7 @@ async fn prepare(
 /// Waits until the replicas of these ranges on all nodes have these epochs.
 async fn await_replicas(call: &Call, ranges: [(RangeId, u64); 2]) -> KvResult<()> {
     let mut waits = Vec::new();
-    for node in call.descriptor()?.voters() {
+    for node in call.descriptor()?.replicas.iter().map(|replica| replica.node) {
         waits.extend(ranges.map(|(range, epoch)| await_replica(call, node, range, epoch)));
     }
     try_join_all(waits).await.map(drop)

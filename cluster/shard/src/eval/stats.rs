@@ -69,12 +69,16 @@ pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse>
 fn choose_cut(replica: &Replica, owned: &SpanSet, request: &CutRequest) -> Option<SpanSet> {
     let engine = &replica.env.engine;
     let divides = |keys: &SpanSet| !keys.is_empty() && keys != owned;
-    let by_size = cut::by_size(engine, owned, request)
+    let writes = replica.load.write_samples();
+    let by_size = cut::by_size(engine, owned, request, &writes)
         .filter(|keys| divides(keys) && bytes_for_split(engine, owned) > request.bytes_max);
     if by_size.is_some() || !request.is_busy {
         return by_size;
     }
-    cut::by_load(replica.load.samples(), owned, &request.sets, &|keys| first_row(engine, keys))
+
+    let row = |keys: &SpanSet| first_row(engine, keys);
+    cut::by_load(replica.load.samples(), owned, &request.sets, &row)
+        .or_else(|| cut::by_writes(writes, owned, request, &row))
         .filter(divides)
 }
 

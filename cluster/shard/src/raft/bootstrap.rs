@@ -116,6 +116,7 @@ pub(crate) fn members_of(descriptor: &RangeDescriptor) -> Membership {
         replicas.map(|r| r.replica.0)
     };
     let mut members = Membership::of_voters(of_kind(ReplicaKind::Voter));
-    members.learners = of_kind(ReplicaKind::Learner).collect();
+    members.learners =
+        of_kind(ReplicaKind::Learner).chain(of_kind(ReplicaKind::NON_VOTER)).collect();
     members
 }

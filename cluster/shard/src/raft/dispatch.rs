@@ -32,8 +32,8 @@ impl RaftLoop {
                 self.add_machine(descriptor, machine, slot, now)?
             }
             LoopInput::ReadIndex { range, reply } => self.on_read_index(range, reply),
-            LoopInput::ChangeReplicas { range, add, remove, reply } => {
-                self.start_change(range, add, remove, reply, now)
+            LoopInput::ChangeReplicas { range, request, reply } => {
+                self.start_change(range, request, reply, now)
             }
             LoopInput::Transfer { range, target, reply } => {
                 self.start_transfer(range, target, reply, now)

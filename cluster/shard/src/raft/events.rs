@@ -7,6 +7,7 @@ use crate::raft::group::shared::ReplicaShared;
 use crate::raft::group::waiter::{ProposalWaiter, Reply};
 use crate::raft::local::{AppliedState, KnownState, Tombstone};
 use crate::raft::snapshot::pinned::PinnedState;
+use base::api::admin::ChangeReplicasRequest;
 use base::codec::Blob;
 use base::peer_api::PeerMessage;
 use base::{NodeId, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId};
@@ -45,8 +46,7 @@ pub(crate) enum LoopInput {
     },
     ChangeReplicas {
         range: RangeId,
-        add: Vec<NodeId>,
-        remove: Vec<NodeId>,
+        request: ChangeReplicasRequest,
         reply: Reply<RangeDescriptor>,
     },
     Transfer {

@@ -26,7 +26,7 @@ impl Applier {
     /// Refuses to begin a merge while the members change. A new replica would not have the other range.
     pub(crate) fn check_merge_phase(known: &KnownState, next: &RangeDescriptor) -> KvResult<()> {
         let is_settled = !known.membership.is_joint()
-            && known.membership.learners.is_empty()
+            && !known.descriptor.has_learner()
             && known.descriptor.merge_phase() == MergePhase::Idle;
         match is_settled || next.merge_phase() == MergePhase::Idle {
             true => Ok(()),

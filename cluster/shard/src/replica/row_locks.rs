@@ -19,8 +19,7 @@ impl Replica {
     /// True while the members of the range change. That may outlast its request, and its leader.
     pub(crate) fn changes_members(&self) -> bool {
         let descriptor = self.replication.descriptor();
-        std::sync::Arc::strong_count(&self.member_changes) > 1
-            || descriptor.voters().count() < descriptor.replicas.len()
+        std::sync::Arc::strong_count(&self.member_changes) > 1 || descriptor.has_learner()
     }
 
     /// Locks the lock table, for reading or small changes.

@@ -30,7 +30,7 @@ pub struct ReplicaComparison {
 }
 
 impl TxnClient {
-    /// Compares the first page of a span on all voters, apart from the followers on `skipped` nodes.
+    /// Compares the first page of a span on all voters and non-voters, apart from the followers on `skipped` nodes.
     pub async fn compare_replicas(
         &self,
         span: &Span,
@@ -54,8 +54,9 @@ impl TxnClient {
             // The request has told the router of any change of members.
             let route = self.core.router.lookup(&span.start).await?;
             let (mut pages, mut failed) = (Vec::new(), Vec::new());
-            let voters: Vec<NodeId> = route.descriptor.voters().collect();
-            for node in voters {
+            let holders: Vec<NodeId> =
+                route.descriptor.voters().chain(route.descriptor.non_voters()).collect();
+            for node in holders {
                 if node != sent.node && !skipped.contains(&node) {
                     match self.scan_follower(&route.descriptor, node, span, at).await {
                         Ok(page) => pages.push((node, page)),

@@ -1,6 +1,7 @@
 //! The cluster's own relations.
 
 mod background_loops;
+mod bottleneck;
 mod cached_tables;
 mod colocation;
 mod ddl_log;
@@ -26,7 +27,8 @@ sharddb nodes 13101 v 0 0 node_id:20 rpc_address:25 sql_address:25 http_address:
 replicas:20 leaders:20 bytes:20 leads_meta:16 zone:25 is_draining:16 is_damaged:16 disk_state:25 \
 lagging_replicas:20 may_stop:16
 sharddb ranges 13102 v 0 0 range_id:20 start_key:25 end_key:25 database_name:25 table_name:25 \
-index_name:25 leader:20 replicas:1016 learners:1016 epoch:20 bytes:20
+index_name:25 leader:20 replicas:1016 learners:1016 epoch:20 bytes:20 non_voters:1016
+sharddb bottleneck 13125 v 0 0 resource:25 node_id:20 range_id:20 detail:25 hint:25
 sharddb settings 13103 v 0 0 name:25 value:25 default_value:25 is_set:16
 sharddb events 13104 v 0 0 event_id:20 time:1184 range_id:20 action:25 reason:25 error:25 kind:25
 sharddb jobs 13105 v 0 0 job_id:20 kind:25 description:25 state:25 node_id:20 progress:701 bytes_done:20 \
@@ -48,6 +50,7 @@ sharddb background_loops 13110 v 0 0 node_id:20 name:25 last_success:1184 last_e
 /// The relations that have rows.
 pub(super) const SOURCES: &[&dyn Source] = &[
     &background_loops::SOURCE,
+    &bottleneck::SOURCE,
     &cached_tables::SOURCE,
     &colocation::SOURCE,
     &ddl_log::SOURCE,

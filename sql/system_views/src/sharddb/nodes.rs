@@ -19,7 +19,7 @@ source! {
         rpc_address => text(&found.status.descriptor.rpc_addr),
         sql_address => text(&found.status.descriptor.sql_addr),
         http_address => text(&found.status.descriptor.http_addr),
-        roles => text(found.status.descriptor.roles().join(",")),
+        roles => text(found.status.roles().join(",")),
         is_live => yes(found.status.is_live),
         replicas => int8(found.status.replicas),
         leaders => int8(found.status.leaders),

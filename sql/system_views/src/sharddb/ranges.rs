@@ -32,6 +32,7 @@ source! {
         learners => nodes(found, ReplicaKind::Learner),
         epoch => int8(found.descriptor.epoch),
         bytes => int8(found.bytes),
+        non_voters => nodes(found, ReplicaKind::NON_VOTER),
     }
 }
 

@@ -62,10 +62,12 @@ impl Overview {
                 key(&descriptor.spans[0].start),
                 key(&descriptor.spans[0].end),
                 self.state(range).to_owned(),
+                show::ids(&non_voters(range)),
             ]
         };
 
-        let header = ["range", "leader", "replicas", "epoch", "MiB", "start", "end", "state"];
+        let header =
+            ["range", "leader", "replicas", "epoch", "MiB", "start", "end", "state", "non-voters"];
         show::table(&header, RangeStatus::by_span(&self.ranges).iter().map(line))
     }
 
@@ -77,6 +79,7 @@ impl Overview {
                 "state": self.state(range),
                 "leader": self.leader(range),
                 "replicas": replicas(range),
+                "non_voters": non_voters(range),
                 "epoch": range.descriptor.epoch,
                 "bytes": range.bytes,
                 "spans": range.descriptor.spans.iter().map(span).collect::<Value>(),
@@ -92,7 +95,12 @@ impl Overview {
 }
 
 fn replicas(range: &RangeStatus) -> Vec<u64> {
-    range.descriptor.replicas.iter().map(|replica| replica.node.0).collect()
+    let all = range.descriptor.replicas.iter();
+    all.filter(|own| own.kind != base::ReplicaKind::NON_VOTER).map(|own| own.node.0).collect()
+}
+
+fn non_voters(range: &RangeStatus) -> Vec<u64> {
+    range.descriptor.non_voters().map(|node| node.0).collect()
 }
 
 pub(super) fn range_state(voters: &[u64], live: &BTreeSet<u64>) -> &'static str {
@@ -112,7 +120,7 @@ pub(super) fn nodes_json(roster: &Roster, quorums: &[NodeQuorum]) -> Value {
             "rpc_address": status.descriptor.rpc_addr,
             "sql_address": status.descriptor.sql_addr,
             "http_address": status.descriptor.http_addr,
-            "roles": status.descriptor.roles(),
+            "roles": status.roles(),
             "leads_meta": status.leads_meta,
             "replicas": status.replicas,
             "leaders": status.leaders,

@@ -49,7 +49,7 @@ fn node(Member { status, standing }: &Member, quorums: &[NodeQuorum]) -> Vec<Str
     let quorum = quorums.iter().find(|own| own.node == node.node);
     // The star marks the leader of the meta group.
     let roles =
-        node.roles().join(",").replace("meta", if status.leads_meta { "meta*" } else { "meta" });
+        status.roles().join(",").replace("meta", if status.leads_meta { "meta*" } else { "meta" });
 
     vec![
         node.node.0.to_string(),

@@ -201,6 +201,7 @@ impl Node {
         NodeConfig {
             descriptor,
             founders: if self.cluster == FIRST_CLUSTER { site.members.clone() } else { Vec::new() },
+            is_reader: false,
             zone: if site.themes.has(Theme::Colocation) {
                 id.to_string()
             } else {

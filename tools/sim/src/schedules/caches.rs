@@ -44,7 +44,7 @@ pub(super) async fn row_changes_under_another_leader(script: Script) -> Verdict 
 /// The snapshot with which the replica returns has no trace of the row.
 pub(super) async fn row_goes_while_its_replica_is_away(script: Script) -> Verdict {
     let change = |add, remove| {
-        script.admin(1, RangeOp::ChangeReplicas(ChangeReplicasRequest { add, remove }))
+        script.admin(1, RangeOp::ChangeReplicas(ChangeReplicasRequest::voters(add, remove)))
     };
     assert_eq!(script.read(1).await, Some(0));
     script.lead(1, 2).await;

@@ -27,7 +27,7 @@ async fn change(script: &Script, row: u32, add: &[u64], remove: &[u64]) {
     let [add, remove] =
         [add, remove].map(|nodes| nodes.iter().copied().map(NodeId).collect::<Vec<_>>());
     script
-        .admin(row, RangeOp::ChangeReplicas(ChangeReplicasRequest { add, remove }))
+        .admin(row, RangeOp::ChangeReplicas(ChangeReplicasRequest::voters(add, remove)))
         .await
         .expect("a change");
     script.sleep(2_000).await;

@@ -41,7 +41,7 @@ async fn return_by_snapshot(script: &Script, row: u32) {
 }
 
 async fn move_replica(script: &Script, row: u32, from: u64) {
-    let request = ChangeReplicasRequest { add: vec![NodeId(PROXY)], remove: vec![NodeId(from)] };
+    let request = ChangeReplicasRequest::voters(vec![NodeId(PROXY)], vec![NodeId(from)]);
     script.admin(row, RangeOp::ChangeReplicas(request)).await.expect("a move");
     script.sleep(2_000).await;
 }

@@ -3,12 +3,14 @@
 //! **The log stays for a follower that gains on it.** One that has got a snapshot keeps it in any case: otherwise a busy
 //! range would send one after the other. If that one does not gain, the range takes fewer commands until it has caught
 //! up. The same holds for one that falls further behind in a retained log.
+//!
+//! **A non-voter slows no writes**, and keeps the log only while it gains.
 
 use super::Slot;
 use super::hibernate::Peers;
 use super::truncate::PATIENCE;
 use crate::raft::RaftLoop;
-use base::{NodeId, RangeId, ReplicaId};
+use base::{NodeId, RangeId, ReplicaId, ReplicaKind};
 use consensus::PeerProgress;
 
 /// A replica that lacks at most this many committed entries counts as up to date.
@@ -38,6 +40,19 @@ impl CatchUp {
     /// True if the entries that it lacks must stay.
     pub(crate) fn holds_log(&self) -> bool {
         self.credit > 0 && (self.snapshots > 0 || self.is_gaining)
+    }
+
+    /// Nothing bounds the lag of a non-voter, so only a gain renews its credit.
+    fn sample_non_voter(&mut self, matched: u64, lag: u64) {
+        if let Some((_, lag_before)) = self.sample.replace((matched, lag)) {
+            self.is_gaining = lag < lag_before;
+            self.credit = if self.is_gaining {
+                (self.credit + 1).min(STALL_MAX)
+            } else {
+                self.credit.saturating_sub(1)
+            };
+        }
+        self.allowance = None;
     }
 
     fn take_sample(&mut self, matched: u64, lag: u64, is_log_long: bool) {
@@ -74,6 +89,14 @@ impl Slot {
             .filter(|p| voters.contains(&p.replica))
             .filter_map(lagging)
             .collect()
+    }
+
+    /// True for a non-voter that no change is about to promote.
+    fn stays_non_voter(&self, replica: u64) -> bool {
+        self.node_of(replica).is_some_and(|node| {
+            self.shared.descriptor().kind_on(node) == Some(ReplicaKind::NON_VOTER)
+                && !self.change.as_ref().is_some_and(|job| job.promotes(node))
+        })
     }
 
     /// Estimates the size of so many entries of the log.
@@ -113,6 +136,8 @@ impl RaftLoop {
                 own = CatchUp { snapshots: own.snapshots, credit: STALL_MAX, ..CatchUp::default() };
             } else if lag <= LAG_MAX {
                 continue;
+            } else if ticks.is_multiple_of(period) && slot.stays_non_voter(replica) {
+                own.sample_non_voter(matched, lag);
             } else if ticks.is_multiple_of(period) {
                 let is_log_long = lag > self.config.log_entries_max * PATIENCE
                     || slot.bytes_of(lag) > self.config.log_bytes_max * PATIENCE;

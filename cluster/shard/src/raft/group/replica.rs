@@ -7,6 +7,7 @@ use crate::raft::group::shared::ReplicaShared;
 use crate::raft::group::waiter::{ProposalWaiter, failed, reply};
 use crate::raft::handle::HandleCore;
 use crate::replication::Replication;
+use base::api::admin::ChangeReplicasRequest;
 use base::{BoxFuture, KvError, KvResult, MonoTime, NodeId, RangeDescriptor};
 use base::{RangeId, ReplicaDescriptor, Timestamp};
 use bytes::Bytes;
@@ -58,7 +59,15 @@ impl Replication for RangeReplica {
         add: Vec<NodeId>,
         remove: Vec<NodeId>,
     ) -> BoxFuture<'static, KvResult<RangeDescriptor>> {
-        self.core.change_replicas(self.shared.range, add, remove)
+        self.core.change_replicas(self.shared.range, ChangeReplicasRequest::voters(add, remove))
+    }
+
+    fn change_non_voters(
+        &self,
+        add: Vec<NodeId>,
+        remove: Vec<NodeId>,
+    ) -> BoxFuture<'static, KvResult<RangeDescriptor>> {
+        self.core.change_replicas(self.shared.range, ChangeReplicasRequest::non_voters(add, remove))
     }
 
     fn transfer_leader(&self, target: Option<NodeId>) -> BoxFuture<'static, KvResult<()>> {
@@ -135,11 +144,10 @@ impl HandleCore {
     fn change_replicas(
         &self,
         range: RangeId,
-        add: Vec<NodeId>,
-        remove: Vec<NodeId>,
+        request: ChangeReplicasRequest,
     ) -> BoxFuture<'static, KvResult<RangeDescriptor>> {
         let (reply, future) = reply();
-        self.inbox(range).push(LoopInput::ChangeReplicas { range, add, remove, reply });
+        self.inbox(range).push(LoopInput::ChangeReplicas { range, request, reply });
         future
     }
 
@@ -212,7 +220,9 @@ impl MetaGroup for MachineReplica {
         remove: Vec<NodeId>,
     ) -> BoxFuture<'static, KvResult<RangeDescriptor>> {
         match self.shared() {
-            Ok(shared) => self.core.change_replicas(shared.range, add, remove),
+            Ok(shared) => {
+                self.core.change_replicas(shared.range, ChangeReplicasRequest::voters(add, remove))
+            }
             Err(not_open) => failed(not_open),
         }
     }

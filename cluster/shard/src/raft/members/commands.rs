@@ -4,11 +4,15 @@ use crate::raft::group::committed::MembershipCommand;
 use base::{NodeId, RangeDescriptor, ReplicaDescriptor, ReplicaId, ReplicaKind};
 use consensus::Change;
 
-pub(super) fn add_learner(descriptor: &RangeDescriptor, node: NodeId) -> MembershipCommand {
+pub(super) fn add_learner(
+    descriptor: &RangeDescriptor,
+    node: NodeId,
+    kind: ReplicaKind,
+) -> MembershipCommand {
     let mut next = next_descriptor(descriptor);
     let replica = next.next_replica;
     next.next_replica = ReplicaId(replica.0 + 1);
-    next.replicas.push(ReplicaDescriptor { node, replica, kind: ReplicaKind::Learner });
+    next.replicas.push(ReplicaDescriptor { node, replica, kind });
     MembershipCommand { change: Change::AddLearner(replica.0), descriptor: next }
 }
 

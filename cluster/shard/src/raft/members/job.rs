@@ -11,6 +11,8 @@ const SNAPSHOTS_MAX: u32 = 2;
 
 /// A running change of members.
 pub(crate) struct ChangeJob {
+    /// Whether it changes the voters or the non-voters.
+    pub(super) kind: ReplicaKind,
     pub(super) add: Vec<NodeId>,
     pub(super) remove: Vec<NodeId>,
     /// The waiting request. `None` for the cleanup after a change that was given up.
@@ -26,6 +28,21 @@ pub(crate) struct ChangeJob {
 pub(super) type ChangeProgress = (u64, u64, u64);
 
 impl ChangeJob {
+    /// Takes back the learners of a change that has not ended. No request waits for it.
+    fn cleanup(remove: Vec<NodeId>, ticks: u64, begins: u64) -> ChangeJob {
+        let (kind, headway) = (ReplicaKind::Voter, (ChangeProgress::default(), ticks));
+        ChangeJob { kind, add: Vec::new(), remove, reply: None, headway, begins }
+    }
+
+    /// The kind that its new replicas have at first.
+    pub(super) fn learner_kind(&self) -> ReplicaKind {
+        if self.kind == ReplicaKind::Voter { ReplicaKind::Learner } else { self.kind }
+    }
+
+    pub(crate) fn promotes(&self, node: NodeId) -> bool {
+        self.kind == ReplicaKind::Voter && self.add.contains(&node)
+    }
+
     /// True while a request waits for the change.
     pub(super) fn is_awaited(&self) -> bool {
         self.reply.as_ref().is_some_and(|reply| !reply.is_canceled())
@@ -38,14 +55,15 @@ pub(super) fn finish_job(slot: &mut Slot, ticks: u64, patience: u64) -> bool {
     let headway = headway(slot);
     let Some(job) = &mut slot.change else { return false };
     let descriptor = slot.shared.descriptor();
-    let has_voter = |node: &NodeId| {
-        descriptor.replica_on(*node).is_some_and(|replica| replica.kind == ReplicaKind::Voter)
+    let is_added = |node: &NodeId| descriptor.kind_on(*node) == Some(job.kind);
+    let is_removed = |node: &NodeId| {
+        descriptor.kind_on(*node).is_none_or(|kind| kind != job.kind && kind != job.learner_kind())
     };
 
     // Old members vote until the joint state ends.
     let is_done = !slot.group.membership().is_joint()
-        && job.add.iter().all(has_voter)
-        && job.remove.iter().all(|node| descriptor.replica_on(*node).is_none());
+        && job.add.iter().all(is_added)
+        && job.remove.iter().all(is_removed);
     if is_done {
         end_job(slot, Ok((*descriptor).clone()));
         return true;
@@ -57,7 +75,8 @@ pub(super) fn finish_job(slot: &mut Slot, ticks: u64, patience: u64) -> bool {
     }
 
     let is_in_vain = |(replica, send): (&ReplicaId, &SnapshotSend)| {
-        let is_new = slot.group.membership().learners.contains(&replica.0);
+        let is_new = slot.group.membership().learners.contains(&replica.0)
+            && descriptor.node_of(*replica).is_some_and(|node| job.add.contains(&node));
         is_new
             && send.is_streaming()
             && slot.catch_ups.get(&replica.0).is_some_and(|own| own.snapshots >= SNAPSHOTS_MAX)
@@ -73,8 +92,15 @@ pub(super) fn finish_job(slot: &mut Slot, ticks: u64, patience: u64) -> bool {
 /// The present progress of a change.
 fn headway(slot: &Slot) -> ChangeProgress {
     let learners = &slot.group.membership().learners;
+    let added = slot.change.as_ref().map_or(&[][..], |job| &job.add[..]);
+    // Other non-voters advance with every write.
+    let is_new = |replica: u64| {
+        learners.contains(&replica)
+            && slot.node_of(replica).is_some_and(|node| added.contains(&node))
+    };
+
     let progress = slot.group.progress();
-    let held = progress.iter().filter(|p| learners.contains(&p.replica)).map(|p| p.matched).sum();
+    let held = progress.iter().filter(|p| is_new(p.replica)).map(|p| p.matched).sum();
     let parts = slot.snapshot_waits + slot.sends.values().map(SnapshotSend::headway).sum::<u64>();
     (slot.shared.descriptor().epoch, parts, held)
 }
@@ -94,11 +120,7 @@ fn give_up(slot: &mut Slot, ticks: u64) {
     end_job(slot, Err(KvError::Ambiguous(why)));
 
     if !remove.is_empty() {
-        let headway = (ChangeProgress::default(), ticks);
-
-        // The removal is a change of its own, for which no request waits.
-        slot.change =
-            Some(ChangeJob { add: Vec::new(), remove, reply: None, headway, begins: ticks });
+        slot.change = Some(ChangeJob::cleanup(remove, ticks, ticks));
     }
 }
 
@@ -113,9 +135,10 @@ pub(super) fn remove_leftovers(slot: &mut Slot, ticks: u64, grace: u64) {
 
     let descriptor = slot.shared.descriptor();
     let learners = descriptor.replicas.iter().filter(|r| r.kind == ReplicaKind::Learner);
-    let remove = learners.map(|replica| replica.node).collect();
-    let (headway, begins) = ((ChangeProgress::default(), ticks), ticks + grace);
-    slot.change = Some(ChangeJob { add: Vec::new(), remove, reply: None, headway, begins });
+    let remove: Vec<NodeId> = learners.map(|replica| replica.node).collect();
+    if !remove.is_empty() {
+        slot.change = Some(ChangeJob::cleanup(remove, ticks, ticks + grace));
+    }
 }
 
 /// Ends a change and answers the waiting request.

@@ -7,6 +7,8 @@
 //! 3. A leader that stays a member ends the joint state. One that was removed transfers its
 //!    leadership first, and its successor does it.
 //!
+//! A non-voter is a learner that the descriptor marks as lasting. One entry adds or removes it, and step 2 can promote it.
+//!
 //! **Every leader completes a joint state**, even if no request waits for it. So a change survives
 //! the loss of its leader.
 //!
@@ -29,6 +31,7 @@ use crate::raft::group::waiter::Reply;
 use crate::raft::members::job::{ChangeJob, ChangeProgress, end_job, finish_job, remove_leftovers};
 use crate::raft::members::step::{Step, next_step};
 use crate::raft::raft_loop::RaftLoop;
+use base::api::admin::ChangeReplicasRequest;
 use base::codec::to_message;
 use base::{KvError, MonoTime, NodeId, RangeDescriptor, RangeId, ReplicaId, ReplicaKind};
 use consensus::{Change, ConsensusError, Membership};
@@ -43,8 +46,7 @@ impl RaftLoop {
     pub(crate) fn start_change(
         &mut self,
         range: RangeId,
-        add: Vec<NodeId>,
-        remove: Vec<NodeId>,
+        request: ChangeReplicasRequest,
         reply: Reply<RangeDescriptor>,
         now: MonoTime,
     ) {
@@ -53,13 +55,15 @@ impl RaftLoop {
             return;
         };
 
-        if let Some(error) = refusal(slot, &add, &remove) {
+        if let Some(error) = refusal(slot, &request) {
             let _ = reply.send(Err(error));
             return;
         }
 
         let (headway, begins) = ((ChangeProgress::default(), self.ticks), self.ticks);
-        slot.change = Some(ChangeJob { add, remove, reply: Some(reply), headway, begins });
+        let ChangeReplicasRequest { add, remove, are_non_voters } = request;
+        let kind = if are_non_voters.0 { ReplicaKind::NON_VOTER } else { ReplicaKind::Voter };
+        slot.change = Some(ChangeJob { kind, add, remove, reply: Some(reply), headway, begins });
 
         // A hibernating group does not replicate.
         slot.group.wake(now);
@@ -153,7 +157,7 @@ impl RaftLoop {
 }
 
 /// The reason why a change cannot start now.
-fn refusal(slot: &Slot, add: &[NodeId], remove: &[NodeId]) -> Option<KvError> {
+fn refusal(slot: &Slot, request: &ChangeReplicasRequest) -> Option<KvError> {
     // Only a leader whose term has begun knows all earlier changes.
     if slot.shared.serving_term() != Some(slot.group.term()) {
         return Some(slot.shared.not_leader());
@@ -162,7 +166,10 @@ fn refusal(slot: &Slot, add: &[NodeId], remove: &[NodeId]) -> Option<KvError> {
         let range = slot.shared.range;
         return Some(KvError::Unavailable(format!("the members of {range} are being changed")));
     }
-    impossible_change(slot, add, remove)
+    if request.are_non_voters.0 {
+        return None;
+    }
+    impossible_change(slot, &request.add, &request.remove)
 }
 
 /// Refuses a replacement of which one half is done already: it was decided with an outdated view,
@@ -173,7 +180,9 @@ fn impossible_change(slot: &Slot, add: &[NodeId], remove: &[NodeId]) -> Option<K
     let is_voter = |node: &&NodeId| {
         descriptor.replica_on(**node).is_some_and(|replica| replica.kind == ReplicaKind::Voter)
     };
-    let is_absent = |node: &&NodeId| descriptor.replica_on(**node).is_none();
+    let is_absent = |node: &&NodeId| {
+        descriptor.kind_on(**node).is_none_or(|kind| kind == ReplicaKind::NON_VOTER)
+    };
 
     let is_done = add.iter().all(|n| is_voter(&n)) && remove.iter().all(|n| is_absent(&n));
 

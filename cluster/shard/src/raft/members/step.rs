@@ -47,7 +47,7 @@ fn next_replacement(slot: &Slot, job: &ChangeJob) -> Result<Step, KvError> {
 
     // First add the new replicas as learners, one after the other.
     if let Some(node) = job.add.iter().find(|node| descriptor.replica_on(**node).is_none()) {
-        return Ok(Step::Propose(add_learner(&descriptor, *node)));
+        return Ok(Step::Propose(add_learner(&descriptor, *node, job.learner_kind())));
     }
 
     let of_kind = |nodes: &[NodeId], kind: ReplicaKind| -> Vec<u64> {
@@ -56,12 +56,21 @@ fn next_replacement(slot: &Slot, job: &ChangeJob) -> Result<Step, KvError> {
     };
 
     // A learner can be removed at once: it has no vote.
-    if let Some(learner) = of_kind(&job.remove, ReplicaKind::Learner).first() {
+    if let Some(learner) = of_kind(&job.remove, job.learner_kind()).first() {
         return Ok(Step::Propose(remove_learner(&descriptor, *learner)));
     }
 
+    if job.kind != ReplicaKind::Voter {
+        // The applier may have just published the last step.
+        return match of_kind(&job.add, job.kind).len() == job.add.len() {
+            true => Ok(Step::Wait),
+            false => Err(KvError::Fatal(format!("{} has another replica there", descriptor.range))),
+        };
+    }
+
     // Then replace the voters, when all new replicas are up to date.
-    let promote = of_kind(&job.add, ReplicaKind::Learner);
+    let promote =
+        [ReplicaKind::Learner, ReplicaKind::NON_VOTER].map(|kind| of_kind(&job.add, kind)).concat();
     let remove = of_kind(&job.remove, ReplicaKind::Voter);
     if !promote.iter().all(|learner| is_caught_up(slot, *learner)) {
         return Ok(Step::Wait);

@@ -304,6 +304,14 @@ impl Replication for Replica {
         })
     }
 
+    fn change_non_voters(
+        &self,
+        add: Vec<NodeId>,
+        remove: Vec<NodeId>,
+    ) -> BoxFuture<'static, KvResult<RangeDescriptor>> {
+        self.change_replicas(add, remove)
+    }
+
     fn change_replicas(
         &self,
         _add: Vec<NodeId>,

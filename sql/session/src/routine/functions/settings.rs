@@ -10,7 +10,8 @@ use base::meta_api::{
 };
 use base::placement::{
     EventKind, LOAD_WINDOW_MS, NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES,
-    RANGE_MAX_COLOCATED_BYTES, RANGE_MAX_LOAD, REPAIR_AFTER_MS, REPLICATION_FACTOR,
+    RANGE_MAX_COLOCATED_BYTES, RANGE_MAX_LOAD, RANGE_READ_LEASES, REPAIR_AFTER_MS,
+    REPLICATION_FACTOR,
 };
 use std::fmt::Display;
 use types::{Datum, SqlError, SqlResult, sqlstate};
@@ -45,6 +46,7 @@ const SETTINGS: &[Setting] = &[
         default: &RANGE_MAX_LOAD.default,
         check: |value| number(&RANGE_MAX_LOAD, value),
     },
+    Setting { name: RANGE_READ_LEASES.name, default: &"on", check: read_leases },
     Setting {
         name: LOAD_WINDOW_MS.name,
         default: &LOAD_WINDOW_MS.default,
@@ -111,6 +113,11 @@ fn retention(value: &str) -> Result<(), String> {
 fn placement_mode(value: &str) -> Result<(), String> {
     let mode = PlacementMode::parse(value.as_bytes());
     mode.map(drop).ok_or_else(|| "Available values: balance, repair, off.".into())
+}
+
+fn read_leases(value: &str) -> Result<(), String> {
+    let is_on = RANGE_READ_LEASES.parse(value.as_bytes());
+    is_on.map(drop).ok_or_else(|| "Available values: on, off.".into())
 }
 
 fn number(setting: &NumberSetting, value: &str) -> Result<(), String> {
