@@ -2,12 +2,15 @@
 //! counter once and then used up in memory by all sessions of the process; what is left of it when
 //! the process ends is skipped for ever. Index numbers are drawn one by one.
 //!
+//! From cluster version 8 on, sequences without CACHE take another way: [`OrderedSequences`].
+//!
 //! A sequence that is in steady use fetches its next block in the background, when a quarter of the last one is left.
 //!
 //! A block of a busy sequence holds what the process takes in about a second. The rest goes back when the rate falls, and
 //! after a large statement. **Values go back only if the counter was not written since they were fetched**, which the
 //! commit checks, and only after the process has forgotten them. So none is handed out twice.
 
+use crate::OrderedSequences;
 use base::Striped;
 use base::api::increment::{Counter, IncrementOp};
 use base::{BoxFuture, KvError, KvResult, MonoTime, Timestamp};
@@ -51,6 +54,7 @@ struct Block {
 pub struct Counters {
     row_ids: Striped<Mutex<FxHashMap<u32, Block>>>,
     sequences: Striped<Mutex<FxHashMap<u32, Arc<SequenceSlot>>>>,
+    pub ordered: OrderedSequences,
 }
 
 /// A sequence's block. Locked while it is fetched or the sequence is set: what was fetched before a
@@ -248,11 +252,17 @@ impl Counters {
     /// Gives back what is left of a block, so that the sequence goes on behind the last value that was handed out.
     /// Nothing happens if another node has used the sequence since.
     pub async fn give_back(&self, client: &TxnClient, sequence: &Sequence) {
+        if OrderedSequences::covers(client, sequence) {
+            return self.ordered.release(client, sequence).await;
+        }
         self.slot(sequence).lock().await.give_back(client, sequence).await;
     }
 
     /// The same after a statement that has `taken` many values, unless others are using the block too.
     pub async fn end_bulk(&self, client: &TxnClient, sequence: &Sequence, taken: i64) {
+        if OrderedSequences::covers(client, sequence) {
+            return self.ordered.end_statement(client, sequence, taken).await;
+        }
         let slot = self.slot(sequence);
         let mut slot = slot.lock().await;
         if slot.current.is_some_and(|entry| entry.size - entry.block.left <= taken) {
@@ -292,7 +302,10 @@ impl Counters {
         slot.take_ahead().await;
         // The sequence may be set even if no answer arrives, so the old values go first.
         slot.current = None;
-        client.increment(sequence_key(sequence), op).await.map(drop)
+        self.ordered
+            .overwrite(sequence, client.increment(sequence_key(sequence), op))
+            .await
+            .map(drop)
     }
 
     fn slot(&self, sequence: &Sequence) -> Arc<SequenceSlot> {

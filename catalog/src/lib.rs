@@ -30,6 +30,7 @@ pub mod fence;
 pub mod garbage;
 pub mod large_objects;
 pub mod notifications;
+mod ordered_sequences;
 mod pending;
 pub mod statistics;
 pub mod store;
@@ -43,6 +44,7 @@ pub use catalog::{
 pub use counters::{BULK_VALUES, Counters, next_index_number};
 pub use error::CatalogError;
 pub use garbage::Garbage;
+pub use ordered_sequences::{OrderedSequences, SequenceValues, ValueDemand};
 pub use pending::{CatalogChanges, PendingStatistics};
 pub use schema::*;
 pub use sweeper::Sweeper;

@@ -242,6 +242,16 @@ pub enum Bug {
     SyncCoversLaterWrites,
     /// A snapshot is installed over the keys of a replica in another partition.
     OtherPartitionsIgnored,
+    /// A restarted receiver of a snapshot goes on where the sender is, not at its own checkpoint.
+    ResumeSkipsParts,
+    /// A restart does not complete the installation of a snapshot.
+    InstallNotResumed,
+    /// A leader hands out reserved sequence values although the counter was written since.
+    StaleReservationUsed,
+    /// Unused sequence values go back although later ones are out.
+    OvertakenValuesReturn,
+    /// A node takes sequence values from a block that has expired.
+    ExpiredBlockUsed,
     /// A replica resolves intents before it has written the earlier entries of its batch.
     ResolutionMissesBatch,
     /// A writing fragment writes a row that has changed since its snapshot.

@@ -30,6 +30,7 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::Recover(_) => "recover",
         RangeOp::Refresh(_) => "refresh",
         RangeOp::Increment(_) => "increment",
+        RangeOp::Sequence(_) => "sequence",
         RangeOp::Gc(_) => "gc",
         RangeOp::Split(_) => "split",
         RangeOp::ChangeReplicas(_) => "change_replicas",

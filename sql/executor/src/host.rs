@@ -154,6 +154,8 @@ pub trait Host: Send + Sync {
     }
     /// The first of `count` fresh numbers for the hidden key of a table without a primary key.
     fn row_ids<'a>(&'a self, table: &'a Table, count: u64) -> BoxFuture<'a, SqlResult<i64>>;
+    /// The statement is about to call `nextval` so many times, so one request can fetch the values.
+    fn expect_values(&self, _sequence: Oid, _count: usize) {}
     /// Whether a constraint is checked at the end of the transaction, not of the statement.
     fn is_deferred(&self, timing: Timing) -> bool {
         timing.initially_deferred

@@ -56,6 +56,7 @@ pub mod recover;
 pub mod refresh;
 pub mod resolve;
 pub mod scan;
+pub mod sequence;
 pub mod snapshot;
 pub mod spill;
 pub mod stats;
@@ -131,6 +132,7 @@ pub enum RangeOp {
     ListPrepared(list_prepared::ListPreparedRequest),
     /// Lists the exclusive locks of other transactions in sorted spans. The answer is `Locks`.
     ListLocks(Vec<crate::Span>, Needs<{ Version::LISTED_LOCKS.0 }>),
+    Sequence(Box<sequence::SequenceRequest>),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -169,6 +171,7 @@ pub enum RangeResponse {
     WriteScan(Box<write_scan::WriteScanResponse>, Needs<{ Version::INTEGRITY.0 }>),
     ListPrepared(list_prepared::ListPreparedResponse, Needs<{ Version::NAMED_RECORDS.0 }>),
     Locks(Vec<lock::ListedLock>, Needs<{ Version::LISTED_LOCKS.0 }>),
+    Sequence(sequence::SequenceResponse, Needs<{ Version::ORDERED_SEQUENCES.0 }>),
 }
 
 /// The timestamp of a read.

@@ -63,7 +63,7 @@ pub(super) async fn run(call: &Call, request: IncrementRequest) -> KvResult<Incr
 }
 
 /// The stored counter; `None` if there is none.
-fn decode(newest: Option<&Version>) -> KvResult<Option<Counter>> {
+pub(super) fn decode(newest: Option<&Version>) -> KvResult<Option<Counter>> {
     let known = newest.and_then(|version| version.value.as_deref());
     let known = known.map(Counter::decode).transpose();
     known.map_err(|error| KvError::Fatal(error.to_string()))
@@ -102,7 +102,7 @@ fn was_set(
 }
 
 /// The intent of another transaction under the key, if there is one.
-fn foreign_intent(call: &Call, view: &View, key: &Key) -> KvResult<Option<Intent>> {
+pub(super) fn foreign_intent(call: &Call, view: &View, key: &Key) -> KvResult<Option<Intent>> {
     if view.is_free_of_intents {
         return Ok(None);
     }
@@ -113,7 +113,7 @@ fn foreign_intent(call: &Call, view: &View, key: &Key) -> KvResult<Option<Intent
 /// The new counter and the values that are handed out; `None` if the counter has reached its bound.
 ///
 /// Calculates with 128 bits, so that bounds and steps near the limits of 64 bits cannot overflow.
-fn advance(
+pub(crate) fn advance(
     known: Option<Counter>,
     op: IncrementOp,
 ) -> KvResult<Option<(Counter, IncrementResponse)>> {

@@ -251,6 +251,11 @@ async fn replicate_merging(
 }
 
 async fn freeze(call: &Call, request: MergeRequest, left: RangeId) -> KvResult<Vec<GrantedLock>> {
+    let before = call.replica.replication.descriptor();
+    if !before.is_frozen() {
+        super::sequence::hand_over(call, &before.spans).await;
+    }
+
     let (frozen, view, locks) = FrozenLocks::of_all(call).await?;
     let (own, phase) = (&view.descriptor, MergePhase::Frozen { left });
     let is_repeated = own.epoch == request.epoch + 1 && own.merge_phase() == phase;

@@ -25,7 +25,7 @@ mod follower;
 mod foreign_locks;
 mod gc;
 mod get;
-mod increment;
+pub(crate) mod increment;
 mod ingest;
 mod intent_rows;
 mod key_checks;
@@ -53,6 +53,7 @@ mod rollback;
 mod scan;
 mod scan_blocks;
 mod scan_page;
+mod sequence;
 mod snapshot;
 mod spill;
 mod split;
@@ -109,6 +110,11 @@ pub(crate) fn run(mut call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<
         RangeOp::Recover(request) => boxed!(recover(request) => Answer::Recover),
         RangeOp::Refresh(request) => boxed!(refresh(request) => done),
         RangeOp::Increment(request) => boxed!(increment(request) => Answer::Increment),
+        RangeOp::Sequence(request) => {
+            Box::pin(
+                async move { Ok(Answer::Sequence(sequence::run(&call, *request).await?, Needs)) },
+            )
+        }
         RangeOp::Gc(request) => boxed!(gc(request) => Answer::Gc),
         RangeOp::Split(request) => boxed!(split(request) => std::convert::identity),
         RangeOp::ChangeReplicas(request) => boxed!(change_replicas(request) => Answer::Descriptor),

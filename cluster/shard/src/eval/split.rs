@@ -32,6 +32,7 @@ pub(super) async fn run(call: &Call, request: SplitRequest) -> KvResult<RangeRes
         return merge::set_merging(call, term, fixed).await.map(RangeResponse::Descriptor);
     }
     let (left, right) = halves(&before, &request)?;
+    super::sequence::hand_over(call, &right.spans).await;
 
     // Every request would have to search latches on many spans.
     let (all, hull) = ([Span::all()], [right.spans.hull()]);

@@ -47,6 +47,7 @@ pub(crate) async fn hand_over(call: &Call, target: Option<NodeId>) -> KvResult<(
     }
 
     let target = target.or(ready);
+    super::sequence::hand_over(call, &call.descriptor()?.spans).await;
     let (_frozen, view, locks) = FrozenLocks::of_all(call).await?;
     if target != Some(call.replica.env.node) {
         bequeath(call, &view, locks).await?;

@@ -16,6 +16,7 @@ pub(crate) mod recent;
 mod recount;
 pub(crate) mod rollbacks;
 mod row_locks;
+pub(crate) mod sequences;
 pub(crate) mod waits;
 
 use crate::admission::Admission;
@@ -89,6 +90,7 @@ pub(crate) struct Replica {
     /// When they have asked that readers wait for their commits.
     pub(crate) reservations: Heartbeats,
     pub(crate) rollbacks: rollbacks::Rollbacks,
+    pub(crate) sequences: Mutex<sequences::Sequences>,
     /// Where garbage collection goes on to look for abandoned intents.
     pub(crate) intent_cursor: Mutex<base::Key>,
     locks: Mutex<LockTable>,
@@ -137,6 +139,7 @@ impl Replica {
             sequencer,
             leadership: Leadership::default(),
             prepared_files: Mutex::default(),
+            sequences: Mutex::default(),
             checks: check_index::CheckIndex::default(),
             intents: IntentCount::default(),
             next_recount: Mutex::new(base::MonoTime(0)),

@@ -23,6 +23,7 @@ use crate::snapshots::{ActiveSnapshots, PinnedSnapshot};
 use crate::txn::{Isolation, Txn};
 use base::Version;
 use base::api::increment::{IncrementOp, IncrementRequest, IncrementResponse};
+use base::api::sequence::{SequenceRequest, SequenceResponse};
 use base::api::{RangeOp, RangeResponse};
 use base::meta_api::{IdKind, MetaRequest, MetaResponse};
 use base::{
@@ -146,6 +147,18 @@ impl TxnClient {
             match self.at_key(&key, make).await? {
                 RangeResponse::Increment(response) => Ok(response),
                 _ => Err(mismatch("an increment")),
+            }
+        })
+    }
+
+    /// Asks the leader of a sequence, outside of any transaction.
+    #[inline(never)]
+    pub fn sequence(&self, request: SequenceRequest) -> BoxFuture<'_, KvResult<SequenceResponse>> {
+        Box::pin(async move {
+            let make = || RangeOp::Sequence(Box::new(request.clone()));
+            match self.at_key(&request.key, make).await? {
+                RangeResponse::Sequence(response, _) => Ok(response),
+                _ => Err(mismatch("a sequence")),
             }
         })
     }

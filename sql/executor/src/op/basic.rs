@@ -61,6 +61,13 @@ impl Step for ValuesOp {
                 } else {
                     BATCH_ROWS
                 };
+                if most > 1 {
+                    crate::write::expect_values(
+                        rows.iter().skip(self.given).take(most).flatten(),
+                        1,
+                        cx,
+                    );
+                }
                 for row in rows.iter().skip(self.given).take(most) {
                     builder.push(cx.evaluate(|env| eval_scalars(row, env)).await?);
                 }
@@ -124,6 +131,9 @@ impl Step for ProjectOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Project { input, exprs } = &node.op else { return mismatch() };
         let Some(batch) = self.input.next(node, input, exprs, cx).await? else { return Ok(None) };
+        if batch.rows > 1 {
+            crate::write::expect_values(exprs, batch.rows, cx);
+        }
         let columns = cx.columns(exprs, &batch).await?;
         self.input.adapt(cx.state);
         let out = Batch::new(columns, batch.rows);

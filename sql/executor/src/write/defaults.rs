@@ -41,6 +41,30 @@ pub(super) async fn value_of<R: Row + Sync + ?Sized>(
     Ok(types::cast::cast(value, types::SqlType::INT8, expr.ty, false, &cx.state.settings)?)
 }
 
+/// Announces the sequence values that evaluating the expressions so many times will take.
+pub(crate) fn expect_values<'a>(
+    exprs: impl IntoIterator<Item = &'a Expr>,
+    times: usize,
+    cx: &Cx<'_>,
+) {
+    // Another function might wait between two of them, or look at the sequence.
+    let plan: &Plan = &cx.state.plan;
+    let is_other = |own: &Awaited| matches!(own, Awaited::Call(call) if !is_nextval(call) && call.volatility == Volatility::Volatile);
+    if plan.awaited.is_empty() || plan.awaited.iter().any(is_other) {
+        return;
+    }
+
+    for expr in exprs {
+        if let Some((_, Datum::Oid(sequence))) = serial(plan, expr) {
+            cx.state.host.expect_values(*sequence, times);
+        }
+    }
+}
+
+fn is_nextval(function: &HostFunction) -> bool {
+    function.code.is_none() && function.name == "nextval"
+}
+
 /// The function and its argument, for the default of a serial or identity column.
 fn serial<'a>(plan: &'a Plan, expr: &'a Expr) -> Option<(&'a HostFunction, &'a Datum)> {
     let call: &Expr = match &expr.kind {
@@ -51,5 +75,5 @@ fn serial<'a>(plan: &'a Plan, expr: &'a Expr) -> Option<(&'a HostFunction, &'a D
     let Awaited::Call(function) = plan.awaited.get(*at)? else { return None };
     let [Expr { kind: ExprKind::Const(sequence), .. }] = &args[..] else { return None };
     let function: &HostFunction = function;
-    (function.code.is_none() && function.name == "nextval").then_some((function, sequence))
+    is_nextval(function).then_some((function, sequence))
 }

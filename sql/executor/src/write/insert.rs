@@ -1,6 +1,6 @@
 //! INSERT.
 
-use super::defaults::{is_computed, value_of};
+use super::defaults::{expect_values, is_computed, value_of};
 use super::inherited_write::InheritedRows;
 use super::inserter::Inserter;
 use super::row_writer::{Destination, RowWriter};
@@ -103,6 +103,7 @@ impl InsertOp {
 
         if let Some(mut store) = self.gather(plan, cx).await? {
             self.writer.expected = None;
+            expect_values(&plan.values, (0..store.len()).map(|at| store.rows(at)).sum(), cx);
             if !writes_every_row(plan) {
                 spilling::track_writes(cx);
             }
@@ -143,6 +144,9 @@ impl InsertOp {
             }
         }
         self.writer.expected = Some(rows as u64);
+        if rows > 1 {
+            expect_values(&plan.values, rows, cx);
+        }
         Ok(None)
     }
 

@@ -32,6 +32,7 @@ mod update;
 
 pub(crate) use changes::changes_key;
 pub use copy::CopyWriter;
+pub(crate) use defaults::expect_values;
 pub(crate) use delete::DeleteOp;
 pub use fill::{FillWriter, RowOrigin};
 pub(crate) use foreign::check_references;

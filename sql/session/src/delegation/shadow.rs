@@ -1,7 +1,7 @@
 //! What a shadow session has beyond an ordinary one: the transcript of its output, and the checks that send a transaction back.
 
 use super::message::{Answer, Carried, Column, Decline, Event, Report};
-use super::reserve::{Counter, Reserve};
+use super::reserve::{Counter, Reserve, VALUES_MAX};
 use crate::common::sink::{CopyFormat, CopyInput, Field, Format, RowSink};
 use crate::state::cancel::{CancelToken, interruptible};
 use crate::state::guc::GucSnapshot;
@@ -10,6 +10,7 @@ use base::api::ticket::{ANSWER_BYTES_MAX, Ticket};
 use base::codec::to_message;
 use base::zoo::Bug;
 use base::{BoxFuture, KvError, KvResult, Timestamp};
+use catalog::Sequence;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
@@ -43,6 +44,8 @@ pub(crate) struct Run {
     pub is_in_block: bool,
     /// Each with the number of its values that are taken.
     pub reserves: Vec<(Reserve, u32)>,
+    /// The values that it has from the leaders of their sequences.
+    pub drawn: Vec<(Arc<Sequence>, Vec<i64>)>,
     pub events: Vec<Event>,
     pub bytes: usize,
     /// That of the statement which ends with the commit.
@@ -116,6 +119,33 @@ impl Shadow {
             _ => return Ok(()),
         };
         Err(self.decline(reason))
+    }
+
+    pub(crate) fn has_reserve(&self, counter: Counter) -> bool {
+        self.run.lock().reserves.iter().any(|(own, _)| own.counter == counter)
+    }
+
+    /// Notes a value from the leader. That of a busy sequence may have overtaken the gateway's block.
+    pub(crate) fn note_drawn(
+        &self,
+        sequence: &Arc<Sequence>,
+        value: i64,
+        is_busy: bool,
+    ) -> SqlResult<()> {
+        let count = {
+            let drawn = &mut self.run.lock().drawn;
+            let at = drawn.iter().position(|(own, _)| own == sequence).unwrap_or(drawn.len());
+            if at == drawn.len() {
+                drawn.push((sequence.clone(), Vec::new()));
+            }
+            drawn[at].1.push(value);
+            drawn[at].1.len() as u32
+        };
+
+        match is_busy || count > VALUES_MAX {
+            true => Err(self.decline(Decline::NeedsValues(Counter::Sequence(sequence.oid), count))),
+            false => Ok(()),
+        }
     }
 
     /// Takes reserved values, and returns the first.

@@ -173,6 +173,10 @@ impl Host for StatementContext {
         })
     }
 
+    fn expect_values(&self, sequence: types::Oid, count: usize) {
+        super::functions::sequence::expect_values(self, sequence, count);
+    }
+
     fn is_deferred(&self, timing: Timing) -> bool {
         self.shared.constraints.lock().is_deferred(timing)
     }

@@ -89,7 +89,7 @@ impl Session {
                 false => self.run_inside(job, sink).await,
             };
 
-            let in_bulk = self.shared.sequences.lock().end_statement();
+            let in_bulk = self.shared.sequences.lock().end_statement(&self.shared.engine);
             if !in_bulk.is_empty() {
                 Box::pin(sequence::end_bulk(&self.shared.engine, in_bulk)).await;
             }

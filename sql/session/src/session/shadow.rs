@@ -5,11 +5,12 @@ use super::pipeline::signature;
 use crate::common::api::BindParams;
 use crate::delegation::message::{BlockModes, Feedback, Principal, Report, Script, Step};
 use crate::delegation::shadow::{Run, Shadow};
-use crate::delegation::{Decline, Request, RequestId, Response};
+use crate::delegation::{Decline, Request, RequestId, Response, reserve};
 use crate::execute::ending::begin_transaction;
 use crate::monitor::statements::Measurement;
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::prepared::{SharedStatement, Statement};
+use crate::routine::functions::sequence;
 use crate::state::cancel::{CancelToken, interruptible};
 use crate::state::engine::Engine;
 use crate::state::errors;
@@ -219,7 +220,19 @@ impl ShadowSession {
                 .and_then(|known| newer_route(engine, known))
                 .map(|route| (route.descriptor.clone(), route.leader)),
         });
-        self.end(shadow, result, feedback)
+        let response = self.end(shadow, result, feedback);
+
+        // The gateway runs it again, and should get the same values.
+        if let Response::Declined(_) = response {
+            let drawn = std::mem::take(&mut shadow.run.lock().drawn);
+            let mut sequences = shared.sequences.lock().end_statement(engine);
+            for (sequence, values) in drawn {
+                reserve::put_back_values(engine, &sequence, &values);
+                sequences.push((sequence, 0));
+            }
+            Box::pin(sequence::end_bulk(engine, sequences)).await;
+        }
+        response
     }
 
     /// Takes on the state of the gateway's session.

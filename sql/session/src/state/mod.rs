@@ -14,5 +14,6 @@ pub mod listed_session;
 pub(crate) mod notify;
 pub(crate) mod offload;
 pub(crate) mod past;
+pub(crate) mod prefetch;
 pub mod session_state;
 pub mod system_views;

@@ -8,6 +8,7 @@ use super::listed_cursors::ListedCursors;
 use super::listed_session::SessionInfo;
 use super::notify::{Inbox, Pending};
 use super::past::Past;
+use super::prefetch::Prefetch;
 use crate::delegation::shadow::Shadow;
 use crate::portal::Portals;
 use crate::portal::current_row::CursorRows;
@@ -174,6 +175,8 @@ pub(crate) struct SessionSequences {
     drawn: Vec<(u32, i64)>,
     /// Values of an attempt that was undone, by counter, the next one last.
     unused: FxHashMap<u32, Vec<i64>>,
+    /// By counter and generation.
+    prefetches: FxHashMap<(u32, u64), Prefetch>,
 }
 
 /// A statement that has drawn more values leaves a gap when it runs again.
@@ -195,16 +198,27 @@ impl SessionSequences {
 
     /// The next attempt of a statement gets the values again that were drawn since the mark.
     pub(crate) fn reuse_since(&mut self, mark: usize) {
+        self.prefetches.values_mut().for_each(Prefetch::expire);
         for (counter, value) in self.drawn.drain(mark.min(self.drawn.len())..).rev() {
             self.unused.entry(counter).or_default().push(value);
         }
     }
 
     pub(crate) fn take_unused(&mut self, sequence: &Sequence) -> Option<i64> {
-        self.unused.get_mut(&sequence.storage_id)?.pop()
+        let value = self.unused.get_mut(&sequence.storage_id)?.pop()?;
+        if let Some(own) = self.prefetches.get_mut(&(sequence.storage_id, sequence.generation)) {
+            own.expected = own.expected.saturating_sub(1);
+        }
+        Some(value)
+    }
+
+    pub(crate) fn prefetch(&mut self, sequence: &Arc<Sequence>) -> &mut Prefetch {
+        let entry = self.prefetches.entry((sequence.storage_id, sequence.generation));
+        entry.or_insert_with(|| Prefetch::new(sequence.clone()))
     }
 
     pub(crate) fn forget_unused(&mut self) {
+        self.prefetches.values_mut().for_each(Prefetch::expire);
         self.unused.clear();
     }
 
@@ -217,8 +231,15 @@ impl SessionSequences {
         *taken += 1;
     }
 
-    /// Returns the sequences of which the statement has taken many values, and how many.
-    pub(crate) fn end_statement(&mut self) -> Vec<(Arc<Sequence>, i64)> {
+    /// Returns the sequences of which the statement has taken many values or left some, and how many it has taken.
+    pub(crate) fn end_statement(&mut self, engine: &Engine) -> Vec<(Arc<Sequence>, i64)> {
+        for own in self.prefetches.values().filter(|own| !own.values.is_empty()) {
+            engine.counters().ordered.put_back(engine.client(), &own.sequence, own.values);
+            self.in_bulk.retain(|other| other.storage_id != own.sequence.storage_id);
+            self.in_bulk.push(own.sequence.clone());
+        }
+        self.prefetches.clear();
+
         let counted = |sequence: Arc<Sequence>| {
             let taken = self.taken[&sequence.storage_id];
             (sequence, taken)

@@ -104,6 +104,7 @@ fn show(names: &Names, response: &RangeResponse) -> String {
                 "missing".into()
             }
         }
+        RangeResponse::Sequence(answer, _) => format!("{answer:?}"),
         RangeResponse::Increment(answer) => match answer.first {
             Some(first) => format!("{first} x{}", answer.count),
             None => "exhausted".into(),

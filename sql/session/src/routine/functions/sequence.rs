@@ -8,6 +8,7 @@ use crate::transaction::misplaced::read_only;
 use base::api::increment::Counter;
 use catalog::acl::right;
 use catalog::{CatalogChanges, CatalogError, Descriptor, Sequence, changes, layout, store};
+use catalog::{OrderedSequences, ValueDemand};
 use futures::future::select;
 use std::pin::pin;
 use std::sync::Arc;
@@ -25,20 +26,27 @@ pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datu
         view.need_of(oid, right::USAGE | right::UPDATE)?;
     }
     check_writable(view, &sequence, "nextval")?;
-    view.shared.note_ordered_value()?;
 
+    // Values that a gateway has reserved are older than the locks of its shadow.
     let engine = &view.shared.engine;
+    let counter = reserve::Counter::Sequence(oid);
+    let shadow = view.shared.shadow.as_deref();
+    let is_ordered = OrderedSequences::covers(engine.client(), &sequence)
+        && shadow.is_none_or(|shadow| !shadow.has_reserve(counter));
+    if !is_ordered || shadow.is_none() {
+        view.shared.note_ordered_value()?;
+    }
+
     let unused = {
         let mut used = view.shared.sequences.lock();
         used.count_value(&sequence);
         used.take_unused(&sequence)
     };
     let value = match unused {
-        None if let Some(shadow) = &view.shared.shadow => Ok(Some(shadow.take(
-            reserve::Counter::Sequence(oid),
-            reserve::edition(&sequence),
-            1,
-        )?)),
+        None if is_ordered => Ok(next_ordered(view, &sequence).await?),
+        None if let Some(shadow) = shadow => {
+            Ok(Some(shadow.take(counter, reserve::edition(&sequence), 1)?))
+        }
         None => engine.counters().next_value(engine.client(), &sequence).await,
         unused => Ok(unused),
     };
@@ -48,6 +56,47 @@ pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datu
     // `currval` and `lastval` answer with it.
     view.shared.sequences.lock().note_value(&sequence, value);
     Ok(Datum::Int8(value))
+}
+
+/// The next value from the statement's own, the node's block, or the leader.
+async fn next_ordered(view: &StatementContext, sequence: &Arc<Sequence>) -> SqlResult<Option<i64>> {
+    let (shared, engine) = (&view.shared, &view.shared.engine);
+    let (ordered, now) = (&engine.counters().ordered, engine.clock().now());
+    let is_strict = shared.guc.lock().derived().strict_sequences;
+
+    let (mut value, demand) = {
+        let mut used = shared.sequences.lock();
+        let own = used.prefetch(sequence);
+        let value = own.next(now);
+        // The block of a shadow's node does not ascend with the gateway's.
+        let demand = ValueDemand {
+            is_strict: is_strict || shared.shadow.is_some(),
+            ..own.demand(is_strict)
+        };
+        let from_block = || {
+            ordered.put_back(engine.client(), sequence, std::mem::take(&mut own.values));
+            own.fill(ordered.try_take(sequence, demand, now)?, now, now)
+        };
+        (value.or_else(from_block), demand)
+    };
+
+    if value.is_none() {
+        let values = ordered.take(engine.client(), sequence, demand).await;
+        let values = values.map_err(|error| errors::from_kv(error, &view.catalog))?;
+        value = shared.sequences.lock().prefetch(sequence).fill(values, now, engine.clock().now());
+    }
+    if let (Some(shadow), Some(value)) = (&shared.shadow, value) {
+        shadow.note_drawn(sequence, value, !is_strict && ordered.is_busy(sequence))?;
+    }
+    Ok(value)
+}
+
+/// The statement is about to take so many further values.
+pub(crate) fn expect_values(view: &StatementContext, oid: Oid, count: usize) {
+    let Some(sequence) = view.catalog.sequence(oid) else { return };
+    let mut used = view.shared.sequences.lock();
+    let own = used.prefetch(sequence);
+    own.expected = own.expected.saturating_add(u32::try_from(count).unwrap_or(u32::MAX));
 }
 
 /// Gives back what a statement has fetched in bulk and not used, before its client can ask another node for a value.
@@ -104,6 +153,7 @@ pub(super) async fn setval(
     let set = engine.counters().set_value(engine.client(), &sequence, value, is_called);
     set.await.map_err(to_sql)?;
     view.shared.sequences.lock().forget_unused();
+    view.shared.sequences.lock().prefetch(&sequence).values = Default::default();
     // Other processes may hold values that were fetched before.
     let renewed = renew(engine, &sequence).await;
     renewed.map_err(|error| errors::from_catalog(error, &view.catalog))?;
@@ -166,20 +216,20 @@ pub async fn state(
     view: &StatementContext,
     sequence: &Arc<Sequence>,
 ) -> SqlResult<Vec<Vec<Datum>>> {
-    let engine = &view.shared.engine;
-
-    // The counter belongs to no transaction, so its newest value counts.
-    let mut txn = view.shared.reader_apart();
-    let stored = txn.get(&[layout::sequence_key(sequence)]).await;
-    let stored = stored.map_err(|error| errors::from_kv(error, &view.catalog))?;
-    let counter = stored.into_iter().flatten().next().map(|bytes| Counter::decode(&bytes));
-
-    let counter = counter.transpose()?;
-    let present = counter.filter(|_| !view.shared.is_in_past());
-    let unused = match present {
-        Some(counter) => engine.counters().unused_values(sequence, counter.value).await,
-        None => 0,
+    let (client, ordered) = (view.shared.engine.client(), &view.shared.engine.counters().ordered);
+    let (counter, unused, reserved) = if OrderedSequences::covers(client, sequence)
+        && !view.shared.is_in_past()
+    {
+        let own = std::mem::take(&mut view.shared.sequences.lock().prefetch(sequence).values);
+        ordered.put_back(client, sequence, own);
+        let state = ordered.state(client, sequence).await;
+        let (counter, reserved) = state.map_err(|error| errors::from_kv(error, &view.catalog))?;
+        (counter, 0, i64::from(reserved))
+    } else {
+        let (counter, unused) = stored_state(view, sequence).await?;
+        (counter, unused, unused)
     };
+
     let (last, is_called) = match counter {
         None => (sequence.first_value(), false),
         Some(Counter { value, is_called: false }) => (value, false),
@@ -194,7 +244,29 @@ pub async fn state(
         }
     };
 
-    Ok(vec![vec![Datum::Int8(last), Datum::Int8(unused), Datum::Bool(is_called)]])
+    Ok(vec![vec![Datum::Int8(last), Datum::Int8(reserved), Datum::Bool(is_called)]])
+}
+
+/// The stored counter, and how many of its values this process has not handed out.
+async fn stored_state(
+    view: &StatementContext,
+    sequence: &Sequence,
+) -> SqlResult<(Option<Counter>, i64)> {
+    let engine = &view.shared.engine;
+
+    // The counter belongs to no transaction, so its newest value counts.
+    let mut txn = view.shared.reader_apart();
+    let stored = txn.get(&[layout::sequence_key(sequence)]).await;
+    let stored = stored.map_err(|error| errors::from_kv(error, &view.catalog))?;
+    let counter = stored.into_iter().flatten().next().map(|bytes| Counter::decode(&bytes));
+
+    let counter = counter.transpose()?;
+    let present = counter.filter(|_| !view.shared.is_in_past());
+    let unused = match present {
+        Some(counter) => engine.counters().unused_values(sequence, counter.value).await,
+        None => 0,
+    };
+    Ok((counter, unused))
 }
 
 /// A read-only transaction changes no sequences but temporary ones.

@@ -44,6 +44,8 @@ pub struct Derived {
     pub(crate) follower_reads: bool,
     /// A setting of our own: whether transactions may run on other nodes.
     pub(crate) delegation: Mode,
+    /// A setting of our own: sequences ascend over all nodes however busy they are.
+    pub(crate) strict_sequences: bool,
     /// A setting of our own: the time at which the session wants to read.
     pub(crate) read_at: Option<String>,
     /// Whether each run gets a plan of its own, if `plan_cache_mode` does not leave that to the planner.
@@ -91,6 +93,7 @@ impl Default for Derived {
             is_replica: false,
             follower_reads: false,
             delegation: Mode::On,
+            strict_sequences: false,
             read_at: None,
 
             custom_plans: None,
@@ -153,6 +156,7 @@ impl Derived {
                 .map(|mode| mode == "force_custom_plan"),
             follower_reads: parse_bool(text("sharddb.follower_reads")).unwrap_or(false),
             delegation: Mode::parse(text("sharddb.delegation")).unwrap_or_default(),
+            strict_sequences: parse_bool(text("sharddb.strict_sequences")).unwrap_or(false),
             read_at: Some(text("sharddb.read_at"))
                 .filter(|text| !text.is_empty())
                 .map(str::to_owned),

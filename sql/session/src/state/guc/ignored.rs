@@ -82,7 +82,7 @@ fn reason(name: &str, value: &str) -> Option<&'static str> {
         "sharddb.parallel_join_rows" => {
             (value.parse::<u64>().is_err(), "A number of rows is required.")
         }
-        "sharddb.follower_reads" | "sharddb.tid_aliases" => {
+        "sharddb.follower_reads" | "sharddb.strict_sequences" | "sharddb.tid_aliases" => {
             (parse_bool(value).is_none(), "A Boolean value is required.")
         }
         "sharddb.transaction_bytes_max" | "sharddb.transaction_spill_bytes" => (
