@@ -159,9 +159,11 @@ impl Session {
                 changed: None,
             };
             let mut costs = txn::Costs::default();
-            let result = costs
-                .measure(std::pin::pin!(advance(self, portal, limit, &mut sent, &mut sender)))
-                .await;
+            let result = {
+                let work = std::pin::pin!(advance(self, portal, limit, &mut sent, &mut sender));
+                let work = std::pin::pin!(shared.info.transaction.rows.observe(work));
+                costs.measure(work).await
+            };
             if let Some(mut begun) = begun {
                 begun.costs = costs;
                 self.rows = sent;
