@@ -19,6 +19,7 @@
 
 use super::barrier::push_barrier;
 use super::grouping_keys::{splits_groups, splits_keys, splits_set};
+use super::join_guards::guard_keys;
 use super::ors::restriction;
 use super::reduce_outer_joins::{reduce_outer_joins, reduced_kind};
 use plan::expr::parts::{replace, stays_small};
@@ -224,10 +225,11 @@ fn push_join(
     }
 
     // The same holds for outer joins in the inputs, of which this join leaves out some rows.
-    let parts = on.into_conjuncts();
+    let mut parts = on.into_conjuncts();
     let (left, right) = reduced_inputs(kind, (left, right), &parts, &predicates);
 
     let mut sides = Sides { left_columns, right_columns, ..Sides::default() };
+    guard_keys(&mut parts, &|expr| sides.used(expr) == (false, false));
     parts.into_iter().for_each(|part| sides.take_on(part, kind));
     predicates.into_iter().for_each(|part| sides.take_where(part, kind));
     LogicalPlan::Join {

@@ -9,6 +9,7 @@ mod estimate;
 mod filters;
 mod grouping_keys;
 mod indexed_expressions;
+mod join_guards;
 mod join_order;
 mod leakproof;
 mod nested_exists;
