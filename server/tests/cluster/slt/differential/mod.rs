@@ -56,7 +56,7 @@ async fn a_sample() {
 
     // A check is skipped where PostgreSQL refuses it, so a broken one would pass.
     let changes = queries::CHANGES.iter().map(|(name, _)| name.as_str());
-    for check in changes.chain(["result", "repeat", "view", "dump", "oid", "derived"]) {
+    for check in changes.chain(["result", "repeat", "view", "function", "dump", "oid", "derived"]) {
         assert!(counts.contains_key(check), "the sample never reaches the check {check}");
     }
 }

@@ -42,9 +42,13 @@ impl Query<'_> {
         }
     }
 
-    async fn check_view(&self, width: usize, pair: &mut Pair, report: &mut Report) {
+    fn create_view(&self, width: usize) -> String {
         let columns: Vec<String> = (1..=width).map(|number| format!("c{number}")).collect();
-        let create = format!("CREATE VIEW probe ({}) AS {}", columns.join(", "), self.sql);
+        format!("CREATE VIEW probe ({}) AS {}", columns.join(", "), self.sql)
+    }
+
+    async fn check_view(&self, width: usize, pair: &mut Pair, report: &mut Report) {
+        let create = self.create_view(width);
         if !self.apply("view", &create, pair, report).await
             || !self.holds("view", &pair.run("TABLE probe").await, report)
         {
@@ -90,4 +94,30 @@ impl Query<'_> {
         );
         difference.is_none()
     }
+}
+
+/// A query as the body of a function, which is called in several transactions. That needs a commit, so it follows the script.
+pub(super) async fn check_function(sql: &str, pair: &mut Pair, report: &mut Report) {
+    let Some(first) = pair.run_read_only(sql).await else { return };
+    let (Answer::Rows(width @ 1.., _), Answer::Rows(..)) = first else { return };
+    let query = Query { sql, first, is_ordered: false, is_alone: true };
+
+    let create = format!(
+        "{}\n; CREATE FUNCTION probe() RETURNS SETOF probe LANGUAGE sql STABLE AS $probe${sql}$probe$",
+        query.create_view(width)
+    );
+    pair.execute("BEGIN").await;
+    let is_created = query.apply("function", &create, pair, report).await;
+    pair.execute("COMMIT").await;
+    if !is_created {
+        return;
+    }
+
+    for _ in 0..3 {
+        let answers = pair.run_read_only("SELECT * FROM probe()").await;
+        if !answers.is_some_and(|answers| query.holds("function", &answers, report)) {
+            break;
+        }
+    }
+    pair.execute("DROP VIEW probe CASCADE").await;
 }

@@ -1,7 +1,7 @@
 //! Runs one script in both databases, and decides which checks follow each record.
 
 use super::pair::{Answer, Pair};
-use super::queries::Query;
+use super::queries::{Query, check_function};
 use super::schema::Databases;
 use super::{Report, one_line};
 use crate::slt::records;
@@ -98,6 +98,16 @@ impl Step {
         }
     }
 
+    /// Such a query still works when the script has cleaned up.
+    fn is_query_without_tables(&self) -> bool {
+        let text = self.sql.to_lowercase();
+        !self.is_own
+            && self.rows.is_some()
+            && self.runs(&["select"])
+            && self.statements().len() == 1
+            && !LASTING_EFFECTS.iter().chain(&["from"]).any(|word| text.contains(word))
+    }
+
     /// False if the checks have disturbed the script, as when it counts its own statements.
     fn is_recorded(&self, answer: &Answer) -> bool {
         match &self.rows {
@@ -161,6 +171,11 @@ pub(super) async fn run(file: PathBuf, databases: Databases) -> Report {
         databases.check_derived(&mut report).await;
     }
     databases.check_oids(&mut report).await;
+
+    for step in steps.iter().filter(|step| step.is_query_without_tables()) {
+        report.line = step.line;
+        check_function(&step.sql, &mut observer, &mut report).await;
+    }
     report
 }
 
