@@ -83,6 +83,8 @@ statements:
   update_id: UPDATE parent SET id = $new WHERE id = $row
   update_period: UPDATE parent SET during = int4range($new, $new + 1) WHERE id = $row
   update_overlap: UPDATE parent SET during = '[1,3)' WHERE id = $row
+  update_code_by_merge: MERGE INTO parent USING (VALUES ($row)) s (k) ON code = k WHEN MATCHED THEN UPDATE SET code = $new
+  delete_by_merge: MERGE INTO parent USING (VALUES ($row)) s (k) ON id = k WHEN MATCHED AND n < 0 THEN UPDATE SET n = 0 WHEN MATCHED THEN DELETE
   update_join: UPDATE parent p SET n = p.n + c.id FROM child c WHERE c.id = p.id AND c.id = $row RETURNING p.n
   delete: DELETE FROM parent WHERE id = $row
   delete_by_index: DELETE FROM parent WHERE v = $row RETURNING *
@@ -212,7 +214,8 @@ regressions:
   - alone/keyless/committed/insert/insert
   - commit/deferred/serializable/insert_overlap/update_overlap
   - lockstep/primary/committed/update_all_rows/lock_key_share_by_code
-  - upgrade/spilled/committed/child_insert/update_code/update
+  - upgrade/spilled/committed/child_insert/update_code_by_merge/update
+  - upgrade/spilled/committed/child_insert/delete_by_merge/update
   - skew/deferred/serializable/update_id/insert_overlap
 
 # Differences that docs/compatibility.md admits in the words of `manual`. A finding reads
@@ -222,21 +225,21 @@ accepted:
     findings:
       - '.*/(update(_by_index|_all_columns|_all_rows|_period|_overlap|_join)?|upsert|merge)\b.* insert_same_(code|id): waits -> 23505'
       - '.*/update_id\b.* insert_same_code: waits -> 23505'
-      - '\w+/keyless/.*/update_code\b.* insert_same_id: waits -> 23505'
+      - '\w+/keyless/.*/update_code.* insert_same_id: waits -> 23505'
   - manual: a transaction that deletes a row and inserts one with the same key
     findings:
       - '\w+/\w+/committed/(.*/)?(delete\w*|update_id)/(.*/)?(insert_same_\w+|upsert\w*|merge) \w+ ((lock|update|delete)\w*: none -> \w+|child_\w+: 23503 -> rows)'
       - '\w+/\w+/repeatable/delete\w*/.*/(insert_same_\w+|upsert\w*|merge) \w+ (child_|lock_key_share)\w*: 40001 -> rows'
   - manual: a foreign key check above READ COMMITTED, if another unique key of the parent has changed
     findings:
-      - '\w+/\w+/repeatable/(.*/)?update_(code|id)/.* (child_\w+|COMMIT): 40001 -> (rows|none)'
+      - '\w+/\w+/repeatable/(.*/)?update_(code\w*|id)/.* (child_\w+|COMMIT): 40001 -> (rows|none)'
   - manual: a deferred unique or exclusion constraint that two open transactions violate together
     findings:
       - '\w+/deferred/.*insert_(same_code|free_).*: (waits|40P01) -> (rows|none|23505|23503|23P01)'
       - '(lockstep|crossed)/deferred/.*insert_free_.* COMMIT: (none -> (23505|23P01)|(23505|23P01) -> none)'
   - manual: an UPDATE that keeps the values of a deferred unique or exclusion constraint
     findings:
-      - '\w+/deferred/.*(_overlap/.*update_(code|id)|update_(code|id)/.*_overlap).*: (waits|40P01) -> (rows|none|23P01)'
+      - '\w+/deferred/.*(_overlap/.*update_(code|id)|update_(code\w*|id)/.*_overlap).*: (waits|40P01) -> (rows|none|23P01)'
   - manual: a foreign key check above READ COMMITTED, if its parent is partitioned
     findings:
       - '\w+/partitioned/repeatable/.* child_\w+: (23503 -> 40001|rows -> 23503)'

@@ -1,6 +1,6 @@
 //! The rows that UPDATE, DELETE and MERGE find.
 
-use super::merge::choose_clauses;
+use super::merge::{choose_clauses, may_act};
 use super::{has_triggers_before_rows, is_instead, keys_in, lock_all, lock_found, spilling};
 use crate::errors::{ExecError, ExecResult};
 use crate::op::Operator;
@@ -13,11 +13,14 @@ use plan::batch::{Batch, row_count};
 use plan::eval::{Env, eval_row};
 use plan::expr::{Expr, ExprKind};
 use plan::lock_strength::key_columns;
+use plan::logical::MergeAction;
 use plan::physical::{MergeNode, Op, PhysicalPlan, SortSlot, UpdateNode};
 use plan::volatility::is_volatile;
+use schema::Table;
 use schema::layout::is_stored_alike;
 use std::collections::{BTreeSet, VecDeque};
 use std::slice::from_ref;
+use types::Datum;
 
 /// What a row takes besides its values until it is written: its lock, here and in its range.
 const LOCK_BYTES: usize = 256;
@@ -92,7 +95,10 @@ impl<'a> TargetRows<'a> {
                 cx.state.release(rows.known.iter().map(Batch::memory).sum());
                 rows.rest = Rest::Scanned;
                 if is_merge || !has_keys {
-                    rows.rest = Rest::Stored(Box::new(Box::pin(rows.store_in_order(cx)).await?), 0);
+                    rows.rest = Rest::Stored(
+                        Box::new(Box::pin(rows.store_in_order(write, mark, cx)).await?),
+                        0,
+                    );
                 } else if !stays_behind_its_scan(write) {
                     rows.rest =
                         Rest::Stored(Box::new(Box::pin(rows.store(write, mark, cx)).await?), 0);
@@ -166,13 +172,19 @@ impl<'a> TargetRows<'a> {
     }
 
     /// Finds and locks all rows, in memory that does not grow with their number.
-    async fn store_in_order(&mut self, cx: &mut Cx<'_>) -> ExecResult<Store> {
+    async fn store_in_order(
+        &mut self,
+        write: &PhysicalPlan,
+        mark: usize,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Store> {
         let (mut store, mut held, mut has_changed) =
             (Store::of_write(), HeldLocks::default(), false);
         while let Some(batch) = self.pull(cx).await? {
             if let Some(strength) = self.locks.strength {
                 let keys = keys_in(from_ref(&batch), self.locks.row_key);
                 has_changed |= lock_all(&keys, strength, cx).await?;
+                has_changed |= upgrade_ahead(write, &batch, mark, cx).await?;
                 held.note(keys, cx).await?;
             }
             store.push(batch, cx.state).await?;
@@ -224,7 +236,7 @@ impl<'a> TargetRows<'a> {
     }
 }
 
-/// Upgrades the locks of rows whose keys an UPDATE is going to change: once they are intents, they cannot be given up
+/// Upgrades the locks of rows that are going to lose a key: once they are intents, they cannot be given up
 /// during a wait. True if a row has changed meanwhile.
 async fn upgrade_ahead(
     write: &PhysicalPlan,
@@ -232,31 +244,68 @@ async fn upgrade_ahead(
     mark: usize,
     cx: &mut Cx<'_>,
 ) -> ExecResult<bool> {
-    let Op::Update(plan) = &write.op else { return Ok(false) };
-    let keys = rekeyed_rows(plan, batch, &cx.state.env());
+    let keys = match &write.op {
+        Op::Update(plan) => rekeyed_rows(plan, batch, &cx.state.env()),
+        Op::Merge(plan) => rekeyed_or_deleted_rows(plan, batch, &cx.state.env()),
+        _ => BTreeSet::new(),
+    };
+    let keys = Vec::from_iter(keys);
     Ok(!keys.is_empty() && cx.txn.upgrade_rows(keys, Some(mark)).await?)
 }
 
-/// The rows that get another key. A value that cannot be computed twice, or not yet, counts as another one.
-fn rekeyed_rows(plan: &UpdateNode, batch: &Batch, env: &Env<'_>) -> Vec<Key> {
-    let table = &plan.target.table;
-    let is_open = |part: &Expr| matches!(part.kind, ExprKind::Awaited { .. }) || is_volatile(part);
+fn rekeyed_rows(plan: &UpdateNode, batch: &Batch, env: &Env<'_>) -> BTreeSet<Key> {
     let mut keys = BTreeSet::new();
-    for (at, expr) in &plan.assignments {
-        if !key_columns(table).any(|id| id == table.columns[*at].id) {
-            continue;
-        }
+    for (at, expr) in
+        plan.assignments.iter().filter(|(at, _)| is_key_column(&plan.target.table, *at))
+    {
+        let rows =
+            (0..batch.rows).filter(|row| may_differ(expr, plan.old[*at], &batch.row(*row), env));
+        keys.extend(rows.filter_map(|row| batch.key_at(plan.row_key, row)));
+    }
+    keys
+}
 
-        let old = plan.old[*at].filter(|_| !expr.any(&is_open));
-        for row in 0..batch.rows {
-            let found = batch.row(row);
-            let is_kept = |slot: usize| {
-                eval_row(expr, &found[..], env).is_ok_and(|new| is_stored_alike(&new, &found[slot]))
-            };
-            keys.extend(batch.key_at(plan.row_key, row).filter(|_| !old.is_some_and(is_kept)));
+fn rekeyed_or_deleted_rows(plan: &MergeNode, batch: &Batch, env: &Env<'_>) -> BTreeSet<Key> {
+    let is_key = |named: usize| match &plan.spread {
+        None => is_key_column(&plan.target.table, named),
+        Some(spread) => spread.holders.iter().any(|holder| {
+            let at = holder.place.positions.iter().position(|own| *own == Some(named));
+            at.is_some_and(|at| is_key_column(&holder.target.table, at))
+        }),
+    };
+
+    let mut keys = BTreeSet::new();
+    for (number, clause) in plan.clauses.iter().enumerate() {
+        let rows = (0..batch.rows).filter(|row| may_act(plan, number, batch, *row));
+        let key = |row: usize| batch.key_at(plan.row_key, row);
+        match &clause.action {
+            MergeAction::Delete => keys.extend(rows.filter_map(key)),
+            MergeAction::Update(assignments) => {
+                for (at, expr) in assignments.iter().filter(|(at, _)| is_key(*at)) {
+                    let old = plan.old.get(*at).copied().flatten();
+                    keys.extend(
+                        rows.clone()
+                            .filter(|row| may_differ(expr, old, &batch.row(*row), env))
+                            .filter_map(key),
+                    );
+                }
+            }
+            MergeAction::Insert(_) | MergeAction::Nothing => {}
         }
     }
-    keys.into_iter().collect()
+    keys
+}
+
+fn is_key_column(table: &Table, position: usize) -> bool {
+    key_columns(table).any(|id| id == table.columns[position].id)
+}
+
+/// Compares an assigned value with that in the slot `old`. One that cannot be computed twice, or not yet, may differ.
+fn may_differ(value: &Expr, old: Option<usize>, row: &[Datum], env: &Env<'_>) -> bool {
+    let is_open = |part: &Expr| matches!(part.kind, ExprKind::Awaited { .. }) || is_volatile(part);
+    let is_kept =
+        |slot: usize| eval_row(value, row, env).is_ok_and(|new| is_stored_alike(&new, &row[slot]));
+    value.any(&is_open) || !old.is_some_and(is_kept)
 }
 
 /// Counts the locks of a statement, and turns the later ones into intents.

@@ -109,6 +109,12 @@ pub(super) async fn choose_clauses(
     Ok(chosen)
 }
 
+/// False if [`choose_clauses`] has given the row to another clause.
+pub(super) fn may_act(plan: &MergeNode, clause: usize, batch: &Batch, row: usize) -> bool {
+    plan.has_volatile_conditions
+        || batch.get(batch.columns.len() - 1, row) == Datum::Int4(clause as i32)
+}
+
 async fn chosen_clause(
     plan: &MergeNode,
     here: &BatchRow<'_>,
