@@ -11,7 +11,7 @@ use base::{BoxFuture, Key, KvResult, Span, Version};
 use std::collections::BTreeSet;
 
 impl Txn {
-    pub(crate) fn can_list_locks(&self) -> bool {
+    pub fn can_list_locks(&self) -> bool {
         self.core.env.transport.active_version() >= Version::LISTED_LOCKS
     }
 

@@ -300,7 +300,10 @@ impl Changes {
         for index in target.table.secondary_indexes() {
             self.update_entries(target, index, old, new, env)?;
         }
-        if self.gone.len() > before.0 && changes_key(&target.table, old, new) {
+
+        // Two periods may have the same search keys.
+        let has_period = || target.table.indexes.iter().any(|index| index.has_period);
+        if (self.gone.len() > before.0 || has_period()) && changes_key(&target.table, old, new) {
             self.note_upgrade(key);
         }
         self.log(target, (Some(old), Some(new)), before, env)

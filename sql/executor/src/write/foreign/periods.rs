@@ -7,10 +7,10 @@ use super::keys::values_of;
 use super::parents::RemovedKey;
 use super::wanted::refers;
 use crate::errors::ExecResult;
-use crate::kv::is_changed;
 use crate::{Context, start};
 use base::Key;
 use base::api::lock::{LockStrength, LockWait};
+use base::layout::{index_prefix, split_key};
 use base::zoo::Bug;
 use plan::Plan;
 use plan::batch::BATCH_ROWS;
@@ -19,8 +19,18 @@ use schema::descriptor::{ForeignKey, Index, Table};
 use schema::layout::{RowReader, row_key};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use txn::{TxnLocked, ViewScope};
+use txn::{ForeignPredicate, Predicates, TxnLocked, ViewScope};
 use types::{Datum, SqlError, SqlResult, sqlstate};
+
+/// No index: its keys are only locked.
+const PERIOD_LOCKS: u16 = u16::MAX;
+
+/// The value of a predicate lock on the period of a row. Different ones conflict.
+#[derive(Clone, Copy)]
+enum PeriodUse {
+    Reference = 1,
+    Removal = 2,
+}
 
 /// A query for a foreign key of a table. Its parameters are the values of the key, with the period last.
 #[derive(Clone, Copy)]
@@ -80,11 +90,9 @@ impl QueueRun<'_> {
         plan: &Arc<Plan>,
         references: &[Vec<Datum>],
     ) -> ExecResult<Option<usize>> {
-        let strength = if Bug::PeriodOnlyKeyShared.is_planted() {
-            LockStrength::KeyShared
-        } else {
-            LockStrength::Shared
-        };
+        // Nodes of an older cluster version remove periods without predicate locks.
+        let has_predicates = self.txn.can_list_locks();
+        let strength = if has_predicates { LockStrength::KeyShared } else { LockStrength::Shared };
         let mut locked = BTreeSet::new();
         loop {
             let mut wanted = BTreeSet::new();
@@ -107,16 +115,47 @@ impl QueueRun<'_> {
             }
             let found = self.txn.lock_rows(keys.clone(), strength, LockWait::Block).await?;
             let is_gone = |own: &TxnLocked| matches!(own, TxnLocked::Held { value: None, .. });
-            if !found.iter().any(|own| is_changed(own) || is_gone(own)) {
-                return Ok(None);
+            let held: Vec<Key> = keys
+                .into_iter()
+                .zip(&found)
+                .filter(|(_, own)| !is_gone(own))
+                .map(|(key, _)| key)
+                .collect();
+            if has_predicates && !Bug::PeriodOnlyKeyShared.is_planted() {
+                self.lock_periods(&held, PeriodUse::Reference).await?;
             }
 
-            // The transaction that was waited for may have put other rows in their place.
-            locked.extend(
-                keys.into_iter().zip(&found).filter(|(_, own)| !is_gone(own)).map(|(key, _)| key),
-            );
+            // Only a read under these locks decides.
+            locked.extend(held);
             self.txn.advance_latest().await?;
         }
+    }
+
+    /// Takes predicate locks on the periods of locked rows. FOR KEY SHARE alone would let a reference commit after it has
+    /// lost its lock, and the period has shrunk in place.
+    async fn lock_periods(&mut self, rows: &[Key], purpose: PeriodUse) -> ExecResult<()> {
+        let value = purpose as u8;
+        let conflicts = |lock: &&ForeignPredicate| {
+            lock.value.as_ref().is_none_or(|own| own.first() != Some(&value))
+        };
+
+        for rows in rows.chunks(BATCH_ROWS) {
+            let wanted: Predicates = rows
+                .iter()
+                .filter_map(period_group)
+                .map(|group| (group, vec![vec![value]]))
+                .collect();
+            let mut request = self.txn.request_predicates(&wanted, false).await?;
+            while let Some(key) =
+                request.foreign.iter().find(conflicts).map(|lock| lock.key.clone())
+            {
+                self.txn.withdraw_predicates(&request).await;
+                self.txn.await_unlock(key).await?;
+                request = self.txn.request_predicates(&wanted, true).await?;
+            }
+            self.txn.grant_predicates(&request).await;
+        }
+        Ok(())
     }
 
     /// Fails if a row still needs a part of these periods that no other row has taken over.
@@ -131,11 +170,13 @@ impl QueueRun<'_> {
             self.host.plan_periods(PeriodQuery::Uncovered(&child.table, child.declared()))?;
         let width = child.key.columns.len();
 
-        let keys = left
+        let keys: Vec<Key> = left
             .iter()
             .map(|own| key_of(&target.table, &own.values[width..]))
             .collect::<SqlResult<_>>()?;
-        self.txn.hold(keys).await?;
+        self.txn.hold(keys.clone()).await?;
+        self.lock_periods(&keys, PeriodUse::Removal).await?;
+
         let mut latest = ViewScope::latest(&mut *self).await?;
         for removed in left {
             if !latest.query(&plan, &removed.values[..width]).await?.is_empty() {
@@ -158,4 +199,10 @@ fn key_of(table: &Table, values: &[Datum]) -> SqlResult<Key> {
         row[at] = value.clone();
     }
     row_key(table, &row)
+}
+
+/// The group of predicate locks on the period of a row.
+fn period_group(row: &Key) -> Option<Key> {
+    let (table, _, columns) = split_key(row)?;
+    Some([&index_prefix(table, PERIOD_LOCKS)[..], columns].concat().into())
 }
