@@ -28,7 +28,6 @@ mod sharddb;
 mod size;
 mod source;
 mod statistics_text;
-mod toast;
 mod trigger;
 mod view_text;
 mod writable;

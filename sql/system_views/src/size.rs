@@ -17,6 +17,7 @@ pub(crate) async fn size(view: &StatementContext, function: &str, object: Option
         "pg_tablespace_size" => Some(view.catalog.tables().map(|table| whole(view, table)).sum()),
         "pg_database_size" => database(view, object).map(|database| all_tables(view, database)),
         _ => match object {
+            Some(Datum::Oid(oid)) if sql::resolve::toast::by_oid(view, *oid).is_some() => Some(0),
             Some(Datum::Oid(oid)) => relation(view, function, *oid),
             _ => None,
         },

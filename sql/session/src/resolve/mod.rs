@@ -11,5 +11,6 @@ mod search_path;
 pub mod snapshot_catalog;
 pub mod statement_context;
 pub mod stored;
+pub mod toast;
 pub mod type_names;
 mod type_order;

@@ -48,6 +48,9 @@ pub(crate) fn name(view: &StatementContext, reg_type: Oid, object: Oid) -> Optio
         _ if view.is_in_other_database(object) => None,
         oid::REGCLASS => match view.catalog.relation_by_oid(object) {
             Some(_) => Some(view.display_name(object)),
+            None if let Some(toast) = super::toast::by_oid(view, object) => {
+                Some(format!("pg_toast.{}", toast.name()))
+            }
             None => {
                 let found = view.catalog.object_with(object)?;
                 let is_row = composite(found) == Some(object);
@@ -88,6 +91,9 @@ fn relation(view: &StatementContext, text: &str) -> Option<Oid> {
     let names = quote::split_qualified(text)?;
     let (schema, name) = match names.as_slice() {
         [name] => (None, name),
+        [schema, name] if schema == "pg_toast" => {
+            return Some(super::toast::by_name(view, name)?.oid());
+        }
         [schema, name] => (Some(schema.as_str()), name),
         [database, schema, name] if *database == view.shared.database_name => {
             (Some(schema.as_str()), name)

@@ -4,11 +4,12 @@ use crate::cell::{id, int2, int4, letter, opt_text, text, texts, yes};
 use crate::shape::is_view;
 use crate::source::{Items, ScanRequest, source};
 use crate::trigger::triggers;
-use crate::{not_null, own, toast};
+use crate::{not_null, own};
 use catalog::{CheckOption, Header, Index, Oid, Relation, Sequence, Table, TableKind, View};
 use sql::access::acl_value;
 use sql::deparse::partition_text::bound_text;
 use sql::resolve::statement_context::StatementContext;
+use sql::resolve::toast;
 use types::Datum;
 
 /// OID of the access method `heap`.
@@ -130,12 +131,6 @@ source! {
 }
 
 fn relations(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Relation> {
-    let toast_of = |table: Oid| {
-        toast::of(
-            view.catalog.table(table).filter(|table| own::schema(view, table.schema).is_some())?,
-        )
-    };
-
     // A query for single relations need not look at the whole catalog.
     if let Some(oids) = wanted.oids("oid") {
         let of_oid = |oid: &Oid| match view.catalog.relation_by_oid(*oid) {
@@ -143,15 +138,14 @@ fn relations(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Relation>
             None => own::composites(view, Some(&[*oid]))
                 .pop()
                 .map(Relation::Table)
-                .or_else(|| toast_of(toast::main_table(*oid)?)),
+                .or_else(|| toast::by_oid(view, *oid)),
         };
         return oids.iter().filter_map(of_oid).collect();
     }
 
     // With a condition on the name, the other relations need not be looked at.
     if let Some(names) = wanted.names("relname") {
-        let toasts =
-            names.iter().filter_map(|name| toast_of(name.strip_prefix("pg_toast_")?.parse().ok()?));
+        let toasts = names.iter().filter_map(|name| toast::by_name(view, name));
         return own::named(view, &names).into_iter().chain(toasts).collect();
     }
 

@@ -1,5 +1,6 @@
 //! TOAST tables. They hold nothing here, and `pg_class` lists one only to show its `toast.*` parameters, as pg_dump asks.
 
+use super::statement_context::StatementContext;
 use catalog::{Header, Oid, PG_TOAST, Relation, Table, TableKind};
 use std::sync::Arc;
 use types::{SqlType, oid};
@@ -10,7 +11,7 @@ const OID_OFFSET: Oid = 1 << 30;
 /// PostgreSQL makes one for a table whose rows may be about this long.
 const THRESHOLD_BYTES: i64 = 2_000;
 
-pub(crate) fn of(table: &Table) -> Option<Relation> {
+pub fn of(table: &Table) -> Option<Relation> {
     let row_bytes = || table.visible_columns().map(|column| bytes_max(column.ty)).sum::<i64>();
     if table.toast_options.is_empty() || table.is_partitioned() || row_bytes() < THRESHOLD_BYTES {
         return None;
@@ -25,9 +26,16 @@ pub(crate) fn of(table: &Table) -> Option<Relation> {
     Some(Relation::Table(Arc::new(Table { options: table.toast_options.clone(), ..toast })))
 }
 
-/// The table to which a TOAST table with this OID would belong.
-pub(crate) fn main_table(toast: Oid) -> Option<Oid> {
-    toast.checked_sub(OID_OFFSET)
+pub fn by_oid(view: &StatementContext, toast: Oid) -> Option<Relation> {
+    of_own_table(view, toast.checked_sub(OID_OFFSET)?)
+}
+
+pub fn by_name(view: &StatementContext, name: &str) -> Option<Relation> {
+    of_own_table(view, name.strip_prefix("pg_toast_")?.parse().ok()?)
+}
+
+fn of_own_table(view: &StatementContext, table: Oid) -> Option<Relation> {
+    of(view.catalog.table(table).filter(|_| !view.is_in_other_database(table))?)
 }
 
 /// Only values of variable length count.
