@@ -269,3 +269,31 @@ async fn the_plans_of_idle_sessions_yield_before_a_statement_is_refused() {
         assert_eq!(value(client, "SELECT f()").await, "1");
     }
 }
+
+#[tokio::test]
+async fn cached_tables_and_the_plans_of_open_transactions_yield_too() {
+    let cluster = start(&[None]).await;
+    let (client, open) =
+        (cluster.client(0).await, join_all((0..8).map(|_| cluster.client(0))).await);
+    create_heavy_view(&client).await;
+    let setup = "CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'TABLE heavy; TABLE heavy';
+        CREATE TABLE parent (id int PRIMARY KEY) WITH (cached = on); INSERT INTO parent VALUES (1);
+        CREATE TABLE child (id int REFERENCES parent)";
+    run(&client, setup).await;
+    let hits = "SELECT coalesce(max(hits), -1) FROM sharddb.cached_tables";
+    eventually("it is cached", async || value(&client, hits).await == "0").await;
+
+    for client in &open {
+        run(client, "BEGIN; INSERT INTO child VALUES (1); SELECT f()").await;
+    }
+    assert!(metric(&cluster, 0, "charged_bytes") > 140 << 20);
+    assert_ne!(value(&client, hits).await, "0");
+
+    run(&client, &gathering(250, "")).await;
+    eventually("there is a new copy", async || value(&client, hits).await == "0").await;
+    assert!(failure(&client, "TABLE parent FOR UPDATE NOWAIT").await.starts_with("55P03"));
+    for client in &open {
+        run(client, "SELECT f(); COMMIT").await;
+    }
+    assert_eq!(value(&client, "SELECT count(*) FROM child").await, "8");
+}

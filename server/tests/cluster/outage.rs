@@ -83,7 +83,13 @@ async fn a_row_fails_whose_transaction_record_is_in_a_lost_range() {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
     };
-    let (write, read) = tokio::join!(timed(&writer, "DELETE FROM t WHERE id = 200"), read);
+    let watcher = cluster.client(1).await;
+    let waiting = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT v %' AND wait_event = 'ClusterRequest'";
+    let watch = crate::common::eventually("the reader shows its wait", async || {
+        value(&watcher, waiting).await == "1"
+    });
+    let (write, read, ()) =
+        tokio::join!(timed(&writer, "DELETE FROM t WHERE id = 200"), read, watch);
     for error in [write.0.expect_err("the row is locked"), read] {
         assert_eq!(code(&error), "57P03", "{error:?}");
         assert!(format!("{error:?}").contains("the outcome of another transaction"), "{error:?}");
