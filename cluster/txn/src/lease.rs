@@ -55,6 +55,12 @@ impl Lease {
         self.0.read().grant.map(|grant| grant.deadline)
     }
 
+    /// True if no commit of unknown outcome can happen above this timestamp.
+    pub(crate) fn is_settled_at(&self, ts: Timestamp) -> bool {
+        self.0.read().unsettled.is_none_or(|deadline| deadline <= ts)
+            || Bug::UnknownOutcomeNotAwaited.is_planted()
+    }
+
     /// Records that a commit with this deadline has ended without a known outcome.
     pub(crate) fn note_unsettled(&self, deadline: Timestamp) {
         let mut state = self.0.write();

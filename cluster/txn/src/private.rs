@@ -2,7 +2,8 @@
 //!
 //! **What is committed in a private span does not change while the transaction runs.** So one read of it serves all later
 //! snapshots, and with the write buffer it answers them without a request. That ends when own writes reach the ranges before
-//! the commit, by a spill or a load. Nor does it hold for a snapshot that is older than the transaction.
+//! the commit, by a spill or a load. Nor does it hold for a snapshot that is older than the transaction, or while an earlier
+//! commit of unknown outcome may still arrive.
 
 use crate::shortcuts::Shortcut;
 use crate::span_copy::SpanCopy;
@@ -10,6 +11,7 @@ use crate::txn::Txn;
 use base::{Key, KvResult, Span, Timestamp};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 /// A copy costs two requests, so the first reads go without one.
 const READS_BEFORE_COPY: u32 = 2;
@@ -70,6 +72,10 @@ impl Txn {
         } else if self.private.spans.len() < SPANS_MAX
             && !self.private.spans.contains_key(&span.start)
         {
+            let observed = Timestamp(self.core.observed.load(Ordering::Relaxed));
+            if !self.core.lease.is_settled_at(self.snapshot_ts().unwrap_or(observed)) {
+                self.private.exclude(span.clone());
+            }
             let private = PrivateSpan { span: span.clone(), reads: 0, copy: None };
             self.private.spans.insert(span.start.clone(), private);
         }

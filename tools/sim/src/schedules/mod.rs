@@ -26,6 +26,7 @@ mod short_writes;
 mod span_sets;
 mod stalls;
 mod syncs;
+mod temporary_tables;
 mod tickets;
 
 pub use costs::CostScript;
@@ -83,6 +84,9 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         cached_tables::unchecked_commit_arrives_late => Some(Bug::UncheckedCommitNotAwaited),
         cached_tables::holder_stops_in_order => None,
         cached_tables::tables_are_chosen_by_their_use => None,
+        temporary_tables::commit_after_the_copy => Some(Bug::UnknownOutcomeNotAwaited),
+        temporary_tables::commit_between_snapshot_and_copy => Some(Bug::UnknownOutcomeNotAwaited),
+        temporary_tables::copies_outlive_their_leader => None,
         short_writes::row_changes_behind_its_entry => Some(Bug::StaleIndexEntryTrusted),
         short_writes::steady_sequence => None,
         reads::function_beside_transfers => Some(Bug::OptimisticRowsStreamed),

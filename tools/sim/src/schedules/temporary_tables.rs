@@ -1,0 +1,89 @@
+//! Schedules for the copies that transactions make of temporary tables.
+
+use super::script::{PROXY, Script, Verdict, require};
+use crate::trap::{Catch, Moment, Step};
+use crate::workload::statements::connection::Connection;
+use base::NodeId;
+use types::sqlstate;
+
+const BY_ROWS: &str = "SELECT sum(n) FROM t WHERE id + n > 0";
+const BY_INDEX: &str = "SELECT sum(n) FROM t WHERE n BETWEEN 1 AND 99";
+
+/// More reads than a transaction makes without a copy.
+const READS: usize = 4;
+
+async fn session(script: &Script) -> Connection {
+    let mut session = script.connect(PROXY).await;
+    let table =
+        "CREATE TEMP TABLE t (id int PRIMARY KEY, n int UNIQUE); INSERT INTO t VALUES (1, 1)";
+    session.run(table).await.expect("a table");
+
+    // The commits of the node's start are settled by then.
+    script.sleep(5_000).await;
+    session.run("UPDATE t SET n = 1").await.expect("a commit");
+    session
+}
+
+async fn require_sum(session: &mut Connection, queries: &[&str], sum: i64) -> Verdict {
+    for query in queries.repeat(READS) {
+        let found = session.rows(query).await;
+        require(found == Ok(vec![vec![sum]]), format!("{query}: {found:?}, not {sum}"))?;
+    }
+    Ok(())
+}
+
+/// An INSERT that adds 10 times out while its commit is in the network.
+async fn leave_a_commit(script: &Script, session: &mut Connection) -> Catch {
+    session.run("SET statement_timeout = 300").await.expect("a setting");
+    let trap = script.trap(Step::OnePhase, Moment::Delayed);
+    let error = session.run("INSERT INTO t VALUES (2, 10)").await.expect_err("a timeout");
+    assert_eq!(error.code, sqlstate::T_R_STATEMENT_COMPLETION_UNKNOWN);
+    session.run("RESET statement_timeout").await.expect("a setting");
+    trap.await.expect("the commit")
+}
+
+pub(super) async fn commit_after_the_copy(script: Script) -> Verdict {
+    let mut session = session(&script).await;
+    let late = leave_a_commit(&script, &mut session).await;
+    session.run("BEGIN").await.expect("a block");
+    require_sum(&mut session, &[BY_ROWS], 1).await?;
+
+    drop(late);
+    script.sleep(500).await;
+    require_sum(&mut session, &[BY_INDEX, BY_ROWS], 11).await
+}
+
+pub(super) async fn commit_between_snapshot_and_copy(script: Script) -> Verdict {
+    let mut session = session(&script).await;
+    let late = leave_a_commit(&script, &mut session).await;
+    session.run("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE t").await.expect("a snapshot");
+
+    drop(late);
+    script.sleep(5_000).await;
+    require_sum(&mut session, &[BY_INDEX, BY_ROWS], 1).await
+}
+
+/// Each node stops in turn, under a transaction that has copies and writes, and then spills.
+pub(super) async fn copies_outlive_their_leader(script: Script) -> Verdict {
+    let (mut session, both) = (session(&script).await, [BY_INDEX, BY_ROWS]);
+    for (node, sum) in (1..=3).map(NodeId).zip([1, 3, 5]) {
+        session
+            .run("BEGIN; UPDATE t SET n = n + 1; SAVEPOINT s; DELETE FROM t")
+            .await
+            .expect("writes");
+        require_sum(&mut session, &both, 0).await?;
+
+        script.cluster.pause(node);
+        script.sleep(4_000).await;
+        session.run("ROLLBACK TO s").await.expect("a rollback");
+        require_sum(&mut session, &both, sum + 1).await?;
+        script.cluster.resume(node);
+
+        let spill = "SET LOCAL sharddb.transaction_spill_bytes = 1; UPDATE t SET n = n + 1";
+        for statement in [spill, "COMMIT"] {
+            session.run(statement).await.expect(statement);
+            require_sum(&mut session, &both, sum + 2).await?;
+        }
+    }
+    Ok(())
+}
