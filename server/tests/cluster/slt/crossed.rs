@@ -27,12 +27,26 @@ struct Mode {
     has_small_pages: bool,
     spills: bool,
     copies: bool,
+    /// No shortcut is taken, and no cache of rows is used.
+    is_unoptimised: bool,
 }
 
-const EVERYTHING: Mode =
-    Mode { nodes: 1, splits: true, has_small_pages: true, spills: true, copies: true };
-const NOTHING: Mode =
-    Mode { nodes: 1, splits: false, has_small_pages: false, spills: false, copies: false };
+const EVERYTHING: Mode = Mode {
+    nodes: 1,
+    splits: true,
+    has_small_pages: true,
+    spills: true,
+    copies: true,
+    is_unoptimised: false,
+};
+const NOTHING: Mode = Mode {
+    nodes: 1,
+    splits: false,
+    has_small_pages: false,
+    spills: false,
+    copies: false,
+    is_unoptimised: false,
+};
 
 #[test]
 fn a_sample_on_three_nodes() {
@@ -58,6 +72,20 @@ fn all_with_splits_alone() {
 #[ignore = "long: make crossed"]
 fn all_with_small_pages_alone() {
     run_all(Mode { has_small_pages: true, ..NOTHING }, files());
+}
+
+#[test]
+fn a_sample_without_shortcuts() {
+    run_all(
+        Mode { is_unoptimised: true, ..NOTHING },
+        choose(all_files(), Some(SAMPLE)).expect("scripts"),
+    );
+}
+
+#[test]
+#[ignore = "long: make crossed"]
+fn all_without_shortcuts() {
+    run_all(Mode { is_unoptimised: true, ..NOTHING }, files());
 }
 
 fn run_all(mode: Mode, files: Vec<PathBuf>) {
@@ -104,7 +132,11 @@ async fn passes(mode: Mode, file: &Path) -> bool {
 async fn start(mode: Mode) -> Cluster {
     let mut cluster = Cluster::plan(&vec![None; mode.nodes]);
     let pages = mode.has_small_pages.then_some(("SHARDDB_SCAN_PAGE_BYTES", "1"));
-    cluster.nodes.iter_mut().for_each(|node| node.spawn_with(pages.as_slice()));
+    let mut env = Vec::from_iter(pages);
+    if mode.is_unoptimised {
+        env.extend([("SHARDDB_ROW_CACHE_BYTES", "0"), ("SHARDDB_SCAN_CACHE_BYTES", "0")]);
+    }
+    cluster.nodes.iter_mut().for_each(|node| node.spawn_with(&env));
     for node in 0..mode.nodes {
         cluster.client(node).await;
     }
@@ -112,6 +144,13 @@ async fn start(mode: Mode) -> Cluster {
     if mode.splits {
         rows(&cluster.client(0).await, "ALTER ROLE postgres SET sharddb.parallel_join_rows = 4")
             .await;
+    }
+    if mode.is_unoptimised {
+        rows(
+            &cluster.client(0).await,
+            "ALTER ROLE postgres SET sharddb.disabled_shortcuts = 'all'",
+        )
+        .await;
     }
     if mode.spills {
         rows(
