@@ -60,6 +60,8 @@ pub enum Bug {
     RecoveryAlwaysCommits,
     /// A repeated commit does not look for its own versions.
     RetryNotRecognised,
+    /// A leader commits at the prefetched draw that should only identify the commit.
+    CommitAtPrefetchedDraw,
     /// A commit does not check that its locked rows are unchanged.
     LockedRowsNotChecked,
     /// DELETE of a referenced row commits although it has lost its lock.

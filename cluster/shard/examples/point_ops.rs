@@ -175,6 +175,7 @@ fn commit(key: Key, ts: Timestamp) -> RangeOp {
     let writes = vec![Write { key, op, condition }];
     let (commit_ts, exact, is_retry) = (ts, false, false);
     RangeOp::Commit1Pc(Commit1PcRequest {
+        leader_draws: Default::default(),
         receipt: Default::default(),
         writes,
         commit_ts,

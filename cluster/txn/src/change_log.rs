@@ -219,7 +219,6 @@ impl Txn {
 
     /// Draws timestamps that no other transaction has, all below the commit.
     async fn draw_positions(&mut self, mut wanted: u64) -> KvResult<Vec<Timestamp>> {
-        self.early_ts = None;
         let mut blocks = Vec::new();
         while wanted > 0 {
             let size = wanted.min(BLOCK_POSITIONS);

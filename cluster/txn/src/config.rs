@@ -32,6 +32,8 @@ pub struct TxnConfig {
     pub oracle_queues: usize,
     /// Transaction ids fetched from meta at once.
     pub id_block: u64,
+    /// Commit ids fetched at once. With 0 the coordinator draws all commit timestamps.
+    pub commit_id_block: u32,
     /// Most bytes of all copies of cached tables.
     pub table_cache_bytes: usize,
 }
@@ -51,6 +53,7 @@ impl Default for TxnConfig {
             own_scans_max: 1,
             oracle_queues: 1,
             id_block: 1 << 16,
+            commit_id_block: 4_096,
             table_cache_bytes: 64 << 20,
         }
     }

@@ -128,7 +128,6 @@ impl Txn {
             return Some(values);
         }
 
-        self.early_ts = None;
         let id = self.try_id()?;
         self.count_as_running(id);
         if mode.strength != LockStrength::KeyShared {

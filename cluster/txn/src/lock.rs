@@ -271,8 +271,7 @@ impl Txn {
             return Ok(locked);
         }
 
-        // The commit must lie above whatever this finds.
-        self.early_ts = None;
+        self.core.prefetch_commit_ids();
         let id = self.ensure_id().await?;
         self.count_as_running(id);
 

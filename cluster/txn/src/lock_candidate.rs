@@ -64,7 +64,7 @@ impl Txn {
             if self.locks_at_once(&key) {
                 let (keys, wait) = (vec![key.clone()], LockWait::Skip);
                 let request = LockRequest::new(keys, mode, wait);
-                locked = self.send_point_lock(&key, request).await?.remove(&key);
+                locked = self.send_lock(request).await?.remove(&key);
             }
             self.judge_candidate(key, locked.as_ref(), before).await
         })
@@ -122,7 +122,6 @@ impl Txn {
     #[inline(never)]
     pub fn reject_candidate(&mut self, mark: usize) -> BoxFuture<'_, KvResult<()>> {
         Box::pin(async move {
-            self.early_ts = None;
             let undone = self.locks.undo_to(mark);
 
             // A read takes over from the lock: it keeps writers above the snapshot, and counts for SERIALIZABLE.

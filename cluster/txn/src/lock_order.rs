@@ -19,8 +19,6 @@ const MARKS_MAX: usize = 256;
 /// How a session's locks and values follow each other.
 #[derive(Debug, Default)]
 pub(crate) struct LockOrder {
-    /// A value was taken after the last lock.
-    pub(crate) ends_with_value: bool,
     horizon: Option<Timestamp>,
     is_overtaken: bool,
     /// Lock marks that may lie above the horizon. A holder that has not changed the row leaves no other trace.
@@ -37,8 +35,6 @@ impl LockOrder {
         values: &[LockedValue],
         since: Timestamp,
     ) {
-        self.ends_with_value = false;
-
         // A foreign key check does not queue behind updates.
         let Some(horizon) = self.horizon.filter(|_| strength > LockStrength::KeyShared) else {
             return;
@@ -67,7 +63,6 @@ impl TxnWatch {
     /// The transaction takes a value. False if it is known to be overtaken; else [`TxnClient::is_in_lock_order`] tells.
     pub fn note_value(&self) -> bool {
         let order = &mut *self.order.lock();
-        order.ends_with_value = true;
         order.due.append(&mut order.marks);
         !order.is_overtaken
     }

@@ -60,10 +60,11 @@ impl Txn {
     #[inline(never)]
     fn request_parents(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
         Box::pin(async move {
-            if self.is_alone {
-                return self.lock_before_commit(keys).await;
-            }
-            if !self.has_spilled() && self.buffer.unchecked_at_most() <= INSERTS_MAX {
+            // The commit of a lone statement follows at once, and checks the inserted keys itself.
+            if !self.is_alone
+                && !self.has_spilled()
+                && self.buffer.unchecked_at_most() <= INSERTS_MAX
+            {
                 let inserts = self.unchecked_inserts();
                 if !inserts.is_empty()
                     && let Some(parents) =
@@ -75,15 +76,6 @@ impl Txn {
             }
             self.lock_rows(keys, LockStrength::KeyShared, LockWait::Block).await
         })
-    }
-
-    /// The commit follows at once, and checks the inserted keys itself. Its timestamp is drawn meanwhile.
-    async fn lock_before_commit(&mut self, keys: Vec<Key>) -> KvResult<Vec<TxnLocked>> {
-        let draw = self.draw_early(&self.buffer.keys().next().cloned().unwrap_or_default());
-        let locking = self.lock_rows(keys.clone(), LockStrength::KeyShared, LockWait::Block);
-        let (locked, drawn) = join(locking, draw).await;
-        self.keep_early(drawn, &keys);
-        locked
     }
 
     /// `None` if it would have to wait, or a key is taken. Then it holds no parent, and all inserted keys or none.

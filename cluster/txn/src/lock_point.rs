@@ -8,11 +8,10 @@ use crate::lock_rows::newest;
 use crate::reply::Reply;
 use crate::txn::{Txn, TxnLocked};
 use base::api::local::LockMode;
-use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
+use base::api::lock::{LockRequest, LockStrength, LockWait};
 use base::zoo::Bug;
-use base::{FingerMap, Key, KvError, KvResult, Timestamp, Version};
+use base::{Key, KvError, Timestamp, Version};
 use bytes::Bytes;
-use futures::future::join;
 use std::slice::from_ref;
 
 impl Txn {
@@ -44,38 +43,9 @@ impl Txn {
 
         Reply::later(async move {
             let request = LockRequest::new(vec![key.clone()], mode, LockWait::Block);
-            let locked = self.send_point_lock(&key, request).await?;
+            let locked = self.send_lock(request).await?;
             Ok(locked.get(&key).and_then(newest).and_then(|(value, _)| value))
         })
-    }
-
-    /// Sends the request for the lock of one key.
-    pub(crate) async fn send_point_lock(
-        &mut self,
-        key: &Key,
-        request: LockRequest,
-    ) -> KvResult<FingerMap<Key, LockedValue>> {
-        let draw = self.draw_early(key);
-        let (locked, drawn) = join(self.send_lock(request), draw).await;
-        self.keep_early(drawn, from_ref(key));
-        locked
-    }
-
-    /// With another node as the leader of a written key, the draw for the commit need not be a round trip of its own.
-    pub(crate) fn draw_early(&self, key: &Key) -> impl Future<Output = Option<Timestamp>> + use<> {
-        let own = Some(self.core.env.transport.local_node());
-        let is_remote = || self.core.router.cached(key).is_some_and(|route| route.leader != own);
-        let draws = self.is_alone && self.takes_newest() && self.locks.is_empty() && is_remote();
-        let core = draws.then(|| self.core.clone());
-        async move { Box::pin(core?.oracle.now()).await.ok() }
-    }
-
-    /// Such a draw serves if it lies above the commits of all earlier holders of the locks.
-    pub(crate) fn keep_early(&mut self, drawn: Option<Timestamp>, locked: &[Key]) {
-        let is_above = |drawn: Timestamp, key| {
-            self.locks.get(key).is_some_and(|held| drawn > held.since.max(held.observed))
-        };
-        self.early_ts = drawn.filter(|drawn| locked.iter().all(|key| is_above(*drawn, key)));
     }
 
     /// The version under a key that was just locked is only proposed.

@@ -19,8 +19,6 @@ impl Txn {
     /// as far as the isolation level shows it.
     pub fn enter_function(&mut self, fresh: bool) -> Caller {
         self.is_alone = false;
-        // The commit must lie above whatever it reads.
-        self.early_ts = None;
         let is_fresh = fresh && self.isolation == Isolation::ReadCommitted;
 
         // A function that is not volatile sees what its caller sees, and nothing of what the statement has done.

@@ -102,7 +102,6 @@ impl Txn {
     #[inline(never)]
     fn draw_latest(&mut self) -> BoxFuture<'_, KvResult<View>> {
         Box::pin(async move {
-            self.early_ts = None;
             let ts = self.core.oracle.now().await?;
             Ok(replace(&mut self.view, View::Drawn(self.core.snapshots.pin(ts))))
         })

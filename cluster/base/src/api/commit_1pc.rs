@@ -24,6 +24,8 @@ pub struct Commit1PcRequest {
     pub is_retry: bool,
     /// Written by the same command. Its ticket lies in the range.
     pub receipt: Since<{ Version::INTEGRITY.0 }, Option<ticket::Receipt>>,
+    /// `commit_ts` is an older draw that only identifies the commit, and the leader draws the timestamp. Not with `exact`.
+    pub leader_draws: Since<{ Version::LEADER_DRAWS.0 }, bool>,
 }
 
 /// The result of a one-phase commit.
@@ -33,7 +35,7 @@ pub enum Commit1PcResponse {
     Committed(Timestamp),
     /// Nothing was written: repeat with a timestamp above this one. Either a read at this timestamp
     /// has already missed the write (with `exact`, or beyond the deadline; otherwise the leader
-    /// draws a higher timestamp itself), or garbage collection has passed `commit_ts`.
+    /// draws a higher timestamp itself), garbage collection has passed `commit_ts`, or the leader cannot draw.
     TooLate(Timestamp),
 }
 

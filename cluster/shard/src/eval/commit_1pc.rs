@@ -6,6 +6,9 @@
 //! request. Every attempt first looks for such a version, as the network may deliver the first copy
 //! last. If a retry is refused, the first attempt can never succeed later either: the transaction
 //! is marked as finished.
+//!
+//! With `leader_draws` the requested timestamp is old, and serves only for that search
+//! (`docs/design/transactions.md#leader-draws`).
 
 use super::committed::CommittedIntents;
 use super::latched::Latched;
@@ -21,8 +24,15 @@ use base::api::Write;
 use base::api::commit_1pc::{Commit1PcRequest, Commit1PcResponse};
 use base::api::{WriteCondition, WriteOp};
 use base::codec::Blob;
+use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp};
+use futures::future::{Either, select};
+use std::pin::pin;
+use std::time::Duration;
 use storage::mvcc::Intent;
+
+/// The coordinator must hear that the oracle is silent before it takes the answer for lost.
+const DRAW_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The rows of a larger commit are not likely to be hot.
 const PASSING_WRITES_MAX: usize = 64;
@@ -49,6 +59,10 @@ pub(super) async fn run(call: &Call, request: Commit1PcRequest) -> KvResult<Comm
 /// Repeats the evaluation until no intent or lock of another transaction blocks it.
 async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcResponse> {
     write::check_disk(call, &request.writes)?;
+    let Some(wanted) = lowest_timestamp(call, request).await? else {
+        return Ok(Commit1PcResponse::TooLate(request.commit_ts));
+    };
+
     let mut latched = Latched::of(&request.writes, key_checks::is_key_check);
     latched
         .written
@@ -73,11 +87,11 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
     loop {
         let term = call.leading().await?;
 
-        let latch = latched.acquire(call, request.commit_ts).await;
+        let latch = latched.acquire(call, wanted).await;
 
         // A retry that missed its own versions would report a commit as refused, so it pins them.
         let view = if request.is_retry { call.pin(term).await? } else { call.live(term).await? };
-        let evaluated = evaluate(call, &view, request);
+        let evaluated = evaluate(call, &view, request, wanted);
 
         // Under the latches, only the loss of the range and garbage collection change these keys.
         if !call.is_current(&view) {
@@ -103,8 +117,7 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
                     continue;
                 }
 
-                let Commit1PcRequest { commit_ts, exact, deadline, .. } = *request;
-                let ts = match write::choose(call, commit_ts, floor, exact, deadline).await? {
+                let ts = match choose(call, request, wanted, floor).await? {
                     TimestampChoice::Take(ts) => ts,
                     TimestampChoice::TooLate(ts) => return Ok(Commit1PcResponse::TooLate(ts)),
                 };
@@ -127,6 +140,70 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
     }
 }
 
+/// This copy of the request writes nothing below the result. `None` if the coordinator has to draw after all.
+async fn lowest_timestamp(call: &Call, request: &Commit1PcRequest) -> KvResult<Option<Timestamp>> {
+    // A retry draws last: finding its versions takes no oracle.
+    if !request.leader_draws.0 || request.is_retry || Bug::CommitAtPrefetchedDraw.is_planted() {
+        return Ok(Some(request.commit_ts));
+    }
+
+    call.leading().await?;
+    let env = &call.replica.env;
+    let timeout = pin!(async { env.clock.sleep(DRAW_TIMEOUT).await });
+    Ok(match select(env.oracle.now(), timeout).await {
+        Either::Left((Ok(ts), _)) if ts <= request.deadline => Some(ts),
+        _ => None,
+    })
+}
+
+/// Chooses the timestamp under the latches.
+async fn choose(
+    call: &Call,
+    request: &Commit1PcRequest,
+    wanted: Timestamp,
+    floor: Timestamp,
+) -> KvResult<TimestampChoice> {
+    let must_draw = request.leader_draws.0 && request.is_retry;
+    let floor = if must_draw { floor.max(wanted) } else { floor };
+    let choice = write::choose(call, wanted, floor, request.exact, request.deadline).await?;
+
+    // The first copy may have drawn in time and still be running. This makes it draw again, beyond the deadline.
+    if must_draw && matches!(choice, TimestampChoice::TooLate(_)) {
+        let keys = request.writes.iter().map(|write| &write.key);
+        call.replica.sequencer.record(keys, request.deadline);
+    }
+    Ok(choice)
+}
+
+/// [`write::version_of`]. Many versions may lie above a prefetched draw, so it avoids reading them.
+fn earlier_commit(
+    view: &View,
+    request: &Commit1PcRequest,
+    newest: &[Option<Newest>],
+) -> KvResult<Option<Timestamp>> {
+    let (writes, id) = (&request.writes, request.commit_ts);
+    if !request.leader_draws.0 {
+        return write::version_of(view, writes, newest, id);
+    }
+
+    // All versions are written at once, so one unchanged key rules the commit out.
+    let is_unchanged = |(write, newest): (&Write, &Option<Newest>)| {
+        let before_commit = match write.condition {
+            WriteCondition::Locked { observed, .. } | WriteCondition::Held(observed) => {
+                observed.max(id)
+            }
+            _ => id,
+        };
+        write::leaves_version(write) && newest.is_none_or(|newest| newest.ts <= before_commit)
+    };
+    match writes.iter().position(write::leaves_version) {
+        Some(first) if !writes.iter().zip(newest).any(is_unchanged) => {
+            write::version_of(view, &writes[first..=first], &newest[first..=first], id)
+        }
+        _ => Ok(None),
+    }
+}
+
 /// Looks for the versions of an earlier attempt. Returns their timestamp.
 async fn done_before(
     call: &Call,
@@ -144,7 +221,7 @@ async fn done_before(
 
     let keys: Vec<&Key> = request.writes.iter().map(|write| &write.key).collect();
     let newest = write::read_newest(&view, &keys)?;
-    write::version_of(&view, &request.writes, &newest, request.commit_ts)
+    earlier_commit(&view, request, &newest)
 }
 
 /// The result of checking the request on one state of the data.
@@ -160,7 +237,12 @@ enum Evaluated {
 }
 
 /// Checks the request on one state of the data. The caller holds the latches.
-fn evaluate(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Evaluated> {
+fn evaluate(
+    call: &Call,
+    view: &View,
+    request: &Commit1PcRequest,
+    wanted: Timestamp,
+) -> KvResult<Evaluated> {
     let writes = &request.writes;
     view.check_keys(writes.iter().map(|write| &write.key))?;
 
@@ -170,8 +252,8 @@ fn evaluate(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Ev
 
     // Look for an earlier attempt before checking conditions: after its success they may not be met
     // any more.
-    let mut newest = write::newest(call, view, writes, request.commit_ts)?;
-    if let Some(ts) = write::version_of(view, writes, &newest, request.commit_ts)? {
+    let mut newest = write::newest(call, view, writes, wanted)?;
+    if let Some(ts) = earlier_commit(view, request, &newest)? {
         return Ok(Evaluated::Committed(ts));
     }
 
@@ -200,25 +282,23 @@ fn evaluate(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Ev
         write::check(call, write, newest.as_ref())?;
     }
 
-    Ok(allow(call, request, &intents, &newest, committed))
+    Ok(allow(call, writes, wanted, &intents, &newest, committed))
 }
 
 /// Calculates the lowest timestamp for the versions.
 fn allow(
     call: &Call,
-    request: &Commit1PcRequest,
+    writes: &[Write],
+    wanted: Timestamp,
     intents: &[Option<Intent>],
     newest: &[Option<Newest>],
     committed: CommittedIntents,
 ) -> Evaluated {
-    let writes = &request.writes;
-
     // The versions must lie above every read of their keys and above the versions that exist.
     let written = writes.iter().zip(newest).filter(|(write, _)| write::leaves_version(write));
     let newest = written.clone().filter_map(|(_, newest)| Some(newest.as_ref()?.ts)).max();
     let sequencer = &call.replica.sequencer;
-    let floor =
-        sequencer.floor_below(request.commit_ts, written.map(|(write, _)| &write.key), call.txn);
+    let floor = sequencer.floor_below(wanted, written.map(|(write, _)| &write.key), call.txn);
 
     let found = writes
         .iter()
@@ -267,11 +347,13 @@ fn plan(
     committed.replace(call, &mut plan);
 
     // If the version gets another timestamp, it remembers the requested one. A retry finds it by
-    // that.
-    let requested = (ts != request.commit_ts).then_some(request.commit_ts);
+    // that. Where this is the rule, the first version does so for all.
+    let mut requested = (ts != request.commit_ts).then_some(request.commit_ts);
     let effects = &mut plan.effects;
-    let written = request.writes.iter().filter(|write| write::leaves_version(write));
-    written.for_each(|w: &Write| effects.put_version(&w.key, ts, write::value(&w.op), requested));
+    for write in request.writes.iter().filter(|write| write::leaves_version(write)) {
+        effects.put_version(&write.key, ts, write::value(&write.op), requested);
+        requested.take_if(|_| request.leader_draws.0);
+    }
     lock_marks::leave(call, effects, &request.writes, marked);
     if let Some(receipt) = &request.receipt.0 {
         ticket::commit(&mut plan, receipt, ts);

@@ -234,6 +234,7 @@ impl Client {
         let make = |is_retry| {
             let (writes, exact) = (writes.clone(), false);
             RangeOp::Commit1Pc(Commit1PcRequest {
+                leader_draws: Default::default(),
                 receipt: Default::default(),
                 writes,
                 commit_ts: ts,

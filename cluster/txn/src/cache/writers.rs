@@ -13,7 +13,7 @@ use base::Striped;
 use base::api::Write;
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvResult, MonoTime, Timestamp};
+use base::{BoxFuture, Key, KvResult, MonoTime};
 use futures::future::try_join_all;
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
@@ -33,8 +33,6 @@ pub(crate) struct Writers {
     learned_in: Mutex<Option<LeaseEpoch>>,
     /// Grows when the list is read: it may have leases to which this node has not agreed.
     generation: AtomicU64,
-    /// A draw behind the last revocation.
-    floor: AtomicU64,
 }
 
 type Tables = BTreeMap<u32, TableWriters>;
@@ -80,11 +78,6 @@ impl State<'_> {
 impl Writers {
     fn lock(&self) -> State<'_> {
         State { stripes: self.stripes.iter().map(Mutex::lock).collect(), notices: &self.notices }
-    }
-
-    /// False for a commit timestamp that was drawn so early that a copy may have been read above it.
-    pub(crate) fn allows(&self, ts: Timestamp) -> bool {
-        ts.0 > self.floor.load(Ordering::Acquire)
     }
 
     pub(super) fn is_quiet(&self, table: u32, now: MonoTime, quiet: Duration) -> bool {
@@ -174,8 +167,7 @@ fn revoke_all(client: TxnClient, table: u32, notice: u64) -> BoxFuture<'static, 
         let leases = registry::read(&client, LEASES, Some(table)).await?;
         try_join_all(leases.into_iter().map(|lease| revoke(&client, lease))).await?;
 
-        let (floor, writers) = (client.now().await?, &client.core.cache.writers);
-        writers.floor.fetch_max(floor.0, Ordering::AcqRel);
+        let writers = &client.core.cache.writers;
         for table in writers.lock().stripes.iter_mut().filter_map(|tables| tables.get_mut(&table)) {
             table.notice.take_if(|latest| *latest == notice);
         }

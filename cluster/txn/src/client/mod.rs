@@ -9,7 +9,7 @@ pub use feed::Feed;
 
 use crate::backoff::Backoff;
 use crate::cache::TableCache;
-use crate::commit::{Batches, CommitSamples};
+use crate::commit::{Batches, CommitIds, CommitSamples};
 use crate::config::TxnConfig;
 use crate::gateways::CallCounts;
 use crate::ids::{TxnIds, allocate};
@@ -60,6 +60,7 @@ pub(crate) struct Core {
     pub(crate) oracle: Oracle,
     pub(crate) router: Router,
     pub(crate) ids: TxnIds,
+    pub(crate) commit_ids: CommitIds,
     pub(crate) snapshots: ActiveSnapshots,
     pub(crate) calls: CallCounts,
     pub(crate) keeper: Keeper,
@@ -94,6 +95,7 @@ impl TxnClient {
             lease: Lease::default(),
             cache: TableCache::default(),
             batches: Batches::default(),
+            commit_ids: CommitIds::default(),
             commit_samples: CommitSamples::default(),
             contradicted_commits: AtomicU64::new(0),
             observed: AtomicU64::new(0),

@@ -1,6 +1,7 @@
 //! One run of a commit: draws a commit timestamp, checks that all reads are still valid at it, and
 //! sends the writes.
 
+use super::one_phase::CommitTime;
 use super::spill::Spilled;
 use super::stage::Stage;
 use crate::backoff::Backoff;
@@ -107,8 +108,6 @@ pub(super) struct CommitJob {
     pub(super) is_staged: bool,
     /// All intents of an explicit commit are written.
     pub(super) is_prewritten: bool,
-    /// The timestamp of the first attempt, if it is drawn already. It lies above all that the transaction has read.
-    pub(super) drawn: Option<Timestamp>,
 }
 
 impl CommitJob {
@@ -133,6 +132,10 @@ impl CommitJob {
 
     /// Tries commit timestamps until one is accepted.
     async fn attempts(&mut self) -> KvResult<Timestamp> {
+        if let Some(Step::Committed(ts)) = self.with_leader_draw().await? {
+            return Ok(self.committed(ts));
+        }
+
         for attempt in 0..=self.core.env.config.refresh_attempts {
             let ts = match self.draw_and_refresh().await {
                 Ok(ts) => ts,
@@ -147,15 +150,7 @@ impl CommitJob {
                 false => self.attempt(ts).await?,
             };
             match step {
-                Step::Committed(ts) => {
-                    assert!(ts <= self.deadline, "committed at {ts}, beyond {}", self.deadline);
-                    self.core.observe(ts);
-                    Costs::note_commit(self.has_intents && self.is_distributed());
-                    if self.spilled.is_none() {
-                        self.core.commit_samples.note(&self.writes);
-                    }
-                    return Ok(ts);
-                }
+                Step::Committed(ts) => return Ok(self.committed(ts)),
                 // The next attempt checks the reads again, at a later timestamp.
                 Step::TooLate => {}
             }
@@ -166,12 +161,39 @@ impl CommitJob {
         Err(KvError::ReadConflict { key: self.anchor_key(), newer: self.read_ts })
     }
 
+    fn committed(&self, ts: Timestamp) -> Timestamp {
+        assert!(ts <= self.deadline, "committed at {ts}, beyond {}", self.deadline);
+        self.core.observe(ts);
+        Costs::note_commit(self.has_intents && self.is_distributed());
+        if self.spilled.is_none() {
+            self.core.commit_samples.note(&self.writes);
+        }
+        ts
+    }
+
+    /// Tries a one-phase commit whose timestamp the leader draws, if that saves this node a round trip.
+    async fn with_leader_draw(&mut self) -> KvResult<Option<Step>> {
+        if !self.core.meta.is_remote() || self.is_exact || self.has_intents {
+            return Ok(None);
+        }
+        let own = Some(self.core.env.transport.local_node());
+        let written = self.writes.iter().find(|write| write.op != WriteOp::Check);
+        let Some(route) = written.and_then(|write| self.core.router.cached(&write.key)) else {
+            return Ok(None);
+        };
+        if route.leader == own || !self.lies_in(&route.descriptor) || !self.fits_one_command() {
+            return Ok(None);
+        }
+
+        let Some(id) = self.core.take_commit_id() else { return Ok(None) };
+        self.extend_deadline(id.plus(DEADLINE_ROOM)).await?;
+        Costs::note_draw();
+        self.one_phase(route, CommitTime::LeaderDraws { id }, false).await
+    }
+
     /// Draws a new commit timestamp, and proves that all reads would give the same result at it.
     async fn draw_and_refresh(&mut self) -> KvResult<Timestamp> {
-        let ts = match self.drawn.take() {
-            Some(ts) => ts,
-            None => self.core.oracle.now().await?,
-        };
+        let ts = self.core.oracle.now().await?;
         if !self.reads.is_empty() && !Bug::NoRefresh.is_planted() {
             let sending = SendOptions::new(Some(self.txn), self.core.env.config.outage);
             refresh::check(&self.core, sending, &self.reads, self.read_ts, ts).await?;
@@ -210,7 +232,7 @@ impl CommitJob {
             if !self.lies_in(&route.descriptor) {
                 break;
             }
-            if let Some(step) = self.one_phase(route, ts, false).await? {
+            if let Some(step) = self.one_phase(route, CommitTime::Drawn(ts), false).await? {
                 return Ok(step);
             }
             backoff.recut(&self.core.env).await?;

@@ -7,6 +7,7 @@
 //! out what has happened. A load keeps asking for longer than a statement would: all of its work is at stake.
 
 use super::job::{CommitJob, Step};
+use super::one_phase::CommitTime;
 use super::packed::{PackedOutcome, pack};
 use super::stage::Stage;
 use crate::client::TxnClient;
@@ -113,7 +114,7 @@ impl TxnClient {
         let mut job = self.job(txn, writes);
         loop {
             let step = match self.core.router.lookup(&job.writes[0].key).await {
-                Ok(route) => job.one_phase(route, ts, is_retry).await,
+                Ok(route) => job.one_phase(route, CommitTime::Drawn(ts), is_retry).await,
                 Err(error) => Err(error),
             };
 
@@ -161,7 +162,6 @@ impl TxnClient {
             is_staged: false,
             receipt: None,
             is_prewritten: false,
-            drawn: None,
         }
     }
 }

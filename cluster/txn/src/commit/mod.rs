@@ -17,6 +17,7 @@
 
 mod batches;
 mod cleanup;
+mod commit_ids;
 mod heartbeats;
 mod job;
 mod load;
@@ -37,6 +38,7 @@ use base::api::lock::{LockStrength, LockWait, UNLOCKED_COMMIT_WAIT};
 use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId};
 pub(crate) use batches::Batches;
+pub(crate) use commit_ids::CommitIds;
 use futures::future::{Either, join, select};
 use job::{CommitJob, Done, Next};
 pub use prepared::PreparedTxn;
@@ -169,16 +171,10 @@ impl Txn {
         interrupt: Pin<&mut impl Future<Output = ()>>,
     ) -> KvResult<Done> {
         let _leases = self.omit_cached_checks();
-        self.early_ts.take_if(|ts| !self.core.cache.writers.allows(*ts));
-        self.early_ts.take_if(|_| {
-            self.watch.as_ref().is_some_and(|watch| watch.order.lock().ends_with_value)
-        });
         let locks = std::mem::take(&mut self.locks);
 
         let is_exact = self.isolation == Isolation::Serializable && !self.reads.is_empty();
         let spilled = self.spilled.take();
-        // Spilled intents may lie above an early draw, and a commit below them would leave them out.
-        let drawn = self.early_ts.take().filter(|_| self.view.ts().is_none() && spilled.is_none());
         let stage = Arc::new(Stage::default());
 
         let job = CommitJob {
@@ -202,7 +198,6 @@ impl Txn {
             is_staged: false,
             receipt: self.receipt.clone(),
             is_prewritten: false,
-            drawn,
         };
 
         self.core.note_key_checks(&job.writes);

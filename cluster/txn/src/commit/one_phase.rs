@@ -17,6 +17,15 @@ use base::codec::{Needs, Since};
 use base::{KvError, KvResult, Timestamp};
 use std::sync::Arc;
 
+/// Where the timestamp of a commit comes from.
+#[derive(Clone, Copy)]
+pub(super) enum CommitTime {
+    /// Drawn after COMMIT began.
+    Drawn(Timestamp),
+    /// A retry finds the commit by this prefetched draw.
+    LeaderDraws { id: Timestamp },
+}
+
 /// What is found out about a commit whose answer was lost.
 enum Outcome {
     /// `None`: it has not happened, and never will.
@@ -31,15 +40,16 @@ impl CommitJob {
     ///
     /// If the answer is lost, the request is repeated and marked as a retry. The range then
     /// recognises the versions of the first attempt and does not write them again. `is_retry`: an earlier call
-    /// has left the outcome at `ts` unknown.
+    /// has left the outcome unknown.
     pub(super) async fn one_phase(
         &mut self,
         mut route: Arc<Route>,
-        ts: Timestamp,
+        time: CommitTime,
         mut is_retry: bool,
     ) -> KvResult<Option<Step>> {
         tracing::trace!(target: "statement", "CommitJob::one_phase");
         self.begin_sending()?;
+        let (CommitTime::Drawn(ts) | CommitTime::LeaderDraws { id: ts }) = time;
         let begun = self.core.env.clock.now();
         let mut backoff = Backoff::default();
         loop {
@@ -52,6 +62,7 @@ impl CommitJob {
                     deadline: self.deadline,
                     is_retry: is_retry || attempt == Attempt::Retry,
                     receipt: Since(self.receipt.as_deref().cloned()),
+                    leader_draws: Since(matches!(time, CommitTime::LeaderDraws { .. })),
                 })
             };
 

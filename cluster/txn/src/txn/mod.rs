@@ -115,8 +115,6 @@ pub struct Txn {
     pub(crate) unconfirmed: Vec<(Key, Timestamp)>,
     /// One of them was not committed.
     pub(crate) is_doomed: bool,
-    /// A commit timestamp that was drawn together with the only lock.
-    pub(crate) early_ts: Option<Timestamp>,
     /// How often it has moved rows ([`crate::forwarding`]).
     pub(crate) move_step: u64,
     pub(crate) kept: Option<KeptLocks>,
@@ -163,7 +161,6 @@ impl Txn {
             locks: LockSet::default(),
             unconfirmed: Vec::new(),
             is_doomed: false,
-            early_ts: None,
             move_step: 0,
             kept: None,
             reads: ReadLog::default(),

@@ -11,7 +11,6 @@ impl Txn {
     /// the statement is a transaction of its own.
     pub fn begin_statement(&mut self, alone: bool) {
         self.buffer.forget_callers();
-        self.early_ts = None;
         self.keeps_hidden = false;
         self.buffer.hide(false);
         self.note_used_ranges();

@@ -46,6 +46,8 @@ impl Interpreter {
             clock: Arc::new(runner.clock.clone()),
             pushdown: Arc::new(CountRows),
             config: TxnConfig {
+                // The scripts show each timestamp. The simulator covers leader draws.
+                commit_id_block: 0,
                 command_bytes_max: 200,
                 record_bytes_max: 40,
                 outage: Duration::from_millis(500),

@@ -215,10 +215,12 @@ fn body(command: &str, args: &mut Words<'_>) -> (Key, RangeOp) {
             (at, RangeOp::Unlock(UnlockRequest { keys, is_last, keep: None }))
         }
         "1pc" => {
+            let leader_draws = Since(args.flag("draw"));
             let (exact, is_retry) = (args.flag("exact"), args.flag("retry"));
             let (writes, commit_ts) = (args.writes(), args.ts("ts"));
             let at = writes[0].key.clone();
             let request = Commit1PcRequest {
+                leader_draws,
                 writes,
                 commit_ts,
                 exact,
