@@ -45,6 +45,10 @@ impl Version {
     pub const ORDERED_SEQUENCES: Version = Version(8);
     /// The leader draws the timestamp of a one-phase commit.
     pub const LEADER_DRAWS: Version = Version(8);
+    /// A batch also carries locks, releases and refreshes.
+    pub const BATCHED_LOCKS: Version = Version(8);
+    /// Statistics tell local reads from remote ones.
+    pub const READ_COUNTS: Version = Version(8);
 
     /// The highest version that this program knows.
     pub const LATEST: Version = Version(8);

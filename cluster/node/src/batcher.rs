@@ -1,15 +1,16 @@
-//! Joins the requests of one phase of a commit to one node into one message ([`base::api::batch`]).
+//! Joins parallel requests of a transaction to one node into one message ([`base::api::batch`]).
 //!
-//! One task starts all requests of a phase. Each joins the open batch for its node and yields once, and the first
+//! One task starts all of them. Each joins the open batch for its node and yields once, and the first
 //! to be polled again sends the batch. So none waits for a timer, or for another transaction's locks.
 
 use crate::Host;
 use base::api::batch::{BatchPart, PartOp, PartResponse};
 use base::api::cleanup::CleanupStep;
 use base::api::end_txn::EndTxnAction;
+use base::api::lock::LockWait;
 use base::api::{RangeOp, RangeRequest, RangeResponse, Write, WriteOp};
 use base::codec::Needs;
-use base::{BoxFuture, Key, KvError, KvResult, NodeId, TxnId};
+use base::{BoxFuture, Key, KvError, KvResult, NodeId, TxnId, Version};
 use futures::FutureExt;
 use futures::future::Shared;
 use parking_lot::Mutex;
@@ -52,12 +53,20 @@ impl Batcher {
         host: &Arc<H>,
         node: NodeId,
         request: RangeRequest,
+        active: Version,
     ) -> BoxFuture<'static, KvResult<RangeResponse>> {
         let RangeRequest { range, epoch, txn, timeout_ms, .. } = request;
+        let takes_locks = txn.is_some() && active >= Version::BATCHED_LOCKS;
         let op = match request.body {
             RangeOp::Prewrite(prewrite) => PartOp::Prewrite(prewrite),
             RangeOp::Committed(ts, _) => PartOp::Committed(ts),
             RangeOp::Cleanup(cleanup) => PartOp::Cleanup(cleanup),
+            // A part that queues for a lock would hold back the answers of the others.
+            RangeOp::Lock(lock) if takes_locks && lock.wait != LockWait::Block => {
+                PartOp::Lock(lock, Needs)
+            }
+            RangeOp::Unlock(unlock) if takes_locks => PartOp::Unlock(unlock, Needs),
+            RangeOp::Refresh(refresh) if takes_locks => PartOp::Refresh(refresh, Needs),
             _ => return host.call_range(node, request),
         };
 
@@ -149,6 +158,13 @@ fn bytes_of(op: &PartOp) -> usize {
             REQUEST_OVERHEAD + prewrite.anchor.anchor.len() + staged + written
         }
         PartOp::Committed(_) => REQUEST_OVERHEAD,
+        PartOp::Lock(lock, _) => REQUEST_OVERHEAD + keys(&lock.keys),
+        PartOp::Unlock(unlock, _) => REQUEST_OVERHEAD + keys(&unlock.keys),
+        PartOp::Refresh(refresh, _) => {
+            let spans =
+                refresh.spans.iter().map(|span| span.start.len() + span.end.len() + KEY_OVERHEAD);
+            REQUEST_OVERHEAD + spans.sum::<usize>()
+        }
         PartOp::Cleanup(cleanup) => {
             cleanup.steps.iter().map(|own| REQUEST_OVERHEAD + step(own)).sum()
         }

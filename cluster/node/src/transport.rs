@@ -55,8 +55,9 @@ impl<H: Host> Transport for NodeTransport<H> {
         request: RangeRequest,
     ) -> BoxFuture<'static, KvResult<RangeResponse>> {
         if node != self.node {
-            return match self.active_version() >= Version::INTEGRITY {
-                true => self.batcher.send(&self.host, node, request),
+            let active = self.active_version();
+            return match active >= Version::INTEGRITY {
+                true => self.batcher.send(&self.host, node, request, active),
                 false => self.host.call_range(node, request),
             };
         }

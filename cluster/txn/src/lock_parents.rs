@@ -1,4 +1,4 @@
-//! Locks the rows that foreign keys refer to, in the same round trip as the keys that the statement has inserted.
+//! Locks the rows that foreign keys refer to, in the same message as the keys that the statement has inserted.
 //!
 //! **The two requests run together only if neither waits.** Otherwise the inserted keys come first, as in PostgreSQL, and
 //! no parent of the statement is held meanwhile.

@@ -1,8 +1,10 @@
-//! The requests of one phase of a commit to several ranges of one node, in one message. Each part is evaluated and
+//! Parallel requests of a transaction to one node, in one message. Each part is evaluated and
 //! answered as if it had come alone. Parts have types of their own, so that batches cannot nest.
 
 use super::cleanup::{CleanupRequest, CleanupResponse};
+use super::lock::{LockRequest, LockResponse, UnlockRequest};
 use super::prewrite::{PrewriteRequest, PrewriteResponse};
+use super::refresh::RefreshRequest;
 use super::*;
 use crate::{KvError, KvResult};
 
@@ -20,6 +22,9 @@ pub enum PartOp {
     Prewrite(PrewriteRequest),
     Committed(Timestamp),
     Cleanup(CleanupRequest),
+    Lock(LockRequest, Needs<{ Version::BATCHED_LOCKS.0 }>),
+    Unlock(UnlockRequest, Needs<{ Version::BATCHED_LOCKS.0 }>),
+    Refresh(RefreshRequest, Needs<{ Version::BATCHED_LOCKS.0 }>),
 }
 
 /// The answer of one range.
@@ -29,6 +34,7 @@ pub enum PartResponse {
     Done,
     Cleanup(CleanupResponse),
     Failed(KvError),
+    Lock(LockResponse, Needs<{ Version::BATCHED_LOCKS.0 }>),
 }
 
 impl BatchPart {
@@ -38,6 +44,9 @@ impl BatchPart {
             PartOp::Prewrite(request) => RangeOp::Prewrite(request),
             PartOp::Committed(ts) => RangeOp::Committed(ts, Needs),
             PartOp::Cleanup(request) => RangeOp::Cleanup(request),
+            PartOp::Lock(request, _) => RangeOp::Lock(request),
+            PartOp::Unlock(request, _) => RangeOp::Unlock(request),
+            PartOp::Refresh(request, _) => RangeOp::Refresh(request),
         };
         RangeRequest { range: self.range, epoch: self.epoch, txn, timeout_ms, body }
     }
@@ -50,6 +59,7 @@ impl PartResponse {
             Ok(RangeResponse::Prewrite(response)) => PartResponse::Prewrite(response),
             Ok(RangeResponse::Done) => PartResponse::Done,
             Ok(RangeResponse::Cleanup(response)) => PartResponse::Cleanup(response),
+            Ok(RangeResponse::Lock(response)) => PartResponse::Lock(response, Needs),
             Ok(_) => PartResponse::Failed(KvError::Ambiguous("an answer of another kind".into())),
             Err(error) => PartResponse::Failed(error),
         }
@@ -61,6 +71,7 @@ impl PartResponse {
             PartResponse::Prewrite(response) => Ok(RangeResponse::Prewrite(response)),
             PartResponse::Done => Ok(RangeResponse::Done),
             PartResponse::Cleanup(response) => Ok(RangeResponse::Cleanup(response)),
+            PartResponse::Lock(response, _) => Ok(RangeResponse::Lock(response)),
             PartResponse::Failed(error) => Err(error),
         }
     }
