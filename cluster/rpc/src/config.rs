@@ -17,8 +17,10 @@ pub struct RpcConfig {
     pub in_flight_max: usize,
     /// Most connections that a server accepts. It closes further ones at once.
     pub connections_max: usize,
-    /// A client's threads are spread over so many connections for requests, and as many for statements.
+    /// A client's threads are spread over so many connections of each kind.
     pub pool_size: usize,
+    /// The runtime of SQL sessions. Its requests have connections of their own, so that answers wake no other runtime.
+    pub sessions: Option<tokio::runtime::Id>,
     /// Time limit for connecting and the handshake.
     pub connect_timeout: Duration,
     /// First pause after a failed connection; doubles up to `backoff_max`.
@@ -48,6 +50,7 @@ impl Default for RpcConfig {
             in_flight_max: 16_384,
             connections_max: 4_096,
             pool_size: 1,
+            sessions: None,
             connect_timeout: limits::CONNECT_TIMEOUT,
             backoff_min: limits::BACKOFF_MIN,
             backoff_max: limits::BACKOFF_MAX,

@@ -20,7 +20,7 @@ pub struct Caller {
 /// the deadline passed, or the connection was lost. Work that must be completed needs a task of its
 /// own.
 pub trait Handler: Send + Sync + 'static {
-    /// Answers a request to a range. The server runs each request in its own task.
+    /// Answers a request to a range. The first poll of a short read or lock runs in the connection's task.
     fn range(&self, request: RangeRequest) -> BoxFuture<'static, KvResult<RangeResponse>>;
     /// Answers a request to the meta replica of this process.
     fn meta(&self, request: MetaRequest) -> BoxFuture<'static, KvResult<MetaResponse>>;

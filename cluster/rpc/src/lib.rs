@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!   call_range ─► Channel ─► Session ─► Link ═══ TCP ═══ Link ─► server connection ─► Handler
-//!                (reconnects) (pending   (frames,              (one task a request)
+//!                (reconnects) (pending   (frames,              (a task if it waits)
 //!                              answers)   one writer at a time)
 //! ```
 //!
@@ -13,8 +13,8 @@
 //!   with a reason in words; a process without a cluster yet may use control requests only.
 //! * **Who is let in** ([`Policy`]): with certificates, both sides show one before anything else.
 //!   A connection ends as soon as the policy would refuse it.
-//! * **Two connections a peer**: requests on one, Raft traffic on the other, so that a snapshot
-//!   chunk never delays a read.
+//! * **Separate connections** carry Raft traffic, the node's own requests, those of its sessions, and delegated
+//!   statements. So a snapshot chunk never delays a read.
 //! * **Outcome of a request without an answer**: if its bytes were not handed to the connection
 //!   yet, it certainly had no effect (`maybe_sent: false`). Otherwise it may have had one
 //!   (`maybe_sent: true`).
@@ -30,7 +30,8 @@
 //!
 //! Sending usually needs no other task. The caller encodes its frame into the connection's buffer
 //! and, if no other caller is writing, writes the buffer to the socket itself. Frames that others
-//! add in the meantime leave with the next write.
+//! add in the meantime leave with the next write. While other requests are in flight, the
+//! tasks that are ready add their frames first.
 
 mod client;
 mod config;

@@ -188,8 +188,11 @@ impl Foundation {
         // This node may have got another address since its last start.
         addresses.insert(identity.node, self.settings.advertise_rpc.clone());
 
-        let config =
-            RpcConfig { pool_size: Sizing::of(&self.settings).pool_size(), ..RpcConfig::default() };
+        let config = RpcConfig {
+            pool_size: Sizing::of(&self.settings).pool_size(),
+            sessions: self.handler.sessions.get().map(tokio::runtime::Handle::id),
+            ..RpcConfig::default()
+        };
         let pool = Arc::new(Pool::new(self.rpc_identity.clone(), config));
         Ok(Peers::new(identity.node, pool, self.local.clone(), addresses, meta))
     }

@@ -33,6 +33,8 @@ pub struct Peer {
     node: NodeId,
     local: Arc<LocalIdentity>,
     requests: Vec<Arc<Channel>>,
+    /// See [`RpcConfig::sessions`].
+    session_requests: OnceLock<Vec<Arc<Channel>>>,
     statements: OnceLock<Vec<Arc<Channel>>>,
     /// Raft traffic has its own connection, so that it never waits behind a large answer.
     raft: Arc<Channel>,
@@ -68,6 +70,7 @@ impl Peer {
             node,
             local,
             requests,
+            session_requests: OnceLock::new(),
             statements: OnceLock::new(),
             raft,
             config,
@@ -116,7 +119,7 @@ impl Peer {
         payload: &[u8],
         timeout: Duration,
     ) -> Result<Vec<u8>, RpcError> {
-        self.call(Kind::Control, payload, timeout).await.map(|answer| answer.to_vec())
+        call_on(&self.requests, Kind::Control, payload, timeout).await.map(|answer| answer.to_vec())
     }
 
     /// The same for a request that runs SQL. The threads of sessions serve its connection at both ends, so neither the
@@ -129,19 +132,18 @@ impl Peer {
     ) -> Result<Bytes, RpcError> {
         let channels = self.statements.get_or_init(|| {
             let _runtime = sessions.enter();
-            let channel = |_| {
-                Channel::new(
-                    &self.address,
-                    self.node,
-                    self.local.clone(),
-                    self.config.clone(),
-                    None,
-                )
-            };
-            (0..self.config.pool_size).map(channel).map(Arc::new).collect()
+            self.new_channels()
         });
 
         call_on(channels, Kind::Statement, payload, timeout).await
+    }
+
+    /// Channels that the current runtime serves.
+    fn new_channels(&self) -> Vec<Arc<Channel>> {
+        let channel = |_| {
+            Channel::new(&self.address, self.node, self.local.clone(), self.config.clone(), None)
+        };
+        (0..self.config.pool_size).map(channel).map(Arc::new).collect()
     }
 
     /// Sends Raft messages, in several frames if necessary. Never blocks. Returns false when
@@ -169,16 +171,15 @@ impl Peer {
         payload: &[u8],
         timeout: Duration,
     ) -> KvResult<T> {
-        let answer = self.call(kind, payload, timeout).await;
+        let channels = match self.config.sessions == Some(Handle::current().id()) {
+            true => self.session_requests.get_or_init(|| self.new_channels()),
+            false => &self.requests,
+        };
+        let answer = call_on(channels, kind, payload, timeout).await;
         let answer = answer.map_err(|error| error.into_kv(self.node))?;
 
         from_message::<KvResult<T>>(&answer)
             .map_err(|_| RpcError::Malformed { address: self.address.clone() }.into_kv(self.node))?
-    }
-
-    /// Sends a payload on the connection for requests and waits for the answer.
-    async fn call(&self, kind: Kind, payload: &[u8], timeout: Duration) -> Result<Bytes, RpcError> {
-        call_on(&self.requests, kind, payload, timeout).await
     }
 }
 
@@ -195,8 +196,8 @@ async fn call_on(
 
 impl Drop for Peer {
     fn drop(&mut self) {
-        let statements = self.statements.get().into_iter().flatten();
-        self.requests.iter().chain(statements).for_each(|channel| channel.close());
+        let of_sessions = self.statements.get().into_iter().chain(self.session_requests.get());
+        self.requests.iter().chain(of_sessions.flatten()).for_each(|channel| channel.close());
         self.raft.close();
     }
 }

@@ -37,6 +37,8 @@ pub(crate) struct Link {
     outgoing: Mutex<Outgoing>,
     /// The socket accepts no more bytes: the connection's task must write the rest.
     blocked: Notify,
+    /// Frames are left to the connection's task, which writes them together.
+    gathered: Notify,
     /// The outgoing buffer became empty.
     drained: Notify,
     closed: CancellationToken,
@@ -66,24 +68,21 @@ pub(crate) struct Queued<'a> {
 
 impl Queued<'_> {
     /// With `gathers`, the tasks that are ready run first, and their frames leave with the same system call.
-    pub(crate) async fn write(mut self, gathers: bool) {
-        if gathers && self.is_first {
-            tokio::task::yield_now().await;
-        } else if gathers {
-            // Whoever has queued the first frame writes this one too.
-            self.link = None;
+    /// The connection's task makes that call: the caller may have to queue for a processor before its next poll.
+    pub(crate) fn write(mut self, gathers: bool) {
+        // A later frame leaves with the first one.
+        if let Some(link) = self.link.take_if(|_| gathers)
+            && self.is_first
+        {
+            link.gathered.notify_one();
         }
     }
 }
 
 impl Drop for Queued<'_> {
     fn drop(&mut self) {
-        let Some(link) = self.link else { return };
-
-        // The present writer will find the frame in the buffer.
-        let has_writer = std::mem::replace(&mut link.outgoing.lock().is_writing, true);
-        if !has_writer && !link.write_some() {
-            link.blocked.notify_one();
+        if let Some(link) = self.link {
+            link.flush();
         }
     }
 }
@@ -121,6 +120,7 @@ impl Link {
             tls,
             outgoing: Mutex::default(),
             blocked: Notify::new(),
+            gathered: Notify::new(),
             drained: Notify::new(),
             closed: CancellationToken::new(),
             queue_bytes_max,

@@ -11,6 +11,14 @@ const CALLER_WRITES_MAX: usize = 4;
 pub(super) const KEPT_BUFFER_BYTES_MAX: usize = 1 << 20;
 
 impl Link {
+    /// Writes the buffer, unless the present writer will find it.
+    pub(super) fn flush(&self) {
+        let has_writer = std::mem::replace(&mut self.outgoing.lock().is_writing, true);
+        if !has_writer && !self.write_some() {
+            self.blocked.notify_one();
+        }
+    }
+
     /// Writes while the socket accepts bytes, a few buffers at most. Returns true when everything
     /// is written, and false when the connection's task must continue: the caller still is the
     /// writer then.
@@ -97,6 +105,11 @@ impl Link {
             tokio::select! {
                 () = self.closed.cancelled() => return,
                 () = self.blocked.notified() => {}
+                () = self.gathered.notified() => {
+                    tokio::task::yield_now().await;
+                    self.flush();
+                    continue;
+                }
             }
             loop {
                 tokio::select! {

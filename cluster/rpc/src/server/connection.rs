@@ -2,10 +2,11 @@
 //! answers have no receiver.
 
 use super::greeting::{Greeted, OpenLink};
+use super::short::Request;
 use crate::config::RpcConfig;
 use crate::frame::{Frame, Kind};
 use crate::handler::{Caller, Handler};
-use crate::link::{Link, Queued, ReadError};
+use crate::link::{Link, ReadError};
 use crate::policy::Policy;
 use base::codec::{from_message, from_shared_message, to_message};
 use base::peer_api::PeerMessage;
@@ -73,7 +74,7 @@ async fn open(
             caller,
             running: Arc::default(),
         };
-        connection.frame(first);
+        connection.frame(first, false);
         connection.run(input).await
     };
     let Some(sessions) = sessions else { return Err(run.await) };
@@ -121,20 +122,25 @@ impl Connection {
             self.link.wait_queue_below(self.config.queue_bytes_max).await;
 
             match next_frame(&self.link, &mut input, &self.config).await {
-                Ok(frame) => self.frame(frame),
+                Ok(frame) => self.frame(frame, !input.is_empty()),
                 Err(error) => return error,
             }
+
+            // A steady stream of frames must not keep the thread from the tasks that they start.
+            tokio::task::coop::consume_budget().await;
         }
     }
 
-    /// Handles one frame. Never waits: requests run in tasks of their own.
-    fn frame(&self, frame: Frame) {
+    /// Handles one frame. A request that waits gets a task of its own. `has_more`: further input has arrived.
+    fn frame(&self, frame: Frame, has_more: bool) {
         let handler = self.handler.clone();
         match frame.kind {
-            Kind::Range => self.request(frame, move |request| handler.range(request)),
-            Kind::Meta => self.request(frame, move |request| handler.meta(request)),
+            Kind::Range => self.request(frame, has_more, move |request| handler.range(request)),
+            Kind::Meta => self.request(frame, has_more, move |request| handler.meta(request)),
             // Control answers are opaque bytes without an error form: an empty one means failure.
-            Kind::Control | Kind::Statement if self.is_full() => self.send_answer(frame.id, &[]),
+            Kind::Control | Kind::Statement if self.is_full() => {
+                self.send_answer(frame.id, &[], false)
+            }
             Kind::Control | Kind::Statement => {
                 let work = handler.control(self.caller, frame.payload.to_vec());
                 self.answer(&frame, work, Vec::new);
@@ -172,9 +178,13 @@ impl Connection {
     }
 
     /// Decodes a request and runs it, or answers with the reason why not.
-    fn request<Q, A>(&self, frame: Frame, handle: impl FnOnce(Q) -> BoxFuture<'static, KvResult<A>>)
-    where
-        Q: Decode<()>,
+    fn request<Q, A>(
+        &self,
+        frame: Frame,
+        has_more: bool,
+        handle: impl FnOnce(Q) -> BoxFuture<'static, KvResult<A>>,
+    ) where
+        Q: Decode<()> + Request,
         A: Encode + Send + 'static,
     {
         // A process that still has to join may send control requests only.
@@ -183,16 +193,27 @@ impl Connection {
         } else if self.is_full() {
             KvError::Unavailable("too many requests are running".into())
         } else {
-            match from_message(&frame.payload) {
+            match from_message::<Q>(&frame.payload) {
                 Ok(request) => {
-                    let work = handle(request).map(|answer| to_message(&answer));
+                    let is_short = request.is_short();
+                    let mut work = handle(request).map(|answer| to_message(&answer));
+                    if is_short
+                        && let Some(answer) =
+                            AssertUnwindSafe(&mut work).catch_unwind().now_or_never()
+                    {
+                        return self.send_answer(
+                            frame.id,
+                            &answer.unwrap_or_else(|_| panicked::<A>()),
+                            has_more,
+                        );
+                    }
                     return self.answer(&frame, work, panicked::<A>);
                 }
                 Err(error) => KvError::Fatal(error.to_string()),
             }
         };
 
-        self.send_answer(frame.id, &to_message::<KvResult<A>>(&Err(refusal)));
+        self.send_answer(frame.id, &to_message::<KvResult<A>>(&Err(refusal)), false);
     }
 
     /// True when the connection has as many running requests as allowed.
@@ -239,15 +260,13 @@ impl Connection {
             };
             let Ok(answer) = answer else { return };
             let answer = answer.unwrap_or_else(|_| panicked());
-            if let Some(queued) = queue_answer(&link, id, &answer, payload_bytes_max) {
-                queued.write(is_busy && is_statement).await;
-            }
+            write_answer(&link, id, &answer, payload_bytes_max, is_busy);
         });
         entered.insert(id, task.abort_handle());
     }
 
-    fn send_answer(&self, id: u64, answer: &[u8]) {
-        drop(queue_answer(&self.link, id, answer, self.config.payload_bytes_max));
+    fn send_answer(&self, id: u64, answer: &[u8], gathers: bool) {
+        write_answer(&self.link, id, answer, self.config.payload_bytes_max, gathers);
     }
 }
 
@@ -256,20 +275,18 @@ fn panicked<A: Encode>() -> Vec<u8> {
     to_message::<KvResult<A>>(&Err(KvError::Ambiguous("the request failed badly".into())))
 }
 
-/// Queues an answer, or an error in its place if it is too long for a frame.
-fn queue_answer<'a>(
-    link: &'a Link,
-    id: u64,
-    answer: &[u8],
-    payload_bytes_max: usize,
-) -> Option<Queued<'a>> {
-    if answer.len() <= payload_bytes_max {
-        // If the connection is lost, the caller knows.
-        return link.queue(Kind::Answer, id, 0, answer).ok();
-    }
+/// Sends an answer, or an error in its place if it is too long for a frame.
+fn write_answer(link: &Link, id: u64, answer: &[u8], payload_bytes_max: usize, gathers: bool) {
+    let queued = if answer.len() <= payload_bytes_max {
+        link.queue(Kind::Answer, id, 0, answer)
+    } else {
+        let reason = format!("answer of {} bytes is longer than {payload_bytes_max}", answer.len());
+        tracing::warn!(%reason);
+        link.queue(Kind::Answer, id, 0, &to_message::<KvResult<()>>(&Err(KvError::Fatal(reason))))
+    };
 
-    let reason = format!("answer of {} bytes is longer than {payload_bytes_max}", answer.len());
-    tracing::warn!(%reason);
-    let error: KvResult<()> = Err(KvError::Fatal(reason));
-    link.queue(Kind::Answer, id, 0, &to_message(&error)).ok()
+    // If the connection is lost, the caller knows.
+    if let Ok(queued) = queued {
+        queued.write(gathers);
+    }
 }

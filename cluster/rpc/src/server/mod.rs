@@ -3,6 +3,7 @@
 mod connection;
 mod greeting;
 mod refusal_log;
+mod short;
 
 use crate::config::RpcConfig;
 use crate::handler::Handler;

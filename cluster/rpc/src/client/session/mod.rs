@@ -127,7 +127,7 @@ impl Session {
         let queued =
             self.link.queue(kind, id, timeout_ms, payload).map_err(|error| self.not_sent(error))?;
         awaited.is_sent = true;
-        queued.write(is_busy && kind == Kind::Statement).await;
+        queued.write(is_busy);
 
         match timeout_at(deadline, receiver).await {
             Ok(Ok(answer)) => Ok(answer),
