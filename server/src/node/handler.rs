@@ -3,7 +3,9 @@
 use super::admit::Admission;
 use super::recovery::survivor::RecoveryService;
 use crate::observe::Observed;
-use crate::time_slices::{PageCost, beside_tasks, in_statement_slices, in_time_slices};
+use crate::time_slices::{
+    LongScans, PageStart, beside_tasks, in_long_time_slices, in_statement_slices, in_time_slices,
+};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::codec::{from_message, put_message_at, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
@@ -21,7 +23,7 @@ pub(crate) struct NodeHandler {
     pub(crate) admission: Arc<Admission>,
     observed: Arc<Observed>,
     node: OnceLock<Arc<Node>>,
-    pages: Arc<PageCost>,
+    long_scans: Arc<LongScans>,
     /// The threads of SQL sessions.
     pub(super) sessions: OnceLock<Handle>,
     pub(super) recovery: OnceLock<RecoveryService>,
@@ -33,7 +35,7 @@ impl NodeHandler {
             admission,
             observed,
             node: OnceLock::new(),
-            pages: Arc::default(),
+            long_scans: Arc::default(),
             sessions: OnceLock::new(),
             recovery: OnceLock::new(),
         }
@@ -53,18 +55,17 @@ impl Handler for NodeHandler {
             return Box::pin(std::future::ready(Err(KvError::RangeNotFound(request.range))));
         };
 
-        // A scan comes as many short requests, so only their common cost shows that it is long
-        // work.
-        let is_scan = matches!(
-            request.body,
-            RangeOp::Scan(_) | RangeOp::WriteScan(_) | RangeOp::ResolvePage(_)
-        );
-        let work = node.serve_range(request);
-        if !is_scan {
-            return Box::pin(in_time_slices(work));
+        match &request.body {
+            RangeOp::Scan(scan) => {
+                let (scans, start) = (self.long_scans.clone(), PageStart::of(scan));
+                let page = node.serve_range(request);
+                Box::pin(async move { scans.run(start, page).await })
+            }
+            RangeOp::WriteScan(_) | RangeOp::ResolvePage(_) => {
+                Box::pin(in_long_time_slices(node.serve_range(request)))
+            }
+            _ => Box::pin(in_time_slices(node.serve_range(request))),
         }
-        let pages = self.pages.clone();
-        Box::pin(async move { pages.run(work).await })
     }
 
     fn meta(&self, request: MetaRequest) -> BoxFuture<'static, KvResult<MetaResponse>> {
@@ -129,7 +130,7 @@ async fn answer(
             let account = node.joins.account(&request, crate::memory::SharedAccount::open);
             let work = node.serve_control(ControlRequest::ParallelJoin(needs, request));
             match account {
-                Some(account) => account.run(crate::time_slices::in_long_time_slices(work)).await,
+                Some(account) => account.run(in_long_time_slices(work)).await,
                 None => work.await,
             }
         }

@@ -18,13 +18,14 @@
 //! [`keep_watch`] makes sure of that.
 
 mod admission;
+mod long_scans;
 
 pub(crate) use admission::{AdmissionMetrics, set_slots};
+pub(crate) use long_scans::{LongScans, PageStart};
 
 use admission::{QUEUE, Ticket};
 use std::cell::Cell;
 use std::pin::Pin;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
@@ -263,48 +264,6 @@ pub(crate) fn beside_tasks<T>(call: impl FnOnce() -> T) -> T {
 async fn run<F: Future>(work: F, mut slices: TimeSlices) -> F::Output {
     let mut work = std::pin::pin!(work);
     std::future::poll_fn(|cx| slices.poll(work.as_mut(), cx, Instant::now())).await
-}
-
-/// Decides whether the next page of a scan is long work.
-///
-/// Each page is a request of its own and ends in its first time slice, so [`TimeSlices`] alone would never move it
-/// from the shared threads. But a page costs about as much as the page before it.
-#[derive(Default)]
-pub(crate) struct PageCost {
-    /// Pages count as long work until so many milliseconds after `since`.
-    high_until: AtomicU64,
-    since: OnceLock<Instant>,
-}
-
-/// After a long page, the next pages count as long work for this time.
-const PAGES_MEMORY: Duration = Duration::from_millis(200);
-
-impl PageCost {
-    /// Runs the work for one page.
-    pub(crate) async fn run<F: Future>(&self, page: F) -> F::Output {
-        let mut page = std::pin::pin!(page);
-        let mut slices =
-            if self.is_high(Instant::now()) { TimeSlices::long() } else { TimeSlices::new() };
-        std::future::poll_fn(|cx| {
-            let begun = Instant::now();
-            let polled = slices.poll(page.as_mut(), cx, begun);
-
-            let now = Instant::now();
-            if now.duration_since(begun) >= SHORT_WORK_MAX {
-                self.high_until.store(self.millis(now + PAGES_MEMORY), Ordering::Relaxed);
-            }
-            polled
-        })
-        .await
-    }
-
-    fn is_high(&self, now: Instant) -> bool {
-        self.millis(now) < self.high_until.load(Ordering::Relaxed)
-    }
-
-    fn millis(&self, at: Instant) -> u64 {
-        at.duration_since(*self.since.get_or_init(Instant::now)).as_millis() as u64
-    }
 }
 
 #[cfg(test)]

@@ -57,13 +57,3 @@ fn threads_of_their_own_are_limited() {
     drop(taken);
     assert!(OWN_THREADS.load(Ordering::Relaxed) <= OWN_THREADS_MAX);
 }
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn pages_after_a_long_one_count_as_long() {
-    let cost = PageCost::default();
-    cost.run(async {}).await;
-    assert!(!cost.is_high(Instant::now()));
-    cost.run(async { std::thread::sleep(SHORT_WORK_MAX) }).await;
-    let now = Instant::now();
-    assert!(cost.is_high(now) && !cost.is_high(now + 2 * PAGES_MEMORY));
-}
