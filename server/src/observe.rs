@@ -93,7 +93,13 @@ impl Observed {
     pub(crate) async fn keep_history(self: Arc<Self>, reporter: Reporter) {
         let levels = || {
             let disk = self.running.get().map(|running| running.node.disk.disk());
+            let counted = self.sql().filter(|server| {
+                server.engine.client().active_version() >= base::Version::READ_COUNTS
+            });
             sql::monitor::Sample {
+                reads: base::codec::Since(
+                    counted.map(|server| server.engine.reads()).unwrap_or_default(),
+                ),
                 connections: self.sql().map_or(0, |server| server.sessions() as u64),
                 memory_bytes: crate::memory::used() as u64,
                 disk_bytes: disk.as_ref().map_or(0, |disk| disk.used_bytes),
@@ -161,6 +167,7 @@ impl Running {
             connections: server.sessions() as u64,
             contradicted_commits: self.node.client.contradicted_commits(),
             delegated: server.engine.delegation.counts.read(),
+            reads: server.engine.reads(),
             table_cache: self.node.client.cache_counts(),
         });
         let meta = self.node.meta.as_ref().map(|meta| meta.counts());

@@ -3,14 +3,15 @@
 //! The counters are task-local, so they include what sequences and the catalog ask on the statement's behalf, and
 //! nothing that runs in the background.
 
+use crate::txn::Txn;
+use base::{NodeId, RangeId, ReadCounts};
 use std::cell::Cell;
 use std::future::poll_fn;
 use std::pin::Pin;
 
 thread_local! {
     /// Those of the future that is being polled.
-    static CURRENT: Cell<Costs> =
-        const { Cell::new(Costs { round_trips: 0, draws: 0, commits: 0, distributed_commits: 0, retries: 0 }) };
+    static CURRENT: Cell<Costs> = const { Cell::new(Costs::NONE) };
 
     /// Requests that have begun on this thread, less those that have ended on it.
     pub(crate) static OPEN_REQUESTS: Cell<i64> = const { Cell::new(0) };
@@ -29,18 +30,40 @@ pub struct Costs {
     pub distributed_commits: u64,
     /// Further attempts after conflicts.
     pub retries: u64,
+    pub reads: ReadCounts,
+}
+
+impl Txn {
+    /// A node has answered a read of a range.
+    pub(crate) fn count_read(&mut self, range: RangeId, node: NodeId) {
+        self.touched.add(range, node);
+        match node == self.core.env.transport.local_node() {
+            true => Costs::note_local_read(),
+            false => update(|costs| costs.reads.remote += 1),
+        }
+    }
 }
 
 impl Costs {
+    const NONE: Costs = Costs {
+        round_trips: 0,
+        draws: 0,
+        commits: 0,
+        distributed_commits: 0,
+        retries: 0,
+        reads: ReadCounts { local: 0, remote: 0 },
+    };
+
     /// Runs some work and adds its costs. They also count for a measurement around this one.
     pub fn measure<T>(
         &mut self,
         mut work: Pin<&mut impl Future<Output = T>>,
     ) -> impl Future<Output = T> {
         poll_fn(move |cx| {
-            let outer = CURRENT.replace(*self);
+            let mut outer = CURRENT.replace(*self);
             let polled = work.as_mut().poll(cx);
             let before = std::mem::replace(self, CURRENT.get());
+            outer.reads += self.reads.since(before.reads);
             CURRENT.set(Costs {
                 round_trips: outer.round_trips + (self.round_trips - before.round_trips),
                 draws: outer.draws + (self.draws - before.draws),
@@ -48,6 +71,7 @@ impl Costs {
                 distributed_commits: outer.distributed_commits
                     + (self.distributed_commits - before.distributed_commits),
                 retries: outer.retries + (self.retries - before.retries),
+                reads: outer.reads,
             });
             polled
         })
@@ -61,12 +85,17 @@ impl Costs {
             costs.commits += more.commits;
             costs.distributed_commits += more.distributed_commits;
             costs.retries += more.retries;
+            costs.reads += more.reads;
         });
     }
 
     /// The running statement begins again.
     pub fn note_retry() {
         update(|costs| costs.retries += 1);
+    }
+
+    pub(crate) fn note_local_read() {
+        update(|costs| costs.reads.local += 1);
     }
 
     pub(crate) fn note_draw() {

@@ -209,7 +209,10 @@ impl Txn {
 
         self.core.cache.usage.note_local(&call.op);
         Footprint::note_local(&call.op);
-        self.touched.add(range, node);
+        match call.op {
+            LocalOp::Lock { .. } => self.touched.add(range, node),
+            _ => self.count_read(range, node),
+        }
         Some(ts)
     }
 }

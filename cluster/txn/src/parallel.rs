@@ -58,7 +58,7 @@ impl Txn {
             self.note_read(span);
         }
         for route in self.core.router.ranges(span).await? {
-            self.touched.add(route.descriptor.range, route.leader.unwrap_or(NodeId(0)));
+            self.count_read(route.descriptor.range, route.leader.unwrap_or(NodeId(0)));
         }
         Ok(())
     }

@@ -78,7 +78,7 @@ impl Txn {
             let mut read = Vec::new();
             for (part, sent) in self.send_probes(asked, limit_bytes, plan).await.complete()? {
                 let (sent, response) = expect_probe(sent)?;
-                self.touched.add(sent.range, sent.node);
+                self.count_read(sent.range, sent.node);
 
                 // The answer was full, or the range has changed its bounds.
                 left.extend(response.resume.iter().flat_map(|from| behind(&part, from)));

@@ -226,7 +226,7 @@ impl Txn {
 
         let mut values = vec![None; keys.len()];
         for (part, sent) in parts {
-            self.touched.add(sent.range, sent.node);
+            self.count_read(sent.range, sent.node);
             let response = expect_get(&sent.response, part.len())?;
 
             // The keys of different parts interleave, and one may be asked for several times.

@@ -77,19 +77,27 @@ impl SpanCopy {
 impl Txn {
     /// The copy that answers a read within this span at the statement's snapshot; `None` if the ranges have to.
     pub(crate) async fn local_copy(&mut self, span: &Span) -> KvResult<Option<Arc<SpanCopy>>> {
-        let Some(holding) = self.holding_of(span) else { return self.private_copy(span).await };
+        let Some(holding) = self.holding_of(span) else {
+            return self.private_copy(span).await.map(counted);
+        };
         if !self.is_optimistic() {
             self.snapshot().await?;
         }
-        Ok(self.cached_copy(&holding))
+        Ok(counted(self.cached_copy(&holding)))
     }
 
     /// The same if it needs no waiting.
     pub(crate) fn try_local_copy(&mut self, span: &Span) -> Option<Option<Arc<SpanCopy>>> {
-        let Some(holding) = self.holding_of(span) else { return self.private.settled_copy(span) };
+        let Some(holding) = self.holding_of(span) else {
+            return self.private.settled_copy(span).map(counted);
+        };
         if !self.is_optimistic() {
             self.try_snapshot()?;
         }
-        Some(self.cached_copy(&holding))
+        Some(counted(self.cached_copy(&holding)))
     }
+}
+
+fn counted(copy: Option<Arc<SpanCopy>>) -> Option<Arc<SpanCopy>> {
+    copy.inspect(|_| crate::Costs::note_local_read())
 }

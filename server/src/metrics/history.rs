@@ -1,5 +1,7 @@
 //! The node's load in the last hours, for `sharddb.samples`. It is kept in memory.
 
+use base::ReadCounts;
+use base::codec::Since;
 use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
@@ -30,6 +32,7 @@ struct Totals {
     time: u64,
     latencies: [u64; BUCKETS],
     errors: u64,
+    reads: ReadCounts,
     processor: Duration,
 }
 
@@ -41,6 +44,7 @@ impl Default for History {
                     time: now(),
                     latencies: [0; BUCKETS],
                     errors: 0,
+                    reads: ReadCounts::default(),
                     processor: processor_time(),
                 },
                 VecDeque::new(),
@@ -77,7 +81,7 @@ impl History {
     }
 
     /// Never returns. Samples end at whole multiples of their length, so that those of all nodes can be added up.
-    /// `levels` has what is no count.
+    /// `levels` has what is no count, and the total of reads.
     pub(crate) async fn keep(&self, levels: impl Fn() -> Sample, reporter: node::Reporter) {
         let step = Sample::SERIES[0].0;
         loop {
@@ -93,6 +97,7 @@ impl History {
             time,
             latencies,
             errors: self.errors.load(Relaxed),
+            reads: levels.reads.0,
             processor: processor_time(),
         };
         for ((before, samples), (millis, kept)) in self.series.lock().iter_mut().zip(Sample::SERIES)
@@ -108,6 +113,7 @@ impl History {
                 millis: time.saturating_sub(before.time).max(millis),
                 statements: counts.iter().sum(),
                 errors: totals.errors - before.errors,
+                reads: Since(totals.reads.since(before.reads)),
                 median_micros: quantile(&counts, 0.5),
                 p99_micros: quantile(&counts, 0.99),
                 processor_micros: totals.processor.saturating_sub(before.processor).as_micros()

@@ -46,6 +46,7 @@ pub(crate) struct ProxySample {
     pub(crate) contradicted_commits: u64,
     /// Transactions that were sent to other nodes: answered, declined and lost.
     pub(crate) delegated: [u64; 3],
+    pub(crate) reads: base::ReadCounts,
     pub(crate) table_cache: txn::CacheCounts,
 }
 
@@ -152,6 +153,8 @@ struct ProxyMetrics {
     connections: Gauge,
     contradicted_commits: Counter,
     delegated: [Counter; 3],
+    local_reads: Counter,
+    remote_reads: Counter,
     cached_tables: Gauge,
     cached_bytes: Gauge,
     cache_hits: Counter,
@@ -178,6 +181,12 @@ impl ProxyMetrics {
                     "Delegated transactions without an answer",
                 ),
             ],
+            local_reads: counter(registry, "sql_local_reads", "Reads that this node has answered"),
+            remote_reads: counter(
+                registry,
+                "sql_remote_reads",
+                "Reads that other nodes have answered",
+            ),
             cached_tables: gauge(registry, "table_cache_tables", "Tables cached on this node"),
             cached_bytes: gauge(registry, "table_cache_bytes", "Memory of their copies"),
             cache_hits: counter(registry, "table_cache_hits", "Reads and row locks in copies"),
@@ -196,6 +205,8 @@ impl ProxyMetrics {
             .iter()
             .zip(sample.delegated)
             .for_each(|(counter, value)| count(counter, value));
+        count(&self.local_reads, sample.reads.local);
+        count(&self.remote_reads, sample.reads.remote);
         set(&self.cached_tables, sample.table_cache.tables);
         set(&self.cached_bytes, sample.table_cache.bytes);
         count(&self.cache_hits, sample.table_cache.hits);

@@ -65,7 +65,7 @@ impl Txn {
             let mut page = TxnScanPage::default();
             page.resume = part.add_to(&request.span.start, &mut page);
             for (range, node) in page.ranges.iter().zip(&page.nodes) {
-                self.touched.add(*range, *node);
+                self.count_read(*range, *node);
             }
             pages.push(page);
         }

@@ -68,7 +68,7 @@ impl Txn {
             }
 
             for (range, node) in page.ranges.iter().zip(&page.nodes) {
-                self.touched.add(*range, *node);
+                self.count_read(*range, *node);
             }
             Ok(page)
         })

@@ -28,6 +28,8 @@ pub(super) fn document(
     if options.analyze {
         top.insert("Ranges Touched".to_owned(), json!(shown_ranges(&requests.touched)));
         top.insert("Round Trips".to_owned(), json!(requests.costs.round_trips));
+        top.insert("Local Reads".to_owned(), json!(requests.costs.reads.local));
+        top.insert("Remote Reads".to_owned(), json!(requests.costs.reads.remote));
         top.insert("Commit Groups".to_owned(), json!(requests.commit_groups));
         top.insert("Execution Time".to_owned(), json!(micros as f64 / 1000.0));
     }

@@ -40,6 +40,10 @@ pub(super) fn render(
         if requests.costs.round_trips > 0 {
             out.push(format!("Round Trips: {}", requests.costs.round_trips));
         }
+        let base::ReadCounts { local, remote } = requests.costs.reads;
+        if local + remote > 0 {
+            out.push(format!("Reads: local={local} remote={remote}"));
+        }
         if let Some(groups @ 2..) = requests.commit_groups {
             out.push(format!("Commit Groups: {groups}"));
         }

@@ -15,8 +15,8 @@ pub use statements::StatementReport;
 use crate::state::engine::Engine;
 use crate::state::session_state::SessionState;
 use crate::transaction::shared_snapshot::is_exported;
-use base::codec::Needs;
-use base::{BoxFuture, NodeId, RangeId, Timestamp, Version};
+use base::codec::{Needs, Since};
+use base::{BoxFuture, NodeId, RangeId, ReadCounts, Timestamp, Version};
 use bincode::{Decode, Encode};
 use catalog::Oid;
 use types::{Severity, SqlError, sqlstate};
@@ -115,6 +115,7 @@ pub struct Sample {
     pub memory_bytes: u64,
     pub disk_bytes: u64,
     pub free_bytes: u64,
+    pub reads: Since<{ Version::READ_COUNTS.0 }, ReadCounts>,
 }
 
 impl Sample {
@@ -142,6 +143,11 @@ impl Engine {
         self.nodes.get().map(|nodes| nodes.copied_samples()).unwrap_or_default()
     }
 
+    /// The reads of this node's clients since its start.
+    pub fn reads(&self) -> ReadCounts {
+        self.statement_statistics.reads()
+    }
+
     /// Moves the windows of `sharddb.statement_windows` on.
     pub fn advance_statement_windows(&self, uptime: std::time::Duration) {
         self.statement_statistics.advance(uptime);
@@ -167,7 +173,8 @@ impl Engine {
                 return self.statement_statistics.reports(self.client().active_version());
             }
             Question::StatementWindows(_) => {
-                return Answer::StatementWindows(Needs, self.statement_statistics.windows());
+                let windows = self.statement_statistics.windows(self.client().active_version());
+                return Answer::StatementWindows(Needs, windows);
             }
             Question::DdlLog(_) => return Answer::DdlLog(Needs, self.ddl_log.entries()),
             Question::CachedTables(_) => {

@@ -9,7 +9,7 @@ use super::fingerprint::TEXT_BYTES_MAX;
 use super::{Answer, Fingerprint, Question, gather};
 use crate::state::session_state::SessionState;
 use base::codec::{Needs, Since};
-use base::{Striped, Version};
+use base::{ReadCounts, Striped, Version};
 use bincode::{Decode, Encode};
 use catalog::Oid;
 use parking_lot::Mutex;
@@ -68,6 +68,9 @@ pub struct StatementReport {
     pub commits: Since<{ Version::INTEGRITY.0 }, u64>,
     pub distributed_commits: Since<{ Version::INTEGRITY.0 }, u64>,
     pub outcomes: Since<{ Version::INTEGRITY.0 }, Outcomes>,
+    pub reads: Since<{ Version::READ_COUNTS.0 }, ReadCounts>,
+    /// Calls that have read something, and have sent no request.
+    pub local_calls: Since<{ Version::READ_COUNTS.0 }, u64>,
 }
 
 impl StatementReport {
@@ -85,6 +88,10 @@ impl StatementReport {
         self.round_trips.0 += call.costs.round_trips;
         self.commits.0 += call.costs.commits;
         self.distributed_commits.0 += call.costs.distributed_commits;
+
+        let Costs { reads, round_trips, .. } = call.costs;
+        self.reads.0 += reads;
+        self.local_calls.0 += u64::from(reads.local > 0 && reads.remote + round_trips == 0);
     }
 
     fn add(&mut self, other: &StatementReport) {
@@ -100,6 +107,20 @@ impl StatementReport {
         self.round_trips.0 += other.round_trips.0;
         self.commits.0 += other.commits.0;
         self.distributed_commits.0 += other.distributed_commits.0;
+        self.reads.0 += other.reads.0;
+        self.local_calls.0 += other.local_calls.0;
+    }
+
+    /// Without what programs of the active version cannot read.
+    fn at_version(mut self, active: Version) -> StatementReport {
+        if active < Version::INTEGRITY {
+            (self.round_trips, self.commits, self.distributed_commits, self.outcomes) =
+                Default::default();
+        }
+        if active < Version::READ_COUNTS {
+            (self.reads, self.local_calls) = Default::default();
+        }
+        self
     }
 
     /// The share of its commits that involved several Raft groups.
@@ -130,6 +151,8 @@ pub(crate) struct StatementStatistics {
     interval: AtomicU64,
     /// Locked before `parts`.
     recent: Striped<Mutex<RecentCalls>>,
+    /// Those of this node's clients, wherever their statements have run.
+    reads: Striped<Mutex<ReadCounts>>,
 }
 
 /// Further calls of known statements. All sessions may run the same one, and would meet at its part.
@@ -203,6 +226,16 @@ impl StatementStatistics {
         }
     }
 
+    pub(crate) fn count_reads(&self, reads: ReadCounts) {
+        *self.reads.local().lock() += reads;
+    }
+
+    pub(super) fn reads(&self) -> ReadCounts {
+        let mut sum = ReadCounts::default();
+        self.reads.iter().for_each(|stripe| sum += *stripe.lock());
+        sum
+    }
+
     fn part(&self, key: Key) -> &Mutex<Part> {
         &self.parts[(key.2 >> 32) as usize % PARTS]
     }
@@ -252,7 +285,7 @@ impl StatementStatistics {
         self.interval.store(uptime.as_secs() / 60 / INTERVAL_MINUTES, Ordering::Relaxed);
     }
 
-    pub(super) fn windows(&self) -> Vec<Window> {
+    pub(super) fn windows(&self, active: Version) -> Vec<Window> {
         self.flush();
 
         let (mut windows, interval) = (Vec::new(), self.interval.load(Ordering::Relaxed));
@@ -263,21 +296,14 @@ impl StatementStatistics {
                     .extend(WINDOW_MINUTES.iter().filter_map(|own| known.window(interval, *own)));
             }
         }
-        windows
+        windows.into_iter().map(|(minutes, report)| (minutes, report.at_version(active))).collect()
     }
 
     /// As in PostgreSQL, without the statements that have only failed.
     pub(super) fn reports(&self, active: Version) -> Answer {
         self.flush();
 
-        let readable = |mut report: StatementReport| {
-            if active < Version::INTEGRITY {
-                (report.round_trips, report.commits, report.distributed_commits) =
-                    (Since(0), Since(0), Since(0));
-                report.outcomes = Since::default();
-            }
-            report
-        };
+        let readable = |report: StatementReport| report.at_version(active);
         let of_part = |part: &Mutex<Part>| {
             part.lock().known.values().map(|known| known.all.clone()).collect::<Vec<_>>()
         };
@@ -343,7 +369,7 @@ mod tests {
             (StatementStatistics::default(), Fingerprint::of("SELECT a", true));
         let record = |call| statistics.record((1, 1), &query, None, call);
         let counts = || -> Vec<_> {
-            let windows = statistics.windows().into_iter();
+            let windows = statistics.windows(Version::LATEST).into_iter();
             windows
                 .map(|(minutes, own)| (minutes, own.calls, own.outcomes.0.failures.len()))
                 .collect()
@@ -358,7 +384,7 @@ mod tests {
         record(call(500.0));
         assert_eq!(counts(), [(None, 101, 1), (Some(15), 1, 0), (Some(60), 101, 1)]);
 
-        let windows = statistics.windows();
+        let windows = statistics.windows(Version::LATEST);
         assert_eq!((windows[0].1.min, windows[1].1.quantile(0.5)), (1.0, Some(500.0)));
         assert!((46.0..56.0).contains(&windows[0].1.quantile(0.5).unwrap()));
         assert!((91.0..110.0).contains(&windows[0].1.quantile(0.99).unwrap()));

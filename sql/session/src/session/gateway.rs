@@ -395,7 +395,9 @@ impl Session {
             commits,
             distributed_commits,
             retries: 0,
+            reads: feedback.reads.0,
         });
+        self.engine().statement_statistics.count_reads(feedback.reads.0);
         self.engine().client().note_recent(feedback.horizon);
 
         if commits == 0 && target.range.is_some() {

@@ -149,12 +149,11 @@ impl Session {
                 Some(own) => {
                     own.measured.push((begun.role, statement.shared().clone(), measurement))
                 }
-                None => self.record(
-                    begun.role,
-                    statement,
-                    statement.sample().and(Some(&*statement.text)),
-                    measurement,
-                ),
+                None => {
+                    let sample = statement.sample().and(Some(&*statement.text));
+                    self.record(begun.role, statement, sample, measurement);
+                    self.engine().statement_statistics.count_reads(begun.costs.reads);
+                }
             }
         }
     }

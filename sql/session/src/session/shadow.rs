@@ -210,7 +210,13 @@ impl ShadowSession {
             Err(error) if error.routine.is_some() => drop(shadow.decline(Decline::Transient)),
             _ => drop(shadow.check_session(&shared)),
         }
+        let has_counts = engine.client().active_version() >= base::Version::READ_COUNTS;
         let feedback = Box::new(Feedback {
+            reads: base::codec::Since(if has_counts {
+                costs.reads.delegated()
+            } else {
+                Default::default()
+            }),
             costs: [costs.round_trips, costs.draws, costs.commits, costs.distributed_commits],
             horizon: engine.client().horizon(),
             is_miss: footprint.remote > footprint.local
@@ -385,6 +391,7 @@ impl ShadowSession {
             session.shadowing.take().into_iter().flat_map(|own| own.measured)
         {
             measure.costs.round_trips += std::mem::take(&mut hop);
+            measure.costs.reads = measure.costs.reads.delegated();
             session.record(role, &statement, statement.sample(), measure);
         }
         shared.engine.unregister(shared.session_id);

@@ -21,6 +21,9 @@ source! {
         memory_bytes => int8(found.1.memory_bytes),
         disk_bytes => int8(found.1.disk_bytes),
         free_bytes => int8(found.1.free_bytes),
+        local_reads => int8(found.1.reads.0.local),
+        remote_reads => int8(found.1.reads.0.remote),
+        local_read_share => found.1.reads.0.local_share().map_or(Datum::Null, Datum::Float8),
     }
 }
 

@@ -27,6 +27,10 @@ source! {
         failures => int8(found.1.outcomes.0.failures.values().sum::<u64>()),
         sqlstates => array(oid::TEXT, found.1.outcomes.0.failures.keys().map(text).collect()),
         sqlstate_counts => array(oid::INT8, found.1.outcomes.0.failures.values().copied().map(int8).collect()),
+        local_reads => int8(found.1.reads.0.local),
+        remote_reads => int8(found.1.reads.0.remote),
+        local_read_share => found.1.reads.0.local_share().map_or(Datum::Null, Datum::Float8),
+        local_calls => int8(found.1.local_calls.0),
     }
 }
 

@@ -26,6 +26,10 @@ source! {
         mean_round_trips => Datum::Float8(found.0.round_trips.0 as f64 / found.0.calls as f64),
         commits => int8(found.0.commits.0),
         distributed_share => found.0.distributed_share().map_or(Datum::Null, Datum::Float8),
+        local_reads => int8(found.0.reads.0.local),
+        remote_reads => int8(found.0.reads.0.remote),
+        local_read_share => found.0.reads.0.local_share().map_or(Datum::Null, Datum::Float8),
+        local_calls => int8(found.0.local_calls.0),
     }
 }
 
