@@ -5,6 +5,10 @@ export function count(value: number | null): string {
   return value === null ? "–" : (value < 10_000 ? SHORT : COMPACT).format(value);
 }
 
+export function percent(share: number | null): string {
+  return share === null ? "–" : `${SHORT.format(100 * share)} %`;
+}
+
 export function plural(value: number, word: string): string {
   return `${value.toLocaleString("en")} ${word}${value === 1 ? "" : "s"}`;
 }

@@ -207,6 +207,8 @@ test("a statement of another node has its plan", async () => {
   await open("Statements");
   await page.getByRole("button", { name: "SELECT balance FROM accounts WHERE id = $1" }).click();
   await see("Index Cond: (id = $1)");
+  const row = page.getByRole("row", { name: "SELECT balance FROM accounts WHERE id = $1" }).first();
+  await row.getByRole("cell", { name: /^[\d.]+ %$/ }).waitFor();
 });
 
 test("names, statements and values stay text", async () => {

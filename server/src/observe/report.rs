@@ -95,6 +95,7 @@ pub(super) fn sample((node, sample): &(base::NodeId, Sample)) -> Value {
         "statements": sample.statements as f64 / seconds,
         "errors": sample.errors as f64 / seconds,
         "p99": (sample.statements > 0).then(|| sample.p99_micros as f64 / 1e3),
+        "local": sample.reads.0.local_share(),
         "cores": sample.processor_micros as f64 / 1e6 / seconds,
         "connections": sample.connections,
         "memory": sample.memory_bytes,

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { query } from "../api";
 import { Chart } from "../chart";
-import { bytes, count, duration } from "../format";
+import { bytes, count, duration, percent } from "../format";
 import { type Node, type Placement, health } from "../health";
 import { Loaded, useLive } from "../live";
 import { Nodes } from "../nodes";
@@ -14,6 +14,7 @@ interface Sample {
   time: number;
   statements: number;
   p99: number | null;
+  local: number | null;
   cores: number;
   memory: number;
   disk: number;
@@ -30,6 +31,7 @@ const sum = (...values: number[]): number => values.reduce((sum, value) => sum +
 const CHARTS: [Measure, string, (value: number | null) => string, typeof sum][] = [
   ["statements", "Statements a second", count, sum],
   ["p99", "Latency, 99th percentile", duration, Math.max],
+  ["local", "Local reads, lowest share", percent, Math.min],
   ["errors", "Errors a second", count, sum],
   ["connections", "Connections", count, sum],
   ["cores", "Processor cores in use", count, sum],
@@ -81,7 +83,8 @@ export function Overview(): JSX.Element {
     2000,
   );
   const load = `SELECT node_id AS node, extract(epoch FROM time) AS time, statements / seconds AS statements, p99_ms AS p99, connections,
-    processor_seconds / seconds AS cores, memory_bytes AS memory, disk_bytes AS disk, free_bytes AS free, errors / seconds AS errors
+    processor_seconds / seconds AS cores, memory_bytes AS memory, disk_bytes AS disk, free_bytes AS free, errors / seconds AS errors,
+    local_read_share AS local
     FROM sharddb.samples WHERE ${SPANS[span]}`;
   const samples = useLive((signal) => query<Sample>(load, { signal }), 5000, [span]);
 

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { query, run } from "../api";
-import { count, duration } from "../format";
+import { count, duration, percent } from "../format";
 import { Loaded, useLive } from "../live";
 import { Bar, Card, Choice, type Column, Facts, Filter, Opener, Table, figure, matches } from "../parts";
 import { type Explained, Plan, parsePlan } from "../plan";
@@ -19,6 +19,8 @@ interface Statement {
   p95_ms: number | null;
   p99_ms: number | null;
   max_ms: number | null;
+  local_read_share: number | null;
+  local_calls: number;
   retries: number;
   failures: number;
   sqlstates: string[];
@@ -50,6 +52,7 @@ function Details({ statement }: { statement: Statement }): JSX.Element {
     Mean: duration(statement.calls > 0 ? statement.total_ms / statement.calls : null),
     p95: duration(statement.p95_ms),
     Slowest: duration(statement.max_ms),
+    "Calls read locally": count(statement.local_calls),
     "Failures by SQLSTATE": statement.sqlstates
       .map((code, at) => `${count(statement.sqlstate_counts[at] ?? null)} × ${code}`)
       .join(", "),
@@ -91,6 +94,7 @@ export function Statements(): JSX.Element {
     figure("Calls", (own) => own.calls, count),
     figure("Median", (own) => own.median_ms, duration),
     figure("p99", (own) => own.p99_ms, duration),
+    figure("Local reads", (own) => own.local_read_share, percent),
     figure("Retries", (own) => own.retries, count),
     {
       title: "Failures",
