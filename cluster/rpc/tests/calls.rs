@@ -37,6 +37,29 @@ async fn ten_thousand_calls_at_once_each_get_their_answer() {
 }
 
 #[tokio::test]
+async fn short_requests_of_sessions_are_answered_beside_one_that_hangs() {
+    use base::api::{RangeOp, RangeRequest, ReadAt, get::GetRequest};
+
+    let server = Server::start().await;
+    let sessions = Some(tokio::runtime::Handle::current().id());
+    let peer = Arc::new(client(&server, RpcConfig { sessions, ..RpcConfig::default() }));
+    let own = peer.clone();
+    let hanging = tokio::spawn(async move { own.call_meta(&MetaRequest::Nodes, LONG).await });
+    eventually(|| server.commands.waiting() == 1).await;
+
+    // Range 404 is missing, and 666 panics in the task of the connection.
+    let get = |range| {
+        let (peer, get) = (peer.clone(), GetRequest { keys: Vec::new(), at: ReadAt::Leader });
+        let request = RangeRequest { body: RangeOp::Get(get), ..support::stats(range, 60_000) };
+        (range, tokio::spawn(async move { peer.call_range(&request).await }))
+    };
+    for (range, answer) in (0..2_000).map(get).collect::<Vec<_>>() {
+        assert_eq!(answer.await.unwrap().is_err(), [404, 666].contains(&range), "{range}");
+    }
+    assert!(!hanging.is_finished());
+}
+
+#[tokio::test]
 async fn statements_run_on_the_threads_of_sessions() {
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     let runtime = builder.worker_threads(2).thread_name("session").enable_all().build().unwrap();

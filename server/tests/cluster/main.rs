@@ -53,6 +53,7 @@ mod large_transactions;
 mod ledger;
 mod life;
 mod loads;
+mod local_reads;
 mod lock_waits;
 mod logins;
 mod manual;

@@ -11,6 +11,7 @@ use std::pin::pin;
 
 /// A commit of row 2 has drawn its timestamp, and a later snapshot reads the row. The commit arrives after the change.
 async fn commit_across(script: &Script, change: impl Future<Output = ()>) -> Verdict {
+    script.expire_commit_ids().await;
     let (trap, mut reader) = (script.trap(Step::OnePhase, Moment::Sending), script.begin(2));
     let overtake = async {
         let _commit = trap.await.expect("the commit");

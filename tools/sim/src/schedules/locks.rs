@@ -69,6 +69,7 @@ async fn late_commit_of_a_lost_lock(script: &Script, is_lost_again: bool) -> Ver
     script.write(2, 0).await;
     get(&mut script.begin(2), 2).await.expect("the new leader");
 
+    script.expire_commit_ids().await;
     let trap = script.trap(Step::OnePhase, Moment::Sending);
     let second = async {
         let catch = trap.await;

@@ -11,6 +11,7 @@ mod disks;
 mod index_builds;
 mod joins;
 mod key_checks;
+mod leader_draws;
 mod leaders;
 mod leadership;
 mod leases;
@@ -160,6 +161,10 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leases::read_with_a_distant_quorum => None,
         nodes::election_after_a_missed_split => None,
         leases::read_at_a_deposed_leader => Some(Bug::LeaderLeaseIgnored),
+        leader_draws::snapshot_before_the_commit => Some(Bug::CommitAtPrefetchedDraw),
+        leader_draws::retry_at_another_leader => Some(Bug::RetryNotRecognised),
+        leader_draws::retry_after_a_split => None,
+        leader_draws::leader_without_the_oracle => None,
         leaders::commit_across_a_transfer => Some(Bug::NewLeaderForgetsReads),
         leaders::step_that_removes_the_leader => None,
         leaders::commit_across_a_merge => Some(Bug::MergeForgetsReads),

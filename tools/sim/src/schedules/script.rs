@@ -145,6 +145,11 @@ impl Script {
         self.cluster.executor.sleep(Duration::from_millis(millis)).await;
     }
 
+    /// The next commit of each node draws before it sends.
+    pub(super) async fn expire_commit_ids(&self) {
+        self.sleep(3_100).await;
+    }
+
     /// Stops the next such request, until the catch is dropped.
     pub(super) fn trap(&self, step: Step, moment: Moment) -> oneshot::Receiver<Catch> {
         self.cluster.network.traps.set(step, moment)
