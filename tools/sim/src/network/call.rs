@@ -55,6 +55,10 @@ impl Network {
             self.state.lock().calls.commit_messages += 1;
         }
 
+        if request.txn.is_some() {
+            *self.state.lock().calls.txn_messages.entry(from).or_default() += 1;
+        }
+
         let timeout = match request.timeout_ms {
             0 => limits::DEFAULT_TIMEOUT,
             ms => Duration::from_millis(ms) + limits::ANSWER_GRACE,
@@ -62,6 +66,10 @@ impl Network {
         self.call((from, to), request, timeout, |endpoint, request| {
             endpoint.node.serve_range(request)
         })
+    }
+
+    pub(crate) fn txn_messages(&self, node: NodeId) -> u64 {
+        self.state.lock().calls.txn_messages.get(&node).copied().unwrap_or_default()
     }
 
     pub(crate) fn commit_messages(&self) -> u64 {

@@ -13,8 +13,10 @@
 //! | `together` | gives all tables one range, led by another node than meta |
 //! | `delegate HOW` | lets the next `count` delegate, with its steps as one `query`, a `pipeline` or `singly` |
 //! | `count` | runs the transaction several times, and shows the least of each count |
+//! | `beside TEXT` | sets the write that another node commits before each run of `follower` |
+//! | `follower HOW…` | counts on a follower of the tables, with its steps sent one by one, `prepared` or `unprepared` |
 //!
-//! The session's node has no replicas, so every request is a round trip. Round trips and draws are the session's own, and
+//! Except in `follower`, the session's node has no replicas, so every request is a round trip. Round trips and draws are the session's own, and
 //! entries those of the tables' ranges, cleanup included. Syncs are those that the client waits for, one after the other. The
 //! minimum leaves out what happens only now and then, such as the next block of a sequence.
 
@@ -29,6 +31,9 @@ use std::time::Duration;
 use txn::Costs;
 
 const RUNS: u32 = 4;
+
+/// Runs of `follower`. The first ones obtain read leases, and do not count.
+const FOLLOWER_RUNS: u32 = 24;
 
 /// Far more than all round trips of a transaction, so its duration tells the number of syncs.
 const SYNC_TIME: Duration = Duration::from_millis(200);
@@ -58,6 +63,7 @@ impl CostScript {
                 steps: Vec::new(),
                 runs: 100,
                 sending: None,
+                writer: String::new(),
                 first_key: Key::default(),
             }
         });
@@ -94,6 +100,8 @@ struct Client {
     steps: Vec<String>,
     /// How they are sent if they may be delegated.
     sending: Option<String>,
+    /// See `beside`.
+    writer: String,
     /// Numbers the runs of `place` and `crossing`, above those of `count`.
     runs: u32,
     /// The tables begin here.
@@ -119,6 +127,8 @@ impl Client {
             "together" => self.together().await,
             "delegate" => self.sending = Some(text),
             "count" => return self.count().await,
+            "beside" => self.writer = text,
+            "follower" => return self.count_on_follower(&text).await,
 
             "hot_row" => {
                 let leaders: Vec<u64> =
@@ -252,6 +262,52 @@ impl Client {
         format!("round trips {trips}, draws {draws}, entries {entries}, syncs {syncs}")
     }
 
+    /// Messages are those to ranges from the first lock on. A query is local if it sends no request.
+    async fn count_on_follower(&mut self, protocols: &str) -> String {
+        let (steps, node) = (std::mem::take(&mut self.steps), self.follower().await);
+        let mut session = self.script.connect(node.0).await;
+        let network = self.script.cluster.network.clone();
+        let queries = steps.iter().filter(|step| is_query(step)).count() as u64;
+
+        let mut lines = Vec::new();
+        for protocol in protocols.split(' ') {
+            let mut least = [u64::MAX; 4];
+            for run in 0..FOLLOWER_RUNS {
+                self.script.sleep(200).await;
+                self.runs += 1;
+                let write = self.writer.replace(":i", &self.runs.to_string());
+                self.connection.run(&write).await.expect(&write);
+
+                let (messages, entries) = (network.txn_messages(node), self.entries());
+                let (trips, remote) = send_each(&mut session, &steps, protocol, self.runs).await;
+                let counts = [
+                    trips,
+                    network.txn_messages(node) - messages,
+                    self.entries() - entries,
+                    remote,
+                ];
+                if run >= FOLLOWER_RUNS / 2 {
+                    least = std::array::from_fn(|at| least[at].min(counts[at]));
+                }
+            }
+
+            let [trips, messages, entries, remote] = least;
+            let local = queries - remote;
+            lines.push(format!("{protocol}: round trips {trips}, messages {messages}, entries {entries}, local queries {local} of {queries}"));
+        }
+        lines.join("\n")
+    }
+
+    /// A node with a replica that leads neither meta nor any range.
+    async fn follower(&mut self) -> NodeId {
+        let gather = "SELECT count(sharddb.transfer_leader(range_id, node_id))
+            FROM (SELECT DISTINCT range_id, leader FROM sharddb.ranges) r, sharddb.nodes WHERE leads_meta AND leader <> node_id";
+        self.connection.run(gather).await.expect("transfers");
+        self.script.sleep(2_000).await;
+        let nodes = self.script.client(PROXY).nodes().await.expect("the nodes");
+        nodes.iter().find(|node| !node.leads_meta).expect("a node").descriptor.node
+    }
+
     /// The commands that the tables' ranges have proposed so far.
     fn entries(&self) -> u64 {
         let cluster = &self.script.cluster;
@@ -262,4 +318,35 @@ impl Client {
             .map(|range| range.writes)
             .sum()
     }
+}
+
+fn is_query(step: &str) -> bool {
+    step.starts_with("SELECT")
+}
+
+/// Sends each statement after the answer to the last. Returns the round trips, and the queries that needed any.
+async fn send_each(
+    session: &mut Connection,
+    steps: &[String],
+    protocol: &str,
+    run: u32,
+) -> (u64, u64) {
+    let (mut trips, mut remote) = (0, 0);
+    for step in steps {
+        let statement = async {
+            match protocol {
+                "prepared" => {
+                    session.pipeline(&[&step.replace(":i", "$1")], &[run.into()]).await.map(drop)
+                }
+                "unprepared" => session.run(&step.replace(":i", &run.to_string())).await,
+                other => panic!("no such protocol: {other}"),
+            }
+        };
+
+        let mut costs = Costs::default();
+        costs.measure(pin!(statement)).await.expect(step);
+        trips += costs.round_trips;
+        remote += u64::from(is_query(step) && costs.round_trips > 0);
+    }
+    (trips, remote)
 }
