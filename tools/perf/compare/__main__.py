@@ -8,7 +8,9 @@ from pathlib import Path
 
 import psycopg
 
-from compare import idle, instructions, large, rolling, scale, serial, speed, tpcc, tpch
+from compare import growth, idle, instructions, large, rolling, scale, serial, speed, tpcc, tpch
+from compare.application import Application
+from compare.forum import Forum
 from compare.launch import Launcher
 from compare.server import BenchmarkError
 from compare.shop import Shop
@@ -75,21 +77,43 @@ def parse_arguments() -> argparse.Namespace:
 
     trips = add("trips", "network round trips per transaction on three nodes")
     trips.add_argument("--transactions", type=count, default=25, help="of each kind, through each node")
-    growth = add("growth", "processor time per transaction, by cluster size", nodes=[1, 3, 9], seconds=3)
+    capacity = add("growth", "processor time per transaction, by cluster size", nodes=[1, 3, 9], seconds=3)
     endurance = add("endurance", "rate, p99 and disk use of one node under constant updates", seconds=5)
     endurance.add_argument("--rounds", type=count, default=12, help="runs on each server")
-    for command in (trips, growth, endurance):
+    for command in (trips, capacity, endurance):
         command.add_argument("--customers", type=count, default=400, help="per tenant")
         command.add_argument("--declare", type=Path, help="a file of SQL that only ShardDB runs, before the load")
         command.add_argument("--affinity", action="store_true", help="each node's clients keep to their own tenants")
-    return parser.parse_args()
+        command.add_argument("--protocol", choices=["prepared", "extended", "simple"], default="prepared", help="pgbench's")
+    endurance.set_defaults(large=False)
+    for command in (trips, capacity):
+        command.add_argument(
+            "--schema", choices=["shop", "forum"], default="shop", help="with a tenant in each key, or plain ids"
+        )
+        command.add_argument("--large", action="store_true", help="the data exceeds range.max_colocated_bytes")
+        command.add_argument("--topics", type=count, default=10_000, help="of the forum")
+        command.add_argument("--uuid", action="store_true", help="the forum has UUID keys")
+        command.add_argument("--skewed", action="store_true", help="the forum's clients choose rows by Zipf's law")
+
+    args = parser.parse_args()
+    if "schema" in args:
+        for option in {"shop": ["topics", "uuid", "skewed"], "forum": ["customers", "affinity"]}[args.schema]:
+            if getattr(args, option) != trips.get_default(option):
+                parser.error(f"--{option} does not apply to the {args.schema}")
+    return args
 
 
 def run(args: argparse.Namespace) -> None:
     launcher = Launcher(args.binary.absolute(), args.pg_bin.absolute(), args.dir.absolute(), args.port)
 
+    def common() -> tuple[str, str, bool]:
+        return args.declare.read_text() if args.declare else "", args.protocol, args.large
+
     def shop() -> Shop:
-        return Shop(args.customers, args.affinity, args.declare.read_text() if args.declare else "")
+        return Shop(*common(), args.customers, args.affinity)
+
+    def application() -> Application:
+        return Forum(*common(), args.topics, args.uuid, args.skewed) if args.schema == "forum" else shop()
 
     match args.command:
         case "speed":
@@ -109,9 +133,9 @@ def run(args: argparse.Namespace) -> None:
         case "rolling":
             rolling.measure(launcher, rolling.Options(args.joining, args.scale, args.rate, args.seconds, args.kill))
         case "trips":
-            scale.trips(launcher, shop(), args.transactions)
+            scale.trips(launcher, application(), args.transactions)
         case "growth":
-            scale.growth(launcher, shop(), args.nodes, args.seconds)
+            growth.measure(launcher, application(), args.nodes, args.seconds, by_role=args.schema == "forum")
         case "endurance":
             scale.endurance(launcher, shop(), args.rounds, args.seconds)
 

@@ -1,69 +1,41 @@
 """What a cluster costs and what it buys, in figures that one small machine can give."""
 
-import time
 from contextlib import suppress
 from pathlib import Path
-from statistics import geometric_mean, mean, median
+from statistics import mean, median
 
+from compare.application import Application, Transaction
 from compare.launch import Launcher
 from compare.links import Links
-from compare.report import Result, counted, print_table, progress
-from compare.server import Server
-from compare.shop import HOT_ROWS, TRANSACTIONS, Shop
+from compare.report import Result, print_table, progress
+from compare.shop import HOT_ROWS, Shop
 
 ROUND_TRIP_MS = 40
-GROWTH_TRANSACTIONS = ["read by index", "join of three tables", "insert", "checkout", "checkout, function"]
 
 
-def trips(launcher: Launcher, shop: Shop, transactions: int) -> None:
+def trips(launcher: Launcher, application: Application, transactions: int) -> None:
     """Counts round trips by how much longer a transaction takes when the links between nodes are slow."""
     links, rows = Links(), []
     with launcher.cluster(3, links) as nodes:
-        shop.spread(nodes)
-        base = {name: median(shop.run(nodes, each.script, "-t", transactions)) for name, each in TRANSACTIONS.items()}
+
+        def latencies(each: Transaction) -> list[float]:
+            with application.writers(nodes, each):
+                nodes[0].reset_statements()
+                return application.latencies(nodes, each.script, "-t", transactions)
+
+        application.spread(nodes)
+        base = {name: median(latencies(each)) for name, each in application.transactions().items()}
 
         links.delay = ROUND_TRIP_MS / 2 / 1000
-        for name, each in TRANSACTIONS.items():
-            measured = max(0, mean(shop.run(nodes, each.script, "-t", transactions)) - base[name]) / ROUND_TRIP_MS
+        for name, each in application.transactions().items():
+            measured = max(0, mean(latencies(each)) - base[name]) / ROUND_TRIP_MS
             progress(f"{name}: {measured:.1f}")
             # PostgreSQL's commit waits for a standby, and two clients of three are outside the primary's zone.
-            rows.append((name, measured, each.writes + each.client_trips * 2 / 3))
+            rows.append((name, measured, each.writes + each.client_trips * 2 / 3, nodes[0].local_queries()))
 
-    rows.append(("**sum**", sum(row[1] for row in rows), sum(row[2] for row in rows)))
-    cells = [[name, f"{sharddb:.1f}", f"{postgres:.1f}"] for name, sharddb, postgres in rows]
-    print_table(["transaction", "ShardDB", "PostgreSQL, calculated"], cells)
-
-
-def busiest_costs(shop: Shop, servers: list[Server], seconds: int) -> dict[str, float]:
-    """For each kind of transaction: the busiest server's processor time in µs, divided by the transactions of all servers."""
-    busiest = {}
-    for name in GROWTH_TRANSACTIONS:
-        before = {server: server.cpu_seconds() for server in servers}
-        done = len(shop.run(servers, TRANSACTIONS[name].script, "-T", seconds, "-c", 16))
-        # The cleanup after the last commits counts too.
-        time.sleep(1)
-        costs = [(server.cpu_seconds() - before[server]) * 1e6 / done for server in servers]
-        progress(f"{name}: {max(costs):.0f} µs on the busiest server, {sum(costs):.0f} µs on all")
-        busiest[name] = max(costs)
-    return busiest
-
-
-def growth(launcher: Launcher, shop: Shop, sizes: list[int], seconds: int) -> None:
-    """A model: with a machine for each node, the busiest node would limit the rate, as PostgreSQL's primary does."""
-    progress("PostgreSQL")
-    with launcher.postgres(replicated=True) as primary:
-        shop.load(primary, declare=False)
-        postgres = busiest_costs(shop, [primary], seconds)
-
-    columns = []
-    for size in sizes:
-        with launcher.cluster(size) as nodes:
-            shop.spread(nodes)
-            columns.append({name: postgres[name] / cost for name, cost in busiest_costs(shop, nodes, seconds).items()})
-
-    rows = [[name, *(f"{column[name]:.2f}" for column in columns)] for name in GROWTH_TRANSACTIONS]
-    rows.append(["**geometric mean**", *(f"**{geometric_mean(column.values()):.2f}**" for column in columns)])
-    print_table(["capacity, in PostgreSQL servers", *(counted(size, "node") for size in sizes)], rows)
+    rows.append(("**sum**", sum(row[1] for row in rows), sum(row[2] for row in rows), ""))
+    cells = [[name, f"{sharddb:.1f}", f"{postgres:.1f}", local] for name, sharddb, postgres, local in rows]
+    print_table(["transaction", "ShardDB", "PostgreSQL, calculated", "queries without a request"], cells)
 
 
 def disk_bytes(folder: Path) -> int:
@@ -84,7 +56,7 @@ def endurance(launcher: Launcher, shop: Shop, rounds: int, seconds: int) -> None
         node.settle()
 
         for number in range(1, rounds + 1):
-            postgres, sharddb = (sorted(shop.run([server], HOT_ROWS, "-T", seconds, "-c", 8)) for server in (primary, node))
+            postgres, sharddb = (sorted(shop.latencies([server], HOT_ROWS, "-T", seconds, "-c", 8)) for server in (primary, node))
             result = Result("/s", len(postgres) / seconds, len(sharddb) / seconds)
             progress(f"round {number}: {result}")
             tails = [f"{latencies[len(latencies) * 99 // 100]:.1f} ms" for latencies in (sharddb, postgres)]

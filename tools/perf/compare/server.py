@@ -3,8 +3,10 @@
 import re
 import subprocess
 import time
-from contextlib import suppress
+from collections import defaultdict
+from contextlib import closing, suppress
 from dataclasses import dataclass
+from http.client import HTTPConnection
 from pathlib import Path
 
 import psutil
@@ -59,6 +61,24 @@ class Server:
         if number_after("failed transactions:", output):
             raise BenchmarkError(output)
         return number_after("tps =", output)
+
+    def counters(self) -> dict[str, float]:
+        """The counters of a ShardDB node, each summed over its labels."""
+        with closing(HTTPConnection(HOST, self.port + 2)) as connection:
+            connection.request("GET", "/metrics")
+            text = connection.getresponse().read().decode()
+        sums: dict[str, float] = defaultdict(float)
+        for name, value in re.findall(r"^sharddb_(\w+)_total\{.*\} (\S+)$", text, re.MULTILINE):
+            sums[name] += float(value)
+        return dict(sums)
+
+    def reset_statements(self) -> None:
+        self.psql("select sharddb.reset_statements(0, 0, 0)")
+
+    def local_queries(self) -> str:
+        """The share of the cluster's queries since `reset_statements` that sent no request. Older releases do not tell."""
+        return self.psql("""select coalesce(round(100 * sum((to_jsonb(s) ->> 'local_calls')::int8) / sum(calls)) || '%', '-')
+            from sharddb.statements s where query ~* '^select.*\\sfrom ' and query !~ 'sharddb'""")
 
     def cpu_seconds(self) -> float:
         """Of the process and its children, running or ended."""
