@@ -207,6 +207,7 @@ impl Running {
             storage_column_block_bytes: self.node.disk.column_blocks().1 as u64,
             storage_row_cache_bytes: self.node.disk.row_cache_bytes() as u64,
             storage_reads: self.node.disk.read_counts(),
+            storage_writes: self.node.disk.keys_written(),
             storage_ingested_keys: self.node.store.ingested_keys(),
             index_entries_sent: self.node.sorts.entries_sent(),
             joins_open: self.node.joins.open_joins() as u64,

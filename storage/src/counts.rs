@@ -1,4 +1,4 @@
-//! Counts what reads of versions and intents ask of the engine.
+//! Counts what reads of versions and intents ask of the engine, and the keys that it writes.
 
 use base::Striped;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -22,26 +22,32 @@ pub(crate) enum Event {
     Seek,
     RowCacheHit,
     PageHit,
+    KeyWritten,
 }
 
 #[derive(Default)]
-pub(crate) struct Counters(Striped<[AtomicU64; 5]>);
+pub(crate) struct Counters(Striped<[AtomicU64; 6]>);
 
 impl Counters {
     pub(crate) fn count(&self, event: Event) {
-        self.0.local()[event as usize].fetch_add(1, Ordering::Relaxed);
+        self.add(event, 1);
+    }
+
+    pub(crate) fn add(&self, event: Event, times: usize) {
+        self.0.local()[event as usize].fetch_add(times as u64, Ordering::Relaxed);
+    }
+
+    pub(crate) fn sum(&self, event: Event) -> u64 {
+        self.0.iter().map(|stripe| stripe[event as usize].load(Ordering::Relaxed)).sum()
     }
 
     pub(crate) fn read(&self) -> ReadCounts {
-        let sum = |event: Event| {
-            self.0.iter().map(|stripe| stripe[event as usize].load(Ordering::Relaxed)).sum()
-        };
         ReadCounts {
-            snapshots: sum(Event::Snapshot),
-            iterators: sum(Event::Iterator),
-            seeks: sum(Event::Seek),
-            row_cache_hits: sum(Event::RowCacheHit),
-            page_hits: sum(Event::PageHit),
+            snapshots: self.sum(Event::Snapshot),
+            iterators: self.sum(Event::Iterator),
+            seeks: self.sum(Event::Seek),
+            row_cache_hits: self.sum(Event::RowCacheHit),
+            page_hits: self.sum(Event::PageHit),
         }
     }
 }

@@ -98,6 +98,7 @@ impl Engine {
     }
 
     fn write_batch(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<()> {
+        self.caches.counters.add(Event::KeyWritten, batch.len());
         let Some(writing) = self.caches.begin(batch) else {
             return self.write_through(batch, durability);
         };
@@ -316,6 +317,11 @@ impl Engine {
     /// What reads have asked of the engine so far.
     pub fn read_counts(&self) -> ReadCounts {
         self.caches.counters.read()
+    }
+
+    /// The puts and deletes of all batches so far.
+    pub fn keys_written(&self) -> u64 {
+        self.caches.counters.sum(Event::KeyWritten)
     }
 
     /// An integer property of the engine, summed over the keyspaces, for metrics. `None` if there

@@ -26,6 +26,7 @@ pub(crate) use peers::PeerMetrics;
 pub(crate) use proxy::Protocol;
 pub(crate) use sample::{NodeSample, ProxySample, Sample, ShardSample};
 
+use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::Registry;
 use proxy::ProxyMetrics;
 use requests::RequestMetrics;
@@ -51,6 +52,7 @@ pub(crate) struct Metrics {
     pub(crate) history: Arc<History>,
     pub(crate) jobs: jobs::JobMetrics,
     pub(crate) peers: PeerMetrics,
+    pub(crate) remote_requests: Counter,
 }
 
 impl Metrics {
@@ -69,7 +71,14 @@ impl Metrics {
         role(&mut registry, "proxy").register_collector(Box::new(jobs.clone()));
         let peers = PeerMetrics::default();
         role(&mut registry, "node").register_collector(Box::new(peers.clone()));
-        Metrics { registry, proxy, shard, meta, samples, history, jobs, peers }
+
+        let remote_requests = Counter::default();
+        role(&mut registry, "node").register(
+            "remote_requests",
+            "Requests of other processes",
+            remote_requests.clone(),
+        );
+        Metrics { registry, proxy, shard, meta, samples, history, jobs, peers, remote_requests }
     }
 
     /// A statement has been answered; `error` is its SQLSTATE.

@@ -73,6 +73,7 @@ pub(crate) struct ShardSample {
     pub(crate) storage_column_block_bytes: u64,
     pub(crate) storage_row_cache_bytes: u64,
     pub(crate) storage_reads: storage::ReadCounts,
+    pub(crate) storage_writes: u64,
     pub(crate) storage_ingested_keys: u64,
     pub(crate) index_entries_sent: u64,
     pub(crate) joins_open: u64,
@@ -240,6 +241,7 @@ struct ShardMetrics {
     join_sent_bytes: Counter,
     join_task_retries: Counter,
     storage_ingested_keys: Counter,
+    storage_writes: Counter,
     locks_held: Gauge,
     lock_waiting: Gauge,
     lock_waits: Counter,
@@ -287,6 +289,7 @@ impl ShardMetrics {
                 "Memory of column blocks",
             ),
             storage_damage_errors: counter(to, "storage_damage_errors", "Reads of damaged data"),
+            storage_writes: counter(to, "storage_writes", "Keys written or deleted in batches"),
             storage_ingested_keys: counter(
                 to,
                 "storage_ingested_keys",
@@ -324,6 +327,7 @@ impl ShardMetrics {
         count(&self.storage_seeks, sample.storage_reads.seeks);
         count(&self.storage_row_cache_hits, sample.storage_reads.row_cache_hits);
 
+        count(&self.storage_writes, sample.storage_writes);
         count(&self.storage_ingested_keys, sample.storage_ingested_keys);
         count(&self.index_entries_sent, sample.index_entries_sent);
 

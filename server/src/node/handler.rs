@@ -50,6 +50,8 @@ impl NodeHandler {
 
 impl Handler for NodeHandler {
     fn range(&self, request: RangeRequest) -> BoxFuture<'static, KvResult<RangeResponse>> {
+        self.observed.metrics.remote_requests.inc();
+
         // With this error the caller looks for another replica.
         let Some(node) = self.node.get() else {
             return Box::pin(std::future::ready(Err(KvError::RangeNotFound(request.range))));
@@ -69,6 +71,7 @@ impl Handler for NodeHandler {
     }
 
     fn meta(&self, request: MetaRequest) -> BoxFuture<'static, KvResult<MetaResponse>> {
+        self.observed.metrics.remote_requests.inc();
         match self.node.get() {
             Some(node) => node.serve_meta(request),
             None => Box::pin(std::future::ready(Err(KvError::MetaNotLeader { leader: None }))),
@@ -86,6 +89,7 @@ impl Handler for NodeHandler {
     }
 
     fn control(&self, caller: Caller, payload: Vec<u8>) -> BoxFuture<'static, Vec<u8>> {
+        self.observed.metrics.remote_requests.inc();
         let (admission, node) = (self.admission.clone(), self.node.get().cloned());
         let observed = self.observed.clone();
         let recovery = self.recovery.get().expect("set at the start").clone();
