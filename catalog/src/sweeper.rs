@@ -8,7 +8,7 @@
 use crate::garbage::{self, Garbage};
 use crate::{Catalog, CatalogError};
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvResult, Timestamp, Version};
+use base::{BoxFuture, Key, KvResult, Timestamp};
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
@@ -138,7 +138,7 @@ impl Sweeper {
                 continue;
             }
 
-            if next.is_some() && self.client.active_version() >= Version::REPAIR {
+            if next.is_some() {
                 return Ok(false);
             }
 

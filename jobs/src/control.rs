@@ -1,7 +1,6 @@
 //! What users do with jobs.
 
 use crate::{Job, JobError, JobResult, JobState, rows};
-use base::Version;
 use base::meta_api::IdKind;
 use std::time::Duration;
 use txn::{Txn, TxnClient};
@@ -20,11 +19,6 @@ pub enum Order {
 
 /// Makes a job for this node with the transaction's commit. Answers its id.
 pub async fn create(client: &TxnClient, txn: &mut Txn, job: Job) -> JobResult<u64> {
-    if client.active_version() < Version::FEED {
-        let message = "jobs cannot run before the cluster's upgrade is complete";
-        return Err(JobError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-    }
-
     let id = client.next_ids(IdKind::Txn, 1).await?;
     rows::lock(txn, id, 0).await?;
     rows::put(txn, &Job { id, node: client.node(), created: client.clock().wall_micros(), ..job });

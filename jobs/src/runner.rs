@@ -1,7 +1,7 @@
 //! Runs the jobs of one node, and takes over those of dead ones.
 
 use crate::{Claim, Job, JobError, JobResult, JobState, protection, rows};
-use base::{BoxFuture, NodeId, Timestamp, Version};
+use base::{BoxFuture, NodeId, Timestamp};
 use futures::channel::oneshot;
 use futures::future::select;
 use parking_lot::Mutex;
@@ -79,8 +79,7 @@ impl Runner {
     }
 
     async fn reconcile(&self) -> JobResult<bool> {
-        if self.client.active_version() < Version::FEED || self.is_stopping.load(Ordering::Relaxed)
-        {
+        if self.is_stopping.load(Ordering::Relaxed) {
             return Ok(false);
         }
 

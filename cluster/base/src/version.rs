@@ -50,6 +50,8 @@ impl Version {
     /// Statistics tell local reads from remote ones.
     pub const READ_COUNTS: Version = Version(8);
 
+    /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
+    pub const FLOOR: Version = Version(6);
     /// The highest version that this program knows.
     pub const LATEST: Version = Version(8);
 }

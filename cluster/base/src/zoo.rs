@@ -102,7 +102,7 @@ pub enum Bug {
     DeadSpanTooYoung,
     /// Disks say that they have synced, and have not.
     LogNotSynced,
-    /// Meta proposes a command of a version that is not active yet.
+    /// A node uses the forms of its program before their version is active.
     NewFormTooEarly,
     /// A version becomes active before all nodes have barred older programs.
     ActiveBeforeAllAgree,

@@ -1,7 +1,7 @@
 //! Settings of the meta service.
 
-use base::ClusterId;
 use base::meta_api::{GC_RETENTION_DEFAULT, LEASE_DURATION};
+use base::{ClusterId, Version};
 use std::time::Duration;
 
 /// Settings of the meta service. Times are monotonic.
@@ -10,6 +10,8 @@ pub struct MetaConfig {
     /// Given to the cluster if this process turns out to be the first leader of a new one. Drawn at
     /// random by the server.
     pub cluster_if_new: ClusterId,
+    /// The version of that cluster. Each of its first nodes has barred older programs before it took its id.
+    pub version_if_new: Version,
     /// The highest id among the nodes that start a new cluster. These nodes know their ids from the
     /// start, so a node that joins earlier must not get one of them.
     pub first_nodes: u64,
@@ -30,6 +32,7 @@ impl MetaConfig {
     pub fn new(cluster_if_new: ClusterId) -> MetaConfig {
         MetaConfig {
             cluster_if_new,
+            version_if_new: Version::FIRST,
             first_nodes: 0,
             oracle_window: Duration::from_secs(3),
             heartbeat_timeout: LEASE_DURATION,

@@ -8,6 +8,7 @@
 //!   .roster.version.4   version 4 is active; never removed, so that no late write can lower it
 //! ```
 
+use crate::command::Command;
 use base::codec::{Blob, from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse, NodeStatus};
 use base::{Fingerprint, KvError, KvResult, NodeId, Version, Versions};
@@ -52,6 +53,11 @@ impl Standing {
 /// The highest version that was made active.
 pub(crate) fn active_version(settings: &BTreeMap<String, Blob>) -> Version {
     highest_mark(ACTIVE, settings)
+}
+
+/// The command that makes a version active.
+pub(crate) fn activation(version: Version) -> Command {
+    Command::SetSetting { name: format!("{ACTIVE}{version}"), value: Some(Blob::default()) }
 }
 
 fn mark(prefix: &str, version: Version) -> MetaRequest {
@@ -141,18 +147,11 @@ impl Roster {
         minimums.fold(self.active.max(self.asked), Ord::max)
     }
 
-    /// False while the version rises, or may be about to: the founder of a new cluster, node 1, may not
-    /// have registered or said anything yet.
-    pub fn is_settled(&self) -> bool {
-        let is_founder = |member: &Member| member.status.descriptor.node == NodeId(1);
-        let is_complete = self.members.iter().any(is_founder)
-            && self.counted().all(|member| member.standing.is_some());
-        self.target() == self.active && (self.active > Version::FIRST || is_complete)
-    }
-
-    /// The highest version below which no node can go back.
+    /// The highest version below which no node can go back. Every release that reads a roster knows the floor, so that
+    /// waits for nobody.
     pub(crate) fn agreed(&self) -> Version {
-        self.counted().map(|member| self.versions(member).min).min().unwrap_or(self.active)
+        let lowest = self.counted().map(|member| self.versions(member).min).min();
+        lowest.unwrap_or(self.active).max(Version::FLOOR)
     }
 
     /// The nodes whose versions meet a condition.

@@ -31,8 +31,6 @@ pub struct Intervals {
     pub first_heartbeats: Duration,
     /// Between reads of the roster, unless the version is rising.
     pub roster: Duration,
-    /// How long the start waits for a new cluster to get its version.
-    pub founding: Duration,
     /// Between looks for changes of nodes that become events.
     pub node_events: Duration,
     /// Shortest and longest time between rounds of garbage collection.
@@ -56,7 +54,6 @@ impl Default for Intervals {
         Intervals {
             first_heartbeats: Duration::from_millis(20),
             roster: Duration::from_secs(1),
-            founding: Duration::ZERO,
             node_events: Duration::from_millis(500),
             gc: (Duration::from_secs(1), Duration::from_secs(30)),
             idle_jobs: Duration::from_secs(1),

@@ -155,13 +155,12 @@ impl Node {
             processor_percent.0 = self.host.processor_percent();
         }
 
-        let is_known = self.client.active_version() >= Version::REPAIR;
         let reports_lag = self.client.active_version() >= Version::REPLICA_PROGRESS;
         NodeHeartbeat {
             node: self.id,
             lagging: Since(if reports_lag { self.raft.lagging_voters() } else { Vec::new() }),
-            condition: Since(is_known.then_some(condition)),
-            traffic: Since(if is_known { traffic } else { Traffic::default() }),
+            condition: Since(Some(condition)),
+            traffic: Since(traffic),
             replicas: found.replicas,
             bytes: usage.used_bytes,
             free_bytes: usage.free_bytes,

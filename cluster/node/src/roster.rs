@@ -2,7 +2,8 @@
 
 use crate::{Node, Reporter};
 use base::meta_api::{MetaRequest, MetaResponse};
-use base::{BoxFuture, KvResult, NodeId, Version};
+use base::zoo::Bug;
+use base::{BoxFuture, KvResult, Version};
 use meta::{Roster, Standing, UpgradeHost, Upgrader};
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,26 +28,14 @@ pub(crate) async fn enter(node: &Arc<Node>, life: u64) {
         node.clock.sleep(SOON).await;
     };
 
-    // Founders begin together, and their cluster should have its version before its first statement.
-    for round in 0_u32.. {
-        let waits = (SOON * round < node.intervals.founding && is_being_founded(&roster))
-            || (round < RISING_ROUNDS && !roster.is_settled());
-        if !waits || node.client.active_version() >= member.standing().versions.max {
+    // Directories of format 2 begin an upgrade by starting, which should end before the first statement.
+    for _ in 0..RISING_ROUNDS {
+        if roster.target() == roster.active {
             break;
-        }
-        if round == RISING_ROUNDS {
-            tracing::warn!("waiting for all initial members to agree on the cluster's version");
         }
         node.clock.sleep(SOON).await;
         roster = member.round(&mut upgrader).await.unwrap_or(roster);
     }
-}
-
-/// Only node 1 knows the version of a new cluster, so it has a say even while it counts as dead.
-fn is_being_founded(roster: &Roster) -> bool {
-    let founder = roster.members.iter().find(|member| member.status.descriptor.node == NodeId(1));
-    let has_spoken = founder.is_some_and(|founder| founder.standing.is_some());
-    roster.active == Version::FIRST && !(has_spoken && roster.is_settled())
 }
 
 pub(crate) async fn follow(node: Arc<Node>, life: u64, reporter: Reporter) {
@@ -82,6 +71,9 @@ impl Member {
             self.node.try_register(&mut own).await?;
         }
 
+        if Bug::NewFormTooEarly.is_planted() {
+            self.node.local.see_active(self.standing().versions.max);
+        }
         if self.node.local.see_active(roster.active) {
             tracing::info!("the cluster is at version {}", roster.active);
         }

@@ -34,7 +34,7 @@ impl Local {
         Local {
             store: OnceLock::new(),
             meta: OnceLock::new(),
-            active: AtomicU8::new(Version::FIRST.0),
+            active: AtomicU8::new(Version::FLOOR.0),
         }
     }
 

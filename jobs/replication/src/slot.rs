@@ -181,10 +181,6 @@ pub async fn create(client: &TxnClient, mut slot: Slot, plugin: &str) -> JobResu
         );
         return Err(error.with_hint("The only output plugin is \"pgoutput\".").into());
     }
-    if client.active_version() < Version::FEED {
-        let message = "replication slots cannot be made before the cluster's upgrade is complete";
-        return Err(JobError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-    }
     check_failover(client, &slot)?;
     if list(client).await?.len() >= SLOTS_MAX {
         return Err(JobError::new(

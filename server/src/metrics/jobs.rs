@@ -1,6 +1,5 @@
 //! Metrics of the cluster's jobs and replication slots. Every node that serves SQL reports the same.
 
-use base::Version;
 use jobs::{Job, JobResult, JobState, rows};
 use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
@@ -40,9 +39,7 @@ impl JobMetrics {
     /// Never returns.
     pub(crate) async fn watch(self, client: TxnClient, reporter: node::Reporter) {
         loop {
-            if client.active_version() >= Version::FEED {
-                reporter.report(self.read(&client).await);
-            }
+            reporter.report(self.read(&client).await);
             client.clock().sleep(EVERY).await;
         }
     }

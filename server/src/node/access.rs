@@ -25,9 +25,9 @@ impl Access {
         match Version(settings.version_max) {
             Version(0) => Ok(Version::LATEST),
             version if version < Version::FIRST => {
-                Err(Failure::new(format!("version_max: the lowest version is {}", Version::FIRST)))
+                Err(Failure::new(format!("version_max: the lowest version is {}", Version::FLOOR)))
             }
-            version => Ok(version.min(Version::LATEST)),
+            version => Ok(version.clamp(Version::FLOOR, Version::LATEST)),
         }
     }
 
@@ -39,13 +39,15 @@ impl Access {
         address: SocketAddr,
     ) -> Result<Access, Failure> {
         let data_dir = settings.data_dir.clone();
-        let (mut min, max) =
+        let (format, max) =
             (storage::format_of(&data_dir).map_err(failure)?, Access::version_max(settings)?);
+        if (1..max.0).contains(&settings.version_max) {
+            tracing::warn!("version_max counts as {max}: no cluster serves at a lower version");
+        }
 
         // The program of format 2 would misread what this one writes, so there is no way back to keep open.
-        if min < Version::FIRST {
-            min = storage::raise_format(&data_dir, max).map_err(failure)?;
-        }
+        let least = if format < Version::FIRST { max } else { Version::FLOOR };
+        let min = storage::raise_format(&data_dir, least).map_err(failure)?;
         let versions = Versions { min, max };
         if max < min {
             let reason = format!("data directory has format {min}, above version_max");

@@ -30,9 +30,6 @@ use txn::TxnConfig;
 /// Pause between two checks whether the other nodes refuse this one.
 const REFUSAL_CHECK: Duration = Duration::from_millis(500);
 
-/// A new cluster has no clients to keep waiting, and would serve at the very first version without its founder.
-const FOUNDING: Duration = Duration::from_secs(120);
-
 const HALTED: &str =
     "the node is halted until `sharddb cluster recover --accept-loss` has run to its end";
 
@@ -146,7 +143,6 @@ impl Foundation {
             zone: settings.zone.clone(),
             is_reader: settings.has(Role::Reader),
             intervals: Intervals {
-                founding: if self.is_first_start { FOUNDING } else { Duration::ZERO },
                 placement: unless_zero(Duration::from_millis(settings.placement_every_ms)),
                 upgrade_delay: unless_zero(Duration::from_secs(settings.upgrade_after_s)),
                 scrub: unless_zero(Duration::from_secs(settings.scrub_every_s))
@@ -168,7 +164,10 @@ impl Foundation {
                 ..Default::default()
             },
             raft: Sizing::of(settings).raft(RaftStoreConfig::new(identity.node, rand::random())),
-            meta: MetaConfig::new(identity.cluster),
+            meta: MetaConfig {
+                version_if_new: self.access.versions().min,
+                ..MetaConfig::new(identity.cluster)
+            },
         })
     }
 

@@ -25,11 +25,6 @@ impl Foundation {
                 // Save the identity before using it: after a crash the process must be the same
                 // node.
                 let identity = self.find_identity().await?;
-
-                // A new cluster has no older program to go back to. The others follow its founder.
-                if identity.members.first().is_some_and(|founder| founder.node == identity.node) {
-                    self.access.raise_min(self.access.versions().max)?;
-                }
                 self.local.set_identity(&identity)?;
                 identity
             }
@@ -56,7 +51,14 @@ impl Foundation {
         let newcomer = Newcomer { descriptor: self.descriptor()?, join, seed: rand::random() };
         let report = |reason: &str| print_error(reason);
         let ask = AskByAddress::anonymous(self.access.policy());
-        discovery::find_identity(&newcomer, &ask, report).await.map_err(Failure::new)
+        let identity =
+            discovery::find_identity(&newcomer, &ask, report).await.map_err(Failure::new)?;
+
+        // A new cluster has no older program to go back to. The others take its founder's version before they can lead.
+        let is_founder = identity.members.first().is_some_and(|first| first.node == identity.node);
+        let version = if is_founder { self.access.versions().max } else { ask.0.peer_minimum() };
+        self.access.raise_min(version)?;
+        Ok(identity)
     }
 
     /// Refuses to start if the data directory belongs to another cluster than the `--join` list.

@@ -31,9 +31,6 @@ impl LocalState {
 
     /// Lets the store use what the format of its directory allows.
     pub(crate) fn follow_format(&self, format: base::Version) -> Result<(), Failure> {
-        if format < base::Version::SPILL {
-            return Ok(());
-        }
         self.engine.begin_own_log().map_err(failure)?;
         if format >= base::Version::INTEGRITY {
             self.engine.allow_concurrent_writes();

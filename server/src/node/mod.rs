@@ -78,7 +78,6 @@ struct Foundation {
     local: LocalState,
     /// As of the start.
     recovery: Record,
-    is_first_start: bool,
     access: Arc<Access>,
     rpc_identity: Arc<LocalIdentity>,
     admission: Arc<Admission>,
@@ -178,7 +177,6 @@ impl Foundation {
         // Set when the process has found its cluster. Until then other nodes answer only few requests.
         let rpc_identity = Arc::new(LocalIdentity::unknown(access.policy().clone()));
         Ok(Foundation {
-            is_first_start: local.identity()?.is_none(),
             recovery: Record::load(&disk).map_err(Failure::new)?,
             settings,
             clock,

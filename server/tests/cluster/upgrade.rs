@@ -4,7 +4,6 @@ use crate::bank::Bank;
 use crate::common::{Cluster, connect_to, eventually, fails, http, one_line, rows, succeeds};
 
 const LATEST: u8 = base::Version::LATEST.0;
-const OLD: &[(&str, &str)] = &[("SHARDDB_VERSION_MAX", "3")];
 
 fn format(cluster: &Cluster, i: usize) -> String {
     let marker = std::fs::read_to_string(cluster.nodes[i].dir.join("FORMAT")).expect("a marker");
@@ -20,9 +19,10 @@ pub(crate) async fn wait_for_version(cluster: &Cluster, version: u8) {
     }
 }
 
-async fn old_cluster(count: usize) -> Cluster {
+async fn old_cluster(count: usize, version: u8) -> Cluster {
     let mut cluster = Cluster::plan(&vec![None; count]);
-    (0..count).for_each(|i| cluster.restart_with(i, OLD));
+    (0..count)
+        .for_each(|i| cluster.restart_with(i, &[("SHARDDB_VERSION_MAX", &version.to_string())]));
     for i in 0..count {
         cluster.client(i).await;
     }
@@ -44,24 +44,35 @@ async fn every_founder_has_the_latest_version_before_its_first_statement() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn three_nodes_go_forth_back_and_forth_under_load() {
-    let mut cluster = old_cluster(3).await;
+async fn three_nodes_of_version_6_upgrade_under_load() {
+    go_forth_back_and_forth(6).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn three_nodes_of_version_7_upgrade_under_load() {
+    go_forth_back_and_forth(7).await;
+}
+
+async fn go_forth_back_and_forth(version: u8) {
+    let number = version.to_string();
+    let old: &[(&str, &str)] = &[("SHARDDB_VERSION_MAX", &number)];
+    let mut cluster = old_cluster(3, version).await;
     let fourth = cluster.add(Some("proxy")).await;
     let bank = Bank::open(&cluster, fourth).await;
     let address = cluster.rpc_address(fourth);
     let command = |action: &[&'static str]| [&["cluster", "--join", &address], action].concat();
 
-    for program in [&[], OLD, &[]] {
+    for program in [&[], old, &[]] {
         for i in 0..3 {
             if program.is_empty() {
-                one_line(&fails(&command(&["upgrade"])).1, "stays at version 3 because of node");
+                let refusal = format!("stays at version {version} because of node");
+                one_line(&fails(&command(&["upgrade"])).1, &refusal);
             }
             cluster.roll(i, program).await;
             bank.goes_on().await;
         }
-        wait_for_version(&cluster, 3).await;
+        wait_for_version(&cluster, version).await;
     }
-    one_line(&fails(&command(&["remove", "4"])).1, "needs cluster version 4");
     assert!(
         succeeds(&["status", "--join", &address]).contains(&format!("all nodes know {LATEST}"))
     );
@@ -78,7 +89,7 @@ async fn three_nodes_go_forth_back_and_forth_under_load() {
     for (i, reason) in
         [(0, format!("has format {LATEST}")), (newcomer, format!("version {LATEST} is needed"))]
     {
-        cluster.restart_with(i, OLD);
+        cluster.restart_with(i, old);
         assert!(!cluster.ended(i).await.success());
         assert!(cluster.nodes[i].log().contains(&reason));
     }
@@ -86,12 +97,20 @@ async fn three_nodes_go_forth_back_and_forth_under_load() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_version_rises_by_itself_after_the_delay() {
-    let mut cluster = old_cluster(3).await;
+    let mut cluster = old_cluster(3, 7).await;
     for i in 0..3 {
-        wait_for_version(&cluster, 3).await;
+        wait_for_version(&cluster, 7).await;
         cluster.roll(i, &[("SHARDDB_UPGRADE_AFTER_S", "1")]).await;
     }
     wait_for_version(&cluster, LATEST).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_version_max_below_the_floor_counts_as_the_floor() {
+    let cluster = old_cluster(1, 3).await;
+    wait_for_version(&cluster, 6).await;
+    assert!(cluster.nodes[0].log().contains("version_max counts as 6"));
+    rows(&cluster.client(0).await, "CREATE PUBLICATION of_version_5").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -105,7 +124,7 @@ async fn a_new_cluster_has_the_latest_version() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_upgrade_adds_the_templates_whose_names_are_free() {
-    let mut cluster = old_cluster(1).await;
+    let mut cluster = old_cluster(1, 6).await;
     let listed = "SELECT datname || ':' || datistemplate FROM pg_database ORDER BY 1";
     rows(&cluster.client(0).await, "CREATE DATABASE template1").await;
     cluster.roll(0, &[]).await;

@@ -99,9 +99,6 @@ impl Ddl<'_> {
         if let Some(name) = Collation::newer_name(found) {
             plan::CatalogView::require_upgrade(&*view, &format!("collation \"{name}\""))?;
         }
-        if view.order_of(found, ty).is_some() {
-            self.need_upgrade("column with a locale")?;
-        }
         Ok(if found == own { 0 } else { found })
     }
 

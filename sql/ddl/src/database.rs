@@ -37,9 +37,6 @@ impl Ddl<'_> {
         let is_bare = template.as_ref().is_none_or(|template| self.is_bare(template));
         let locale = locale_of(options, template.as_deref().filter(|_| !is_bare))?;
         self.check_provider(&locale)?;
-        if locale != Locale::default() {
-            self.need_upgrade("database with a locale")?;
-        }
         let built_in =
             template.as_ref().map(|template| template.built_in.clone()).unwrap_or_default();
         let mut database = Database { header, locale, built_in, ..Database::default() };

@@ -2,7 +2,6 @@
 
 use super::Ddl;
 use super::messages::required_by_system;
-use base::Version;
 use catalog::{Collation, Header, Oid};
 use grammar::ast::{Ident, ObjectName};
 use grammar::utility::aggregate::AggregateValue;
@@ -20,7 +19,6 @@ impl Ddl<'_> {
         let (kind, name) = (command.kind, &command.names[0]);
         match &command.action {
             DefinitionAction::Create { if_not_exists, options } => {
-                self.need_upgrade(kind.words())?;
                 let (schema, name) = self.schema_for(name, false).await?;
                 if self.view().catalog.named(namespace(kind).0, schema.oid, &name).is_some() {
                     return self
@@ -43,15 +41,6 @@ impl Ddl<'_> {
                 self.alter_defined(kind, object, change).await
             }
         }
-    }
-
-    /// Fails while a node may be of a release that would ignore or misread what a statement stores.
-    pub(super) fn need_upgrade(&self, what: &str) -> SqlResult<()> {
-        if self.shared.engine.client().active_version() >= Version::SPILL {
-            return Ok(());
-        }
-        let message = format!("a {what} cannot be made before the cluster's upgrade is complete");
-        Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
     }
 
     pub(super) fn find_defined(&mut self, kind: DefinedKind, name: &ObjectName) -> SqlResult<Oid> {

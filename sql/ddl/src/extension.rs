@@ -55,9 +55,6 @@ impl Ddl<'_> {
         view.need_of(database, right::CREATE)
             .map_err(|_| refused(format!("permission denied to create extension \"{name}\"")))?;
 
-        if matches!(available.name, "vector" | "cube" | "bloom") {
-            self.need_upgrade("type or index of this extension")?;
-        }
         let required = if name == "earthdistance" {
             Some(self.required_extension("cube", create).await?)
         } else {

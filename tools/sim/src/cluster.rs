@@ -34,7 +34,8 @@ impl Cluster {
         (scenario, themes): (Scenario, Themes),
     ) -> Cluster {
         let members: Vec<NodeId> = (1..=founders).map(NodeId).collect();
-        let network = Network::new(executor.clone(), limits.frame_bytes_max());
+        let installed = upgrade::first_programs(executor, count, themes);
+        let network = Network::new(executor.clone(), limits.frame_bytes_max(), installed.clone());
         let nodes: Arc<Mutex<BTreeMap<NodeId, Node>>> = Arc::default();
         // Weak, because tasks of the nodes hold the function that uses it.
         let failed = Arc::downgrade(&nodes);
@@ -46,7 +47,7 @@ impl Cluster {
             scenario,
             themes,
             backups: Arc::default(),
-            installed: upgrade::first_programs(count, themes),
+            installed,
             on_failure: Arc::new(|_, _| {}),
         };
 

@@ -8,7 +8,6 @@ use crate::network::within;
 use crate::regroup;
 use crate::theme::Theme;
 use crate::trap::{Aim, Catch, Moment, Step};
-use base::Version;
 use base::api::RangeOp;
 use base::api::admin::{ChangeReplicasRequest, TransferLeaderRequest};
 use base::api::admin::{MergeRequest, MergeStep};
@@ -320,16 +319,7 @@ pub(crate) async fn absorb(
         needs: Needs,
     };
     let run = clients.through_some_node(|client| {
-        Box::pin(async move {
-            let active = client.active_version();
-            if active < Version::REPAIR {
-                return Ok(false);
-            }
-
-            // Most simulated nodes are given their version. Meta has to know it too, or it refuses their reports.
-            client.meta(meta::Roster::activate(active)).await?;
-            client.admin(left, RangeOp::Merge(request)).await.map(|_| true)
-        })
+        Box::pin(async move { client.admin(left, RangeOp::Merge(request)).await.map(|_| true) })
     });
     let result = run.await;
     clients.world().note(|| format!("merge of {left} and {}: {result:?}", right.range));

@@ -9,8 +9,7 @@ use base::meta_api::MetaRequest;
 use base::placement::{
     LOAD_WINDOW_MS, NumberSetting, RANGE_MAX_BYTES, RANGE_MAX_LOAD, REPAIR_AFTER_MS,
 };
-use base::{NodeId, RangeId, Version};
-use meta::Roster;
+use base::{NodeId, RangeId};
 use meta::placement::{Health, Layout};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -27,7 +26,7 @@ pub(crate) fn zone(node: NodeId) -> String {
     node.0.div_ceil(2).to_string()
 }
 
-/// Gives the cluster its settings, which starts the balancer.
+/// Gives the cluster settings that keep the balancer busy.
 pub(crate) async fn switch_on(clients: Clients) {
     let world = &clients.cluster.executor;
     let set = |setting: &NumberSetting, value: u64| MetaRequest::SetSetting {
@@ -40,7 +39,6 @@ pub(crate) async fn switch_on(clients: Clients) {
         set(&RANGE_MAX_BYTES, bytes),
         set(&RANGE_MAX_LOAD, world.pick(&[100, 10_000, 1_000_000])),
         set(&LOAD_WINDOW_MS, world.pick(&[500, 2_000])),
-        Roster::activate(Version::LATEST),
     ] {
         while !ask(&clients, request.clone()).await {
             world.sleep(ROUND).await;

@@ -39,11 +39,9 @@ async fn carve(clients: &Clients, source: &RangeDescriptor) -> Option<RangeDescr
     let spans = (0..4).find_map(|_| random_subset(clients, source))?;
     let run = clients.through_some_node(|client| {
         Box::pin(async move {
-            let active = client.active_version();
-            if active < Version::INTEGRITY {
+            if client.active_version() < Version::INTEGRITY {
                 return Ok(None);
             }
-            client.meta(meta::Roster::activate(active)).await?;
             client.split_off(range, epoch, spans, true).await.map(|split| Some(split.right))
         })
     });

@@ -9,7 +9,7 @@ use rand_chacha::ChaCha8Rng;
 pub enum Theme {
     /// Nothing: it keeps its programs, and only the nemeses move replicas.
     Plain,
-    /// A rolling upgrade.
+    /// A rolling upgrade from a released version.
     Upgrade,
     /// It places its replicas by itself, and nodes are drained or lost.
     Placement,
@@ -121,10 +121,7 @@ impl Themes {
         // Restored copies are compared by the tables of the scenario's own workload.
         let lacks_tables =
             self.has(Theme::Jobs) && self.has(Theme::Prepared) && scenario == Scenario::References;
-        // With placement the tables are made before the upgrade.
-        let is_too_new =
-            self.has(Theme::Placement) && (self.has(Theme::CachedTables) || self.has(Theme::Slots));
-        !(lacks_tables || is_too_new || needs_all_commits && self.has(Theme::Recovery))
+        !(lacks_tables || needs_all_commits && self.has(Theme::Recovery))
     }
 
     pub(crate) fn has(self, theme: Theme) -> bool {

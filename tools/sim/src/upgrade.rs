@@ -1,11 +1,12 @@
-//! A rolling upgrade: an operator exchanges the nodes' programs, back and forth, and asks for what only
-//! the new version can do.
+//! A rolling upgrade from a released version: an operator exchanges the nodes' programs, back and forth.
 //!
-//! * Nothing of the new version happens while a node could still go back.
+//! * No form of a later version is sent while a node could still go back.
 //! * Until the operator asks for the upgrade, every node can go back.
 //! * Once all nodes have the new program and it was asked for, the new version becomes active.
 
 use crate::clients::Clients;
+use crate::executor::Executor;
+use crate::model::Fate;
 use crate::theme::{Theme, Themes};
 use base::codec::Needs;
 use base::meta_api::MetaRequest;
@@ -17,10 +18,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-const OLD: Version = Version::FIRST;
+/// The versions of the releases, with their names in the tally.
+const RELEASED: [(Version, &str); 2] =
+    [(Version(6), "upgrade from 6"), (Version(7), "upgrade from 7")];
 const NEW: Version = Version::LATEST;
 
-/// A node that has joined and was never seen again. Only the new version can remove it.
+/// A node that has joined and was never seen again. It must not hold up the upgrade.
 const LOST: NodeId = NodeId(9);
 
 /// Longest pause between two steps of the operator.
@@ -32,13 +35,9 @@ const LOOK: Duration = Duration::from_millis(100);
 pub(crate) type Installed = Arc<Mutex<BTreeMap<NodeId, Versions>>>;
 
 /// Those with which a cluster of so many nodes is born.
-pub(crate) fn first_programs(count: u64, themes: Themes) -> Installed {
-    let versions = match themes.first_of(&[Theme::Upgrade, Theme::Placement]) {
-        Theme::Upgrade => Versions { min: OLD, max: OLD },
-        // The old version keeps the balancer waiting until the faults begin.
-        Theme::Placement => Versions { min: OLD, max: NEW },
-        _ => Versions { min: NEW, max: NEW },
-    };
+pub(crate) fn first_programs(world: &Executor, count: u64, themes: Themes) -> Installed {
+    let version = if themes.has(Theme::Upgrade) { world.pick(&RELEASED).0 } else { NEW };
+    let versions = Versions { min: version, max: version };
     Arc::new(Mutex::new((1..=count).map(|id| (NodeId(id), versions)).collect()))
 }
 
@@ -47,6 +46,7 @@ pub(crate) fn first_programs(count: u64, themes: Themes) -> Installed {
 pub(crate) struct Operator {
     clients: Clients,
     installed: Installed,
+    old: Version,
     has_asked: Arc<AtomicBool>,
 }
 
@@ -54,8 +54,9 @@ impl Operator {
     /// Waits until meta knows that all nodes have the old program.
     pub(crate) async fn arrive(clients: Clients) -> Operator {
         let (ids, world) = (clients.cluster.ids(), clients.cluster.executor.clone());
-        let operator =
-            Operator { installed: clients.cluster.installed(), clients, has_asked: Arc::default() };
+        let installed = clients.cluster.installed();
+        let old = installed.lock()[&ids[0]].max;
+        let operator = Operator { installed, old, clients, has_asked: Arc::default() };
 
         let node = NodeDescriptor { node: LOST, instance: 9, ..NodeDescriptor::default() };
         let is_known = |roster: Roster| {
@@ -75,9 +76,9 @@ impl Operator {
         while world.now() < end {
             world.sleep(world.between(Duration::ZERO, ROUND)).await;
             let ids = cluster.ids();
-            let old = ids.iter().find(|id| self.installed.lock()[id].max == OLD);
+            let old = ids.iter().find(|id| self.installed.lock()[id].max == self.old);
             match (world.pick(&[0, 1, 2, 2, 2, 2]), old) {
-                (0, _) => self.install(world.pick(&ids), OLD).await,
+                (0, _) => self.install(world.pick(&ids), self.old).await,
                 (1, _) => drop(self.remove().await),
                 (_, Some(id)) => self.install(*id, NEW).await,
                 (_, None) => drop(self.upgrade().await),
@@ -98,6 +99,9 @@ impl Operator {
         let is_gone = |roster: Roster| roster.members.len() == cluster.ids().len();
         while !self.roster().await.is_some_and(is_gone) {
             world.sleep(LOOK).await;
+        }
+        for (_, name) in RELEASED.into_iter().filter(|(version, _)| *version == self.old) {
+            self.clients.model.count(name, Fate::Done);
         }
     }
 
@@ -129,20 +133,9 @@ impl Operator {
         roster.active == NEW
     }
 
-    /// Tries a command of the new version. True if it was carried out.
+    /// True if the lost node was removed.
     async fn remove(&self) -> bool {
-        let is_done = self.ask(MetaRequest::RemoveNode { node: LOST, needs: Needs }).await;
-        if is_done {
-            self.check_none_can_go_back("a command of the new version is in the log");
-        }
-        is_done
-    }
-
-    fn check_none_can_go_back(&self, what: &str) {
-        if let Some((id, _)) = self.installed.lock().iter().find(|(_, versions)| versions.min < NEW)
-        {
-            self.clients.violation(format!("{what}, and {id} can run the old program"));
-        }
+        self.ask(MetaRequest::RemoveNode { node: LOST, needs: Needs }).await
     }
 
     async fn ask(&self, request: MetaRequest) -> bool {

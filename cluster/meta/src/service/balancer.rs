@@ -130,14 +130,13 @@ impl MetaService {
             true
         });
 
-        // Older programs cannot become members of the meta group.
         let active = self.view.read(|state| roster::active_version(&state.settings));
         match self.layout() {
             Ok(layout) if active >= Version::INTEGRITY => {
                 self.plan_colocated(layout, &self.goal(), &pending)
             }
-            Ok(layout) if active >= Version::REPAIR => plan(&layout, &self.goal(), &pending),
-            _ => Vec::new(),
+            Ok(layout) => plan(&layout, &self.goal(), &pending),
+            Err(_) => Vec::new(),
         }
     }
 

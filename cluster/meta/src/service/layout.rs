@@ -5,7 +5,6 @@ use super::MetaService;
 use crate::command::Command;
 use crate::liveness::Liveness;
 use crate::placement::{Goal, Health, Layout, NodeView, RangeView, bottleneck};
-use crate::roster;
 use crate::state::MetaState;
 use base::codec::{Blob, Needs};
 use base::meta_api::{DiskState, MetaResponse};
@@ -14,7 +13,7 @@ use base::placement::{
     RANGE_MAX_COLOCATED_BYTES, RANGE_MAX_LOAD, RANGE_READ_LEASES, REPAIR_AFTER_MS,
     REPLICATION_FACTOR,
 };
-use base::{Key, KvError, KvResult, MonoTime, NodeDescriptor, NodeId, RangeId, Version};
+use base::{Key, KvError, KvResult, MonoTime, NodeDescriptor, NodeId, RangeId};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -108,9 +107,8 @@ impl MetaService {
                 node.replaces(own) && liveness.up_for(*later, now, timeout).is_some()
             })
         };
-        // Once nodes tell their zones, one that has not must get no replicas.
-        let is_known =
-            condition.is_some() || roster::active_version(&state.settings) < Version::REPAIR;
+        // A node that has not told its zone must get no replicas.
+        let is_known = condition.is_some();
         let disk = condition.map(|own| own.disk.0).unwrap_or_default();
         let health = match liveness.up_for(id, now, timeout).filter(|_| is_known) {
             Some(_) if liveness.stalled_for(id, now) > patience => Health::Dead,

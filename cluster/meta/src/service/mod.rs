@@ -33,7 +33,6 @@ use crate::service::term::Leading;
 use base::codec::{Blob, Needs, from_message, message_version, to_message};
 use base::meta_api::{IdKind, MetaRequest, MetaResponse, WaitEdge};
 use base::oracle_time::CLOCK_SAMPLES;
-use base::zoo::Bug;
 use base::{BoxFuture, Clock, ClusterId, KvError, KvResult};
 use consensus::MetaGroup;
 use futures::future::Shared;
@@ -186,9 +185,7 @@ impl MetaService {
 
         // Every replica applies it, so the version in the log decides, not that of this program.
         let active = self.view.read(|state| roster::active_version(&state.settings));
-        if let Some(needed) = message_version(&command).filter(|needed| *needed > active)
-            && !Bug::NewFormTooEarly.is_planted()
-        {
+        if let Some(needed) = message_version(&command).filter(|needed| *needed > active) {
             return Err(KvError::Fatal(format!(
                 "this needs cluster version {needed}, and the cluster is at {active}: \
                  see `sharddb cluster upgrade`"

@@ -4,6 +4,7 @@ use crate::command::Command;
 use crate::deadlock::Detector;
 use crate::leases::Leases;
 use crate::liveness::Liveness;
+use crate::roster;
 use crate::service::MetaService;
 use crate::usage::Usage;
 use base::oracle_time::ClockSample;
@@ -37,10 +38,16 @@ impl MetaService {
         Ok(term)
     }
 
-    /// Prepares a new term: gives a new cluster its id, clears the memory of earlier terms, and
+    /// Prepares a new term: gives a new cluster its version and id, clears the memory of earlier terms, and
     /// starts the oracle above every timestamp that was ever reserved.
     async fn prepare(&self, term: u64) -> KvResult<()> {
         if self.cluster().is_none() {
+            // The version comes first, so no request is answered without it.
+            let version = self.config.version_if_new;
+            if version > self.view.read(|state| roster::active_version(&state.settings)) {
+                self.propose(roster::activation(version)).await?;
+            }
+
             let cluster = self.config.cluster_if_new;
             let nodes = self.config.first_nodes;
             self.propose(Command::Found { cluster, nodes }).await?;

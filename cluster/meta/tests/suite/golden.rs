@@ -113,7 +113,7 @@ fn heartbeat(id: u64, facts: &[&str]) -> MetaRequest {
         min_snapshot: Timestamp::MAX,
         leads: Vec::new(),
         leaders: 0,
-        condition: Default::default(),
+        condition: base::codec::Since(Some(Default::default())),
         traffic: Default::default(),
         lagging: Default::default(),
         processor_percent: Default::default(),

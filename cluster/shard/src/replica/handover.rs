@@ -17,7 +17,7 @@ use crate::sequencer::latches::LatchSpans;
 use base::api::lock::GrantedLock;
 use base::codec::Needs;
 use base::zoo::Bug;
-use base::{KvResult, MonoTime, RangeDescriptor, Span, SpanSet, Timestamp, Version};
+use base::{KvResult, MonoTime, RangeDescriptor, Span, SpanSet, Timestamp};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -75,10 +75,6 @@ pub(crate) fn bytes_of(lock: &GrantedLock) -> usize {
 
 /// Gives the locks of a frozen table to all replicas.
 pub(crate) async fn bequeath(call: &Call, view: &View, locks: Vec<GrantedLock>) -> KvResult<()> {
-    if call.replica.env.peers.active_version() < Version::REPAIR {
-        return Ok(());
-    }
-
     let (mut rest, mut is_first) = (locks.into_iter().peekable(), true);
     while rest.peek().is_some() {
         let (mut locks, mut bytes) = (Vec::new(), 0);

@@ -20,7 +20,7 @@ pub struct Feed {
 }
 
 impl TxnClient {
-    /// `upto` must not lie above a draw of the oracle. Needs [`base::Version::FEED`].
+    /// `upto` must not lie above a draw of the oracle.
     pub fn feed(&self, mut spans: Vec<Span>, after: Timestamp, upto: Timestamp) -> Feed {
         spans.retain(|span| !span.is_empty() && after < upto);
         spans.sort_by(|a, b| a.start.cmp(&b.start));

@@ -284,18 +284,9 @@ impl CommitJob {
         written.or(self.writes.first()).map(|write| write.key.clone()).unwrap_or_default()
     }
 
-    /// The keys of all writes, sorted.
+    /// The keys of the writes that were not spilled, sorted.
     pub(super) fn keys(&self) -> Vec<Key> {
-        let keys = self.writes.iter().map(|write| write.key.clone());
-        match &self.spilled {
-            None => keys.collect(),
-            Some(spilled) => {
-                let mut all = spilled.keys();
-                all.extend(keys);
-                all.sort();
-                all
-            }
-        }
+        self.writes.iter().map(|write| write.key.clone()).collect()
     }
 
     /// Releases locks of this transaction without waiting for the answer.

@@ -7,7 +7,6 @@ use crate::client::fate;
 use crate::meta_client::mismatch;
 use crate::router::Route;
 use crate::sender::{Attempt, Failed, SendOptions, Sent};
-use base::Version;
 use base::api::Write;
 use base::api::WriteOp;
 use base::api::commit_1pc::QueryCommitRequest;
@@ -106,8 +105,7 @@ impl CommitJob {
     /// Finds out what has become of a commit whose answer was lost, when its range seems to have other bounds.
     async fn ask_outcome(&mut self, ts: Timestamp, backoff: &mut Backoff) -> KvResult<Outcome> {
         let written = self.writes.iter().find(|write| write.op != WriteOp::Check);
-        let is_known = self.core.env.transport.active_version() >= Version::REPAIR;
-        let Some(Write { key, .. }) = written.filter(|_| is_known) else {
+        let Some(Write { key, .. }) = written else {
             return Err(KvError::Unavailable("the range has changed".into()));
         };
 

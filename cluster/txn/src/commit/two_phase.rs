@@ -30,7 +30,7 @@ use base::api::prewrite::{PrewriteRequest, PrewriteResponse, Staging};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus, Write, WriteCondition, WriteOp};
 use base::codec::{Needs, Since};
 use base::zoo::Bug;
-use base::{Key, KvError, KvResult, Timestamp, Version};
+use base::{Key, KvError, KvResult, Timestamp};
 use futures::future::{BoxFuture, Either, select};
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -231,10 +231,9 @@ impl CommitJob {
         keys: Vec<Key>,
         mut ts: Timestamp,
     ) -> KvResult<Step> {
-        let is_known = self.core.env.transport.active_version() >= Version::SPILL;
         for attempt in 0..COMMIT_ATTEMPTS_MAX {
             // Prewrites with a STAGING record have kept to the deadline. So this fails only without one.
-            let is_drawn = is_known && attempt > 0;
+            let is_drawn = attempt > 0;
             let needed = if is_drawn { ts.plus(DEADLINE_ROOM) } else { ts };
             self.extend_deadline(needed).await.inspect_err(|_| self.abandon())?;
 
@@ -290,9 +289,7 @@ impl CommitJob {
 
     /// Makes readers wait for the next attempt. If that fails, they may only pass it again.
     async fn reserve(&self, record: &Record) {
-        if self.core.env.transport.active_version() >= Version::SPILL
-            && let Ok(now) = self.core.oracle.now().await
-        {
+        if let Ok(now) = self.core.oracle.now().await {
             let _ = end_txn(&self.core, record, EndTxnAction::Reserve { now, needs: Needs }).await;
         }
     }

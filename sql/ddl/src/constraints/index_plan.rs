@@ -129,7 +129,7 @@ impl Ddl<'_> {
             initially_deferred: plan.initially_deferred,
             exclusion: plan.exclusion,
             has_period: plan.has_period,
-            has_search_keys: self.has_search_keys(plan.method),
+            has_search_keys: Self::has_search_keys(plan.method),
             ..Index::default()
         };
 
@@ -150,11 +150,8 @@ impl Ddl<'_> {
         Ok(buckets)
     }
 
-    /// A node of an earlier release would write other keys for GiST and SP-GiST, so there these wait for REINDEX.
-    pub(crate) fn has_search_keys(&self, method: IndexMethod) -> bool {
-        !method.is_stored()
-            && method != IndexMethod::Brin
-            && (!method.is_tree() || self.need_upgrade("index").is_ok())
+    pub(crate) fn has_search_keys(method: IndexMethod) -> bool {
+        !method.is_stored() && method != IndexMethod::Brin
     }
 
     /// A number that no other index of the table ever had, those of rolled back DDL included.

@@ -7,7 +7,6 @@ mod subscription_options;
 
 use super::Ddl;
 use super::messages::conflicting_options;
-use base::Version;
 use catalog::acl::right;
 use catalog::{Descriptor, NameKind, Role, Table};
 use grammar::ast::Ident;
@@ -91,13 +90,6 @@ impl Ddl<'_> {
 
     /// The name for a new object.
     fn free_name(&mut self, side: Side, name: &Ident) -> SqlResult<String> {
-        // An older node would let rows change that a publication cannot identify.
-        if self.shared.engine.client().active_version() < Version::FEED {
-            let message =
-                "logical replication cannot be used before the cluster's upgrade is complete";
-            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-        }
-
         let (name, (kind, _)) = (fold(name), kind_of(side));
         match self.view().catalog.named(kind, self.shared.database, &name) {
             Some(_) => Err(name_taken(kind, &name)),

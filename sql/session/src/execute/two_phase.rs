@@ -14,7 +14,7 @@ use crate::transaction::id::Outcome;
 use crate::transaction::prepared::{self, Entry};
 use crate::transaction::prepared_reads;
 use base::api::TxnStatus;
-use base::{KvError, Timestamp, Version};
+use base::{KvError, Timestamp};
 use catalog::changes;
 use catalog::layout::PREPARED_TABLE;
 use std::sync::Arc;
@@ -160,8 +160,6 @@ fn check_can_prepare(shared: &Arc<SessionState>, transaction: &Transaction) -> S
         "holds transaction-level advisory locks"
     } else if shared.is_in_past() {
         "reads the past"
-    } else if shared.engine.client().active_version() < Version::SPILL {
-        "runs before all nodes are upgraded"
     } else {
         return Ok(());
     };

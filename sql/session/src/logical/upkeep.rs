@@ -1,17 +1,12 @@
 //! Clears away slots and protected timestamps that no one will come back for.
 
 use crate::state::engine::Engine;
-use base::Version;
 use jobs::{JobResult, protection};
 use replication::slot::{self, SessionId, Slot};
 
 impl Engine {
     /// One round, for a background loop of the node.
     pub async fn clear_abandoned_slots(&self) -> JobResult<()> {
-        if self.client().active_version() < Version::FEED {
-            return Ok(());
-        }
-
         let client = self.client();
         for slot in slot::list(client).await? {
             if self.is_abandoned(&slot).await? {

@@ -8,7 +8,7 @@ use super::session_state::{EPOCH_MICROS, SessionState};
 use crate::access::history::HistoryAccess;
 use base::layout::FIRST_USER_OID;
 use base::oracle_time::snapshot_at;
-use base::{KvResult, Timestamp, Version};
+use base::{KvResult, Timestamp};
 use catalog::{CatalogSnapshot, Descriptor, Oid, with_present_privileges};
 use std::sync::Arc;
 use txn::{Isolation, Txn, TxnClient};
@@ -45,10 +45,6 @@ impl Past {
         }
 
         let client = shared.engine.client();
-        if client.active_version() < Version::REPAIR {
-            let message = "the past cannot be read before the cluster's upgrade is complete";
-            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-        }
         let at = snapshot(client, wall.saturating_add(EPOCH_MICROS).max(0) as u64).await;
         let at = at.map_err(|error| errors::from_kv(error, &shared.engine.catalog().current()))?;
         Past::at(shared, text, at.ok_or_else(|| forgotten(text))?).await

@@ -2,9 +2,9 @@
 
 use super::{Cluster, show};
 use crate::exit::{Failure, print_line, print_result};
+use base::NodeId;
 use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse};
-use base::{NodeId, Version};
 use meta::Roster;
 use serde_json::json;
 use std::time::Duration;
@@ -66,7 +66,6 @@ pub(super) async fn drain(cluster: &Cluster, node: NodeId) -> Result<(), Failure
 
 /// Waits until a node holds no replicas. The drain goes on if the command is interrupted.
 async fn await_drained(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
-    check_version(cluster).await?;
     let (mut told, mut next_report) = (0, Instant::now());
     loop {
         let held = set_draining(cluster, node, true).await?;
@@ -83,7 +82,6 @@ async fn await_drained(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
 
 /// Lets a node take replicas again.
 pub(super) async fn cancel_drain(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
-    check_version(cluster).await?;
     set_draining(cluster, node, false).await?;
     print_result(
         &format!("node {} takes replicas again", node.0),
@@ -98,18 +96,6 @@ async fn set_draining(cluster: &Cluster, node: NodeId, is_draining: bool) -> Res
         MetaResponse::Held(replicas, _) => Ok(replicas),
         _ => Err(super::unexpected()),
     }
-}
-
-/// An older node could not even read the requests.
-async fn check_version(cluster: &Cluster) -> Result<(), Failure> {
-    let (active, needed) = (cluster.roster().await?.active, Version::REPAIR);
-    if active < needed {
-        return Err(Failure::new(format!(
-            "this needs cluster version {needed}, and the cluster is at {active}: \
-             see `sharddb cluster upgrade`"
-        )));
-    }
-    Ok(())
 }
 
 /// Drains a node, removes it, and waits until it has left the list.

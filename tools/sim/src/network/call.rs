@@ -12,6 +12,7 @@ use base::{BoxFuture, KvError, KvResult, NodeId, limits};
 use bincode::{Decode, Encode};
 use futures::channel::oneshot;
 use futures::future::{Either, abortable, select};
+use std::fmt::Debug;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -34,7 +35,7 @@ struct Sent<Q, A> {
 }
 
 /// An answer as it travels.
-#[derive(Encode, Decode)]
+#[derive(Debug, Encode, Decode)]
 struct Wire<T>(Result<T, KvError>);
 
 impl Network {
@@ -116,11 +117,11 @@ impl Network {
         handle: fn(&Endpoint, Q) -> BoxFuture<'static, KvResult<A>>,
     ) -> BoxFuture<'static, KvResult<A>>
     where
-        Q: Encode + Decode<()> + Send + 'static,
-        A: Encode + Decode<()> + Send + 'static,
+        Q: Debug + Encode + Decode<()> + Send + 'static,
+        A: Debug + Encode + Decode<()> + Send + 'static,
     {
         let network = self.clone();
-        let bytes = to_message(&request);
+        let bytes = self.encode(&request);
         Box::pin(async move {
             let (executor, node) = (&network.executor, way.1);
             check_size(&bytes, network.frame_bytes_max)?;
@@ -147,7 +148,7 @@ impl Network {
     fn send<Q, A>(&self, sent: Sent<Q, A>)
     where
         Q: Decode<()> + Send + 'static,
-        A: Encode + Send + 'static,
+        A: Debug + Encode + Send + 'static,
     {
         let (weather, way) = (self.state.lock().weather.clone(), sent.way);
         if !self.executor.chance(weather.loss) {
@@ -165,7 +166,7 @@ impl Network {
     fn deliver<Q, A>(&self, sent: Sent<Q, A>, delay: Duration)
     where
         Q: Decode<()> + Send + 'static,
-        A: Encode + Send + 'static,
+        A: Debug + Encode + Send + 'static,
     {
         let network = self.clone();
         self.executor.after(delay, move || {
@@ -194,7 +195,7 @@ impl Network {
     fn work<Q, A>(&self, sent: Sent<Q, A>, endpoint: Endpoint, request: Q)
     where
         Q: Send + 'static,
-        A: Encode + Send + 'static,
+        A: Debug + Encode + Send + 'static,
     {
         let (network, call, way) = (self.clone(), sent.call, sent.way);
         let owner = endpoint.owner;
@@ -203,7 +204,7 @@ impl Network {
             let answer = within(&network.executor, sent.timeout, work).await;
             network.state.lock().calls.running.remove(&call);
             let Some(answer) = answer else { return };
-            let mut bytes = to_message(&Wire(answer));
+            let mut bytes = network.encode(&Wire(answer));
 
             // As in the server, an answer that is too long is replaced by an error.
             if let Err(too_large) = check_size(&bytes, network.frame_bytes_max) {

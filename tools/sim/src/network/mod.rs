@@ -13,7 +13,8 @@ pub(crate) use call::within;
 
 use crate::executor::{Executor, Owner};
 use crate::trap::Traps;
-use base::codec::to_message;
+use crate::upgrade::Installed;
+use base::codec::{message_version, to_message};
 use base::peer_api::PeerMessage;
 use base::{NodeId, RangeId, limits};
 use calls::Calls;
@@ -75,12 +76,13 @@ struct State {
 pub struct Network {
     executor: Executor,
     frame_bytes_max: usize,
+    installed: Installed,
     pub(crate) traps: Traps,
     state: Arc<Mutex<State>>,
 }
 
 impl Network {
-    pub(crate) fn new(executor: Executor, frame_bytes_max: usize) -> Network {
+    pub(crate) fn new(executor: Executor, frame_bytes_max: usize, installed: Installed) -> Network {
         let state = State {
             endpoints: BTreeMap::new(),
             blocked: BTreeMap::new(),
@@ -99,6 +101,7 @@ impl Network {
         Network {
             executor,
             frame_bytes_max,
+            installed,
             traps: Traps::default(),
             state: Arc::new(Mutex::new(state)),
         }
@@ -106,6 +109,14 @@ impl Network {
 
     pub(crate) fn executor(&self) -> &Executor {
         &self.executor
+    }
+
+    /// Encodes a message. Panics if some node could still run a program that cannot read it.
+    fn encode<T: bincode::Encode + std::fmt::Debug>(&self, message: &T) -> Vec<u8> {
+        let bytes = to_message(message);
+        let agreed = self.installed.lock().values().map(|versions| versions.min).min();
+        assert!(message_version(&bytes) <= agreed, "sent while a node can go back: {message:?}");
+        bytes
     }
 
     pub(crate) fn plug(&self, node: NodeId, endpoint: Endpoint) {
@@ -194,7 +205,7 @@ impl Network {
         }
         let count = messages.len();
         // One large message must not keep back the others.
-        let bytes = to_message(&messages);
+        let bytes = self.encode(&messages);
         self.executor.mark(&bytes);
         if bytes.len() > self.frame_bytes_max {
             messages.retain(|message| to_message(&[message]).len() <= self.frame_bytes_max);

@@ -218,6 +218,7 @@ impl Node {
             raft: site.limits.raft(id, site.executor.random(|rng| rng.random())),
             meta: MetaConfig {
                 gc_retention: site.limits.gc_retention,
+                version_if_new: site.installed.lock()[&id].min,
                 ..MetaConfig::new(self.cluster)
             },
         }
@@ -247,7 +248,6 @@ fn intervals(themes: Themes) -> Intervals {
         idle_jobs: if themes.has_jobs() { usual.idle_jobs } else { seldom },
         placement: themes.places().then_some(placement::ROUND),
         colocation: usual.colocation.filter(|_| themes.places()),
-        founding: usual.founding,
         node_events: usual.node_events,
         upgrade_delay: None,
         scrub: None,

@@ -24,7 +24,7 @@ pub(super) struct TrappedTransport {
 
 impl Transport for TrappedTransport {
     fn active_version(&self) -> Version {
-        self.inner.upgrade().map_or(Version::FIRST, |inner| inner.active_version())
+        self.inner.upgrade().map_or(Version::FLOOR, |inner| inner.active_version())
     }
 
     fn call_local(&self, call: &mut LocalCall<'_>) -> Option<Timestamp> {

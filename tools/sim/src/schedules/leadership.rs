@@ -6,11 +6,10 @@ use crate::executor::Executor;
 use crate::limits::Limits;
 use crate::scenario::Scenario;
 use crate::theme::Theme;
+use base::NodeId;
 use base::meta_api::MetaRequest;
 use base::placement::{LOAD_WINDOW_MS, NumberSetting, RANGE_MAX_LOAD};
-use base::{NodeId, Version};
 use futures::future::join_all;
-use meta::Roster;
 use meta::placement::{Layout, RangeView};
 use std::time::Duration;
 
@@ -90,11 +89,7 @@ async fn set_up(script: &Script) {
         name: setting.name.into(),
         value: Some(value.as_bytes().to_vec().into()),
     };
-    for request in [
-        set(&RANGE_MAX_LOAD, "20"),
-        set(&LOAD_WINDOW_MS, "3000"),
-        Roster::activate(Version::LATEST),
-    ] {
+    for request in [set(&RANGE_MAX_LOAD, "20"), set(&LOAD_WINDOW_MS, "3000")] {
         script.client(1).meta(request).await.expect("a setting");
     }
 }

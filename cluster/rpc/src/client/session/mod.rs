@@ -53,6 +53,7 @@ impl Session {
             let (stream, tls) = connect(address, policy).await?;
             let (link, mut input) = Link::new(stream, tls, config.queue_bytes_max);
             let server = shake_hands(address, &link, &mut input, &hello, policy).await?;
+            local.see_minimum(server.versions.min);
             Ok((link, input, server))
         };
 

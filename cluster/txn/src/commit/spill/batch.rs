@@ -4,7 +4,6 @@ use super::entry::Entry;
 use crate::client::Core;
 use crate::meta_client::mismatch;
 use crate::sender::SendOptions;
-use base::api::prewrite::{PrewriteRequest, PrewriteResponse};
 use base::api::spill::{Boundaries, Sequencing, SpillRequest};
 use base::api::{RangeOp, RangeResponse, TxnAnchor};
 use base::codec::{Needs, Since};
@@ -25,7 +24,6 @@ const LOCK_WAIT: Duration = Duration::from_secs(10);
 pub(super) struct Batch {
     pub(super) core: Arc<Core>,
     pub(super) anchor: TxnAnchor,
-    pub(super) begun: Timestamp,
     /// Sorted by key.
     pub(super) entries: Vec<Entry>,
     /// `None` if the intents keep no history.
@@ -36,8 +34,6 @@ pub(super) struct Batch {
     pub(super) is_abandoned: AtomicBool,
     /// How long it waits for locks of other transactions.
     pub(super) limit: Duration,
-    /// It goes as a prewrite: see [`super::listed`].
-    pub(super) is_listed: bool,
 }
 
 impl Batch {
@@ -98,13 +94,7 @@ impl Batch {
             }
         };
 
-        let is_written = |response: &RangeResponse| {
-            matches!(
-                response,
-                RangeResponse::Done | RangeResponse::Prewrite(PrewriteResponse::Written(_))
-            )
-        };
-        match parts.iter().all(|(_, sent)| is_written(&sent.response)) {
+        match parts.iter().all(|(_, sent)| matches!(sent.response, RangeResponse::Done)) {
             true => Ok(()),
             false => Err(mismatch("a spill")),
         }
@@ -113,27 +103,13 @@ impl Batch {
     fn request(&self, entries: &[&Entry], ts: Timestamp, sent: Timestamp) -> RangeOp {
         let (anchor, writes) =
             (self.anchor.clone(), entries.iter().map(|entry| entry.to_write()).collect());
-        if !self.is_listed {
-            // This task may outlive the beginning of the rollback, and must not pass its fence with a later draw.
-            let sent =
-                if self.is_abandoned.load(Ordering::SeqCst) { Timestamp::ZERO } else { sent };
-            let sequencing = Since(self.boundaries.clone().map(|boundaries| {
-                let histories = entries.iter().map(|entry| entry.to_history()).collect();
-                Sequencing { sent, stamp: Default::default(), boundaries, histories }
-            }));
-            return RangeOp::Spill(SpillRequest { anchor, writes, ts, needs: Needs, sequencing });
-        }
 
-        let (begun, deadline) = (self.begun, Timestamp::MAX);
-        RangeOp::Prewrite(PrewriteRequest {
-            receipt: Default::default(),
-            anchor,
-            begun,
-            writes,
-            ts,
-            exact: false,
-            deadline,
-            staging: None,
-        })
+        // This task may outlive the beginning of the rollback, and must not pass its fence with a later draw.
+        let sent = if self.is_abandoned.load(Ordering::SeqCst) { Timestamp::ZERO } else { sent };
+        let sequencing = Since(self.boundaries.clone().map(|boundaries| {
+            let histories = entries.iter().map(|entry| entry.to_history()).collect();
+            Sequencing { sent, stamp: Default::default(), boundaries, histories }
+        }));
+        RangeOp::Spill(SpillRequest { anchor, writes, ts, needs: Needs, sequencing })
     }
 }

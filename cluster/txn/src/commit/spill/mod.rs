@@ -10,7 +10,6 @@ mod batch;
 mod cover;
 mod entry;
 mod large;
-mod listed;
 mod own_reads;
 mod rollback;
 mod write_scan;
@@ -39,7 +38,6 @@ use batch::{AT_ONCE_MAX, Batch};
 use cover::Cover;
 use entry::Entry;
 use large::LargeIntents;
-use listed::ListedKeys;
 use rollback::Rollback;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -59,9 +57,7 @@ pub(crate) struct Spilled {
     begun: PinnedSnapshot,
     /// Covers every key that has an intent, or may have one.
     cover: Cover,
-    /// The keys themselves, if the cluster's version had no [`RangeOp::Spill`] when this began.
-    listed: Option<ListedKeys>,
-    /// Its intents keep earlier values. That too depends on the version when this began.
+    /// Its intents keep earlier values. That depends on the cluster's version when this began.
     has_history: bool,
     /// No spilled write has a higher sequence number.
     newest: u64,
@@ -139,12 +135,8 @@ impl Txn {
     }
 
     fn can_spill(&self) -> bool {
-        let is_known = match &self.spilled {
-            Some(spilled) => spilled.listed.is_none(),
-            None => self.core.env.transport.active_version() >= Version::SPILL,
-        };
         let has_readers = self.readers.as_ref().is_some_and(|own| Arc::strong_count(own) > 1);
-        is_known && (!has_readers || self.can_undo_spills()) && !self.is_read_only
+        (!has_readers || self.can_undo_spills()) && !self.is_read_only
     }
 
     /// Begins to spill what is buffered from a key on, if the transaction can, and the locks there if they are many. An
@@ -391,15 +383,13 @@ impl Txn {
         let first = self.receipt.as_ref().map_or(first, |receipt| &receipt.ticket.key);
         let anchor = TxnAnchor { txn, anchor: Key::copy_from(first) };
         let record = Record { anchor: anchor.clone(), begun: begun.ts, spans: Vec::new() };
-        let is_old = core.env.transport.active_version() < Version::SPILL;
 
         Ok(Box::new(Spilled {
             core: core.clone(),
             anchor,
             begun,
             cover: Cover::default(),
-            listed: is_old.then(ListedKeys::default),
-            has_history: !is_old && self.can_undo_spills(),
+            has_history: self.can_undo_spills(),
             newest: 0,
             undoable: BTreeMap::new(),
             large: LargeIntents::default(),
@@ -414,9 +404,7 @@ impl Txn {
 
     /// Waits until all that was spilled is written.
     pub async fn settle_spilled(&mut self) -> KvResult<()> {
-        self.settle_within(&Span::all()).await?;
-        let listed = self.spilled.as_mut().and_then(|spilled| spilled.listed.as_mut());
-        listed.map_or(Ok(()), ListedKeys::check_distinct)
+        self.settle_within(&Span::all()).await
     }
 
     /// Waits until what was spilled in a span is written.
@@ -458,7 +446,7 @@ impl Txn {
     #[inline(never)]
     pub(super) fn spill_rest(&mut self) -> BoxFuture<'_, KvResult<()>> {
         Box::pin(async move {
-            if self.spilled.as_ref().is_some_and(|spilled| spilled.listed.is_none()) {
+            if self.spilled.is_some() {
                 let leased = self.enter_buffered_tables();
                 self.revoke_leases(leased).await?;
                 self.forget_savepoints();
@@ -479,36 +467,26 @@ impl Txn {
         self.check_duplicates()?;
         self.begin_spilling(anchor).await?;
         self.spill_rest().await?;
-        match self.spilled.as_ref().filter(|spilled| spilled.listed.is_none()) {
-            Some(spilled) => Ok(spilled.record()),
-            // It began before the cluster's upgrade.
-            None => Err(KvError::TxnAborted { txn: self.ensure_id().await? }),
-        }
+        Ok(self.spilled.as_ref().expect("spilling has begun").record())
     }
 
     /// Removes what was spilled. Does not wait for that.
     pub(crate) fn abandon_spilled(&mut self) {
         if let Some(spilled) = self.spilled.take() {
-            finish_later(&self.core, spilled.record(), spilled.keys(), Verdict::Abort);
+            finish_later(&self.core, spilled.record(), Vec::new(), Verdict::Abort);
         }
     }
 }
 
 impl Spilled {
-    /// The transaction's record, which covers the intents unless their keys are listed.
+    /// The transaction's record, which covers the intents.
     pub(super) fn record(&self) -> Record {
-        let spans = if self.listed.is_some() { Vec::new() } else { self.cover.spans() };
-        Record { anchor: self.anchor.clone(), begun: self.begun.ts, spans }
+        Record { anchor: self.anchor.clone(), begun: self.begun.ts, spans: self.spans() }
     }
 
     /// Cover its keys.
     pub(super) fn spans(&self) -> Vec<Span> {
         self.cover.spans()
-    }
-
-    /// The keys that are listed, sorted.
-    pub(super) fn keys(&self) -> Vec<Key> {
-        self.listed.as_ref().map(ListedKeys::sorted).unwrap_or_default()
     }
 
     /// False if no key of the span has an intent.
@@ -543,18 +521,15 @@ impl Spilled {
         // Before any wait: the cleanup releases the locks in the cover.
         let cover = Cover::of(&entries.iter().map(|entry| &entry.key).collect::<Vec<_>>());
         self.cover.add(&cover);
-        self.listed.iter_mut().for_each(|listed| listed.note(&entries));
 
         let batch = Arc::new(Batch {
             core: self.core.clone(),
             anchor: self.anchor.clone(),
-            begun: self.begun.ts,
             entries,
             boundaries: self.has_history.then_some(boundaries),
             ts: Arc::default(),
             is_abandoned: false.into(),
             limit,
-            is_listed: self.listed.is_some(),
         });
         self.pending.push_back(Pending { cover, batch, task: None });
     }
