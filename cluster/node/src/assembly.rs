@@ -109,7 +109,7 @@ fn connect(
     let client = TxnClient::new(TxnEnv {
         transport: sender.clone(),
         clock: clock.clone(),
-        pushdown: Arc::new(FragmentHost(transport.clone())),
+        pushdown: Arc::new(FragmentHost(sender.clone())),
         config: config.txn,
     });
     client.set_lease_peers(Box::new(ControlPeers(host.clone())));
@@ -120,10 +120,10 @@ fn connect(
         node: id,
         clock: clock.clone(),
         oracle: plugs.clone(),
-        peers: sender,
+        peers: sender.clone(),
         router: plugs.clone(),
         coordinator: plugs,
-        pushdown: Arc::new(FragmentHost(transport.clone())),
+        pushdown: Arc::new(FragmentHost(sender.clone())),
         config: config.store,
     });
     local.store.get_or_init(|| store.clone());
