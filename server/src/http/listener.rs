@@ -1,6 +1,6 @@
 //! Accepts HTTP connections, up to the port's share of the open files.
 
-use super::transport::Transport;
+use super::transport::{Stream, Transport};
 use crate::open_files::{Gate, Place};
 use crate::tls::Certificates;
 use axum::serve::Listener;
@@ -43,12 +43,12 @@ impl Connection {
     fn poll<T>(
         &mut self,
         cx: &mut Context<'_>,
-        io: impl FnOnce(Pin<&mut Transport>, &mut Context<'_>) -> Poll<io::Result<T>>,
+        io: impl FnOnce(Pin<&mut dyn Stream>, &mut Context<'_>) -> Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
         if self.place.poll_evicted(cx).is_ready() {
             return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
         }
-        let polled = io(Pin::new(&mut self.stream), cx);
+        let polled = self.stream.poll(cx, io);
         if polled.is_ready() {
             self.place.touch();
         }
