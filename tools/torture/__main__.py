@@ -1,5 +1,6 @@
 """One run: set up, upgrade if asked to, strike, heal and verify."""
 
+import itertools
 import shutil
 import signal
 import sys
@@ -58,6 +59,7 @@ def torture(run: Run) -> int:
     workloads = [*(WORKLOADS[name](run) for name in run.options.workloads), placement]
     log(f"folder {run.folder}")
     for node in run.nodes:
+        node.version_max = run.options.old_version
         node.start()
     await_threads(run, [spawn(run, "setup", lambda: set_up(run, workloads))])
     if run.violations:
@@ -67,6 +69,8 @@ def torture(run: Run) -> int:
     is_verified = threading.Event()
     repeat(placement, -1, placement.roll_back_abandoned, 0.5, is_verified)
     threads = [repeat(own, place, *client, run.is_over) for own in workloads for place, client in enumerate(own.clients())]
+    for own, node in itertools.product(workloads, run.nodes):
+        threads += [repeat(own, place, *client, run.is_over, node) for place, client in enumerate(own.clients_of_each_node())]
     if old := run.options.upgrade_from:
         spawn(run, "upgrade", partial(upgrade, run, old)).join()
     nemesis.rage()
@@ -80,7 +84,7 @@ def torture(run: Run) -> int:
 
 def report(run: Run, nemesis: Nemesis, placement: Placement) -> int:
     """Prints the summary, and returns the exit status."""
-    log(f"errors: {dict(run.errors)}; streams stalled by partitions: {nemesis.network.stalls}")
+    log(f"errors: {dict(run.errors)}; streams stalled by partitions: {nemesis.network.stalls}; reads: {dict(run.reads)}")
     done = ", ".join(f"{name} {'/'.join(str(run.outcomes[name][kind]) for kind in Outcome)}" for name in run.options.workloads)
     steps = ", ".join(f"{count} {action}" for action, count in sorted(Counter(placement.events.values()).items()))
     status = 1 if run.violations else 0 if all(run.outcomes[name][Outcome.OK] for name in run.options.workloads) else 2

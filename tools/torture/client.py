@@ -19,6 +19,8 @@ Row = tuple[Any, ...]
 AMBIGUOUS = {None, "40003", "57P01"}
 # Faults and conflicts may explain these (Client.has_cause). Any other error is a violation.
 EXPECTED = AMBIGUOUS | {"40001", "40P01", "55P03", "57014", "57P03", "72000"}
+# Seconds after which a pinned client tries something else.
+PINNED_TIMEOUT = 1
 
 
 class Client:
@@ -33,13 +35,17 @@ class Client:
         # Of the running or the last transaction.
         self.begun, self.keeps_snapshot = 0.0, False
 
+    def settings(self) -> str:
+        settings = f"-c statement_timeout={self.run.options.patience // 2}s"
+        if self.random.random() < 0.3:
+            settings += f" -c sharddb.transaction_spill_bytes={self.spill_bytes}"
+        if self.node or self.random.random() < 0.3:
+            settings += " -c sharddb.follower_reads=on"
+        return settings
+
     def connection(self) -> psycopg.Connection[Row]:
         if self.open is None:
-            settings = f"-c statement_timeout={self.run.options.patience // 2}s"
-            if self.random.random() < 0.3:
-                settings += f" -c sharddb.transaction_spill_bytes={self.spill_bytes}"
-            if self.node or self.random.random() < 0.3:
-                settings += " -c sharddb.follower_reads=on"
+            settings = self.settings()
             port = (self.node or self.random.choice(self.run.nodes)).port
             self.open = psycopg.connect(
                 host="127.0.0.1", port=port, user="postgres", autocommit=True, connect_timeout=3, options=settings
@@ -64,6 +70,9 @@ class Client:
             print(f"{time.monotonic() - BEGUN:.1f} {self.name}: {self.last_error!r}", file=out)
         self.run.check(error.sqlstate in EXPECTED, "error", f"{self.name}: {self.last_error}")
         self.run.check(self.has_cause(error.sqlstate), "cause", f"{self.name}, without a fault: {self.last_error}")
+        self.reset()
+
+    def reset(self) -> None:
         self.close()
 
     def has_cause(self, sqlstate: str | None) -> bool:
@@ -119,3 +128,21 @@ class Client:
     def end_prepared(self, verb: str, name: str) -> None:
         with suppress(psycopg.errors.UndefinedObject):  # An earlier attempt has ended it.
             self.sql(f"{verb} PREPARED '{name}'")
+
+
+class PinnedClient(Client):
+    """Keeps asking one node, with its defaults for reads. It keeps its session: a cut-off node may open no new one."""
+
+    def settings(self) -> str:
+        return f"-c statement_timeout={PINNED_TIMEOUT}s"
+
+    def has_cause(self, sqlstate: str | None) -> bool:
+        has_timed_out = sqlstate == "40003" and time.monotonic() - self.begun >= PINNED_TIMEOUT
+        return has_timed_out or super().has_cause(sqlstate)
+
+    def reset(self) -> None:
+        try:
+            if self.open:
+                self.open.rollback()
+        except psycopg.Error:
+            self.close()

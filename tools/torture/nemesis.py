@@ -27,6 +27,8 @@ class Nemesis:
         self.count = 0
         self.network = Network(run.nodes)
         self.partition_ends = 0.0
+        # Nodes are isolated and paused in turn, so that each range loses its followers as well as its leader.
+        self.turns = {kind: itertools.cycle(self.random.sample(run.nodes, len(run.nodes))) for kind in ("isolate", "pause")}
 
     def rage(self) -> None:
         begun, options = time.monotonic(), self.run.options
@@ -42,6 +44,7 @@ class Nemesis:
                 if until <= now:
                     self.heal(node, kind, now - until)
             if self.partition_ends <= now:
+                self.run.isolated = []
                 self.network.cut(set())
             if not self.struck and not self.network.cut_links:
                 self.run.calm_from = min(self.run.calm_from, now + AFTERMATH)
@@ -51,6 +54,12 @@ class Nemesis:
     def strike(self) -> None:
         [kind] = self.random.choices(self.kinds, [FAULTS[kind] for kind in self.kinds])
         chosen, seconds = self.random.choice(self.run.nodes), self.random.choice([0.2, 1, 3, 7, 12])
+        if kind in self.turns:
+            chosen = next(self.turns[kind])
+        if kind == "isolate":
+            self.cut([chosen], "<->", [node for node in self.run.nodes if node != chosen], max(seconds, 7))
+            self.run.isolated = [chosen]
+            return
         if kind == "partition":
             self.partition(seconds)
             return
@@ -78,7 +87,10 @@ class Nemesis:
         """Cuts off one node, half of them or a single pair; in one direction or in both. Clients reach all nodes."""
         nodes = self.random.sample(self.run.nodes, len(self.run.nodes))
         some, others = self.random.choice([(nodes[:1], nodes[1:]), (nodes[:2], nodes[2:]), (nodes[:1], nodes[1:2])])
-        arrow = self.random.choice(["<->", "<->", "->", "<-"])
+        self.cut(some, self.random.choice(["<->", "<->", "->", "<-"]), others, seconds)
+
+    def cut(self, some: list[Node], arrow: str, others: list[Node], seconds: float) -> None:
+        self.run.isolated = []
         links: set[Link] = set()
         if arrow.endswith(">"):
             links.update(itertools.product(some, others))

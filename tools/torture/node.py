@@ -15,6 +15,7 @@ class Node:
     def __init__(self, binary: Path, folder: Path, port: int, advertised: int, founders: list[int]) -> None:
         self.binary, self.folder, self.founders = binary, folder, founders
         self.port, self.rpc_port, self.advertised = port, port + 1, advertised
+        self.version_max = 0
         self.log = folder.with_suffix(".log")
         self.process: subprocess.Popen[bytes] | None = None
 
@@ -24,7 +25,12 @@ class Node:
             command += [f"--{kind}-listen", f"127.0.0.1:{self.port + offset}"]
         command += ["--join", ",".join(f"127.0.0.1:{port}" for port in self.founders)]
         command += ["--advertise-rpc", f"127.0.0.1:{self.advertised}"]
-        settings = {"MEMORY_BYTES": 768 << 20, "COLUMN_BLOCK_ROWS": 64, "PLACEMENT_EVERY_MS": 250}
+        settings = {
+            "MEMORY_BYTES": 768 << 20,
+            "COLUMN_BLOCK_ROWS": 64,
+            "PLACEMENT_EVERY_MS": 250,
+            "VERSION_MAX": self.version_max,
+        }
         env = {f"SHARDDB_{name}": str(value) for name, value in settings.items()} | dict(os.environ)
         with self.log.open("ab") as out:
             self.process = subprocess.Popen(command, stdout=out, stderr=out, env=env, start_new_session=True)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 # With their weights.
-FAULTS = {"kill": 3, "power": 3, "pause": 4, "restart": 2, "kill-all": 1, "power-all": 1, "wipe": 1, "partition": 6}
+FAULTS = {"kill": 3, "power": 3, "pause": 4, "restart": 2, "kill-all": 1, "power-all": 1, "wipe": 1, "partition": 6, "isolate": 4}
 
 DESCRIPTION = """Runs checked workloads on a cluster of its own, whose tiny ranges split, merge and move while faults overlap.
 The seed fixes the faults and what each client chooses, but not the timing. The exit status is 1 after a violation,
@@ -18,6 +18,7 @@ and 2 if the run could not be set up or a workload committed nothing."""
 class Options:
     binary: Path
     upgrade_from: Path | None
+    old_version: int
     seed: int
     time: float
     nodes: int
@@ -51,6 +52,7 @@ def parse_options(workloads: list[str]) -> Options:
     parser = argparse.ArgumentParser(prog="torture", description=DESCRIPTION)
     parser.add_argument("binary", type=program, help="the program under test")
     parser.add_argument("--upgrade-from", type=program, help="start with this one; upgrade before the faults")
+    parser.add_argument("--old-version", type=int, default=0, help="hold that program at this cluster version")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--time", type=float, default=120, help="seconds of faults")
     parser.add_argument("--nodes", type=int, default=4, choices=[3, 4, 5])

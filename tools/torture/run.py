@@ -24,7 +24,7 @@ class Run:
         self.options = options
         self.folder = Path(tempfile.mkdtemp(prefix="torture-"))
         ports = [options.port + 10 * place for place in range(options.nodes)]
-        advertised = [port + (3 if "partition" in options.faults else 1) for port in ports]
+        advertised = [port + (3 if {"partition", "isolate"} & set(options.faults) else 1) for port in ports]
         binary = options.upgrade_from or options.binary
         self.nodes = [
             Node(binary, self.folder / f"n{place + 1}", port, advertised[place], advertised[:3])
@@ -36,6 +36,8 @@ class Run:
         self.errors: Counter[str] = Counter()
         self.outcomes: defaultdict[str, Counter[Outcome]] = defaultdict(Counter)
         self.abandoned: set[str] = set()  # Names whose PREPARE failed, and may have taken effect.
+        self.isolated: list[Node] = []
+        self.reads: Counter[str] = Counter()  # Of registers, by the state of their node.
         self.numbers = itertools.count(1)
         self.is_upgraded = options.upgrade_from is None
         self.calm_from = math.inf  # No fault touches a transaction that begins later.

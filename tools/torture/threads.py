@@ -6,7 +6,8 @@ from collections.abc import Callable
 
 import psycopg
 
-from torture.client import Client
+from torture.client import Client, PinnedClient
+from torture.node import Node
 from torture.run import Run
 from torture.workloads.workload import Step, Workload
 
@@ -25,9 +26,12 @@ def spawn(run: Run, name: str, work: Callable[[], object]) -> threading.Thread:
     return thread
 
 
-def repeat(workload: Workload, place: int, step: Step, pause: float, until: threading.Event) -> threading.Thread:
+def repeat(
+    workload: Workload, place: int, step: Step, pause: float, until: threading.Event, node: Node | None = None
+) -> threading.Thread:
     run = workload.run
-    client = Client(run, f"{workload.name} {place}", spill_bytes=workload.spill_bytes)
+    name = f"{workload.name} {place}"
+    client = PinnedClient(run, f"{name} on {node.folder.name}", node) if node else Client(run, name, None, workload.spill_bytes)
     client.can_deadlock = workload.can_deadlock
 
     def work() -> None:
@@ -39,7 +43,7 @@ def repeat(workload: Workload, place: int, step: Step, pause: float, until: thre
             except psycopg.Error as error:
                 client.note(error)
                 time.sleep(0.2)
-            if client.random.random() < pause / 3:
+            if not node and client.random.random() < pause / 3:
                 client.close()
         client.close()
 

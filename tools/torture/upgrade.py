@@ -37,7 +37,7 @@ def restart(run: Run, node: Node, binary: Path) -> None:
     log(f"{node.folder.name} restarts with {binary}")
     node.send(signal.SIGTERM)
     await_condition(run, f"the end of {node.folder.name}", node.has_exited)
-    node.binary = binary
+    node.binary, node.version_max = binary, 0 if binary == run.options.binary else run.options.old_version
     node.start()
 
     client = Client(run, "upgrade", node)

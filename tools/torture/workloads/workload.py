@@ -23,6 +23,10 @@ class Workload:
         """What each client repeats, and its mean pause in seconds."""
         raise NotImplementedError
 
+    def clients_of_each_node(self) -> list[tuple[Step, float]]:
+        """The same for clients that stay with one node through its faults."""
+        return []
+
     def sabotage(self, client: Client) -> None:
         """Does behind the checker's back what a defect would do."""
 
