@@ -6,16 +6,21 @@
 # make dist-plain      the same from the binary of make run
 # make console   bundles server/console; needs Node, as the tests do
 # make check     the quick loop: format, and all tests that need neither RocksDB nor a server
+# make release-check  a sample of each long run, as far as this commit has not passed it; 90 minutes cold on two cores.
+#                It and the long runs resume, and take MINUTES, SCALE and more (docs/reliability.md#long-runs)
 # make simulate  the simulator's long run (docs/reliability.md)
 # make crossed   all SQL scripts with splits, pages of one row and spills, then dumped, restored and copied
 # make expression-pairs  all pairs of testdata/pairs in GROUP BY, OR, indexes and more, compared with PostgreSQL
 # make differential  all SQL scripts beside PostgreSQL: queries repeated and as views, dumps, the OIDs of the catalog
+# make delegated  all SQL scripts, with each transaction on another node if it may run there
+# make joins     joins of millions of rows on three nodes; ROWS sets another number
 # make large-upsert  five million upserts under a savepoint on a node with 750 MB; ROWS sets another number
 # make rolling-restart  three nodes with 1 GB in one range restart in turn under writes
 # make deny compose   checks dependencies and docker-compose.yml, with tools that micromamba installs; CI runs both
 # make containers  as root: builds the image, and runs docker-compose.yml and the Helm chart (docs/kubernetes.md)
 # make concurrent  pairs and triples of concurrent statements, judged by PostgreSQL; takes HISTORY and HISTORIES (docs/reliability.md)
 # make torture   real processes under faults, for TIME seconds (docs/reliability.md)
+# make replica-reads  readers on every node while nodes are paused and cut off
 # make upgrade   a rolling upgrade under load from the last release, which it builds unless OLD names its binary
 # make fuzz      a long run of the fuzzer of our parsers (docs/reliability.md)
 # make postgres-18  psql, dumps and an import against PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
@@ -31,7 +36,7 @@ export PATH := $(HOME)/.cargo/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: containers large-upsert bench crossed delegated joins compose run build test check simulate fuzz torture upgrade python-lints placement postgres-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
+.PHONY: containers large-upsert bench compose run build test check python-lints placement postgres-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
 
 run: build
 	exec $(SHARDDB) start
@@ -53,7 +58,7 @@ deps:
 rocksdb: deps
 	@.ci/rocksdb
 
-test: deps rocksdb fmt python-lints clippy edges tests console-tests
+test: deps rocksdb fmt python-lints runner-tests clippy edges tests console-tests
 
 # Our own crates with fewer optimisations: they compile in half the time, and the tests are quick enough.
 QUICKER := --config .ci/tests.toml $(INCREMENTAL)
@@ -86,44 +91,12 @@ compose: deps rocksdb
 	.ci/with-tool docker-compose cargo test $(QUICKER) --release --locked --workspace --test compose -- --ignored
 
 tests:
-	cargo test $(QUICKER) --release --locked --workspace
-
-simulate: deps rocksdb
-	SEEDS=$(or $(SEEDS),5000) cargo test $(QUICKER) --release --locked --workspace --test seeds -- --exact seeds
-	SEEDS=500 cargo test $(QUICKER) --release --locked --workspace --test seeds -- seeds_with
-
-crossed: deps rocksdb
-	cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture --test-threads 1 slt::crossed
-
-.PHONY: rolling-restart
-rolling-restart: deps rocksdb
-	cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture restarts::
-
-.PHONY: expression-pairs
-expression-pairs: deps rocksdb
-	cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture compare::pairs
-
-.PHONY: differential
-differential: deps rocksdb
-	.ci/with-postgres-18 cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture slt::differential
+	cargo test $(QUICKER) --release --locked --workspace --no-fail-fast
 
 large-upsert: deps rocksdb
 	cargo test --release --locked --workspace --test cluster -- --ignored --nocapture millions_of_upserts
 
-# The SQL scripts, with each transaction on another node if it may run there.
-delegated: deps rocksdb
-	cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture slt::with_delegation
-
-.PHONY: concurrent
-concurrent: deps rocksdb
-	cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture concurrent::
-
-# Joins of two tables with millions of rows on three nodes; ROWS says how many.
-joins: deps rocksdb
-	cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored --nocapture parallel_joins::
-
 VENV := $(TARGET)/venv
-TORTURE := PYTHONPATH=tools $(VENV)/bin/python -m torture $(SHARDDB) --seed $(or $(SEED),1)
 
 $(VENV)/installed: tools/torture/requirements.txt
 	@.ci/install python
@@ -131,12 +104,15 @@ $(VENV)/installed: tools/torture/requirements.txt
 	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
 	touch $@
 
-PYTHON_PACKAGES := tools/torture tools/perf/compare tools/containers examples
+PYTHON_PACKAGES := tools/suites tools/torture tools/perf/compare tools/containers examples
 
 python-lints: $(VENV)/installed
 	$(VENV)/bin/ruff format --no-cache --check $(PYTHON_PACKAGES)
 	$(VENV)/bin/ruff check --no-cache $(PYTHON_PACKAGES)
 	$(VENV)/bin/mypy --strict --cache-dir $(VENV)/mypy $(PYTHON_PACKAGES)
+
+runner-tests: $(VENV)/installed
+	PYTHONPATH=tools $(VENV)/bin/python -m unittest suites.test_runner
 
 KUBERNETES := $(abspath $(TARGET))/kubernetes
 
@@ -147,9 +123,6 @@ $(KUBERNETES):
 containers: build $(VENV)/installed $(KUBERNETES)
 	@.ci/install containers
 	PATH="$(KUBERNETES)/bin:$$PATH" PYTHONPATH=tools $(VENV)/bin/python -m containers $(SHARDDB) $(TARGET)/containers
-
-torture: build $(VENV)/installed
-	$(TORTURE) --time $(or $(TIME),1800) $(ARGS)
 
 $(VENV)/perf-installed: tools/perf/requirements.txt $(VENV)/installed
 	@.ci/install perf
@@ -168,20 +141,32 @@ RELEASED := 53c2bf01
 RELEASED_VERSION := 0.2.0
 OLD ?= $(TARGET)/$(RELEASED)/sharddb
 
-$(TARGET)/$(RELEASED)/sharddb:
+# Built as for a test, and among our own outputs, it shares their dependencies.
+$(TARGET)/$(RELEASED)/sharddb: | deps rocksdb
 	mkdir -p $(@D)/source
 	git archive $(RELEASED) | tar -x -C $(@D)/source
-	$(MAKE) -C $(@D)/source build CARGO_TARGET_DIR=target
-	cp $(@D)/source/target/release/sharddb $@
+	cd $(@D)/source && cargo test $(QUICKER) --release --locked --workspace --test release --no-run --target-dir $(abspath $(TARGET))
+	mv $(TARGET)/release/sharddb $@
 
-upgrade: build $(VENV)/installed $(OLD)
-	$(TORTURE) --upgrade-from $(OLD) --nodes 3 --faults kill,power --time $(or $(TIME),30) $(ARGS)
+LONG_RUNS := simulate crossed delegated concurrent differential expression-pairs torture replica-reads upgrade fuzz joins rolling-restart
+.PHONY: release-check runner-tests $(LONG_RUNS)
 
-# The test caps its own memory. `ulimit` ends a parser that never returns.
-fuzz: SEEDS ?= 100
-fuzz: deps rocksdb
-	cargo test $(QUICKER) --release --locked --workspace --test fuzz --no-run
-	ulimit -t $$((60 + 30 * $(SEEDS))); SEEDS=$(SEEDS) FUZZ_MS=$(or $(FUZZ_MS),3000) cargo test $(QUICKER) --release --locked --workspace --test fuzz -- --nocapture
+BUILD_PROGRAMS := cargo test $(QUICKER) --release --locked --workspace --test cluster --test seeds --test fuzz --no-run \
+  --message-format json-render-diagnostics
+option = $(if $($1),--$2 '$($1)')
+RUNNER = PYTHONPATH=tools $(WITH_TOOLS) $(VENV)/bin/python -m suites --results $(TARGET)/suites --old $(OLD) \
+  $(or $(call option,PROGRAMS,programs),--build '$(BUILD_PROGRAMS)') $(if $(AGAIN),--again) \
+  $(call option,MINUTES,minutes) $(call option,SCALE,scale) $(call option,JOBS,jobs) $(call option,PORTS,ports)
+
+release-check $(LONG_RUNS): deps rocksdb $(VENV)/installed
+release-check upgrade: $(OLD)
+release-check differential: WITH_TOOLS := .ci/with-postgres-18
+
+release-check:
+	@$(RUNNER) --sample $(SUITES)
+
+$(LONG_RUNS):
+	@$(RUNNER) $@
 
 placement: deps rocksdb
 	cargo test $(QUICKER) --release --locked --workspace --test suite -- --ignored --nocapture a_large_cluster

@@ -4,7 +4,7 @@
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
@@ -234,9 +234,9 @@ impl Drop for Cluster {
     }
 }
 
-/// The program under test.
+/// The program under test, or the copy that a long run names in `TEST_BINARY`.
 pub(crate) fn sharddb() -> Command {
-    Command::new(Path::new(env!("CARGO_BIN_EXE_sharddb")))
+    Command::new(std::env::var_os("TEST_BINARY").unwrap_or(env!("CARGO_BIN_EXE_sharddb").into()))
 }
 
 /// Connects as postgres; the connection is driven in the background.
@@ -352,13 +352,18 @@ pub(crate) async fn rows(client: &Client, sql: &str) -> Vec<Vec<String>> {
 }
 
 /// Ports that no process listens on now, below the ephemeral range so that no outgoing connection
-/// takes one before the child binds it.
+/// takes one before the child binds it. Test programs that run side by side each have their own `TEST_PORTS`.
 pub(crate) fn free_ports() -> [u16; 3] {
     use std::sync::atomic::{AtomicU16, Ordering};
     static NEXT: AtomicU16 = AtomicU16::new(0);
     let base = 10_000 + (std::process::id() % 200) as u16 * 100;
+    let given = std::env::var("TEST_PORTS").unwrap_or_else(|_| format!("{base}-{}", base + 1_999));
+    let parse = |(first, last): (&str, &str)| first.parse().ok().zip(last.parse().ok());
+    let (first, last): (u16, u16) =
+        given.split_once('-').and_then(parse).expect("TEST_PORTS is like 20000-20999");
+
     let next = || loop {
-        let port = base + NEXT.fetch_add(1, Ordering::Relaxed) % 2_000;
+        let port = first + NEXT.fetch_add(1, Ordering::Relaxed) % (last - first + 1);
         if TcpListener::bind(("127.0.0.1", port)).is_ok() {
             return port;
         }

@@ -90,7 +90,7 @@ fn files() -> Vec<PathBuf> {
 }
 
 fn all_files() -> Vec<PathBuf> {
-    scripts_below(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/sql")))
+    scripts_below(&testkit::repository_file("testdata/sql"))
 }
 
 fn scripts_below(folder: &Path) -> Vec<PathBuf> {

@@ -79,7 +79,7 @@ pub(crate) fn kept(target: &str) -> Vec<Input> {
 
 /// The text of a file of `testdata`, or of all files below a folder.
 pub(crate) fn testdata(name: &str) -> String {
-    read_all(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata").join(name))
+    read_all(&testkit::repository_file("testdata").join(name))
 }
 
 fn read_all(path: &Path) -> String {

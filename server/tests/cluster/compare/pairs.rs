@@ -6,31 +6,30 @@
 use super::servers::{Difference, Servers};
 use crate::common::Cluster;
 use crate::postgres::Postgres;
-use std::path::Path;
 
 /// The sample has each pair in one of so many contexts.
 const SAMPLE_STRIDE: usize = 9;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_sample_on_one_node() {
-    compare(1, SAMPLE_STRIDE).await;
+    compare(1, (0, SAMPLE_STRIDE)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes minutes: make expression-pairs"]
 async fn all_on_three_nodes() {
-    compare(3, 1).await;
+    compare(3, testkit::part()).await;
 }
 
-async fn compare(nodes: usize, stride: usize) {
+async fn compare(nodes: usize, part: (usize, usize)) {
     let postgres = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
     let cluster = Cluster::start(nodes).await;
     let ports = [postgres.port, cluster.nodes[0].sql];
-    let reports = tokio::task::block_in_place(|| differences(&mut Servers::connect(ports), stride));
+    let reports = tokio::task::block_in_place(|| differences(&mut Servers::connect(ports), part));
     assert!(reports.is_empty(), "{} differences\n{}", reports.len(), reports.join("\n"));
 }
 
-fn differences(servers: &mut Servers, stride: usize) -> Vec<String> {
+fn differences(servers: &mut Servers, (offset, stride): (usize, usize)) -> Vec<String> {
     for sql in paragraphs("schema.sql").concat() {
         let answers = run(servers, &sql);
         assert_eq!((answers.postgres.error, answers.sharddb.error), (None, None), "{sql}");
@@ -47,7 +46,9 @@ fn differences(servers: &mut Servers, stride: usize) -> Vec<String> {
         let plain = servers.postgres.run(&format!("SELECT {a}, {b} FROM t GROUP BY id"));
         assert_eq!(plain.expect("PostgreSQL answers").error, None, "{a}, {b}");
 
-        for (at, context) in contexts.iter().enumerate().skip(number % stride).step_by(stride) {
+        for (at, context) in
+            contexts.iter().enumerate().skip((number + offset) % stride).step_by(stride)
+        {
             let script: Vec<_> =
                 context.iter().map(|sql| sql.replace("$A", a).replace("$B", b)).collect();
             let answers: Vec<_> = script.iter().map(|sql| run(servers, sql)).collect();
@@ -116,7 +117,7 @@ fn pairs_of(template: &str) -> Vec<(String, String)> {
 
 /// The lines of a file without its comments, in the groups that blank lines make.
 fn paragraphs(file: &str) -> Vec<Vec<String>> {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata/pairs").join(file);
+    let path = testkit::repository_file("testdata/pairs").join(file);
     let text = std::fs::read_to_string(path).expect("the file is there");
     let lines: Vec<_> =
         text.lines().filter(|line| !line.starts_with("--")).map(str::to_owned).collect();

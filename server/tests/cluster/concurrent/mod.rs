@@ -49,7 +49,9 @@ async fn a_sample_of_histories_goes_as_in_postgresql() {
 #[ignore = "make concurrent"]
 async fn all_histories_go_as_in_postgresql() {
     let spec = Spec::load();
-    run(&spec, &choose(&spec, |schedule| schedule.limit.unwrap_or(usize::MAX))).await;
+    let all = choose(&spec, |schedule| schedule.limit.unwrap_or(usize::MAX));
+    let (offset, stride) = testkit::part();
+    run(&spec, &all.into_iter().skip(offset).step_by(stride).collect::<Vec<_>>()).await;
 }
 
 /// The schedules take turns, so that the beginning of a long run covers all of them.

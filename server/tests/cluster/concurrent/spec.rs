@@ -3,7 +3,6 @@
 use regex::Regex;
 use serde::Deserialize;
 use std::collections::BTreeMap;
-use std::path::Path;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -104,8 +103,7 @@ impl TryFrom<String> for Pattern {
 }
 
 fn read(file: &str) -> String {
-    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(file))
-        .expect(file)
+    std::fs::read_to_string(testkit::repository_file(file)).expect(file)
 }
 
 #[test]

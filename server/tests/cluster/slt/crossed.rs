@@ -10,8 +10,11 @@ use parking_lot::Mutex;
 use sqllogictest::{Record, Runner};
 use std::path::{Path, PathBuf};
 
-/// What `make test` runs.
+/// What `make test` always runs.
 const SAMPLE: &str = "copied_oids,rebuilt_copies,dumped_definitions,views,expression_index,partial_index,current_of,bound_operators,stored_values";
+
+/// Further scripts of `make test`, which the commit chooses.
+const CHOSEN: usize = 2;
 
 /// Scripts that run at once. They spend most of their time waiting for the sweeper.
 const AT_ONCE: usize = 8;
@@ -52,6 +55,12 @@ const NOTHING: Mode = Mode {
 fn a_sample_on_three_nodes() {
     let names = std::env::var("FILES").unwrap_or_else(|_| SAMPLE.into());
     run_all(Mode { nodes: 3, ..EVERYTHING }, choose(all_files(), Some(&names)).expect("scripts"));
+}
+
+#[test]
+fn a_sample_of_this_commit() {
+    let (all, commit) = (files(), usize::from_str_radix(env!("BUILD_COMMIT"), 16).unwrap_or(0));
+    run_all(EVERYTHING, all.iter().skip(commit % all.len()).take(CHOSEN).cloned().collect());
 }
 
 #[test]

@@ -42,7 +42,7 @@ fn one_line(text: &str) -> String {
 }
 
 fn testdata(name: &str) -> PathBuf {
-    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/differential")).join(name)
+    testkit::repository_file("testdata/differential").join(name)
 }
 
 fn read(file: &Path) -> String {
@@ -106,9 +106,15 @@ async fn run_all(files: Vec<PathBuf>) -> BTreeMap<String, usize> {
 
     println!("comparisons: {counts:?}");
     assert!(failed.is_empty(), "{} scripts differ: FILES={}", failed.len(), failed.join(","));
-    if files.len() == all_files().len() {
-        assert!(accepted.unused().is_empty(), "these no longer differ: {:#?}", accepted.unused());
+
+    // A part of the scripts can judge only the patterns that name one of them.
+    let mut unused = accepted.unused();
+    if files.len() < all_files().len() {
+        unused.retain(|pattern| {
+            files.iter().any(|file| pattern.starts_with(&format!("{}:", stem(file))))
+        });
     }
+    assert!(unused.is_empty(), "these no longer differ: {unused:#?}");
     counts
 }
 

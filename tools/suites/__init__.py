@@ -1,0 +1,1 @@
+"""Runs the long suites in small units, and keeps their results by commit (docs/reliability.md)."""

@@ -1,0 +1,152 @@
+"""The units of each suite. The commit chooses seeds and samples, and a larger scale only adds units."""
+
+import math
+import random
+import shlex
+import sys
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from suites.snapshot import Snapshot
+
+# They choose what runs. A unit gets only those that are part of its name.
+VARIABLES = ["SEED", "SEEDS", "FILES", "HISTORY", "HISTORIES", "RANGES", "ROWS", "TIME", "ARGS", "FUZZ_MS", "BUG"]
+
+
+@dataclass
+class Unit:
+    """One short process."""
+
+    program: str
+    arguments: list[str]
+    env: dict[str, str] = field(default_factory=dict)
+    timeout: float = 1800
+
+    @property
+    def name(self) -> str:
+        return shlex.join([*(f"{name}={value}" for name, value in self.env.items()), self.program, *self.arguments])
+
+    @property
+    def starts_servers(self) -> bool:
+        return self.program in ("cluster", "torture")
+
+
+@dataclass
+class Plan:
+    snapshot: Snapshot
+    variables: dict[str, str]
+    is_sample: bool
+    scale: float
+    old: Path | None
+
+    @property
+    def seed(self) -> int:
+        return int(self.variables.get("SEED", int(self.snapshot.commit, 16)))
+
+    def count(self, sample: int, whole: int) -> int:
+        return math.ceil(self.scale * (sample if self.is_sample else whole))
+
+    def given(self, *names: str) -> dict[str, str]:
+        return {name: self.variables[name] for name in names if name in self.variables}
+
+    def seed_ranges(self, size: int, sample: int, whole: int) -> Iterator[dict[str, str]]:
+        """SEED alone replays one."""
+        usual = 1 if "SEED" in self.variables else size * self.count(sample // size, whole // size)
+        count = int(self.variables.get("SEEDS", usual))
+        for start in range(0, count, size):
+            yield {"SEED": str(self.seed + start), "SEEDS": str(min(size, count - start))}
+
+    def scripts(self, test: str, size: int, sample: int) -> Iterator[Unit]:
+        names = sorted(path.stem for path in self.snapshot.copies.glob("testdata/sql/**/*.slt"))
+        random.Random(f"{self.seed} {test}").shuffle(names)
+        names = names[: size * self.count(sample // size, math.ceil(len(names) / size))]
+        if "FILES" in self.variables:
+            names = self.variables["FILES"].split(",")
+        for start in range(0, len(names), size):
+            yield cluster_test(test, {"FILES": ",".join(names[start : start + size])})
+
+    def fault_runs(self, arguments: str, seconds: int, sample: int, whole: int) -> Iterator[Unit]:
+        """SEED or TIME asks for a single run."""
+        time = self.variables.get("TIME", seconds)
+        for number in range(1 if self.given("SEED", "TIME") else self.count(sample, whole)):
+            line = f"--seed {self.seed + number} --time {time} {arguments} {self.variables.get('ARGS', '')}"
+            yield Unit("torture", shlex.split(line), timeout=float(time) + 1200)
+
+
+def cluster_test(name: str, env: dict[str, str], timeout: float = 1800) -> Unit:
+    return Unit("cluster", ["--include-ignored", "--exact", name], env, timeout)
+
+
+def interleave(groups: list[list[Unit]]) -> list[Unit]:
+    """All groups begin at once and advance evenly, so a run that is cut short has some of each."""
+    placed = [(place / len(group), unit) for group in groups for place, unit in enumerate(group)]
+    return [unit for _, unit in sorted(placed, key=lambda pair: pair[0])]
+
+
+def simulate(plan: Plan) -> list[Unit]:
+    ranges = {"seeds": plan.seed_ranges(25, sample=200, whole=5000)}
+    ranges |= {test: plan.seed_ranges(10, sample=20, whole=500) for test in plan.snapshot.tests("seeds", "seeds_with")}
+    bug = plan.given("BUG")
+    return interleave([[Unit("seeds", ["--exact", test], env | bug) for env in own] for test, own in ranges.items()])
+
+
+def fuzz(plan: Plan) -> list[Unit]:
+    limit = {"FUZZ_MS": "3000"} | plan.given("FUZZ_MS")
+    return [Unit("fuzz", [], env | limit, timeout=900) for env in plan.seed_ranges(10, sample=30, whole=100)]
+
+
+def crossed(plan: Plan) -> list[Unit]:
+    modes = plan.snapshot.tests("cluster", "--ignored", "slt::crossed")
+    return interleave([list(plan.scripts(test, 8, sample=48)) for test in modes])
+
+
+def differential(plan: Plan) -> list[Unit]:
+    return list(plan.scripts("slt::differential::all_scripts", 12, sample=72))
+
+
+def concurrent(plan: Plan) -> list[Unit]:
+    env = {"SEED": str(plan.seed)} | plan.given("HISTORY", "HISTORIES", "RANGES")
+    parts = 1 if "HISTORY" in env else math.ceil(int(env["HISTORIES"]) / 25) if "HISTORIES" in env else 127
+    test, chosen = "concurrent::all_histories_go_as_in_postgresql", range(min(parts, plan.count(6, parts)))
+    timeout = 86_400 if "HISTORY" in env else 1800  # A pattern may match any number of them.
+    return [cluster_test(test, env | {"PART": f"{part}/{parts}"}, timeout) for part in chosen]
+
+
+def expression_pairs(plan: Plan) -> list[Unit]:
+    parts = 6
+    chosen = [(plan.seed + number) % parts for number in range(min(parts, plan.count(2, parts)))]
+    return [cluster_test("compare::pairs::all_on_three_nodes", {"PART": f"{part}/{parts}"}) for part in chosen]
+
+
+def replica_reads(plan: Plan) -> list[Unit]:
+    return list(
+        plan.fault_runs("--workloads registers --faults isolate,pause,partition --gap 7 --pace 2", 90, sample=2, whole=10)
+    )
+
+
+def upgrade(plan: Plan) -> list[Unit]:
+    old = plan.snapshot.add(plan.old or sys.exit("upgrade needs --old"))
+    arguments = f"--upgrade-from ./{old} --nodes 3 --faults kill,power"
+    return [unit for held in ("", "--old-version 6") for unit in plan.fault_runs(f"{arguments} {held}", 30, sample=1, whole=1)]
+
+
+def large_tests(module: str) -> Callable[[Plan], list[Unit]]:
+    return lambda plan: [
+        cluster_test(test, plan.given("ROWS"), 7200) for test in plan.snapshot.tests("cluster", "--ignored", module)
+    ]
+
+
+RELEASE_SUITES: dict[str, Callable[[Plan], list[Unit]]] = {
+    "fuzz": fuzz,
+    "simulate": simulate,
+    "replica-reads": replica_reads,
+    "crossed": crossed,
+    "concurrent": concurrent,
+    "torture": lambda plan: list(plan.fault_runs("", 150, sample=2, whole=12)),
+    "differential": differential,
+    "expression-pairs": expression_pairs,
+    "delegated": lambda plan: list(plan.scripts("slt::with_delegation", 24, sample=24)),
+    "upgrade": upgrade,
+}
+SUITES = RELEASE_SUITES | {"joins": large_tests("parallel_joins::"), "rolling-restart": large_tests("restarts::")}

@@ -1,0 +1,54 @@
+"""The runner's command line, with shell scripts for programs."""
+
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+from suites.snapshot import PROGRAMS, ROOT
+
+PASS = "echo 'test result: ok. 1 passed'"
+
+
+class RunnerTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.folder / "bin").mkdir()
+        self.install("git", '[ "$1" != rev-parse ] || echo "$COMMIT"')
+        for name in PROGRAMS:
+            self.install(name, 'echo "$COMMIT"')
+
+    def install(self, name: str, script: str) -> None:
+        path = self.folder / "bin" / name
+        path.write_text(f"#!/bin/sh\n{script}\n")
+        path.chmod(0o755)
+
+    def fuzz(self, *options: str, commit: str = "00000064") -> tuple[int, list[int]]:
+        """Returns the exit status, and the first seeds of the units that ran."""
+        command = [sys.executable, "-m", "suites", "fuzz", "--sample", "--jobs=1", "--results=out", "--programs=bin", *options]
+        env = {"PATH": f"{self.folder}/bin:/usr/bin:/bin", "PYTHONPATH": str(ROOT / "tools"), "COMMIT": commit}
+        run = subprocess.run(command, cwd=self.folder, env=env, stdout=subprocess.PIPE, text=True)
+        self.output = run.stdout
+        lines = [line for line in run.stdout.splitlines() if line.startswith(("ok", "FAILED"))]
+        return run.returncode, [int(line.split("SEED=")[1].split()[0]) for line in lines]
+
+    def test_a_second_call_runs_only_what_has_not_passed(self) -> None:
+        self.install("fuzz", f"[ $SEED != 110 -o -e {self.folder}/mended ] && {PASS}")
+        self.assertEqual(self.fuzz("--minutes=0"), (2, []))
+        self.assertEqual(self.fuzz(), (1, [100, 110, 120]))
+        (self.folder / "mended").touch()
+        self.assertEqual(self.fuzz("--scale=1.3"), (0, [130, 110]))
+        self.assertIn("FLAKY SEED=110", self.output)
+
+    def test_each_commit_has_its_own_programs_seeds_and_results(self) -> None:
+        self.install("fuzz", PASS)
+        self.assertEqual(self.fuzz("--scale=0.1"), (0, [100]))
+        self.install("fuzz", "echo 'test result: ok. 0 passed'")
+        self.assertEqual(self.fuzz(), (0, [110, 120]))
+        self.assertEqual(self.fuzz(commit="0000006e"), (1, [110, 120, 130]))
+        self.assertEqual(self.fuzz(), (0, []))
+
+    def test_an_interrupted_unit_has_no_result(self) -> None:
+        self.install("fuzz", "kill $PPID; sleep 600")
+        self.assertEqual(self.fuzz(), (2, []))
