@@ -27,6 +27,8 @@ pub struct GroupConfig {
     pub cache_bytes_max: usize,
     /// Followers hear of a commit with the next entries, the next heartbeat or [`crate::Group::announce_commit`].
     pub delays_commit_notices: bool,
+    /// Followers may hold read leases. The owner must call [`crate::Group::poll_read_leases`].
+    pub grants_read_leases: bool,
 }
 
 impl GroupConfig {
@@ -42,6 +44,7 @@ impl GroupConfig {
             messages_in_flight_max: 8,
             cache_bytes_max: 4 << 20,
             delays_commit_notices: false,
+            grants_read_leases: false,
         }
     }
 

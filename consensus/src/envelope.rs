@@ -10,13 +10,15 @@
 //! * from a leader: the time at which it was sent;
 //! * an answer to a leader: the newest such time that the sender has received;
 //! * a granted vote: how long ago the voter last heard a leader;
-//! * a request to take over leadership: 1 if no lease remains.
+//! * a request to take over leadership: 1 if no lease remains;
+//! * a message about a read lease: the term.
 
-use crate::ConsensusError;
+use crate::{ConsensusError, LeaseMessage};
 use protobuf::Message as _;
 use raft::eraftpb;
 
 const VERSION: u8 = 1;
+const KIND_READ_LEASE: u8 = 0;
 const KIND_RAFT: u8 = 1;
 const KIND_HIBERNATE: u8 = 2;
 const KIND_REMOVED: u8 = 3;
@@ -39,6 +41,8 @@ pub struct Envelope {
 pub enum Payload {
     /// A message of the `raft` crate.
     Raft(Box<eraftpb::Message>),
+    /// From [`base::Version::READ_LEASES`] on.
+    ReadLease(LeaseMessage),
     /// The leader of `term` starts to hibernate: all replicas hold everything up to `commit`.
     Hibernate { term: u64, commit: u64 },
     /// The receiver is not a member any more and must destroy its replica.
@@ -61,6 +65,7 @@ impl Envelope {
     pub fn encode(&self) -> Vec<u8> {
         let (kind, size) = match &self.payload {
             Payload::Raft(message) => (KIND_RAFT, message.compute_size() as usize),
+            Payload::ReadLease(_) => (KIND_READ_LEASE, 32),
             Payload::Hibernate { .. } => (KIND_HIBERNATE, 16),
             Payload::Removed => (KIND_REMOVED, 0),
             Payload::SnapshotRefused => (KIND_SNAPSHOT_REFUSED, 0),
@@ -76,6 +81,10 @@ impl Envelope {
             // Writing into memory does not fail.
             Payload::Raft(message) => {
                 message.write_to_vec(&mut out).expect("message is written to memory")
+            }
+            Payload::ReadLease(message) => {
+                bincode::encode_into_std_write(message, &mut out, bincode::config::standard())
+                    .expect("message is written to memory");
             }
             Payload::Hibernate { term, commit } => {
                 out.extend_from_slice(&term.to_le_bytes());
@@ -103,6 +112,12 @@ impl Envelope {
                 eraftpb::Message::parse_from_bytes(body)
                     .map_err(|_| ConsensusError::BadMessage("body"))?,
             )),
+            KIND_READ_LEASE => {
+                match bincode::decode_from_slice(body, bincode::config::standard()) {
+                    Ok((message, _)) => Payload::ReadLease(message),
+                    Err(_) => return Err(ConsensusError::BadMessage("body")),
+                }
+            }
             KIND_HIBERNATE => {
                 Payload::Hibernate { term: u64_at(body, 0)?, commit: u64_at(body, 8)? }
             }
@@ -156,6 +171,11 @@ mod tests {
         message.term = 7;
         for payload in [
             Payload::Raft(Box::new(message)),
+            Payload::ReadLease(LeaseMessage::Grant {
+                id: crate::LeaseId(1),
+                from_index: 2,
+                until: 3,
+            }),
             Payload::Hibernate { term: 3, commit: 9 },
             Payload::Removed,
             Payload::SnapshotRefused,

@@ -5,6 +5,7 @@ mod hibernate;
 mod last_resort;
 mod outgoing;
 mod propose;
+mod read_leases;
 mod receive;
 mod status;
 mod work;
@@ -16,7 +17,8 @@ use crate::election::ElectionTimeout;
 use crate::lease::Lease;
 use crate::log::{GroupState, HardState, LogReader, SnapshotMeta};
 use crate::log_cache::LogCache;
-use crate::{ConsensusError, Membership};
+use crate::read_lease::grants::{Grants, Outbox};
+use crate::{ConsensusError, LeaseId, Membership, ReadLease};
 use base::MonoTime;
 use raft::{RawNode, StateRole};
 use std::collections::BTreeSet;
@@ -28,6 +30,12 @@ pub struct Group {
     config: GroupConfig,
     timeout: ElectionTimeout,
     lease: Lease,
+    grants: Grants,
+    /// A quorum has entries that wait for lease holders.
+    is_commit_held: bool,
+    read_lease: Option<ReadLease>,
+    last_lease_id: LeaseId,
+    lease_outbox: Outbox,
     membership: Membership,
     /// The log entry that `membership` reflects.
     membership_index: u64,
@@ -83,6 +91,11 @@ impl Group {
             config,
             timeout,
             lease,
+            grants: Grants::default(),
+            is_commit_held: false,
+            read_lease: None,
+            last_lease_id: LeaseId::default(),
+            lease_outbox: Outbox::new(),
             membership,
             membership_index: applied,
             announced_commit: 0,
@@ -105,6 +118,7 @@ impl Group {
         // The library would draw its own random timeout, which a seed could not reproduce.
         self.node.raft.set_randomized_election_timeout(self.timeout.ticks());
         self.delay_candidacy();
+        self.grants.commit_at_tick = self.node.raft.raft_log.committed;
 
         // A leader is known again: no repeated candidacy.
         if self.node.raft.leader_id != raft::INVALID_ID {

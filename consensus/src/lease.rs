@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Safety margin for clocks that run at different speeds: one tenth of the lease.
-const DRIFT_DIVISOR: u32 = 10;
+pub(crate) const DRIFT_DIVISOR: u32 = 10;
 
 /// The period in which a leader may serve reads. It is empty when `until <= from`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -71,6 +71,11 @@ impl Lease {
     /// Records a message of the leader.
     pub(crate) fn heard_leader(&mut self, stamp: u64, now: MonoTime) {
         self.echo = self.echo.max(stamp);
+        self.contact = now;
+    }
+
+    /// A follower's lease may outlast this leader's term, so its own next vote must count the grant as a contact.
+    pub(crate) fn on_grant(&mut self, now: MonoTime) {
         self.contact = now;
     }
 

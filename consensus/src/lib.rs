@@ -23,8 +23,8 @@
 //!
 //! The algorithm comes from the `raft` crate. This crate adds three things: it checks the messages
 //! of other replicas, because the library panics on impossible ones; it replaces the random
-//! election timeout by one from a seed; and it has its own leader lease, measured on monotonic
-//! time.
+//! election timeout by one from a seed; and it has its own leases for leader and followers, measured on
+//! monotonic time.
 //!
 //! **This crate uses no socket, no clock, no random numbers and no disk.** The time is an argument,
 //! the seed is a setting, and old log entries are read through [`LogReader`].
@@ -39,6 +39,7 @@ mod log;
 mod log_cache;
 mod membership;
 mod meta_group;
+mod read_lease;
 mod ready;
 mod state_machine;
 mod validate;
@@ -51,5 +52,6 @@ pub use lease::LeaseView;
 pub use log::{Entry, EntryKind, GroupState, HardState, LogReader, SnapshotMeta};
 pub use membership::{Change, Membership};
 pub use meta_group::MetaGroup;
+pub use read_lease::{ClosedTimestamp, LeaseId, LeaseMessage, ReadLease};
 pub use ready::{Message, Ready, Role};
 pub use state_machine::StateMachine;

@@ -50,5 +50,5 @@ pub use span::Span;
 pub use span_set::SpanSet;
 pub use striped::{Striped, thread_number};
 pub use timestamp::Timestamp;
-pub use transport::{BoxFuture, Transport};
+pub use transport::{BoxFuture, ReadLeases, Transport};
 pub use version::{Version, Versions};

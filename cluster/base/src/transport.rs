@@ -26,6 +26,10 @@ pub trait Transport: Send + Sync {
     fn call_local(&self, _call: &mut LocalCall<'_>) -> Option<crate::Timestamp> {
         None
     }
+    /// The read leases of the own node, unless they are turned off.
+    fn read_leases(&self) -> Option<&dyn ReadLeases> {
+        None
+    }
     /// Sends a request to the meta replica on `node`.
     fn send_meta(
         &self,
@@ -42,4 +46,20 @@ pub trait Transport: Send + Sync {
     fn active_version(&self) -> Version {
         Version::LATEST
     }
+}
+
+/// The read leases of a node's followers (`docs/design/replication.md#read-leases`).
+pub trait ReadLeases {
+    /// A hint: the read itself checks the lease.
+    fn is_held(&self, range: crate::RangeId) -> bool;
+    /// A read goes to the leader for lack of a lease.
+    fn note_demand(&self, range: crate::RangeId);
+    /// The highest timestamp that all held leases serve. They go on to close `observed`, a past draw.
+    fn closed_timestamp(&self, observed: crate::Timestamp) -> Option<crate::Timestamp>;
+    /// True if the local replica shows that the refresh succeeds.
+    fn refresh(
+        &self,
+        range: &crate::RangeDescriptor,
+        request: &crate::api::refresh::RefreshRequest,
+    ) -> bool;
 }

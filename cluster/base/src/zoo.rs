@@ -42,6 +42,22 @@ pub enum Bug {
     AbandonedReadsPass,
     /// A copy of a template is loaded without a fence, and the sweeper trusts its list.
     LiveStorageSwept,
+    /// An entry commits before a lease holder has it.
+    CommitPassesHolder,
+    /// A lease holder acknowledges entries without noting their keys.
+    HolderIgnoresEntries,
+    /// A follower serves reads under a new lease although it lacks committed entries.
+    LeaseLacksEntries,
+    /// A lease holder reads after its lease has expired.
+    ReadLeaseNeverExpires,
+    /// Leadership is transferred while followers hold leases.
+    TransferKeepsLeases,
+    /// A lease holder reads past an unapplied split, merge or load.
+    HolderIgnoresTriggers,
+    /// A timestamp is closed above a running write.
+    ClosedAboveWrite,
+    /// A write goes below the closed timestamp.
+    WriteBelowClosed,
     /// Reads leave no trace in the timestamp cache.
     ReadsNotRecorded,
     /// A new leader starts with an empty timestamp cache.

@@ -94,6 +94,14 @@ impl<H: Host> Transport for NodeTransport<H> {
         }
     }
 
+    fn read_leases(&self) -> Option<&dyn base::ReadLeases> {
+        self.local
+            .store
+            .get()?
+            .read_leases()
+            .filter(|_| self.active_version() >= Version::READ_LEASES)
+    }
+
     fn draw_now(&self) -> Option<base::Timestamp> {
         self.host.draw_now(self.local.meta.get()?)
     }

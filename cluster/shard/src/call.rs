@@ -176,6 +176,23 @@ impl Call {
         self.view(self.replica.env.engine.snapshot(), 0, false)
     }
 
+    /// The same as a live view, for a lease holder.
+    pub(crate) fn live_applied(&self, is_free_of_intents: bool) -> KvResult<View> {
+        Ok(View {
+            is_live: true,
+            ..self.view(self.replica.env.engine.live(), 0, is_free_of_intents)?
+        })
+    }
+
+    /// True if it is certain that the view's range holds no intents now.
+    pub(crate) fn is_free_of_intents(&self, view: &View) -> bool {
+        let leased = || self.replica.admit_leased(Default::default(), Timestamp::ZERO);
+        match view.term {
+            0 => leased().is_some_and(|read| read.is_free_of_intents),
+            term => self.replica.intents.is_zero(term),
+        }
+    }
+
     /// Adds the descriptor to a pinned state.
     fn view(&self, snapshot: Snapshot, term: u64, is_free_of_intents: bool) -> KvResult<View> {
         let descriptor = self.descriptor()?;

@@ -23,6 +23,7 @@ mod env;
 mod eval;
 mod locks;
 pub mod raft;
+mod read_lease;
 mod replica;
 pub mod replication;
 pub mod sequencer;

@@ -4,6 +4,7 @@
 use crate::command::Command;
 use base::{BoxFuture, KvResult, MonoTime, NodeId, RangeDescriptor, RangeId};
 use base::{ReplicaDescriptor, Timestamp};
+use consensus::{ClosedTimestamp, Entry, ReadLease};
 use std::sync::Arc;
 
 /// The replication of one range, for the evaluation of requests. Implemented by [`crate::raft`].
@@ -21,6 +22,8 @@ pub trait Replication: Send + Sync {
     fn note_use(&self) {}
     /// Someone waits for a follower's progress: for a while this replica passes on and applies commits without delay.
     fn expedite(&self) {}
+    /// Asks for a read lease or its renewal without waiting for a tick.
+    fn request_read_lease(&self) {}
     /// The replica believed to lead.
     fn leader(&self) -> Option<ReplicaDescriptor>;
     /// Confirms leadership with a quorum, and waits until everything that was committed before the
@@ -77,6 +80,22 @@ pub trait ReplicaObserver: Send + Sync {
     fn on_descriptor(&self, descriptor: &Arc<RangeDescriptor>);
     /// The replica is being destroyed.
     fn on_destroy(&self);
+    /// Its part in read leases, if it has one.
+    fn leases(self: Arc<Self>) -> Option<Arc<dyn LeaseObserver>> {
+        None
+    }
+}
+
+/// What the Raft loop asks and reports about read leases.
+pub trait LeaseObserver: Send + Sync {
+    /// If this follower wants a lease: the timestamp that it would like closed.
+    fn demand(&self, now: MonoTime) -> Option<Timestamp>;
+    /// Its lease has changed.
+    fn on_lease(&self, lease: Option<ReadLease>);
+    /// It is about to acknowledge these entries.
+    fn on_append(&self, entries: &[Entry]);
+    /// Has this leader close a timestamp. The commit index stays at `index` meanwhile.
+    fn close(&self, wanted: Timestamp, index: u64) -> Option<ClosedTimestamp>;
 }
 
 /// Holds the replicas of a node that serve requests. Implemented by [`crate::Store`].

@@ -65,7 +65,7 @@ pub struct Collection {
 
 /// The ranges of one node.
 pub struct Store {
-    ranges: Arc<ReplicaSet>,
+    pub(crate) ranges: Arc<ReplicaSet>,
 }
 
 /// The replicas of this node by range, shared with the replicas themselves.
@@ -92,6 +92,7 @@ impl Store {
             resolving: Mutex::default(),
             commits: Commits::default(),
             announced: Default::default(),
+            leases: Default::default(),
             fragment_rows: Default::default(),
             admission: Admission::default(),
             disks: Disks::default(),

@@ -31,6 +31,7 @@ mod gateways;
 mod ids;
 mod keeper;
 mod lease;
+mod leased;
 mod local;
 mod lock;
 mod lock_candidate;

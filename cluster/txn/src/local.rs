@@ -1,5 +1,5 @@
 //! Reads and row locks that this process answers at once: from the write buffer, the copy of a table, or one range that it
-//! leads (`docs/design/transactions.md#local-reads`).
+//! leads or holds a read lease of (`docs/design/transactions.md#local-reads`).
 //!
 //! **`None` means that the caller has to send a request.** What was done up to then, the request would do too.
 
@@ -63,8 +63,8 @@ impl Txn {
             return Some(());
         }
 
-        let route = self.local_route(keys)?;
-        let at = self.try_read_at(keys.len())?;
+        let route = self.common_route(keys).filter(|route| self.serves_reads(route, first))?;
+        let at = self.try_read_at(&route, keys.len())?;
         let ts = self.call_local(&route, LocalOp::Get { keys, at, values })?;
         self.try_accept(ts)?;
         self.note_keys(keys);
@@ -104,7 +104,7 @@ impl Txn {
         }
 
         let route = self.local_start(span, reverse)?;
-        let (at, limit_bytes, mut resume) = (self.try_read_at(1)?, PAGE_BYTES, None);
+        let (at, limit_bytes, mut resume) = (self.try_read_at(&route, 1)?, PAGE_BYTES, None);
         let ts = self.call_local(
             &route,
             LocalOp::Scan { span, reverse, at, limit_rows, limit_bytes, rows, resume: &mut resume },
@@ -157,7 +157,8 @@ impl Txn {
         mode: LockMode,
         values: &mut [LockedValue],
     ) -> Option<()> {
-        let (id, route, mut is_proposed) = (self.id?, self.local_route(keys)?, false);
+        let route = self.common_route(keys).filter(|route| self.leads(route))?;
+        let (id, mut is_proposed) = (self.id?, false);
         let since = self.call_local(
             &route,
             LocalOp::Lock { keys, mode, values, is_proposed: &mut is_proposed },
@@ -173,27 +174,31 @@ impl Txn {
     }
 
     /// The snapshot for reading so many keys or spans in one range.
-    fn try_read_at(&mut self, count: usize) -> Option<ReadAt> {
-        if let View::Optimistic(snapshot) = &self.view {
-            return snapshot.peek_read(count, true);
-        }
-        self.try_snapshot().map(ReadAt::Snapshot)
+    fn try_read_at(&mut self, route: &Route, count: usize) -> Option<ReadAt> {
+        let at = match &self.view {
+            View::Optimistic(snapshot) => snapshot.peek_read(count, true)?,
+            _ => ReadAt::Snapshot(self.try_snapshot()?),
+        };
+        if self.leads(route) { Some(at) } else { crate::leased::leased(at) }
     }
 
-    /// The range of all these keys, if this node leads it.
-    fn local_route(&self, keys: &[Key]) -> Option<Arc<Route>> {
+    /// The range of all these keys.
+    fn common_route(&self, keys: &[Key]) -> Option<Arc<Route>> {
         let (first, others) = keys.split_first()?;
         let route = self.core.router.cached(first)?;
-        (self.leads(&route) && others.iter().all(|key| route.descriptor.contains(key)))
-            .then_some(route)
+        others.iter().all(|key| route.descriptor.contains(key)).then_some(route)
     }
 
-    /// The same for the range in which a scan begins.
+    /// The range in which a scan begins, if this node serves its reads.
     fn local_start(&self, span: &Span, reverse: bool) -> Option<Arc<Route>> {
         let router = &self.core.router;
         let route =
             if reverse { router.cached_before(&span.end) } else { router.cached(&span.start) };
-        route.filter(|route| self.leads(route))
+        route.filter(|route| self.serves_reads(route, &span.start))
+    }
+
+    fn serves_reads(&self, route: &Route, key: &Key) -> bool {
+        self.leads(route) || self.core.holds_lease(route, key)
     }
 
     fn leads(&self, route: &Route) -> bool {
@@ -203,7 +208,7 @@ impl Txn {
     /// Makes a call, and counts it like a request.
     fn call_local(&mut self, route: &Route, op: LocalOp<'_>) -> Option<Timestamp> {
         self.allows(Shortcut::LocalCall).then_some(())?;
-        let (range, node) = (route.descriptor.range, route.leader?);
+        let (range, node) = (route.descriptor.range, self.core.env.transport.local_node());
         let mut call = LocalCall { range, epoch: route.descriptor.epoch, txn: self.id, op };
         let ts = self.core.env.transport.call_local(&mut call)?;
 

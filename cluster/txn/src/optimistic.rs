@@ -30,9 +30,21 @@ pub(crate) struct OptimisticSnapshot {
     spans: SmallVec<[Span; 1]>,
     keys: SmallVec<[Key; 2]>,
     reads: u32,
+    /// Where it begins if the first read is local: the node's read leases all serve this timestamp.
+    closed: Option<Timestamp>,
 }
 
 impl OptimisticSnapshot {
+    /// True before a first read that may begin at the closed timestamp.
+    pub(crate) fn prefers_closed(&self) -> bool {
+        self.closed.is_some() && self.is_unread()
+    }
+
+    /// The first read goes to another node, which knows a better timestamp.
+    pub(crate) fn ignore_closed(&mut self) {
+        self.closed = None;
+    }
+
     /// How to read so many more spans; `None` if it is time to draw.
     pub(crate) fn next_read(&mut self, spans: usize, is_in_one_range: bool) -> Option<ReadAt> {
         let at = self.peek_read(spans, is_in_one_range);
@@ -42,10 +54,14 @@ impl OptimisticSnapshot {
 
     /// The same without counting the read.
     pub(crate) fn peek_read(&self, spans: usize, is_in_one_range: bool) -> Option<ReadAt> {
-        let is_free = is_in_one_range && self.is_unread();
+        let is_free = is_in_one_range && self.is_unread() && self.closed.is_none();
         let is_short =
             self.reads < READS_MAX && self.spans.len() + self.keys.len() + spans <= SPANS_MAX;
-        is_short.then_some(ReadAt::Latest { ts: self.ts, is_free, needs: Needs })
+        is_short.then_some(ReadAt::Latest { ts: self.next_ts(), is_free, needs: Needs })
+    }
+
+    fn next_ts(&self) -> Timestamp {
+        self.closed.filter(|_| self.is_unread()).unwrap_or(self.ts)
     }
 
     fn is_unread(&self) -> bool {
@@ -72,7 +88,9 @@ impl Txn {
             && self.core.env.transport.active_version() >= Version::INTEGRITY;
         if is_allowed {
             let ts = Timestamp(self.core.observed.load(Ordering::Relaxed));
-            self.view = View::Optimistic(OptimisticSnapshot { ts, ..Default::default() });
+            let closed =
+                self.core.env.transport.read_leases().and_then(|own| own.closed_timestamp(ts));
+            self.view = View::Optimistic(OptimisticSnapshot { ts, closed, ..Default::default() });
         }
         is_allowed
     }
@@ -83,6 +101,7 @@ impl Txn {
         if let (true, View::Optimistic(snapshot)) = (is_allowed, &mut self.view) {
             let recent = Timestamp(self.core.recent.load(Ordering::Relaxed));
             snapshot.ts = snapshot.ts.max(floor).max(recent);
+            snapshot.ignore_closed();
         }
         is_allowed
     }
@@ -140,7 +159,7 @@ impl Txn {
     pub(crate) fn accept_copy(&mut self, span: &Span, ts: Timestamp) -> bool {
         let View::Optimistic(snapshot) = &mut self.view else { return false };
         if snapshot.is_unread() {
-            snapshot.ts = snapshot.ts.max(ts);
+            snapshot.ts = snapshot.next_ts().max(ts);
         }
         if snapshot.ts >= ts && !snapshot.spans.contains(span) {
             snapshot.spans.push(span.clone());
@@ -160,7 +179,7 @@ impl Txn {
         }
 
         if snapshot.is_unread() {
-            snapshot.ts = highest;
+            (snapshot.ts, snapshot.closed) = (highest, None);
         } else if highest != snapshot.ts {
             self.advance(highest).await?;
         }

@@ -155,6 +155,13 @@ impl Txn {
             Box::pin(self.settle_within(span)).await?;
         }
         if let View::Optimistic(snapshot) = &mut self.view
+            && snapshot.prefers_closed()
+            && !self.core.reads_locally(&span.start)
+        {
+            snapshot.ignore_closed();
+        }
+
+        if let View::Optimistic(snapshot) = &mut self.view
             && let Some(at) = snapshot.next_read(count, is_in_one_range)
         {
             return Ok(ReadPlan { at });

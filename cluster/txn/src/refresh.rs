@@ -41,7 +41,7 @@ pub(crate) async fn run(
     from: Timestamp,
     to: Timestamp,
 ) -> KvResult<()> {
-    // Only the leader can prevent later writes.
+    // Only the leader can prevent later writes, unless it has closed the timestamp.
     let sending = SendOptions { any_replica: false, ..sending };
     let make = |spans| RangeOp::Refresh(RefreshRequest { spans, from, to });
     send_spans(core, sending, spans, &make).await.map(drop)

@@ -5,6 +5,7 @@
 //! reads by lease in this term.
 
 use super::*;
+use base::zoo::Bug;
 use raft::eraftpb::MessageType;
 
 impl Group {
@@ -20,6 +21,12 @@ impl Group {
         }
 
         self.wake(now);
+
+        // The successor waits for no lease, so those of followers are recalled first.
+        if self.grants.has_holders() && !Bug::TransferKeepsLeases.is_planted() {
+            self.grants.successor = Some(to);
+            return Ok(());
+        }
 
         // The successor may serve reads before this leader hears of the election, so the lease ends first.
         self.lease.forfeit(true);

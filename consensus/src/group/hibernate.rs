@@ -23,6 +23,7 @@ impl Group {
             && raft.raft_log.committed == last
             && raft.raft_log.applied() == last
             && raft.lead_transferee.is_none()
+            && !self.grants.has_holders()
             && raft.pending_read_count() == 0
             && !self.membership.is_joint()
             && self.progress().iter().all(|p| p.matched == last || is_away(p.replica))
@@ -54,6 +55,7 @@ impl Group {
             && raft.raft_log.last_index() == commit
         {
             self.is_hibernating = true;
+            self.read_lease = None;
             let applied = raft.raft_log.applied();
             self.node.mut_store().evict_all(applied);
         }

@@ -80,7 +80,7 @@ impl Group {
             return Ok(());
         }
 
-        let next = self.membership.after(change)?;
+        let (next, commit) = (self.membership.after(change)?, self.node.raft.raft_log.committed);
         let state = self
             .node
             .apply_conf_change(&change.to_raft())
@@ -92,6 +92,7 @@ impl Group {
         self.membership = next;
         self.membership_index = index;
         self.observe(now);
+        self.limit_commit(commit);
         Ok(())
     }
 }

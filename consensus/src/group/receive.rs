@@ -16,7 +16,8 @@ impl Group {
         envelope: Envelope,
         now: MonoTime,
     ) -> Result<(), ConsensusError> {
-        let Some(message) = self.message_of(from, envelope.payload) else { return Ok(()) };
+        let stamp = envelope.stamp;
+        let Some(message) = self.message_of(from, envelope, now) else { return Ok(()) };
 
         // The library trusts its peers, and would panic on an impossible message.
         validate::check(&self.node.raft, from, &message)?;
@@ -27,8 +28,9 @@ impl Group {
             self.wake(now);
         }
 
-        self.before_step(from, &message, envelope.stamp, now);
+        self.before_step(from, &message, stamp, now);
         let (kind, term) = (message.get_msg_type(), message.term);
+        let commit = self.node.raft.raft_log.committed;
         match self.node.step(message) {
             // The late answer of a replica that has left the group is no error.
             Ok(()) | Err(raft::Error::StepPeerNotFound) => {}
@@ -36,6 +38,7 @@ impl Group {
         }
 
         self.observe(now);
+        self.limit_commit(commit);
 
         // The message was accepted as one of the present leader: record the contact for the lease.
         let is_leaders = matches!(
@@ -43,7 +46,7 @@ impl Group {
             MessageType::MsgAppend | MessageType::MsgHeartbeat | MessageType::MsgSnapshot
         );
         if is_leaders && term == self.node.raft.term {
-            self.lease.heard_leader(envelope.stamp, now);
+            self.lease.heard_leader(stamp, now);
         }
 
         // A failed read of the log inside the library shows only here.
@@ -54,9 +57,20 @@ impl Group {
     }
 
     /// The message for the library, if it is one. Others are handled here.
-    fn message_of(&mut self, from: u64, payload: Payload) -> Option<eraftpb::Message> {
-        match payload {
+    fn message_of(
+        &mut self,
+        from: u64,
+        envelope: Envelope,
+        now: MonoTime,
+    ) -> Option<eraftpb::Message> {
+        match envelope.payload {
             Payload::Raft(message) => Some(*message),
+            Payload::ReadLease(message) => {
+                if envelope.stamp == self.term() {
+                    self.on_lease_message(from, message, now);
+                }
+                None
+            }
             Payload::Hibernate { term, commit } => {
                 self.on_hibernate(from, term, commit);
                 None
@@ -104,6 +118,8 @@ impl Group {
 
         // Replicas whose candidacies have collided must not wait for the same time again.
         self.timeout.redraw();
+        (self.grants, self.read_lease) = Default::default();
+        self.lease_outbox.clear();
 
         // The answers of an old term say nothing about the lease of the new leader.
         if term != self.seen.0 {
@@ -118,10 +134,13 @@ impl Group {
         }
 
         // The first leader of a new group has no predecessor, and a lone voter had all votes
-        // itself: there is no older lease to wait for.
+        // itself: there is no older lease to wait for, unless it has granted one to a learner.
         if role == StateRole::Leader {
             let is_first = term <= GroupState::INITIAL_TERM + 1;
-            let fresh = is_first || self.membership.is_lone(self.config.replica);
+            let may_have_granted =
+                self.config.grants_read_leases && !self.membership.learners.is_empty();
+            let fresh =
+                is_first || self.membership.is_lone(self.config.replica) && !may_have_granted;
             self.lease.on_lead(term, fresh, now);
         }
 

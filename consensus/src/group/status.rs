@@ -91,7 +91,7 @@ impl Group {
             applied: raft.raft_log.applied(),
             last: raft.raft_log.last_index(),
             first: raft.raft_log.first_index(),
-            transferee: raft.lead_transferee,
+            transferee: raft.lead_transferee.or(self.grants.successor),
         }
     }
 

@@ -53,7 +53,9 @@ impl Group {
 
     /// Confirms that the work of all readies up to this [`Ready::number`] is on disk. That may commit entries.
     pub fn persisted(&mut self, number: u64) {
+        let commit = self.node.raft.raft_log.committed;
         self.node.on_persist_ready(number);
+        self.limit_commit(commit);
     }
 
     /// Tells the followers now what is committed, if that would otherwise wait.

@@ -79,6 +79,11 @@ pub fn row_in(entry: &[u8]) -> &[u8] {
     &entry[..entry.len().saturating_sub(TIMESTAMP_LEN)]
 }
 
+/// The row's key in a key of [`Keyspace::Locks`], if that is an intent's. It shares the memory.
+pub fn row_of_intent(entry: &Bytes) -> Option<Key> {
+    (entry.first() == Some(&INTENT)).then(|| Key(entry.slice(1..)))
+}
+
 /// True for the stored value of a tombstone.
 pub(crate) fn is_tombstone(value: &[u8]) -> bool {
     RawVersion::parse(value).is_ok_and(|version| version.value.is_none())

@@ -48,7 +48,7 @@ pub use cuts::cuts;
 pub use history::History;
 pub use intent_lock::IntentLock;
 pub(crate) use layout::{INTENT, TIMESTAMP_LEN, intent_key, is_tombstone, is_within};
-pub use layout::{range_parts, row_in, row_of};
+pub use layout::{range_parts, row_in, row_of, row_of_intent};
 pub use locks::{
     Intent, TxnRecord, bare_intents, count_intents, intent, intents, put_intent, put_record,
     record, records, remove_intent, remove_record,

@@ -190,6 +190,8 @@ pub enum ReadAt {
     Latest { ts: Timestamp, is_free: bool, needs: Needs<{ Version::INTEGRITY.0 }> },
     /// Like `Snapshot`, but without what the transaction itself has written from this sequence number on.
     Before { ts: Timestamp, sequence: u64, needs: Needs<{ Version::INTEGRITY.0 }> },
+    /// Like `Snapshot` or `Latest`, on a follower with a read lease. It fails instead of waiting.
+    Leased { ts: Timestamp, is_latest: bool, needs: Needs<{ Version::READ_LEASES.0 }> },
 }
 
 /// Identifies a transaction and the place of its record.

@@ -30,6 +30,7 @@ mod ingest;
 mod intent_rows;
 mod key_checks;
 mod latched;
+pub(crate) mod leased;
 mod list_locks;
 mod list_prepared;
 mod load;

@@ -1,7 +1,7 @@
 //! The common steps of all reads: admission, pinning the data, and the intents of other
 //! transactions.
 
-use super::follower;
+use super::{follower, leased};
 use crate::call::{Call, View};
 use crate::conflict::{Conflicts, IntentVisibility, Outcome, Purpose};
 use crate::sequencer::latches::LatchSpans;
@@ -104,14 +104,19 @@ pub(super) async fn read_pinned<T>(
     Read { must_pin: true, ..Read::new(call, at, latch_spans) }.run(evaluate).await
 }
 
-/// [`read`] on a leader; `None` if it would wait or fail.
+/// [`read`] on a leader or lease holder; `None` if it would wait or fail.
 pub(super) fn try_read<T>(
     call: &Call,
     at: ReadAt,
     latch_spans: LatchSpans<'_>,
     mut evaluate: impl FnMut(&ReadView<'_>) -> KvResult<Outcome<T>>,
 ) -> Option<(T, Timestamp)> {
-    let done = Read::new(call, at, latch_spans).proceed(&mut evaluate).ok()?.ok()?;
+    let done = match at {
+        ReadAt::Leased { ts, is_latest, .. } => {
+            leased::read(call, (ts, is_latest), latch_spans, evaluate).ok()?
+        }
+        _ => Read::new(call, at, latch_spans).proceed(&mut evaluate).ok()?.ok()?,
+    };
     call.replica.reads.fetch_add(1, Ordering::Relaxed);
     Some(done)
 }
@@ -167,6 +172,9 @@ impl<'a> Read<'a> {
         mut evaluate: impl Fn(&ReadView<'_>) -> KvResult<Outcome<T>>,
     ) -> KvResult<(T, Timestamp)> {
         self.call.replica.reads.fetch_add(1, Ordering::Relaxed);
+        if let ReadAt::Leased { ts, is_latest, .. } = self.at {
+            return leased::read(self.call, (ts, is_latest), self.latch_spans, evaluate);
+        }
         if let ReadAt::Follower(at) = self.at
             && self.call.replica.leadership.serving().is_none()
         {
@@ -305,7 +313,10 @@ fn covers_range(call: &Call, term: u64, ts: Timestamp) -> bool {
 /// The timestamp at which a read starts; `None` if it has to be drawn.
 fn timestamp(call: &Call, at: ReadAt, term: u64) -> Option<Timestamp> {
     match at {
-        ReadAt::Snapshot(ts) | ReadAt::Follower(ts) | ReadAt::Before { ts, .. } => Some(ts),
+        ReadAt::Snapshot(ts)
+        | ReadAt::Follower(ts)
+        | ReadAt::Before { ts, .. }
+        | ReadAt::Leased { ts, .. } => Some(ts),
         ReadAt::Latest { ts, is_free, .. } => {
             let ts = ts.max(call.replica.safe_point());
             Some(if is_free { ts.max(call.replica.seen()) } else { ts })

@@ -113,7 +113,7 @@ fn check_commit(conflicts: &Conflicts, key: Key, intent: &Intent, from: Timestam
 }
 
 /// The writing intents of other transactions at or below `to`.
-fn foreign_intents(
+pub(super) fn foreign_intents(
     snapshot: &Snapshot,
     spans: &[Span],
     to: Timestamp,

@@ -8,6 +8,7 @@ use super::{merged, scan_blocks};
 use crate::call::{Call, near_part};
 use crate::conflict::Outcome;
 use crate::sequencer::latches::LatchSpans;
+use base::api::ReadAt;
 use base::api::scan::{ScanRequest, ScanResponse};
 use base::{Key, KvResult, RowBuffer, Span};
 use storage::mvcc::{self, ScanMode};
@@ -22,9 +23,7 @@ pub(super) async fn run(call: &Call, request: ScanRequest) -> KvResult<ScanRespo
     tracing::trace!(target: "statement", "scan::run");
     // Several pages may be wanted of one task at once.
     base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
-    let descriptor = call.descriptor()?;
-    let part = near_part(&descriptor, &request.span, request.reverse)?;
-    let spans = [part];
+    let spans = [page_span(call, &request)?];
     let look = |read_view: &ReadView<'_>| evaluate(call, read_view, &request, &spans[0], None);
     let (mut page, read_ts) = read::read(call, request.at, LatchSpans::spans(&spans), look).await?;
     page.read_ts = read_ts;
@@ -37,13 +36,24 @@ pub(super) fn try_run(
     request: &ScanRequest,
     rows: &mut RowBuffer,
 ) -> Option<ScanResponse> {
-    let spans = [near_part(&*call.descriptor().ok()?, &request.span, request.reverse).ok()?];
+    let spans = [page_span(call, request).ok()?];
     let look = |read_view: &ReadView<'_>| {
         rows.clear();
         evaluate(call, read_view, request, &spans[0], Some(&mut *rows))
     };
     let (page, read_ts) = read::try_read(call, request.at, LatchSpans::spans(&spans), look)?;
     Some(ScanResponse { read_ts, ..page })
+}
+
+/// The keys that one page may cover.
+fn page_span(call: &Call, request: &ScanRequest) -> KvResult<Span> {
+    let part = near_part(&*call.descriptor()?, &request.span, request.reverse)?;
+    Ok(match request.at {
+        ReadAt::Leased { .. } if request.limit_rows > 0 => {
+            call.replica.before_unapplied(part, request.reverse)
+        }
+        _ => part,
+    })
 }
 
 fn evaluate(

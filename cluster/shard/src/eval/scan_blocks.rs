@@ -149,7 +149,7 @@ impl Tee<'_> {
         // An intent above the read may have come between the look at their count and the snapshot.
         let is_complete = !scan.has_passed_newer()
             && !overlay.has_uncommitted
-            && (!view.is_free_of_intents || call.replica.intents.is_zero(view.term));
+            && (!view.is_free_of_intents || call.is_free_of_intents(view));
         if is_complete && self.rows == 0 && !overlay.written.is_empty() {
             let empty = Span::new(span.start.clone(), end.clone());
             mvcc::note_deleted(&view.snapshot, &empty, read_view.at, overlay.written.len());

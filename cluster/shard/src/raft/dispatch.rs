@@ -44,6 +44,7 @@ impl RaftLoop {
                 self.groups.touch(range);
             }
             LoopInput::Expedite(range) => self.expedite(range),
+            LoopInput::RequestReadLease(range) => self.renew_read_lease(range, true, now),
             LoopInput::PeersChanged => self.peers.is_stale = true,
             LoopInput::Done(event) => self.on_applied(event, now)?,
         }

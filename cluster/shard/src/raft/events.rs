@@ -62,6 +62,8 @@ pub(crate) enum LoopInput {
     Wake(RangeId),
     /// See [`crate::replication::Replication::expedite`].
     Expedite(RangeId),
+    /// See [`crate::replication::Replication::request_read_lease`].
+    RequestReadLease(RangeId),
     /// Another partition shares its groups with other nodes than before.
     PeersChanged,
     /// An event of the applier.

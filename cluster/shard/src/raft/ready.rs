@@ -36,15 +36,21 @@ impl RaftLoop {
             let Some(slot) = self.groups.get_mut(range) else { continue };
             slot.sync_applied();
             // Publish role and lease before any message leaves on which another replica may act.
+            let lease_messages = slot.poll_read_leases(now);
             slot.publish();
+            if slot.is_beginning() && now < slot.group.settled_at() {
+                self.settling.insert(range);
+            }
 
             if slot.group.has_ready() {
                 let mut ready = slot.group.ready(now);
+                slot.report_appended(&ready.entries);
                 self.write_ready(range, &ready);
                 self.send_all(range, std::mem::take(&mut ready.messages));
                 self.round.ready.push((range, ready));
             }
 
+            self.send_all(range, lease_messages);
             self.observe_role(range);
             // Writes wait for the end of a transfer, so it cannot wait for a tick.
             self.watch_transfer(range);

@@ -81,6 +81,7 @@ impl RaftLoop {
         self.groups.look_at(range);
         self.watch_followers(range);
         self.retry_reads(range, now);
+        self.renew_read_lease(range, false, now);
         self.expire_proposals(range);
         self.drive_change(range, now);
         self.send_removal_notices(range, now);

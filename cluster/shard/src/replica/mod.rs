@@ -52,6 +52,7 @@ pub(crate) struct Env {
     /// Committed transactions whose intents reads have met.
     pub(crate) commits: Commits,
     pub(crate) announced: Announced,
+    pub(crate) leases: crate::read_lease::NodeLeases,
     /// Rows that writing fragments have reported.
     pub(crate) fragment_rows: AtomicU64,
     pub(crate) admission: Admission,
@@ -78,6 +79,7 @@ pub(crate) struct Replica {
     pub(crate) store: Weak<ReplicaSet>,
     pub(crate) replication: Arc<dyn Replication>,
     pub(crate) leadership: Leadership,
+    pub(crate) holder: crate::read_lease::holder::LeaseHolder,
     pub(crate) sequencer: Arc<Sequencer>,
     pub(crate) checks: check_index::CheckIndex,
     pub(crate) intents: IntentCount,
@@ -138,6 +140,7 @@ impl Replica {
             store,
             sequencer,
             leadership: Leadership::default(),
+            holder: Default::default(),
             prepared_files: Mutex::default(),
             sequences: Mutex::default(),
             checks: check_index::CheckIndex::default(),
@@ -195,6 +198,11 @@ impl Replica {
     pub(crate) fn not_leader(&self) -> KvError {
         KvError::NotLeader { range: self.range, leader: self.replication.leader() }
     }
+}
+
+/// False for a [`record_slot`] or an [`intent_slot`].
+pub(crate) fn is_row_key(key: &Key) -> bool {
+    key.first() != Some(&0xff)
 }
 
 /// The key that represents a transaction's record in latches and timestamp cache. It differs from

@@ -4,7 +4,7 @@ use crate::command::Command;
 use crate::eval::merge;
 use crate::replica::Replica;
 use crate::replica::waits::wake;
-use crate::replication::ReplicaObserver;
+use crate::replication::{LeaseObserver, ReplicaObserver};
 use base::{KvError, RangeDescriptor, ReplicaDescriptor};
 use std::sync::{Arc, Weak};
 
@@ -12,6 +12,10 @@ use std::sync::{Arc, Weak};
 pub(crate) struct Observer(pub(crate) Weak<Replica>);
 
 impl ReplicaObserver for Observer {
+    fn leases(self: Arc<Self>) -> Option<Arc<dyn LeaseObserver>> {
+        Some(self)
+    }
+
     fn on_lead(&self, term: u64) {
         let Some(replica) = self.0.upgrade() else { return };
         replica.leadership.begin(term);
@@ -35,6 +39,7 @@ impl ReplicaObserver for Observer {
     fn on_apply(&self, command: &Command) {
         let Some(replica) = self.0.upgrade() else { return };
         replica.saw(command.max_ts);
+        replica.env.leases.closing.observe(command.max_ts);
         replica.follow_inheritance(command);
         let waiters = std::mem::take(&mut *replica.applied.lock());
         wake(waiters);
@@ -65,6 +70,7 @@ impl ReplicaObserver for Observer {
     fn on_destroy(&self) {
         let Some(replica) = self.0.upgrade() else { return };
         replica.leadership.end();
+        replica.destroy_read_lease();
         replica.drop_locks(&KvError::RangeNotFound(replica.range));
         if let Some(store) = replica.store.upgrade() {
             store.remove(&replica);

@@ -96,10 +96,14 @@ pub struct Latches {
     by_key: BTreeMap<Key, Ids>,
     by_span: Vec<(Span, LatchId)>,
     writes: usize,
+    /// No write of a row that takes its latch from now on goes at or below this.
+    closed: Timestamp,
 }
 
 struct Latch {
     access: Access,
+    /// What was closed when it was requested.
+    closed: Timestamp,
     keys: Vec<Key>,
     is_spanning: bool,
     /// Number of earlier requests that still block this one.
@@ -225,6 +229,20 @@ impl Latches {
         oldest
     }
 
+    /// Closes a timestamp for later writes. Returns the highest one up to there that no running write may take.
+    pub(super) fn close(&mut self, target: Timestamp) -> Timestamp {
+        self.closed = self.closed.max(target);
+        let bounds = self.latches.values().filter_map(|latch| match latch.access {
+            Access::Write(min) if latch.blockers == 0 => Some(min.prev().max(latch.closed)),
+            _ => None,
+        });
+        bounds.fold(self.closed, Timestamp::min)
+    }
+
+    pub(super) fn closed(&self) -> Timestamp {
+        self.closed
+    }
+
     /// Number of latches, held or waiting.
     pub fn len(&self) -> usize {
         self.latches.len()
@@ -256,6 +274,7 @@ impl Latches {
 
         let latch = Latch {
             access,
+            closed: self.closed,
             keys: latch_spans.keys.to_vec(),
             is_spanning: !latch_spans.spans.is_empty(),
             blockers,

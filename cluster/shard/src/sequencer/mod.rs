@@ -15,6 +15,7 @@
 pub mod latches;
 pub mod ts_cache;
 
+use crate::replica::is_row_key;
 use crate::sequencer::latches::{Access, LatchId, LatchSpans, Latched, Latches};
 use crate::sequencer::ts_cache::TsCache;
 use base::zoo::Bug;
@@ -44,6 +45,17 @@ impl Sequencer {
     /// Starts the term of a new leader: every key counts as read at `low_water`.
     pub(crate) fn reset(&self, low_water: Timestamp) {
         self.state.lock().ts_cache.reset(low_water);
+    }
+
+    /// Keeps later writes of rows above `target`. Returns the timestamp up to which all writes are applied.
+    pub(crate) fn close(&self, target: Timestamp) -> Timestamp {
+        let closed = self.state.lock().latches.close(target);
+        if Bug::ClosedAboveWrite.is_planted() { target } else { closed }
+    }
+
+    /// The highest such target.
+    pub(crate) fn closed(&self) -> Timestamp {
+        self.state.lock().closed()
     }
 
     /// The approximate size of the timestamp cache.
@@ -137,7 +149,7 @@ impl Sequencer {
     }
 
     /// The timestamp that a write of `txn` to these keys must exceed. While the caller holds a
-    /// write latch on them, it does not rise above the latch's `min_ts`.
+    /// write latch on them, no read raises it above the latch's `min_ts`.
     pub(crate) fn floor<'a>(
         &self,
         keys: impl IntoIterator<Item = &'a Key>,
@@ -145,7 +157,11 @@ impl Sequencer {
     ) -> Timestamp {
         let state = self.state.lock();
         let floor = state.ts_cache.low_water().prev();
-        keys.into_iter().fold(floor, |floor, key| floor.max(state.ts_cache.floor(key, txn)))
+        // A record may commit below the closed timestamp: holders see its intents. So closing starves no commit.
+        let closed = |key| if is_row_key(key) { state.closed() } else { floor };
+        keys.into_iter()
+            .map(|key| state.ts_cache.floor(key, txn).max(closed(key)))
+            .fold(floor, Timestamp::max)
     }
 
     /// The same for a write that is to take the timestamp `wanted`. If nothing at all was read at or
@@ -156,14 +172,18 @@ impl Sequencer {
         keys: impl IntoIterator<Item = &'a Key>,
         txn: Option<TxnId>,
     ) -> Timestamp {
-        let latest = self.state.lock().ts_cache.latest();
+        let latest = self.state.lock().latest();
         if latest < wanted { latest } else { self.floor(keys, txn) }
     }
 
     /// The same for all keys of a span.
     pub(crate) fn span_floor(&self, wanted: Timestamp, span: &base::Span) -> Timestamp {
-        let cache = &self.state.lock().ts_cache;
-        if cache.latest() < wanted { cache.latest() } else { cache.span_floor(span) }
+        let state = self.state.lock();
+        if state.latest() < wanted {
+            state.latest()
+        } else {
+            state.ts_cache.span_floor(span).max(state.closed())
+        }
     }
 
     /// Records reads without waiting. The caller holds the latches on the keys.
@@ -195,6 +215,14 @@ impl Sequencer {
 }
 
 impl State {
+    fn closed(&self) -> Timestamp {
+        if Bug::WriteBelowClosed.is_planted() { Timestamp::ZERO } else { self.latches.closed() }
+    }
+
+    fn latest(&self) -> Timestamp {
+        self.ts_cache.latest().max(self.closed())
+    }
+
     fn record(&mut self, latch_spans: LatchSpans<'_>, at: Timestamp, owner: Option<TxnId>) {
         if Bug::ReadsNotRecorded.is_planted() {
             return;

@@ -178,6 +178,8 @@ impl Txn {
             // Ranges of this node would be read one after the other in this task.
             let mut scanner = self.scanner(plan);
             scanner.sending.is_spawned = request.share && now.len() > 1;
+            // A long scan of several ranges is quicker on all their leaders.
+            scanner.sending.may_use_lease &= !scanner.sending.is_spawned || self.is_optimistic();
             scanner.parts = self.parts_wanted(&request, now.len() + left.len());
             let read = |span: Span| scanner.one_page(TxnScan { span, ..request.clone() });
             let reads: Vec<_> = now.iter().cloned().map(read).collect();

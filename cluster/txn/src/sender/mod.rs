@@ -36,6 +36,8 @@ pub(crate) struct SendOptions {
     pub(crate) wait: Duration,
     /// A read that a replica on this node may answer.
     pub(crate) any_replica: bool,
+    /// The same only under a read lease.
+    pub(crate) may_use_lease: bool,
     /// Long work of this node: not in the caller's task, so that several such requests run at once.
     pub(crate) is_spawned: bool,
     /// What is done in one range has a use even if another one fails.
@@ -45,7 +47,14 @@ pub(crate) struct SendOptions {
 impl SendOptions {
     /// To leaders only.
     pub(crate) fn new(txn: Option<TxnId>, wait: Duration) -> SendOptions {
-        SendOptions { txn, wait, any_replica: false, is_spawned: false, in_each_range: false }
+        SendOptions {
+            txn,
+            wait,
+            any_replica: false,
+            may_use_lease: false,
+            is_spawned: false,
+            in_each_range: false,
+        }
     }
 
     /// The same, for releases and cleanup: a range that fails does not stop the work in the others.
@@ -125,6 +134,13 @@ impl Core {
         mut make: impl FnMut(Attempt) -> RangeOp,
     ) -> Result<Sent, Failed> {
         let own = self.env.transport.local_node();
+        if sending.may_use_lease
+            && self.leases_for(&route).is_some()
+            && let Some(sent) =
+                Box::pin(self.send_leased(&route, sending, make(Attempt::Leader))).await
+        {
+            return Ok(sent);
+        }
         if sending.any_replica
             && route.descriptor.replica_on(own).is_some()
             && let begun = self.env.clock.now()
@@ -179,7 +195,7 @@ impl Core {
     }
 
     /// One attempt at one node.
-    async fn attempt(
+    pub(crate) async fn attempt(
         &self,
         route: &Route,
         target: Option<NodeId>,

@@ -346,7 +346,10 @@ impl State {
 
     fn read_ts(&self, at: ReadAt, is_read: impl Fn(&Key) -> bool) -> Timestamp {
         match at {
-            ReadAt::Snapshot(ts) | ReadAt::Follower(ts) | ReadAt::Before { ts, .. } => ts,
+            ReadAt::Snapshot(ts)
+            | ReadAt::Follower(ts)
+            | ReadAt::Before { ts, .. }
+            | ReadAt::Leased { ts, .. } => ts,
             ReadAt::Leader | ReadAt::Latest { is_free: true, .. } => Timestamp(self.next_ts - 1),
             ReadAt::Latest { ts, .. } => self
                 .versions

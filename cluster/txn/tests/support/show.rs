@@ -113,7 +113,7 @@ fn at(at: ReadAt) -> String {
         ReadAt::Latest { ts, .. } => format!(" @{} or later", ts.0),
         ReadAt::Before { ts, sequence, .. } => format!(" @{} before {sequence}", ts.0),
         ReadAt::Leader => " @leader".into(),
-        ReadAt::Follower(ts) => format!(" @{} follower", ts.0),
+        ReadAt::Follower(ts) | ReadAt::Leased { ts, .. } => format!(" @{} follower", ts.0),
     }
 }
 

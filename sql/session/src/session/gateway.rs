@@ -155,8 +155,9 @@ impl Session {
         let engine = self.engine();
         let key = route.key(calls, &self.shared.guc.lock());
 
-        // A cached table is read here.
-        let key = key.filter(|key| route.writes || !engine.client().is_cached(key));
+        let is_read_here =
+            |key: &_| engine.client().is_cached(key) || engine.client().reads_under_lease(key);
+        let key = key.filter(|key| route.writes || !is_read_here(key));
         let range = key.as_ref().and_then(|key| engine.client().router().cached(key));
         let node =
             range.as_ref().and_then(|range| range.leader).filter(|node| *node != engine.node());

@@ -3,9 +3,11 @@
 use crate::network::{Network, within};
 use crate::trap::{Moment, Step};
 use base::api::local::{LocalCall, LocalOp};
+use base::api::refresh::RefreshRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, KvError, KvResult, NodeId, Timestamp, Transport, Version};
+use base::{RangeDescriptor, RangeId, ReadLeases};
 use std::sync::Weak;
 use std::time::Duration;
 
@@ -22,7 +24,35 @@ pub(super) struct TrappedTransport {
     pub(super) inner: Weak<dyn Transport>,
 }
 
+impl TrappedTransport {
+    fn with_leases<T>(&self, ask: impl FnOnce(&dyn ReadLeases) -> T) -> Option<T> {
+        self.inner.upgrade()?.read_leases().map(ask)
+    }
+}
+
+impl ReadLeases for TrappedTransport {
+    fn is_held(&self, range: RangeId) -> bool {
+        self.with_leases(|own| own.is_held(range)) == Some(true)
+    }
+
+    fn note_demand(&self, range: RangeId) {
+        self.with_leases(|own| own.note_demand(range));
+    }
+
+    fn closed_timestamp(&self, observed: Timestamp) -> Option<Timestamp> {
+        self.with_leases(|own| own.closed_timestamp(observed))?
+    }
+
+    fn refresh(&self, range: &RangeDescriptor, request: &RefreshRequest) -> bool {
+        self.with_leases(|own| own.refresh(range, request)) == Some(true)
+    }
+}
+
 impl Transport for TrappedTransport {
+    fn read_leases(&self) -> Option<&dyn ReadLeases> {
+        self.with_leases(|_| self as &dyn ReadLeases)
+    }
+
     fn active_version(&self) -> Version {
         self.inner.upgrade().map_or(Version::FLOOR, |inner| inner.active_version())
     }

@@ -207,6 +207,7 @@ fn floor(
     let keys = written.map(|((write, _), _)| &write.key);
     let mut floor = call.replica.safe_point().max(newest.unwrap_or_default());
     floor = floor.max(call.replica.sequencer.floor_below(request.ts, keys, call.txn));
+    call.replica.adapt_closing(request.ts);
 
     // Recovery may have found an intent missing, and aborted the transaction.
     if stands.contains(&false) && !Bug::LateCheckIntent.is_planted() {

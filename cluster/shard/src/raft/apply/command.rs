@@ -63,6 +63,8 @@ impl Applier {
     ) -> Result<KvResult<Bytes>, RaftError> {
         Ok(match &entry.kind {
             EntryKind::Change(_) => {
+                // After a crash, a lone voter must know whether a learner may hold a read lease.
+                self.must_sync = true;
                 self.apply_change(range, entry)?;
                 Ok(Bytes::new())
             }

@@ -281,7 +281,11 @@ impl Applier {
             }
             None => {
                 let replica = RangeReplica { core: self.core.clone(), shared: shared.clone() };
-                Service::Range(self.host.add_replica(range, Arc::new(replica)))
+                let observer = self.host.add_replica(range, Arc::new(replica));
+                if let Some(leases) = observer.clone().leases() {
+                    shared.lease_observer.get_or_init(|| leases);
+                }
+                Service::Range(observer)
             }
         };
 

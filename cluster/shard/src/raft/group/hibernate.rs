@@ -57,7 +57,7 @@ impl Peers {
 /// A group that statements use stays awake so many times as long: without a lease, a read waits for a quorum.
 const USED_FACTOR: u64 = 15;
 /// That holds while no more groups are awake, which bounds the heartbeats after a scan of very many ranges.
-const AWAKE_MAX: usize = 1_024;
+pub(super) const AWAKE_MAX: usize = 1_024;
 
 /// Ticks between the elections of two replicas that have lost their leader.
 const TURN_TICKS: usize = 3;

@@ -48,7 +48,7 @@ impl RaftLoop {
         let term = slot.group.term();
 
         // The leadership is lost again, or was announced already.
-        if !slot.group.is_leader() || slot.begun != term || slot.announced == term {
+        if !slot.group.is_leader() || slot.announced == term {
             self.settling.remove(&range);
             return;
         }
@@ -58,6 +58,10 @@ impl RaftLoop {
         }
 
         self.settling.remove(&range);
+        if slot.begun != term {
+            // Its first commit has waited for the read leases of earlier terms.
+            return self.groups.look_at(range);
+        }
         slot.announced = term;
         self.views.is_stale = true;
 

@@ -5,6 +5,7 @@ pub(crate) mod committed;
 pub(crate) mod hibernate;
 pub(crate) mod lease;
 pub(crate) mod proposals;
+mod read_lease;
 pub(crate) mod reads;
 pub(crate) mod replica;
 pub(crate) mod retention;
@@ -41,6 +42,7 @@ pub(crate) struct Slot {
     pub(crate) inbound: Vec<(u64, Bytes, ProposalWaiter)>,
     pub(crate) proposals: Proposals,
     pub(crate) reads: Reads,
+    read_lease: Option<read_lease::PublishedLease>,
     pub(crate) change: Option<ChangeJob>,
     pub(crate) removal_notices: RemovalNotices,
     pub(crate) transfer: Option<TransferJob>,
@@ -101,6 +103,7 @@ impl Slot {
             inbound: Vec::new(),
             proposals: Proposals::default(),
             reads: Reads::default(),
+            read_lease: None,
             change: None,
             removal_notices: RemovalNotices::default(),
             transfer: None,
@@ -228,6 +231,7 @@ pub(crate) fn group_config(
         lease: config.lease,
         message_bytes_max: config.message_bytes_max,
         delays_commit_notices: range != base::RangeId::META,
+        grants_read_leases: range != base::RangeId::META,
         ..GroupConfig::new(replica.0, seed)
     }
 }

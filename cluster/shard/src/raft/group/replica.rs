@@ -34,6 +34,10 @@ impl Replication for RangeReplica {
         self.shared.note_use();
     }
 
+    fn request_read_lease(&self) {
+        self.core.inbox(self.shared.range).push(LoopInput::RequestReadLease(self.shared.range));
+    }
+
     fn expedite(&self) {
         self.core.expedite(&self.shared);
     }

@@ -2,12 +2,13 @@
 //! replica.
 
 use crate::raft::local::AppliedState;
+use crate::replication::LeaseObserver;
 use base::{KvError, KvResult, MonoTime, NodeId, RangeDescriptor, RangeId, ReplicaDescriptor};
 use base::{ReplicaId, ReplicaKind, Timestamp};
 use consensus::LeaseView;
 use parking_lot::RwLock;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 
 /// The published state of one replica.
 pub(crate) struct ReplicaShared {
@@ -37,6 +38,7 @@ pub(crate) struct ReplicaShared {
     /// For so many ticks no commit is deferred.
     pub(crate) expedited_ticks: AtomicU64,
     destroyed: AtomicBool,
+    pub(crate) lease_observer: OnceLock<Arc<dyn LeaseObserver>>,
 }
 
 impl ReplicaShared {
@@ -68,6 +70,7 @@ impl ReplicaShared {
             is_used: AtomicBool::new(false),
             expedited_ticks: AtomicU64::new(0),
             destroyed: AtomicBool::new(false),
+            lease_observer: OnceLock::new(),
         })
     }
 

@@ -22,6 +22,8 @@ pub(crate) struct Drain {
     reply: Option<Reply<()>>,
     /// The tick at which the waiting request is answered at the latest.
     deadline: u64,
+    /// And at the earliest, so that returned read leases have left the process.
+    earliest: u64,
 }
 
 impl RaftLoop {
@@ -95,7 +97,8 @@ impl RaftLoop {
     /// Starts to transfer all groups.
     pub(crate) fn start_drain(&mut self, reply: Reply<()>, now: MonoTime) {
         let deadline = self.ticks + 2 * self.config.election_ticks as u64;
-        self.drain = Some(Drain { reply: Some(reply), deadline });
+        let earliest = self.ticks + if self.release_read_leases() { 2 } else { 0 };
+        self.drain = Some(Drain { reply: Some(reply), deadline, earliest });
         self.drain_leaders(now);
         self.finish_drain();
     }
@@ -123,7 +126,7 @@ impl RaftLoop {
     fn finish_drain(&mut self) {
         let is_done = !self.groups.iter().any(|(_, slot)| slot.can_be_handed_over());
         let Some(drain) = &mut self.drain else { return };
-        if (is_done || self.ticks >= drain.deadline)
+        if self.ticks >= if is_done { drain.earliest } else { drain.deadline }
             && let Some(reply) = drain.reply.take()
         {
             let left = || KvError::Unavailable("no node takes over the remaining ranges".into());
