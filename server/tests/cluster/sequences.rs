@@ -1,4 +1,4 @@
-//! Sequences that several nodes use: what one fetches in bulk leaves no gap, and no value comes twice.
+//! Sequences that several nodes use: they ascend, what one fetches in bulk leaves no gap, and no value comes twice.
 
 use crate::common::{Cluster, eventually, value};
 use futures::future::join_all;
@@ -15,12 +15,16 @@ async fn last_value_covers_all_nodes_and_falls_back_after_a_burst() {
     // A dump through the first node must not set the sequence below the values of the second.
     assert_eq!(value(&first, "SELECT nextval('s')").await, "1");
     let thirty_two = "SELECT max(nextval('s')) FROM generate_series(1, 32);";
-    assert_eq!(value(&second, thirty_two).await, "64");
-    assert_eq!(last(&first).await, 64);
+    assert_eq!(value(&second, thirty_two).await, "33");
+    assert_eq!(last(&first).await, 33);
 
     second.simple_query(&thirty_two.repeat(10)).await.expect("draws");
-    assert_eq!(last(&second).await, 384);
-    eventually("the rest goes back", async || (384..416).contains(&last(&first).await)).await;
+    assert_eq!(last(&second).await, 353);
+
+    // A burst of statements gets blocks.
+    second.simple_query(&"SELECT nextval('s');".repeat(500)).await.expect("draws");
+    assert!(last(&first).await >= 853);
+    eventually("the rest goes back", async || last(&first).await == 853).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -39,7 +43,7 @@ async fn values_fetched_in_bulk_go_back() {
     first.simple_query(failing).await.expect_err("divides by zero");
     assert_eq!(value(second, "SELECT nextval('t_id_seq')").await, "4001");
 
-    // The second node holds the rest of its block, and gives it back when it hears of the change.
+    // The new step counts from the last value, not from the end of the reservation.
     first.simple_query("ALTER SEQUENCE t_id_seq INCREMENT 2").await.expect("alters");
     assert_eq!(value(second, "SELECT nextval('t_id_seq')").await, "4003");
 
@@ -51,4 +55,45 @@ async fn values_fetched_in_bulk_go_back() {
     }))
     .await;
     assert_eq!(value(first, "SELECT count(*) FROM t").await, (2_000 + 3 * 4 * 1_834).to_string());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ids_ascend_over_all_nodes() {
+    let cluster = Cluster::start(3).await;
+    let clients = [cluster.client(0).await, cluster.client(1).await, cluster.client(2).await];
+    clients[0]
+        .simple_query("CREATE TABLE t (id serial PRIMARY KEY, n int)")
+        .await
+        .expect("creates");
+
+    // The first statements are too few to make the sequence busy, however fast they run.
+    for (strict, numbers) in [("off", 0..45), ("on", 45..300)] {
+        for client in &clients {
+            client
+                .simple_query(&format!("SET sharddb.strict_sequences = {strict}"))
+                .await
+                .expect("sets");
+        }
+        for n in numbers {
+            let insert = format!("INSERT INTO t (n) SELECT {n} FROM generate_series(0, {})", n % 4);
+            clients[n % 3].simple_query(&insert).await.expect("inserts");
+        }
+    }
+    let inversions =
+        "SELECT count(*) FROM (SELECT n < lag(n) OVER (ORDER BY id) AS late FROM t) t WHERE late";
+    assert_eq!(value(&clients[0], inversions).await, "0");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sessions_of_one_node_leave_no_gap() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    client.simple_query("CREATE TABLE t (id serial PRIMARY KEY)").await.expect("creates");
+
+    join_all([1, 1, 3, 20].map(async |rows| {
+        let insert = format!("INSERT INTO t SELECT FROM generate_series(1, {rows});");
+        cluster.client(0).await.simple_query(&insert.repeat(300)).await.expect("inserts");
+    }))
+    .await;
+    assert_eq!(value(&client, "SELECT count(*) || ' ' || max(id) FROM t").await, "7500 7500");
 }

@@ -105,7 +105,7 @@ pub(super) async fn handler_around_a_session_lock(script: Script) -> Verdict {
 /// A delegated entry queues for an account whose holder, at the same gateway, makes its own entry later.
 pub(super) async fn values_ascend_in_lock_order(script: Script) -> Verdict {
     let (mut waiter, mut holder) = (warm_session(&script, 0).await, script.connect(PROXY).await);
-    let tables = "CREATE SEQUENCE s; CREATE TABLE entry (value int8 PRIMARY KEY)";
+    let tables = "CREATE SEQUENCE s CACHE 2; CREATE TABLE entry (value int8 PRIMARY KEY)";
     holder.run(tables).await.expect("tables");
     holder.run("SET sharddb.delegation = off").await.expect("a setting");
     let update = "UPDATE wallet SET paid = 1 WHERE id = 1";

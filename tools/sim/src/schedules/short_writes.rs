@@ -30,7 +30,7 @@ pub(super) async fn row_changes_behind_its_entry(script: Script) -> Verdict {
 /// Ten values a second. The values that are fetched ahead neither show nor get lost.
 pub(super) async fn steady_sequence(script: Script) -> Verdict {
     let mut client = script.connect(PROXY).await;
-    client.run("CREATE SEQUENCE s").await.expect("a sequence");
+    client.run("CREATE SEQUENCE s CACHE 2").await.expect("a sequence");
     for value in 1..=124 {
         let mut costs = Costs::default();
         let found = costs.measure(pin!(client.rows("SELECT nextval('s')"))).await.expect("a value");
