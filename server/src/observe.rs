@@ -201,6 +201,8 @@ impl Running {
             raft_syncs: raft.syncs,
             raft_elections_won: raft.elections_won,
             raft_snapshots_installed: raft.snapshots_installed,
+            raft_snapshot_received_bytes: raft.snapshot_received_bytes,
+            raft_snapshot_files_ingested: raft.snapshot_files_ingested,
             storage_bytes: usage.used_bytes,
             storage_free_bytes: usage.free_bytes,
             storage_compactions_paused: self.node.disk.are_compactions_paused(),

@@ -8,6 +8,7 @@ use crate::memory::{MemDisk, MemEngine};
 use crate::rocks::RocksEngine;
 use crate::snapshot::Source;
 use crate::sorted_files::{Entries, SortedFiles};
+use crate::spool::SpoolFiles;
 use crate::{DiskUsage, Durability, EngineOptions, Iter, Keyspace, Room, Snapshot};
 use crate::{StorageError, StorageResult, WriteBatch};
 use base::meta_api::DiskState;
@@ -15,6 +16,7 @@ use base::{Span, SpanSet};
 use bytes::Bytes;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// A store: RocksDB in a directory, or a simulated disk in memory. It is cheap to clone. The store
 /// closes when its last clone, snapshot and iterator is dropped.
@@ -22,6 +24,7 @@ use std::sync::Arc;
 pub struct Engine {
     inner: Inner,
     caches: Arc<Caches>,
+    allows_spools: Arc<AtomicBool>,
 }
 
 #[derive(Clone)]
@@ -34,14 +37,15 @@ impl Engine {
     /// Opens the store in a directory. Creates both if they do not exist.
     pub fn open(path: &Path, options: &EngineOptions) -> StorageResult<Engine> {
         let inner = Inner::Rocks(Arc::new(RocksEngine::open(path, options)?));
-        Ok(Engine { inner, caches: base::memory::reclaimable(Arc::new(Caches::on_disk(options))) })
+        let caches = base::memory::reclaimable(Arc::new(Caches::on_disk(options)));
+        Ok(Engine { inner, caches, allows_spools: Arc::default() })
     }
 
     /// Opens a simulated disk. An engine that was open on it can write no more, like a process that
     /// has died.
     pub fn in_memory(disk: MemDisk) -> Engine {
         let inner = Inner::Memory(Arc::new(MemEngine::open(disk)));
-        Engine { inner, caches: Arc::new(Caches::simulated()) }
+        Engine { inner, caches: Arc::new(Caches::simulated()), allows_spools: Arc::default() }
     }
 
     /// From now on, and after every start, the store writes a log of its own. Programs before format 6 do not read
@@ -59,6 +63,28 @@ impl Engine {
         if let Inner::Rocks(engine) = &self.inner {
             engine.allow_concurrent_writes();
         }
+    }
+
+    /// Lets snapshots use [`crate::spool`], once the store has its own log. Programs before format 8 could not complete
+    /// their installation.
+    pub fn allow_spools(&self) {
+        self.allows_spools.store(true, Ordering::Release);
+    }
+
+    pub fn allows_spools(&self) -> bool {
+        self.allows_spools.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn spool_files(&self) -> &dyn SpoolFiles {
+        match &self.inner {
+            Inner::Rocks(engine) => engine.spool_files(),
+            Inner::Memory(engine) => &**engine,
+        }
+    }
+
+    pub(crate) fn ingest_spooled(&self, names: &[String], spans: &[Span]) -> StorageResult<()> {
+        let _writing = self.caches.begin_spans(spans);
+        self.spool_files().ingest_tables(names)
     }
 
     /// Pins the present state.
@@ -170,6 +196,11 @@ impl Engine {
             Inner::Rocks(engine) => engine.is_behind(),
             Inner::Memory(_) => false,
         }
+    }
+
+    /// The same for files that wait for their compaction. Ingested ones may add to them.
+    pub fn has_compaction_backlog(&self) -> bool {
+        matches!(&self.inner, Inner::Rocks(engine) if engine.has_compaction_backlog())
     }
 
     /// True once the store has found damage in its files. The check is cheap.

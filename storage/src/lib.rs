@@ -44,6 +44,7 @@ pub mod raft_log;
 mod rocks;
 mod snapshot;
 mod sorted_files;
+pub mod spool;
 
 pub use batch::{BatchOp, WriteBatch};
 pub use counts::ReadCounts;

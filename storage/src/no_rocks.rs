@@ -39,6 +39,8 @@ uninhabited!(RocksEngine {
     fn sync(self: &Self) -> StorageResult<()>;
     fn damage_log(self: &Self) -> &DamageLog;
     fn is_behind(self: &Self) -> bool;
+    fn has_compaction_backlog(self: &Self) -> bool;
+    fn spool_files(self: &Self) -> &dyn crate::spool::SpoolFiles;
     fn disk(self: &Self) -> DiskUsage;
     fn space(self: &Self) -> base::meta_api::DiskState;
     fn verify(self: &Self, Keyspace, &[u8], usize) -> StorageResult<Option<Vec<u8>>>;

@@ -1,10 +1,12 @@
 //! The store's own log. A copy of an open directory is what a killed process leaves.
 
-use base::RangeId;
+use base::{RangeId, Span, SpanSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use storage::raft_log::{self, LogEntry};
+use storage::spool::{SegmentLimits, Spool};
 use storage::{Durability, Engine, EngineOptions, Keyspace, StorageError, WriteBatch};
+use storage::{chunks, mvcc};
 use tempfile::TempDir;
 
 fn options() -> EngineOptions {
@@ -241,4 +243,62 @@ fn the_rows_of_an_entry_are_logged_once() {
         assert_eq!(engine.get(Keyspace::Data, &key).unwrap().unwrap(), value);
     }
     assert!(engine.get(Keyspace::Local, b"applied").unwrap().is_some());
+}
+
+/// A large span, a gap, and a span that is worth no table file; each with an intent.
+fn fill_spans(engine: &Engine, rows: u64, value: u8) {
+    let mut batch = WriteBatch::new();
+    for (prefix, rows) in [(1, rows), (2, 1), (3, 2)] {
+        for row in 0..rows {
+            batch.put(Keyspace::Data, &[&[prefix][..], &row.to_be_bytes()].concat(), &[value; 100]);
+        }
+        batch.put(Keyspace::Locks, &[1, prefix, value], b"intent");
+    }
+    engine.write(batch, Durability::Buffered).unwrap();
+}
+
+#[test]
+fn a_spool_replaces_its_spans_through_a_crash_at_each_step() {
+    let span = |prefix: u8| SpanSet::from(Span::prefix(vec![prefix].into()));
+    let (spans, limits) =
+        (span(1).union(&span(3)), SegmentLimits { bytes: 30_000, batch_bytes: 8_000 });
+    let export = |engine: &Engine, spans: &SpanSet| -> Vec<Vec<u8>> {
+        chunks::export(&engine.snapshot(), spans, 10_000).map(Result::unwrap).collect()
+    };
+    let spool = |engine: &Engine| Spool::new(engine, RangeId(7), 1);
+    let ((_kept, source), (directory, engine)) = (begin(), begin());
+    fill_spans(&source, 1_000, 1);
+    fill_spans(&engine, 1_200, 2);
+    let (parts, gap) = (export(&source, &spans), export(&engine, &span(2)));
+
+    // The second checkpoint is torn, and the third segment is open.
+    let mut writer = spool(&engine).writer(spans.clone(), Vec::new(), limits);
+    parts[..7].iter().for_each(|part| writer.add(part).unwrap());
+    let directory = killed(&directory);
+    fs::write(directory.path().join("raft-snapshots/7-1-1"), [0; 4]).unwrap();
+    let engine = reopen(&directory).unwrap();
+    let mut writer = spool(&engine).resume(limits).unwrap().unwrap();
+    assert_eq!((writer.chunks(), writer.segments()), (3, 1));
+
+    let position = chunks::Position::of(&parts[3]).unwrap();
+    for part in chunks::export(&source.snapshot(), &spans, 10_000).starting_at(&position) {
+        writer.add(&part.unwrap()).unwrap();
+    }
+    writer.checkpoint().unwrap();
+    assert_eq!((writer.chunks(), writer.segments()), (parts.len() as u64, 4));
+
+    // A replay of the clearing would take the ingested rows with it.
+    let mut batch = WriteBatch::new();
+    spans.iter().for_each(|span| mvcc::clear(&mut batch, span));
+    engine.write(batch, Durability::Synced).unwrap();
+    spool(&engine).prepare_store().unwrap();
+    assert_eq!(spool(&engine).install(0, &spans), Ok(1));
+    drop((writer, engine));
+
+    let engine = reopen(&directory).unwrap();
+    let files = [0, 1, 2, 3].map(|segment| spool(&engine).install(segment, &spans).unwrap());
+    assert_eq!(files, [0, 1, 1, 1]);
+    assert!(export(&engine, &spans) == parts && export(&engine, &span(2)) == gap);
+    spool(&engine).remove();
+    assert!(Spool::list(&engine).unwrap().is_empty());
 }

@@ -65,6 +65,8 @@ pub(crate) struct ShardSample {
     pub(crate) raft_syncs: u64,
     pub(crate) raft_elections_won: u64,
     pub(crate) raft_snapshots_installed: u64,
+    pub(crate) raft_snapshot_received_bytes: u64,
+    pub(crate) raft_snapshot_files_ingested: u64,
     /// Bytes that the storage engine uses on disk.
     pub(crate) storage_bytes: u64,
     /// Free bytes on that disk.
@@ -225,6 +227,8 @@ struct ShardMetrics {
     raft_syncs: Counter,
     raft_elections_won: Counter,
     raft_snapshots_installed: Counter,
+    raft_snapshot_received_bytes: Counter,
+    raft_snapshot_files_ingested: Counter,
     storage_bytes: Gauge,
     storage_free_bytes: Gauge,
     storage_compactions_paused: Gauge,
@@ -265,6 +269,16 @@ impl ShardMetrics {
                 to,
                 "raft_snapshots_installed",
                 "Replicas received as a whole",
+            ),
+            raft_snapshot_received_bytes: counter(
+                to,
+                "raft_snapshot_received_bytes",
+                "Bytes of snapshots received",
+            ),
+            raft_snapshot_files_ingested: counter(
+                to,
+                "raft_snapshot_files_ingested",
+                "Table files of snapshots ingested",
             ),
             raft_syncs: counter(to, "raft_syncs", "Synced writes of the log"),
             storage_bytes: gauge(to, "storage_bytes", "Bytes on disk"),
@@ -316,6 +330,8 @@ impl ShardMetrics {
         count(&self.raft_syncs, sample.raft_syncs);
         count(&self.raft_elections_won, sample.raft_elections_won);
         count(&self.raft_snapshots_installed, sample.raft_snapshots_installed);
+        count(&self.raft_snapshot_received_bytes, sample.raft_snapshot_received_bytes);
+        count(&self.raft_snapshot_files_ingested, sample.raft_snapshot_files_ingested);
         set(&self.storage_bytes, sample.storage_bytes);
         set(&self.storage_compactions_paused, u64::from(sample.storage_compactions_paused));
         set(&self.storage_free_bytes, sample.storage_free_bytes);

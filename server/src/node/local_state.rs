@@ -35,6 +35,9 @@ impl LocalState {
         if format >= base::Version::INTEGRITY {
             self.engine.allow_concurrent_writes();
         }
+        if format >= base::Version::SNAPSHOT_FILES {
+            self.engine.allow_spools();
+        }
         Ok(())
     }
 

@@ -89,6 +89,7 @@ mod shutdown;
 mod signatures;
 mod slots;
 mod slt;
+mod snapshot_files;
 mod space;
 mod split_move;
 mod start;

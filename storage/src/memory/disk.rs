@@ -4,6 +4,7 @@
 use crate::memory::table::Tables;
 use crate::{StorageError, StorageResult, WriteBatch};
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The log is merged into the base when its synced batches are larger than this, and larger than
@@ -24,6 +25,8 @@ struct State {
     log_bytes: usize,
     /// Number of batches in the log that survive a crash.
     synced: usize,
+    /// Those of spools. A file that is being written is empty.
+    files: BTreeMap<String, Vec<u8>>,
     opening: u64,
     is_full: bool,
     is_in_reserve: bool,
@@ -124,6 +127,28 @@ impl MemDisk {
             state.fold();
         }
         Ok(())
+    }
+
+    pub(super) fn with_files<T>(
+        &self,
+        opening: u64,
+        work: impl FnOnce(&mut BTreeMap<String, Vec<u8>>) -> T,
+    ) -> StorageResult<T> {
+        let mut state = self.0.lock();
+        state.check(opening)?;
+        Ok(work(&mut state.files))
+    }
+
+    pub(super) fn put_file(
+        &self,
+        opening: u64,
+        name: &str,
+        contents: Vec<u8>,
+    ) -> StorageResult<()> {
+        if self.free_bytes() == 0 {
+            return Err(StorageError::DiskFull);
+        }
+        self.with_files(opening, |files| drop(files.insert(name.to_owned(), contents)))
     }
 
     pub(crate) fn free_bytes(&self) -> u64 {

@@ -3,6 +3,7 @@
 //! Writes are numbered. For every key the old values are kept as long as a snapshot needs them.
 
 mod disk;
+mod spool_files;
 mod table;
 
 use crate::damage::DamageLog;

@@ -14,6 +14,7 @@ mod recovery;
 mod setup;
 mod sizes;
 mod space;
+mod spool_files;
 mod sync_mark;
 mod table_files;
 mod view;
@@ -210,6 +211,12 @@ impl RocksEngine {
         })
     }
 
+    pub(crate) fn has_compaction_backlog(&self) -> bool {
+        let data = column(&self.db, Keyspace::Data);
+        let files = self.db.property_int_value_cf(data, "rocksdb.num-files-at-level0");
+        files.ok().flatten().is_some_and(|files| files >= setup::FIRST_LEVEL_FILES_MANY)
+    }
+
     pub(crate) fn disk(&self) -> DiskUsage {
         let total = |name: &str| self.property(name).unwrap_or(0);
         DiskUsage {
@@ -312,6 +319,11 @@ fn native(db: &DB, batch: &WriteBatch) -> rocksdb::WriteBatch {
 
 /// Writes all write buffers to files, or begins to. One keyspace alone would be ahead of the number of its last batch.
 fn flush_all(db: &DB, waits: bool) {
+    // A flush that fails is reported by the listener, like those that RocksDB begins.
+    let _ = try_flush_all(db, waits);
+}
+
+fn try_flush_all(db: &DB, waits: bool) -> Result<(), rocksdb::Error> {
     let names =
         Keyspace::ALL.map(Keyspace::name).into_iter().chain([rocksdb::DEFAULT_COLUMN_FAMILY_NAME]);
     let columns: Vec<&ColumnFamily> =
@@ -319,8 +331,7 @@ fn flush_all(db: &DB, waits: bool) {
     let mut options = rocksdb::FlushOptions::default();
     options.set_wait(waits);
 
-    // A flush that fails is reported by the listener, like those that RocksDB begins.
-    let _ = db.flush_cfs_opt(&columns, &options);
+    db.flush_cfs_opt(&columns, &options)
 }
 
 /// The column family of a keyspace. They exist, because the engine opens all of them or fails.

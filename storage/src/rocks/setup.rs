@@ -22,6 +22,9 @@ const LOG_BYTES_MAX: u64 = 128 << 20;
 /// reads a little slower.
 const FIRST_LEVEL_FILES: (i32, i32) = (48, 96);
 
+/// From so many on, snapshots add no files.
+pub(crate) const FIRST_LEVEL_FILES_MANY: u64 = 20;
+
 /// Number of files in the first level at which those with short-lived entries are merged. Later is better: most
 /// entries are deleted by then, and are written no second time.
 const SHORT_LIVED_FILES: i32 = 12;
@@ -205,7 +208,7 @@ fn tune(keyspace: Keyspace, column: &mut Options, table: &mut BlockBasedOptions)
             column.set_memtable_prefix_bloom_ratio(0.1);
             column.set_memtable_whole_key_filtering(true);
 
-            // The parts of a snapshot wait here, and are all deleted together.
+            // Before format 8 the parts of a snapshot wait here, and are all deleted together.
             keep_large_values_apart(column);
         }
     }

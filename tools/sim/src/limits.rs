@@ -88,8 +88,9 @@ impl Limits {
             log_entries_kept: self.log_entries_max / 4,
             // Several parts, and yet an end before the checks do.
             snapshot_chunk_bytes: 8 << 10,
-            install_batch_bytes: usual.install_batch_bytes / self.shrink as u64,
-            install_pace: usual.install_pace / self.shrink as u32,
+            snapshot_segment_bytes: 32 << 10,
+            install_batch_bytes: (usual.install_batch_bytes / self.shrink as u64).min(16 << 10),
+            install_pace: usual.install_pace / self.shrink.max(8) as u32,
             message_bytes_max: usual.message_bytes_max / self.shrink as u64,
             command_bytes_max: usual.command_bytes_max / self.shrink,
             ..usual

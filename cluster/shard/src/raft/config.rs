@@ -3,6 +3,7 @@
 use crate::raft::RaftError;
 use base::{NodeId, layout};
 use std::time::Duration;
+use storage::spool::SegmentLimits;
 
 /// The longest command: the largest allowed row, and space for the rest of the command.
 const COMMAND_BYTES_MAX: usize = layout::VALUE_BYTES_MAX + (1 << 20);
@@ -36,16 +37,15 @@ pub struct RaftStoreConfig {
     pub log_caches_bytes: usize,
     /// Number of applied entries that stay in the log, for followers that lag a little.
     pub log_entries_kept: u64,
-    /// Approximate size of one part of a snapshot. The Raft loop of the receiver writes the parts,
-    /// so a large one would delay all groups.
+    /// Approximate size of one part of a snapshot.
     pub snapshot_chunk_bytes: usize,
+    /// The receiver of a snapshot makes a checkpoint after so many bytes. No table file is larger.
+    pub snapshot_segment_bytes: usize,
     /// Time between two parts of the large snapshots that the node sends.
     pub snapshot_pace: Duration,
-    /// A snapshot larger than this is installed in several batches of about this size. Other ranges
-    /// wait for one of them at most.
+    /// A snapshot larger than this waits on disk, and is installed in steps. Each writes a batch of about this size at most.
     pub install_batch_bytes: u64,
-    /// Time between two of these batches. The store writes each byte several times, so at full speed
-    /// it would leave no time of the disk to commits.
+    /// Time between two of these steps. At full speed they would leave no time of the disk to commits.
     pub install_pace: Duration,
     /// The thread of a Raft loop applies commands of so many bytes together itself.
     pub short_apply_bytes: usize,
@@ -83,7 +83,8 @@ impl RaftStoreConfig {
             // Together these two limit the snapshots of a node to 32 MiB a second.
             snapshot_chunk_bytes: 256 << 10,
             snapshot_pace: Duration::from_millis(8),
-            // And these two limit its installation to the same.
+            snapshot_segment_bytes: 32 << 20,
+            // And these two limit what is installed as batches to the same.
             install_batch_bytes: 1 << 20,
             install_pace: Duration::from_millis(32),
             // A file costs three syncs. Index builds with files of 0.9 MB took half as long again as with batches.
@@ -116,6 +117,13 @@ impl RaftStoreConfig {
             return refuse("the lease must be shorter than the election timeout");
         }
         Ok(())
+    }
+
+    pub(crate) fn segment_limits(&self) -> SegmentLimits {
+        SegmentLimits {
+            bytes: self.snapshot_segment_bytes,
+            batch_bytes: self.install_batch_bytes as usize,
+        }
     }
 
     /// Time after which a silent node counts as lost.

@@ -6,6 +6,7 @@ use crate::raft::group::committed::Committed;
 use crate::raft::group::shared::ReplicaShared;
 use crate::raft::group::waiter::{ProposalWaiter, Reply};
 use crate::raft::local::{AppliedState, KnownState, Tombstone};
+use crate::raft::snapshot::content::Content;
 use crate::raft::snapshot::pinned::PinnedState;
 use base::api::admin::ChangeReplicasRequest;
 use base::codec::Blob;
@@ -92,7 +93,7 @@ pub(crate) enum ApplyTask {
     /// Pin the state for a snapshot to replica `to`.
     Pin { range: RangeId, to: ReplicaId },
     /// Install a snapshot. All its parts have arrived.
-    Install(InstallSnapshot),
+    Install(InstallSnapshot, Content),
     /// Create an empty replica, which waits for a snapshot, unless there is one.
     Create { range: RangeId, replica: ReplicaId },
     /// Remove a replica.
@@ -105,7 +106,7 @@ impl ApplyTask {
         match self {
             ApplyTask::Machine(_) => RangeId::META,
             ApplyTask::Open(open) => open.shared.range,
-            ApplyTask::Install(install) => install.range,
+            ApplyTask::Install(install, _) => install.range,
             ApplyTask::Bootstrapped(range)
             | ApplyTask::Entries { range, .. }
             | ApplyTask::Lead { range, .. }
@@ -124,7 +125,7 @@ impl ApplyTask {
             ApplyTask::Lead { .. }
             | ApplyTask::Follow { .. }
             | ApplyTask::Pin { .. }
-            | ApplyTask::Install(_)
+            | ApplyTask::Install(..)
             | ApplyTask::Create { .. } => true,
             ApplyTask::Entries { entries, .. } => entries.first().is_some_and(Committed::follows_writes),
             ApplyTask::Machine(_)
@@ -144,7 +145,7 @@ pub(crate) struct OpenReplica {
     pub(crate) applied: AppliedState,
 }
 
-/// A snapshot whose parts are stored in the engine.
+/// A snapshot whose parts have all arrived.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct InstallSnapshot {
     pub(crate) range: RangeId,
@@ -156,7 +157,7 @@ pub(crate) struct InstallSnapshot {
     /// The place and the number of its parts.
     pub(crate) stage: u64,
     pub(crate) parts: u64,
-    /// Bytes of all parts.
+    /// Bytes of the parts that this process has received.
     pub(crate) bytes: u64,
     /// The Raft message that the group must process after the data is installed.
     pub(crate) message: Blob,

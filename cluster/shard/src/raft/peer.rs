@@ -23,7 +23,7 @@ impl RaftLoop {
         for message in messages {
             match message {
                 PeerMessage::Raft(envelope) => self.on_raft(envelope, now)?,
-                PeerMessage::SnapshotChunk(chunk) => self.on_snapshot_part(chunk),
+                PeerMessage::SnapshotChunk(chunk) => self.on_snapshot_part(chunk, now),
                 PeerMessage::Alive(alive) => self.on_alive(&alive, now),
             }
         }

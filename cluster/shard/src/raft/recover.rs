@@ -25,6 +25,7 @@ use consensus::{LogReader, Membership, StateMachine};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use storage::spool::Spool;
 use storage::{Durability, Engine, StorageError, WriteBatch, mvcc, raft_log};
 
 /// Bytes of entries that are read at once.
@@ -131,6 +132,9 @@ pub fn replay(
     };
     let (_, mut workers) =
         super::open(engine.clone(), Arc::new(Nobody), now, config, Arc::new(Nobody), vec![notify])?;
+
+    // The recovered cluster may reuse the terms by which these are known.
+    Spool::list(engine)?.iter().for_each(Spool::remove);
 
     // The loop is never polled: it would hold elections, and destroy a replica whose log ends with its removal.
     let (mut raft_loop, applier) = workers.partitions.remove(0);

@@ -20,7 +20,8 @@ use crate::replication::ReplicaHost;
 use base::{MonoTime, RangeDescriptor, RangeId, ReplicaId, SpanSet};
 use consensus::{Group, GroupState};
 use std::sync::Arc;
-use storage::{Durability, Engine, WriteBatch, raft_log};
+use storage::spool::Spool;
+use storage::{Durability, Engine, raft_log};
 
 /// What the owner of a node has to poll.
 pub struct RaftWorkers {
@@ -47,11 +48,7 @@ pub fn open(
         ..config
     };
 
-    // First repeat interrupted replacements of data. Then remove the parts of incomplete snapshots.
     finish_exchanges(&engine, config.install_batch_bytes)?;
-    let mut batch = WriteBatch::new();
-    local::clear_all_staged(&mut batch);
-    engine.write(batch, Durability::Buffered)?;
 
     let (mut loops, mut appliers) = (Vec::new(), Vec::new());
     for (partition, notify) in notify.into_iter().enumerate() {
@@ -79,6 +76,10 @@ pub fn open(
         if range != RangeId::META {
             loops[core.partition_of(range)].start_from_disk(range, now)?;
         }
+    }
+
+    for spool in Spool::list(&engine)? {
+        loops[core.partition_of(spool.range)].resume_incoming(spool);
     }
 
     for (raft_loop, applier) in loops.iter_mut().zip(&mut appliers) {

@@ -33,6 +33,10 @@ pub struct RaftStats {
     pub snapshots_sent: u64,
     /// Snapshots installed.
     pub snapshots_installed: u64,
+    /// Bytes of the parts of snapshots that have arrived, without repetitions.
+    pub snapshot_received_bytes: u64,
+    /// Table files of snapshots that the store has taken as they are.
+    pub snapshot_files_ingested: u64,
     /// Elections won.
     pub elections_won: u64,
     /// Splits and merges whose ranges lay in two partitions.
@@ -117,6 +121,8 @@ pub(crate) struct StatsBoard {
     pub(crate) messages_received: AtomicU64,
     pub(crate) snapshots_sent: AtomicU64,
     pub(crate) snapshots_installed: AtomicU64,
+    pub(crate) snapshot_received_bytes: AtomicU64,
+    pub(crate) snapshot_files_ingested: AtomicU64,
     pub(crate) elections_won: AtomicU64,
     pub(crate) cross_partition_tasks: AtomicU64,
     /// By partition.
@@ -156,6 +162,8 @@ impl StatsBoard {
             messages_received: load(&self.messages_received),
             snapshots_sent: load(&self.snapshots_sent),
             snapshots_installed: load(&self.snapshots_installed),
+            snapshot_received_bytes: load(&self.snapshot_received_bytes),
+            snapshot_files_ingested: load(&self.snapshot_files_ingested),
             elections_won: load(&self.elections_won),
             cross_partition_tasks: load(&self.cross_partition_tasks),
             groups: groups.len() as u64,

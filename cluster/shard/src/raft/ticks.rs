@@ -32,6 +32,7 @@ impl RaftLoop {
 
         self.tick_peers(now);
         self.tick_damage(now);
+        self.expire_incoming();
         self.tick_retention(now)?;
         for range in self.groups.awake().clone() {
             self.tick_group(range, now)?;
@@ -47,6 +48,7 @@ impl RaftLoop {
         !self.groups.awake().is_empty()
             || self.peers.is_any()
             || self.drain.is_some()
+            || self.incoming.is_any()
             || !self.tasks.is_empty()
             || self.shared().applier_stalled.load(Ordering::Relaxed)
     }

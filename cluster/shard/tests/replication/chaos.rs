@@ -14,9 +14,14 @@ fn run(seed: u64) {
     config.log_entries_max = 40;
     config.log_entries_kept = 5;
     config.snapshot_chunk_bytes = 2_000;
+    config.snapshot_segment_bytes = 4_000;
     config.install_batch_bytes = if seed.is_multiple_of(2) { 3_000 } else { 1 << 20 };
     config.install_pace = std::time::Duration::from_millis(1);
     let mut cluster = Cluster::start_with(config, 5, &[1, 2, 3], RANGES);
+    if !seed.is_multiple_of(6) {
+        cluster.allow_spools();
+    }
+
     cluster.loss = cluster.random(40);
     let mut next_range = RANGES + 1;
     let mut n = 0;

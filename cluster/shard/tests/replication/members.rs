@@ -265,6 +265,23 @@ fn a_large_snapshot_is_installed_at_its_pace() {
 }
 
 #[test]
+fn a_staged_snapshot_that_is_half_installed_is_completed_at_the_start() {
+    let (mut cluster, lagging) = follower_before_installation(44);
+    (0..3).for_each(|_| cluster.apply_once(lagging));
+    let marker = [&[0x14][..], &R1.0.to_be_bytes()].concat();
+    assert!(cluster.nodes[&lagging].engine.get(Keyspace::Local, &marker).unwrap().is_some());
+
+    cluster.crash(lagging);
+    cluster.frozen.clear();
+    cluster.allow_spools();
+    cluster.boot(lagging);
+    assert_eq!(staged_parts(&cluster, lagging), 0);
+    cluster.write_acked(key(1, 50_000), b"value");
+    cluster.check_ledger();
+    assert_eq!(cluster.nodes[&lagging].handle.stats().snapshot_received_bytes, 0);
+}
+
+#[test]
 fn a_replica_that_is_removed_while_it_installs_a_snapshot_keeps_the_parts_until_then() {
     let (mut cluster, lagging) = follower_before_installation(40);
     let staged = staged_parts(&cluster, lagging);

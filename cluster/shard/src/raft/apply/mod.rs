@@ -55,8 +55,8 @@ pub(crate) struct Applier {
     pub(crate) dirty: BTreeSet<RangeId>,
     /// The batch has to be durable before anything is told of it.
     pub(crate) must_sync: bool,
-    background: Arc<dyn Fn(Job) + Send + Sync>,
-    /// A snapshot larger than this is installed in several batches.
+    pub(crate) background: Arc<dyn Fn(Job) + Send + Sync>,
+    /// What one step of a large snapshot writes as a batch.
     pub(crate) install_batch_bytes: u64,
     /// Large snapshots that are being installed.
     pub(crate) exchanges: BTreeMap<RangeId, Exchange>,
@@ -66,7 +66,7 @@ pub(crate) struct Applier {
     /// Meta's state machine, while this node has no replica of that group.
     pub(crate) idle_machine: Option<Machine>,
     host: Arc<dyn ReplicaHost>,
-    core: Arc<HandleCore>,
+    pub(crate) core: Arc<HandleCore>,
     pub(crate) tasks: Inbox<ApplyTask>,
     scratch: Vec<ApplyTask>,
     pub(crate) events: Vec<ApplyEvent>,
@@ -226,7 +226,7 @@ impl Applier {
                 }
             }
             ApplyTask::Pin { range, to } => self.pin(range, to)?,
-            ApplyTask::Install(install) => self.install(install)?,
+            ApplyTask::Install(install, content) => self.install(install, content)?,
             ApplyTask::Create { range, replica } => self.create(range, replica)?,
             ApplyTask::Destroy { range, tombstone } => self.destroy(range, tombstone)?,
         }

@@ -91,7 +91,7 @@ impl SharedApplier {
 impl Applier {
     /// Sets the first exclusive part of a task aside. Returns what comes before it, and what behind it.
     pub(super) fn set_exclusive_aside(&mut self, mut task: ApplyTask) -> [Option<ApplyTask>; 2] {
-        if let ApplyTask::Install(_) = task {
+        if let ApplyTask::Install(..) = task {
             self.exclusion.task = Some(task);
             return [None, None];
         }
@@ -138,7 +138,7 @@ impl Applier {
     fn borrow_from(&mut self, others: &mut [MutexGuard<'_, Applier>], task: &mut ApplyTask) {
         let partner = match task {
             ApplyTask::Entries { range, entries } => partner_in(*range, &mut entries[0]),
-            ApplyTask::Install(install) => self.absorbed_by(install),
+            ApplyTask::Install(install, _) => self.absorbed_by(install),
             _ => None,
         };
         if let Some(range) =
@@ -149,7 +149,7 @@ impl Applier {
             StatsBoard::add(&self.core.stats.cross_partition_tasks, 1);
         }
 
-        if let ApplyTask::Install(install) = task {
+        if let ApplyTask::Install(install, _) = task {
             let is_held = others.iter().any(|other| other.holds_keys_of(install));
             self.are_keys_elsewhere = (is_held && !Bug::OtherPartitionsIgnored.is_planted())
                 || self.core.bootstraps.load(Ordering::SeqCst) > 0;

@@ -6,16 +6,8 @@
 //! 10 ++ range (u64 BE) ++ 02      replica state: id, descriptor, members
 //! 11 ++ range (u64 BE)            tombstone: highest replica id that was ever removed here
 //! 12 ++ range (u64 BE) ++ key     pair of a state machine
-//! 13 ++ range (u64 BE) ++ s ++ n  part n of the s-th snapshot (u64 BE) that arrived in this run
-//! 14 ++ range (u64 BE)            a large snapshot whose parts are replacing the data
+//! 13, 14, 15                      snapshots: see `snapshot::content`
 //! ```
-
-mod staged;
-
-pub(crate) use staged::{
-    clear_all_staged, clear_installing, clear_staged, installing, put_installing, put_staged,
-    staged,
-};
 
 use base::codec::{from_message, to_message};
 use base::{NodeId, RangeDescriptor, RangeId, ReplicaId, Timestamp};
@@ -27,8 +19,6 @@ use storage::{Engine, Keyspace, Snapshot, StorageError, StorageResult, WriteBatc
 const REPLICA: u8 = 0x10;
 const TOMBSTONE: u8 = 0x11;
 const PAIR: u8 = 0x12;
-const STAGED: u8 = 0x13;
-const INSTALLING: u8 = 0x14;
 const APPLIED: u8 = 0x01;
 const STATE: u8 = 0x02;
 const APPLIED_VERSION: u8 = 1;
@@ -214,7 +204,7 @@ fn scan(engine: &Engine, kind: u8, range: RangeId) -> StorageResult<Vec<(Bytes, 
     Ok(out)
 }
 
-fn key(kind: u8, range: RangeId, rest: &[u8]) -> Vec<u8> {
+pub(crate) fn key(kind: u8, range: RangeId, rest: &[u8]) -> Vec<u8> {
     let mut key = Vec::with_capacity(9 + rest.len());
     key.push(kind);
     key.extend_from_slice(&range.0.to_be_bytes());

@@ -1,137 +1,143 @@
-//! Replaces the data of a range by that of a snapshot.
+//! Replaces the data of a range by that of a large snapshot.
 //!
-//! A small snapshot needs one batch. A large one takes several, and in between the applier
-//! continues with all other ranges; only tasks for this range wait. A record on disk says that the
-//! replacement is running. After a crash it is repeated from the stored parts, before anything else
-//! happens.
-//!
-//! A new replica gets its versions as files, which the store takes as they are. Where the store refuses them, because it
-//! still remembers keys of the range, the replacement begins again with batches.
+//! That takes several steps, and in between the applier continues with all other ranges. **From the synced marker until the
+//! batch that removes it, the replica serves nothing and its tasks wait.** After a crash the steps are repeated before
+//! anything else happens. So the snapshot becomes visible whole.
 
 use crate::raft::apply::Applier;
 use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyEvent, ApplyTask, InstallSnapshot};
 use crate::raft::local::{self, ReplicaState};
-use crate::raft::snapshot::install::read_part;
+use crate::raft::snapshot::content::{self, Content};
+use crate::raft::stats::StatsBoard;
 use base::zoo::Bug;
 use base::{MonoTime, RangeId, SpanSet};
-use storage::StorageError;
-use storage::{BatchOp, Keyspace, SortedFiles, StorageResult};
-use storage::{Durability, Engine, WriteBatch, chunks, mvcc};
+use futures::channel::oneshot;
+use storage::spool::Spool;
+use storage::{
+    Durability, Engine, Keyspace, StorageError, StorageResult, WriteBatch, chunks, mvcc,
+};
 
-/// Each span takes a file of its own, and a sync. Spans that are smaller on average are written as batches.
-const FILES_PER_BATCH: u64 = 4;
+/// Files that lie over deleted rows would be compacted into them. So a snapshot of more segments than these first
+/// compacts the spans with so many dead bytes.
+const FEW_SEGMENTS: u64 = 4;
+const DEAD_BYTES_MIN: u64 = 1 << 20;
 
 /// The replacement of one range's data, while it is running.
 pub(crate) struct Exchange {
     install: InstallSnapshot,
-    /// The spans that are cleared: those of the old and of the new state. After a crash they are
-    /// cleared again, so no other replica may write there meanwhile.
+    content: Content,
+    /// See [`replaced_spans`]. No other replica may write there meanwhile.
     pub(crate) spans: SpanSet,
-    /// The next part to write.
+    /// The next part or segment.
     part: u64,
-    /// Takes the versions, unless they go into the batches.
-    files: Option<SortedFiles>,
+    /// That segment is being installed on another thread.
+    running: Option<oneshot::Receiver<StorageResult<u64>>>,
     /// Tasks that have arrived for the range meanwhile, in order.
     pub(crate) waiting: Vec<ApplyTask>,
 }
 
+/// Those of the old and of the new state. Keys that the snapshot does not have must not survive there.
+pub(super) fn replaced_spans(engine: &Engine, install: &InstallSnapshot) -> StorageResult<SpanSet> {
+    let old = local::replica(&engine.snapshot(), install.range)?.and_then(|old| old.known);
+    Ok(old
+        .map(|old| old.descriptor.spans)
+        .unwrap_or_default()
+        .union(&install.known.descriptor.spans))
+}
+
 impl Exchange {
-    pub(crate) fn new(engine: &Engine, install: InstallSnapshot) -> Result<Exchange, RaftError> {
-        let old = local::replica(&engine.snapshot(), install.range)?;
-        let mut spans = install.known.descriptor.spans.clone();
-        if let Some(ReplicaState { known: Some(old), .. }) = old {
-            spans = spans.union(&old.descriptor.spans);
-        }
-        Ok(Exchange { install, spans, part: 0, files: None, waiting: Vec::new() })
+    fn new(engine: &Engine, install: InstallSnapshot, content: Content) -> StorageResult<Exchange> {
+        let spans = replaced_spans(engine, &install)?;
+        Ok(Exchange { install, content, spans, part: 0, running: None, waiting: Vec::new() })
     }
 
-    /// Adds the next parts to a batch, until it has `bytes_max` bytes. Returns true if this batch
-    /// completes the replacement.
-    pub(crate) fn fill(
+    fn parts_left(&self) -> u64 {
+        self.install.parts - self.part
+    }
+
+    /// Adds the next staged parts to a batch, until it has `bytes_max` bytes.
+    fn copy_staged(
         &mut self,
         engine: &Engine,
         batch: &mut WriteBatch,
         bytes_max: u64,
-    ) -> Result<bool, RaftError> {
-        // Keys that the snapshot does not have must not survive.
+    ) -> StorageResult<()> {
         if self.part == 0 {
-            match self.files {
-                Some(_) => self.spans.iter().for_each(|span| mvcc::clear_locks(batch, span)),
-                None => clear_spans(batch, &self.spans),
-            }
+            clear_spans(batch, &self.spans);
         }
-
-        let mut written = 0;
-        while self.part < self.install.parts {
-            let bytes = read_part(engine, &self.install, self.part)?;
-            self.part += 1;
-            written += bytes.len() as u64;
+        let mut copied = 0;
+        while self.parts_left() > 0 && copied <= bytes_max {
+            let bytes = content::staged(engine, &self.install, self.part)?;
+            (self.part, copied) = (self.part + 1, copied + bytes.len() as u64);
 
             // The last part has no data: it only ends the snapshot.
-            let mut pairs = WriteBatch::new();
             if !bytes.is_empty() {
-                chunks::ingest(&mut pairs, &self.install.known.descriptor.spans, &bytes)?;
-            }
-            if let Err(error) = self.add(&pairs, batch) {
-                return Ok(self.begin_again(&error));
-            }
-            if written > bytes_max {
-                return Ok(false);
-            }
-        }
-        if let Some(Err(error)) = self.files.take().map(|files| engine.ingest(files)) {
-            return Ok(self.begin_again(&error));
-        }
-
-        // The same batch ends the replacement, so a crash after it does not repeat anything.
-        put_records(batch, &self.install);
-        Ok(true)
-    }
-
-    /// Adds pairs to the files or to the batch.
-    fn add(&mut self, pairs: &WriteBatch, batch: &mut WriteBatch) -> StorageResult<()> {
-        let Some(files) = &mut self.files else {
-            batch.append(pairs);
-            return Ok(());
-        };
-        for (keyspace, op) in pairs.iter() {
-            match (keyspace, op) {
-                (Keyspace::Data, BatchOp::Put(key, value)) => files.put(key, value)?,
-                (_, BatchOp::Put(key, value)) => batch.put(keyspace, key, value),
-                _ => unreachable!("a snapshot deletes nothing"),
+                chunks::ingest(batch, &self.install.known.descriptor.spans, &bytes)?;
             }
         }
         Ok(())
     }
 
-    /// Goes back to the first part, without files. Returns false: the replacement is not complete.
-    fn begin_again(&mut self, why: &StorageError) -> bool {
-        tracing::debug!(range = %self.install.range, %why, "a snapshot is written as batches");
-        (self.part, self.files) = (0, None);
-        false
+    /// The work of installing the next segment. It answers the number of ingested files.
+    fn segment_job(
+        &self,
+        engine: &Engine,
+        compacts: bool,
+    ) -> Box<dyn FnOnce() -> StorageResult<u64> + Send> {
+        let spool = Spool::new(engine, self.install.range, self.install.stage);
+        let (engine, segment, spans) =
+            (engine.clone(), self.part, self.install.known.descriptor.spans.clone());
+
+        Box::new(move || {
+            if segment == 0 {
+                spool.prepare_store()?;
+                for span in spans.iter().filter(|_| compacts) {
+                    if engine.bytes_in_files(Keyspace::Data, &span.start, &span.end)
+                        >= DEAD_BYTES_MIN
+                    {
+                        engine.compact(Keyspace::Data, &span.start, &span.end);
+                    }
+                }
+            }
+            spool.install(segment, &spans)
+        })
+    }
+
+    /// The same batch removes the marker, so a crash after it repeats nothing.
+    fn put_end(&self, batch: &mut WriteBatch) {
+        put_records(batch, &self.install);
+        self.content.clear(batch, &self.install);
     }
 }
 
 impl Applier {
-    /// Starts a replacement with several batches. The replica serves no requests until it is done.
-    pub(crate) fn begin_exchange(&mut self, mut exchange: Exchange) -> Result<(), RaftError> {
-        let range = exchange.install.range;
-        let batches = exchange.install.bytes / self.install_batch_bytes.max(1);
-        if !self.states.contains_key(&range)
-            && exchange.spans.len() as u64 <= FILES_PER_BATCH * batches
-        {
-            // Without files it only takes longer.
-            exchange.files = self.engine.sorted_files(&exchange.spans).ok().flatten();
-        }
+    pub(super) fn begin_exchange(
+        &mut self,
+        install: InstallSnapshot,
+        content: Content,
+    ) -> Result<(), RaftError> {
+        let (range, exchange) = (install.range, Exchange::new(&self.engine, install, content)?);
 
-        // After a crash, this record makes the next start repeat the replacement. An absorbed replica ends in the same
-        // batch: with the old state it would be needed, and with the new one it would be in the way.
-        local::put_installing(&mut self.batch, &exchange.install);
+        // An absorbed replica ends in the same batch: with the old state it would be needed, and with the new one it would
+        // be in the way.
+        exchange.content.put_marker(&mut self.batch, &exchange.install);
         self.absorb_for(&exchange.install);
         self.must_sync = true;
 
-        // Until the end, the disk holds a mixture of old and new data that no request may see.
+        // Ingestion consumes the files, so the spans are cleared only once. A needless tombstone would keep them from
+        // the store's last level.
+        for span in exchange.spans.iter().filter(|_| matches!(exchange.content, Content::Spool)) {
+            let is_empty = || {
+                self.engine.iter(Keyspace::Data, &span.start, &span.end).seek_to_first()
+                    == Ok(false)
+            };
+            match !self.states.contains_key(&range) && is_empty() {
+                true => mvcc::clear_locks(&mut self.batch, span),
+                false => mvcc::clear(&mut self.batch, span),
+            }
+        }
+
         if let Some(state) = self.states.remove(&range) {
             state.retire();
         }
@@ -139,79 +145,94 @@ impl Applier {
         self.flush()
     }
 
-    /// Writes one batch of a running replacement, if one is due. Returns true if something was
-    /// written.
+    /// Takes one step of a running replacement, if one is due. Returns true if it has.
     pub(crate) fn go_on_exchanging(&mut self, now: MonoTime) -> Result<bool, RaftError> {
-        let Some((range, mut exchange)) = self.next_exchange(now) else { return Ok(false) };
-        let (begun, had_files) = (exchange.part, exchange.files.is_some());
-        let mut batch = WriteBatch::new();
-        let is_last = exchange.fill(&self.engine, &mut batch, self.install_batch_bytes)?;
-
-        let is_written = self.engine.write_if_room(&batch, Durability::Buffered)?;
-        self.set_out_of_space(!is_written);
-        if !is_written {
-            // The disk is full. The next turn tries the same parts again; files cannot take them twice.
-            (exchange.part, exchange.files) = (if had_files { 0 } else { begun }, None);
-            self.exchanges.insert(range, exchange);
-            return Ok(false);
-        }
-
-        if is_last {
-            let Exchange { install, waiting, .. } = exchange;
-            self.end_exchange(install)?;
+        let Some((range, mut exchange)) = self.next_exchange(now)? else { return Ok(false) };
+        if exchange.parts_left() == 0 {
+            // The spool is removed once this is written.
+            exchange.put_end(&mut self.batch);
+            self.must_sync = true;
+            self.end_exchange(exchange.install)?;
 
             // The tasks that have waited come before all newer ones.
-            self.tasks.put_back(waiting);
-        } else {
-            self.exchanges.insert(range, exchange);
+            self.tasks.put_back(exchange.waiting);
+            return Ok(true);
         }
-        Ok(true)
+
+        if let Content::Staged = exchange.content {
+            exchange.copy_staged(&self.engine, &mut self.batch, self.install_batch_bytes)?;
+        } else {
+            let job = exchange.segment_job(&self.engine, exchange.install.parts > FEW_SEGMENTS);
+            let (done, running) = oneshot::channel();
+            exchange.running = Some(running);
+            (self.background)(Box::new(move || drop(done.send(job()))));
+        }
+        self.exchanges.insert(range, exchange);
+        self.flush().map(|()| true)
     }
 
-    /// Takes out the replacement that writes a batch now, if any does.
-    fn next_exchange(&mut self, now: MonoTime) -> Option<(RangeId, Exchange)> {
+    /// Takes out the replacement that takes a step now, if any does.
+    fn next_exchange(&mut self, now: MonoTime) -> StorageResult<Option<(RangeId, Exchange)>> {
         if self.exchanges.is_empty() || !self.pace.take_turn(now) {
-            return None;
+            return Ok(None);
         }
 
-        // The senders would take a long silence for a failure.
-        let ranges = self.exchanges.keys();
-        self.events.extend(ranges.map(|&range| ApplyEvent::Installing { range }));
+        for (&range, exchange) in &mut self.exchanges {
+            // The senders would take a long silence for a failure.
+            self.events.push(ApplyEvent::Installing { range });
+            match exchange.running.as_mut().map(oneshot::Receiver::try_recv) {
+                None | Some(Ok(None)) => continue,
+                Some(Ok(Some(Err(StorageError::DiskFull))) | Err(oneshot::Canceled)) => {}
+                Some(Ok(Some(files))) => {
+                    StatsBoard::add(&self.core.stats.snapshot_files_ingested, files?);
+                    exchange.part += 1;
+                }
+            }
+            exchange.running = None;
+        }
 
-        // A store that falls behind with its flushes slows down the writes of all ranges.
-        if self.engine.is_behind() {
-            return None;
+        // A store that falls behind slows down the writes of all ranges.
+        if self.engine.is_behind() || self.engine.has_compaction_backlog() {
+            return Ok(None);
         }
 
         // A small range does not wait for a large one.
-        let parts_left = |exchange: &Exchange| exchange.install.parts - exchange.part;
-        let (&range, _) = self.exchanges.iter().min_by_key(|(_, exchange)| parts_left(exchange))?;
-        self.exchanges.remove_entry(&range)
+        let idle = self.exchanges.iter().filter(|(_, exchange)| exchange.running.is_none());
+        let next = idle.min_by_key(|(_, exchange)| exchange.parts_left()).map(|(range, _)| *range);
+        Ok(next.and_then(|range| self.exchanges.remove_entry(&range)))
     }
 }
 
-/// Repeats replacements that were interrupted by the end of the process.
-pub(crate) fn finish_exchanges(engine: &Engine, batch_bytes: u64) -> Result<(), RaftError> {
-    for install in local::installing(engine)? {
-        let mut exchange = Exchange::new(engine, install)?;
-        let mut is_done = false;
-        while !is_done {
-            let mut batch = WriteBatch::new();
-            is_done = exchange.fill(engine, &mut batch, batch_bytes)?;
-            engine.write(batch, Durability::Buffered)?;
+/// Completes the replacements that were interrupted by the end of the process, and removes all other staged parts.
+pub(crate) fn finish_exchanges(engine: &Engine, batch_bytes: u64) -> StorageResult<()> {
+    let mut batch = WriteBatch::new();
+    for (install, content) in content::interrupted(engine)? {
+        let mut exchange = Exchange::new(engine, install, content)?;
+        while exchange.parts_left() > 0 && !Bug::InstallNotResumed.is_planted() {
+            if let Content::Staged = exchange.content {
+                exchange.copy_staged(engine, &mut batch, batch_bytes)?;
+                engine.write(std::mem::take(&mut batch), Durability::Buffered)?;
+            } else {
+                exchange.segment_job(engine, false)()?;
+                exchange.part += 1;
+            }
         }
+
+        exchange.put_end(&mut batch);
+        engine.write(std::mem::take(&mut batch), Durability::Synced)?;
+        Spool::new(engine, exchange.install.range, exchange.install.stage).remove();
     }
-    Ok(())
+
+    content::clear_all_staged(&mut batch);
+    engine.write(batch, Durability::Buffered)
 }
 
-/// Writes the new state of the replica, and removes the parts and the mark.
+/// Writes the new state of the replica.
 pub(crate) fn put_records(batch: &mut WriteBatch, install: &InstallSnapshot) {
     let range = install.range;
     local::put_applied(batch, range, &install.applied);
     let record = ReplicaState { replica: install.replica, known: Some(install.known.clone()) };
     local::put_replica(batch, range, &record);
-    local::clear_installing(batch, range);
-    local::clear_staged(batch, range, install.stage, install.parts);
 }
 
 /// Removes the versions, intents and records of a replica.

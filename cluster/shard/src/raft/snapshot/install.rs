@@ -8,7 +8,8 @@ use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyEvent, InstallSnapshot, OpenReplica};
 use crate::raft::group::shared::ReplicaShared;
 use crate::raft::local::{self, ReplicaState};
-use crate::raft::snapshot::exchange::{Exchange, clear_spans, put_records};
+use crate::raft::snapshot::content::Content;
+use crate::raft::snapshot::exchange::{clear_spans, put_records, replaced_spans};
 use crate::raft::snapshot::pinned::{PinnedData, PinnedState};
 use base::MergePhase;
 use base::RangeDescriptor;
@@ -16,7 +17,7 @@ use base::codec::{Blob, from_message};
 use base::{RangeId, ReplicaId};
 use bytes::Bytes;
 use std::sync::Arc;
-use storage::{Engine, Room};
+use storage::{Room, chunks};
 
 impl Applier {
     /// Creates an empty replica, unless there is one. Only the applier can decide this, because it
@@ -48,53 +49,48 @@ impl Applier {
         Ok(())
     }
 
-    /// Replaces the state by that of a snapshot, whose parts are stored. A large one takes several
-    /// batches.
-    pub(crate) fn install(&mut self, install: InstallSnapshot) -> Result<(), RaftError> {
-        let range = install.range;
-        if !self.may_install(&install)? {
-            return self.leave_installed(install, true);
-        }
-
-        // The replica has caught up by the log meanwhile, and may even lead. As if refused, the sender looks at its
-        // log again.
-        if self.states.get(&range).is_some_and(|s| s.applied.index >= install.applied.index) {
-            return self.leave_installed(install, true);
-        }
-
-        // The meta group has the pairs of its state machine instead of rows.
-        if range == RangeId::META {
-            self.exchange_pairs(&install)?;
-            return self.end_exchange(install);
+    /// Replaces the state by that of a snapshot. A small one takes one batch.
+    pub(crate) fn install(
+        &mut self,
+        install: InstallSnapshot,
+        content: Content,
+    ) -> Result<(), RaftError> {
+        // The replica may have caught up by the log meanwhile, and may even lead. The sender then looks at its log again.
+        let own = self.states.get(&install.range);
+        if !self.may_install(&install)
+            || own.is_some_and(|own| own.applied.index >= install.applied.index)
+        {
+            content.clear(&mut self.batch, &install);
+            let event = ApplyEvent::Installed {
+                install: Box::new(install),
+                is_refused: true,
+                shared: None,
+            };
+            self.after_write.push(AfterWrite::Tell(event));
+            return self.flush();
         }
 
         // The rows of a frozen range are the same at any index, and a merge may need them at any moment.
-        let own = self.states.get(&range).map(|state| &state.known.descriptor);
-        if own.is_some_and(|own| own.is_frozen() && *own == install.known.descriptor) {
-            put_records(&mut self.batch, &install);
-            return self.end_exchange(install);
+        let descriptor = &install.known.descriptor;
+        let has_rows =
+            descriptor.is_frozen() && own.is_some_and(|own| own.known.descriptor == *descriptor);
+        match &content {
+            _ if has_rows => content.clear(&mut self.batch, &install),
+            Content::Memory(parts) if install.range == RangeId::META => {
+                self.exchange_pairs(install.range, parts)?
+            }
+            Content::Memory(parts) => {
+                self.absorb_for(&install);
+                clear_spans(&mut self.batch, &replaced_spans(&self.engine, &install)?);
+                for part in parts {
+                    chunks::ingest(&mut self.batch, &descriptor.spans, part)?;
+                }
+            }
+            Content::Spool | Content::Staged => return self.begin_exchange(install, content),
         }
 
-        let mut exchange = Exchange::new(&self.engine, install.clone())?;
-        if install.bytes > self.install_batch_bytes {
-            return self.begin_exchange(exchange);
-        }
-        self.absorb_for(&install);
-        exchange.fill(&self.engine, &mut self.batch, u64::MAX)?;
+        put_records(&mut self.batch, &install);
         self.end_exchange(install)
-    }
-
-    /// Ends the installation without a change: the snapshot was refused, or is not newer than the
-    /// state.
-    pub(crate) fn leave_installed(
-        &mut self,
-        install: InstallSnapshot,
-        is_refused: bool,
-    ) -> Result<(), RaftError> {
-        local::clear_staged(&mut self.batch, install.range, install.stage, install.parts);
-        let event = ApplyEvent::Installed { install: Box::new(install), is_refused, shared: None };
-        self.after_write.push(AfterWrite::Tell(event));
-        self.flush()
     }
 
     /// Completes the installation. The new data is written or in the batch.
@@ -107,23 +103,20 @@ impl Applier {
         self.flush()
     }
 
-    /// Decides whether a snapshot may be installed. Not if the disk is full, if the sender has
-    /// given it up, if it does not name this replica, or if another replica on this node still
-    /// holds some of its keys.
-    fn may_install(&self, install: &InstallSnapshot) -> Result<bool, RaftError> {
+    /// Decides whether a snapshot may be installed. Not if the disk is full, if it does not name this replica, or if
+    /// another replica on this node still holds some of its keys.
+    fn may_install(&self, install: &InstallSnapshot) -> bool {
         let descriptor = &install.known.descriptor;
-        let is_there = local::staged(&self.engine, install.range, (install.stage, 0))?.is_some();
         // Check the space before: the replica could serve no requests while a replacement waits for
         // it.
         let has_room = self.engine.check_room(Room::Growth).is_ok();
 
-        Ok(is_there
-            && has_room
+        has_room
             && descriptor.range == install.range
             && descriptor.replica_on(self.node).is_some_and(|r| r.replica == install.replica)
             && install.known.membership.contains(install.replica.0)
             && !self.are_keys_elsewhere
-            && !self.holds_keys_of(install))
+            && !self.holds_keys_of(install)
     }
 
     /// True if a replica of this partition is in the way of a snapshot.
@@ -151,18 +144,13 @@ impl Applier {
     }
 
     /// Replaces the pairs of a state machine, with one batch.
-    fn exchange_pairs(&mut self, install: &InstallSnapshot) -> Result<(), RaftError> {
-        let range = install.range;
-
+    fn exchange_pairs(&mut self, range: RangeId, parts: &[Bytes]) -> Result<(), RaftError> {
         // Pairs that the snapshot does not have must not survive.
         local::clear_pairs(&mut self.batch, range);
 
         let mut all = Vec::new();
-        for part in 0..install.parts {
-            let bytes = read_part(&self.engine, install, part)?;
-            if !bytes.is_empty() {
-                all.append(&mut decode_pairs(range, &bytes)?);
-            }
+        for part in parts {
+            all.append(&mut decode_pairs(range, part)?);
         }
 
         for (name, value) in &all {
@@ -174,8 +162,6 @@ impl Applier {
         if let Some(Service::Machine(machine)) = service {
             machine.restore(range, all)?;
         }
-
-        put_records(&mut self.batch, install);
         Ok(())
     }
 
@@ -200,17 +186,6 @@ impl Applier {
         self.after_write.push(AfterWrite::Open(Box::new(open)));
         Some(shared)
     }
-}
-
-/// Reads a part of a snapshot. An error if it is missing.
-pub(crate) fn read_part(
-    engine: &Engine,
-    install: &InstallSnapshot,
-    part: u64,
-) -> Result<Bytes, RaftError> {
-    let range = install.range;
-    local::staged(engine, range, (install.stage, part))?
-        .ok_or_else(|| RaftError::Corrupt(format!("{range}: part {part} of a snapshot is missing")))
 }
 
 fn decode_pairs(range: RangeId, part: &Bytes) -> Result<Vec<(Bytes, Bytes)>, RaftError> {

@@ -2,10 +2,10 @@
 //! holds.
 //!
 //! ```text
-//!   leader:    send ─► reader ─► stream ──parts──► receive ─► install ─► exchange    :follower
+//!   leader:    send ─► reader ─► stream ──parts──► receive ─► spooler ─► install ─► exchange    :follower
 //! ```
 
-mod arrived;
+pub(crate) mod content;
 pub(crate) mod exchange;
 pub(crate) mod incoming;
 pub(crate) mod install;
@@ -16,4 +16,5 @@ mod pump;
 mod reader;
 pub(crate) mod receive;
 pub(crate) mod send;
+mod spooler;
 pub(crate) mod stream;

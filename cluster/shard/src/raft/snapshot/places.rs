@@ -52,8 +52,14 @@ impl RaftLoop {
             .iter()
             .filter_map(|range| self.groups.get(*range))
             .flat_map(|slot| slot.sends.values());
-        let running =
-            sends.filter(|send| !matches!(send.phase, Phase::Sent { .. } | Phase::Resting));
+        let running = sends.filter(|send| match &send.phase {
+            Phase::Wanted | Phase::Pinned(_) => true,
+            // Repairs do not wait for a receiver that is away.
+            Phase::Streaming(stream) => {
+                stream.suspended_ticks <= SILENCE_MAX * self.config.election_ticks as u64
+            }
+            Phase::Sent { .. } | Phase::Resting => false,
+        });
         running.filter(|send| send.is_large == is_large).count()
     }
 

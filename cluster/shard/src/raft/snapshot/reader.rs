@@ -32,7 +32,6 @@ impl Reader {
         let (read, wake) = (reader.read.clone(), notify.raft.clone());
 
         (notify.background)(Box::new(move || {
-            // The end drops the source. That frees the pinned view, for which the disk keeps old data.
             let next = parts.next().map_or(Read::End, |part| Read::Part(part, parts));
             *read.lock() = Some(next);
             wake();

@@ -1,36 +1,46 @@
 //! Receives snapshots.
 //!
-//! The parts may arrive in any order. They are stored in the engine, next to the replica's present
+//! The parts may arrive in any order. They wait beside the replica's present
 //! data. That data stays complete until all parts have arrived, so an interrupted snapshot does no
 //! harm. Then the applier replaces the data ([`crate::raft::snapshot::install`]). Only after that does the Raft
 //! group process the message that announces the snapshot.
 
 use crate::raft::error::RaftError;
-use crate::raft::events::{ApplyTask, InstallSnapshot, LoopInput};
-use crate::raft::group::Slot;
+use crate::raft::events::{InstallSnapshot, LoopInput};
 use crate::raft::group::shared::ReplicaShared;
-use crate::raft::local;
 use crate::raft::merge::absorbed_in;
 use crate::raft::raft_loop::RaftLoop;
-use crate::raft::snapshot::arrived::Arrived;
-use crate::raft::snapshot::incoming::{IncomingSnapshot, Phase};
+use crate::raft::snapshot::content::{clear_staged, staged_key};
+use crate::raft::snapshot::incoming::{IncomingSnapshot, Phase, Sink, StreamLabel};
 use crate::raft::snapshot::pinned::SnapshotTail;
+use crate::raft::snapshot::spooler::Spooler;
+use crate::raft::snapshot::stream::SUSPENSION_TICKS_MAX;
 use crate::raft::stats::StatsBoard;
 use base::RangeDescriptor;
-use base::codec::from_message;
+use base::codec::{Blob, from_message, to_message};
 use base::peer_api::SnapshotChunk;
 use base::zoo::Bug;
 use base::{MonoTime, NodeId, RangeId, ReplicaId};
 use consensus::{Envelope, Payload};
 use std::sync::Arc;
+use storage::Keyspace;
+use storage::spool::Spool;
 
 impl RaftLoop {
     /// Handles one part of a snapshot.
-    pub(crate) fn on_snapshot_part(&mut self, chunk: SnapshotChunk) {
-        let range = chunk.range;
-        let sender = (chunk.from_node, chunk.from);
+    pub(crate) fn on_snapshot_part(&mut self, chunk: SnapshotChunk, now: MonoTime) {
+        let (range, sender) = (chunk.range, (chunk.from_node, chunk.from));
         if !self.admit(range, sender, chunk.to, true, 0) {
             return;
+        }
+
+        // The start of this process has completed the installation, and the sender still waits for its end.
+        if !self.incoming.by_range.contains_key(&range)
+            && let Some(Ok(tail)) =
+                chunk.last.as_ref().map(|tail| from_message::<SnapshotTail>(tail))
+            && self.has_committed(range, tail.applied.index)
+        {
+            return self.hear_announcement(range, sender, &tail.message, now);
         }
         if !self.expects(&chunk) {
             return;
@@ -38,32 +48,104 @@ impl RaftLoop {
 
         let has_room = self.has_room_for(range);
         let Some(incoming) = self.incoming.by_range.get_mut(&range) else { return };
-        if incoming.phase == Phase::Receiving && !has_room {
-            self.drop_incoming(range);
-            return self.refuse(range, sender, chunk.to);
-        }
-
         incoming.heard_at = self.ticks;
-        if incoming.phase == Phase::Receiving && incoming.arrived.add(chunk.sequence) {
-            let place = (incoming.stage, chunk.sequence);
-            local::put_staged(&mut self.batch, range, place, &chunk.data);
-            incoming.bytes += chunk.data.len() as u64;
-
-            // The last part tells how many parts there are.
-            if let Some(tail) = &chunk.last {
-                let Ok(tail) = from_message::<SnapshotTail>(tail) else {
-                    return self.drop_incoming(range);
-                };
-                incoming.end = Some((tail, chunk.sequence + 1));
-            }
-
-            if let Some(install) = incoming.complete(range) {
-                self.tasks.push(ApplyTask::Install(install));
-            }
+        if incoming.phase == Phase::Receiving {
+            let (true, Ok(bytes)) = (has_room, incoming.add(chunk)) else {
+                return self.abort_incoming(range);
+            };
+            StatsBoard::add(&self.core.stats.snapshot_received_bytes, bytes);
+            self.store_parts(range);
         }
 
         // Answer even a part that was sent twice: the first answer may be lost.
         self.acknowledge_parts(range);
+    }
+
+    /// Passes the queued parts on, and the snapshot to the applier if it is complete. True if more are stored than before.
+    fn store_parts(&mut self, range: RangeId) -> bool {
+        let Some(incoming) = self.incoming.by_range.get_mut(&range) else { return false };
+        let before = incoming.stored();
+        let is_large = range != RangeId::META && incoming.bytes > self.config.install_batch_bytes;
+        if is_large && matches!(incoming.sink, Sink::Memory) {
+            incoming.sink = Sink::Staged;
+            if self.engine.allows_spools() {
+                let (spool, label) =
+                    (Spool::new(&self.engine, range, incoming.stage), to_message(&incoming.label));
+                let writer =
+                    spool.writer(incoming.spans.clone(), label, self.config.segment_limits());
+                let mut spooler = Spooler::new(spool, writer);
+                // The earlier parts may be acknowledged already.
+                spooler.progress.parts = incoming.received - 1;
+                incoming.sink = Sink::Spool(spooler);
+            }
+        }
+
+        match &mut incoming.sink {
+            Sink::Memory => {}
+            Sink::Staged => {
+                for (data, part) in incoming.queue.drain(..).rev().zip((0..incoming.received).rev())
+                {
+                    self.batch.put(
+                        Keyspace::Local,
+                        &staged_key(range, incoming.stage, part),
+                        &data,
+                    );
+                }
+            }
+            Sink::Spool(spooler) => {
+                if let Err(error) =
+                    spooler.poll(&mut incoming.queue, incoming.received, &self.notify)
+                {
+                    tracing::warn!(%range, %error, "cannot store a snapshot");
+                    self.abort_incoming(range);
+                    return false;
+                }
+            }
+        }
+
+        if let Some(task) = incoming.complete(range) {
+            self.tasks.push(task);
+            self.incoming.receiving.remove(&range);
+        }
+        incoming.stored() > before
+    }
+
+    /// Acknowledges the parts that other threads have written.
+    pub(super) fn poll_spoolers(&mut self) {
+        for range in self.incoming.receiving.clone() {
+            if self.store_parts(range) {
+                self.acknowledge_parts(range);
+            }
+        }
+    }
+
+    /// Takes over a spool of an earlier process. Its next acknowledgement makes the sender go back to the checkpoint.
+    pub(crate) fn resume_incoming(&mut self, spool: Spool) {
+        let (range, stage) = (spool.range, spool.stage);
+        self.incoming.last_stage = self.incoming.last_stage.max(stage);
+        let Ok(Some(writer)) = spool.resume(self.config.segment_limits()) else {
+            return spool.remove();
+        };
+        let replica = self.groups.get(range).map(|slot| slot.shared.replica);
+        let label = from_message::<StreamLabel>(writer.label()).ok();
+        let Some(label) = label.filter(|label| Some(label.to) == replica) else {
+            return spool.remove();
+        };
+
+        let mut incoming = IncomingSnapshot::new(stage, label, writer.spans().clone(), true);
+        incoming.received = writer.chunks();
+        incoming.sink = Sink::Spool(Spooler::new(spool, writer));
+        self.drop_incoming(range);
+        self.incoming.insert(range, incoming);
+    }
+
+    /// Drops the snapshots whose senders have given up by now.
+    pub(crate) fn expire_incoming(&mut self) {
+        for range in self.incoming.receiving.clone() {
+            if self.ticks > self.incoming.by_range[&range].heard_at + 2 * SUSPENSION_TICKS_MAX {
+                self.drop_incoming(range);
+            }
+        }
     }
 
     /// True if a part belongs to the snapshot that is being received. A newer snapshot takes its
@@ -74,7 +156,7 @@ impl RaftLoop {
             .incoming
             .by_range
             .get(&chunk.range)
-            .map(|incoming| (incoming.stream, incoming.phase));
+            .map(|incoming| (incoming.label.stream, incoming.phase));
         match known {
             Some((stream, _)) if chunk.stream < stream => false,
             Some((stream, _)) if chunk.stream == stream => true,
@@ -86,15 +168,18 @@ impl RaftLoop {
     /// Tells the sender how many parts have arrived without a gap.
     fn acknowledge_parts(&mut self, range: RangeId) {
         let Some(incoming) = self.incoming.by_range.get(&range) else { return };
-        let (stream, parts) = (incoming.stream, incoming.arrived.first_missing);
-        let (sender, own) = ((incoming.from_node, incoming.from), incoming.to);
-        self.answer_snapshot(range, sender, own, Payload::PartsReceived { stream, parts });
+        let (StreamLabel { stream, from, to }, parts) = (incoming.label, incoming.stored());
+
+        // None would mean that this node is busy.
+        if parts > 0 {
+            self.answer_snapshot(range, from, to, Payload::PartsReceived { stream, parts });
+        }
     }
 
     /// Starts to receive a snapshot, and drops the parts of an older one. Refuses in two cases.
     /// Another replica on this node may still hold some of the keys: a range holds those of its
-    /// right half until it has applied the split. Or this process has restarted and forgotten the
-    /// parts that it had acknowledged.
+    /// right half until it has applied the split. Or this process has restarted before its first
+    /// checkpoint.
     fn begin_incoming(&mut self, chunk: &SnapshotChunk) -> bool {
         let range = chunk.range;
 
@@ -119,21 +204,10 @@ impl RaftLoop {
 
         // Each attempt has a number of its own, so that parts of different snapshots never mix.
         self.incoming.last_stage += 1;
-        let incoming = IncomingSnapshot {
-            stage: self.incoming.last_stage,
-            stream: chunk.stream,
-            from: chunk.from,
-            from_node: chunk.from_node,
-            to: chunk.to,
-            arrived: Arrived::default(),
-            bytes: 0,
-            end: None,
-            phase: Phase::Receiving,
-            is_large,
-            heard_at: self.ticks,
-        };
-
-        self.incoming.by_range.insert(range, incoming);
+        let label =
+            StreamLabel { stream: chunk.stream, from: (chunk.from_node, chunk.from), to: chunk.to };
+        let (stage, spans) = (self.incoming.last_stage, chunk.descriptor.spans.clone());
+        self.incoming.insert(range, IncomingSnapshot::new(stage, label, spans, is_large));
         true
     }
 
@@ -178,6 +252,8 @@ impl RaftLoop {
         if let Some(incoming) = incoming.filter(|incoming| incoming.stage == install.stage) {
             incoming.phase = Phase::Over;
         }
+        let spool = Spool::new(&self.engine, range, install.stage);
+        (self.notify.background)(Box::new(move || spool.remove()));
 
         // The replica may have been removed or replaced meanwhile.
         let is_current =
@@ -192,9 +268,13 @@ impl RaftLoop {
 
             // The replica may have caught up by the log. Its answer to the announcement tells the leader so: if that
             // one's log begins later than what it knows of the replica, it would send one snapshot after the other.
-            let has_all = |slot: &Slot| slot.group.status().commit >= install.applied.index;
-            if self.groups.get(range).is_some_and(has_all) {
-                self.hear_announcement(&install, now);
+            if self.has_committed(range, install.applied.index) {
+                self.hear_announcement(
+                    range,
+                    (install.from_node, install.from),
+                    &install.message,
+                    now,
+                );
             }
             return Ok(());
         }
@@ -213,18 +293,32 @@ impl RaftLoop {
         self.reload(install.range, shared, now)?;
 
         // The group may process the announcement only now, as it expects the data to be there.
-        self.hear_announcement(install, now);
+        self.hear_announcement(
+            install.range,
+            (install.from_node, install.from),
+            &install.message,
+            now,
+        );
         Ok(())
     }
 
-    /// Lets the group answer the message that announces the snapshot.
-    fn hear_announcement(&mut self, install: &InstallSnapshot, now: MonoTime) {
-        let range = install.range;
-        let Some(slot) = self.groups.get_mut(range) else { return };
-        slot.addresses.insert(install.from.0, install.from_node);
+    fn has_committed(&self, range: RangeId, index: u64) -> bool {
+        self.groups.get(range).is_some_and(|slot| slot.group.status().commit >= index)
+    }
 
-        if let Ok(message) = Envelope::decode(&install.message)
-            && let Err(refused) = slot.group.step(install.from.0, message, now)
+    /// Lets the group answer the message that announces the snapshot.
+    fn hear_announcement(
+        &mut self,
+        range: RangeId,
+        (node, from): (NodeId, ReplicaId),
+        message: &Blob,
+        now: MonoTime,
+    ) {
+        let Some(slot) = self.groups.get_mut(range) else { return };
+        slot.addresses.insert(from.0, node);
+
+        if let Ok(message) = Envelope::decode(message)
+            && let Err(refused) = slot.group.step(from.0, message, now)
         {
             tracing::debug!(%range, %refused, "announcement of a snapshot refused");
         }
@@ -246,11 +340,21 @@ impl RaftLoop {
         self.mail.push_raft(range, (self.config.node, from), to, message);
     }
 
-    /// Drops the parts of an incoming snapshot. Once the applier has them, it removes them itself.
+    fn abort_incoming(&mut self, range: RangeId) {
+        if let Some(label) = self.incoming.by_range.get(&range).map(|incoming| incoming.label) {
+            self.drop_incoming(range);
+            self.refuse(range, label.from, label.to);
+        }
+    }
+
+    /// Drops the parts of an incoming snapshot, unless the applier has them.
     pub(crate) fn drop_incoming(&mut self, range: RangeId) {
-        let incoming = self.incoming.by_range.remove(&range);
-        if let Some(incoming) = incoming.filter(|incoming| incoming.phase == Phase::Receiving) {
-            local::clear_staged(&mut self.batch, range, incoming.stage, incoming.arrived.end());
+        self.incoming.receiving.remove(&range);
+        let Some(incoming) = self.incoming.by_range.remove(&range) else { return };
+        match incoming.sink {
+            Sink::Memory => {}
+            Sink::Spool(spooler) => spooler.discard(&self.notify),
+            Sink::Staged => clear_staged(&mut self.batch, range, incoming.stage, incoming.received),
         }
     }
 }

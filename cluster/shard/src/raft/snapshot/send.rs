@@ -14,7 +14,7 @@ use crate::raft::outbox::RaftNotify;
 use crate::raft::raft_loop::RaftLoop;
 use crate::raft::snapshot::pinned::{PinnedData, PinnedState, SnapshotTail, cut_pairs};
 use crate::raft::snapshot::reader::{Parts, Reader};
-use crate::raft::snapshot::stream::Stream;
+use crate::raft::snapshot::stream::{Reopener, Stream};
 use crate::raft::stats::StatsBoard;
 use base::{RangeId, ReplicaId};
 use consensus::SnapshotMeta;
@@ -46,7 +46,9 @@ pub(super) enum Phase {
     Streaming(Box<Stream>),
     /// All parts have arrived, and the receiver is installing them.
     Sent {
-        stream: u64,
+        stream: Box<Stream>,
+        /// How often the last part was sent again, for a receiver that may have restarted.
+        probes: u32,
         /// Number of reports from the receiver since then.
         signs: u64,
     },
@@ -55,12 +57,12 @@ pub(super) enum Phase {
 }
 
 impl SnapshotSend {
-    /// The progress: first the received parts and the ticks in which the next one was read, then
+    /// The progress: first the received parts and the ticks of rightful waiting, then
     /// the number of reports from the installation.
     pub(crate) fn headway(&self) -> u64 {
         match &self.phase {
-            Phase::Streaming(stream) => stream.acknowledged() + stream.reading_ticks,
-            Phase::Sent { signs, .. } => *signs,
+            Phase::Streaming(stream) => stream.acknowledged() + stream.waiting_ticks,
+            Phase::Sent { stream, signs, .. } => stream.waiting_ticks + signs,
             _ => 0,
         }
     }
@@ -101,15 +103,25 @@ impl Slot {
         }
 
         let PinnedState { known, applied, data } = *state;
-        let spans = &known.descriptor.spans;
+        let mut reopener: Option<Reopener> = None;
         let parts: Parts = match data {
-            PinnedData::Range(view) => Box::new(chunks::export(&view, spans, part_bytes)),
+            PinnedData::Range(view) => {
+                let (spans, notify) = (known.descriptor.spans.clone(), notify.clone());
+                let export = move || chunks::export(&view, &spans, part_bytes);
+                let parts = export();
+                reopener = Some(Box::new(move |position: &chunks::Position| {
+                    Reader::begin(Box::new(export().starting_at(position)), &notify)
+                }));
+                Box::new(parts)
+            }
             PinnedData::Pairs(pairs) => Box::new(cut_pairs(pairs, part_bytes)),
         };
 
         // The announcement goes with the last part.
         let tail = SnapshotTail { known, applied, message: message.into() };
-        send.phase = Phase::Streaming(Box::new(Stream::new(Reader::begin(parts, notify), tail)));
+        let mut stream = Box::new(Stream::new(Reader::begin(parts, notify), tail));
+        stream.reopener = reopener;
+        send.phase = Phase::Streaming(stream);
     }
 }
 
@@ -185,7 +197,7 @@ impl RaftLoop {
 
         match &mut send.phase {
             // The receiver still installs: its reports show that it works.
-            Phase::Sent { stream: known, signs } if *known == stream => {
+            Phase::Sent { stream: sent, signs, .. } if sent.id == stream => {
                 *signs += 1;
                 send.tick = ticks;
             }
@@ -202,8 +214,12 @@ impl RaftLoop {
                     return;
                 }
                 send.tick = ticks;
-                if sent.is_done() {
-                    send.phase = Phase::Sent { stream, signs: 0 };
+                if sent.is_done()
+                    && let Phase::Streaming(mut stream) =
+                        std::mem::replace(&mut send.phase, Phase::Resting)
+                {
+                    stream.reopener = None;
+                    send.phase = Phase::Sent { stream, probes: 0, signs: 0 };
                     slot.catch_ups.entry(by.0).or_default().snapshots += 1;
                     StatsBoard::add(&self.core.stats.snapshots_sent, 1);
                 }

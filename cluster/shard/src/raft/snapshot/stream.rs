@@ -2,17 +2,28 @@
 //!
 //! Only a few parts are sent without an acknowledgement, so that a slow network or disk of the
 //! receiver sets the speed. Parts are kept until they are acknowledged, and sent again if no answer
-//! comes.
+//! comes. A receiver that has restarted reports fewer parts than before: the stream then reads them again.
 
 use crate::raft::snapshot::pinned::SnapshotTail;
 use crate::raft::snapshot::reader::Reader;
 use base::MonoTime;
 use base::codec::{Blob, to_message};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use storage::StorageResult;
+use storage::chunks::Position;
 
 /// Most parts without an acknowledgement.
 const WINDOW: usize = 8;
+
+/// The stream can go back by so many parts. A receiver's checkpoints are closer together.
+const POSITIONS_MAX: usize = 512;
+
+/// A silent receiver is waited for in proportion to the work that would be lost: so many ticks for each part, up to a limit.
+const SUSPENSION_TICKS_PER_PART: u64 = 2;
+pub(super) const SUSPENSION_TICKS_MAX: u64 = 3_000;
+
+/// Reads the same parts again, from a position on.
+pub(crate) type Reopener = Box<dyn Fn(&Position) -> Reader + Send>;
 
 /// The progress of sending one snapshot.
 pub(crate) struct Stream {
@@ -21,8 +32,16 @@ pub(crate) struct Stream {
     pub(crate) tail: SnapshotTail,
     /// The next part may leave at this time.
     pub(crate) due: MonoTime,
-    /// Ticks in which it has waited only for the reader.
-    pub(crate) reading_ticks: u64,
+    /// Ticks in which it has rightly waited, for the reader or the receiver.
+    pub(crate) waiting_ticks: u64,
+    /// Those for the receiver since the last progress.
+    pub(crate) suspended_ticks: u64,
+    /// It holds the pinned state until all parts have arrived. Meta's snapshot has none.
+    pub(crate) reopener: Option<Reopener>,
+    /// Where the latest parts begin.
+    positions: BTreeMap<u64, Position>,
+    /// What the latest answer has said.
+    reported: u64,
     /// `None` once the last part is read.
     reader: Option<Reader>,
     /// The parts from `acknowledged` on, in case they must be sent again.
@@ -49,7 +68,11 @@ impl Stream {
             id: 0,
             tail,
             due: MonoTime(0),
-            reading_ticks: 0,
+            waiting_ticks: 0,
+            suspended_ticks: 0,
+            reopener: None,
+            positions: BTreeMap::new(),
+            reported: 0,
             reader: Some(reader),
             window: VecDeque::new(),
             acknowledged: 0,
@@ -74,7 +97,11 @@ impl Stream {
             if tail.is_some() {
                 self.reader = None;
             }
-            let data = data.unwrap_or_default().into();
+            let data: Blob = data.unwrap_or_default().into();
+            self.positions.extend(Position::of(&data).map(|position| (self.next, position)));
+            if self.positions.len() > POSITIONS_MAX {
+                self.positions.pop_first();
+            }
             self.window.push_back(Part { sequence: self.next, data, tail });
         }
 
@@ -98,15 +125,15 @@ impl Stream {
 
     /// Records that the first `parts` parts have arrived. Returns true if that is new.
     pub(crate) fn acknowledge(&mut self, parts: u64) -> bool {
-        let sent = self.acknowledged + self.window.len() as u64;
-
-        // The answer is late, or belongs to no part that was sent.
-        if parts <= self.acknowledged || parts > sent {
+        // After the stream has gone back, the receiver may have more than was sent again.
+        self.reported = parts;
+        let parts = parts.min(self.acknowledged + self.window.len() as u64);
+        if parts <= self.acknowledged {
             return false;
         }
 
         self.window.drain(..(parts - self.acknowledged) as usize);
-        self.acknowledged = parts;
+        (self.acknowledged, self.suspended_ticks) = (parts, 0);
 
         // After a repetition the answer may be ahead of the next part to send.
         self.next = self.next.max(parts);
@@ -115,9 +142,36 @@ impl Stream {
 
     /// Sends all parts again that are not acknowledged, at most once in a tick.
     pub(crate) fn go_back(&mut self, tick: u64) {
-        if std::mem::replace(&mut self.went_back, tick) != tick {
-            self.next = self.acknowledged;
+        if std::mem::replace(&mut self.went_back, tick) == tick {
+            return;
         }
+
+        // If the answer was only late, some parts travel twice.
+        if (1..self.acknowledged).contains(&self.reported)
+            && let (Some(reopen), Some(position)) =
+                (&self.reopener, self.positions.get(&self.reported))
+        {
+            (self.reader, self.acknowledged) = (Some(reopen(position)), self.reported);
+            self.window.clear();
+        }
+        self.next = self.acknowledged;
+    }
+
+    /// Counts ticks without an answer. False if the stream is not worth waiting any longer.
+    pub(crate) fn suspend(&mut self, ticks: u64) -> bool {
+        let limit = (self.acknowledged * SUSPENSION_TICKS_PER_PART).min(SUSPENSION_TICKS_MAX);
+        let waits = self.suspended_ticks + ticks <= limit;
+        if waits {
+            self.suspended_ticks += ticks;
+            self.waiting_ticks += ticks;
+        }
+        waits
+    }
+
+    /// That of a stream that is done.
+    pub(crate) fn last_part(&self) -> Part {
+        let tail = Some(to_message(&self.tail).into());
+        Part { sequence: self.acknowledged - 1, data: Blob::default(), tail }
     }
 
     /// Number of acknowledged parts.
@@ -165,7 +219,7 @@ mod tests {
         assert!(!stream.may_send());
 
         assert!(stream.acknowledge(3));
-        assert!(!stream.acknowledge(3) && !stream.acknowledge(12));
+        assert!(!stream.acknowledge(3) && !stream.acknowledge(2));
         assert_eq!(send_all(&mut stream), [9, 10]);
         stream.go_back(1);
         assert!(stream.may_send());
