@@ -23,7 +23,9 @@ mod recoveries;
 mod restarts;
 mod savepoints;
 mod script;
+mod sequences;
 mod short_writes;
+mod snapshots;
 mod span_sets;
 mod stalls;
 mod syncs;
@@ -90,6 +92,11 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         temporary_tables::copies_outlive_their_leader => None,
         short_writes::row_changes_behind_its_entry => Some(Bug::StaleIndexEntryTrusted),
         short_writes::steady_sequence => None,
+        sequences::one_round_trip_for_a_statement => None,
+        sequences::leaders_change => Some(Bug::StaleReservationUsed),
+        sequences::order_returns_after_a_burst => Some(Bug::ExpiredBlockUsed),
+        sequences::order_returns_after_a_burst => Some(Bug::OvertakenValuesReturn),
+        sequences::delegated_values => None,
         reads::function_beside_transfers => Some(Bug::OptimisticRowsStreamed),
         reads::queries_beside_a_slow_commit => None,
         index_builds::shares_of_a_build => None,
@@ -200,6 +207,11 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         restarts::log_outlives_its_leader => Some(Bug::FollowerDropsRetainedLog),
         restarts::log_is_given_up_after_the_repair_delay => None,
         restarts::log_is_given_up_beyond_its_budget => None,
+        snapshots::connection_breaks => None,
+        snapshots::power_fails_during_the_transfer => Some(Bug::ResumeSkipsParts),
+        snapshots::power_fails_during_the_installation => Some(Bug::InstallNotResumed),
+        snapshots::disk_fills_during_the_installation => None,
+        snapshots::sender_fails => None,
         restarts::node_that_nobody_reaches => Some(Bug::LaggingVoterCounts),
         restarts::node_that_a_follower_cannot_reach => Some(Bug::ReadyWhileUnreachable),
         commits::crash_during_cleanup => Some(Bug::ResolveBeforeRecord),
