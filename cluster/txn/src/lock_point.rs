@@ -10,7 +10,7 @@ use crate::txn::{Txn, TxnLocked};
 use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait};
 use base::zoo::Bug;
-use base::{Key, KvError, Timestamp, Version};
+use base::{Key, KvError, Timestamp};
 use bytes::Bytes;
 use std::slice::from_ref;
 
@@ -34,9 +34,7 @@ impl Txn {
             };
         }
 
-        let accepts_proposed =
-            is_blind && self.core.env.transport.active_version() >= Version::SPILL;
-        let mode = LockMode { accepts_proposed, ..mode };
+        let mode = LockMode { accepts_proposed: is_blind, ..mode };
         if let Some(values) = self.try_lock(from_ref(&key), mode) {
             return Reply::ready(Ok(newest(&values[0]).and_then(|(value, _)| value)));
         }
