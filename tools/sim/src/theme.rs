@@ -27,6 +27,8 @@ pub enum Theme {
     Slots,
     /// Nodes read a table from their copies, and writers revoke those now and then.
     CachedTables,
+    /// Most sessions work on a temporary table.
+    TemporaryTables,
     /// Placement regroups the tables of tenants, beside DDL, backups and a slot.
     Colocation,
     /// Sessions send whole transactions, which other nodes run.

@@ -98,6 +98,11 @@ fn seeds_with_joins() {
 }
 
 #[test]
+fn seeds_with_temporary_tables() {
+    run_seeds(|_| TemporaryTables.into(), sql_seeds(1..4), &["temporary row done"]);
+}
+
+#[test]
 fn seeds_with_slots() {
     run_seeds(|_| Slots.into(), testkit::seeds(USUAL), &[]);
 }

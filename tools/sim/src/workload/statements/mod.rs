@@ -16,6 +16,7 @@
 //! * `savepoints`: spilled writes that are rolled back, beside another workload.
 //! * `bulk_writes`: writing fragments, likewise; each row is changed and counted once.
 //! * `templates`: copies of a database beside the sweeper.
+//! * `temporary`: temporary tables and their local copies, beside another workload.
 //! * `slots`: an outbox whose replication slot has each commit once, in order.
 //! * `backups`: copies of the database, by backup and restore.
 
@@ -38,6 +39,7 @@ mod schema;
 mod slots;
 mod snapshots;
 mod templates;
+mod temporary;
 pub(crate) mod tenants;
 mod two_phase;
 
@@ -170,6 +172,10 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
     let workload = Workload::of(clients);
     let session = connected(clients, move |connection| {
         Box::pin(async move {
+            if connection.themes().has(Theme::TemporaryTables) && connection.world().chance(0.7) {
+                return temporary::session(connection).await;
+            }
+
             for id in (0..TRANSACTIONS_MAX).map(|number| id * TRANSACTIONS_MAX + number) {
                 connection.begin_operation().await;
                 connection.causes = Causes::of(connection.themes(), workload);
