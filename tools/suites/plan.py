@@ -98,7 +98,9 @@ def fuzz(plan: Plan) -> list[Unit]:
 
 def crossed(plan: Plan) -> list[Unit]:
     modes = plan.snapshot.tests("cluster", "--ignored", "slt::crossed")
-    return interleave([list(plan.scripts(test, 8, sample=48)) for test in modes])
+    sessions = [] if plan.given("FILES") else plan.snapshot.tests("cluster", "--ignored", "interleaved::")
+    scripts = interleave([list(plan.scripts(test, 8, sample=48)) for test in modes])
+    return scripts + [cluster_test(test, {}) for test in sessions]
 
 
 def differential(plan: Plan) -> list[Unit]:

@@ -8,7 +8,7 @@
 use crate::common::{Cluster, PATIENCE};
 use crate::postgres::Postgres;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
@@ -102,7 +102,7 @@ fn newer_features_hold_on_three_nodes() {
 }
 
 fn folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata/sessions")
+    testkit::repository_file("testdata/sessions")
 }
 
 impl World {
