@@ -26,6 +26,7 @@
 # make postgres-18  psql, dumps and an import against PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
 # make s3        backup and restore against a real server of S3, which micromamba installs
 # make perf-speed, -tpcc, -tpch, -trips, -growth, -endurance, -rolling, -idle, -instructions, -large, -serial   benchmarks; they take SHARDDB=binary and ARGS (docs/performance.md)
+# make model     checks the protocol of read leases exhaustively
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
 
@@ -72,11 +73,19 @@ check: deps fmt
 	cargo test $(QUICKER) --release --locked --package sharddb-base
 	cargo test $(QUICKER) --release --locked --no-default-features $(LIGHT:%=--package sharddb-%)
 
+MODEL := --manifest-path tools/model/Cargo.toml
+
+.PHONY: model
+model: deps
+	cargo test $(MODEL) --locked --target-dir $(TARGET)/model -- --nocapture
+
 fmt:
 	cargo fmt --all --check
+	cargo fmt $(MODEL) --check
 
 clippy:
 	cargo clippy $(QUICKER) --release --locked --workspace --all-targets -- -D warnings
+	cargo clippy $(MODEL) --locked --target-dir $(TARGET)/model --all-targets -- -D warnings
 
 # With `--package` the dependencies would get other features than in `tests`, and all crates would be compiled twice.
 edges:

@@ -28,6 +28,7 @@ mod log_retention;
 mod loops;
 mod monitor;
 mod plugs;
+mod read_leases;
 mod readiness;
 pub mod recovery;
 mod roster;

@@ -81,6 +81,7 @@ impl Node {
             });
         }
         self.supervisor.spawn("shadow_cleanup", self.clone(), delegation::trim_shadows);
+        self.supervisor.spawn("read_leases", self.clone(), crate::read_leases::run);
         self.supervisor.spawn("table_cache", engine.clone(), table_cache::run);
     }
 

@@ -5,8 +5,11 @@ use crate::router::Route;
 use crate::sender::{SendOptions, Sent};
 use base::api::{RangeOp, RangeResponse, ReadAt};
 use base::codec::Needs;
-use base::layout::{FIRST_USER_OID, table_of};
+use base::layout::table_of;
 use base::{Key, ReadLeases};
+
+/// Lower than the OIDs of users, so that the tables of the simulator count too.
+const SYSTEM_TABLE_MAX: u32 = 99;
 
 /// The same read on a lease holder, if it can serve that kind.
 pub(crate) fn leased(at: ReadAt) -> Option<ReadAt> {
@@ -19,7 +22,7 @@ pub(crate) fn leased(at: ReadAt) -> Option<ReadAt> {
 
 /// Background reads of system tables would keep leases for ever.
 fn is_user_key(key: &Key) -> bool {
-    table_of(key).is_some_and(|table| table >= FIRST_USER_OID)
+    table_of(key).is_some_and(|table| table > SYSTEM_TABLE_MAX)
 }
 
 impl Core {

@@ -198,7 +198,7 @@ impl Txn {
     }
 
     fn serves_reads(&self, route: &Route, key: &Key) -> bool {
-        self.leads(route) || self.core.holds_lease(route, key)
+        self.leads(route) || self.allows(Shortcut::ReadLease) && self.core.holds_lease(route, key)
     }
 
     fn leads(&self, route: &Route) -> bool {

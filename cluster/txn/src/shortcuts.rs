@@ -6,6 +6,7 @@ use crate::txn::Txn;
 #[derive(Clone, Copy)]
 pub enum Shortcut {
     LocalCall,
+    ReadLease,
     OptimisticSnapshot,
     LockingRead,
     TableCache,
@@ -21,8 +22,9 @@ pub enum Shortcut {
     OperatorReuse,
 }
 
-const NAMES: [(&str, Shortcut); 14] = [
+const NAMES: [(&str, Shortcut); 15] = [
     ("local_call", Shortcut::LocalCall),
+    ("read_lease", Shortcut::ReadLease),
     ("optimistic_snapshot", Shortcut::OptimisticSnapshot),
     ("locking_read", Shortcut::LockingRead),
     ("table_cache", Shortcut::TableCache),

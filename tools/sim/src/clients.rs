@@ -84,7 +84,8 @@ impl Clients {
             24..36 => self.audit().await,
             36..43 => self.increment().await,
             43..48 => crate::workload::tickets::forward(self, id).await,
-            48..60 => self.read_counter().await,
+            48..55 => self.read_counter().await,
+            55..60 => self.look_for_long_fork().await,
             60..70 => self.insert(id).await,
             70..75 => self.find().await,
             75..80 => self.change_duty().await,
@@ -149,6 +150,41 @@ impl Clients {
                      were acknowledged or seen before and at most {most} were made"
                 ));
             }
+        }
+    }
+
+    /// A long fork needs two writers and two readers at once.
+    async fn look_for_long_fork(&self) {
+        let reads = || async {
+            for _ in 0..3 {
+                self.read_counters().await;
+            }
+        };
+        futures::future::join4(self.increment(), self.increment(), reads(), reads()).await;
+    }
+
+    async fn read_counters(&self) {
+        let (first, is_optimistic) = self
+            .world()
+            .random(|rng| (rng.random_range(0..counter::COUNTERS), rng.random_bool(0.8)));
+        let acked: Vec<i64> = (0..counter::COUNTERS).map(|own| self.model.bounds(own).0).collect();
+        let run = self
+            .run("counters", |client| Box::pin(counter::read_all(client, first, is_optimistic)));
+        let Some(values) = self.ended("counters", run.await) else { return };
+        if values.iter().zip(&acked).any(|(value, acked)| value < acked) {
+            self.violation(format!("counters read {values:?} after {acked:?} were acknowledged"));
+        }
+
+        let fork = self.model.with(|known| {
+            known.counter_snapshots.insert(values.clone());
+            known
+                .counter_snapshots
+                .iter()
+                .find(|other| counter::is_long_fork(&values, other))
+                .cloned()
+        });
+        if let Some(other) = fork {
+            self.violation(format!("long fork: counters read {values:?} and {other:?}"));
         }
     }
 

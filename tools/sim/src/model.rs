@@ -46,6 +46,8 @@ pub struct Knowledge {
     pub counters: BTreeMap<u32, Counter>,
     /// The highest value that was read of each counter.
     pub highest_reads: BTreeMap<u32, i64>,
+    /// The snapshots that were read of all counters.
+    pub counter_snapshots: BTreeSet<Vec<i64>>,
     /// What transactions over lists have read, if they were acknowledged.
     pub lists: BTreeMap<u64, Seen>,
     /// Transactions over lists that are certainly without effect.

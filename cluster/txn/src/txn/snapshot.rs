@@ -86,7 +86,7 @@ impl Txn {
             wait: self.core.env.config.outage,
             // A follower may not have the intents yet.
             any_replica: self.follower_reads && !self.has_spilled(),
-            may_use_lease: !self.has_spilled(),
+            may_use_lease: !self.has_spilled() && self.allows(crate::Shortcut::ReadLease),
             is_spawned: false,
             in_each_range: false,
         }

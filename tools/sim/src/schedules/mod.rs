@@ -18,6 +18,7 @@ mod leases;
 mod locks;
 mod nodes;
 mod periods;
+mod read_leases;
 mod reads;
 mod recoveries;
 mod restarts;
@@ -140,6 +141,16 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         recoveries::meta_lags => Some(Bug::RecoveryReusesIds),
         recoveries::merge_with_a_lost_range => None,
         recoveries::frozen_range_is_named => None,
+        read_leases::holder_is_cut_off => Some(Bug::CommitPassesHolder),
+        read_leases::holder_is_paused => Some(Bug::ReadLeaseNeverExpires),
+        read_leases::holder_stops_in_order => None,
+        read_leases::holder_is_slow => None,
+        read_leases::write_is_not_applied => Some(Bug::HolderIgnoresEntries),
+        read_leases::split_is_not_applied => Some(Bug::HolderIgnoresTriggers),
+        read_leases::new_holder_lacks_a_commit => Some(Bug::LeaseLacksEntries),
+        read_leases::transfer_without_the_holder => Some(Bug::TransferKeepsLeases),
+        read_leases::closing_beside_a_write => Some(Bug::ClosedAboveWrite),
+        read_leases::commit_arrives_below_a_read => Some(Bug::WriteBelowClosed),
         recoveries::outdated_replica_fills_in => None,
         disks::leader_fills_up => None,
         disks::majority_fills_up => Some(Bug::FullFollowersIgnored),

@@ -41,3 +41,24 @@ pub async fn read(client: TxnClient, counter: u32, is_alone: bool) -> KvResult<i
     let values = txn.get(&[row_key(TABLE, counter)]).await?;
     Ok(values[0].as_deref().map_or(0, parse))
 }
+
+/// Reads all counters in one snapshot, one after the other from `first` on.
+pub async fn read_all(client: TxnClient, first: u32, is_optimistic: bool) -> KvResult<Vec<i64>> {
+    let mut txn = client.begin(Isolation::ReadCommitted, true);
+    txn.begin_statement(true);
+    if is_optimistic {
+        txn.begin_optimistic();
+    }
+
+    let mut values = vec![0; COUNTERS as usize];
+    for counter in (first..COUNTERS).chain(0..first) {
+        values[counter as usize] =
+            txn.get_one(&row_key(TABLE, counter)).await?.as_deref().map_or(0, parse);
+    }
+    Ok(values)
+}
+
+/// True if each snapshot has an increment that the other lacks.
+pub fn is_long_fork(one: &[i64], other: &[i64]) -> bool {
+    one.iter().zip(other).any(|(a, b)| a < b) && one.iter().zip(other).any(|(a, b)| a > b)
+}

@@ -3,7 +3,7 @@
 //! * `bank`: transfers between accounts in several ranges at all isolation levels; the sum of all
 //!   accounts is the same in every snapshot.
 //! * `counter`: increments and reads of single keys; a read sees every increment that was
-//!   acknowledged before it began, and none that did not begin.
+//!   acknowledged before it began, and none that did not begin; all snapshots agree on their order.
 //! * `ledger`: inserts of unique keys; acknowledged ones are there, refused ones are not, none twice.
 //! * `duty`: two keys of which one must stay set, under write skew at SERIALIZABLE.
 //! * `tags`: a table with an index in other ranges, rows coming and going; both agree in every snapshot.
