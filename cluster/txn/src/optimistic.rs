@@ -116,6 +116,23 @@ impl Txn {
         }
     }
 
+    /// True if a drawn snapshot costs a request: to the oracle, or to a leader that has not closed it yet.
+    pub fn is_draw_costly(&self) -> bool {
+        let leases = self.core.env.transport.read_leases();
+        self.core.meta.is_remote()
+            || leases.is_some_and(|own| own.closed_timestamp(Timestamp::ZERO).is_some())
+    }
+
+    /// Ends an optimistic snapshot ahead of an effect. `WriteConflict` if its reads are outdated.
+    pub async fn settle_optimistic(&mut self) -> KvResult<()> {
+        match &self.view {
+            View::Optimistic(snapshot) if snapshot.is_unread() => self.view = View::Open,
+            View::Optimistic(_) => _ = self.draw_view().await?,
+            View::Open | View::Drawn(_) => {}
+        }
+        Ok(())
+    }
+
     /// True while the snapshot may still advance.
     pub fn is_optimistic(&self) -> bool {
         matches!(self.view, View::Optimistic(_))

@@ -10,7 +10,7 @@ pub(crate) mod periods;
 pub mod pins;
 pub(crate) mod publish;
 pub(crate) mod query;
-mod read_ahead;
+pub(crate) mod read_ahead;
 pub(crate) mod reading;
 pub(crate) mod retry;
 mod savepoints;

@@ -3,7 +3,7 @@
 use super::job::Output;
 use super::notices::sending_notices;
 use super::pins::{check_size, prepare_write};
-use super::read_ahead::read_ahead;
+use super::read_ahead::{read_ahead, share_optimistic};
 use super::storage_checks::after_first_read;
 use crate::common::sink::{RowSink, send_reformatted};
 use crate::common::tag::CommandTag;
@@ -86,6 +86,8 @@ async fn next_batch(
         && transaction.txn.allows(Shortcut::OptimisticSnapshot)
     {
         read_ahead(shared, transaction, run).await?;
+    } else if transaction.txn.is_optimistic() {
+        share_optimistic(transaction, &run.planned).await?;
     }
     if let Some(batch) = run.ahead.pop_front() {
         return batch.map(Some);

@@ -4,17 +4,21 @@
 use super::pins::prepare_write;
 use super::query::exec_error;
 use super::storage_checks::{after_first_read, is_settled};
-use crate::prepare::planning::Run;
+use crate::prepare::planning::{CachedPlan, Run};
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::zoo::Bug;
 use executor::ExecError;
 use std::sync::Arc;
+use txn::Isolation;
 use types::SqlResult;
 
 /// A query with a larger result draws a snapshot, and streams the rest.
 const HELD_BYTES_MAX: usize = 1 << 20;
+
+/// So does one whose functions run more plans.
+const NESTED_PLANS_MAX: usize = 32;
 
 /// Follows [`prepare_write`], for a statement that shares its snapshot with no other. Leaves its first batches in
 /// `run.ahead`, or none if it has to draw. Afterwards the snapshot is not optimistic any more.
@@ -29,8 +33,16 @@ pub(super) async fn read_ahead(
     }
 
     let plan = run.execution.plan();
-    let is_repeatable = plan.is_read_only && plan.pace.is_empty() && !run.planned.runs_code;
-    if !is_repeatable || run.planned.read.is_empty() || !transaction.txn.begin_optimistic() {
+    let is_suited = match run.planned.runs_code {
+        // At this level no exception handler catches the conflict.
+        true => {
+            transaction.isolation == Isolation::ReadCommitted
+                && run.planned.is_repeatable()
+                && transaction.txn.is_draw_costly()
+        }
+        false => plan.is_read_only && plan.pace.is_empty() && !run.planned.read.is_empty(),
+    };
+    if !is_suited || !transaction.txn.begin_optimistic() {
         return Ok(());
     }
 
@@ -40,17 +52,53 @@ pub(super) async fn read_ahead(
     if let Some(error) = error {
         run.ahead.push_back(Err(error));
     }
+    let nested = std::mem::take(&mut transaction.functions.optimistic_plans);
     if Bug::OptimisticRowsStreamed.is_planted() || !transaction.txn.end_optimistic() {
-        return after_first_read(shared, transaction, &run.planned).await;
+        for planned in nested.iter().chain([&run.planned]) {
+            after_first_read(shared, transaction, planned).await?;
+        }
+        return Ok(());
     }
 
-    if has_conflict || !is_settled(shared, transaction, &run.planned) {
+    if has_conflict
+        || !nested
+            .iter()
+            .chain([&run.planned])
+            .all(|planned| is_settled(shared, transaction, planned))
+    {
         let taken =
             std::iter::from_fn(|| run.ahead.pop_front()).flatten().map(|batch| batch.rows).sum();
         run.execution.restart(taken);
         Box::pin(prepare_write(shared, transaction, &run.planned)).await?;
     }
     Ok(())
+}
+
+/// A plan of a STABLE function runs at its caller's optimistic snapshot.
+pub(super) async fn share_optimistic(
+    transaction: &mut Transaction,
+    planned: &Arc<CachedPlan>,
+) -> SqlResult<()> {
+    let plans = &mut transaction.functions.optimistic_plans;
+    if !planned.is_repeatable() || plans.len() >= NESTED_PLANS_MAX {
+        return before_effect(&planned.view.shared, transaction).await;
+    }
+    if !planned.read.is_empty() && !plans.iter().any(|known| Arc::ptr_eq(known, planned)) {
+        plans.push(planned.clone());
+    }
+    Ok(())
+}
+
+/// Precedes what a function must not do twice: its caller may have to begin again until then.
+pub(crate) async fn before_effect(
+    shared: &SessionState,
+    transaction: &mut Transaction,
+) -> SqlResult<()> {
+    if !transaction.txn.is_optimistic() {
+        return Ok(());
+    }
+    let settled = Box::pin(transaction.txn.settle_optimistic()).await;
+    settled.map_err(|error| errors::from_kv(error, &shared.engine.catalog().current()))
 }
 
 /// Reads until the query ends or has a drawn snapshot.

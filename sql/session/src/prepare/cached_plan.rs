@@ -193,6 +193,13 @@ impl CachedPlan {
         self.command == Command::Select && !self.is_write() && !self.plan.writes_aside
     }
 
+    /// True for a query that may run twice, unless a function that it calls has effects of its own.
+    pub(crate) fn is_repeatable(&self) -> bool {
+        self.is_query()
+            && !self.has_effects()
+            && !self.plan.awaited.iter().any(|awaited| awaited.is_volatile())
+    }
+
     /// True when it locks rows or calls volatile functions.
     pub(crate) fn has_effects(&self) -> bool {
         self.has_locks() || !self.plan.pace.is_empty()

@@ -35,6 +35,8 @@ pub struct Cache {
     /// There are bodies that [`Cache::take_lasting`] has not looked at.
     pub(super) has_new_bodies: bool,
     frames: Vec<Frame>,
+    /// The plans that have read at their caller's optimistic snapshot.
+    pub(crate) optimistic_plans: Vec<Arc<crate::prepare::planning::CachedPlan>>,
 }
 
 #[derive(Default)]

@@ -18,6 +18,7 @@ mod statement;
 mod tablefunc;
 mod trigger;
 
+use crate::execute::read_ahead::before_effect;
 use base::BoxFuture;
 pub(crate) use cache::Cache;
 pub(crate) use cursors::NestedReader;
@@ -162,6 +163,7 @@ pub(crate) async fn call_lazily(
     txn: &mut dyn TxnOwner,
 ) -> Result<Vec<Vec<Datum>>, ExecError> {
     let shared = &view.shared;
+    before_call(shared, function, txn).await?;
     let (transaction, around) = entry_of(view, function).enter(shared, txn)?;
     let call = Call { shared, transaction: &mut *transaction, function, args: args.into() };
     let rows: BoxFuture<'_, SqlResult<Vec<Vec<Datum>>>> = Box::pin(sql::run_lazily(call, paused));
@@ -207,6 +209,7 @@ async fn run(
     };
 
     let shared = &view.shared;
+    before_call(shared, function, txn).await?;
     let (transaction, around) = entry_of(view, function).enter(shared, txn)?;
     let call = Call { shared, transaction: &mut *transaction, function, args: args.into() };
 
@@ -214,6 +217,20 @@ async fn run(
     let result = Deep::new(run(call)).await;
     around.restore(shared, transaction);
     Ok(result?)
+}
+
+/// A volatile function never runs at an optimistic snapshot.
+async fn before_call(
+    shared: &SessionState,
+    function: &HostFunction,
+    txn: &mut dyn TxnOwner,
+) -> SqlResult<()> {
+    match Transaction::behind(txn) {
+        Some(transaction) if function.volatility == Volatility::Volatile => {
+            before_effect(shared, transaction).await
+        }
+        _ => Ok(()),
+    }
 }
 
 fn entry_of<'a>(view: &'a StatementContext, function: &'a HostFunction) -> Entry<'a> {

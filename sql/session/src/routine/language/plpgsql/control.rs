@@ -3,6 +3,7 @@
 use super::Interpreter;
 use super::returns::Returned;
 use super::statement_name::name_of;
+use crate::execute::read_ahead::before_effect;
 use crate::routine::language::retry::with_current_plan;
 use executor::{Frame, FrameFuture};
 use grammar::plpgsql::{Action, Block, Place, Sql, Step};
@@ -166,6 +167,16 @@ impl Interpreter<'_> {
     }
 
     async fn further(&mut self, action: &Action) -> SqlResult<Flow> {
+        if !matches!(
+            action,
+            Action::Block(_)
+                | Action::Case { .. }
+                | Action::ReturnQuery(_)
+                | Action::Execute { .. }
+        ) {
+            before_effect(self.shared, self.transaction).await?;
+        }
+
         match action {
             Action::Block(block) => return self.block(block).await,
             Action::Case { operand, arms, otherwise } => {

@@ -2,6 +2,7 @@
 
 use super::control::Flow;
 use super::{Interpreter, settings_of};
+use crate::execute::read_ahead::before_effect;
 use crate::state::errors;
 use crate::transaction::Savepoint;
 use grammar::plpgsql::{Block, Handlers};
@@ -39,6 +40,7 @@ impl Interpreter<'_> {
             return Err(error);
         };
 
+        before_effect(self.shared, self.transaction).await?;
         savepoint.restore(self.shared, self.transaction).await?;
         self.transaction.txn.release(savepoint.id);
 

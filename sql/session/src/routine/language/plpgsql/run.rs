@@ -68,7 +68,7 @@ impl Interpreter<'_> {
         limit: usize,
     ) -> SqlResult<StatementResult> {
         // `SELECT a + 1` has a value without a run of its plan.
-        if prepared.is_simple {
+        if self.is_simple(prepared, planned) {
             let row = simple_row(&planned.plan, &params, &self.settings, &*planned.view);
             let row = row.map_err(|error| in_prepared(error, prepared))?;
             return Ok(StatementResult::of_query(prepared.columns.clone(), vec![row]));

@@ -37,7 +37,7 @@ impl Interpreter<'_> {
     pub(super) fn calculate(&mut self, sql: &Sql) -> Option<SqlResult<(Datum, SqlType)>> {
         let (prepared, planned) = self.own.plans[sql.number].as_ref()?;
         let Some([field]) = planned.fields.as_deref() else { return None };
-        let is_ready = prepared.is_simple
+        let is_ready = self.is_simple(prepared, planned)
             && prepared.array_change.is_none()
             && is_valid(planned, borrow_view(self.shared, self.transaction))
             && self.frame.parameters(&prepared.variables, &mut self.own.params);
@@ -48,6 +48,11 @@ impl Interpreter<'_> {
         let value = simple_value(&planned.plan, &self.own.params, &self.settings, &*planned.view);
         self.own.params.clear();
         Some(value.map(|value| (value, field.ty)).map_err(|error| in_prepared(error, prepared)))
+    }
+
+    /// True if an expression needs no run of its plan. A run settles an optimistic snapshot ahead of effects.
+    pub(super) fn is_simple(&self, prepared: &Prepared, planned: &CachedPlan) -> bool {
+        prepared.is_simple && !(self.transaction.txn.is_optimistic() && planned.has_effects())
     }
 
     /// The only value of a planned query.
@@ -69,7 +74,7 @@ impl Interpreter<'_> {
         };
 
         // Such an expression needs no run of a plan.
-        if prepared.is_simple {
+        if self.is_simple(prepared, planned) {
             let value = simple_value(&planned.plan, &params, &self.settings, &*planned.view);
             return Ok((value.map_err(|error| in_prepared(error, prepared))?, ty));
         }
