@@ -34,6 +34,9 @@ use storage::mvcc::Intent;
 /// The coordinator must hear that the oracle is silent before it takes the answer for lost.
 const DRAW_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// A quicker redraw is no reason to close timestamps later.
+const CHEAP_DRAW: Duration = Duration::from_millis(1);
+
 /// The rows of a larger commit are not likely to be hot.
 const PASSING_WRITES_MAX: usize = 64;
 
@@ -165,7 +168,13 @@ async fn choose(
 ) -> KvResult<TimestampChoice> {
     let must_draw = request.leader_draws.0 && request.is_retry;
     let floor = if must_draw { floor.max(wanted) } else { floor };
+    let redrawn_at = (wanted <= floor).then(|| call.now());
     let choice = write::choose(call, wanted, floor, request.exact, request.deadline).await?;
+    let was_cheap =
+        !request.exact && redrawn_at.is_some_and(|at| call.now().since(at) < CHEAP_DRAW);
+    if !was_cheap && !request.is_retry {
+        call.replica.adapt_closing(wanted);
+    }
 
     // The first copy may have drawn in time and still be running. This makes it draw again, beyond the deadline.
     if must_draw && matches!(choice, TimestampChoice::TooLate(_)) {
