@@ -212,6 +212,8 @@ impl Running {
             storage_writes: self.node.disk.keys_written(),
             storage_ingested_keys: self.node.store.ingested_keys(),
             index_entries_sent: self.node.sorts.entries_sent(),
+            read_leases: self.node.store.held_read_leases() as u64,
+            leased_reads: self.node.store.leased_reads(),
             joins_open: self.node.joins.open_joins() as u64,
             join_rows: self.node.joins.counts.joined_rows.load(Ordering::Relaxed),
             join_sent_bytes: self.node.joins.counts.sent_bytes.load(Ordering::Relaxed),

@@ -78,6 +78,8 @@ pub(crate) struct ShardSample {
     pub(crate) storage_writes: u64,
     pub(crate) storage_ingested_keys: u64,
     pub(crate) index_entries_sent: u64,
+    pub(crate) read_leases: u64,
+    pub(crate) leased_reads: u64,
     pub(crate) joins_open: u64,
     pub(crate) join_rows: u64,
     pub(crate) join_sent_bytes: u64,
@@ -240,6 +242,8 @@ struct ShardMetrics {
     storage_row_cache_hits: Counter,
     storage_damage_errors: Counter,
     index_entries_sent: Counter,
+    read_leases: Gauge,
+    leased_reads: Counter,
     joins_open: Gauge,
     join_rows: Counter,
     join_sent_bytes: Counter,
@@ -310,6 +314,8 @@ impl ShardMetrics {
                 "Keys that loads wrote as files",
             ),
             index_entries_sent: counter(to, "index_entries_sent", "Entries sorted for other nodes"),
+            read_leases: gauge(to, "read_leases", "Ranges whose read lease this node holds"),
+            leased_reads: counter(to, "leased_reads", "Reads served under those leases"),
             joins_open: gauge(to, "joins_open", "Parallel joins in which this node has a part"),
             join_rows: counter(to, "join_rows", "Rows that parallel joins gave on this node"),
             join_sent_bytes: counter(to, "join_sent_bytes", "Rows of joins sent to other nodes"),
@@ -347,6 +353,8 @@ impl ShardMetrics {
         count(&self.storage_ingested_keys, sample.storage_ingested_keys);
         count(&self.index_entries_sent, sample.index_entries_sent);
 
+        set(&self.read_leases, sample.read_leases);
+        count(&self.leased_reads, sample.leased_reads);
         set(&self.joins_open, sample.joins_open);
         count(&self.join_rows, sample.join_rows);
         count(&self.join_sent_bytes, sample.join_sent_bytes);

@@ -13,6 +13,7 @@ async fn a_followers_process_reads_what_the_leader_wrote() {
     let follower = leader % 3 + 1;
     let writer = cluster.client(leader - 1).await;
     let reader = cluster.client(follower - 1).await;
+    reader.simple_query("SET sharddb.disabled_shortcuts = read_lease").await.expect("set");
     let (by_leader, by_follower) =
         (format!("r{range} (n{leader})"), format!("r{range} (n{follower})"));
     for i in 0..50 {

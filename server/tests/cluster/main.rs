@@ -76,6 +76,7 @@ mod postgres;
 mod process;
 mod protocol;
 mod psql;
+mod read_leases;
 mod recovery;
 mod replication;
 mod restarts;
