@@ -200,6 +200,7 @@ impl Running {
             raft_ready_batches: raft.groups_synced,
             raft_syncs: raft.syncs,
             raft_elections_won: raft.elections_won,
+
             raft_snapshots_installed: raft.snapshots_installed,
             raft_snapshot_received_bytes: raft.snapshot_received_bytes,
             raft_snapshot_files_ingested: raft.snapshot_files_ingested,

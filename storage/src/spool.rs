@@ -51,13 +51,13 @@ pub struct SegmentLimits {
 /// A table file costs a sync, so it holds at least this part of a batch.
 const TABLES_PER_BATCH: usize = 4;
 
-#[derive(Encode, Decode)]
+#[derive(Debug, Encode, Decode)]
 struct Header {
     spans: SpanSet,
     label: Blob,
 }
 
-#[derive(Encode, Decode)]
+#[derive(Debug, Encode, Decode)]
 struct Segment {
     /// The chunks up to its end.
     chunks: u64,
@@ -298,5 +298,13 @@ impl SpoolWriter {
         files.write_file(&self.spool.name(self.segments), &to_message(&segment))?;
         self.segments += 1;
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn kept_bytes_are_read() {
+        testkit::kept_bytes! { "spool_header": super::Header, "spool_segment": super::Segment }
     }
 }

@@ -81,6 +81,7 @@ mod tests {
             "replica_state": local::ReplicaState,
             "replica_tombstone": local::Tombstone,
             "snapshot_install": events::InstallSnapshot,
+            "snapshot_label": snapshot::incoming::StreamLabel,
             "snapshot_tail": snapshot::pinned::SnapshotTail,
             "intent": storage::mvcc::Intent,
             "txn_record": storage::mvcc::TxnRecord,

@@ -160,6 +160,7 @@ impl StatsBoard {
             groups_synced: load(&self.groups_synced),
             messages_sent: load(&self.messages_sent),
             messages_received: load(&self.messages_received),
+
             snapshots_sent: load(&self.snapshots_sent),
             snapshots_installed: load(&self.snapshots_installed),
             snapshot_received_bytes: load(&self.snapshot_received_bytes),

@@ -36,8 +36,8 @@ impl IncomingSnapshots {
 }
 
 /// Identifies a stream. A spool stores it.
-#[derive(Clone, Copy, Encode, Decode)]
-pub(super) struct StreamLabel {
+#[derive(Clone, Copy, Debug, Encode, Decode)]
+pub(crate) struct StreamLabel {
     pub(super) stream: u64,
     pub(super) from: (NodeId, ReplicaId),
     pub(super) to: ReplicaId,
