@@ -2,7 +2,7 @@
 //!
 //! **A target stays until it is reached**, although the steps towards it change the sizes and loads by which it was chosen.
 
-use super::cost::{CommitRates, Estimate};
+use super::cost::CommitRates;
 use super::{Colocator, Grouping};
 use crate::placement::{Colocation, Goal, Handover, Layout, Owners};
 use base::colocation::{AffinitySet, Group, IndexRef, Member, with_gaps};

@@ -26,7 +26,8 @@ impl Round<'_> {
             return;
         }
 
-        let pinned = self.follow_callers(layout);
+        let mut pinned = self.follow_callers(layout);
+        self.follow_writers(layout, &mut pinned);
         self.follow_zones(layout, &pinned);
         self.spread_load(layout, &pinned);
 

@@ -105,6 +105,22 @@ impl<'a> Round<'a> {
             .then_some((main, oracle))
     }
 
+    /// Brings the system tables to the busiest leader, whose transactions take values of sequences there.
+    pub(super) fn follow_writers(&mut self, layout: &Layout, pinned: &mut Pinned) {
+        if let Some(system) = data_ranges(layout).next().filter(|own| own.spans.start().is_empty())
+            && !pinned.contains_key(&system.range)
+            && system.load <= self.goal.range_load_max / 4
+            && self.is_cheap_to_copy(system)
+            && let Some(node) =
+                busiest_leader(layout, pinned).filter(|node| self.tally.is_up(*node))
+            && self.may_lead(system, self.tally.node(node))
+            && (system.voters.contains(&node) || self.may_join(system, self.tally.node(node)))
+        {
+            pinned.insert(system.range, node);
+            self.lead_on(system, node, Reason::Busiest(node));
+        }
+    }
+
     /// Brings leaders to the zones that their databases prefer.
     pub(super) fn follow_zones(&mut self, layout: &Layout, pinned: &Pinned) {
         for range in data_ranges(layout).filter(|range| range.leader_zone.is_some()) {
