@@ -61,6 +61,7 @@ mod memory;
 mod migrate;
 mod monitoring;
 mod newer_tables;
+mod non_voters;
 mod notifications;
 mod outage;
 mod overload;

@@ -167,6 +167,7 @@ async fn wrong_settings_are_refused() {
         "'range.max_bytes', '1h'",
         "'range.max_colocated_bytes', '0'",
         "'repair.after_ms', '1'",
+        "'range.read_leases', 'maybe'",
     ] {
         let refused = client.batch_execute(&format!("SELECT sharddb.set_setting({setting})")).await;
         assert_eq!(refused.expect_err(setting).code().map(|code| code.code()), Some("22023"));

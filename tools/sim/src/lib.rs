@@ -30,6 +30,7 @@ mod model;
 mod nemesis;
 mod network;
 mod node;
+mod non_voters;
 mod placement;
 mod recovery;
 mod regroup;

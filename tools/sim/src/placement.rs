@@ -109,7 +109,10 @@ fn is_sound(layout: &Layout) -> bool {
     let zones: BTreeMap<NodeId, &str> = staying.map(|node| (node.id, node.zone.as_str())).collect();
     layout.ranges.iter().all(|range| {
         let own: BTreeSet<&&str> = range.voters.iter().filter_map(|node| zones.get(node)).collect();
-        range.voters.len() == 3 && own.len() == 3 && !range.is_changing
+        range.voters.len() == 3
+            && own.len() == 3
+            && !range.is_changing
+            && range.non_voters.iter().all(|node| zones.contains_key(node))
     })
 }
 

@@ -116,6 +116,9 @@ pub fn run(seed: u64, themes: Themes) -> Outcome {
         if executor.chance(0.5) {
             executor.spawn(Owner::OUTSIDE, Box::pin(regroup::run(clients.clone(), end)));
         }
+        if themes.has(Theme::NonVoters) {
+            executor.spawn(Owner::OUTSIDE, Box::pin(crate::non_voters::run(clients.clone(), end)));
+        }
         let copies = Arc::new(Mutex::new(Copies::new()));
         if themes.has_jobs() {
             executor.spawn(

@@ -35,6 +35,8 @@ pub enum Theme {
     Delegation,
     /// Joins run as tasks on all nodes, beside writers and splits.
     Joins,
+    /// Non-voting replicas come, go and are promoted.
+    NonVoters,
     /// Disks fill and stall.
     SickDisks,
     /// Nodes are lost beside splits, merges and moves, and the cluster is recovered.

@@ -17,6 +17,7 @@ mod leadership;
 mod leases;
 mod locks;
 mod nodes;
+mod non_voters;
 mod periods;
 mod read_leases;
 mod reads;
@@ -188,6 +189,11 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leaders::commit_across_a_merge => Some(Bug::MergeForgetsReads),
         leaders::transfer_after_a_failed_one => Some(Bug::StaleLocksInherited),
         leaders::merge_with_a_lagging_replica => Some(Bug::MergeDoesNotWait),
+        non_voters::merge_with_a_lagging_non_voter => Some(Bug::MergeDoesNotWait),
+        non_voters::non_voter_outlasts_changes => None,
+        non_voters::non_voter_makes_no_majority => None,
+        non_voters::recovery_keeps_a_non_voter => None,
+        non_voters::recovery_from_a_non_voter => None,
         leaders::commit_to_a_frozen_range => Some(Bug::FrozenRangeServes),
         leaders::hot_row_beside_merges => Some(Bug::MergeRefusesCommits),
         span_sets::removal_around_a_gap => Some(Bug::GapsCleared),

@@ -12,7 +12,7 @@ use node::recovery::{Fate, Report, Request};
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-async fn recover_without(script: &Script, lost: &[u64]) -> Report {
+pub(super) async fn recover_without(script: &Script, lost: &[u64]) -> Report {
     lost.iter().for_each(|node| script.cluster.lose(NodeId(*node)));
     let report = run_command(&script.cluster, 0.0).await.expect("a recovery");
     script.sleep(10_000).await;

@@ -135,3 +135,11 @@ fn seeds_with_colocation() {
 fn seeds_with_ddl() {
     run_seeds(|_| Ddl.into(), testkit::seeds(USUAL), &[]);
 }
+
+#[test]
+fn seeds_with_non_voters() {
+    const BESIDE: [sim::Theme; 5] = [Plain, Placement, Faultless, Recovery, HotRows];
+    let themes = |seed: u64| Themes::of(&[NonVoters, BESIDE[seed as usize / 2 % BESIDE.len()]]);
+    let expected = ["new non-voter done", "removed non-voter done", "promoted non-voter done"];
+    run_seeds(themes, testkit::seeds(1..9), &expected);
+}
