@@ -166,6 +166,8 @@ after(async () => {
 
 test("a trusted caller needs no form", () => see("Any one node can be lost now"));
 
+test("the overview says what limits the cluster", () => see(/limits? the cluster/));
+
 test("a query shows its rows, its plan and its error", async () => {
   await type("SELECT sum(balance) AS total, NULL AS nothing FROM accounts");
   await page.getByRole("cell", { name: "100000" }).waitFor();

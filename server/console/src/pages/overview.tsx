@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { query } from "../api";
+import { Bottleneck } from "../bottleneck";
 import { Chart } from "../chart";
 import { bytes, count, duration, percent } from "../format";
 import { type Node, type Placement, health } from "../health";
@@ -115,6 +116,7 @@ export function Overview(): JSX.Element {
               <p class={`health ${tone}`} role="status">
                 {text}
               </p>
+              <Bottleneck />
               <Nodes nodes={nodes} open={open} setOpen={setOpen} />
             </>
           );

@@ -17,6 +17,7 @@ interface Range extends Requests {
   leader: number | null;
   replicas: number[];
   learners: number[];
+  non_voters: number[];
   bytes: number;
   /** All spans of the range. */
   spans: Range[];
@@ -36,7 +37,7 @@ const LANES_MAX = 12;
 const SPANS_MAX = 6;
 const HOTTEST_MAX = 5;
 
-const RANGES = `SELECT range_id, start_key, end_key, coalesce(database_name || '.' || table_name, '') AS name, leader, replicas, learners, bytes
+const RANGES = `SELECT range_id, start_key, end_key, coalesce(database_name || '.' || table_name, '') AS name, leader, replicas, learners, non_voters, bytes
   FROM sharddb.ranges`;
 
 /** One span for each range. */
@@ -57,11 +58,12 @@ function Replicas({ ranges, lane }: { ranges: Range[]; lane: Lane }): JSX.Elemen
   const node = lane.node_id;
   const [leads, holds] = [share((range) => range.leader === node), share((range) => range.replicas.includes(node))];
   const isLearner = ranges.some((range) => range.learners.includes(node));
+  const isNonVoter = ranges.some((range) => range.non_voters.includes(node));
   const color = lane.is_live ? nodeColor(node) : "var(--bad)";
   const strength = lane.is_live ? 25 * holds + 75 * leads : 45 * holds;
   return (
     <i
-      class={isLearner ? "learner" : ""}
+      class={isLearner ? "learner" : isNonVoter ? "non-voter" : ""}
       style={{ color, background: `color-mix(in srgb, ${color} ${strength}%, transparent)` }}
     />
   );
@@ -82,6 +84,7 @@ function Detail({ ranges }: { ranges: Range[] }): JSX.Element {
       {own && (
         <span>
           on nodes {own.replicas.join(", ")} · led by {own.leader ?? "none"}
+          {own.non_voters.length > 0 && ` · non-voters on ${own.non_voters.join(", ")}`}
         </span>
       )}
       {own && own.spans.length > 1 && (
@@ -209,7 +212,7 @@ export function Ranges(): JSX.Element {
     }
     const [ranges, lanes, requests] = await Promise.all([
       query<Range>(RANGES, { signal }),
-      query<Lane>("SELECT node_id, is_live FROM sharddb.nodes WHERE roles LIKE '%shard%' ORDER BY 1", { signal }),
+      query<Lane>("SELECT node_id, is_live FROM sharddb.nodes WHERE roles ~ 'shard|reader' ORDER BY 1", { signal }),
       read(signal),
     ]);
     const heat = rates(before.current, requests);
@@ -247,6 +250,10 @@ export function Ranges(): JSX.Element {
           <span>
             <i class="follower" />
             follower
+          </span>
+          <span>
+            <i class="non-voter" />
+            non-voter
           </span>
           <span>
             <i class="learner" />
