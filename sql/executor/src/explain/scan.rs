@@ -166,17 +166,26 @@ impl Maker<'_> {
 }
 
 fn add_method(scan: &Scan, method: ScanMethod, out: &mut PlanNode) {
-    let mut words = vec![match method.source {
+    let source = match method.source {
+        KeySource::Buckets if scan.has_one_prefix() => KeySource::Spans,
+        source => source,
+    };
+    let mut words = vec![match source {
         KeySource::Keys => "keys",
         KeySource::Spans => "spans",
+
         KeySource::Buckets => "merged buckets",
         KeySource::Groups => "groups",
         KeySource::Search => "index search",
     }];
     words.extend((!scan.has_all_columns()).then_some("row lookup"));
-    words.extend(method.is_local_first.then_some("local first"));
-    words.extend((method.batching != Batching::None).then_some("batched"));
-    words.extend((method.is_concurrent && scan.limit.is_none()).then_some("concurrent"));
+
+    // A merge and a search send their own requests.
+    if matches!(source, KeySource::Spans | KeySource::Groups) {
+        words.extend(method.is_local_first.then_some("local first"));
+        words.extend((method.batching != Batching::None).then_some("batched"));
+        words.extend((method.is_concurrent && scan.limit.is_none()).then_some("concurrent"));
+    }
     out.details.push(("Read Method", words.join(", ")));
 
     let locking = match method.locking {
