@@ -262,7 +262,12 @@ pub(super) fn pull(
 /// Moves the parts of a condition that use outer columns to `pulled`, and returns the rest.
 fn pull_tied(condition: Expr, outer: &BTreeSet<ColId>, pulled: &mut Vec<Expr>) -> Expr {
     let is_own = |part: &Expr| part.columns().is_disjoint(outer);
-    let (own, tied): (Vec<_>, Vec<_>) = condition.into_conjuncts().into_iter().partition(is_own);
+    let mut parts = condition.into_conjuncts();
+    if !parts.iter().all(is_own) {
+        super::join_guards::guard_keys(&mut parts, &|expr| expr.columns().is_empty());
+    }
+
+    let (own, tied): (Vec<_>, Vec<_>) = parts.into_iter().partition(is_own);
     pulled.extend(tied);
     Expr::and(own)
 }
