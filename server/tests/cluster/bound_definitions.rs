@@ -69,6 +69,8 @@ async fn version_7_stores_only_what_its_binaries_bind_alike() {
             client.batch_execute(&format!("CREATE VIEW v AS {query}")).await.expect_err(query);
         assert_eq!(error.code().map(|own| own.code()), Some(code), "{query}");
     }
+    let partition = "CREATE TABLE coded (c code) PARTITION BY LIST (c); CREATE TABLE a PARTITION OF coded FOR VALUES IN ('a')";
+    assert_eq!(crate::past::failure(&client, partition).await, "55000");
     let before = rows(&client, "TABLE changed").await;
 
     cluster.roll(0, &[("SHARDDB_UPGRADE_AFTER_S", "1")]).await;
@@ -80,6 +82,7 @@ async fn version_7_stores_only_what_its_binaries_bind_alike() {
             .await
             .expect(query);
     }
+    client.batch_execute(partition).await.expect(partition);
     assert_eq!(rows(&client, "TABLE changed").await, before);
     assert_ne!(rows(&client, changed).await, before);
 }
