@@ -10,7 +10,7 @@ use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::codec::{from_message, put_message_at, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
-use base::{BoxFuture, KvError, KvResult, NodeId};
+use base::{BoxFuture, KvError, KvResult, NodeId, Version};
 use node::Node;
 use node::control::{ControlRequest, ControlResponse};
 use rpc::{Caller, Handler};
@@ -92,6 +92,7 @@ impl Handler for NodeHandler {
         self.observed.metrics.remote_requests.inc();
         let (admission, node) = (self.admission.clone(), self.node.get().cloned());
         let observed = self.observed.clone();
+        let active = node.as_ref().map_or(Version::INTEGRITY, |node| node.client.active_version());
         let recovery = self.recovery.get().expect("set at the start").clone();
 
         Box::pin(async move {
@@ -109,7 +110,7 @@ impl Handler for NodeHandler {
                 Err(_) => ControlResponse::Failed("the request is of another version".into()),
             };
             match response {
-                ControlResponse::Delegated(..) => delegation_message(&response),
+                ControlResponse::Delegated(..) => delegation_message(active, &response),
                 _ => to_message(&response),
             }
         })
@@ -151,8 +152,8 @@ async fn answer(
 }
 
 /// Encodes a delegated transaction or its answer in one pass.
-pub(super) fn delegation_message(message: &impl bincode::Encode) -> Vec<u8> {
+pub(super) fn delegation_message(version: Version, message: &impl bincode::Encode) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(1024);
-    put_message_at(base::Version::INTEGRITY, message, &mut bytes);
+    put_message_at(version, message, &mut bytes);
     bytes
 }

@@ -63,7 +63,7 @@ impl Host for ProcessHost {
         let peers = self.peers.clone();
         let (sessions, payload) = match request {
             ControlRequest::Delegate(..) => {
-                (Some(self.sessions.clone()), delegation_message(request))
+                (Some(self.sessions.clone()), delegation_message(Version::INTEGRITY, request))
             }
             _ => (None, to_message(request)),
         };
