@@ -171,6 +171,7 @@ impl Usage {
             write_load: own.write_load.rate().unwrap_or(0.0).round() as u64,
             reads: own.readers.demands(),
             knows_readers: now.since(own.since) >= horizon,
+            holds_set: false,
         };
     }
 }

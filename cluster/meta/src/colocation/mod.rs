@@ -129,6 +129,10 @@ impl Colocator {
         let memory = std::mem::take(&mut self.memory);
         let (colocation, memory) = Targets::new(self, layout, goal, (now, window)).find(memory);
         self.memory = memory;
+        for at in colocation.set_ranges.iter().flatten() {
+            layout.ranges[*at].demand.holds_set = true;
+        }
+
         for (zone, spans) in &colocation.zones {
             for range in layout.ranges.iter_mut().filter(|range| !range.spans.is_disjoint(spans)) {
                 let known = range.spans.intersect(&colocation.known);

@@ -161,7 +161,7 @@ impl<'a> Targets<'a> {
                 let mut state = before.sets.remove(&id).unwrap_or_default();
                 let strays = self.gather(set, &ranges, &mut state);
                 memory.sets.insert(id, state);
-                found.divided_sets.extend((ranges.len() > 1).then_some(ranges));
+                found.set_ranges.push(ranges);
 
                 if !strays.is_empty() {
                     self.hand_over(strays, &set.members().collect::<Vec<_>>(), false, &mut found);

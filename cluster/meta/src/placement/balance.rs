@@ -113,6 +113,11 @@ impl Round<'_> {
         if range.range == RangeId::META || range.voters.len() < 3 {
             return None;
         }
+        // Sequences keep their leader.
+        if range.is_system() && giver.view.id == range.leader {
+            return None;
+        }
+
         let emptier = self
             .tally
             .takers()

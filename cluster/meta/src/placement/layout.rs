@@ -131,6 +131,8 @@ pub struct Demand {
     pub reads: Vec<ReadDemand>,
     /// It was watched for long enough to tell that the others do not.
     pub knows_readers: bool,
+    /// It has keys of an affinity set.
+    pub holds_set: bool,
 }
 
 /// What a replica on one node would have saved and cost lately.
@@ -146,6 +148,11 @@ pub struct ReadDemand {
 }
 
 impl RangeView {
+    /// True for the range of the system tables.
+    pub(super) fn is_system(&self) -> bool {
+        self.range != RangeId::META && self.spans.start().is_empty()
+    }
+
     /// The nodes of its voters and non-voters.
     pub(crate) fn holders(&self) -> impl Iterator<Item = NodeId> {
         self.voters.iter().chain(&self.non_voters).copied()
@@ -194,8 +201,9 @@ pub struct Goal {
 impl Goal {
     /// What a replica counts for: 1 if it is nearly empty, 5 if it is full, and more if it holds a large set.
     pub(super) fn weight(&self, range: &RangeView) -> usize {
-        let bytes = range.bytes.min(self.colocated_bytes_max.max(2 * self.range_bytes_max));
-        1 + (4 * bytes / self.range_bytes_max) as usize
+        // Any other range that large is about to be split.
+        let most = if range.demand.holds_set { u64::MAX } else { 8 };
+        1 + (4 * range.bytes / self.range_bytes_max).min(most) as usize
     }
 }
 

@@ -107,7 +107,7 @@ impl<'a> Round<'a> {
 
     /// Brings the system tables to the busiest leader, whose transactions take values of sequences there.
     pub(super) fn follow_writers(&mut self, layout: &Layout, pinned: &mut Pinned) {
-        if let Some(system) = data_ranges(layout).next().filter(|own| own.spans.start().is_empty())
+        if let Some(system) = data_ranges(layout).next().filter(|own| own.is_system())
             && !pinned.contains_key(&system.range)
             && system.load <= self.goal.range_load_max / 4
             && self.is_cheap_to_copy(system)
@@ -212,7 +212,11 @@ impl<'a> Round<'a> {
     pub(super) fn spread_leaders(&mut self, layout: &Layout, pinned: &Pinned) {
         let is_few = data_ranges(layout).count() <= FEW_RANGES;
         let bytes_min = if is_few { self.goal.range_bytes_max / SMALL } else { 0 };
-        for range in data_ranges(layout).filter(|range| range.bytes >= bytes_min) {
+
+        // A new leader of the system tables holds up every sequence, and may skip values.
+        for range in
+            data_ranges(layout).filter(|range| range.bytes >= bytes_min && !range.is_system())
+        {
             if self.tally.transfers >= TRANSFERS_MAX
                 || pinned.contains_key(&range.range)
                 || !self.is_sound(range)

@@ -140,7 +140,12 @@ impl Round<'_> {
         };
 
         let mut pooled = BTreeSet::new();
-        for ranges in layout.colocation.iter().flat_map(|colocation| &colocation.divided_sets) {
+        for ranges in layout
+            .colocation
+            .iter()
+            .flat_map(|colocation| &colocation.set_ranges)
+            .filter(|own| own.len() > 1)
+        {
             for (node, (reads, commits)) in
                 ReadDemand::sums(ranges.iter().flat_map(|at| candidates(*at)))
             {

@@ -19,8 +19,8 @@ pub struct Colocation {
     /// What splits must respect.
     pub sets: Vec<AffinitySet>,
     pub handovers: Vec<Handover>,
-    /// The ranges of each affinity set that has several, by their places in the layout.
-    pub divided_sets: Vec<BTreeSet<usize>>,
+    /// The ranges of each affinity set, by their places in the layout.
+    pub set_ranges: Vec<BTreeSet<usize>>,
     /// The keys of all indexes and of the system tables. The others go with whatever lies beside them.
     pub known: SpanSet,
     /// The keys of the databases that prefer a zone.
