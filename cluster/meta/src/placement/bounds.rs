@@ -11,6 +11,9 @@ use std::collections::BTreeSet;
 /// Most splits and merges that run at a time.
 pub(super) const RESHAPES_MAX: usize = 4;
 
+/// The move of a range this small mostly waits for round trips, so several go to one node at a time.
+const SMALL_BYTES: u64 = 2 << 20;
+
 /// Two neighbours merge below this share of the limit.
 const MERGED_SHARE: u64 = 4;
 
@@ -153,11 +156,11 @@ impl Round<'_> {
     /// Moves a range to the nodes of another.
     pub(super) fn bring(&mut self, range: &RangeView, to: &RangeView, reason: Reason) {
         let (add, remove) = (only_in(to, range), only_in(range, to));
-        if add
-            .iter()
-            .map(|node| self.tally.node(*node))
-            .all(|node| node.incoming == 0 && node.suits(range))
-        {
+        let incoming_max = if range.bytes <= SMALL_BYTES { RESHAPES_MAX } else { 1 };
+        if add.iter().map(|node| self.tally.node(*node)).all(|node| {
+            (node.incoming < incoming_max || range.non_voters.contains(&node.view.id))
+                && node.suits(range)
+        }) {
             self.take(range, Action::Change { add, remove }, reason);
         }
     }
