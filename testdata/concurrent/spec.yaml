@@ -249,6 +249,10 @@ accepted:
   - manual: a write at READ COMMITTED that waited for a row behind a join
     findings:
       - '\w+/\w+/committed/.*child_.* update_join: rows -> none'
+      - '\w+/\w+/committed/.*(insert_same_|upsert|/merge).* \w+_by_merge: none -> \w+'
   - manual: ON CONFLICT DO NOTHING on an exclusion constraint above READ COMMITTED
     findings:
       - '\w+/keyless/repeatable/.* upsert_any: 40001 -> none'
+  - manual: a second UPDATE of a row in one transaction that keeps its foreign key
+    findings:
+      - 'upgrade/\w+/\w+/child_update/\w+/child_update \w+ (child_update: (waits|40P01) -> rows|(update|delete)\w*: 40P01 -> waits)'
