@@ -41,7 +41,7 @@ def artifacts(messages: bytes) -> dict[str, Path]:
 
 
 def prebuilt(path: Path) -> dict[str, Path]:
-    found = {file.name.split(".")[-1]: file for file in path.iterdir()} if path.is_dir() else artifacts(path.read_bytes())
+    found = {file.name.split(".")[-1]: file for file in path.glob("[!.]*")} if path.is_dir() else artifacts(path.read_bytes())
     if missing := [name for name in PROGRAMS if name not in found]:
         sys.exit(f"{path} lacks {', '.join(missing)}")
     return found
