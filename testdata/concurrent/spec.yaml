@@ -228,7 +228,7 @@ accepted:
       - '\w+/keyless/.*/update_code.* insert_same_id: waits -> 23505'
   - manual: a transaction that deletes a row and inserts one with the same key
     findings:
-      - '\w+/\w+/committed/(.*/)?(delete\w*|update_id)/(.*/)?(insert_same_\w+|upsert\w*|merge) \w+ ((lock|update|delete)\w*: none -> \w+|child_\w+: 23503 -> rows)'
+      - '\w+/\w+/committed/(.*/)?(delete\w*|update_id)/(.*/)?(insert_same_\w+|upsert\w*|merge) \w+ ((lock|update|delete)\w*: none -> \w+|child_\w+: 23503 -> rows|merge: 23505 -> rows)'
       - '\w+/\w+/repeatable/delete\w*/.*/(insert_same_\w+|upsert\w*|merge) \w+ (child_|lock_key_share)\w*: 40001 -> rows'
   - manual: a foreign key check above READ COMMITTED, if another unique key of the parent has changed
     findings:
