@@ -109,16 +109,14 @@ def differential(plan: Plan) -> list[Unit]:
 
 def concurrent(plan: Plan) -> list[Unit]:
     env = {"SEED": str(plan.seed)} | plan.given("HISTORY", "HISTORIES", "RANGES")
-    parts = 1 if "HISTORY" in env else math.ceil(int(env["HISTORIES"]) / 25) if "HISTORIES" in env else 127
-    test, chosen = "concurrent::all_histories_go_as_in_postgresql", range(min(parts, plan.count(6, parts)))
+    parts = 1 if "HISTORY" in env else math.ceil(int(env["HISTORIES"]) / 25) if "HISTORIES" in env else 251
+    test, chosen = "concurrent::all_histories_go_as_in_postgresql", range(min(parts, plan.count(5, parts)))
     timeout = 86_400 if "HISTORY" in env else 1800  # A pattern may match any number of them.
     return [cluster_test(test, env | {"PART": f"{part}/{parts}"}, timeout) for part in chosen]
 
 
 def expression_pairs(plan: Plan) -> list[Unit]:
-    parts = 6
-    chosen = [(plan.seed + number) % parts for number in range(min(parts, plan.count(2, parts)))]
-    return [cluster_test("compare::pairs::all_on_three_nodes", {"PART": f"{part}/{parts}"}) for part in chosen]
+    return [cluster_test("compare::pairs::all_on_three_nodes", {"PART": f"{part}/3"}) for part in range(3)]
 
 
 def replica_reads(plan: Plan) -> list[Unit]:
@@ -148,7 +146,7 @@ RELEASE_SUITES: dict[str, Callable[[Plan], list[Unit]]] = {
     "torture": lambda plan: list(plan.fault_runs("", 150, sample=2, whole=12)),
     "differential": differential,
     "expression-pairs": expression_pairs,
-    "delegated": lambda plan: list(plan.scripts("slt::with_delegation", 24, sample=24)),
+    "delegated": lambda plan: list(plan.scripts("slt::with_delegation", 24, sample=72)),
     "upgrade": upgrade,
 }
 SUITES = RELEASE_SUITES | {"joins": large_tests("parallel_joins::"), "rolling-restart": large_tests("restarts::")}

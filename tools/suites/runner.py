@@ -61,7 +61,7 @@ class Runner:
 
     def start(self, unit: Unit, ports: range, log: Path) -> subprocess.Popen[bytes]:
         env = {name: value for name, value in os.environ.items() if name not in WITHHELD} | unit.env
-        env |= {"TEST_ROOT": str(self.copies), "TEST_BINARY": str(self.copies / "sharddb")}
+        env |= {"TEST_ROOT": str(self.copies), "TEST_BINARY": str(self.copies / "sharddb"), "RUST_BACKTRACE": "0"}
         env |= {"TEST_PORTS": f"{ports[0]}-{ports[-1]}", "PYTHONPATH": str(self.copies / "tools")}
         if unit.program == "torture":
             command = [sys.executable, "-m", "torture", "./sharddb", "--port", str(ports[0])]
