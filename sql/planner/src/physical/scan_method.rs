@@ -100,6 +100,8 @@ fn role(root: &PhysicalPlan, awaited: &[Awaited], has_output: bool) -> Role {
 fn method(scan: &Scan, is_short: bool, role: Role) -> ScanMethod {
     let mut method =
         ScanMethod { locking: locking(scan, is_short, role), ..ScanMethod::general(scan) };
+
+    // The other shortcuts are about spans.
     if method.source != KeySource::Keys {
         method.batching = batching(scan);
         method.is_local_first = !scan.has_all_columns() || defers_fragment(scan, is_short);
