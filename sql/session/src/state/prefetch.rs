@@ -11,7 +11,7 @@ use std::time::Duration;
 /// Each value that is taken prolongs a streak by this.
 const CREDIT: Duration = Duration::from_millis(10);
 
-/// No guessed value gets older, and announced ones are void after so long a pause.
+/// No guessed value gets older.
 const AGE_MAX: Duration = Duration::from_secs(1);
 
 /// From a streak of so many values on, a multiple of it is fetched.
@@ -23,8 +23,10 @@ pub(crate) struct Prefetch {
     pub values: SequenceValues,
     /// Announced and not yet taken.
     pub expected: u32,
+    /// The values are for those rows, however long the statement pauses.
+    is_announced: bool,
     streak: u32,
-    /// The values and the streak end then.
+    /// Other values and the streak end then.
     deadline: MonoTime,
     fetched: MonoTime,
 }
@@ -32,11 +34,19 @@ pub(crate) struct Prefetch {
 impl Prefetch {
     pub(crate) fn new(sequence: Arc<Sequence>) -> Prefetch {
         let (values, never) = (SequenceValues::default(), MonoTime::default());
-        Prefetch { sequence, values, expected: 0, streak: 0, deadline: never, fetched: never }
+        Prefetch {
+            sequence,
+            values,
+            expected: 0,
+            is_announced: false,
+            streak: 0,
+            deadline: never,
+            fetched: never,
+        }
     }
 
     pub(crate) fn next(&mut self, now: MonoTime) -> Option<i64> {
-        if now >= self.deadline {
+        if now >= self.deadline && !self.is_announced {
             (self.streak, self.deadline) = (0, now);
             return None;
         }
@@ -64,16 +74,16 @@ impl Prefetch {
 
     /// No value that it holds is used any more.
     pub(crate) fn expire(&mut self) {
-        (self.expected, self.deadline) = (0, MonoTime::default());
+        (self.expected, self.is_announced, self.deadline) = (0, false, MonoTime::default());
     }
 
     fn pop(&mut self, now: MonoTime) -> Option<i64> {
         let value = self.values.pop()?;
         self.deadline = match self.expected {
             0 => (self.deadline + CREDIT).min(self.fetched + AGE_MAX),
-            1 => now,
-            _ => now + AGE_MAX,
+            _ => now,
         };
+        self.is_announced = self.expected > 1;
         (self.streak, self.expected) =
             (self.streak.saturating_add(1), self.expected.saturating_sub(1));
         Some(value)

@@ -198,7 +198,7 @@ impl SessionSequences {
 
     /// The next attempt of a statement gets the values again that were drawn since the mark.
     pub(crate) fn reuse_since(&mut self, mark: usize) {
-        self.prefetches.values_mut().for_each(Prefetch::expire);
+        self.expire_prefetches();
         for (counter, value) in self.drawn.drain(mark.min(self.drawn.len())..).rev() {
             self.unused.entry(counter).or_default().push(value);
         }
@@ -217,8 +217,13 @@ impl SessionSequences {
         entry.or_insert_with(|| Prefetch::new(sequence.clone()))
     }
 
-    pub(crate) fn forget_unused(&mut self) {
+    /// After an error, the rows that were announced do not come.
+    pub(crate) fn expire_prefetches(&mut self) {
         self.prefetches.values_mut().for_each(Prefetch::expire);
+    }
+
+    pub(crate) fn forget_unused(&mut self) {
+        self.expire_prefetches();
         self.unused.clear();
     }
 

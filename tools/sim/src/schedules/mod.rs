@@ -99,6 +99,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         sequences::order_returns_after_a_burst => Some(Bug::ExpiredBlockUsed),
         sequences::order_returns_after_a_burst => Some(Bug::OvertakenValuesReturn),
         sequences::delegated_values => None,
+        sequences::insert_pauses => None,
         reads::function_beside_transfers => Some(Bug::OptimisticRowsStreamed),
         reads::queries_beside_a_slow_commit => None,
         index_builds::shares_of_a_build => None,

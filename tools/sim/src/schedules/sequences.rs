@@ -6,6 +6,7 @@ use base::api::RangeOp;
 use base::api::admin::TransferLeaderRequest;
 use base::{Key, NodeId};
 use catalog::layout::SEQUENCE_TABLE;
+use futures::future::{join, join_all};
 use std::collections::BTreeSet;
 use std::pin::pin;
 use txn::Costs;
@@ -152,7 +153,34 @@ pub(super) async fn delegated_values(script: Script) -> Verdict {
 
     let busy =
         all.chunks_mut(1).map(|own| draw(&script, own, INSERT, (200, 0))).collect::<Vec<_>>();
-    let busy = futures::future::join_all(busy).await;
+    let busy = join_all(busy).await;
     require(busy.iter().all(|own| own.is_sorted()), format!("out of order: {busy:?}"))?;
     require(busy.iter().flatten().collect::<BTreeSet<_>>().len() == 800, "a value has come twice")
+}
+
+/// The values of an INSERT outlast a pause in which their leader changes, but not an error.
+pub(super) async fn insert_pauses(script: Script) -> Verdict {
+    let mut all = sessions(&script).await;
+    let [first, .., proxy] = &mut all[..] else { unreachable!("there are four nodes") };
+    let schema = "ALTER TABLE t ADD CHECK (n >= 0);
+        CREATE FUNCTION nap() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(2); RETURN new; END';
+        CREATE TRIGGER nap BEFORE INSERT ON t FOR EACH ROW WHEN (new.n = 2) EXECUTE FUNCTION nap()";
+    first.run(schema).await.expect("a trigger");
+
+    let transfer = async {
+        script.sleep(500).await;
+        lead_counters(&script, 2).await;
+    };
+    let insert = proxy.rows("INSERT INTO t (n) VALUES (1), (2), (3) RETURNING id");
+    has_no_gap(&join(insert, transfer).await.0.expect("rows").concat())?;
+
+    let caught = "DO 'BEGIN INSERT INTO t (n) VALUES (-1), (4), (5);
+        EXCEPTION WHEN check_violation THEN PERFORM pg_sleep(1); INSERT INTO t (n) VALUES (6); END'";
+    let overtake = async {
+        script.sleep(500).await;
+        first.run(INSERT).await.expect("a row");
+    };
+    join(proxy.run(caught), overtake).await.0.expect("a handler");
+    let order = first.rows("SELECT n FROM t ORDER BY id").await.expect("rows").concat();
+    require(order == [1, 2, 3, 0, 6], format!("{order:?}"))
 }

@@ -42,6 +42,7 @@ impl Interpreter<'_> {
 
         before_effect(self.shared, self.transaction).await?;
         savepoint.restore(self.shared, self.transaction).await?;
+        self.shared.sequences.lock().expire_prefetches();
         self.transaction.txn.release(savepoint.id);
 
         // The savepoint may have brought back other values of parameters.
