@@ -76,21 +76,27 @@ async fn non_voters_go_with_the_setting_and_with_their_reads() {
         read_until(&reader, &admin, &format!("non_voters = '{nodes}'")).await;
     }
 
-    // Writes take over, and become the limit.
-    let settings = "SELECT sharddb.set_setting('placement.window_ms', '500'), sharddb.set_setting('range.max_load', '10')";
-    admin.batch_execute(settings).await.expect("sets");
-    let work = async {
+    // Writes take over, and become the limit. Many writers reach its rate on a slow machine too.
+    value(&admin, "SELECT sharddb.set_setting('placement.window_ms', '500')").await;
+    let write = async |id: u32| {
+        let client = cluster.client(3).await;
         loop {
-            let sql = "UPDATE accounts SET moves = moves + 1 WHERE id = 70";
-            reader.batch_execute(sql).await.expect("updates");
-            tokio::time::sleep(Duration::from_millis(2)).await;
+            let sql = format!("UPDATE accounts SET moves = moves + 1 WHERE id = {id}");
+            client.batch_execute(&sql).await.expect("updates");
+            tokio::time::sleep(Duration::from_millis(100)).await;
         }
     };
+    let work = async {
+        let _: Vec<()> = futures::future::join_all((60..90).map(&write)).await;
+    };
+
     let checks = async {
         let hot = "JOIN sharddb.leader_of('accounts', 70) USING (range_id)";
+        wait_for(&admin, &format!("non_voters = '{{}}' FROM sharddb.ranges {hot}")).await;
+        let settings = "SELECT sharddb.set_setting('placement.mode', 'off'), sharddb.set_setting('range.max_load', '10')";
+        admin.batch_execute(settings).await.expect("sets");
         wait_for(&admin, &format!("resource = 'leader_writes' FROM sharddb.bottleneck {hot}"))
             .await;
-        wait_for(&admin, &format!("non_voters = '{{}}' FROM sharddb.ranges {hot}")).await;
 
         let gauge = "sharddb_bottleneck{role=\"meta\",resource=\"leader_writes\"} 1";
         let shows = |i: usize| {
