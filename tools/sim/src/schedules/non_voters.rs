@@ -64,10 +64,10 @@ pub(super) async fn recovery_keeps_a_non_voter(script: Script) -> Verdict {
 
 pub(super) async fn recovery_from_a_non_voter(script: Script) -> Verdict {
     add(&script).await;
-    script.cut(3, &[1, 2]);
+    script.cut(2, &[1, 3]);
     script.write(1, 7).await;
     script.sleep(500).await;
 
-    recover_without(&script, &[1, 2]).await;
+    recover_without(&script, &[1, 3]).await;
     require(script.read(1).await == Some(7), "the newest copy is lost")
 }
