@@ -50,6 +50,7 @@ impl Default for History {
                 VecDeque::new(),
             )
         };
+
         History {
             started: now(),
             processors: std::thread::available_parallelism().map_or(1, |count| count.get() as u64),

@@ -49,6 +49,11 @@ fn leader_writes(layout: &Layout, goal: &Goal) -> Option<Bottleneck> {
     let fills_node = is_saturated
         && stands_out(layout, leader)
         && writes > (led / 2).max(goal.range_load_max / 20);
+
+    let hint = match layout.shards() >= goal.factor && writes < 2 * layout.write_share() {
+        true => "The writes are spread over the nodes: add some.",
+        false => "Move clients off that node, take larger nodes, or begin the keys with a tenant.",
+    };
     (writes > goal.range_load_max || fills_node).then(|| Bottleneck {
         resource: Resource::LeaderWrites,
         node: Some(leader.id),
@@ -57,7 +62,7 @@ fn leader_writes(layout: &Layout, goal: &Goal) -> Option<Bottleneck> {
             "Range {} takes {writes} locks and commits a second, and its leader, node {}, uses {} % of its processors.",
             range.range.0, leader.id.0, leader.processor_percent
         ),
-        hint: Some("Move clients off that node, take larger nodes, or begin the keys with a tenant.".into()),
+        hint: Some(hint.into()),
     })
 }
 

@@ -42,6 +42,14 @@ impl Round<'_> {
         let mut amiss: Vec<&RangeView> = layout.ranges.iter().filter(is_amiss).collect();
         amiss.sort_by_key(|range| Reverse(range.bytes));
 
+        // The new parts of a set show no load yet, so its other parts would seem to have more than their share.
+        let sets = layout.colocation.iter().flat_map(|colocation| &colocation.set_ranges);
+        let unmeasured: BTreeSet<RangeId> = sets
+            .filter(|set| set.iter().any(|at| layout.ranges[*at].demand.is_unmeasured))
+            .flatten()
+            .map(|at| layout.ranges[*at].range)
+            .collect();
+
         let (shards, write_share) = (layout.shards(), layout.write_share());
         for range in amiss {
             if self.tally.splits >= RESHAPES_MAX
@@ -50,7 +58,11 @@ impl Round<'_> {
             {
                 continue;
             }
-            let leaders = self.leaders_for_writes(range, shards, write_share);
+
+            let leaders = match unmeasured.contains(&range.range) {
+                true => 0,
+                false => self.leaders_for_writes(range, shards, write_share),
+            };
             let is_busy = (range.load > load_max || leaders > 1) && self.exceeds_share(range);
             let reason = match (range.bytes > above, is_busy) {
                 (true, true) => Reason::LargeAndBusy(range.bytes, range.load),
