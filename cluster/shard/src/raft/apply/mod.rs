@@ -155,7 +155,9 @@ impl Applier {
     fn tell_delayed(&mut self) -> Result<(), RaftError> {
         let Some(delayed) = &mut self.delayed else { return Ok(()) };
         self.notifications.append(delayed);
-        self.flush()
+        self.flush()?;
+        self.send_events();
+        Ok(())
     }
 
     /// Writes the last batch of a poll.
@@ -167,6 +169,12 @@ impl Applier {
     }
 
     fn send_events(&mut self) {
+        // As on real threads, a new range gets its locks before it may lead.
+        if self.delayed.as_ref().is_some_and(|delayed| !delayed.is_empty())
+            && self.events.iter().any(|event| matches!(event, ApplyEvent::Split { .. }))
+        {
+            return;
+        }
         for event in self.events.drain(..) {
             self.core.inbox(event.range()).push(LoopInput::Done(event));
         }
