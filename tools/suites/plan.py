@@ -85,7 +85,7 @@ def interleave(groups: list[list[Unit]]) -> list[Unit]:
 
 
 def simulate(plan: Plan) -> list[Unit]:
-    ranges = {"seeds": plan.seed_ranges(25, sample=200, whole=5000)}
+    ranges = {"seeds": plan.seed_ranges(25, sample=300, whole=5000)}
     ranges |= {test: plan.seed_ranges(10, sample=20, whole=500) for test in plan.snapshot.tests("seeds", "seeds_with")}
     bug = plan.given("BUG")
     return interleave([[Unit("seeds", ["--exact", test], env | bug) for env in own] for test, own in ranges.items()])
@@ -99,7 +99,7 @@ def fuzz(plan: Plan) -> list[Unit]:
 def crossed(plan: Plan) -> list[Unit]:
     modes = plan.snapshot.tests("cluster", "--ignored", "slt::crossed")
     sessions = [] if plan.given("FILES") else plan.snapshot.tests("cluster", "--ignored", "interleaved::")
-    scripts = interleave([list(plan.scripts(test, 8, sample=48)) for test in modes])
+    scripts = interleave([list(plan.scripts(test, 8, sample=96)) for test in modes])
     return scripts + [cluster_test(test, {}) for test in sessions]
 
 
