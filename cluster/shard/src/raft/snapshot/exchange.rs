@@ -11,7 +11,7 @@ use crate::raft::local::{self, ReplicaState};
 use crate::raft::snapshot::content::{self, Content};
 use crate::raft::stats::StatsBoard;
 use base::zoo::Bug;
-use base::{MonoTime, RangeId, SpanSet};
+use base::{MonoTime, RangeId, Span, SpanSet};
 use futures::channel::oneshot;
 use storage::spool::Spool;
 use storage::{
@@ -127,14 +127,16 @@ impl Applier {
 
         // Ingestion consumes the files, so the spans are cleared only once. A needless tombstone would keep them from
         // the store's last level.
-        for span in exchange.spans.iter().filter(|_| matches!(exchange.content, Content::Spool)) {
-            let is_empty = || {
+        if let Content::Spool = exchange.content {
+            let is_empty = |span: &Span| {
                 self.engine.iter(Keyspace::Data, &span.start, &span.end).seek_to_first()
                     == Ok(false)
             };
-            match !self.states.contains_key(&range) && is_empty() {
-                true => mvcc::clear_locks(&mut self.batch, span),
-                false => mvcc::clear(&mut self.batch, span),
+            match !self.states.contains_key(&range) && exchange.spans.iter().all(is_empty) {
+                true => {
+                    exchange.spans.iter().for_each(|span| mvcc::clear_locks(&mut self.batch, span))
+                }
+                false => clear_spans(&mut self.batch, &exchange.spans),
             }
         }
 
