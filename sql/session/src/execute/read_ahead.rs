@@ -94,7 +94,7 @@ pub(crate) async fn before_effect(
     shared: &SessionState,
     transaction: &mut Transaction,
 ) -> SqlResult<()> {
-    if !transaction.txn.is_optimistic() {
+    if !transaction.txn.is_optimistic() || Bug::OptimisticRowsStreamed.is_planted() {
         return Ok(());
     }
     let settled = Box::pin(transaction.txn.settle_optimistic()).await;
