@@ -170,6 +170,7 @@ impl Running {
             reads: server.engine.reads(),
             table_cache: self.node.client.cache_counts(),
         });
+
         let meta = self.node.meta.as_ref().map(|meta| meta.counts());
         let storage_damage_errors = self.node.disk.damage().map_or(0, |damage| damage.errors);
         let node = NodeSample {
