@@ -7,7 +7,7 @@ FROM rust:1.95-bookworm AS build
 # The compiler is there already: `rust-toolchain.toml` would fetch another one.
 ENV RUSTUP_TOOLCHAIN=$RUST_VERSION
 RUN apt-get update \
- && apt-get install -y --no-install-recommends build-essential clang libclang-dev \
+ && apt-get install -y --no-install-recommends build-essential clang libclang-dev python3 \
  && rm -rf /var/lib/apt/lists/*
 WORKDIR /build
 COPY . .
@@ -19,7 +19,8 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/build/target \
     .ci/rocksdb \
  && cargo build --release --locked --package sharddb-server \
- && install -D target/release/sharddb /out/sharddb
+ && install -D target/release/sharddb /out/sharddb \
+ && python3 dist/notices.py >/out/copyright
 
 FROM debian:bookworm-slim AS run
 # curl, jq and openssl are for the health check and the Helm chart. The home has no files in it: a data directory begins empty.
@@ -29,6 +30,7 @@ RUN apt-get update \
  && useradd --no-create-home --home-dir /data --uid 7433 sharddb \
  && install --directory --owner sharddb --group sharddb /data /tls
 COPY --from=build /out/sharddb /usr/local/bin/sharddb
+COPY --from=build /out/copyright /usr/share/doc/sharddb/copyright
 USER sharddb
 WORKDIR /data
 VOLUME /data

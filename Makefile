@@ -1,9 +1,11 @@
 # make run       installs what is missing (Debian), builds, starts one node in ./sharddb-data
 # make test      format, lints, import edges, all tests
 # make bench     an optimised binary that is quickly rebuilt after an edit: bench/sharddb in the build outputs
-# make dist      a tarball and a .deb with profile-guided optimisation, in the folder dist of the build outputs; an hour on two cores
+# make dist      a tarball, a .deb, a wheel and an npm package, profile-guided, in the folder dist of the build outputs; an hour on two cores
 # make dist-optimised  the same with link-time optimisation too; takes hours on two cores
 # make dist-plain      the same from the binary of make run
+# make dist-check      installs that wheel and npm package outside the checkout, and runs examples and tests on them
+# make install-check   cargo install --git of the last commit, from a local URL, and a query; compiles everything anew
 # make console   bundles server/console; needs Node, as the tests do
 # make check     the quick loop: format, and all tests that need neither RocksDB nor a server
 # make release-check  a sample of each long run, as far as this commit has not passed it; 90 minutes cold on two cores.
@@ -59,7 +61,7 @@ deps:
 rocksdb: deps
 	@.ci/rocksdb
 
-test: deps rocksdb fmt python-lints runner-tests clippy edges tests console-tests
+test: deps rocksdb fmt python-lints javascript-lints runner-tests clippy edges tests console-tests
 
 # Our own crates with fewer optimisations: they compile in half the time, and the tests are quick enough.
 QUICKER := --config .ci/tests.toml $(INCREMENTAL)
@@ -113,7 +115,7 @@ $(VENV)/installed: tools/torture/requirements.txt
 	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
 	touch $@
 
-PYTHON_PACKAGES := tools/suites tools/torture tools/perf/compare tools/containers examples
+PYTHON_PACKAGES := tools/suites tools/torture tools/perf/compare tools/containers examples dist
 
 python-lints: $(VENV)/installed
 	$(VENV)/bin/ruff format --no-cache --check $(PYTHON_PACKAGES)
@@ -189,11 +191,23 @@ s3: deps rocksdb
 dist: LTO ?= false
 dist-optimised: LTO ?= thin
 dist dist-optimised: deps rocksdb
+	@.ci/install python
 	LTO=$(LTO) dist/optimise $(TARGET)/optimised
 	dist/build $(TARGET)/optimised/release/sharddb $(TARGET)/dist
 
 dist-plain: build
+	@.ci/install python
 	dist/build $(SHARDDB) $(TARGET)/dist
+
+.PHONY: dist-check install-check javascript-lints
+
+dist-check:
+	@.ci/install python
+	@.ci/install node
+	dist/check $(TARGET)/dist
+
+install-check: deps
+	dist/check-cargo-install
 
 CONSOLE := server/console
 
@@ -204,6 +218,14 @@ $(CONSOLE)/node_modules: $(CONSOLE)/package-lock.json
 
 console: $(CONSOLE)/node_modules
 	npm --prefix $(CONSOLE) run build
+
+JAVASCRIPT := dist/npm examples/accounts.test.mjs
+
+# With the console's tools and rules.
+javascript-lints: $(CONSOLE)/node_modules
+	$</.bin/tsc --project dist/npm
+	$</.bin/eslint --config $(CONSOLE)/eslint.config.js --no-ignore $(JAVASCRIPT)
+	$</.bin/prettier --config $(CONSOLE)/package.json --check $(JAVASCRIPT)
 
 # In a real browser, against the binary that `tests` has built.
 console-tests: tests $(CONSOLE)/node_modules

@@ -50,6 +50,7 @@ def build(binary: Path, work: Path) -> None:
         context = Path(scratch, "context")
         (context / "out").mkdir(parents=True)
         shutil.copy(binary, context / "out/sharddb")
+        (context / "out/copyright").write_text(run("python3", REPOSITORY / "dist/notices.py"))
         (context / "Dockerfile").write_text(stage)
         options = ["--isolation=chroot", "--pull-never", "--format=docker", f"--build-context=build={context}"]
         buildah("build", *options, "--tag=sharddb", context)
