@@ -1,0 +1,21 @@
+# NEVER RUN, like the workflows that use it.
+name: setup
+description: Prepares a Debian container for the Makefile
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-node@v4
+      with:
+        node-version: 20
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
+    - uses: actions/cache@v4
+      with:
+        path: /usr/local/lib/rocksdb-*
+        key: rocksdb-${{ runner.arch }}-${{ hashFiles('.ci/rocksdb', '.cargo/config.toml') }}
+    - shell: bash
+      run: |
+        git config --global --add safe.directory "$GITHUB_WORKSPACE"
+        rustup toolchain install
+        make deps

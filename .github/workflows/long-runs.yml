@@ -1,0 +1,48 @@
+# NEVER RUN: only actionlint has checked this file (make workflows).
+name: long runs
+
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  release-check:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    container:
+      image: rust:1-bookworm
+      options: --init --shm-size 1g
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade builds the last release.
+          fetch-depth: 0
+      - uses: ./.github/actions/setup
+      - run: make --keep-going release-check model INCREMENTAL=
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ runner.arch }}
+          path: target/suites
+
+  check:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [deny ADVISORIES=required, install-check]
+    runs-on: ubuntu-24.04
+    container: rust:1-bookworm
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # Cargo cannot fetch from a shallow clone.
+          fetch-depth: 0
+      - uses: ./.github/actions/setup
+      - run: make ${{ matrix.target }}
