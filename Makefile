@@ -6,6 +6,8 @@
 # make dist-plain      the same from the binary of make run
 # make dist-check      installs that wheel and npm package outside the checkout, and runs examples and tests on them
 # make install-check   cargo install --git of the last commit, from a local URL, and a query; compiles everything anew
+# make book      the manual as a site with search, in the folder book of the build outputs; checks its links
+# make workflows checks .github with actionlint
 # make console   bundles server/console; needs Node, as the tests do
 # make check     the quick loop: format, and all tests that need neither RocksDB nor a server
 # make release-check  a sample of each long run, as far as this commit has not passed it; 90 minutes cold on two cores.
@@ -97,6 +99,14 @@ edges:
 deny:
 	.ci/with-tool cargo-deny cargo deny check bans licenses sources
 	.ci/with-tool cargo-deny .ci/advisories
+
+.PHONY: book workflows
+
+book:
+	.ci/book $(TARGET)/book
+
+workflows:
+	.ci/with-tool actionlint actionlint
 
 compose: deps rocksdb
 	.ci/with-tool docker-compose cargo test $(QUICKER) --release --locked --workspace --test compose -- --ignored
