@@ -62,6 +62,7 @@ impl Costs {
         poll_fn(move |cx| {
             let mut outer = CURRENT.replace(*self);
             let polled = work.as_mut().poll(cx);
+
             let before = std::mem::replace(self, CURRENT.get());
             outer.reads += self.reads.since(before.reads);
             CURRENT.set(Costs {
