@@ -58,6 +58,9 @@ pub(super) async fn snapshot_around_a_gap(script: Script) -> Verdict {
     script.write(2, 7).await;
     script.write(3, 0).await;
     script.sleep(500).await;
+
+    // Otherwise the row of the gap may be applied again after the snapshot.
+    script.cluster.life(NodeId(3)).expect("a running node").node.disk.sync().expect("a sync");
     script.cluster.crash(NodeId(3));
     return_by_snapshot(&script, 3).await;
 
