@@ -125,6 +125,8 @@ impl Replica {
         state.forget(self.replication.progress().1);
         if let Some(ReadLease { from_index, closed, .. }) = lease {
             state.barrier = state.barrier.max(from_index);
+            // While the lease had lapsed, a snapshot may have brought intents.
+            state.free_of_intents_from.take_if(|from| *from < from_index);
             if closed.is_free_of_intents && closed.index >= state.last_with_intents.max(from_index)
             {
                 state.free_of_intents_from.get_or_insert(closed.index);
