@@ -182,14 +182,13 @@ fn lookups(sub: &SubPlan) -> Vec<(usize, &Scan)> {
 
 fn find<'p>(node: &'p PhysicalPlan, sub: &SubPlan, out: &mut Vec<(usize, &'p Scan)>) {
     match &node.op {
-        Op::Scan(scan) => {
-            // Rows that are read ahead come without locks, and in no order.
+        // Rows that are read ahead come without locks, and in no order.
+        Op::Scan(scan)
             if scan.has_only(&[Filter, LocalFilter, Order, Limit, Pruning])
                 && scan.looks_up_few(node.rows)
-                && !scan.keys.any(&|part| !is_argument(part, sub))
-            {
-                out.push((node.id, scan));
-            }
+                && !scan.keys.any(&|part| !is_argument(part, sub)) =>
+        {
+            out.push((node.id, scan))
         }
         Op::Aggregate(plan) => find(&plan.input, sub, out),
         Op::Filter { input, .. }
