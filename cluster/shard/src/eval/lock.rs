@@ -72,9 +72,16 @@ impl<'a> Locking<'a> {
     }
 
     /// Claims the keys that have no claim yet. It stops before a wait if an intent may lie under one of the earlier ones.
-    async fn claim_next(&mut self, term: u64, request: &LockRequest) -> KvResult<()> {
+    /// `turn` keeps later waiters for an intent back until this one has tried its key.
+    async fn claim_next(
+        &mut self,
+        term: u64,
+        request: &LockRequest,
+        mut turn: Option<Taken>,
+    ) -> KvResult<()> {
         let (call, first) = (self.call, self.claims.len());
         while !self.claim_free()? {
+            drop(turn.take());
             if self.claims.len() > first
                 && request.wait == LockWait::Block
                 && !(call.replica.intents.is_zero(term) && call.replica.checks.is_empty())
@@ -218,7 +225,7 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
 
     // First the row locks, key by key. They may have to wait for other transactions.
     let mut locking = Locking::begin(call, keys, mode)?;
-    locking.claim_next(term, &request).await?;
+    locking.claim_next(term, &request, None).await?;
     let mut values = vec![LockedValue::Skipped; keys.len()];
     if let Some(since) = locking.answer_proposed(&mut values) {
         return Ok(LockResponse {
@@ -259,6 +266,7 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
         }
 
         drop(view);
+        let mut turn = None;
         if !found.is_clear() {
             let Some(alive) = Box::pin(intents.ask(&mut found)).await?.into_iter().next() else {
                 continue;
@@ -282,12 +290,12 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
                 let place = keys.iter().position(|key| *key == alive.key).unwrap_or_default();
                 locking.give_back_from(place);
             }
-            Box::pin(intents.wait(term, &alive, &found)).await?;
+            turn = Some(Box::pin(intents.wait(term, &alive, &found)).await?);
         }
 
         // What was uncommitted need not be so after a wait.
         (intents, checked) = (IntentCheck::new(call, mode), locking.claims.len());
-        locking.claim_next(term, &request).await?;
+        locking.claim_next(term, &request, turn).await?;
     }
 }
 

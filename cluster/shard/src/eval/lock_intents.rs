@@ -154,12 +154,13 @@ impl<'a> IntentCheck<'a> {
 
     /// Waits until a transaction's intent is out of the way. Requests leave in the order of their arrival. But one whose
     /// transaction has a lock there already does not queue: the others may be waiting for that lock.
+    /// The next request leaves when the result is dropped.
     pub(super) async fn wait(
         mut self,
         term: u64,
         owner: &Alive,
         found: &FoundIntents,
-    ) -> KvResult<()> {
+    ) -> KvResult<Taken> {
         let key = &owner.key;
         let (call, txn) = (self.call, self.call.require_txn()?);
         let is_holder = found.own.iter().any(|(own, _)| own == key)
@@ -182,7 +183,7 @@ impl<'a> IntentCheck<'a> {
             drop(view);
             let running = self.ask(&mut found).await?;
             let Some(alive) = running.into_iter().find(|alive| alive.txn == owner.txn) else {
-                return Ok(());
+                return Ok(turn);
             };
 
             call.replica.locks().touch(txn, call.now());
