@@ -47,8 +47,9 @@ async fn versions_go_once_no_snapshot_reads_them() {
     let read = "SELECT n FROM t WHERE id = 1";
     let old = value(&reader, read).await;
     let begun = Instant::now();
-    let mut highest = 0;
-    while begun.elapsed() < Duration::from_secs(8) {
+    let (mut highest, mut written) = (0, 0);
+    while begun.elapsed() < Duration::from_secs(8) || written <= UPDATES {
+        written += UPDATES / 10;
         update(&client, UPDATES / 10).await;
         highest = highest.max(versions(&client, 1).await);
         assert_eq!(value(&reader, read).await, old, "the snapshot has lost what it reads");
