@@ -233,6 +233,7 @@ accepted:
   - manual: a foreign key check above READ COMMITTED, if another unique key of the parent has changed
     findings:
       - '\w+/\w+/repeatable/(.*/)?update_(code\w*|id)/.* (child_\w+|COMMIT): 40001 -> (rows|none)'
+      - '\w+/deferred/repeatable/(.*/)?child_\w+/(.*/)?update_code.* COMMIT: 40001 -> none'
   - manual: a deferred unique or exclusion constraint that two open transactions violate together
     findings:
       - '\w+/deferred/.*insert_(same_code|free_).*: (waits|40P01) -> (rows|none|23505|23503|23P01)'
