@@ -75,6 +75,24 @@ fn read_row(row: &[u8]) -> Option<Datum> {
     slots.into_iter().next()
 }
 
+/// PostgreSQL too prints these values, and does not read them back.
+fn is_lossy_in_postgresql(ty: SqlType, shown: &str, error: &str) -> bool {
+    match ty.oid {
+        // The offset of `23:59PDT59`.
+        types::oid::TIMETZ => error.contains("displacement"),
+        // The last second, rounded up.
+        types::oid::TIMESTAMP | types::oid::TIMESTAMPTZ => {
+            shown.starts_with("294277-01-01 00:00:00")
+        }
+        // Binary input does not check it.
+        types::oid::TSQUERY => error.starts_with("distance in phrase operator"),
+        // Output drops a leading newline.
+        types::oid::XML => shown.starts_with('\n'),
+        // The least interval.
+        _ => shown.contains("-2562047788:00:54.775808"),
+    }
+}
+
 /// A value that was let in can be stored, indexed, dumped and restored.
 fn check_value(value: &Datum, ty: SqlType, settings: &Settings) {
     let show = |value: &Datum| types::text::to_string(value, ty, settings);
@@ -87,10 +105,9 @@ fn check_value(value: &Datum, ty: SqlType, settings: &Settings) {
         types::key::read(ty, Direction::Asc, &mut KeyReader::new(&key)).expect("its key is read");
     }
 
-    // PostgreSQL too prints these and does not read them: the least interval, and the offset of `23:59PDT59`.
     let parsed = types::text::parse(ty, &shown, settings).map(|value| show(&value));
-    let is_far_zone = parsed.as_ref().is_err_and(|error| error.message.contains("displacement"));
-    if shown.contains("-2562047788:00:54.775808") || (ty.oid == types::oid::TIMETZ && is_far_zone) {
+    if is_lossy_in_postgresql(ty, &shown, parsed.as_ref().err().map_or("", |error| &error.message))
+    {
         return;
     }
     assert_eq!(parsed.map_err(|error| error.message.clone()), Ok(shown.clone()), "as text");
