@@ -237,6 +237,7 @@ accepted:
   - manual: a deferred unique or exclusion constraint that two open transactions violate together
     findings:
       - '\w+/deferred/.*insert_(same_code|free_).*: (waits|40P01) -> (rows|none|23505|23503|23P01)'
+      - '(queue/deferred/.*|\w+/deferred/.*_overlap/.*)_overlap.* COMMIT: waits -> none'
       - '(lockstep|crossed)/deferred/.*insert_free_.* COMMIT: (none -> (23505|23P01)|(23505|23P01) -> none)'
   - manual: an UPDATE that keeps the values of a deferred unique or exclusion constraint
     findings:
