@@ -234,6 +234,9 @@ accepted:
     findings:
       - '\w+/\w+/repeatable/(.*/)?update_(code\w*|id)/.* (child_\w+|COMMIT): 40001 -> (rows|none)'
       - '\w+/deferred/repeatable/(.*/)?child_\w+/(.*/)?update_code.* COMMIT: 40001 -> none'
+  - manual: a foreign key check or FOR KEY SHARE above READ COMMITTED, if the row was updated under FOR UPDATE
+    findings:
+      - 'upgrade/\w+/repeatable/lock_update\w*/\w+/(update(_by_index|_all_columns|_all_rows|_period|_overlap|_join)?|upsert|merge) \w+ (child_\w+|lock_key_share\w*|COMMIT): 40001 -> (rows|none)'
   - manual: a deferred unique or exclusion constraint that two open transactions violate together
     findings:
       - '\w+/deferred/.*insert_(same_code|free_).*: (waits|40P01) -> (rows|none|23505|23503|23P01)'
