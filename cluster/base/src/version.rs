@@ -49,6 +49,26 @@ impl Version {
     pub const BATCHED_LOCKS: Version = Version(8);
     /// Statistics tell local reads from remote ones.
     pub const READ_COUNTS: Version = Version(8);
+    /// Large values are stored out of line.
+    pub const LARGE_VALUES: Version = Version(8);
+    /// Ranges are sampled by seeks, and counts of changed rows are stored.
+    pub const INCREMENTAL_MAINTENANCE: Version = Version(8);
+    /// Meta keeps one record a range, and lists ranges in pages.
+    pub const PAGED_RANGES: Version = Version(8);
+    /// Vector indexes have two levels of centroids.
+    pub const CENTROID_TREE: Version = Version(8);
+    /// Expression indexes and some changes of type leave rows as they are.
+    pub const DDL_WITHOUT_REWRITE: Version = Version(8);
+    /// Keys of `citext` and trigrams know all letters.
+    pub const UNICODE_KEYS: Version = Version(8);
+    /// BRIN indexes have entries.
+    pub const BRIN: Version = Version(8);
+    /// Hints are attached to query ids.
+    pub const STORED_HINTS: Version = Version(8);
+    /// Jobs run on schedules, and rows expire.
+    pub const SCHEDULED_JOBS: Version = Version(8);
+    /// A cluster can follow a continuous backup.
+    pub const STANDBY: Version = Version(8);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);
