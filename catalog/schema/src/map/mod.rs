@@ -3,7 +3,7 @@
 //! The catalog of a process is one value that many readers hold while the next one is made from it.
 //! Entries lie in a tree; a copy holds the same root, and a change replaces only the nodes on the way
 //! to its entry. So a copy costs one counter, and a change costs a few small nodes, however many
-//! entries there are.
+//! entries there are. No crate replaces it: `rpds` cannot list differences, and `imbl` has no permissive licence.
 
 mod differences;
 

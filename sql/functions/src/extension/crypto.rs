@@ -1,6 +1,7 @@
 //! `pgcrypto`: digests, keyed digests, secret bytes and hashes of passwords.
 
-use super::bcrypt;
+use super::digest_crypt::{self, DIGITS, InterruptCheck, digits};
+use super::{bcrypt, des_crypt};
 use crate::errors::invalid_parameter;
 use crate::native::{Native, bytes_of, int4_of, text_of};
 use crate::{EvalContext, Function};
@@ -28,8 +29,6 @@ const COST: i32 = 6;
 /// The same for the rounds of SHA-crypt.
 const SHA_ROUNDS: RangeInclusive<i32> = 1000..=999_999_999;
 const USUAL_SHA_ROUNDS: i32 = 5000;
-/// SHA-crypt cannot be cancelled, so the bytes that it digests are limited.
-const SHA_BYTES_MAX: u64 = 1 << 29;
 
 /// A digest by its name.
 #[derive(Clone, Copy)]
@@ -110,58 +109,60 @@ fn random_bytes(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 /// `crypt`: the salt says how the password is hashed, and stands in front of the hash.
 fn crypt(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let (password, salt) = (text_of(&args[0])?, text_of(&args[1])?);
-    if salt.starts_with("$5$") || salt.starts_with("$6$") {
-        return sha_crypt(password, salt);
-    }
-    if !salt.starts_with("$2") {
-        // MD5 and the two kinds of DES.
-        let hash = pwhash::unix::crypt(
-            password,
-            if salt.starts_with(['$', '_']) { salt } else { salt.get(..2).unwrap_or_default() },
-        );
-        let hash = hash.ok().filter(|_| !salt.starts_with('$') || salt.starts_with("$1$"));
-        return hash
-            .map(|hash| Datum::Text(hash.into()))
-            .ok_or_else(|| invalid_parameter("invalid salt"));
-    }
-
     let invalid = || invalid_parameter("invalid salt");
+    // A high cost takes long, and the user may want to cancel the query.
+    let go_on = || context.env.interrupted().map_or(Ok(()), Err);
+    if !salt.starts_with("$2") {
+        let hash = match salt.get(..3) {
+            Some("$1$") => md5_crypt(password.as_bytes(), &salt[3..], &go_on),
+            Some("$5$" | "$6$") => sha_crypt(password.as_bytes(), salt, &go_on),
+            _ => des_crypt::hash(password.as_bytes(), salt, &go_on),
+        };
+        return hash?.map(|hash| Datum::Text(hash.into())).ok_or_else(invalid);
+    }
 
     // The salt may be a stored hash: `crypt(password, hash) = hash` checks a password.
     let prefix = salt.get(..SALT_LEN).ok_or_else(invalid)?;
     let cost = cost_of(prefix).ok_or_else(invalid)?;
     let bytes = bcrypt::decode(&prefix.as_bytes()[7..]).ok_or_else(invalid)?;
 
-    // A high cost takes long, and the user may want to cancel the query.
-    let go_on = || context.env.interrupted().map_or(Ok(()), Err);
     let hash = bcrypt::hash(password.as_bytes(), &bytes, cost, go_on)?;
     // The last letter of a salt has bits that say nothing.
     let text = format!("{}{}{}", &prefix[..7], bcrypt::encode(&bytes), bcrypt::encode(&hash));
     Ok(Datum::Text(text.into()))
 }
 
-/// For a salt such as `$5$rounds=5000$letters`.
-fn sha_crypt(password: &str, salt: &str) -> SqlResult<Datum> {
-    let rounds = match salt[3..].strip_prefix("rounds=") {
-        Some(rest) => rest.split_once('$').and_then(|(digits, _)| digits.parse::<u32>().ok()),
-        None => Some(USUAL_SHA_ROUNDS as u32),
-    };
-    let rounds = rounds
-        .ok_or_else(|| SqlError::new(sqlstate::SYNTAX_ERROR, "could not parse salt options"))?;
+/// The salt in front of a hash, cut to so many bytes.
+fn salt_letters(text: &str, len_max: usize) -> Option<&str> {
+    text.get(..text.find('$').unwrap_or(text.len()).min(len_max))
+}
 
-    // A round digests a block and the password twice. Before that, the password is digested once for each of its bytes.
-    let length = password.len() as u64;
-    if (u64::from(rounds) + length).saturating_mul(2 * length + 128) > SHA_BYTES_MAX {
-        return Err(SqlError::new(
-            sqlstate::PROGRAM_LIMIT_EXCEEDED,
-            "too many rounds for a password of this length",
-        ));
+fn md5_crypt(password: &[u8], salt: &str, check: InterruptCheck<'_>) -> SqlResult<Option<String>> {
+    let Some(salt) = salt_letters(salt, 8) else { return Ok(None) };
+    Ok(Some(format!("$1${salt}${}", digest_crypt::md5(password, salt.as_bytes(), check)?)))
+}
+
+/// For a salt such as `$5$rounds=5000$letters`.
+fn sha_crypt(password: &[u8], salt: &str, check: InterruptCheck<'_>) -> SqlResult<Option<String>> {
+    let (kind, mut rest) = salt.split_at(3);
+    let (mut rounds, mut option) = (USUAL_SHA_ROUNDS as u32, String::new());
+    if let Some(given) = rest.strip_prefix("rounds=") {
+        let given = given
+            .split_once('$')
+            .and_then(|(count, rest)| Some((count.parse::<u32>().ok()?, rest)));
+        (rounds, rest) = given
+            .ok_or_else(|| SqlError::new(sqlstate::SYNTAX_ERROR, "could not parse salt options"))?;
+        rounds = rounds.clamp(*SHA_ROUNDS.start() as u32, *SHA_ROUNDS.end() as u32);
+        option = format!("rounds={rounds}$");
     }
 
-    let hash = Some(salt)
-        .filter(|salt| salt.is_ascii())
-        .and_then(|salt| pwhash::unix::crypt(password, salt).ok());
-    hash.map(|hash| Datum::Text(hash.into())).ok_or_else(|| invalid_parameter("invalid salt"))
+    let salt = salt_letters(rest, 16).filter(|salt| salt.bytes().all(|own| DIGITS.contains(&own)));
+    let Some(salt) = salt else { return Ok(None) };
+    let hash = match kind {
+        "$5$" => digest_crypt::sha256(password, salt.as_bytes(), rounds, check)?,
+        _ => digest_crypt::sha512(password, salt.as_bytes(), rounds, check)?,
+    };
+    Ok(Some(format!("{kind}{option}{salt}${hash}")))
 }
 
 /// The 6 of a salt that begins with `$2a$06$`; `None` if the salt has no valid cost.
@@ -202,12 +203,6 @@ fn salt(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let words = [context.env.secret_u64(), context.env.secret_u64()];
     let bytes: Vec<u8> = words.into_iter().flat_map(u64::to_le_bytes).collect();
     Ok(Datum::Text(format!("$2a${cost:02}${}", bcrypt::encode(&bytes)).into()))
-}
-
-/// The lowest digits of a number in the base 64 of salts.
-fn digits(number: u64, count: u32) -> String {
-    const DIGITS: &[u8] = b"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-    (0..count).map(|at| char::from(DIGITS[(number >> (6 * at)) as usize & 63])).collect()
 }
 
 fn older_salt(kind: &str, rounds: Option<i32>, random: u64) -> Option<Datum> {

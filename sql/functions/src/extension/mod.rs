@@ -5,6 +5,8 @@ mod bcrypt;
 mod cipher;
 mod crypto;
 mod cube;
+mod des_crypt;
+mod digest_crypt;
 mod fuzzy;
 mod hstore;
 mod hstore_json;
