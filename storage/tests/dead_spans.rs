@@ -1,4 +1,4 @@
-//! Scans jump over dead spans: they find what a walk over every entry finds, and take few steps.
+//! Scans jump over dead spans, and read hot spans: they find what a walk over every entry finds, and take few steps.
 
 use base::api::{TxnAnchor, WriteOp};
 use base::{Key, Span, Timestamp, TxnId};
@@ -485,4 +485,76 @@ fn scans_beside_a_writer_find_its_row() {
             std::thread::yield_now();
         }
     });
+}
+
+/// The ids and values of the first rows, in two calls.
+fn visited(
+    snapshot: &Snapshot,
+    ids: Range<u32>,
+    at: u64,
+    limits: [usize; 2],
+) -> Vec<(u32, Vec<u8>)> {
+    let (mut scan, mut rows) = (Scan::new(snapshot, &span(ids), Timestamp(at), false), Vec::new());
+    for limit in limits.into_iter().filter(|limit| *limit > 0) {
+        let full = rows.len() + limit;
+        let flow = scan.visit(&mut |key, value| {
+            rows.push((id_of(key), value.to_vec()));
+            if rows.len() == full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        });
+        assert!(flow.is_ok());
+    }
+    rows
+}
+
+#[test]
+#[cfg_attr(not(feature = "rocksdb"), ignore = "needs RocksDB")]
+fn scans_of_hot_rows_need_no_seek() {
+    let mut table = Table::on_disk();
+    (0..100).for_each(|_| table.put(0..50));
+    let mut round = |id: u32| {
+        table.put([id % 50, 101 + id]);
+        table.delete([100 + id]);
+        assert_eq!(visited(&table.engine.snapshot(), ALL, table.now, [99, 0]).len(), 51);
+        table.engine.read_counts().seeks
+    };
+
+    let seeks: Vec<u64> = (0..200).map(&mut round).collect();
+    assert!(seeks[0] > 0);
+    assert_eq!(seeks[3], seeks[199]);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    /// Versions come out of order.
+    #[test]
+    fn hot_spans_show_the_stored_rows(steps in prop::collection::vec((0..200u32, 0..60u32, 0..400u64), 1_000)) {
+        let (table, mut model) = (Table::in_memory(), std::collections::BTreeMap::<(u32, u64), Option<Vec<u8>>>::new());
+        let mut pinned = (table.engine.snapshot(), model.clone());
+        for (now, (kind, id, age)) in (1_000..).zip(steps) {
+            let ts = now - [0, 0, 0, 0, 0, 0, 0, 0, age % 8, age][age as usize / 8 % 10];
+            match kind {
+                0 => {
+                    // Only garbage collection removes versions, and it uncovers none.
+                    for ((_, ts), _) in model.extract_if((id, 0)..(id + 1, 0), |_, _| true) {
+                        table.write(|batch| mvcc::remove_version(batch, &key(id), Timestamp(ts)));
+                    }
+                }
+                1..4 => pinned = (table.engine.snapshot(), model.clone()),
+                4..120 if !model.contains_key(&(id, ts)) => {
+                    let value = (kind % 3 == 0).then(|| now.to_string().into_bytes());
+                    table.write(|batch| mvcc::put_version(batch, &key(id), Timestamp(ts), value.as_deref(), None));
+                    model.insert((id, ts), value);
+                }
+                _ => {
+                    let latest = table.engine.snapshot();
+                    let (snapshot, model) = if kind % 10 == 0 { (&pinned.0, &pinned.1) } else { (&latest, &model) };
+                    let (ids, limits) = (id % 3 * 5..60 - id % 2 * 20, [1 + id as usize / 2, kind as usize % 3]);
+                    let row = |id| Some((id, model.range((id, 0)..=(id, ts)).next_back()?.1.clone()?));
+                    let expected: Vec<_> = ids.clone().filter_map(row).take(limits[0] + limits[1]).collect();
+                    prop_assert_eq!(visited(snapshot, ids, ts, limits), expected);
+                }
+            }
+        }
+    }
 }

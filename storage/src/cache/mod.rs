@@ -7,9 +7,10 @@
 //! 2. A reader adds an entry only if the log has no write to it that had not ended when the reader began ([`changes`]).
 //! 3. A reader uses only entries that were valid when it began ([`Tick::is_valid_for`]).
 //!
-//! The caches are [`rows`], [`pages`], [`crate::blocks`] and [`crate::dead_spans`].
+//! The caches are [`rows`], [`pages`], [`hot_spans`], [`crate::blocks`] and [`crate::dead_spans`].
 
 pub(crate) mod changes;
+pub(crate) mod hot_spans;
 pub(crate) mod pages;
 pub(crate) mod partition;
 pub(crate) mod rows;
@@ -22,6 +23,7 @@ use crate::{EngineOptions, Keyspace};
 use base::ColumnBlock;
 use base::Timestamp;
 use base::zoo::Bug;
+use hot_spans::{Candidates, HotSpan};
 use pages::Page;
 use partition::{Content, PARTITIONS, Partition};
 use rows::RowCache;
@@ -54,6 +56,10 @@ pub(crate) struct Caches {
     pub(crate) pages: SpanCache<Arc<Page>>,
     /// Each with the timestamp from which on it shows its rows.
     pub(crate) blocks: SpanCache<(Arc<dyn ColumnBlock>, Timestamp)>,
+    pub(crate) hot_spans: SpanCache<Arc<HotSpan>>,
+    pub(crate) candidates: Candidates,
+    /// A scan that wastes so many steps is a candidate.
+    pub(crate) hot_span_steps: u64,
     page_bytes: usize,
     /// A scan makes pages after so many steps.
     page_steps: usize,
@@ -73,21 +79,25 @@ impl Caches {
             row_cache_bytes: 256 << 10,
             ..EngineOptions::default()
         };
-        Caches { page_steps: 8, ..Caches::new(&options, Limits::SIMULATED) }
+        Caches { page_steps: 8, hot_span_steps: 4, ..Caches::new(&options, Limits::SIMULATED) }
     }
 
     fn new(options: &EngineOptions, limits: Limits) -> Caches {
-        let block_bytes = options.scan_cache_bytes / 3;
+        let (block_bytes, hot_bytes) =
+            (options.scan_cache_bytes / 3, options.scan_cache_bytes / 16);
         Caches {
             clock: AtomicU64::new(0),
             partitions: (0..PARTITIONS).map(|_| Partition::new(limits)).collect(),
             rows: RowCache::new(options.row_cache_bytes),
             pages: SpanCache::new(
-                options.scan_cache_bytes - block_bytes,
+                options.scan_cache_bytes - block_bytes - hot_bytes,
                 Content::Pages,
                 |state| &mut state.pages,
             ),
             blocks: SpanCache::new(block_bytes, Content::Blocks, |state| &mut state.blocks),
+            hot_spans: SpanCache::new(hot_bytes, Content::HotSpans, |state| &mut state.hot_spans),
+            candidates: Candidates::new(),
+            hot_span_steps: 32,
             page_bytes: options.scan_page_bytes,
             page_steps: options.scan_page_bytes / PAGE_BYTES_PER_STEP,
             dead_span_limits: limits,
@@ -132,6 +142,7 @@ impl base::memory::Reclaim for Caches {
         for mut state in self.partitions.iter().filter_map(|partition| partition.state.try_lock()) {
             self.pages.clear(&mut state);
             self.blocks.clear(&mut state);
+            self.hot_spans.clear(&mut state);
         }
     }
 }

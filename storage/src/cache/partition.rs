@@ -2,12 +2,14 @@
 //!
 //! Only versions and intents are cached.
 
+use super::Tick;
 use super::changes::ChangeLog;
+use super::hot_spans::HotSpan;
 use super::pages::Page;
 use super::spans::SpanEntries;
-use crate::Keyspace;
 use crate::dead_spans::{Limits, SpanMap};
 use crate::mvcc::INTENT;
+use crate::{KeyBuf, Keyspace};
 use base::layout::TABLE_DATA;
 use base::{ColumnBlock, Timestamp};
 use parking_lot::Mutex;
@@ -24,6 +26,7 @@ pub(crate) enum Content {
     Pages,
     Blocks,
     DeadSpans,
+    HotSpans,
 }
 
 /// The log and the entries of some tables.
@@ -31,7 +34,7 @@ pub(crate) enum Content {
 pub(crate) struct Partition {
     pub(crate) state: Mutex<State>,
     /// By [`Content`]. They spare readers the mutex, and are set under it.
-    has_held: [AtomicBool; 4],
+    has_held: [AtomicBool; 5],
     /// Counts the writes of whole spans, under the mutex. A cached row is valid only while this stays the same.
     pub(super) generation: AtomicU64,
 }
@@ -41,14 +44,24 @@ pub(crate) struct State {
     /// Of versions and of intents: see [`side`].
     pub(super) pages: [SpanEntries<Arc<Page>>; 2],
     pub(super) blocks: [SpanEntries<(Arc<dyn ColumnBlock>, Timestamp)>; 1],
+    pub(super) hot_spans: [SpanEntries<Arc<HotSpan>>; 1],
+    /// The writes that hot spans wait for, with their first keys.
+    pub(super) pending_spans: Vec<(Tick, KeyBuf)>,
     /// By their kind.
     pub(crate) dead_spans: [SpanMap; 3],
 }
 
 impl Partition {
     pub(super) fn new(limits: Limits) -> Partition {
-        let (changes, pages, blocks) = Default::default();
-        let state = State { changes, pages, blocks, dead_spans: [limits; 3].map(SpanMap::new) };
+        let (changes, pages, blocks, hot_spans, pending_spans) = Default::default();
+        let state = State {
+            changes,
+            pages,
+            blocks,
+            hot_spans,
+            pending_spans,
+            dead_spans: [limits; 3].map(SpanMap::new),
+        };
         Partition {
             state: Mutex::new(state),
             has_held: Default::default(),

@@ -1,4 +1,4 @@
-//! A cache whose entries stand for stretches of keys: pages, and column blocks.
+//! A cache whose entries stand for stretches of keys: pages, hot spans and column blocks.
 
 use super::partition::{Content, State, side};
 use super::{Caches, Tick};

@@ -2,7 +2,7 @@
 
 use super::changes::Effect;
 use super::partition::{self, Content, PARTITIONS, State};
-use super::{Caches, Tick};
+use super::{Caches, Tick, hot_spans};
 use crate::{BatchOp, Keyspace, WriteBatch, dead_spans, mvcc};
 use base::Span;
 use base::layout::INDEX_PREFIX_LEN;
@@ -74,7 +74,9 @@ impl Writing<'_> {
             caches.rows.end(batch, self.begun, is_written.then_some(ended));
         }
         for number in numbers(std::mem::take(&mut self.partitions)) {
-            caches.partitions[number].state.lock().changes.end(self.begun, ended);
+            let state = &mut *caches.partitions[number].state.lock();
+            state.changes.end(self.begun, ended);
+            hot_spans::end_write(caches, state, self.begun, is_written.then_some(ended));
         }
         ended
     }
@@ -113,8 +115,22 @@ impl Writing<'_> {
             }
 
             self.invalidate(state, keyspace, &stretch, effect);
+            if keyspace == Keyspace::Data {
+                self.update_hot_spans(state, op, &stretch);
+            }
             state.changes.note(self.begun, keyspace, effect, first, last);
             self.partitions |= 1 << number;
+        }
+    }
+
+    /// `op` is the first of the stretch.
+    fn update_hot_spans(&self, state: &mut State, op: BatchOp<'_>, stretch: &[(&[u8], Effect)]) {
+        match *stretch {
+            _ if state.hot_spans[0].is_empty() => {}
+            [(first, _), .., (last, _)] => {
+                self.caches.hot_spans.remove(state, Keyspace::Data, first, Included(last))
+            }
+            _ => hot_spans::begin_write(self.caches, state, self.begun, op),
         }
     }
 
@@ -126,6 +142,7 @@ impl Writing<'_> {
             self.partitions |= 1 << number;
 
             self.remove_copies(state, keyspace, lower, Excluded(upper));
+            self.caches.hot_spans.remove(state, keyspace, lower, Excluded(upper));
             if effect == Effect::Ingestion {
                 dead_spans::cut_span(state, lower, upper);
             }

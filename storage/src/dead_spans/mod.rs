@@ -232,7 +232,7 @@ impl Kind {
 }
 
 /// The border behind the oldest possible version of a key.
-fn behind_row(row: &[u8]) -> KeyBuf {
+pub(crate) fn behind_row(row: &[u8]) -> KeyBuf {
     let mut border = joined(row, &[0xff; TIMESTAMP_LEN]);
     border.push(0);
     border

@@ -24,6 +24,8 @@ pub(crate) struct Sweep {
     passed: Passed,
     /// Steps in the earlier segments.
     steps_before: u64,
+    /// Over dead spans.
+    pub(crate) jumps: u64,
     takes_notes: bool,
 }
 
@@ -79,7 +81,18 @@ impl Sweep {
             has_jumped: false,
         };
         let iter = route.segment();
-        Sweep { iter, route, passed: Passed::default(), steps_before: 0, takes_notes: true }
+        Sweep {
+            iter,
+            route,
+            passed: Passed::default(),
+            steps_before: 0,
+            jumps: 0,
+            takes_notes: true,
+        }
+    }
+
+    pub(crate) fn snapshot(&self) -> &Snapshot {
+        &self.route.snapshot
     }
 
     /// For a caller that does not tell what it meets.
@@ -134,6 +147,7 @@ impl Sweep {
             if !self.route.jump() {
                 return Ok(false);
             }
+            self.jumps += 1;
             self.replace_iter();
             if self.enter()? {
                 return Ok(true);

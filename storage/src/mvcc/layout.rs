@@ -104,7 +104,7 @@ pub(crate) fn intent_key(key: &[u8]) -> KeyBuf {
 }
 
 /// Splits the key of a version into the row's key and the timestamp.
-pub(super) fn split_version_key(entry: &[u8]) -> StorageResult<(&[u8], Timestamp)> {
+pub(crate) fn split_version_key(entry: &[u8]) -> StorageResult<(&[u8], Timestamp)> {
     let (key, ts) = entry
         .split_last_chunk::<TIMESTAMP_LEN>()
         .ok_or_else(|| StorageError::Corrupt("version key is too short".into()))?;

@@ -47,7 +47,9 @@ pub use count::count;
 pub use cuts::cuts;
 pub use history::History;
 pub use intent_lock::IntentLock;
-pub(crate) use layout::{INTENT, TIMESTAMP_LEN, intent_key, is_tombstone, is_within};
+pub(crate) use layout::{
+    INTENT, TIMESTAMP_LEN, intent_key, is_tombstone, is_within, split_version_key,
+};
 pub use layout::{range_parts, row_in, row_of, row_of_intent};
 pub use locks::{
     Intent, TxnRecord, bare_intents, count_intents, intent, intents, put_intent, put_record,
@@ -60,6 +62,7 @@ pub use point::{Reader, any_newer, get, newest, versions};
 pub use raw_intent::{RawIntent, RawOp};
 pub use scan::Scan;
 pub use sink::{RowSink, Visitor};
+pub(crate) use version::RawVersion;
 pub use version::{Entry, Version, put_version, remove_version, version_in};
 pub use visit::{IntentSink, ScanMode, feed_intents, visit_intents};
 

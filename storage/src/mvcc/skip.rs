@@ -14,6 +14,9 @@ pub(super) struct VersionSkipper {
     key: KeyBuf,
     seeks_left: u8,
     next_seeks: u8,
+    /// The older versions that it has stepped over, and its seeks.
+    pub(super) passed: u64,
+    pub(super) seeks: u64,
 }
 
 impl VersionSkipper {
@@ -33,6 +36,7 @@ impl VersionSkipper {
                     self.next_seeks = 0;
                     return Ok(true);
                 }
+                self.passed += 1;
             }
             self.seeks_left = self.next_seeks;
             self.next_seeks = (2 * self.next_seeks + 3).min(SEEKS_MAX);
@@ -41,6 +45,7 @@ impl VersionSkipper {
         // Behind the key's oldest possible version.
         self.key.extend_from_slice(&[0xff; TIMESTAMP_LEN]);
         self.key.push(0);
+        self.seeks += 1;
         iter.seek(&self.key)
     }
 }

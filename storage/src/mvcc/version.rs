@@ -94,14 +94,14 @@ pub fn remove_version(batch: &mut WriteBatch, key: &Key, ts: Timestamp) {
 
 /// The value of a version as it is stored. It borrows the bytes.
 #[derive(Clone, Copy)]
-pub(super) struct RawVersion<'a> {
-    pub(super) value: Option<&'a [u8]>,
+pub(crate) struct RawVersion<'a> {
+    pub(crate) value: Option<&'a [u8]>,
     pub(super) requested_ts: Option<Timestamp>,
 }
 
 impl<'a> RawVersion<'a> {
     /// Decodes a stored value without copying it.
-    pub(super) fn parse(entry: &'a [u8]) -> StorageResult<RawVersion<'a>> {
+    pub(crate) fn parse(entry: &'a [u8]) -> StorageResult<RawVersion<'a>> {
         let [LAYOUT, flags, rest @ ..] = entry else { return Err(malformed()) };
 
         // An unknown flag may change the meaning of the bytes behind it.

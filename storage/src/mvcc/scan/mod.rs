@@ -6,6 +6,7 @@
 //! are jumped over from the second scan on ([`crate::dead_spans`]).
 
 mod backward;
+mod hot;
 
 use super::layout::{seek_key, split_version_key};
 use super::sink::{Each, RowSink, Visitor};
@@ -23,6 +24,7 @@ pub(super) const STEPS_BEFORE_SEEK: usize = 6;
 /// A running scan.
 pub struct Scan {
     sweep: Sweep,
+    span: Span,
     at: Timestamp,
     reverse: bool,
     state: State,
@@ -47,6 +49,8 @@ enum State {
     /// Forward: the iterator stands on the row. Backward: it stands before the row's versions, and
     /// the row is in the buffers.
     OnRow,
+    /// Forward only: a hot span has served the rows before `key`, and the iterator has not moved.
+    Deferred,
     /// No more rows.
     End,
 }
@@ -58,6 +62,7 @@ impl Scan {
         let mode = if reverse { ScanMode::Backward } else { ScanMode::Forward };
         Scan {
             sweep: Sweep::new(snapshot, Keyspace::Data, (&span.start, &span.end), at, mode),
+            span: span.clone(),
             at,
             reverse,
             state,
@@ -101,7 +106,7 @@ impl Scan {
     /// read. Forward only.
     pub fn skip_to(&mut self, key: &[u8]) -> StorageResult<()> {
         let is_valid = match self.state {
-            State::Start => self.sweep.skip_to(key)?,
+            State::Start | State::Deferred => self.sweep.skip_to(key)?,
             // The row behind the last one is often the next that is wanted.
             State::OnRow if split_version_key(self.sweep.iter.key())?.0 < key => self.next_key()?,
             State::OnRow | State::Before => self.sweep.iter.valid(),
@@ -127,7 +132,10 @@ impl Scan {
     /// behind the last row that the sink has taken.
     pub fn feed(&mut self, sink: &mut impl RowSink) -> StorageResult<ControlFlow<()>> {
         if !self.reverse {
-            return self.feed_forward(sink);
+            return match self.state {
+                State::Start => self.feed_from_start(sink),
+                _ => self.feed_forward(sink),
+            };
         }
         while self.advance()? {
             // `advance` stops only on live rows, so there is always a value.
@@ -143,6 +151,7 @@ impl Scan {
     fn feed_forward(&mut self, sink: &mut impl RowSink) -> StorageResult<ControlFlow<()>> {
         let mut is_valid = match self.state {
             State::Start => self.sweep.start()?,
+            State::Deferred => self.catch_up()?,
             State::Before => self.sweep.iter.valid(),
             State::OnRow => self.next_key()?,
             State::End => false,
@@ -195,6 +204,10 @@ impl Scan {
             (State::End, _) => false,
             (State::Start, false) => {
                 let is_valid = self.sweep.start()?;
+                self.settle_forward(is_valid)?
+            }
+            (State::Deferred, _) => {
+                let is_valid = self.catch_up()?;
                 self.settle_forward(is_valid)?
             }
             (State::Before, _) => {
