@@ -72,7 +72,7 @@ impl<'a> Locking<'a> {
     }
 
     /// Claims the keys that have no claim yet. It stops before a wait if an intent may lie under one of the earlier ones.
-    /// `turn` keeps later waiters for an intent back until this one has tried its key.
+    /// `turn` keeps later waiters for an intent back until this one has its key, or is in its queue.
     async fn claim_next(
         &mut self,
         term: u64,
@@ -81,7 +81,6 @@ impl<'a> Locking<'a> {
     ) -> KvResult<()> {
         let (call, first) = (self.call, self.claims.len());
         while !self.claim_free()? {
-            drop(turn.take());
             if self.claims.len() > first
                 && request.wait == LockWait::Block
                 && !(call.replica.intents.is_zero(term) && call.replica.checks.is_empty())
@@ -89,7 +88,15 @@ impl<'a> Locking<'a> {
                 break;
             }
             let key = &self.keys[self.claims.len()];
-            let claim = claim(call, &mut self.taken, term, key, request).await;
+            let claim = {
+                // Its first step takes the place in the key's queue.
+                let mut claim = pin!(claim(call, &mut self.taken, term, key, request));
+                std::future::poll_fn(|cx| {
+                    let _turn = turn.take();
+                    claim.as_mut().poll(cx)
+                })
+                .await
+            };
 
             // The transaction may go on, and knows nothing of the locks that this request has made stronger.
             if let Err(KvError::LockNotAvailable { .. } | KvError::Deadlock { .. }) = claim {
