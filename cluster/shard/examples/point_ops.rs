@@ -233,6 +233,7 @@ fn main() {
     let lock = |key| {
         let (strength, wait) = (LockStrength::Exclusive, LockWait::Block);
         RangeOp::Lock(LockRequest {
+            limit: Default::default(),
             is_lock_only: Default::default(),
             keys: vec![key],
             strength,

@@ -35,6 +35,7 @@ mod leased;
 mod local;
 mod lock;
 mod lock_candidate;
+mod lock_first;
 mod lock_order;
 mod lock_parents;
 mod lock_point;

@@ -29,13 +29,24 @@ pub struct LockRequest {
     pub accepts_proposed: Since<{ Version::SPILL.0 }, bool>,
     /// The lock of a query, which is not going to write the rows. An insert of their keys need not wait for it.
     pub is_lock_only: Since<{ Version::LISTED_LOCKS.0 }, bool>,
+    /// Unless 0, at most so many are locked, as with [`LockWait::Skip`]. The keys may then have any order, and only the first
+    /// ones are answered.
+    pub limit: Since<{ Version::BATCHED_LOCKS.0 }, u32>,
 }
 
 impl LockRequest {
     pub fn new(keys: Vec<Key>, mode: LockMode, wait: LockWait) -> LockRequest {
         let LockMode { strength, rows_only, accepts_proposed, is_lock_only } = mode;
         let (accepts_proposed, is_lock_only) = (Since(accepts_proposed), Since(is_lock_only));
-        LockRequest { keys, strength, wait, rows_only, accepts_proposed, is_lock_only }
+        LockRequest {
+            keys,
+            strength,
+            wait,
+            rows_only,
+            accepts_proposed,
+            is_lock_only,
+            limit: Since(0),
+        }
     }
 
     pub fn mode(&self) -> LockMode {

@@ -35,6 +35,7 @@ mod list_locks;
 mod list_prepared;
 mod load;
 mod lock;
+mod lock_first;
 mod lock_intents;
 mod lock_marks;
 mod locked;
@@ -88,6 +89,9 @@ pub(crate) fn run(mut call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<
         RangeOp::Get(request) => boxed!(get(request) => Answer::Get),
         RangeOp::Scan(request) => boxed!(scan(request) => Answer::Scan),
         RangeOp::Probe(request) => boxed!(probe(request) => Answer::Probe),
+        RangeOp::Lock(request) if request.limit.0 > 0 => {
+            boxed!(lock_first(request) => Answer::Lock)
+        }
         RangeOp::Lock(request) => boxed!(lock(request) => Answer::Lock),
         RangeOp::Unlock(request) => boxed!(unlock(request) => done),
         RangeOp::Blockers(request) => boxed!(blockers(request) => Answer::Blockers),

@@ -33,10 +33,10 @@ impl Probes {
     /// Returns true if it is time to ask for the transaction, and records that this is done.
     fn is_due(&self, txn: TxnId, now: MonoTime, pause: std::time::Duration) -> bool {
         let mut asked = self.0.lock();
-        asked.retain(|_, last| now.since(*last) < pause);
-        if asked.contains_key(&txn) {
+        if asked.get(&txn).is_some_and(|last| now.since(*last) < pause) {
             return false;
         }
+        asked.retain(|_, last| now.since(*last) < pause);
         asked.insert(txn, now);
         true
     }
@@ -145,6 +145,12 @@ pub(crate) async fn release_ended(
         let is_committing = has_intent || replica.checks.contains(key, txn);
         if (is_committing || txn.coordinator() == own) && has_ended(call, txn).await {
             replica.with_locks(|locks| ((), locks.release(txn, key)));
+        }
+
+        // Nobody may ever wait for a row of a queue, so its holder's end would go unnoticed.
+        let seen = replica.locks().seen(txn);
+        if seen.is_some_and(|seen| call.now().since(seen) > call.config().report_wait_again) {
+            probe(replica, txn);
         }
     }
     Ok(())

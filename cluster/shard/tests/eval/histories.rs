@@ -264,6 +264,7 @@ impl Client {
         let make = |_| {
             let (strength, wait) = (LockStrength::Exclusive, LockWait::Block);
             RangeOp::Lock(LockRequest {
+                limit: Default::default(),
                 is_lock_only: Default::default(),
                 keys: vec![key.clone()],
                 strength,

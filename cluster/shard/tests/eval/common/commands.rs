@@ -319,6 +319,7 @@ fn lock(args: &mut Words<'_>) -> (Key, RangeOp) {
             wait,
             rows_only,
             accepts_proposed,
+            limit: Default::default(),
             is_lock_only: Default::default(),
         }),
     )

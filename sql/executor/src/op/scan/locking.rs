@@ -20,6 +20,9 @@ use plan::physical::Scan;
 use std::collections::VecDeque;
 use txn::{RowFate, TxnLocked};
 
+/// Most rows among which one request looks for free ones.
+const CANDIDATES_MAX: usize = 64;
+
 /// The rows between their fetch and their lock.
 #[derive(Default)]
 pub(super) struct LockQueue {
@@ -29,6 +32,7 @@ pub(super) struct LockQueue {
     pub(super) moved: Vec<(Key, Bytes)>,
     /// The row of a unique key, as it has satisfied the conditions.
     tested: Option<Bytes>,
+    has_unread_keys: bool,
     /// Room for the answer to one request.
     locked: Vec<TxnLocked>,
 }
@@ -47,8 +51,8 @@ pub(super) enum LockPhase {
 
 impl LockQueue {
     pub(super) fn reset(&mut self) {
-        let LockQueue { phase, unlocked, moved, tested, locked } = self;
-        (*phase, *tested) = (LockPhase::Undecided, None);
+        let LockQueue { phase, unlocked, moved, tested, has_unread_keys, locked } = self;
+        (*phase, *tested, *has_unread_keys) = (LockPhase::Undecided, None, false);
         clear_queue(unlocked);
         clear(moved);
         clear(locked);
@@ -72,6 +76,7 @@ impl ScanOp {
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
         if filters(scan).next().is_none() {
+            self.locks.has_unread_keys |= scan.index == PRIMARY_INDEX;
             self.locks.unlocked.extend(keys.iter().cloned());
             return Ok(());
         }
@@ -141,9 +146,22 @@ impl ScanOp {
         let count =
             self.left.map_or(most, |left| most.min(left as usize)).min(self.locks.unlocked.len());
         crate::write::bound_locks(cx).await?;
-        self.keys.extend(self.locks.unlocked.drain(..count));
-        cx.state.count_read(self.id, scan, count as u64);
-        lock_rows(&self.keys, lock, &mut self.locks.locked, cx).await?;
+
+        // The first rows of a queue are mostly taken. Keys that were given, and not read, may be absent from the snapshot.
+        self.locks.locked.clear();
+        if lock.wait == LockWait::Skip
+            && count < self.locks.unlocked.len().min(CANDIDATES_MAX)
+            && !self.locks.has_unread_keys
+        {
+            let candidates = self.locks.unlocked.iter().take(CANDIDATES_MAX).cloned().collect();
+            self.locks.locked = cx.txn.lock_first_rows(candidates, lock.mode(), count).await?;
+        }
+        let tried = self.locks.locked.len();
+        self.keys.extend(self.locks.unlocked.drain(..count.max(tried)));
+        cx.state.count_read(self.id, scan, count.max(tried) as u64);
+        if tried == 0 {
+            lock_rows(&self.keys, lock, &mut self.locks.locked, cx).await?;
+        }
 
         // Mostly there is nothing to check again. The lock of a unique key may be the first read of its statement.
         let is_certain =
