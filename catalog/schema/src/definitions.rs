@@ -1,4 +1,4 @@
-//! The types of a catalog as values are read, printed and compared by them ([`types::define`]).
+//! The types of a catalog as values are read, printed and compared by them ([`types::define_for`]).
 //!
 //! A loaded catalog makes its types known to the process. The type of a relation's rows follows
 //! when something uses it: a column, a cast.
@@ -20,7 +20,7 @@ impl CatalogSnapshot {
                 if let TypeBody::Composite(body) = &ty.body {
                     body.attributes.iter().for_each(|field| self.define_rows(field.ty.oid));
                 }
-                types::define(self.definition(ty));
+                types::define_for(self.definition(ty), ty);
             }
             Descriptor::Table(table) => {
                 // A column may hold rows of another table, as `x` does in `CREATE TABLE u (x t)`.
@@ -34,6 +34,9 @@ impl CatalogSnapshot {
             }
             Descriptor::View(view) => {
                 view.columns.iter().for_each(|column| self.define_rows(column.ty.oid));
+                if types::type_by_oid(view.row_type).is_some() {
+                    self.define_rows(view.row_type);
+                }
             }
             _ => {}
         });
@@ -41,13 +44,17 @@ impl CatalogSnapshot {
 
     /// Makes the type of a relation's rows known; any other type is already.
     pub fn define_rows(&self, type_oid: Oid) {
-        let Some(definition) = self.object_with(type_oid).and_then(|of| self.rows_of(of)) else {
-            return;
-        };
+        let Some(relation) = self.object_with(type_oid) else { return };
+        let Some(definition) = self.rows_of(relation) else { return };
         let DefinitionKind::Composite(Composite { row_type, .. }) = definition.kind.clone() else {
             return;
         };
-        types::define(definition);
+
+        match relation {
+            Descriptor::Table(table) => types::define_for(definition, table),
+            Descriptor::View(view) => types::define_for(definition, view),
+            _ => {}
+        }
         self.define_parts(&row_type);
     }
 

@@ -71,7 +71,7 @@ impl Binder<'_> {
 
         // `ROW(1, 'a')::pair` converts each field by itself.
         if let (ExprKind::Row(..), Some(fields)) = (&expr.kind, types::fields_of(to.oid)) {
-            return self.row_as(expr, to, fields, context).map(Some);
+            return self.row_as(expr, to, &fields, context).map(Some);
         }
         self.cast_to(expr, to, context).map(Some)
     }

@@ -30,14 +30,14 @@ enum Meaning {
 /// Bound conditions take at most the memory budget divided by this.
 const BUDGET_SHARE: usize = 64;
 
-/// Bound conditions by the place of the domain's definition, which never moves.
-static BOUND: LazyLock<SharedCache<usize, Arc<Vec<Condition>>>> =
+/// Bound conditions by the address of the domain's definition. The entry holds that, so no other gets its address.
+static BOUND: LazyLock<SharedCache<usize, (Arc<Domain>, Arc<Vec<Condition>>)>> =
     LazyLock::new(|| Cache::new(share(BUDGET_SHARE), usize::MAX).shared());
 
 /// Fails when a value does not satisfy the conditions of a domain ([`types::DomainChecker`]).
 pub fn check_domain_value(
     type_oid: Oid,
-    domain: &'static Domain,
+    domain: &Arc<Domain>,
     value: &Datum,
     settings: &Settings,
 ) -> SqlResult<()> {
@@ -81,9 +81,9 @@ fn violation(type_oid: Oid, name: &str, settings: &Settings) -> SqlError {
     types::about_domain(error, type_oid, settings)
 }
 
-fn conditions(domain: &'static Domain) -> SqlResult<Arc<Vec<Condition>>> {
-    let place = std::ptr::from_ref(domain) as usize;
-    if let Some(found) = BOUND.get(&place) {
+fn conditions(domain: &Arc<Domain>) -> SqlResult<Arc<Vec<Condition>>> {
+    let place = Arc::as_ptr(domain) as usize;
+    if let Some((_, found)) = BOUND.get(&place) {
         return Ok(found);
     }
 
@@ -101,7 +101,7 @@ fn conditions(domain: &'static Domain) -> SqlResult<Arc<Vec<Condition>>> {
 
     // Two threads may bind the same conditions at once, which does no harm.
     let bound = Arc::new(bound);
-    BOUND.insert(place, bound.clone(), meter.bytes());
+    BOUND.insert(place, (domain.clone(), bound.clone()), meter.bytes());
     Ok(bound)
 }
 

@@ -21,8 +21,9 @@ pub struct FieldOf<'a> {
 impl FieldOf<'_> {
     /// Whether a text with these bindings reads the field, under whatever name.
     pub fn is_read_in(self, bindings: &Bindings) -> bool {
-        let own = types::composite(self.ty)
-            .and_then(|own| own.numbers.get(own.row_type.position(self.name)?));
+        let composite = types::composite(self.ty);
+        let own =
+            composite.as_ref().and_then(|own| own.numbers.get(own.row_type.position(self.name)?));
         bindings.iter().any(|binding| matches!(binding, Binding::Field { ty, number, is_read: true, .. } if *ty == self.ty && Some(number) == own))
     }
 

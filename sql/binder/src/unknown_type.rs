@@ -178,7 +178,8 @@ fn depends_on_time(text: &str, ty: Oid) -> bool {
             let part = types::element_of(ty)
                 .or_else(|| types::subtype_of(ty))
                 .or_else(|| types::range_of(ty));
-            let fields = types::fields_of(ty).into_iter().flat_map(|row| &row.fields);
+            let row = types::fields_of(ty);
+            let fields = row.iter().flat_map(|row| &row.fields);
             fields.map(|field| field.ty.oid).chain(part).any(|part| depends_on_time(text, part))
         }
     }

@@ -252,8 +252,8 @@ impl Ddl<'_> {
             || self.inherited_identity(table, &column).is_some();
 
         // Without a default of its own the column takes that of its domain.
-        let of_domain = types::domain_of(column.ty.oid).and_then(|domain| domain.default.as_ref());
-        let default = column.default.as_ref().or(of_domain);
+        let of_domain = types::domain_of(column.ty.oid).and_then(|domain| domain.default.clone());
+        let default = column.default.as_ref().or(of_domain.as_ref());
 
         // Columns of other tables that hold rows of this one would lack the new value.
         if (default.is_some() || is_computed) && !column.is_virtual {

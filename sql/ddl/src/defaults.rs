@@ -211,7 +211,9 @@ fn labelled(value: &str, ty: SqlType) -> String {
 fn type_name(ty: Oid) -> String {
     match types::element_of(ty) {
         Some(element) => format!("{}[]", type_name(element)),
-        None => type_reference(ty, types::type_by_oid(ty).map_or("", |info| info.name)),
+        None => {
+            type_reference(ty, types::type_by_oid(ty).as_deref().map_or("", |info| &*info.name))
+        }
     }
 }
 

@@ -39,7 +39,7 @@ impl Ddl<'_> {
             self.note_storage(table.storage_id);
         }
         let made_type = match &descriptor {
-            Descriptor::Type(ty) => Some(self.view().catalog.definition(ty)),
+            Descriptor::Type(ty) => Some((self.view().catalog.definition(ty), ty.clone())),
             _ => None,
         };
         let created = store::create(&mut self.tx.txn, &mut self.tx.changes, descriptor).await;
@@ -47,7 +47,9 @@ impl Ddl<'_> {
         created.map_err(|error| self.catalog_error(error))?;
 
         // No other session finds the name of the type. Later changes of it are drafts, as those of any type.
-        made_type.into_iter().for_each(types::define);
+        if let Some((definition, ty)) = made_type {
+            types::define_for(definition, &ty);
+        }
         Ok(())
     }
 

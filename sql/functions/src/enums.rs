@@ -2,6 +2,7 @@
 
 use super::native::plain_array;
 use super::{EvalContext, Function};
+use std::sync::Arc;
 use types::oid::{ANYARRAY, ANYENUM};
 use types::{Datum, EnumLabel, Oid, SqlError, SqlResult, labels_of, sqlstate};
 
@@ -9,7 +10,7 @@ type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
 
 /// The type of the arguments, with its labels.
-fn labels(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<(Oid, &'static [EnumLabel])> {
+fn labels(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<(Oid, Arc<[EnumLabel]>)> {
     // The values may be NULL, but their declared type has the labels.
     let typed = args.iter().enumerate().find_map(|(at, arg)| {
         let type_oid = types::base_oid(context.arg_type(at, arg).oid);

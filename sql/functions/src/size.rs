@@ -200,13 +200,13 @@ fn laid_out<'a>(
 
         // A short value of no fixed length may stand anywhere in a row.
         let short = size.saturating_sub(HEADER) + 1;
-        if !is_array && known.is_some_and(|known| known.len < 0) && short <= SHORT_MAX {
+        if !is_array && known.as_ref().is_some_and(|known| known.len < 0) && short <= SHORT_MAX {
             end += short;
             continue;
         }
 
         // PostgreSQL's letters: char, short, double, and int for all others.
-        let align = match known.map(types::TypeInfo::alignment) {
+        let align = match known.map(|known| known.alignment()) {
             Some('c') => 1,
             Some('s') => 2,
             Some('d') => 8,

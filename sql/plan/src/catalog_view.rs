@@ -98,7 +98,7 @@ pub trait CatalogView: Send + Sync {
     }
     /// The fields of a composite type, by the names that count for the session.
     fn fields_of(&self, ty: Oid) -> Option<Arc<RowType>> {
-        types::fields_of(ty).cloned()
+        types::fields_of(ty)
     }
     /// The table or view whose rows are of this type.
     fn relation_of_rows(&self, _row_type: Oid) -> Option<Relation> {

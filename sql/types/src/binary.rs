@@ -147,7 +147,7 @@ fn decode_special(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
 
 /// Types that say themselves what they are made of.
 fn decode_defined(type_oid: Oid, input: &[u8]) -> SqlResult<Datum> {
-    match crate::type_by_oid(type_oid).map(|info| &info.shape) {
+    match crate::type_by_oid(type_oid).as_deref().map(|info| &info.shape) {
         Some(Shape::Enum(labels)) => {
             enums::parse(type_oid, labels, utf8(input)?, &plain_settings())
         }
@@ -246,7 +246,7 @@ fn encode_stored(value: &[u8], type_oid: Oid, out: &mut Vec<u8>) {
         oid::TSVECTOR | oid::TSQUERY => textsearch::encode(value, type_oid, out),
         other if geometry::is_geometric(other) => geometry::encode(value, other, out),
         // Clients get the label of an enum.
-        other => match crate::label_of(other, value) {
+        other => match crate::label_of(crate::labels_of(other).as_deref(), value) {
             Some(label) => out.extend_from_slice(label.as_bytes()),
             None => out.extend_from_slice(value),
         },

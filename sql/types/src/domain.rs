@@ -4,10 +4,10 @@
 
 use crate::oid::Oid;
 use crate::{Datum, Domain, Settings, SqlError, SqlResult, SqlType, domain_of, sqlstate};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 /// Fails when a value does not satisfy the conditions of a domain.
-pub type DomainChecker = fn(Oid, &'static Domain, &Datum, &Settings) -> SqlResult<()>;
+pub type DomainChecker = fn(Oid, &Arc<Domain>, &Datum, &Settings) -> SqlResult<()>;
 
 static CHECKER: OnceLock<DomainChecker> = OnceLock::new();
 
@@ -26,7 +26,7 @@ pub fn check_domain(type_oid: Oid, value: &Datum, settings: &Settings) -> SqlRes
 
 /// An error that names a domain in its fields, too.
 pub fn about_domain(mut error: SqlError, type_oid: Oid, settings: &Settings) -> SqlError {
-    error.data_type = crate::type_by_oid(type_oid).map(|info| info.name.to_owned());
+    error.data_type = crate::type_by_oid(type_oid).map(|info| info.name.to_string());
     error.schema = settings.names.as_ref().and_then(|names| names.0.type_schema(type_oid));
     error
 }
@@ -57,7 +57,7 @@ fn check_level(wanted: Oid, type_oid: Oid, value: &Datum, settings: &Settings) -
 
     // Without an evaluator the value could break the conditions, so it is refused.
     match CHECKER.get() {
-        Some(checker) => checker(wanted, domain, value, settings),
+        Some(checker) => checker(wanted, &domain, value, settings),
         None => Err(SqlError::internal("nothing evaluates the conditions of domains")),
     }
 }

@@ -69,8 +69,8 @@ pub fn has_labels(type_oid: Oid) -> bool {
 }
 
 /// The label of a value; `None` where the type is no enum.
-pub fn label_of(type_oid: Oid, key: &[u8]) -> Option<&'static str> {
-    let labels = labels_of(type_oid)?;
+pub fn label_of<'l>(labels: Option<&'l [EnumLabel]>, key: &[u8]) -> Option<&'l str> {
+    let labels = labels?;
     let at = labels.binary_search_by(|known| known.key.as_slice().cmp(key)).ok()?;
     Some(&labels[at].label)
 }

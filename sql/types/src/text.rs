@@ -71,7 +71,7 @@ fn parse_special(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Dat
         oid::VOID => Datum::Text("".into()),
         // C's `strtoull` reads these, and it takes any text: `'x'::xid` is 0.
         oid::XID8 => Datum::Int8(snapshot::parse_id(input) as i64),
-        oid::OID => Datum::Oid(int::parse_oid(input, type_name(ty.oid))?),
+        oid::OID => Datum::Oid(int::parse_oid(input, "oid")?),
         oid::XID | oid::CID => Datum::Oid(snapshot::parse_id(input) as u32),
         oid::PG_SNAPSHOT | oid::TXID_SNAPSHOT => Datum::Text(snapshot::parse(input)?.into()),
         oid::HSTORE => Datum::Bytea(hstore::parse(input)?.into()),
@@ -114,7 +114,7 @@ fn parse_special(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Dat
 
 /// Types that say themselves what they are made of.
 fn parse_defined(type_oid: Oid, input: &str, settings: &Settings) -> SqlResult<Datum> {
-    match crate::type_by_oid(type_oid).map(|info| &info.shape) {
+    match crate::type_by_oid(type_oid).as_deref().map(|info| &info.shape) {
         Some(Shape::Enum(labels)) => enums::parse(type_oid, labels, input, settings),
         Some(Shape::Domain(domain)) => {
             // The text is that of the base type, and the conditions look at the value.
@@ -206,7 +206,7 @@ fn format_stored(value: &[u8], type_oid: Oid, settings: &Settings, out: &mut Str
             geometry::format(value, other, settings.extra_float_digits, out);
         }
         // The bytes of an enum's value are the key of its label.
-        other => match crate::label_of(other, value) {
+        other => match crate::label_of(crate::labels_of(other).as_deref(), value) {
             Some(label) => out.push_str(label),
             None => bytea::format(value, settings.bytea_output, out),
         },
@@ -220,8 +220,8 @@ pub fn to_string(value: &Datum, ty: SqlType, settings: &Settings) -> String {
     out
 }
 
-fn type_name(oid: Oid) -> &'static str {
-    crate::type_by_oid(oid).map_or("???", |info| info.sql_name)
+fn type_name(oid: Oid) -> String {
+    crate::type_by_oid(oid).map_or_else(|| "???".to_owned(), |info| info.sql_name.to_string())
 }
 
 fn no_input(oid: Oid) -> SqlError {

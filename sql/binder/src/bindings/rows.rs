@@ -29,13 +29,14 @@ pub fn literal_bindings(ty: Oid) -> Bindings {
 fn field_bindings(ty: Oid, is_read: impl Fn(usize) -> bool) -> impl Iterator<Item = Binding> {
     // The row types of the system never change.
     let composite = types::composite(ty).filter(|_| ty > types::BUILT_IN_MAX);
-    let fields = composite.into_iter().flat_map(|own| own.numbers.iter().zip(&own.row_type.fields));
-    fields.enumerate().map(move |(at, (number, field))| Binding::Field {
+    let fields = composite.iter().flat_map(|own| own.numbers.iter().zip(&own.row_type.fields));
+    let bindings = fields.enumerate().map(|(at, (number, field))| Binding::Field {
         ty,
         number: *number,
         name: field.name.to_string(),
         is_read: is_read(at),
-    })
+    });
+    bindings.collect::<Vec<_>>().into_iter()
 }
 
 impl Binder<'_> {
@@ -50,11 +51,11 @@ impl Binder<'_> {
     /// The fields of a type in the order that they had; `None` if the bindings do not list them.
     pub(crate) fn bound_fields(&self, row_type: Oid) -> Option<Vec<BoundField>> {
         let (bindings, row_type) = (self.bindings.as_ref()?, types::base_oid(row_type));
-        let numbers = &types::composite(row_type)?.numbers;
+        let composite = types::composite(row_type)?;
         let fields = bindings.iter().filter_map(|binding| match binding {
             Binding::Field { ty, number, name, .. } if *ty == row_type => Some(BoundField {
                 name: name.clone(),
-                place: numbers.iter().position(|own| own == number),
+                place: composite.numbers.iter().position(|own| own == number),
             }),
             _ => None,
         });

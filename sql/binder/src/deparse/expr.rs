@@ -348,7 +348,8 @@ impl Printer<'_> {
             let number = usize::try_from(ty.typmod).ok().filter(|_| ty.oid == oid::RECORD)?;
             self.written.row_types.get(number)
         };
-        let row_type = types::fields_of(ty.oid).or_else(recorded);
+        let declared = types::fields_of(ty.oid);
+        let row_type = declared.as_ref().or_else(recorded);
         let name = row_type.and_then(|row_type| row_type.fields.get(at)).map(|f| f.name.clone());
         let name = name.map_or_else(|| format!("f{}", at + 1), |name| self.quoted(&name));
         self.out.push_str(&format!(".{name}"));

@@ -98,6 +98,6 @@ impl Binder<'_> {
 /// The default of a type that is no domain, as a literal.
 fn type_default(ty: SqlType) -> Expr {
     // A base type may have a default of its own, as text.
-    let default = types::own_base_type(ty.oid).and_then(|base| base.default.as_deref());
-    default.map_or_else(|| Expr::null(SqlType::UNKNOWN), unknown_text)
+    let default = types::own_base_type(ty.oid).and_then(|base| base.default.clone());
+    default.as_deref().map_or_else(|| Expr::null(SqlType::UNKNOWN), unknown_text)
 }

@@ -491,7 +491,7 @@ impl Binder<'_> {
             return Ok(Some(range));
         }
         let [arg] = args else { return Ok(None) };
-        let built_in = types::type_by_name(&name.name).filter(|info| info.name == name.name);
+        let built_in = types::type_by_name(&name.name).filter(|info| *info.name == *name.name);
         let built_in = built_in.filter(|_| name.oid.is_none() || self.bindings.is_none());
         let made = || self.called_type(name);
         let Some(to) = built_in.map(|info| info.oid).or_else(made) else { return Ok(None) };

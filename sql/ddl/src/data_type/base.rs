@@ -13,7 +13,7 @@ use sql::access::refused;
 use sql::common::names::fold;
 use sql::routine::language::internal_function;
 use std::sync::Arc;
-use types::{SqlError, SqlResult, TypeInfo, oid, sqlstate};
+use types::{SqlError, SqlResult, TypeRef, oid, sqlstate};
 
 /// What the statement says.
 #[derive(Default)]
@@ -161,7 +161,7 @@ impl Ddl<'_> {
     }
 
     /// The type that LIKE names.
-    fn like_of(&mut self, said: &RawOptions<'_>) -> SqlResult<Option<&'static TypeInfo>> {
+    fn like_of(&mut self, said: &RawOptions<'_>) -> SqlResult<Option<TypeRef>> {
         let Some(ty) = said.like.and_then(|like| like.ty.as_ref()) else { return Ok(None) };
         let like = binder::data_type(ty, &*self.view())?;
         Ok(types::type_by_oid(like.oid))

@@ -157,7 +157,7 @@ impl ProjectSetOp {
 fn row_type(function: &FunctionSource, declared: SqlType) -> Option<Arc<RowType>> {
     // The type of a record comes from the function's columns, or else from its declared
     // type.
-    let own = || types::fields_of(types::base_oid(declared.oid)).cloned();
+    let own = || types::fields_of(types::base_oid(declared.oid));
     function.row_type().map(Arc::new).or_else(own)
 }
 

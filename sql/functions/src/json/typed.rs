@@ -46,7 +46,7 @@ pub(super) fn value_of(
     if string.is_none()
         && let Some(row_type) = types::fields_of(types::base_oid(ty.oid))
     {
-        return row_of(piece, row_type, ty, before, settings);
+        return row_of(piece, &row_type, ty, before, settings);
     }
 
     match (string, types::element_of(types::base_oid(ty.oid))) {

@@ -301,7 +301,7 @@ pub(crate) fn type_name(view: &StatementContext, ty: Oid) -> String {
             if is_array_of_rows(object, ty) { name + "[]" } else { name }
         }
         _ => match types::type_by_oid(ty) {
-            Some(info) => format!("pg_catalog.{}", grammar::keywords::quoted(info.name)),
+            Some(info) => format!("pg_catalog.{}", grammar::keywords::quoted(&info.name)),
             None => "-".to_owned(),
         },
     }
@@ -312,7 +312,8 @@ fn data_type(view: &StatementContext, ty: Oid) -> Option<Identity> {
 
     // Built-in types have no descriptors.
     if ty <= types::BUILT_IN_MAX {
-        let name = types::type_by_oid(ty)?.name;
+        let info = types::type_by_oid(ty)?;
+        let name: &str = &info.name;
         return Some(Identity {
             kind: "type",
             schema: Some("pg_catalog".to_owned()),

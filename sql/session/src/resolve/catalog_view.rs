@@ -117,7 +117,7 @@ impl CatalogView for StatementContext {
     }
 
     fn fields_of(&self, ty: Oid) -> Option<Arc<RowType>> {
-        let found = types::fields_of(ty)?.clone();
+        let found = types::fields_of(ty)?;
         self.note_object(ty);
         Some(found)
     }

@@ -170,8 +170,8 @@ fn sequence_fact(
     opt_text(identity_sequence(view, found).map(|sequence| fact(sequence).to_string()))
 }
 
-fn type_name(type_oid: Oid) -> Option<&'static str> {
-    types::type_by_oid(type_oid).map(|info| info.name)
+fn type_name(type_oid: Oid) -> Option<String> {
+    types::type_by_oid(type_oid).map(|info| info.name.to_string())
 }
 
 fn type_schema(view: &StatementContext, type_oid: Oid) -> &str {

@@ -100,7 +100,7 @@ impl Attribute {
         self.own().is_some_and(test)
     }
 
-    fn facts(&self) -> Option<&'static types::TypeInfo> {
+    fn facts(&self) -> Option<types::TypeRef> {
         types::type_by_oid(self.ty().oid)
     }
 }

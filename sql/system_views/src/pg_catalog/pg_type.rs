@@ -11,7 +11,7 @@ use sql::access::acl_value;
 use sql::resolve::statement_context::StatementContext;
 use sql::resolve::stored::expression;
 use std::sync::LazyLock;
-use types::{SqlType, TypeInfo, TypeKind};
+use types::{SqlType, TypeKind, TypeRef};
 
 /// The type of an object, or that of arrays of it.
 pub(crate) struct TypeRow {
@@ -22,7 +22,7 @@ pub(crate) struct TypeRow {
 
 impl TypeRow {
     /// As values are read by it. The types of relations are not known before something uses them.
-    fn info(&self) -> Option<&'static TypeInfo> {
+    fn info(&self) -> Option<TypeRef> {
         types::type_by_oid(self.oid)
     }
 
@@ -39,9 +39,9 @@ impl TypeRow {
     }
 
     /// The default that a domain gives to columns.
-    fn default(&self) -> Option<&'static str> {
+    fn default(&self) -> Option<String> {
         let domain = types::domain_of(self.oid).filter(|_| !self.is_array);
-        domain.and_then(|domain| domain.default.as_deref())
+        domain.and_then(|domain| domain.default.clone())
     }
 
     /// OIDs of the functions that read and write values: text in, out, binary in, out.
@@ -169,7 +169,7 @@ source! {
         typdefaultbin => opt_text(found.default()),
         typdefault => match types::own_base_type(found.oid) {
             Some(base) => opt_text(base.default.as_deref()),
-            None => opt_text(found.default().map(|stored| expression(view, stored, None, false))),
+            None => opt_text(found.default().map(|stored| expression(view, &stored, None, false))),
         },
     }
 }

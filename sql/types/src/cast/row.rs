@@ -36,7 +36,8 @@ pub(super) fn cast_array(
 
 /// What a row of a table has for one above it, which may have fewer columns, in another order.
 fn named_fields(record: &Record, to: SqlType) -> Option<Record> {
-    let wanted = fields_of(to.oid)?.fields.iter();
+    let row_type = fields_of(to.oid)?;
+    let wanted = row_type.fields.iter();
     let named = |wanted: &Field| match record.fields().find(|(own, _)| own.name == wanted.name) {
         Some((field, value)) => Some((field.clone(), value.clone())),
         // A system relation has other columns in each version of PostgreSQL.

@@ -109,7 +109,7 @@ impl Reader<'_> {
 }
 
 pub(crate) fn parse(input: &str, type_oid: Oid) -> SqlResult<Vec<u8>> {
-    let name = crate::type_by_oid(type_oid).map_or("", |info| info.name);
+    let name = crate::registry::built_in_type(type_oid).map_or("", |info| &*info.name);
     let mut reader = Reader { input, rest: input, name };
 
     let out = match type_oid {

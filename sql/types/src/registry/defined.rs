@@ -1,10 +1,9 @@
 //! Types made at run time.
 
-use super::{Composite, Domain, EnumLabel, Shape, TypeInfo, TypeKind, drafts};
+use super::{Composite, Domain, EnumLabel, Shape, TypeInfo, TypeKind};
 use crate::RowType;
 use crate::oid::Oid;
-use std::collections::HashMap;
-use std::sync::{Arc, LazyLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::Arc;
 
 /// A type made at run time, as its catalog describes it.
 #[derive(Clone, Debug, PartialEq)]
@@ -70,121 +69,39 @@ pub struct BaseType {
 /// One version of a type, with the rows of `pg_type` made from it.
 pub(super) struct Known {
     pub(super) definition: Definition,
-    info: TypeInfo,
-    array: TypeInfo,
+    pub(super) info: Arc<TypeInfo>,
+    array: Arc<TypeInfo>,
 }
 
-#[derive(Default)]
-struct Types {
-    /// The committed version, by the OID of the type and by that of its array type.
-    known: HashMap<Oid, &'static Known>,
-    /// All versions of a type that the process has seen, drafts among them.
-    versions: HashMap<Oid, Vec<&'static Known>>,
-    /// Composite types by the place of their row type.
-    composites: HashMap<usize, (Oid, &'static Composite)>,
-}
-
-/// What is leaked here is what types the process has seen: a few hundred bytes for each version.
-static TYPES: LazyLock<RwLock<Types>> = LazyLock::new(RwLock::default);
-
-fn types() -> RwLockReadGuard<'static, Types> {
-    TYPES.read().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn types_mut() -> RwLockWriteGuard<'static, Types> {
-    TYPES.write().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Finds a type made at run time.
-pub(super) fn find(oid: Oid) -> Option<&'static TypeInfo> {
-    let known = drafts::find(oid).or_else(|| committed(oid))?;
-    Some(if known.info.oid == oid { &known.info } else { &known.array })
-}
-
-/// The committed version of a type, or of the type that an array type is over.
-pub(super) fn committed(oid: Oid) -> Option<&'static Known> {
-    types().known.get(&oid).copied()
-}
-
-/// The composite type that a record's row type belongs to; none for records of queries.
-pub(crate) fn composite_of(row_type: &Arc<RowType>) -> Option<(Oid, &'static Composite)> {
-    types().composites.get(&(Arc::as_ptr(row_type) as usize)).copied()
-}
-
-/// Takes a definition from a catalog: what was known of the type before is forgotten.
-pub fn define(definition: Definition) {
-    put(definition, |_, _| true);
-}
-
-/// Takes a definition from another node, which may know an older or a newer one.
-pub(super) fn define_if_newer(definition: Definition) {
-    put(definition, |known, new| known.version < new.version);
-}
-
-fn put(definition: Definition, replaces: impl Fn(&Definition, &Definition) -> bool) {
-    let stays = |types: &Types, new: &Definition| {
-        let known = types.known.get(&new.oid).map(|known| &known.definition);
-        known.is_some_and(|known| known == new || !replaces(known, new))
-    };
-    if stays(&types(), &definition) {
-        return;
+impl Known {
+    /// It looks up the base type of a domain.
+    pub(super) fn new(definition: Definition) -> Known {
+        let (info, array) = (Arc::new(info(&definition)), Arc::new(array_info(&definition)));
+        Known { definition, info, array }
     }
 
-    let new = version(definition);
-    let mut types = types_mut();
-
-    // Another thread may have defined the type in the meantime.
-    if !stays(&types, &new.definition) {
-        let oids = [new.info.oid, new.array.oid].into_iter().filter(|oid| *oid != 0);
-        types.known.extend(oids.map(|oid| (oid, new)));
+    /// The row of the type, or of its array type.
+    pub(super) fn info_of(&self, oid: Oid) -> &Arc<TypeInfo> {
+        if self.info.oid == oid { &self.info } else { &self.array }
     }
-}
-
-/// The version with this definition. It is made once, however often a draft is sent to this node.
-pub(super) fn version(definition: Definition) -> &'static Known {
-    let is_same = |known: &&Known| known.definition == definition;
-    let seen = |types: &Types| types.versions.get(&definition.oid)?.iter().copied().rfind(is_same);
-    if let Some(known) = seen(&types()) {
-        return known;
-    }
-
-    // A domain is described by the type below it, which is looked up: not while the lock is held.
-    let (info, array) = (info(&definition), array_info(&definition));
-    let known = leak(Known { definition, info, array });
-
-    let mut types = types_mut();
-    types.versions.entry(known.info.oid).or_default().push(known);
-    if let Shape::Composite(composite) = known.info.shape {
-        let place = Arc::as_ptr(&composite.row_type) as usize;
-        types.composites.insert(place, (known.info.oid, composite));
-    }
-    known
-}
-
-fn leak<T>(value: T) -> &'static T {
-    Box::leak(Box::new(value))
-}
-
-fn leak_str(text: &str) -> &'static str {
-    Box::leak(text.into())
 }
 
 /// What kind of type it is: `typtype` and `typcategory` of `pg_type`, and what it is made of.
 fn kind_of(kind: &DefinitionKind) -> (TypeKind, char, Shape) {
     match kind {
         DefinitionKind::Enum(labels) => {
-            (TypeKind::Enum, 'E', Shape::Enum(Vec::leak(labels.clone())))
+            (TypeKind::Enum, 'E', Shape::Enum(labels.as_slice().into()))
         }
         DefinitionKind::Domain(domain) => {
             // A domain whose base type is not known yet counts as user-defined (`U`).
             let category = super::type_by_oid(domain.base.oid).map_or('U', |base| base.category);
-            (TypeKind::Domain, category, Shape::Domain(leak(domain.clone())))
+            (TypeKind::Domain, category, Shape::Domain(Arc::new(domain.clone())))
         }
         DefinitionKind::Composite(composite) => {
             // A row type of its own for each version: values point to it.
             let row_type = Arc::new(RowType::clone(&composite.row_type));
             let composite = Composite { row_type, numbers: composite.numbers.clone() };
-            (TypeKind::Composite, 'C', Shape::Composite(leak(composite)))
+            (TypeKind::Composite, 'C', Shape::Composite(Arc::new(composite)))
         }
         DefinitionKind::Coded(code) => {
             let category = super::type_by_oid(*code).map_or('U', |code| code.category);
@@ -192,10 +109,10 @@ fn kind_of(kind: &DefinitionKind) -> (TypeKind, char, Shape) {
         }
         // `CREATE TYPE name;` says only that there will be a type.
         DefinitionKind::Base(base) if base.code == 0 => {
-            (TypeKind::Pseudo, 'P', Shape::Base(leak(base.clone())))
+            (TypeKind::Pseudo, 'P', Shape::Base(Arc::new(base.clone())))
         }
         DefinitionKind::Base(base) => {
-            (TypeKind::Base, base.category, Shape::Base(leak(base.clone())))
+            (TypeKind::Base, base.category, Shape::Base(Arc::new(base.clone())))
         }
         DefinitionKind::Range { subtype, multirange } => {
             let shape = Shape::Range { subtype: *subtype, multirange: *multirange };
@@ -249,8 +166,8 @@ fn plain_info(definition: &Definition) -> TypeInfo {
     let (kind, category, shape) = kind_of(&definition.kind);
     TypeInfo {
         oid: definition.oid,
-        name: leak_str(&definition.name),
-        sql_name: leak_str(&definition.sql_name),
+        name: definition.name.clone().into(),
+        sql_name: definition.sql_name.clone().into(),
         len: -1,
         by_value: false,
         kind,
@@ -268,8 +185,8 @@ fn plain_info(definition: &Definition) -> TypeInfo {
 fn array_info(definition: &Definition) -> TypeInfo {
     TypeInfo {
         oid: definition.array_oid,
-        name: leak_str(&definition.array_name),
-        sql_name: leak_str(&format!("{}[]", definition.sql_name)),
+        name: definition.array_name.clone().into(),
+        sql_name: format!("{}[]", definition.sql_name).into(),
         len: -1,
         by_value: false,
         kind: TypeKind::Base,

@@ -10,7 +10,8 @@
 //! A connection applies the drafts of its session each time it polls a statement. A fragment applies those that
 //! came with it. Input and output of `tid` find the session's aliases in the same way.
 
-use super::defined::{self, Definition, Known};
+use super::cache::{self, TypePin};
+use super::defined::{Definition, Known};
 use crate::oid::Oid;
 use crate::tid::TidAliases;
 use std::cell::RefCell;
@@ -36,19 +37,21 @@ struct Inner {
     has_source: AtomicBool,
     state: Mutex<State>,
     tid_aliases: TidAliases,
+    /// The committed types that have come with a fragment.
+    _pins: Vec<TypePin>,
 }
 
 #[derive(Default)]
 struct State {
     source: Option<Source>,
     /// What the source has answered so far.
-    answers: HashMap<Oid, Option<&'static Known>>,
+    answers: HashMap<Oid, Option<Arc<Known>>>,
 }
 
 impl Drafts {
     /// Drafts of exactly these types.
-    pub(super) fn of(definitions: Vec<Definition>) -> Drafts {
-        let drafts = Drafts::default();
+    pub(super) fn of(definitions: Vec<Definition>, pins: Vec<TypePin>) -> Drafts {
+        let drafts = Drafts(Arc::new(Inner { _pins: pins, ..Inner::default() }));
         if !definitions.is_empty() {
             drafts.set(move |oid| definitions.iter().find(|draft| draft.is_for(oid)).cloned());
         }
@@ -87,16 +90,16 @@ impl Drafts {
         &self.0.tid_aliases
     }
 
-    fn find(&self, oid: Oid) -> Option<&'static Known> {
+    fn find(&self, oid: Oid) -> Option<Arc<Known>> {
         if let Some(answer) = self.state().answers.get(&oid) {
-            return *answer;
+            return answer.clone();
         }
 
         // No lock is held here: the rows of `pg_type` for a domain depend on its base type, which is looked up.
         let source = self.state().source.clone()?;
         let draft = without_drafts(|| source(oid)).filter(|draft| draft.is_for(oid));
-        let answer = draft.map(defined::version);
-        self.state().answers.insert(oid, answer);
+        let answer = draft.map(cache::version);
+        self.state().answers.insert(oid, answer.clone());
         answer
     }
 
@@ -112,7 +115,7 @@ pub fn without_drafts<T>(work: impl FnOnce() -> T) -> T {
 }
 
 /// The draft of a type that applies now, by its OID or that of its array type.
-pub(super) fn find(oid: Oid) -> Option<&'static Known> {
+pub(super) fn find(oid: Oid) -> Option<Arc<Known>> {
     let drafts = APPLIED.with_borrow(|drafts| drafts.as_ref().filter(|d| d.is_used()).cloned())?;
     drafts.find(oid)
 }
@@ -146,7 +149,7 @@ mod tests {
     #[test]
     fn only_the_work_of_their_owner_sees_drafts() {
         define(named(910_000, "old", 1));
-        let drafts = Drafts::of(vec![named(910_000, "new", 2)]);
+        let drafts = Drafts::of(vec![named(910_000, "new", 2)], Vec::new());
         let names = || [910_000, 910_001].map(|oid| format_type(oid, -1));
 
         drafts.apply(|| {
@@ -164,7 +167,8 @@ mod tests {
     fn a_draft_stays_a_draft_on_the_node_that_it_is_sent_to() {
         define(named(910_010, "old", 1));
         let mut sent = Vec::new();
-        Drafts::of(vec![named(910_010, "new", 2)]).apply(|| put_definitions([910_010], &mut sent));
+        Drafts::of(vec![named(910_010, "new", 2)], Vec::new())
+            .apply(|| put_definitions([910_010], &mut sent));
 
         let received = take_definitions(&mut &sent[..]).expect("decodes");
         assert_eq!(format_type(910_010, -1), "old");

@@ -3,6 +3,8 @@
 use super::{BaseType, type_by_oid};
 use crate::oid::Oid;
 use crate::{RowType, SqlType};
+use std::borrow::Cow;
+use std::ops::Deref;
 use std::sync::Arc;
 
 /// `typtype`.
@@ -30,15 +32,15 @@ pub enum Shape {
     /// Its code says it.
     Plain,
     /// One of these labels, in their order.
-    Enum(&'static [EnumLabel]),
+    Enum(Arc<[EnumLabel]>),
     /// A base type of an extension: values are those of this type, which no catalog shows.
     Coded(Oid),
     /// A base type of a user.
-    Base(&'static BaseType),
+    Base(Arc<BaseType>),
     /// Values of another type that satisfy conditions.
-    Domain(&'static Domain),
+    Domain(Arc<Domain>),
     /// Fields.
-    Composite(&'static Composite),
+    Composite(Arc<Composite>),
     Range {
         subtype: Oid,
         multirange: Oid,
@@ -88,9 +90,9 @@ pub struct Composite {
 pub struct TypeInfo {
     pub oid: Oid,
     /// `typname`.
-    pub name: &'static str,
+    pub name: Cow<'static, str>,
     /// What `format_type` prints, already quoted.
-    pub sql_name: &'static str,
+    pub sql_name: Cow<'static, str>,
     /// `typlen`: bytes, -1 for varlena, -2 for C strings.
     pub len: i16,
     pub by_value: bool,
@@ -119,9 +121,28 @@ impl TypeInfo {
             Shape::Plain if self.category == 'A' => self.element_oid,
             _ => return self.align,
         };
-        match type_by_oid(part).map(TypeInfo::alignment) {
+        match type_by_oid(part).map(|part| part.alignment()) {
             Some('d') => 'd',
             _ => 'i',
+        }
+    }
+}
+
+/// A reference to a [`TypeInfo`], counted if the type was made at run time.
+#[derive(Clone, Debug)]
+pub enum TypeRef {
+    BuiltIn(&'static TypeInfo),
+    Defined(Arc<TypeInfo>),
+}
+
+impl Deref for TypeRef {
+    type Target = TypeInfo;
+
+    #[inline]
+    fn deref(&self) -> &TypeInfo {
+        match self {
+            TypeRef::BuiltIn(info) => info,
+            TypeRef::Defined(info) => info,
         }
     }
 }

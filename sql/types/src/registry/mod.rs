@@ -2,10 +2,11 @@
 //!
 //! A built-in type is a row of [`table`]. A type made at run time is *defined* when a catalog that
 //! holds it is loaded, or when a piece of work that uses it arrives from another node
-//! ([`define`]). Definitions stay for the life of the process, so that a type is found by its OID
+//! ([`define_for`]). The process keeps the definitions, so that a type is found by its OID
 //! wherever a value is read, printed or compared, without a catalog at hand. Changes that are not
 //! committed yet are [`Drafts`].
 
+mod cache;
 mod defined;
 mod drafts;
 mod extension;
@@ -13,11 +14,12 @@ mod info;
 mod table;
 mod wire;
 
-pub(crate) use defined::composite_of;
-pub use defined::{BaseType, Definition, DefinitionKind, define};
+pub(crate) use cache::composite_of;
+pub use cache::{define, define_for, definition_count};
+pub use defined::{BaseType, Definition, DefinitionKind};
 pub use drafts::{Drafts, without_drafts};
 pub use extension::{extension_code, is_extension_code};
-pub use info::{Composite, Domain, EnumLabel, Shape, TypeInfo, TypeKind};
+pub use info::{Composite, Domain, EnumLabel, Shape, TypeInfo, TypeKind, TypeRef};
 pub use wire::{put_definitions, take_definitions};
 
 use crate::oid::{self, Oid};
@@ -34,16 +36,23 @@ pub fn all_types() -> &'static [TypeInfo] {
 }
 
 /// Finds a type by oid.
-pub fn type_by_oid(oid: Oid) -> Option<&'static TypeInfo> {
+pub fn type_by_oid(oid: Oid) -> Option<TypeRef> {
     if crate::collation::Rules::of(oid).is_some() {
         return None;
     }
 
+    match built_in_type(oid) {
+        Some(info) => Some(TypeRef::BuiltIn(info)),
+        None => cache::find(oid, |info| TypeRef::Defined(info.clone())),
+    }
+}
+
+pub(crate) fn built_in_type(oid: Oid) -> Option<&'static TypeInfo> {
     if oid > BUILT_IN_MAX {
-        return defined::find(oid);
+        return None;
     }
     let found = TYPES.binary_search_by_key(&oid, |info| info.oid).ok().map(|at| &TYPES[at]);
-    found.or_else(|| extension::find(oid)).or_else(|| defined::find(oid))
+    found.or_else(|| extension::find(oid))
 }
 
 /// True for types that the catalog describes, not this crate: those of users, the types of the rows of
@@ -105,9 +114,13 @@ pub fn plain_type(ty: SqlType) -> SqlType {
 /// The type whose code handles the values of a type: what a domain is made of in the end, and for types of
 /// extensions and base types of users the one that they name.
 pub fn base_type(ty: SqlType) -> SqlType {
+    if !is_defined(ty.oid) {
+        return ty;
+    }
+
     let ty = plain_type(ty);
     match shape_of(ty.oid) {
-        Some(Shape::Coded(code)) => SqlType { oid: *code, ..ty },
+        Some(Shape::Coded(code)) => SqlType { oid: code, ..ty },
         Some(Shape::Base(base)) if base.code != 0 => SqlType { oid: base.code, ..ty },
         _ => ty,
     }
@@ -115,7 +128,7 @@ pub fn base_type(ty: SqlType) -> SqlType {
 
 /// The definition of a base type that a user has made. It shares the code of a built-in type, but no
 /// function, operator or cast takes it for that one.
-pub fn own_base_type(type_oid: Oid) -> Option<&'static BaseType> {
+pub fn own_base_type(type_oid: Oid) -> Option<Arc<BaseType>> {
     match shape_of(type_oid)? {
         Shape::Base(base) => Some(base),
         _ => None,
@@ -125,7 +138,7 @@ pub fn own_base_type(type_oid: Oid) -> Option<&'static BaseType> {
 /// The code of a type of an extension; any other type itself.
 pub fn code_of(type_oid: Oid) -> Oid {
     match shape_of(type_oid) {
-        Some(Shape::Coded(code)) => *code,
+        Some(Shape::Coded(code)) => code,
         _ => type_oid,
     }
 }
@@ -136,7 +149,7 @@ pub fn base_oid(type_oid: Oid) -> Oid {
 }
 
 /// The definition of a domain.
-pub fn domain_of(type_oid: Oid) -> Option<&'static Domain> {
+pub fn domain_of(type_oid: Oid) -> Option<Arc<Domain>> {
     match shape_of(type_oid)? {
         Shape::Domain(domain) => Some(domain),
         _ => None,
@@ -144,9 +157,9 @@ pub fn domain_of(type_oid: Oid) -> Option<&'static Domain> {
 }
 
 /// The fields of a composite type.
-pub fn fields_of(type_oid: Oid) -> Option<&'static Arc<RowType>> {
+pub fn fields_of(type_oid: Oid) -> Option<Arc<RowType>> {
     match shape_of(type_oid)? {
-        Shape::Composite(composite) => Some(&composite.row_type),
+        Shape::Composite(composite) => Some(composite.row_type.clone()),
         _ => None,
     }
 }
@@ -157,7 +170,7 @@ pub fn is_row_type(type_oid: Oid) -> bool {
 }
 
 /// The definition of a composite type.
-pub fn composite(type_oid: Oid) -> Option<&'static Composite> {
+pub fn composite(type_oid: Oid) -> Option<Arc<Composite>> {
     match shape_of(type_oid)? {
         Shape::Composite(composite) => Some(composite),
         _ => None,
@@ -165,7 +178,7 @@ pub fn composite(type_oid: Oid) -> Option<&'static Composite> {
 }
 
 /// The labels of an enum, in order.
-pub fn labels_of(type_oid: Oid) -> Option<&'static [EnumLabel]> {
+pub fn labels_of(type_oid: Oid) -> Option<Arc<[EnumLabel]>> {
     match shape_of(type_oid)? {
         Shape::Enum(labels) => Some(labels),
         _ => None,
@@ -207,17 +220,19 @@ pub fn has_part(type_oid: Oid, test: &dyn Fn(Oid) -> bool) -> bool {
         .or_else(|| domain_of(type_oid).map(|domain| domain.base.oid))
         .or_else(|| subtype_of(type_oid))
         .or_else(|| range_of(type_oid));
-    let fields = fields_of(type_oid).into_iter().flat_map(|row| &row.fields);
+    let row = fields_of(type_oid);
+    let fields = row.iter().flat_map(|row| &row.fields);
     let mut parts = inner.into_iter().chain(fields.map(|field| field.ty.oid));
     test(type_oid) || parts.any(|part| has_part(part, test))
 }
 
 /// The shape of a type made at run time: built-in ones of these kinds there are none.
-fn shape_of(type_oid: Oid) -> Option<&'static Shape> {
-    if !is_defined(type_oid) {
+#[inline]
+fn shape_of(type_oid: Oid) -> Option<Shape> {
+    if !is_defined(type_oid) || crate::collation::Rules::of(type_oid).is_some() {
         return None;
     }
-    type_by_oid(type_oid).map(|info| &info.shape)
+    cache::find(type_oid, |info| info.shape.clone())
 }
 
 /// The type's name as SQL writes it, with its modifier: `character varying(3)`.
@@ -240,11 +255,11 @@ pub fn format_type(oid: Oid, typmod: i32) -> String {
 
     match crate::typmod::display(oid, typmod) {
         Some((modifier, rest)) => {
-            let name = info.sql_name;
+            let name: &str = &info.sql_name;
             let head = name.strip_suffix(rest).unwrap_or(name);
             format!("{head}{modifier}{rest}")
         }
-        None => info.sql_name.to_owned(),
+        None => info.sql_name.to_string(),
     }
 }
 

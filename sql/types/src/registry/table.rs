@@ -2,6 +2,7 @@
 
 use super::{Shape, TypeInfo, TypeKind};
 use TypeKind::{Base, Multirange, Pseudo, Range};
+use std::borrow::Cow;
 
 /// Shorthand that keeps the table readable: the columns are those of [`TypeInfo`], in order.
 #[allow(clippy::too_many_arguments, reason = "a table row")]
@@ -22,8 +23,8 @@ pub(super) const fn row(
 ) -> TypeInfo {
     TypeInfo {
         oid,
-        name,
-        sql_name,
+        name: Cow::Borrowed(name),
+        sql_name: Cow::Borrowed(sql_name),
         len,
         by_value,
         kind,
@@ -41,12 +42,18 @@ pub(super) const fn row(
 impl TypeInfo {
     /// Ranges over `subtype`.
     const fn range(self, subtype: u32, multirange: u32) -> TypeInfo {
-        TypeInfo { shape: Shape::Range { subtype, multirange }, ..self }
+        self.with_shape(Shape::Range { subtype, multirange })
     }
 
     /// Sets of ranges of a type.
     const fn multirange(self, range: u32) -> TypeInfo {
-        TypeInfo { shape: Shape::Multirange { range }, ..self }
+        self.with_shape(Shape::Multirange { range })
+    }
+
+    const fn with_shape(mut self, shape: Shape) -> TypeInfo {
+        // No destructor runs in a constant, and the plain shape owns nothing.
+        std::mem::forget(std::mem::replace(&mut self.shape, shape));
+        self
     }
 }
 

@@ -1,7 +1,8 @@
 //! Definitions as bytes: work that is sent to another node takes along the types that it uses and
 //! that are not built in, because the node may have no catalog.
 
-use super::defined::{self, BaseType, Definition, DefinitionKind, define_if_newer};
+use super::cache::{self, define_if_newer};
+use super::defined::{BaseType, Definition, DefinitionKind};
 use super::drafts::{self, Drafts};
 use super::{Composite, Domain, EnumLabel, is_defined};
 use crate::oid::Oid;
@@ -27,32 +28,32 @@ pub fn put_definitions(types: impl IntoIterator<Item = Oid>, out: &mut Vec<u8>) 
     let mut found = Vec::new();
     while let Some(oid) = open.pop() {
         let draft = drafts::find(oid);
-        let Some(known) = draft.or_else(|| defined::committed(oid)) else { continue };
+        let Some(known) = draft.clone().or_else(|| cache::committed(oid)) else { continue };
         let definition = &known.definition;
         if seen.insert(definition.oid) {
             open.extend(parts(&definition.kind).into_iter().filter(|oid| is_defined(*oid)));
-            found.push((definition, draft.is_some()));
+            found.push((known, draft.is_some()));
         }
     }
 
     put_varint(out, found.len() as u64);
     // What a type is made of comes first.
-    for (definition, is_draft) in found.into_iter().rev() {
+    for (known, is_draft) in found.into_iter().rev() {
         put_varint(out, u64::from(is_draft));
-        put_definition(out, definition);
+        put_definition(out, &known.definition);
     }
 }
 
 /// Reads what [`put_definitions`] wrote. Committed types become known to the process. The others are returned:
 /// only the work that they came with may see them.
 pub fn take_definitions(rest: &mut &[u8]) -> Result<Drafts, CodecError> {
-    let mut drafts = Vec::new();
+    let (mut drafts, mut pins) = (Vec::new(), Vec::new());
     for _ in 0..take_varint(rest)? {
         let is_draft = take_varint(rest)? != 0;
         let definition = take_definition(rest)?;
-        if is_draft { drafts.push(definition) } else { define_if_newer(definition) }
+        if is_draft { drafts.push(definition) } else { pins.push(define_if_newer(definition)) }
     }
-    Ok(Drafts::of(drafts))
+    Ok(Drafts::of(drafts, pins))
 }
 
 /// The types that a type is made of.

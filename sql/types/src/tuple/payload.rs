@@ -179,7 +179,7 @@ pub(super) fn put_payload(out: &mut Vec<u8>, value: &Datum) {
         // The fields of a declared type are stored by their numbers, because the type may change
         // later.
         Datum::Record(record) => match composite_of(&record.row_type) {
-            Some((type_oid, composite)) => put_composite(out, type_oid, composite, record),
+            Some((type_oid, composite)) => put_composite(out, type_oid, &composite, record),
             None => put_record(out, record),
         },
     }

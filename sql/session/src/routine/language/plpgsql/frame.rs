@@ -50,7 +50,7 @@ impl Slot {
         match &self.value {
             Datum::Record(record) => Some(record.row_type.clone()),
             _ => {
-                let own = || types::fields_of(types::base_oid(self.ty.oid)).cloned();
+                let own = || types::fields_of(types::base_oid(self.ty.oid));
                 self.row_type.clone().or_else(own)
             }
         }

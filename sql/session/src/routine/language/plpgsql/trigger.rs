@@ -77,7 +77,7 @@ async fn returned_row(
 /// planned; the rows are plain records then.
 fn type_of_rows(view: &StatementContext, firing: &Firing<'_>) -> Option<SqlType> {
     let own = view.row_type(firing.relation)?;
-    let is_current = types::fields_of(own) == firing.row_type.as_ref();
+    let is_current = types::fields_of(own) == firing.row_type;
     is_current.then(|| SqlType::new(own))
 }
 
