@@ -42,24 +42,39 @@ impl Ddl<'_> {
         }
 
         let class = operator_class_name(index.class(0)).map_or("", |(name, _)| name);
-        let may_shift = self.shared.engine.client().active_version() >= Version::INTEGRITY;
-        let mut trainer = Trainer::new(Metric::of_class(class), dimensions as u16, may_shift);
-        if let Some(old) =
-            self.view().catalog.table(table.oid).cloned().filter(|old| old.has_rows())
-        {
-            let before = self.lend_to(old.owner);
-            let sampled = self.sample_vectors(&old, (column, index), &mut trainer).await;
-            self.take_back(&before);
-            sampled?;
-        }
+        let active = self.shared.engine.client().active_version();
+        let mut trainer =
+            Trainer::new(Metric::of_class(class), dimensions as u16, active >= Version::INTEGRITY);
+        self.offer_vectors(table, (column, index), &mut trainer).await?;
 
         let lists =
             index.options.iter().find_map(|option| option.strip_prefix("lists=")?.parse().ok());
-        trainer.begin(lists.or((index.method == IndexMethod::Ivfflat).then_some(100)));
-        while trainer.step() {
-            self.breathe().await?;
+        let lists = lists.or((index.method == IndexMethod::Ivfflat).then_some(100));
+        trainer.begin(lists, active >= Version::CENTROID_TREE);
+        loop {
+            while trainer.step() {
+                self.breathe().await?;
+            }
+            if !trainer.begin_second_level() {
+                return Ok(trainer.finish().into());
+            }
+            self.offer_vectors(table, (column, index), &mut trainer).await?;
         }
-        Ok(trainer.finish().into())
+    }
+
+    /// One pass over the rows, with the rights of their owner.
+    async fn offer_vectors(
+        &mut self,
+        table: &Table,
+        key: (&catalog::Column, &Index),
+        trainer: &mut Trainer,
+    ) -> SqlResult<()> {
+        let old = self.view().catalog.table(table.oid).cloned();
+        let Some(old) = old.filter(|old| old.has_rows()) else { return Ok(()) };
+        let before = self.lend_to(old.owner);
+        let sampled = self.sample_vectors(&old, key, trainer).await;
+        self.take_back(&before);
+        sampled
     }
 
     async fn sample_vectors(

@@ -128,14 +128,14 @@ impl Wanted {
             env.functions.setting(name).and_then(|text| text.parse().ok()).unwrap_or(usual)
         };
         let code = quantizer.code(value, ty)?;
-        let (lists, tied) = quantizer.lists_near(&code);
         let probes = match index.method {
-            IndexMethod::Hnsw => (PROBES_MIN.max(lists.len().isqrt() * 3 / 2)
+            IndexMethod::Hnsw => (PROBES_MIN.max(quantizer.lists().isqrt() * 3 / 2)
                 * setting("hnsw.ef_search", BREADTH))
             .div_ceil(BREADTH),
             _ => setting("ivfflat.probes", 1),
         };
 
+        let (lists, tied) = quantizer.lists_near(&code, probes);
         let (limit, rows) = demand(operands)?;
         Ok(Wanted { index: index.id, code, lists, probes: probes.max(tied), rows, limit })
     }

@@ -216,11 +216,14 @@ impl StaleTable {
             Some((statistics.rows as f64 * (1.0 - column.share_of_nulls())) as usize)
         };
 
+        let allows_tree = catalog.client().active_version() >= base::Version::CENTROID_TREE;
         let is_outgrown = |index: &&Index| {
             let found = Quantizer::of(&index.quantizer).zip(vectors(index));
             index.method == IndexMethod::Hnsw
                 && index.is_valid()
-                && found.is_some_and(|(quantizer, vectors)| quantizer.is_outgrown_by(vectors))
+                && found.is_some_and(|(quantizer, vectors)| {
+                    quantizer.is_outgrown_by(vectors, allows_tree)
+                })
         };
         table.indexes.iter().filter(is_outgrown).map(|index| index.oid).collect()
     }

@@ -2,14 +2,19 @@
 //!
 //! ```text
 //! code        scale (f32) | squared length (f32) | a signed byte for each dimension
-//! quantizer   metric (u8) | dimensions (u16) | if the metric has SHIFTED: the origin (f32 each) | the code of each list's centre
+//! quantizer   metric (u8) | dimensions (u16) | if the metric has SHIFTED: the origin (f32 each) | the code of each list's centre, or with TREE a [`tree`]
 //! entry       list (u16) | code
 //! ```
 //!
 //! Every node must find the same entry for a row, so all arithmetic here has a fixed order, and no function of a library.
 
+mod kmeans;
+mod tree;
+
 use super::vector;
 use crate::{Datum, SqlResult, SqlType};
+use kmeans::KMeans;
+use tree::{LeafTrainer, Tree};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Metric {
@@ -35,6 +40,8 @@ const HEAD_BYTES: usize = 8;
 
 /// Set in the byte of the metric if codes hold the differences from an origin.
 const SHIFTED: u8 = 0x80;
+/// Set there if the centres have two levels.
+const TREE: u8 = 0x40;
 
 /// A vector in a byte for each dimension.
 pub struct Code(Vec<u8>);
@@ -150,7 +157,9 @@ pub struct Quantizer<'a> {
     dimensions: usize,
     /// Empty if it is zero.
     origin: &'a [u8],
+    /// The codes of the centres, or the bytes of the tree.
     centres: &'a [u8],
+    tree: Option<Tree<'a>>,
 }
 
 /// The code of a vector's difference from an origin.
@@ -167,8 +176,10 @@ impl<'a> Quantizer<'a> {
         let dimensions = usize::from(u16::from_be_bytes([*high, *low]));
         let (origin, centres) =
             rest.split_at_checked(if metric & SHIFTED == 0 { 0 } else { 4 * dimensions })?;
+        let tree = if metric & TREE == 0 { None } else { Some(Tree::of(centres, dimensions)?) };
         Some(Quantizer {
-            metric: METRICS.get(usize::from(metric & !SHIFTED))?.0,
+            metric: METRICS.get(usize::from(metric & !(SHIFTED | TREE)))?.0,
+            tree,
             dimensions,
             origin,
             centres,
@@ -184,12 +195,13 @@ impl<'a> Quantizer<'a> {
     }
 
     pub fn lists(self) -> usize {
-        (self.centres.len() / self.code_bytes()).max(1)
+        self.tree.map_or(self.centres.len() / self.code_bytes(), Tree::lists).max(1)
     }
 
-    /// True if an index of so many vectors would get twice the lists.
-    pub fn is_outgrown_by(self, vectors: usize) -> bool {
-        vectors >= OUTGROWN_FROM && lists_for(vectors, self.code_bytes()) >= 2 * self.lists()
+    /// True if an index of so many vectors would get twice the lists. `allows_tree`: all nodes know two levels of centres.
+    pub fn is_outgrown_by(self, vectors: usize, allows_tree: bool) -> bool {
+        let lists = lists_for(vectors).min(lists_max(self.dimensions, allows_tree));
+        vectors >= OUTGROWN_FROM && lists >= 2 * self.lists()
     }
 
     pub fn code(self, value: &Datum, ty: SqlType) -> SqlResult<Code> {
@@ -206,15 +218,24 @@ impl<'a> Quantizer<'a> {
 
     pub fn put_entry(self, value: &Datum, ty: SqlType, out: &mut Vec<u8>) -> SqlResult<()> {
         let code = self.code(value, ty)?;
-        out.extend((list_of(&code, self.centres) as u16).to_be_bytes());
+        let list = match self.tree {
+            Some(tree) => tree.list_of(&code),
+            None => list_of(&code, self.centres),
+        };
+        out.extend((list as u16).to_be_bytes());
         out.extend(code.0);
         Ok(())
     }
 
     /// All lists, the most promising first; and how many of them may be the nearest, as codes are coarse.
-    pub fn lists_near(self, code: &Code) -> (Vec<u16>, usize) {
+    /// A tree orders those far behind the first `probes` only roughly.
+    pub fn lists_near(self, code: &Code, probes: usize) -> (Vec<u16>, usize) {
         let metric =
             if self.metric == Metric::InnerProduct { self.metric } else { Metric::Euclidean };
+        if let Some(tree) = self.tree {
+            return tree.lists_near(metric, code, probes);
+        }
+
         let centres = self.centres.chunks_exact(self.code_bytes());
         let mut lists: Vec<((f32, f32), u16)> =
             centres.map(|centre| metric.bounds(code, centre)).zip(0..).collect();
@@ -229,8 +250,6 @@ impl<'a> Quantizer<'a> {
 /// Centres are a part of the table's descriptor, and a sample is in memory.
 const CENTRE_BYTES_MAX: usize = 1 << 20;
 const SAMPLE_BYTES_MAX: usize = 32 << 20;
-const SAMPLES_PER_LIST: usize = 40;
-const ROUNDS: usize = 8;
 
 /// Fewer rows are one list.
 pub const TRAINED_FROM: usize = 1000;
@@ -239,11 +258,16 @@ pub const TRAINED_FROM: usize = 1000;
 const OUTGROWN_FROM: usize = 5000;
 
 /// With more lists a search reads fewer entries, and each write compares with more centres.
-fn lists_for(vectors: usize, code_bytes: usize) -> usize {
-    (4 * vectors.isqrt()).min(CENTRE_BYTES_MAX / code_bytes)
+fn lists_for(vectors: usize) -> usize {
+    4 * vectors.isqrt()
 }
 
-/// Finds centres by k-means, in steps of about a millisecond.
+fn lists_max(dimensions: usize, allows_tree: bool) -> usize {
+    let flat = (CENTRE_BYTES_MAX / (HEAD_BYTES + dimensions)).min(u16::MAX.into());
+    if allows_tree { flat.max(tree::lists_max(dimensions)) } else { flat }
+}
+
+/// Finds centres by k-means, in steps of about a millisecond. Each level takes a pass over the vectors.
 pub struct Trainer {
     metric: Metric,
     dimensions: u16,
@@ -254,11 +278,10 @@ pub struct Trainer {
     sample: Vec<Code>,
     stride: usize,
     seen: usize,
-    centres: Vec<u8>,
-    /// For each list, the sum of its vectors in this round, and their number.
-    sums: Vec<(Vec<f32>, f32)>,
-    /// Vectors that all rounds have assigned so far.
-    done: usize,
+    first_level: KMeans,
+    /// The number of lists, if they need a second level that is not begun yet.
+    leaves: Option<usize>,
+    second_level: Option<LeafTrainer>,
 }
 
 impl Trainer {
@@ -273,9 +296,9 @@ impl Trainer {
             sample: Vec::new(),
             stride: 1,
             seen: 0,
-            centres: Vec::new(),
-            sums: Vec::new(),
-            done: 0,
+            first_level: KMeans::default(),
+            leaves: None,
+            second_level: None,
         }
     }
 
@@ -291,6 +314,10 @@ impl Trainer {
         else {
             return;
         };
+        if let Some(level) = &mut self.second_level {
+            return level.offer(&shifted(numbers, &self.origin));
+        }
+
         match &mut self.first {
             Some(first) => first.push(numbers),
             None => self.sample.push(shifted(numbers, &self.origin)),
@@ -306,67 +333,47 @@ impl Trainer {
         }
     }
 
-    /// Chooses the first centres.
-    pub fn begin(&mut self, lists: Option<usize>) {
-        let lists = lists
-            .unwrap_or(lists_for(self.seen, self.code_bytes()))
-            .min(self.sample.len() / 4)
-            .min(CENTRE_BYTES_MAX / self.code_bytes())
-            .min(u16::MAX.into());
-        if self.seen < TRAINED_FROM || lists < 2 {
-            return self.sample.clear();
-        }
+    /// Ends the first pass. `allows_tree`: all nodes know two levels of centres.
+    pub fn begin(&mut self, lists: Option<usize>, allows_tree: bool) {
+        let (dimensions, sample) = (usize::from(self.dimensions), std::mem::take(&mut self.sample));
+        let lists = lists.unwrap_or(lists_for(self.seen)).min(self.seen / 4);
+        let lists = lists.min(lists_max(dimensions, allows_tree));
+        let is_tree = lists > lists_max(dimensions, false);
 
-        // In an order that has nothing to do with that of the rows.
-        let mut sample: Vec<(u64, Code)> = (0u64..)
-            .map(|at| at.wrapping_mul(0x9e37_79b9_7f4a_7c15))
-            .zip(std::mem::take(&mut self.sample))
-            .collect();
-        sample.sort_unstable_by_key(|(place, _)| *place);
-        self.sample =
-            sample.into_iter().map(|(_, code)| code).take(lists * SAMPLES_PER_LIST).collect();
-        self.centres =
-            self.sample[..lists].iter().flat_map(|code| code.0.iter().copied()).collect();
-        self.sums = vec![(vec![0.0; self.dimensions.into()], 0.0); lists];
+        let centres = if is_tree { tree::parents_for(lists, dimensions) } else { lists };
+        let centres = centres.min(sample.len() / 4);
+        if self.seen >= TRAINED_FROM && centres >= 2 {
+            self.first_level = KMeans::new(sample, centres);
+            self.leaves = is_tree.then_some(lists);
+        }
     }
 
-    /// False when there is no more to do.
+    /// False when the level is complete.
     pub fn step(&mut self) -> bool {
-        for _ in 0..(8 * CENTRE_BYTES_MAX / self.centres.len().max(1)).min(1024) {
-            if self.done >= ROUNDS * self.sample.len() {
-                return false;
-            }
-            let code = &self.sample[self.done % self.sample.len()];
-            let ((scale, _, values), (sum, count)) =
-                (parts(&code.0), &mut self.sums[list_of(code, &self.centres)]);
-            sum.iter_mut()
-                .zip(values)
-                .for_each(|(sum, value)| *sum += f32::from(*value as i8) * scale);
-            *count += 1.0;
-
-            self.done += 1;
-            if self.done.is_multiple_of(self.sample.len()) {
-                self.move_centres();
-            }
+        match &mut self.second_level {
+            Some(level) => level.step(),
+            None => self.first_level.step(),
         }
-        true
     }
 
-    fn move_centres(&mut self) {
-        let bytes = self.code_bytes();
-        for (centre, (sum, count)) in
-            self.centres.chunks_exact_mut(bytes).zip(&mut self.sums).filter(|(_, own)| own.1 > 0.0)
-        {
-            let mean: Vec<f32> = sum.iter_mut().map(|sum| std::mem::take(sum) / *count).collect();
-            centre.copy_from_slice(&Code::of(&mean).0);
-            *count = 0.0;
-        }
+    /// True if there is one: all vectors are then offered again, and more steps follow.
+    pub fn begin_second_level(&mut self) -> bool {
+        let Some(lists) = self.leaves.take() else { return false };
+        let parents = std::mem::take(&mut self.first_level).finish();
+        let level = LeafTrainer::new(parents, self.dimensions.into(), lists);
+        self.stride = self.seen.div_ceil(level.samples_max());
+        self.second_level = Some(level);
+        true
     }
 
     /// The bytes of a [`Quantizer`].
     pub fn finish(self) -> Vec<u8> {
         let metric = self.metric as u8 | if self.origin.is_empty() { 0 } else { SHIFTED };
-        [&[metric][..], &self.dimensions.to_be_bytes(), &self.origin, &self.centres].concat()
+        let (metric, centres) = match self.second_level {
+            Some(level) => (metric | TREE, level.finish()),
+            None => (metric, self.first_level.finish()),
+        };
+        [&[metric][..], &self.dimensions.to_be_bytes(), &self.origin, &centres].concat()
     }
 }
 
