@@ -45,7 +45,7 @@ pub use descriptor::{
     TriggerFiring, TriggerTiming, Type, TypeBody, Unknown, View, ViewColumn, ViewSource,
 };
 pub use fence::{Fence, FenceOwner};
-pub use membership::Through;
+pub use membership::{RoleSet, Through};
 pub use names::{Name, NameKind};
 pub use record::UnknownFields;
 pub use row_encoder::{RowEncoder, stored_columns};

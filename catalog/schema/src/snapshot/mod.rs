@@ -60,6 +60,7 @@ pub struct CatalogSnapshot {
     /// See [`CatalogSnapshot::unnoted`].
     unnoted: Map<Oid, ()>,
     versions: versions::Versions,
+    pub(crate) role_cache: crate::membership::SharedRoleCache,
 }
 
 static NEXT_ID: AtomicU64 = AtomicU64::new(1);
@@ -539,7 +540,14 @@ impl CatalogSnapshot {
         self.id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
     }
 
+    fn invalidate_roles(&mut self, changed: &Descriptor) {
+        if matches!(changed, Descriptor::Role(_)) {
+            self.role_cache = Arc::default();
+        }
+    }
+
     fn add(&mut self, object: Descriptor) {
+        self.invalidate_roles(&object);
         let oid = object.oid();
         for name in object.names() {
             // Relations are kept by name, with the relation itself.
@@ -584,6 +592,7 @@ impl CatalogSnapshot {
 
     fn remove(&mut self, oid: Oid) {
         let Some(object) = self.objects.remove(&oid) else { return };
+        self.invalidate_roles(&object);
 
         // All that `add` has entered must go, or the names would stay taken.
         for name in object.names() {

@@ -27,8 +27,9 @@ use catalog::acl::{self, right};
 use catalog::builtin_roles::{PG_DATABASE_OWNER, PG_MAINTAIN};
 use catalog::{
     AclItem, CatalogSnapshot, Descriptor, Oid, PG_READ_ALL_DATA, PG_WRITE_ALL_DATA, Relation,
-    Schema, Through,
+    RoleSet, Schema, Through,
 };
+use std::sync::Arc;
 use types::{PostgresVersion, SqlError, SqlResult, sqlstate};
 
 /// A role with all that counts for it in a database.
@@ -36,7 +37,7 @@ use types::{PostgresVersion, SqlError, SqlResult, sqlstate};
 pub struct EffectiveRole {
     pub(crate) role: Oid,
     pub(crate) is_superuser: bool,
-    roles: Vec<Oid>,
+    roles: Arc<RoleSet>,
 }
 
 impl EffectiveRole {
@@ -50,7 +51,7 @@ impl EffectiveRole {
 
     /// A role without any membership: what PUBLIC has.
     pub(crate) fn everybody() -> EffectiveRole {
-        EffectiveRole { role: acl::EVERYBODY, is_superuser: false, roles: Vec::new() }
+        EffectiveRole { role: acl::EVERYBODY, is_superuser: false, roles: Arc::default() }
     }
 
     /// Itself and the roles whose privileges it has.
@@ -82,7 +83,7 @@ impl StatementContext {
         // Since PostgreSQL 16 an owner with NOINHERIT needs no SET ROLE for this.
         let owner = || self.catalog.database(self.shared.database).map(|database| database.owner);
         if self.version.is_18() && !acting.has(PG_DATABASE_OWNER) && owner() == Some(role) {
-            acting.roles.push(PG_DATABASE_OWNER);
+            Arc::make_mut(&mut acting.roles).insert(PG_DATABASE_OWNER);
         }
         acting
     }
