@@ -4,7 +4,7 @@ use crate::Node;
 use crate::control::{ControlRequest, ControlResponse};
 use crate::timeout::timeout;
 use base::codec::Needs;
-use base::{BoxFuture, KvResult, NodeId, SpanSet, Version, layout};
+use base::{BoxFuture, KvResult, NodeId, Version, layout};
 use futures::future::join_all;
 use sql::monitor::{Answer, Nodes, Question, Sample};
 use std::sync::{Arc, Weak};
@@ -106,20 +106,16 @@ impl Node {
     }
 
     fn requests(&self) -> Answer {
-        let used = self.store.ranges().into_iter().filter(|range| range.reads + range.writes > 0);
+        let used = self.store.progress().into_iter().filter(|range| range.reads + range.writes > 0);
         Answer::Requests(
             used.map(|range| (range.descriptor.range, range.reads, range.writes)).collect(),
         )
     }
 
     fn sizes(&self, indexes: &[(u32, u16)]) -> Vec<u64> {
-        let ranges = self.store.ranges().into_iter();
-        let led = ranges.filter(|range| range.leader.is_some_and(|leader| leader.node == self.id));
-        let led: SpanSet = led.flat_map(|range| range.descriptor.spans.to_vec()).collect();
-
         let size = |(storage, index): &(u32, u16)| {
             let span = layout::index_span(*storage, *index);
-            let parts = led.parts_of(&span);
+            let parts = self.store.led_parts(&span).into_iter();
             parts.map(|part| self.disk.stored_bytes(Keyspace::Data, &part.start, &part.end)).sum()
         };
         indexes.iter().map(size).collect()

@@ -133,6 +133,35 @@ impl Store {
         self.ranges.all().iter().map(|replica| eval::stats::stats(replica, Detail::Size)).collect()
     }
 
+    /// The same without sizes, so its cost does not depend on the number of spans.
+    pub fn progress(&self) -> Vec<StatsResponse> {
+        self.ranges
+            .all()
+            .iter()
+            .map(|replica| eval::stats::stats(replica, Detail::Progress))
+            .collect()
+    }
+
+    /// The parts of a span that this node leads.
+    pub fn led_parts(&self, span: &Span) -> Vec<Span> {
+        let mut ranges: Vec<RangeId> = {
+            let by_start = self.ranges.by_start.read();
+            let before = by_start.range::<Key, _>(..&span.start).next_back();
+            let inside = by_start.range::<Key, _>(&span.start..&span.end);
+            before.into_iter().chain(inside).map(|(_, range)| *range).collect()
+        };
+        ranges.sort_unstable();
+        ranges.dedup();
+
+        let mut parts = Vec::new();
+        for replica in ranges.into_iter().filter_map(|range| self.ranges.replica(range)) {
+            if replica.replication.leader().is_some_and(|leader| leader.node == replica.env.node) {
+                parts.extend(replica.replication.descriptor().spans.parts_of(span));
+            }
+        }
+        parts
+    }
+
     pub(crate) fn replicas(&self) -> Vec<Arc<Replica>> {
         self.ranges.all()
     }

@@ -30,7 +30,7 @@ impl Observed {
     /// The whole report, in JSON.
     pub(crate) fn inspect(&self, with_diagnostics: bool) -> String {
         let node = self.assembled.get().map(|(node, _)| &**node);
-        let ranges = node.map(|node| node.store.ranges()).unwrap_or_default();
+        let ranges = node.map(|node| node.store.progress()).unwrap_or_default();
         let replicas = ranges.iter().map(|range| &range.descriptor).map(|own| ReplicaReport {
             range: own.range.0,
             epoch: own.epoch,

@@ -4,14 +4,18 @@ use base::layout::PRIMARY_INDEX;
 use catalog::{Index, Oid, Relation, Table, TableKind};
 use sql::monitor::{Answer, Question, gather};
 use sql::resolve::statement_context::StatementContext;
+use std::sync::Arc;
 use types::Datum;
 
 /// Sizes are whole pages, as in PostgreSQL.
 const PAGE_BYTES: u64 = 8192;
 
+/// A statement that has asked for so many indexes probably wants many more.
+const PREFETCH_FROM: usize = 128;
+
 /// The answer of such a function; NULL when there is nothing of this name or OID.
 pub(crate) async fn size(view: &StatementContext, function: &str, object: Option<&Datum>) -> Datum {
-    measure(view).await;
+    measure(view, asked_tables(view, function, object)).await;
     let bytes = match function {
         // There is one tablespace, which has all tables.
         "pg_tablespace_size" => Some(view.catalog.tables().map(|table| whole(view, table)).sum()),
@@ -25,13 +29,58 @@ pub(crate) async fn size(view: &StatementContext, function: &str, object: Option
     bytes.map_or(Datum::Null, |bytes: u64| Datum::Int8(bytes as i64))
 }
 
-/// Asks for all sizes, once in a statement: most queries want those of all tables.
-async fn measure(view: &StatementContext) {
+fn asked_tables<'v>(
+    view: &'v StatementContext,
+    function: &str,
+    object: Option<&Datum>,
+) -> Vec<&'v Arc<Table>> {
+    match (function, object) {
+        ("pg_tablespace_size", _) => view.catalog.tables().collect(),
+        ("pg_database_size", _) => {
+            database(view, object).map_or_else(Vec::new, |database| tables_in(view, database))
+        }
+        (_, Some(Datum::Oid(oid))) => {
+            let owner = view.catalog.object_with(*oid);
+            owner.and_then(|owner| view.catalog.table(owner.oid())).into_iter().collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Those that the statement has not measured yet. If it keeps asking, others are added, and their number grows geometrically.
+fn unmeasured<'v>(
+    view: &'v StatementContext,
+    mut tables: Vec<&'v Arc<Table>>,
+) -> Vec<&'v Arc<Table>> {
     let statement = view.shared.settings().statement_timestamp;
-    if view.shared.sizes.lock().0 == statement {
+    let mut known = view.shared.sizes.lock();
+    if known.0 != statement {
+        *known = (statement, Default::default());
+    }
+
+    let is_missing = |table: &&Arc<Table>| {
+        table.kind != TableKind::Virtual
+            && !known.1.contains_key(&(table.storage_id, PRIMARY_INDEX))
+    };
+    tables.retain(is_missing);
+    if known.1.len() >= PREFETCH_FROM
+        && let [only] = tables[..]
+    {
+        let others = view.catalog.tables().filter(is_missing);
+        let others =
+            others.filter(|own| own.oid != only.oid && !view.is_in_other_database(own.oid));
+        tables.extend(others.take(known.1.len()));
+    }
+    tables
+}
+
+/// Asks the nodes for the sizes of these tables, once in a statement.
+async fn measure(view: &StatementContext, tables: Vec<&Arc<Table>>) {
+    let tables = unmeasured(view, tables);
+    if tables.is_empty() {
         return;
     }
-    let tables = view.catalog.tables().filter(|table| table.kind != TableKind::Virtual);
+
     let ids = |table: &Table| {
         table
             .secondary_indexes()
@@ -41,7 +90,7 @@ async fn measure(view: &StatementContext) {
             .collect::<Vec<_>>()
     };
     let mut sizes: Vec<((u32, u16), u64)> =
-        tables.flat_map(|table| ids(table)).map(|id| (id, 0)).collect();
+        tables.into_iter().flat_map(|table| ids(table)).map(|id| (id, 0)).collect();
 
     for (_, answer) in
         gather(&view.shared, Question::Sizes(sizes.iter().map(|(id, _)| *id).collect())).await
@@ -50,7 +99,7 @@ async fn measure(view: &StatementContext) {
             sizes.iter_mut().zip(own).for_each(|((_, sum), bytes)| *sum += bytes);
         }
     }
-    *view.shared.sizes.lock() = (statement, sizes.into_iter().collect());
+    view.shared.sizes.lock().1.extend(sizes);
 }
 
 fn database(view: &StatementContext, object: Option<&Datum>) -> Option<Oid> {
@@ -64,10 +113,13 @@ fn database(view: &StatementContext, object: Option<&Datum>) -> Option<Oid> {
 
 /// All tables of a database with their indexes.
 fn all_tables(view: &StatementContext, database: Oid) -> u64 {
+    tables_in(view, database).into_iter().map(|table| whole(view, table)).sum()
+}
+
+fn tables_in(view: &StatementContext, database: Oid) -> Vec<&Arc<Table>> {
     let is_in =
         |schema| view.catalog.schema(schema).is_some_and(|found| found.database == database);
-    let tables = view.catalog.tables().filter(|table| is_in(table.schema));
-    tables.map(|table| whole(view, table)).sum()
+    view.catalog.tables().filter(|table| is_in(table.schema)).collect()
 }
 
 fn relation(view: &StatementContext, function: &str, oid: Oid) -> Option<u64> {
