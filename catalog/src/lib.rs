@@ -36,6 +36,7 @@ pub mod statistics;
 pub mod store;
 mod sweeper;
 mod templates;
+mod wait_queue;
 
 pub use bootstrap::public_schema;
 pub use catalog::{
@@ -49,3 +50,4 @@ pub use pending::{CatalogChanges, PendingStatistics};
 pub use schema::*;
 pub use sweeper::Sweeper;
 pub use templates::{is_builtin_public, is_builtin_template};
+pub use wait_queue::{Poller, Pollers, Wakeup};

@@ -17,11 +17,10 @@
 mod roster;
 mod table;
 
-use crate::{Catalog, CatalogError};
+use crate::{Catalog, CatalogError, Wakeup};
 use base::NodeId;
 use base::meta_api::LeaseEpoch;
 use bincode::{Decode, Encode};
-use futures::channel::oneshot::Receiver;
 use futures::future::join_all;
 use roster::{Scope, Update};
 use schema::FenceOwner;
@@ -77,7 +76,7 @@ pub enum Attempt {
     /// Another session has the lock. `freed` is ready when one of this process gives it back.
     Refused {
         holder: FenceOwner,
-        freed: Option<Receiver<()>>,
+        freed: Option<Wakeup>,
     },
 }
 

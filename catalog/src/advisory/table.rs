@@ -3,9 +3,9 @@
 use super::roster::{Listing, Roster, Scope};
 use super::{AdvisoryKey, Answer, Obstacle, Question};
 use crate::Catalog;
+use crate::wait_queue::{WaitQueue, Wakeup};
 use base::meta_api::LeaseEpoch;
 use base::{KvResult, NodeId};
-use futures::channel::oneshot::{Receiver, Sender, channel};
 use parking_lot::Mutex;
 use schema::descriptor::Oid;
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,8 +54,7 @@ struct State {
 #[derive(Default)]
 struct Lock {
     entries: Vec<Entry>,
-    /// They wake when they are dropped.
-    waiters: Vec<Sender<()>>,
+    waiters: Option<WaitQueue>,
 }
 
 struct Entry {
@@ -90,7 +89,7 @@ pub(super) enum Entered {
     },
     Held {
         session: u64,
-        freed: Receiver<()>,
+        freed: Wakeup,
     },
     /// Another request for the lock is not decided yet.
     Contended,
@@ -112,9 +111,7 @@ impl Table {
             && let Some(obstacle) = lock.obstacle(Some(session), is_shared)
         {
             let Obstacle::Holder(session) = obstacle else { return Entered::Contended };
-            let (waiter, freed) = channel();
-            lock.waiters.retain(|waiter| !waiter.is_canceled());
-            lock.waiters.push(waiter);
+            let freed = lock.waiters.get_or_insert_default().wait();
             return Entered::Held { session, freed };
         }
         if !state.is_ready(epoch) {
@@ -220,7 +217,7 @@ impl Drop for Ticket {
         let Some(lock) = state.locks.get_mut(&self.key) else { return };
         let is_own = |entry: &mut Entry| entry.id == self.id;
         if lock.entries.extract_if(.., is_own).any(|entry| entry.is_granted) {
-            lock.waiters.clear();
+            lock.waiters = None;
         }
         if lock.entries.is_empty() {
             state.locks.remove(&self.key);

@@ -10,8 +10,9 @@ use schema::TableLock;
 use schema::descriptor::Oid;
 use std::time::Duration;
 
-/// Pause between looks at transactions that hold up a drain.
+/// Pause between looks at transactions that hold up a drain. It grows with the wait.
 const DRAIN_POLL: Duration = Duration::from_millis(2);
+const DRAIN_POLL_MAX: Duration = Duration::from_millis(50);
 
 /// How long a process waits for its transactions when another one asks. Then that one asks again.
 pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -79,8 +80,10 @@ impl Catalog {
         // fewer.
         if let Some(drain) = drain.filter(|_| !Bug::NoDrain.is_planted()) {
             let _noted = DrainGuard::begin(&self.draining, (drain, at));
+            let begun = self.clock.now();
             while is_pinned(&self.lock_pins(), drain, at) {
-                self.clock.sleep(DRAIN_POLL).await;
+                let pause = self.clock.now().since(begun) / 64;
+                self.clock.sleep(pause.clamp(DRAIN_POLL, DRAIN_POLL_MAX)).await;
             }
 
             // A pin also goes when the outcome of its commit is unknown, and with its process.

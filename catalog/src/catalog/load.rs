@@ -91,6 +91,7 @@ impl Catalog {
                     self.changed_at.store(at.0, Ordering::Release);
                 }
                 self.current_id.store(next.snapshot.id(), Ordering::Release);
+                self.wake_fence_waiters(&current.snapshot, &next.snapshot);
                 *current = next;
                 self.counts_id.fetch_add(u64::from(has_counts), Ordering::AcqRel);
             }

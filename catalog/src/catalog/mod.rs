@@ -30,6 +30,7 @@ pub use pin::Pin;
 use crate::advisory;
 use crate::changes::Log;
 use crate::sweeper::Sweeper;
+use crate::wait_queue::{WaitQueue, Wakeup};
 use crate::{CatalogError, bootstrap};
 use base::{Clock, Striped, Timestamp};
 use claim::Claims;
@@ -40,6 +41,7 @@ use parking_lot::{Mutex, RwLock};
 use schema::descriptor::Oid;
 use schema::map::Map;
 use schema::{CatalogSnapshot, Statistics};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use txn::TxnClient;
@@ -67,6 +69,8 @@ pub struct Catalog {
     pins: Striped<Arc<Mutex<pin::PinCounts>>>,
     /// The drains that this process still holds up, each with the version below which pins count.
     draining: Mutex<Vec<(Drain, Timestamp)>>,
+    /// Who waits for a change in the fences of a table, or with `None` of any.
+    fence_waiters: Mutex<BTreeMap<Option<Oid>, WaitQueue>>,
     /// Counts changes of statistics.
     counts_id: AtomicU64,
     sweeper: Arc<Sweeper>,
@@ -106,6 +110,7 @@ impl Catalog {
             unpublished: AtomicU64::new(0),
             pins: Striped::default(),
             draining: Mutex::new(Vec::new()),
+            fence_waiters: Mutex::default(),
             counts_id: AtomicU64::new(0),
             log: futures::lock::Mutex::default(),
         })
@@ -132,6 +137,19 @@ impl Catalog {
     /// [`CatalogSnapshot::id`] of [`Catalog::current`], cheaply.
     pub fn current_id(&self) -> u64 {
         self.current_id.load(Ordering::Acquire)
+    }
+
+    /// Ready when the fences of a table change, or with `None` any. To miss no change, call it before [`Catalog::current`].
+    pub fn fence_change(&self, table: Option<Oid>) -> Wakeup {
+        self.fence_waiters.lock().entry(table).or_default().wait()
+    }
+
+    fn wake_fence_waiters(&self, old: &CatalogSnapshot, new: &CatalogSnapshot) {
+        let is_unchanged = |table: &Option<Oid>| match table {
+            Some(table) => old.fences().get(table) == new.fences().get(table),
+            None => old.fences() == new.fences(),
+        };
+        self.fence_waiters.lock().retain(|table, queue| !queue.is_empty() && is_unchanged(table));
     }
 
     /// A process that has adopted this time knows all definitions that this one knows.

@@ -1,18 +1,18 @@
 //! Deadlocks that go over tables or advisory locks, also of sessions of several nodes. Those over rows
 //! alone are found by the meta group.
 //!
-//! A session that waits for such a lock looks once a second whether it waits for itself. It asks all nodes
-//! for their sessions that wait, and follows them from one to the next.
+//! A session that waits for such a lock looks once a second whether it waits for itself. One of them asks all nodes
+//! for their sessions that wait, and the others of its node search the same graph. A cycle counts only in a fresh one.
 //!
 //! Before it gives up, it hides its wait from the others and looks again. So of two that find their cycle at the same moment,
 //! at most one still sees it.
 
+use super::wait_graph::WaitGraph;
 use crate::state::engine::Engine;
 use crate::state::listed_session::SessionInfo;
 use crate::transaction::info::AwaitedLock;
-use base::BoxFuture;
 use base::session_wait::{SessionId, SessionWait};
-use catalog::TableLock;
+use base::{BoxFuture, MonoTime};
 use std::sync::Arc;
 use std::time::Duration;
 use types::{SqlError, SqlResult, sqlstate};
@@ -26,6 +26,14 @@ const CYCLES_MAX: u32 = 3;
 
 /// Longest pause of a session that has not given up after all.
 const JITTER_MICROS: u64 = 50_000;
+
+/// A graph is shared for this long for each of its waiters, and for [`LOOK_AFTER`] at most. So few waiters find a cycle as
+/// early as in PostgreSQL, and many cost one collection a second.
+const SHARED_PER_WAITER: Duration = Duration::from_millis(10);
+
+/// The last graph, and until when it is shared. It is locked while the next one is collected.
+#[derive(Default)]
+pub(super) struct CachedGraph(futures::lock::Mutex<(MonoTime, WaitGraph)>);
 
 /// Fails if the session waits for itself by way of others.
 pub(crate) async fn check_deadlock(engine: &Engine, session: u64) -> SqlResult<()> {
@@ -61,7 +69,7 @@ pub fn check_deadlock_again<'a>(
 async fn give_up(engine: &Engine, session: u64) -> SqlResult<()> {
     engine.deadlock_victims.lock().push(session);
     let victim = Victim { engine, session };
-    if !find_cycle(engine, session).await.is_empty() {
+    if !fresh_cycle(engine, session).await.is_empty() {
         return Err(deadlock());
     }
     drop(victim);
@@ -90,44 +98,30 @@ fn deadlock() -> SqlError {
 
 /// The cycle of a session, with the waits of all nodes.
 async fn find_cycle(engine: &Engine, session: u64) -> Vec<SessionWait> {
+    let (asked, own) = (engine.clock().now(), (engine.node(), session));
+    let mut cached = engine.fence_waits().graph.0.lock().await;
+    if cached.0 <= asked {
+        let graph = collect(engine, session).await;
+        let shared = (SHARED_PER_WAITER * graph.waiters() as u32).min(LOOK_AFTER);
+        *cached = (engine.clock().now() + shared, graph);
+        return cached.1.cycle_of(own);
+    }
+
+    if cached.1.cycle_of(own).is_empty() {
+        return Vec::new();
+    }
+    drop(cached);
+    fresh_cycle(engine, session).await
+}
+
+async fn fresh_cycle(engine: &Engine, session: u64) -> Vec<SessionWait> {
+    collect(engine, session).await.cycle_of((engine.node(), session))
+}
+
+async fn collect(engine: &Engine, session: u64) -> WaitGraph {
     let mut waits = engine.waits_seen_by(Some(session)).await;
     waits.extend(engine.catalog().waits_elsewhere().await);
-    cycle_of((engine.node(), session), &waits)
-}
-
-/// The sessions for which a session waits, directly or by way of others, if it is one of them itself; else
-/// nothing.
-fn cycle_of(own: SessionId, waits: &[SessionWait]) -> Vec<SessionWait> {
-    let mut reached: Vec<&SessionWait> = waits.iter().filter(|wait| wait.session == own).collect();
-    let mut at = 0;
-    while let Some(waiter) = reached.get(at).copied() {
-        at += 1;
-        for next in waits.iter().filter(|next| is_waited_for(waiter, next)) {
-            if next.session == own {
-                return reached.into_iter().cloned().collect();
-            }
-            if !reached.iter().any(|known| known.session == next.session) {
-                reached.push(next);
-            }
-        }
-    }
-    Vec::new()
-}
-
-/// True if the first session waits for the second one.
-fn is_waited_for(waiter: &SessionWait, other: &SessionWait) -> bool {
-    let is_in_the_way = |(table, lock): (u32, u8)| {
-        let lock = TableLock::of_number(lock);
-        let conflicts =
-            |used| lock.zip(TableLock::of_number(used)).is_some_and(|(a, b)| a.conflicts(b));
-        other.uses.iter().any(|(used, held)| *used == table && conflicts(*held))
-    };
-
-    // A session may have used the table that it locks now. It does not wait for itself.
-    waiter.session != other.session
-        && (waiter.for_session == Some(other.session)
-            || other.txn.is_some_and(|txn| waiter.for_txns.contains(&txn))
-            || waiter.for_session.is_none() && waiter.for_table.is_some_and(is_in_the_way))
+    WaitGraph::new(waits)
 }
 
 impl Engine {
@@ -172,44 +166,5 @@ impl Engine {
             for_session,
             for_table,
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use base::{NodeId, TxnId};
-
-    fn wait(node: u64) -> SessionWait {
-        SessionWait {
-            session: (NodeId(node), 7),
-            txn: Some(TxnId::new(NodeId(node), 1)),
-            uses: Vec::new(),
-            for_txns: Vec::new(),
-            for_session: None,
-            for_table: None,
-        }
-    }
-
-    #[test]
-    fn a_cycle_goes_over_rows_tables_and_nodes() {
-        // The first one locks a table that the second one has used, and that one wants a row of the third,
-        // which waits for an advisory lock of the first.
-        let table = 100;
-        let locks = SessionWait {
-            for_table: Some((table, TableLock::AccessExclusive.number())),
-            ..wait(1)
-        };
-        let uses = vec![(table, TableLock::RowExclusive.number())];
-        let for_txns = vec![TxnId::new(NodeId(3), 1)];
-        let writes = SessionWait { uses, for_txns, ..wait(2) };
-        let advisory = SessionWait { for_session: Some((NodeId(1), 7)), ..wait(3) };
-
-        let all = [locks.clone(), writes.clone(), advisory];
-        assert_eq!(cycle_of((NodeId(1), 7), &all).len(), 3);
-        assert_eq!(cycle_of((NodeId(3), 7), &all).len(), 3);
-
-        // Without the last one, they only wait.
-        assert!(cycle_of((NodeId(1), 7), &[locks, writes]).is_empty());
     }
 }

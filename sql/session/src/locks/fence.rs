@@ -1,10 +1,12 @@
 //! The fences ([`catalog::fence`]) that a transaction holds, their release, and who waits for whose.
 
+use super::advisory::HeldLock;
 use crate::state::engine::Engine;
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use base::Timestamp;
 use base::meta_api::LeaseEpoch;
+use base::session_wait::SessionId;
 use base::zoo::Bug;
 use catalog::{CatalogChanges, Claim, Fence, FenceOwner, Oid, TableLock, changes, fence};
 use std::collections::{BTreeMap, BTreeSet};
@@ -227,6 +229,11 @@ pub(crate) async fn release_of_earlier_life(engine: &Arc<Engine>) -> SqlResult<(
 #[derive(Default)]
 pub(crate) struct FenceWaits {
     by_session: parking_lot::Mutex<BTreeMap<u64, FenceOwner>>,
+    /// Who checks that the owner of a table's fence is still there.
+    pub(super) owner_pollers: catalog::Pollers<(Oid, SessionId)>,
+    /// Who asks another node whether its session still holds an advisory lock.
+    pub(super) advisory_pollers: catalog::Pollers<(HeldLock, SessionId)>,
+    pub(super) graph: super::deadlock::CachedGraph,
 }
 
 impl FenceWaits {

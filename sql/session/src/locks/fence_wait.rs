@@ -5,8 +5,10 @@ use super::fence::release;
 use crate::state::session_state::SessionState;
 use crate::transaction::info::AwaitedLock;
 use crate::transaction::{Transaction, prepared};
+use base::session_wait::SessionId;
 use base::{BoxFuture, MonoTime};
-use catalog::{Fence, FenceOwner, Oid, Pin, TableLock, fence};
+use catalog::{Fence, FenceOwner, Oid, Pin, Poller, TableLock, fence};
+use futures::future::select;
 use std::sync::Arc;
 use std::time::Duration;
 use types::{SqlError, SqlResult, sqlstate};
@@ -61,7 +63,7 @@ fn pass(shared: &SessionState, transaction: &mut Transaction, table: Oid, lock: 
 
 // A session that waits for the fence of another one.
 
-/// Pause between looks at the fence of another session.
+/// Pause between looks while no change of the catalog would end the wait.
 const FENCE_POLL: Duration = Duration::from_millis(5);
 /// How often a session tries to go before others that seem to wait for it, [`FENCE_POLL`] apart.
 const TRIES_MAX: u32 = 100;
@@ -78,13 +80,23 @@ pub struct FenceWaiter<'a> {
     until: Option<MonoTime>,
     /// How often the session has tried in vain to go before others.
     tries: u32,
+    /// It checks the owner for all sessions of the process.
+    poller: Option<Poller<'a, (Oid, SessionId)>>,
 }
 
 impl<'a> FenceWaiter<'a> {
     pub fn new(shared: &'a Arc<SessionState>) -> FenceWaiter<'a> {
         let until = lock_timeout(shared).map(|limit| shared.engine.clock().now() + limit);
         let next_check = shared.engine.clock().now() + LOOK_AFTER;
-        FenceWaiter { shared, next_check, cycles: 0, waits_for: None, until, tries: 0 }
+        FenceWaiter {
+            shared,
+            next_check,
+            cycles: 0,
+            waits_for: None,
+            until,
+            tries: 0,
+            poller: None,
+        }
     }
 
     /// [`FenceWaiter::look`], or [`pass`] where the wait is part of a cycle.
@@ -121,7 +133,7 @@ impl<'a> FenceWaiter<'a> {
         true
     }
 
-    /// Another session has the fence: pauses until the next look, unless that would be for ever. A
+    /// Another session has the fence: sleeps until fences change or a check is due, unless that would be for ever. A
     /// fence whose owner is gone is removed.
     #[inline(never)]
     pub fn look<'f>(
@@ -131,7 +143,11 @@ impl<'a> FenceWaiter<'a> {
         owner: FenceOwner,
     ) -> BoxFuture<'f, SqlResult<()>> {
         Box::pin(async move {
-            let engine = &self.shared.engine;
+            let shared: &'a Arc<SessionState> = self.shared;
+            let engine = &shared.engine;
+            let has_pins = transaction.pins.iter().next().is_some();
+            let changed = engine.catalog().fence_change((!has_pins).then_some(table));
+
             // The owner of a fence waits for all transactions that have used the table in another way, then
             // for its lock.
             let catalog = engine.catalog().current();
@@ -153,23 +169,44 @@ impl<'a> FenceWaiter<'a> {
                 self.waits_for = Some(owner);
             }
 
+            self.poller.take_if(|own| own.key != (table, (owner.node, owner.session)));
             if self.until.is_some_and(|until| engine.clock().now() >= until) {
                 return Err(timed_out());
             }
 
             if engine.clock().now() >= self.next_check {
                 self.next_check = engine.clock().now() + LOOK_AFTER;
-                if owner.is_prepared() {
+                let is_poller = self.is_poller(table, owner);
+                if is_poller && owner.is_prepared() {
                     Box::pin(prepared::release_if_ended(engine, table, owner)).await?;
-                } else if fence::is_abandoned(engine.catalog(), table, owner).await {
+                } else if is_poller && fence::is_abandoned(engine.catalog(), table, owner).await {
                     return release(engine, &[table], owner).await;
                 }
                 check_deadlock_again(engine, self.shared.session_id, &mut self.cycles).await?;
             }
 
-            engine.clock().sleep(FENCE_POLL).await;
+            // The caller may have read the fence from its row, before it is announced.
+            let is_listed = catalog
+                .fences()
+                .get(&table)
+                .is_some_and(|all| all.iter().any(|own| own.owner == owner));
+            let due = self.until.map_or(self.next_check, |until| until.min(self.next_check));
+            let pause = match is_listed && self.cycles == 0 {
+                true => due.since(engine.clock().now()),
+                false => FENCE_POLL,
+            };
+            select(changed, engine.clock().sleep(pause)).await;
             Ok(())
         })
+    }
+
+    fn is_poller(&mut self, table: Oid, owner: FenceOwner) -> bool {
+        let shared: &'a Arc<SessionState> = self.shared;
+        if self.poller.is_none() {
+            let pollers = &shared.engine.fence_waits().owner_pollers;
+            self.poller = pollers.elect((table, (owner.node, owner.session))).ok();
+        }
+        self.poller.is_some()
     }
 }
 

@@ -4,3 +4,4 @@ pub(crate) mod advisory;
 pub mod deadlock;
 pub(crate) mod fence;
 pub mod fence_wait;
+mod wait_graph;
