@@ -268,7 +268,7 @@ impl Engine {
         matches!(&self.inner, Inner::Rocks(engine) if engine.are_compactions_paused())
     }
 
-    /// Frees the space of deleted entries where that pays. This is slow. Call it every few seconds.
+    /// Frees the space of deleted entries, and merges small files, where that pays. This is slow. Call it every few seconds.
     pub fn reclaim(&self) {
         if let Inner::Rocks(engine) = &self.inner {
             engine.reclaim();
@@ -318,13 +318,6 @@ impl Engine {
     pub fn start_flush(&self) {
         if let Inner::Rocks(engine) = &self.inner {
             engine.start_flush();
-        }
-    }
-
-    /// Makes large files of the small ones that were ingested in a span. This is slow.
-    pub fn merge_files(&self, span: &Span) {
-        if let Inner::Rocks(engine) = &self.inner {
-            engine.merge_files(&span.start, &span.end);
         }
     }
 

@@ -54,7 +54,6 @@ uninhabited!(RocksEngine {
     fn begin_own_log(self: &Self) -> StorageResult<()>;
     fn allow_concurrent_writes(self: &Self) -> ();
     fn start_flush(self: &Self) -> ();
-    fn merge_files(self: &Self, &[u8], &[u8]) -> ();
     fn compact(self: &Self, Keyspace, &[u8], &[u8]) -> ();
     fn property(self: &Self, &str) -> Option<u64>;
 });

@@ -4,7 +4,7 @@
 /// a server with free memory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EngineOptions {
-    /// Size of the block cache, which all keyspaces share. Only reads fill it.
+    /// Size of the block cache, which all keyspaces share. It also holds the indexes and filters of files.
     pub cache_bytes: usize,
     /// Most bytes that copies of scanned entries may take, as rows and as columns. 0: scans always ask RocksDB.
     pub scan_cache_bytes: usize,

@@ -11,8 +11,8 @@ const PARTITIONS_MAX: usize = 16;
 
 /// Write buffers and open table files may each take this part of the memory budget.
 const BUDGET_SHARE: usize = 16;
-/// The index and the filter of an open table file.
-const OPEN_FILE_BYTES: usize = 1 << 20;
+/// The reader of an open table file, and the top levels of its index and filter.
+const OPEN_FILE_BYTES: usize = 32 << 10;
 
 /// A start replays a little more than the write buffers hold, so they grow no further.
 const BUFFER_SCALE_MAX: usize = 8;
@@ -101,9 +101,9 @@ mod tests {
 
     #[test]
     fn sizes_follow_cores_and_memory() {
-        assert_eq!(sizes(1, 750), (1, 2, 96, 512, 125));
-        assert_eq!(sizes(8, 24 << 10), (2, 4, 384, 1_536, 500));
+        assert_eq!(sizes(1, 750), (1, 2, 96, 1_500, 125));
+        assert_eq!(sizes(8, 24 << 10), (2, 4, 384, 4_000, 500));
         assert_eq!(sizes(32, 96 << 10), (8, 16, 768, 4_000, 2_000));
-        assert_eq!(sizes(32, 750), (8, 16, 96, 512, 2_000));
+        assert_eq!(sizes(32, 750), (8, 16, 96, 1_500, 2_000));
     }
 }

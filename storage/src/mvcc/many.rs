@@ -19,7 +19,7 @@ const WALK_KEYS_MIN: usize = 16;
 /// Up to so many keys are those of a short transaction, whose locks have brought them into the row cache.
 const CACHED_KEYS_MAX: usize = 128;
 
-/// When a walk through intents pauses, and for how many keys: see [`Walk::if_worth_it`].
+/// When a walk pauses, and for how many keys: see [`Walk::if_worth_it`].
 const SEEKS_MAX: usize = 16;
 const PAUSE_KEYS: usize = 256;
 
@@ -38,7 +38,7 @@ pub fn newest_of(snapshot: &Snapshot, keys: &[&Key]) -> StorageResult<Vec<Option
 
     for (keys, walked) in groups(snapshot, Keyspace::Data, keys) {
         match walked {
-            Some(span) => walk_newest(snapshot, &span, keys, &mut out)?,
+            Some(span) => walk_newest(snapshot, &mut reader, &span, keys, &mut out)?,
             None => {
                 for key in keys {
                     out.push(reader.get(key, Timestamp::MAX)?);
@@ -51,6 +51,7 @@ pub fn newest_of(snapshot: &Snapshot, keys: &[&Key]) -> StorageResult<Vec<Option
 
 fn walk_newest(
     snapshot: &Snapshot,
+    reader: &mut Reader<'_>,
     span: &Span,
     keys: &[&Key],
     out: &mut Vec<Option<Version>>,
@@ -58,6 +59,11 @@ fn walk_newest(
     let mut walk = Walk::new(snapshot.scan(&span.start, &span.end))?;
     let mut target = Vec::new();
     for key in keys {
+        let Some(walk) = walk.if_worth_it() else {
+            out.push(reader.get(key, Timestamp::MAX)?);
+            continue;
+        };
+
         // Newer versions come first, so the first entry from here on is the newest of the key.
         version_key(&mut target, key, Timestamp::MAX);
 

@@ -1,8 +1,12 @@
 //! RocksDB's block cache. All keyspaces share it, so the one that is read most gets the largest part.
 
 use base::memory::{Reclaim, reclaimable};
-use rocksdb::Cache;
+use rocksdb::{Cache, LruCacheOptions};
 use std::sync::Arc;
+
+/// Files of earlier releases have unpartitioned filters of some megabytes, and each has to fit into one shard.
+const SHARD_BYTES_MIN: usize = 16 << 20;
+const SHARDS_MAX: usize = 64;
 
 pub(super) struct BlockCache {
     pub(super) blocks: Cache,
@@ -12,7 +16,11 @@ pub(super) struct BlockCache {
 impl BlockCache {
     /// LRU, because the clock cache evicts only on insertion, and so cannot be emptied.
     pub(super) fn new(capacity: usize) -> Arc<BlockCache> {
-        reclaimable(Arc::new(BlockCache { blocks: Cache::new_lru_cache(capacity), capacity }))
+        let mut options = LruCacheOptions::default();
+        options.set_capacity(capacity);
+        options
+            .set_num_shard_bits((capacity / SHARD_BYTES_MIN).clamp(1, SHARDS_MAX).ilog2() as i32);
+        reclaimable(Arc::new(BlockCache { blocks: Cache::new_lru_cache_opts(&options), capacity }))
     }
 }
 

@@ -38,7 +38,7 @@ use space::{Deletions, Reclaimer, Shape};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use sync_mark::{SyncMark, Synced};
 pub(crate) use table_files::TableFiles;
 pub(crate) use view::RocksView;
@@ -68,6 +68,8 @@ pub(crate) struct RocksEngine {
     headroom_bytes: AtomicU64,
     deletions: Deletions,
     reclaimer: Mutex<Reclaimer>,
+    /// False once the reclaimer has found none to merge, until more are ingested.
+    has_small_files: AtomicBool,
     /// Bytes that may be written before the free space is checked again. 0 while less than the
     /// reserve is free, so that freed space is noticed at once.
     unchecked_bytes: AtomicU64,
@@ -112,6 +114,7 @@ impl RocksEngine {
             headroom_bytes: AtomicU64::new(0),
             deletions: Deletions::default(),
             reclaimer: Mutex::default(),
+            has_small_files: AtomicBool::new(true),
             unchecked_bytes: AtomicU64::new(0),
             last_incoming: AtomicU64::new(0),
         };
@@ -189,7 +192,9 @@ impl RocksEngine {
 
     pub(crate) fn ingest(&self, files: TableFiles) -> StorageResult<()> {
         self.unchecked_bytes.store(0, Ordering::Relaxed);
-        files.ingest(&self.db, column(&self.db, Keyspace::Data))
+        files.ingest(&self.db, column(&self.db, Keyspace::Data))?;
+        self.has_small_files.store(true, Ordering::Relaxed);
+        Ok(())
     }
 
     pub(crate) fn sync(&self) -> StorageResult<()> {
@@ -280,7 +285,7 @@ impl RocksEngine {
         flush_all(&self.db, false);
     }
 
-    pub(crate) fn merge_files(&self, lower: &[u8], upper: &[u8]) {
+    fn merge_files(&self, lower: &[u8], upper: &[u8]) {
         space::rewrite(&self.db, column(&self.db, Keyspace::Data), Some((lower, upper)));
     }
 

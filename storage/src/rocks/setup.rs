@@ -3,8 +3,8 @@
 use super::listener::Listener;
 use crate::{EngineOptions, Keyspace};
 use rocksdb::{
-    BlockBasedOptions, Cache, ColumnFamilyDescriptor, DB, DBCompressionType, DBRecoveryMode,
-    LogLevel, Options, SliceTransform,
+    BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamilyDescriptor, DB, DBCompressionType,
+    DBRecoveryMode, LogLevel, Options, SliceTransform,
 };
 use std::path::Path;
 use std::sync::Arc;
@@ -145,6 +145,7 @@ fn keyspace_options(keyspace: Keyspace, options: &EngineOptions, cache: &Cache) 
     table.set_block_size(8 << 10);
     table.set_format_version(6);
     table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
+    partition_metadata(&mut table);
 
     tune(keyspace, &mut column, &mut table);
     column.set_write_buffer_size(buffer_bytes(keyspace, options));
@@ -154,6 +155,18 @@ fn keyspace_options(keyspace: Keyspace, options: &EngineOptions, cache: &Cache) 
     column.set_level_zero_stop_writes_trigger(FIRST_LEVEL_FILES.1);
     column.set_block_based_table_factory(&table);
     column
+}
+
+/// Indexes and filters take about a hundredth of the data, so they are read in partitions, through the block cache.
+fn partition_metadata(table: &mut BlockBasedOptions) {
+    table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
+    table.set_partition_filters(true);
+    table.set_cache_index_and_filter_blocks(true);
+    table.set_cache_index_and_filter_blocks_with_high_priority(true);
+    table.set_pin_top_level_index_and_filter(true);
+
+    // Every read asks the files of the first level.
+    table.set_pin_l0_filter_and_index_blocks_in_cache(true);
 }
 
 /// The size of one write buffer. The first that is full has all of them flushed.

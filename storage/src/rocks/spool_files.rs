@@ -86,6 +86,7 @@ impl SpoolFiles for RocksEngine {
         let paths: Vec<PathBuf> = names.iter().map(|name| self.spool_path(name)).collect();
         let data = column(&self.db, Keyspace::Data);
         self.db.ingest_external_file_cf_opts(data, &options, paths).map_err(write_error)?;
+        self.has_small_files.store(true, Ordering::Relaxed);
 
         // RocksDB copies a file that it cannot link.
         names.iter().try_for_each(|name| self.remove_file(name))

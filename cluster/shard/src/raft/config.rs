@@ -83,7 +83,7 @@ impl RaftStoreConfig {
             // Together these two limit the snapshots of a node to 32 MiB a second.
             snapshot_chunk_bytes: 256 << 10,
             snapshot_pace: Duration::from_millis(8),
-            snapshot_segment_bytes: 32 << 20,
+            snapshot_segment_bytes: 64 << 20,
             // And these two limit what is installed as batches to the same.
             install_batch_bytes: 1 << 20,
             install_pace: Duration::from_millis(32),

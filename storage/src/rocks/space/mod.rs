@@ -7,6 +7,7 @@ mod deletions;
 mod garbage;
 mod reclaim;
 mod shape;
+mod small_files;
 
 pub(super) use compaction::rewrite;
 pub(super) use deletions::Deletions;

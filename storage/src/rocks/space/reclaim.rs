@@ -5,6 +5,7 @@
 use super::compaction::rewrite;
 use super::deletions::Tombstones;
 use super::garbage::{Extent, Garbage, Threshold};
+use super::small_files::{self, Run};
 use crate::Keyspace;
 use crate::rocks::{RocksEngine, column};
 use base::meta_api::DiskState;
@@ -28,6 +29,9 @@ const LIVE_BYTES_MAX: u64 = 1 << 30;
 const READ_BYTES_PER_ROUND: u64 = 8 << 20;
 
 const PROBES_PER_ROUND: usize = 64;
+
+/// A merge of small files also rewrites what other levels have under their keys: at most so many times their bytes.
+const MERGE_AMPLIFICATION: u64 = 4;
 
 /// Paused compactions are tried again when so much more is free, when more was deleted, or after so many rounds.
 const RETRY_FREE_BYTES: u64 = 16 << 20;
@@ -71,6 +75,9 @@ impl Reclaimer {
         }
         compact_due(engine, &mut self.spans, for_spans);
         compact_due(engine, &mut self.points, for_points);
+        if !is_short && engine.has_small_files.swap(false, Relaxed) {
+            merge_small_files(engine);
+        }
 
         // Compactions have flushed, and only a later write would notice.
         engine.log.get().into_iter().for_each(|log| log.retire(&engine.db));
@@ -187,6 +194,20 @@ fn compact_due(engine: &RocksEngine, garbage: &mut Garbage, threshold: Threshold
         if listener.space_failures() != failures {
             garbage.add(extent);
         }
+    }
+}
+
+/// Merges one run. If that has helped, the next round looks for another.
+fn merge_small_files(engine: &RocksEngine) {
+    let (files, usual_bytes) = (data_files(engine), engine.shape.lock().file_bytes());
+    let before = files.len();
+    let pays = |run: &Run| {
+        engine.bytes_in_files(Keyspace::Data, &run.lower, &run.upper)
+            <= MERGE_AMPLIFICATION * run.bytes
+    };
+    if let Some(run) = small_files::runs(files, usual_bytes).into_iter().find(pays) {
+        engine.merge_files(&run.lower, &run.upper);
+        engine.has_small_files.fetch_or(data_files(engine).len() < before, Relaxed);
     }
 }
 

@@ -44,6 +44,11 @@ impl Shape {
         self.capacity / 128
     }
 
+    /// The size at which a compaction begins another file.
+    pub(super) fn file_bytes(self) -> u64 {
+        (self.capacity / 256).min(FILE_BYTES_MAX)
+    }
+
     /// False if RocksDB could not record the options.
     pub(super) fn apply(self, db: &DB, options: &EngineOptions) -> bool {
         let mut is_recorded = true;
@@ -57,7 +62,7 @@ impl Shape {
                     "max_bytes_for_level_base",
                     (self.capacity / 32).min(setup::base_level_bytes(options)),
                 ),
-                ("target_file_size_base", (self.capacity / 256).min(FILE_BYTES_MAX)),
+                ("target_file_size_base", self.file_bytes()),
                 ("max_compaction_bytes", self.capacity / COMPACTION_SHARE),
             ];
 

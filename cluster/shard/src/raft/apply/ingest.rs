@@ -8,41 +8,8 @@
 use super::Applier;
 use super::state::Service;
 use crate::command::load::LoadedVersions;
-use base::layout::INDEX_PREFIX_LEN;
-use base::{Key, RangeId, Span};
-use std::collections::BTreeMap;
+use base::{RangeId, Span};
 use storage::{Keyspace, StorageResult};
-
-/// So many files of one index are merged. Nothing else would merge them in the last level.
-const MERGED_FILES: usize = 128;
-
-/// Indexes whose files are counted.
-const INDEXES_MAX: usize = 256;
-
-/// What was ingested of late.
-#[derive(Default)]
-pub(super) struct Ingestion {
-    /// By index: where its files lie that were not merged, and their number.
-    unmerged: BTreeMap<Vec<u8>, (Span, usize)>,
-}
-
-impl Ingestion {
-    /// Counts a file. Answers a span whose files should be merged now.
-    fn note(&mut self, span: Span) -> Option<Span> {
-        if self.unmerged.len() >= INDEXES_MAX {
-            self.unmerged.clear();
-        }
-        let index: Vec<u8> = span.start.iter().take(INDEX_PREFIX_LEN).copied().collect();
-        let (all, total) = self.unmerged.remove(&index).unwrap_or((span.clone(), 0));
-        let (all, total) = (Span::new(all.start.min(span.start), all.end.max(span.end)), total + 1);
-
-        if total >= MERGED_FILES {
-            return Some(all);
-        }
-        self.unmerged.insert(index, (all, total));
-        None
-    }
-}
 
 impl Applier {
     pub(super) fn apply_load(
@@ -70,15 +37,6 @@ impl Applier {
             observer.take_files(versions.ts).or_else(|| versions.write_files(&self.engine))?;
         self.engine.ingest(files).ok()?;
         observer.on_ingest(versions.rows.count);
-
-        // The bounds may share the memory of the whole entry.
-        let Span { start, end } = &versions.rows.span;
-        if let Some(span) =
-            self.ingestion.note(Span::new(Key::copy_from(start), Key::copy_from(end)))
-        {
-            let engine = self.engine.clone();
-            (self.background)(Box::new(move || engine.merge_files(&span)));
-        }
         Some(())
     }
 }

@@ -14,7 +14,6 @@ mod short;
 pub(crate) mod state;
 
 use crate::raft::apply::flush::{AfterWrite, Notification};
-use crate::raft::apply::ingest::Ingestion;
 use crate::raft::apply::machine::Machine;
 use crate::raft::apply::shared::Exclusion;
 use crate::raft::apply::state::{ApplyState, Service};
@@ -62,7 +61,6 @@ pub(crate) struct Applier {
     pub(crate) exchanges: BTreeMap<RangeId, Exchange>,
     /// When their next batch may be written.
     pub(crate) pace: InstallPace,
-    ingestion: Ingestion,
     /// Meta's state machine, while this node has no replica of that group.
     pub(crate) idle_machine: Option<Machine>,
     host: Arc<dyn ReplicaHost>,
@@ -98,7 +96,6 @@ impl Applier {
             install_batch_bytes: config.install_batch_bytes,
             exchanges: BTreeMap::new(),
             pace: InstallPace::new(config.install_pace),
-            ingestion: Ingestion::default(),
 
             states: BTreeMap::new(),
             idle_machine: None,
