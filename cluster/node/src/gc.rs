@@ -3,7 +3,6 @@
 
 use crate::{Node, Reporter};
 use base::Timestamp;
-use shard::Collection;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -49,30 +48,14 @@ pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
         pause(&node).await;
 
         let (safe_point, mut outcome) = (node.watermark.safe_point(), Ok(()));
-        let mut due = Due { node: &node, collections: node.store.take_garbage(safe_point) };
-        while let Some(Collection { range, spans }) = due.collections.last() {
-            let pause = |begun| node.store.pause_cleanup(begun);
-            if let Err(error) = node.client.collect_spans(*range, spans, safe_point, pause).await {
-                node.store.return_garbage(*range);
-                outcome = Err(format!("{range}: {error}"));
-            }
-            due.collections.pop();
+        for range in node.store.ranges_to_collect(safe_point) {
+            let collected = match node.client.begin_collection(range, safe_point).await {
+                Ok(()) => node.store.collect_versions(range, safe_point).await,
+                failed => failed,
+            };
+            outcome = outcome.and(collected.map_err(|error| format!("{range}: {error}")));
         }
         reporter.report(outcome);
-    }
-}
-
-/// The rest of a round. After a panic it goes back to the store, which would not name these ranges again.
-struct Due<'a> {
-    node: &'a Node,
-    collections: Vec<Collection>,
-}
-
-impl Drop for Due<'_> {
-    fn drop(&mut self) {
-        for collection in &self.collections {
-            self.node.store.return_garbage(collection.range);
-        }
     }
 }
 

@@ -15,6 +15,7 @@
 mod admission;
 mod call;
 mod cleanup_pace;
+mod collector;
 pub mod command;
 mod conflict;
 mod cut;
@@ -33,5 +34,5 @@ mod survey;
 pub use disks::Disks;
 pub use env::{Coordinator, Lookup, Oracle, Route, StoreConfig, StoreEnv, WaitReporter};
 pub use locks::counts::LockWaits;
-pub use store::{Collection, Store};
+pub use store::Store;
 pub use survey::{Findings, Survey};

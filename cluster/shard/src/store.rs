@@ -30,7 +30,6 @@ use crate::eval::stats::Detail;
 use crate::eval::transfer_leader::hand_over;
 use crate::locks::counts::{LockWaits, WaitCounts};
 use crate::locks::reporter::MetaWaits;
-use crate::replica::garbage::sample_row_bytes;
 use crate::replica::observer::Observer;
 use crate::replica::{Env, Replica};
 use crate::replication::{ReplicaHost, ReplicaObserver, Replication};
@@ -54,14 +53,6 @@ const HANDOVERS_MAX: usize = 64;
 /// For so long a stopping node looks again for ranges that it still leads, with such pauses.
 const HANDOVER_PATIENCE: Duration = Duration::from_millis(500);
 const HANDOVER_PAUSE: Duration = Duration::from_millis(20);
-
-/// What garbage collection has to do in a range.
-#[derive(Debug)]
-pub struct Collection {
-    pub range: RangeId,
-    /// Where there are enough old versions. Abandoned transactions are looked after in any case.
-    pub spans: Vec<Span>,
-}
 
 /// The ranges of one node.
 pub struct Store {
@@ -100,6 +91,7 @@ impl Store {
             is_stopping: Default::default(),
             ingested_keys: Default::default(),
             journal_bytes: Arc::default(),
+            garbage_budget: Arc::default(),
         });
 
         let ranges = ReplicaSet { env, replicas: RwLock::default(), by_start: RwLock::default() };
@@ -208,50 +200,6 @@ impl Store {
         let handovers = calls.into_iter().map(|call| (call, None)).collect();
         hand_over_each(handovers).await;
         has_ranges
-    }
-
-    /// Begins a round of garbage collection in the ranges that this node leads. An idle range is collected once
-    /// more after its last write. Then it is left alone, so that it can hibernate.
-    pub fn take_garbage(&self, safe_point: Timestamp) -> Vec<Collection> {
-        let env = &self.ranges.env;
-        let of = |replica: Arc<Replica>| {
-            replica.journal.trim(env.clock.now());
-            let (term, own) = (replica.leadership.serving()?, replica.safe_point());
-            let bytes_of = |span: &Span| eval::stats::bytes_of(&env.engine, span);
-            let range = &replica.replication.descriptor().spans;
-            let row_bytes_of = |span: &Span| sample_row_bytes(&env.engine, span).unwrap_or(0);
-            let spans = replica.garbage.take_due(
-                range,
-                safe_point,
-                env.clock.now(),
-                bytes_of,
-                row_bytes_of,
-            );
-
-            // The longer the retention, the more seldom: a range that is idle within it should sleep.
-            let (seen, gained) = (replica.seen(), safe_point.millis().saturating_sub(own.millis()));
-            let is_worth_it = 4 * gained >= seen.millis().saturating_sub(safe_point.millis());
-            let has_records = safe_point > own && seen >= own && is_worth_it;
-            let has_intents = !replica.intents.is_zero(term) || !replica.checks.is_empty();
-            let is_due = has_records
-                || !spans.is_empty()
-                || has_intents
-                || eval::ticket::are_stored(&replica);
-            is_due.then_some(Collection { range: replica.range, spans })
-        };
-        self.ranges.all().into_iter().filter_map(of).collect()
-    }
-
-    /// Pauses after a page of garbage collection that has begun at this time, while statements need the node.
-    pub async fn pause_cleanup(&self, begun: base::MonoTime) {
-        self.ranges.pause_cleanup(begun).await;
-    }
-
-    /// A collection has failed: a later round repeats it.
-    pub fn return_garbage(&self, range: RangeId) {
-        if let Some(replica) = self.ranges.replica(range) {
-            replica.garbage.suspect_all(Timestamp::ZERO);
-        }
     }
 
     /// Locked keys and waiting requests, over all ranges: for metrics.

@@ -81,6 +81,7 @@ mod watch;
 pub use cache::{
     CacheCatalog, CacheCounts, CacheManager, CacheProfile, CachedTable, LeasePeers, LeaseRequest,
 };
+pub use client::sample::BlockSampler;
 pub use client::{Feed, TxnClient, TxnEnv};
 pub use commit::{DirectWrites, PreparedTxn, WriteProgress, WriteScan};
 pub use config::TxnConfig;

@@ -8,7 +8,7 @@ use base::api::gc::GcResponse;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::{BoxFuture, Clock, FragmentRun, Key, KvError, KvResult, NodeId, Pushdown};
-use base::{RangeDescriptor, RangeId, Span, Timestamp, Transport};
+use base::{RangeDescriptor, Span, Timestamp, Transport};
 use clock::{Runner, TestClock};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -94,17 +94,14 @@ fn slow_range(runner: &Runner, broken: Option<u8>) -> (Slow, TxnClient) {
 fn a_long_round_ends_only_at_an_error() {
     let mut runner = Runner::new(TestClock::default());
     let (slow, client) = slow_range(&runner, Some(40));
-    let spans = [Span::new(Key::copy_from(&[5]), Key::max())];
+    let span = Span::new(Key::copy_from(&[5]), Key::max());
 
     let begun = runner.clock.now();
-    let round = runner.start(async move {
-        client.collect_spans(RangeId(1), &spans, Timestamp(9), |_| async {}).await
-    });
+    let round = runner.start(async move { client.collect_garbage_of(&span, Timestamp(9)).await });
     assert_eq!(runner.finish(&round), Some(Err(KvError::DiskFull)));
     assert!(runner.clock.now().since(begun) > 2 * TxnConfig::default().outage);
 
-    // The first page looks after abandoned transactions.
-    let expected: Vec<u8> = [0].into_iter().chain(5..=40).collect();
+    let expected: Vec<u8> = (5..=40).collect();
     assert_eq!(*slow.asked.lock(), expected);
 }
 

@@ -1,6 +1,6 @@
 //! Removes versions that no snapshot at or above a safe point can see.
 
-use super::layout::split_version_key;
+use super::layout::{seek_key, split_version_key};
 use super::version::RawVersion;
 use crate::{Keyspace, Snapshot, StorageResult, WriteBatch};
 use base::change_log::chunk_number;
@@ -12,6 +12,10 @@ const VISITED_MAX: usize = 4_096;
 
 /// A round ends when the removed keys have this many bytes.
 const BYTES_MAX: usize = 1 << 20;
+
+/// Where a probe ends.
+const PROBED_VERSIONS: usize = 64;
+const PROBED_BYTES: u64 = 32 << 10;
 
 /// One round of garbage collection over a span. It finds up to about `limit` versions that no
 /// snapshot at or above the safe point can see.
@@ -76,6 +80,41 @@ pub fn collect(
     // No other key follows, which would have finished the last one.
     current.finish(&mut batch);
     Ok((batch, None))
+}
+
+/// What a probe has seen.
+#[derive(Clone, Copy, Default)]
+pub struct Probe {
+    pub bytes: u64,
+    /// The versions that [`collect`] would remove.
+    pub dead_versions: u64,
+    pub dead_bytes: u64,
+}
+
+/// Examines a few versions, from that of the span's first row at the safe point.
+pub fn probe(snapshot: &Snapshot, span: &Span, safe_point: Timestamp) -> StorageResult<Probe> {
+    let mut iter = snapshot.iter(Keyspace::Data, &span.start, &span.end);
+    let (mut probe, mut settled) = (Probe::default(), Vec::new());
+    iter.seek(&seek_key(&span.start, safe_point))?;
+
+    // Two versions show a dead one, however large they are.
+    for seen in 0..PROBED_VERSIONS {
+        if !iter.valid() || (seen >= 2 && probe.bytes >= PROBED_BYTES) {
+            break;
+        }
+        let (key, ts) = split_version_key(iter.key())?;
+        let bytes = (iter.key().len() + iter.value().len()) as u64;
+        probe.bytes += bytes;
+        if ts <= safe_point {
+            if key == settled || super::is_tombstone(iter.value()) || chunk_number(key).is_some() {
+                probe.dead_versions += 1;
+                probe.dead_bytes += bytes;
+            }
+            key.clone_into(&mut settled);
+        }
+        iter.next()?;
+    }
+    Ok(probe)
 }
 
 /// The key that is being examined.

@@ -55,6 +55,7 @@ pub mod query_intent;
 pub mod recover;
 pub mod refresh;
 pub mod resolve;
+pub mod sample;
 pub mod scan;
 pub mod sequence;
 pub mod snapshot;
@@ -133,6 +134,9 @@ pub enum RangeOp {
     /// Lists the exclusive locks of other transactions in sorted spans. The answer is `Locks`.
     ListLocks(Vec<crate::Span>, Needs<{ Version::LISTED_LOCKS.0 }>),
     Sequence(Box<sequence::SequenceRequest>),
+    Sample(Box<sample::SampleRequest>),
+    /// Has the next round of garbage collection look at the range's first part of a span. The answer is `Gc`.
+    Vacuum(crate::Span, Needs<{ Version::INCREMENTAL_MAINTENANCE.0 }>),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -172,6 +176,7 @@ pub enum RangeResponse {
     ListPrepared(list_prepared::ListPreparedResponse, Needs<{ Version::NAMED_RECORDS.0 }>),
     Locks(Vec<lock::ListedLock>, Needs<{ Version::LISTED_LOCKS.0 }>),
     Sequence(sequence::SequenceResponse, Needs<{ Version::ORDERED_SEQUENCES.0 }>),
+    Sample(sample::SampleResponse, Needs<{ Version::INCREMENTAL_MAINTENANCE.0 }>),
 }
 
 /// The timestamp of a read.

@@ -44,12 +44,12 @@ impl Effects {
         self.list
     }
 
-    /// The key of each row that gets a version, and the size of that version.
-    pub(crate) fn version_sizes(&self) -> impl Iterator<Item = (&[u8], usize)> {
+    /// The key of each row that gets a version.
+    pub(crate) fn version_keys(&self) -> impl Iterator<Item = &[u8]> {
         let versions = self.list.iter().filter(|effect| effect.keyspace == Keyspace::Data as u8);
         let written = versions.filter(|effect| effect.value.is_some());
-        let resolved = self.resolved.iter().map(|(key, _, bytes)| (&key[..], *bytes));
-        written.map(|effect| (storage::mvcc::row_in(&effect.key.0), effect.bytes())).chain(resolved)
+        let resolved = self.resolved.iter().map(|(key, ..)| &key[..]);
+        written.map(|effect| storage::mvcc::row_in(&effect.key.0)).chain(resolved)
     }
 
     pub(crate) fn len(&self) -> usize {

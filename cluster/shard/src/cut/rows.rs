@@ -86,7 +86,7 @@ fn middle(engine: &Engine, span: &Span, part: Part) -> Option<Key> {
     for _ in 0..BISECTIONS {
         // Each step halves the distance between the two keys. Two that are very close have no key
         // between them that could be tried.
-        let between = midpoint(&low, &high);
+        let between = mvcc::midpoint(&low, &high);
         if between <= low || between >= high {
             break;
         }
@@ -108,24 +108,6 @@ fn middle(engine: &Engine, span: &Span, part: Part) -> Option<Key> {
     // the left half would be empty.
     let from = high.max(Span::point(first).end);
     part.edge(engine, &Span::new(from, span.end.clone()), false)
-}
-
-/// A byte string about halfway between two others. It need not be a valid key.
-fn midpoint(low: &[u8], high: &[u8]) -> Key {
-    let shared = low.iter().zip(high).take_while(|(a, b)| a == b).count();
-    let tail = |bytes: &[u8]| {
-        let mut word = [0; 8];
-        let rest = bytes.get(shared..).unwrap_or_default();
-        let len = rest.len().min(word.len());
-        word[..len].copy_from_slice(&rest[..len]);
-        u64::from_be_bytes(word)
-    };
-
-    let (a, b) = (tail(low), tail(high));
-    let between = a + b.saturating_sub(a) / 2;
-    let mut key = low[..shared].to_vec();
-    key.extend_from_slice(&between.to_be_bytes());
-    key.into()
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use crate::command::proposal::{Plan, replicate};
 use crate::conflict::dispatch::Dispatch;
 use crate::conflict::recover::recover;
 use crate::conflict::{Conflicts, Purpose};
+use crate::replica::garbage::SMALL_BYTES;
 use base::api::end_txn::{EndTxnAction, EndTxnRequest};
 use base::api::gc::{GcRequest, GcResponse};
 use base::api::prewrite::Staging;
@@ -41,7 +42,7 @@ pub(super) async fn run(call: &Call, request: GcRequest) -> KvResult<GcResponse>
     Ok(GcResponse { next })
 }
 
-pub(super) async fn raise_safe_point(call: &Call, safe_point: Timestamp) -> KvResult<()> {
+pub(crate) async fn raise_safe_point(call: &Call, safe_point: Timestamp) -> KvResult<()> {
     let term = call.leading().await?;
     let view = call.pin(term).await?;
     if safe_point <= call.replica.safe_point() {
@@ -61,6 +62,12 @@ async fn remove_versions(
     let view = call.pin(term).await?;
     let spans = view.descriptor.spans.at_or_after(resume.as_deref().unwrap_or_default());
     let Some((span, later)) = spans.split_first() else { return Ok(None) };
+
+    // Each round begins with such a request, wherever the garbage is.
+    if resume.is_none() && super::stats::bytes_of(&call.replica.env.engine, span) > SMALL_BYTES {
+        return Ok(Some(span.start.clone()));
+    }
+
     let limit = call.config().gc_versions_max;
     let (batch, next) = mvcc::gc::collect(&view.snapshot, span, safe_point, resume, limit)?;
     let next = next.or_else(|| later.first().map(|span| span.start.clone()));

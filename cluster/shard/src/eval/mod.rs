@@ -23,7 +23,7 @@ mod committed;
 mod end_txn;
 mod follower;
 mod foreign_locks;
-mod gc;
+pub(crate) mod gc;
 mod get;
 pub(crate) mod increment;
 mod ingest;
@@ -52,6 +52,7 @@ mod recover;
 mod refresh;
 mod resolve;
 mod rollback;
+mod sample;
 mod scan;
 mod scan_blocks;
 mod scan_page;
@@ -63,6 +64,7 @@ pub(crate) mod stats;
 pub(crate) mod ticket;
 pub(crate) mod transfer_leader;
 mod unlock;
+mod vacuum;
 mod write;
 mod write_scan;
 
@@ -121,6 +123,10 @@ pub(crate) fn run(mut call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<
             )
         }
         RangeOp::Gc(request) => boxed!(gc(request) => Answer::Gc),
+        RangeOp::Vacuum(span, _) => boxed!(vacuum(span) => Answer::Gc),
+        RangeOp::Sample(request) => {
+            Box::pin(async move { Ok(Answer::Sample(sample::run(&call, *request).await?, Needs)) })
+        }
         RangeOp::Split(request) => boxed!(split(request) => std::convert::identity),
         RangeOp::ChangeReplicas(request) => boxed!(change_replicas(request) => Answer::Descriptor),
         RangeOp::TransferLeader(request) => boxed!(transfer_leader(request) => done),

@@ -1,269 +1,433 @@
 //! Where a leader has written, so that garbage collection costs in proportion to the writes and not to the data.
 //!
-//! Writes are noted as one stretch of keys for each index. They are *ripe* when the safe point has passed them. A ripe
-//! stretch is collected when that pays: at once if it is small or much of it was written, and otherwise the later the
-//! less was written.
+//! For each index it notes the keys while they are few, and else only their bounds. Writes are *ripe* when the safe
+//! point has passed them. Then single keys are collected at once, and a span once probes find enough garbage in it.
 
-use crate::command::effects::Effects;
 use base::layout::INDEX_PREFIX_LEN;
-use base::{Key, MonoTime, Span, SpanSet, Timestamp};
+use base::{Key, MonoTime, RowBuffer, Span, Timestamp};
 use parking_lot::Mutex;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
-use storage::{Engine, Keyspace, StorageResult};
 
-/// A stretch with no more bytes is always worth reading.
-const SMALL_BYTES: u64 = 4 << 20;
+/// A span with no more bytes is always worth reading.
+pub(crate) const SMALL_BYTES: u64 = 4 << 20;
 
-/// A larger one is due when its written share, times the time since it became ripe, reaches this.
+/// A larger one is due at once with this share of garbage.
+const URGENT_SHARE: f64 = 0.25;
+
+/// From this share on, it is due when share times age reaches [`SHARE_TIME`].
+const SHARE_MIN: f64 = 1.0 / 32.0;
 const SHARE_TIME: Duration = Duration::from_secs(120);
 
-/// No garbage stays longer.
-const AGE_MAX: Duration = Duration::from_secs(3600);
+/// With less garbage it is swept: after this time at the earliest, and at this pace for the whole node.
+const SWEEP_AGE_MIN: Duration = Duration::from_secs(3600);
+const SWEEP_BYTES_PER_SECOND: u64 = 1 << 20;
+/// Sweeps may be so far ahead of their pace, which is more than a round.
+const SWEEP_LEAD: Duration = Duration::from_secs(60);
 
-/// A tombstone frees a row of unknown size, so no write counts for less.
-const WRITE_BYTES_MIN: u64 = 256;
+/// So many writes pay for another estimate.
+const WRITES_PER_ESTIMATE: u64 = 1024;
 
-const SAMPLED_VERSIONS: u64 = 16;
+/// Most keys in one list, and most bytes in all lists of a node.
+const LISTED_KEYS_MAX: usize = 4096;
+const LISTED_BYTES_MAX: usize = 4 << 20;
 
 /// Most generations that wait for the safe point. An old snapshot may hold it back for long.
 const GENERATIONS_MAX: usize = 16;
 
 type Index = [u8; INDEX_PREFIX_LEN];
 
-/// The writes of one replica that were not collected yet.
+/// What the replicas of a node share.
 #[derive(Default)]
-pub(crate) struct Garbage(Mutex<State>);
+pub(crate) struct Budget {
+    listed_bytes: AtomicUsize,
+    /// When the sweeps so far would end at their pace.
+    sweeps_end: Mutex<MonoTime>,
+}
+
+impl Budget {
+    fn admits_sweep(&self, bytes: u64, now: MonoTime) -> bool {
+        let mut end = self.sweeps_end.lock();
+        let admits = *end < now + SWEEP_LEAD;
+        if admits {
+            *end = now.max(*end) + sweep_time(bytes);
+        }
+        admits
+    }
+}
+
+fn sweep_time(bytes: u64) -> Duration {
+    Duration::from_secs(bytes / SWEEP_BYTES_PER_SECOND)
+}
+
+/// Written keys, charged to the node's budget.
+pub(crate) struct KeyList {
+    keys: RowBuffer,
+    budget: Arc<Budget>,
+}
+
+impl KeyList {
+    /// False if there is no room.
+    fn push(&mut self, key: &[u8]) -> bool {
+        let listed = &self.budget.listed_bytes;
+        let has_room = self.keys.len() < LISTED_KEYS_MAX && listed.load(Relaxed) < LISTED_BYTES_MAX;
+        if has_room {
+            listed.fetch_add(key.len(), Relaxed);
+            self.keys.push(key, &[]);
+        }
+        has_room
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.keys.len()
+    }
+
+    /// In order, each once.
+    pub(crate) fn points(&self) -> Vec<Span> {
+        let mut keys: Vec<&[u8]> = self.keys.iter().map(|(key, _)| key).collect();
+        keys.sort_unstable();
+        keys.dedup();
+        keys.into_iter().map(|key| Span::point(Key::copy_from(key))).collect()
+    }
+}
+
+impl Drop for KeyList {
+    fn drop(&mut self) {
+        self.budget.listed_bytes.fetch_sub(self.keys.bytes(), Relaxed);
+    }
+}
+
+/// A piece of a round.
+pub(crate) enum Task {
+    /// Collect these keys, which lie in the span.
+    Keys(Span, KeyList),
+    /// Estimate the garbage of a backlog.
+    Probe(Span),
+    /// Collect it unless it has next to no garbage.
+    Vacuum(Span),
+    Scan(Span),
+}
+
+/// What probes tell of a span.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Estimate {
+    pub(crate) bytes: u64,
+    /// The share of them that is garbage.
+    pub(crate) share: f64,
+    /// The mean size of a dead version.
+    pub(crate) version_bytes: u64,
+}
+
+/// The writes of one replica that were not collected yet.
+pub(crate) struct Garbage {
+    state: Mutex<State>,
+    budget: Arc<Budget>,
+}
 
 #[derive(Default)]
 struct State {
     young: Generation,
     /// The oldest first.
     waiting: VecDeque<Generation>,
-    /// Each with the time at which it became ripe.
-    ripe: BTreeMap<Index, (Stretch, MonoTime)>,
+    backlogs: BTreeMap<Index, Backlog>,
+    /// What VACUUM has asked for since the last round: the end for each start.
+    expedited: BTreeMap<Key, Key>,
+    tasks: VecDeque<Arc<Task>>,
 }
 
 /// The writes between two rounds.
 #[derive(Default)]
 struct Generation {
-    stretches: BTreeMap<Index, Stretch>,
+    indexes: BTreeMap<Index, Writes>,
     max_ts: Timestamp,
 }
 
-#[derive(Clone)]
-struct Stretch {
-    first: Key,
-    last: Key,
-    written: u64,
-    /// Those that may be tombstones.
-    small_writes: u64,
-}
-
-impl Stretch {
-    fn add(&mut self, other: Stretch) {
-        self.written += other.written;
-        self.small_writes += other.small_writes;
-        if other.first < self.first {
-            self.first = other.first;
-        }
-        if other.last > self.last {
-            self.last = other.last;
-        }
-    }
-
-    fn is_due(&self, bytes: u64, row_bytes: u64, age: Duration) -> bool {
-        let share = self.written.max(self.small_writes * row_bytes) as f64 / bytes.max(1) as f64;
-        bytes <= SMALL_BYTES || share >= 0.25 || age >= AGE_MAX || age.mul_f64(share) >= SHARE_TIME
-    }
-}
-
 impl Generation {
-    /// [`Generation::add`] that copies only the keys that it keeps.
-    fn widen(
-        &mut self,
-        index: Index,
-        (first, last): (&[u8], &[u8]),
-        (written, small_writes): (u64, u64),
-        ts: Timestamp,
-    ) {
-        let new = || Stretch {
-            first: Key::copy_from(first),
-            last: Key::copy_from(last),
-            written: 0,
-            small_writes: 0,
-        };
-        let known = self.stretches.entry(index).or_insert_with(new);
-        if first < &known.first[..] {
-            known.first = Key::copy_from(first);
-        }
-        if last > &known.last[..] {
-            known.last = Key::copy_from(last);
-        }
-
-        known.written += written;
-        known.small_writes += small_writes;
+    fn add(&mut self, index: Index, writes: Writes, ts: Timestamp) {
         self.max_ts = self.max_ts.max(ts);
+        match self.indexes.entry(index) {
+            Entry::Occupied(known) => known.into_mut().merge(&writes),
+            Entry::Vacant(free) => {
+                free.insert(writes);
+            }
+        }
+    }
+}
+
+/// Writes to one index.
+struct Writes {
+    first: Vec<u8>,
+    last: Vec<u8>,
+    count: u64,
+    /// All of their keys, or none.
+    keys: Option<KeyList>,
+}
+
+impl Writes {
+    fn span(&self) -> Span {
+        Span::new(Key::copy_from(&self.first), Key::copy_from(&self.last).after())
     }
 
-    fn add(&mut self, index: Index, stretch: Stretch, ts: Timestamp) {
-        self.max_ts = self.max_ts.max(ts);
-        match self.stretches.get_mut(&index) {
-            Some(known) => known.add(stretch),
-            None => drop(self.stretches.insert(index, stretch)),
+    fn widen(&mut self, key: &[u8]) {
+        if key > &self.last[..] {
+            key.clone_into(&mut self.last);
+        } else if key < &self.first[..] {
+            key.clone_into(&mut self.first);
         }
+    }
+
+    fn merge(&mut self, other: &Writes) {
+        self.widen(&other.first);
+        self.widen(&other.last);
+        self.count = self.count.saturating_add(other.count);
+        self.keys.take_if(|own| {
+            other.keys.as_ref().is_none_or(|other| !other.keys.iter().all(|(key, _)| own.push(key)))
+        });
+    }
+}
+
+/// Ripe writes whose keys are unknown.
+struct Backlog {
+    writes: Writes,
+    since: MonoTime,
+    estimate: Option<Estimate>,
+    /// The writes since that estimate.
+    unprobed: u64,
+}
+
+impl Backlog {
+    /// Probes overrate hot rows, but a write leaves two dead versions at most.
+    fn share(&self) -> f64 {
+        let Estimate { bytes, share, version_bytes } = self.estimate.unwrap_or_default();
+        share.min(2.0 * self.writes.count as f64 * version_bytes as f64 / bytes.max(1) as f64)
+    }
+
+    fn task(&self, now: MonoTime, store_bytes: u64, budget: &Budget) -> Option<Task> {
+        let (share, age) = (self.share(), now.since(self.since));
+        let Some(estimate) = self.estimate else { return Some(Task::Probe(self.writes.span())) };
+
+        // No span has its second sweep before all others could have their first.
+        let is_old = age >= SWEEP_AGE_MIN.max(sweep_time(store_bytes));
+        if (share >= SHARE_MIN && age.mul_f64(share) >= SHARE_TIME)
+            || (is_old && budget.admits_sweep(estimate.bytes, now))
+        {
+            return Some(Task::Scan(self.writes.span()));
+        }
+        (self.unprobed >= WRITES_PER_ESTIMATE).then(|| Task::Probe(self.writes.span()))
     }
 }
 
 impl Garbage {
-    /// Notes the versions of a command.
-    pub(crate) fn note(&self, effects: &Effects, ts: Timestamp) {
-        let mut state = self.0.lock();
-        let mut versions = effects.version_sizes().peekable();
-        let counted = |bytes: usize| WRITE_BYTES_MIN.max(bytes as u64);
-        let small = |bytes: usize| u64::from((bytes as u64) < WRITE_BYTES_MIN);
+    pub(crate) fn new(budget: Arc<Budget>) -> Garbage {
+        Garbage { state: Mutex::default(), budget }
+    }
 
-        // The versions of one index mostly follow each other.
-        while let Some((row, bytes)) = versions.next() {
-            let prefix = &row[..row.len().min(INDEX_PREFIX_LEN)];
-            let (mut first, mut last, mut written) = (row, row, counted(bytes));
-            let mut small_writes = small(bytes);
-            while let Some((row, bytes)) =
-                versions.next_if(|(row, _)| row.get(..INDEX_PREFIX_LEN) == Some(prefix))
-            {
-                (first, last, written) = (first.min(row), last.max(row), written + counted(bytes));
-                small_writes += small(bytes);
+    /// Notes the rows to which a command adds versions.
+    pub(crate) fn note<'a>(&self, rows: impl Iterator<Item = &'a [u8]>, ts: Timestamp) {
+        let (young, mut rows) = (&mut self.state.lock().young, rows.peekable());
+        while let Some(&first) = rows.peek() {
+            let index = index_of(first);
+            young.max_ts = young.max_ts.max(ts);
+            let writes = young.indexes.entry(index).or_insert_with(|| {
+                let keys =
+                    Some(KeyList { keys: RowBuffer::default(), budget: self.budget.clone() });
+                Writes { first: first.to_vec(), last: first.to_vec(), count: 0, keys }
+            });
+
+            // The versions of one index mostly follow each other.
+            while let Some(row) = rows.next_if(|row| index_of(row) == index) {
+                writes.widen(row);
+                writes.count += 1;
+                writes.keys.take_if(|keys| !keys.push(row));
             }
-
-            let mut index = Index::default();
-            index[..prefix.len()].copy_from_slice(prefix);
-            state.young.widen(index, (first, last), (written, small_writes), ts);
         }
     }
 
     /// Any key may have garbage up to this timestamp: an earlier leader has not told what it has left.
     pub(crate) fn suspect_all(&self, ts: Timestamp) {
-        let all = Stretch { first: Key::MIN, last: Key::max(), written: 0, small_writes: 0 };
-        self.0.lock().young.add([0xff; INDEX_PREFIX_LEN], all, ts);
+        let all =
+            Writes { first: Vec::new(), last: Key::max().to_vec(), count: u64::MAX, keys: None };
+        self.state.lock().young.add([0xff; INDEX_PREFIX_LEN], all, ts);
     }
 
-    /// Begins a round: takes the spans that are worth collecting, cut to the range's.
-    pub(crate) fn take_due(
+    /// For a replica that leads no more.
+    pub(crate) fn clear(&self) {
+        *self.state.lock() = State::default();
+    }
+
+    /// For VACUUM.
+    pub(crate) fn expedite(&self, span: &Span) {
+        self.state.lock().expedited.insert(span.start.clone(), span.end.clone());
+    }
+
+    /// True if there are tasks. Those of the last round come first.
+    pub(crate) fn begin_round(
         &self,
-        range: &SpanSet,
         safe_point: Timestamp,
         now: MonoTime,
-        bytes_of: impl Fn(&Span) -> u64,
-        row_bytes_of: impl Fn(&Span) -> u64,
-    ) -> Vec<Span> {
-        // Writes go on while the sizes are estimated.
-        let mut ripe = self.0.lock().ripen(safe_point, now);
-        let mut due = Vec::new();
-        ripe.retain(|_, (stretch, since)| {
-            let span = Span::new(stretch.first.clone(), stretch.last.after());
-            let bytes = range.parts_of(&span).map(|part| bytes_of(&part)).sum();
-            let age = now.since(*since);
+        store_bytes: u64,
+    ) -> bool {
+        let state = &mut *self.state.lock();
+        if state.tasks.is_empty() {
+            state.ripen(safe_point, now);
+            let due = state
+                .backlogs
+                .values()
+                .filter_map(|backlog| backlog.task(now, store_bytes, &self.budget));
+            state.tasks.extend(due.map(Arc::new));
+            state.plan_vacuums();
+        }
 
-            // A few tombstones free much if the rows are wide.
-            let is_due = stretch.is_due(bytes, 0, age)
-                || (stretch.small_writes > 0 && stretch.is_due(bytes, row_bytes_of(&span), age));
-            if is_due {
-                due.extend(range.parts_of(&span));
-            }
-            !is_due
-        });
-        self.0.lock().ripe = ripe;
-        due
+        // Writes are noted before they are applied, so they ripen a round later at the earliest.
+        state.end_generation();
+        !state.tasks.is_empty()
     }
-}
 
-/// The mean size of the first versions of a span.
-pub(crate) fn sample_row_bytes(engine: &Engine, span: &Span) -> StorageResult<u64> {
-    let mut iter = engine.iter(Keyspace::Data, &span.start, &span.end);
-    let (mut versions, mut bytes, mut is_valid) = (0, 0, iter.seek_to_first()?);
-    while is_valid && versions < SAMPLED_VERSIONS && bytes < SMALL_BYTES {
-        (versions, bytes) = (versions + 1, bytes + iter.value().len() as u64);
-        is_valid = iter.next()?;
+    /// It stays the next one until it is finished.
+    pub(crate) fn next_task(&self) -> Option<Arc<Task>> {
+        self.state.lock().tasks.front().cloned()
     }
-    Ok(bytes / versions.max(1))
+
+    pub(crate) fn finish_task(&self, task: &Arc<Task>) {
+        let tasks = &mut self.state.lock().tasks;
+        if tasks.front().is_some_and(|front| Arc::ptr_eq(front, task)) {
+            tasks.pop_front();
+        }
+    }
+
+    /// Takes the result of [`Task::Probe`]. True if the span is due at once.
+    pub(crate) fn set_estimate(&self, span: &Span, estimate: Estimate) -> bool {
+        let mut state = self.state.lock();
+        let mut backlogs = state.backlogs.values_mut();
+        let Some(backlog) = backlogs.find(|own| own.writes.first == span.start[..]) else {
+            return false;
+        };
+        (backlog.estimate, backlog.unprobed) = (Some(estimate), 0);
+        backlog.share() >= URGENT_SHARE
+    }
+
+    /// The span has no ripe garbage any more.
+    pub(crate) fn note_collected(&self, span: &Span) {
+        let is_inside =
+            |writes: &Writes| span.contains(&writes.first) && writes.span().end <= span.end;
+        self.state.lock().backlogs.retain(|_, backlog| !is_inside(&backlog.writes));
+    }
 }
 
 impl State {
-    /// Ends the young generation, and takes out all that is ripe.
-    fn ripen(
-        &mut self,
-        safe_point: Timestamp,
-        now: MonoTime,
-    ) -> BTreeMap<Index, (Stretch, MonoTime)> {
+    fn end_generation(&mut self) {
         let young = std::mem::take(&mut self.young);
         let is_full = self.waiting.len() == GENERATIONS_MAX;
         match self.waiting.back_mut().filter(|_| is_full) {
             Some(last) => young
-                .stretches
+                .indexes
                 .into_iter()
                 .for_each(|(index, own)| last.add(index, own, young.max_ts)),
-            None if young.stretches.is_empty() => {}
+            None if young.indexes.is_empty() => {}
             None => self.waiting.push_back(young),
         }
+    }
 
-        let mut ripe = std::mem::take(&mut self.ripe);
+    fn ripen(&mut self, safe_point: Timestamp, now: MonoTime) {
         let passed = self.waiting.iter().take_while(|old| old.max_ts <= safe_point).count();
-        for old in self.waiting.drain(..passed) {
-            for (index, stretch) in old.stretches {
-                ripe.entry(index)
-                    .and_modify(|(known, _)| known.add(stretch.clone()))
-                    .or_insert((stretch, now));
+        for (index, mut writes) in self.waiting.drain(..passed).flat_map(|old| old.indexes) {
+            if let Some(keys) = writes.keys.take() {
+                self.tasks.push_back(Arc::new(Task::Keys(writes.span(), keys)));
+            } else if let Some(backlog) = self.backlogs.get_mut(&index) {
+                backlog.writes.merge(&writes);
+                backlog.unprobed = backlog.unprobed.saturating_add(writes.count);
+            } else {
+                self.backlogs
+                    .insert(index, Backlog { writes, since: now, estimate: None, unprobed: 0 });
             }
         }
-        ripe
     }
+
+    /// Listed keys are collected anyway, and a span without writes has no garbage.
+    fn plan_vacuums(&mut self) {
+        for (start, end) in std::mem::take(&mut self.expedited) {
+            let unripe =
+                self.waiting.iter().chain([&self.young]).flat_map(|own| own.indexes.values());
+            let mut all = unripe.chain(self.backlogs.values().map(|backlog| &backlog.writes));
+            if all.any(|own| {
+                own.keys.is_none() && own.first[..] < end[..] && start[..] <= own.last[..]
+            }) {
+                self.tasks.push_back(Arc::new(Task::Vacuum(Span::new(start, end))));
+            }
+        }
+    }
+}
+
+fn index_of(row: &[u8]) -> Index {
+    row.first_chunk().copied().unwrap_or_default()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use base::layout::index_prefix;
+    use base::layout::{index_prefix, table_span};
 
-    fn row(table: u32, number: u8) -> Key {
-        [index_prefix(table, 1), vec![number]].concat().into()
+    fn row(table: u32, number: u32) -> Key {
+        [&index_prefix(table, 1)[..], &number.to_be_bytes()].concat().into()
     }
 
-    fn write(garbage: &Garbage, rows: &[Key], bytes: usize) {
-        let mut effects = Effects::default();
-        rows.iter()
-            .for_each(|row| effects.put_version(row, Timestamp(10), Some(&vec![0; bytes]), None));
-        garbage.note(&effects, Timestamp(10));
+    fn written(rows: &[Key]) -> Garbage {
+        let garbage = Garbage::new(Arc::default());
+        garbage.note(rows.iter().map(|row| &row[..]), Timestamp(10));
+        assert!(round(&garbage, 10, 0, 0).is_empty());
+        garbage
     }
 
-    fn due(garbage: &Garbage, safe_point: u64, seconds: u64, bytes: u64) -> Vec<Span> {
-        garbage.take_due(
-            &SpanSet::all(),
-            Timestamp(safe_point),
-            MonoTime(seconds * 1_000_000_000),
-            |_| bytes,
-            |_| 0,
-        )
+    fn round(garbage: &Garbage, safe_point: u64, seconds: u64, store_bytes: u64) -> Vec<Arc<Task>> {
+        garbage.begin_round(Timestamp(safe_point), MonoTime(seconds * 1_000_000_000), store_bytes);
+        std::iter::from_fn(|| garbage.next_task().inspect(|task| garbage.finish_task(task)))
+            .collect()
     }
 
     #[test]
-    fn only_what_was_written_is_collected_and_only_once() {
-        let garbage = Garbage::default();
-        write(&garbage, &[row(1, 3), row(1, 5), row(9, 1)], 10);
-        assert_eq!(due(&garbage, 9, 0, 100), []);
-        assert_eq!(
-            due(&garbage, 10, 0, 100),
-            [Span::new(row(1, 3), row(1, 6)), Span::point(row(9, 1))]
-        );
-        assert_eq!(due(&garbage, 99, 0, 100), []);
+    fn few_keys_are_collected_singly_and_only_once() {
+        let garbage = written(&[row(1, 5), row(1, 3), row(1, 5), row(9, 1)]);
+        assert!(round(&garbage, 9, 0, 0).is_empty());
+        let points = round(&garbage, 10, 0, 0).into_iter().flat_map(|task| match &*task {
+            Task::Keys(_, keys) => keys.points(),
+            _ => panic!("the keys are known"),
+        });
+        assert_eq!(points.collect::<Vec<_>>(), [row(1, 3), row(1, 5), row(9, 1)].map(Span::point));
+
+        garbage.expedite(&table_span(1));
+        assert!(round(&garbage, 99, 0, 0).is_empty());
+        assert_eq!(garbage.budget.listed_bytes.load(Relaxed), 0);
     }
 
     #[test]
-    fn a_large_stretch_waits_the_longer_the_less_was_written() {
-        for (written, seconds) in [(3_000_000, 0), (1_000_000, 1200), (1_000, 3600)] {
-            let garbage = Garbage::default();
-            write(&garbage, &[row(1, 1)], written);
-            let first = (0..).find(|round| !due(&garbage, 10, round * 100, 10_000_000).is_empty());
-            assert_eq!(first, Some(seconds / 100));
+    fn a_span_waits_the_longer_the_less_garbage_it_has() {
+        let rows: Vec<Key> = (0..5_000).map(|number| row(1, number)).collect();
+        for (share, store_bytes, seconds) in
+            [(0.125, 0, 960), (0.0, 0, 3_600), (0.03, 10_000 << 20, 10_000)]
+        {
+            let garbage = written(&rows);
+            let tasks = round(&garbage, 10, 0, 0);
+            let Task::Probe(span) = &*tasks[0] else { panic!("the keys are too many") };
+            assert!(
+                !garbage
+                    .set_estimate(span, Estimate { bytes: 10 << 20, share, version_bytes: 1_000 })
+            );
+
+            let is_due = |seconds| !round(&garbage, 10, seconds, store_bytes).is_empty();
+            assert_eq!([is_due(seconds - 1), is_due(seconds)], [false, true]);
+            garbage.note_collected(span);
+            assert!(!is_due(seconds));
         }
+    }
+
+    #[test]
+    fn sweeps_keep_their_pace() {
+        let budget = Budget::default();
+        let admits =
+            |second: &u64| budget.admits_sweep(100 << 20, MonoTime(second * 1_000_000_000));
+        assert_eq!((0..1_000).filter(admits).count(), 11);
     }
 }

@@ -59,7 +59,7 @@ impl Journal {
         }
 
         // A key of the command would keep all of its memory.
-        let keys: Vec<Key> = effects.version_sizes().map(|(row, _)| Key::copy_from(row)).collect();
+        let keys: Vec<Key> = effects.version_keys().map(Key::copy_from).collect();
         if !keys.is_empty() {
             let (noted, bytes) = (now(), keys.iter().map(|key| key.len() + KEY_OVERHEAD).sum());
             state.bytes += bytes;

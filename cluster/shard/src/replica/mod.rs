@@ -46,6 +46,7 @@ pub(crate) struct Env {
     pub(crate) given: StoreEnv,
     pub(crate) waits: Arc<dyn WaitReporter>,
     pub(crate) wait_counts: WaitCounts,
+    pub(crate) garbage_budget: Arc<garbage::Budget>,
     /// Transactions whose intents are being resolved in the background, each with the keys that
     /// were found since.
     pub(crate) resolving: Mutex<BTreeMap<TxnId, Vec<Key>>>,
@@ -135,6 +136,7 @@ impl Replica {
 
         Arc::new(Replica {
             range,
+            garbage: garbage::Garbage::new(env.garbage_budget.clone()),
             journal: journal::Journal::new(env.journal_bytes.clone()),
             env,
             store,
@@ -154,7 +156,6 @@ impl Replica {
             member_changes: Arc::default(),
             locks: Mutex::default(),
             inheritance: Mutex::default(),
-            garbage: garbage::Garbage::default(),
             load: load::Load::default(),
             resolved: Mutex::default(),
             intent_waits: Mutex::default(),

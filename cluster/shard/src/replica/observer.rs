@@ -33,6 +33,7 @@ impl ReplicaObserver for Observer {
     fn on_follow(&self, leader: Option<ReplicaDescriptor>) {
         let Some(replica) = self.0.upgrade() else { return };
         replica.leadership.end();
+        replica.garbage.clear();
         replica.drop_locks(&KvError::NotLeader { range: replica.range, leader });
     }
 

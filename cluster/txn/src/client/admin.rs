@@ -53,18 +53,6 @@ impl TxnClient {
     /// Removes the versions of a table that are below the safe point. It leaves other tables alone,
     /// which may lie in the same ranges and be much larger.
     pub async fn collect_garbage_of(&self, span: &Span, safe_point: Timestamp) -> KvResult<()> {
-        // A statement waits for it, so it gets half of the range's time.
-        let clock = &self.core.env.clock;
-        let pause = |begun| clock.sleep(clock.now().since(begun).max(GC_PAUSE_MIN));
-        self.collect_pages(span, safe_point, &pause).await
-    }
-
-    async fn collect_pages<F: Future<Output = ()>>(
-        &self,
-        span: &Span,
-        safe_point: Timestamp,
-        pause: &impl Fn(base::MonoTime) -> F,
-    ) -> KvResult<()> {
         let (clock, mut next) = (&self.core.env.clock, span.start.clone());
         while next < span.end {
             // By key: the range may be merged away meanwhile.
@@ -77,29 +65,26 @@ impl TxnClient {
             next = resume.filter(|resume| resume < end).unwrap_or_else(|| end.clone());
 
             if next < *end && next < span.end {
-                pause(begun).await;
+                // It gets half of the range's time.
+                clock.sleep(clock.now().since(begun).max(GC_PAUSE_MIN)).await;
             }
         }
         Ok(())
     }
 
-    /// Looks after the abandoned transactions of a range, and removes the old versions in some of its spans.
-    /// `pause` comes between pages, and gets the time at which the last one began.
-    pub async fn collect_spans<F: Future<Output = ()>>(
-        &self,
-        range: RangeId,
-        spans: &[Span],
-        safe_point: Timestamp,
-        pause: impl Fn(base::MonoTime) -> F,
-    ) -> KvResult<()> {
-        let first = RangeOp::Gc(GcRequest { safe_point, resume: None });
-        let next = next_page(self.admin(range, first).await?)?;
-        // That page may have been the whole range.
-        let Some(next) = next else { return Ok(()) };
-        for span in spans.iter().filter(|span| span.end > next) {
-            self.collect_pages(span, safe_point, &pause).await?;
+    /// Leaves that to the next round of the leaders, which know where there has been a write.
+    pub async fn vacuum(&self, span: &Span) -> KvResult<()> {
+        let mut next = Some(span.start.clone());
+        while let Some(start) = next {
+            let rest = RangeOp::Vacuum(Span::new(start.clone(), span.end.clone()), Needs);
+            next = next_page(self.admin_at(&start, rest).await?)?;
         }
         Ok(())
+    }
+
+    /// Raises the safe point of a range, and looks after its abandoned transactions.
+    pub async fn begin_collection(&self, range: RangeId, safe_point: Timestamp) -> KvResult<()> {
+        self.admin(range, RangeOp::Gc(GcRequest { safe_point, resume: None })).await.map(drop)
     }
 
     /// Removes all versions in a span: see [`ClearRequest`].

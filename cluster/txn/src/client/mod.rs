@@ -4,6 +4,7 @@
 mod admin;
 mod feed;
 mod replicas;
+pub(crate) mod sample;
 
 pub use feed::Feed;
 

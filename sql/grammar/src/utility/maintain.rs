@@ -14,6 +14,7 @@ pub struct Vacuum {
     /// False for ANALYZE alone.
     pub is_vacuum: bool,
     pub analyze: bool,
+    pub is_full: bool,
     /// Tables that other sessions have locked are left out.
     pub skips_locked: bool,
     /// `PROCESS_MAIN false`
@@ -33,9 +34,10 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 
     // This is the older form without parentheses: `VACUUM FULL VERBOSE t`.
     loop {
-        let words = [("analyze", true), ("analyse", true), ("full", false), ("freeze", false)];
+        let words = [("analyze", true), ("analyse", true), ("freeze", false)];
         match parser.take_one(&words) {
             Some(is_analyze) => vacuum.analyze |= is_analyze,
+            None if parser.take("full") => vacuum.is_full = true,
             None if parser.take("verbose") => {}
             None => break,
         }
@@ -53,7 +55,6 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 /// The options that only matter for which others they exclude.
 #[derive(Default)]
 struct Options {
-    is_full: bool,
     freezes: bool,
     is_parallel: bool,
     leaves_toast: bool,
@@ -68,13 +69,13 @@ impl Options {
         let others = [
             vacuum.analyze,
             vacuum.skips_locked,
-            self.is_full,
+            vacuum.is_full,
             self.freezes,
             self.skips_nothing,
             self.skips_database_stats,
         ];
 
-        Some(match (self.is_full, vacuum.only_database_stats) {
+        Some(match (vacuum.is_full, vacuum.only_database_stats) {
             (true, _) if self.is_parallel => "VACUUM FULL cannot be performed in parallel",
             (true, _) if is_limited => "BUFFER_USAGE_LIMIT cannot be specified for VACUUM FULL",
             (true, _) if self.skips_nothing => {
@@ -115,7 +116,7 @@ fn option(parser: &mut Parser<'_>, vacuum: &mut Vacuum, options: &mut Options) -
         "process_main" => vacuum.skips_main = !is_on,
         "only_database_stats" => vacuum.only_database_stats = is_on,
         "skip_database_stats" => options.skips_database_stats = is_on,
-        "full" => options.is_full = is_on,
+        "full" => vacuum.is_full = is_on,
         "freeze" => options.freezes = is_on,
         "process_toast" => options.leaves_toast = !is_on,
         "disable_page_skipping" => options.skips_nothing = is_on,

@@ -72,7 +72,7 @@ pub(super) async fn run_vacuum(
     }
 
     if vacuum {
-        collect_later(shared, &tables);
+        collect_later(shared, &tables, statement.is_full);
     }
     Ok(())
 }
@@ -98,11 +98,11 @@ async fn pass_dead_rows(client: &TxnClient, table: &Table) -> base::KvResult<()>
 }
 
 /// This may take long, so the client does not wait for it.
-fn collect_later(shared: &SessionState, tables: &[Arc<Table>]) {
+fn collect_later(shared: &SessionState, tables: &[Arc<Table>], is_full: bool) {
     let client = shared.engine.client().clone();
     let storages: Vec<u32> = tables.iter().map(|table| table.storage_id).collect();
     shared.engine.clock().spawn(Box::pin(async move {
-        if let Err(error) = collect_garbage(&client, &storages).await {
+        if let Err(error) = collect_garbage(&client, &storages, is_full).await {
             tracing::debug!(%error, "old versions were not collected");
         }
     }));
@@ -218,14 +218,22 @@ fn may_maintain(view: &StatementContext, table: &Table, done: &str) -> bool {
     false
 }
 
-/// Removes the versions of these tables that no transaction needs.
-async fn collect_garbage(client: &TxnClient, storages: &[u32]) -> base::KvResult<()> {
+/// Removes the versions of these tables that no transaction needs. Only VACUUM FULL reads all of them.
+async fn collect_garbage(
+    client: &TxnClient,
+    storages: &[u32],
+    is_full: bool,
+) -> base::KvResult<()> {
     // No transaction reads what was there before this time.
     let MetaResponse::SafePoint(safe_point) = client.meta(MetaRequest::SafePoint).await? else {
         return Ok(());
     };
     for storage in storages {
-        client.collect_garbage_of(&layout::table_span(*storage), safe_point).await?;
+        let span = layout::table_span(*storage);
+        match is_full || client.active_version() < base::Version::INCREMENTAL_MAINTENANCE {
+            true => client.collect_garbage_of(&span, safe_point).await?,
+            false => client.vacuum(&span).await?,
+        }
     }
     Ok(())
 }

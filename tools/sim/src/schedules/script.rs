@@ -229,10 +229,7 @@ impl Script {
     pub(super) async fn collect_garbage(&self) {
         let (client, span) = (self.client(PROXY), crate::workload::table(TABLE));
         let now = client.now().await.expect("a timestamp");
-        client
-            .collect_spans(self.range_of(1).await.range, &[], now, |_| async {})
-            .await
-            .expect("old records go");
+        client.begin_collection(self.range_of(1).await.range, now).await.expect("old records go");
         client.collect_garbage_of(&span, now).await.expect("a collection");
     }
 }

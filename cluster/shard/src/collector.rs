@@ -1,0 +1,191 @@
+//! Rounds of garbage collection in the ranges that this node leads (`docs/design/storage.md#garbage-collection`).
+//!
+//! **Notes and estimates only choose where to read.** What is removed follows from the versions and the safe point.
+
+use crate::call::Call;
+use crate::command::proposal::{Plan, replicate};
+use crate::eval;
+use crate::replica::Replica;
+use crate::replica::garbage::{Estimate, SMALL_BYTES, Task};
+use crate::store::Store;
+use base::{KvError, KvResult, RangeId, Span, SpanSet, Timestamp};
+use std::collections::VecDeque;
+use std::sync::Arc;
+use storage::Keyspace;
+use storage::mvcc::{self, Quantiles};
+
+/// A seek costs as much as a scan of so many bytes.
+const SEEK_BYTES: u64 = 8 << 10;
+
+/// Most single keys of one command.
+const PAGE_KEYS: usize = 128;
+
+/// The places at which a span is probed.
+const PROBES: u64 = 32;
+
+/// VACUUM leaves a large span with a lower share of garbage to the sweep.
+const VACUUM_SHARE_MIN: f64 = 0.002;
+
+impl Store {
+    /// Begins a round. An idle range is collected once more after its last write. Then it is left alone, so that it can
+    /// hibernate.
+    pub fn ranges_to_collect(&self, safe_point: Timestamp) -> Vec<RangeId> {
+        let env = &self.ranges.env;
+        let store_bytes = env.engine.disk().used_bytes;
+        let of = |replica: Arc<Replica>| {
+            replica.journal.trim(env.clock.now());
+            let (term, own) = (replica.leadership.serving()?, replica.safe_point());
+            let has_tasks = replica.garbage.begin_round(safe_point, env.clock.now(), store_bytes);
+
+            // The longer the retention, the more seldom: a range that is idle within it should sleep.
+            let (seen, gained) = (replica.seen(), safe_point.millis().saturating_sub(own.millis()));
+            let is_worth_it = 4 * gained >= seen.millis().saturating_sub(safe_point.millis());
+            let has_records = safe_point > own && seen >= own && is_worth_it;
+            let has_intents = !replica.intents.is_zero(term) || !replica.checks.is_empty();
+            let is_due =
+                has_records || has_tasks || has_intents || eval::ticket::are_stored(&replica);
+            is_due.then_some(replica.range)
+        };
+        self.replicas().into_iter().filter_map(of).collect()
+    }
+
+    /// Removes the old versions of a range where that pays. A task that fails stays for the next round.
+    pub async fn collect_versions(&self, range: RangeId, safe_point: Timestamp) -> KvResult<()> {
+        let Some(replica) = self.ranges.replica(range) else { return Ok(()) };
+        let collector = Collector { replica: &replica, safe_point };
+        while let Some(task) = replica.garbage.next_task() {
+            match collector.run(&task).await {
+                Ok(()) => replica.garbage.finish_task(&task),
+                Err(error @ (KvError::Fatal(_) | KvError::DiskFull)) => return Err(error),
+                // The range has split, frozen or lost its leader.
+                Err(error) => {
+                    tracing::debug!(%range, %error, "old versions stay for now");
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+struct Collector<'a> {
+    replica: &'a Arc<Replica>,
+    safe_point: Timestamp,
+}
+
+impl Collector<'_> {
+    async fn run(&self, task: &Task) -> KvResult<()> {
+        let (Task::Keys(span, _) | Task::Probe(span) | Task::Vacuum(span) | Task::Scan(span)) =
+            task;
+        let parts: Vec<Span> = self.replica.replication.descriptor().spans.parts_of(span).collect();
+        let bytes: u64 = parts.iter().map(|part| self.bytes_of(part)).sum();
+
+        let pays = match task {
+            Task::Keys(_, keys) if bytes > SEEK_BYTES * keys.len() as u64 => {
+                return self.remove(keys.points().into(), PAGE_KEYS).await;
+            }
+            Task::Probe(_) if bytes > SMALL_BYTES => {
+                let estimate = self.estimate(&parts, bytes).await?;
+                self.replica.garbage.set_estimate(span, estimate)
+            }
+            Task::Vacuum(_) if bytes > SMALL_BYTES => {
+                self.estimate(&parts, bytes).await?.share >= VACUUM_SHARE_MIN
+            }
+            _ => true,
+        };
+
+        if pays {
+            self.remove(parts.into(), 1).await?;
+            self.replica.garbage.note_collected(span);
+        }
+        Ok(())
+    }
+
+    fn bytes_of(&self, span: &Span) -> u64 {
+        self.replica.env.engine.approximate_bytes(Keyspace::Data, &span.start, &span.end)
+    }
+
+    /// Probes at equal distances. The offset varies, so that no garbage can hide between the probes for good.
+    async fn estimate(&self, parts: &[Span], bytes: u64) -> KvResult<Estimate> {
+        let (env, stride) = (&self.replica.env, bytes / PROBES);
+        let mut offset = stride * (self.safe_point.millis() % 101) / 101;
+        let (mut shares, mut dead_versions, mut dead_bytes) = (0.0, 0, 0);
+        for part in parts {
+            let (own, mut positions) = (self.bytes_of(part), Vec::new());
+            while offset < own {
+                positions.push(offset as f64 / own as f64);
+                offset += stride;
+            }
+            offset -= own;
+
+            let rows = Quantiles::new(&env.engine, part, false).rows_at(&positions)?;
+            for row in rows.into_iter().filter(|row| *row < part.end) {
+                let probe = mvcc::gc::probe(
+                    &env.engine.live(),
+                    &Span::new(row, part.end.clone()),
+                    self.safe_point,
+                )?;
+                shares += probe.dead_bytes as f64 / probe.bytes.max(1) as f64;
+                dead_versions += probe.dead_versions;
+                dead_bytes += probe.dead_bytes;
+            }
+            base::yield_if_due(|| env.clock.is_time_slice_over()).await;
+        }
+        Ok(Estimate {
+            bytes,
+            share: shares / PROBES as f64,
+            version_bytes: dead_bytes / dead_versions.max(1),
+        })
+    }
+
+    /// Collects spans page by page. A page reads at most `spans_max` of them.
+    async fn remove(&self, mut spans: VecDeque<Span>, spans_max: usize) -> KvResult<()> {
+        eval::gc::raise_safe_point(&Call::own(self.replica), self.safe_point).await?;
+        while !spans.is_empty() {
+            let call = Call::own(self.replica);
+            let (begun, view) = (call.now(), call.pin(call.leading().await?).await?);
+            let (config, mut plan) = (call.config(), Plan::default());
+            for _ in 0..spans_max {
+                let Some(span) = take_part(&mut spans, &view.descriptor.spans) else { break };
+                let (batch, next) = mvcc::gc::collect(
+                    &view.snapshot,
+                    &span,
+                    self.safe_point,
+                    None,
+                    config.gc_versions_max,
+                )?;
+                plan.effects.append(&batch);
+
+                // The rest of a key has to be read from a state that has these removals.
+                if let Some(next) = next {
+                    spans.push_front(Span::new(next, span.end));
+                    break;
+                }
+                if plan.effects.bytes() >= config.command_bytes_max {
+                    break;
+                }
+            }
+
+            // No request can see these versions, so the command needs no latches.
+            if plan.effects.len() > 0 {
+                replicate(self.replica, &view, (), plan).await?;
+            }
+            drop(view);
+            crate::cleanup_pace::pause(&call, begun).await;
+            base::yield_if_due(|| self.replica.env.clock.is_time_slice_over()).await;
+        }
+        Ok(())
+    }
+}
+
+/// Takes the first keys of the queue that the range still has.
+fn take_part(spans: &mut VecDeque<Span>, own: &SpanSet) -> Option<Span> {
+    loop {
+        let span = spans.pop_front()?;
+        let Some(part) = own.parts_of(&span).next() else { continue };
+        if part.end < span.end {
+            spans.push_front(Span::new(part.end.clone(), span.end));
+        }
+        return Some(part);
+    }
+}

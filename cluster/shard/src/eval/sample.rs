@@ -1,0 +1,60 @@
+//! Sample: chooses blocks at equal distances, from a random offset. It answers only bounds, so it touches no keys.
+
+use crate::call::{Call, near_part};
+use base::api::sample::{SampleRequest, SampleResponse};
+use base::{KvResult, Span};
+use storage::mvcc::Quantiles;
+
+const PAGE_BLOCKS: u64 = 64;
+
+pub(super) async fn run(call: &Call, request: SampleRequest) -> KvResult<SampleResponse> {
+    base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
+    let term = call.leading().await?;
+    let part = near_part(&*call.descriptor()?, &request.span, false)?;
+    let quantiles =
+        Quantiles::new(&call.replica.env.engine, &part, call.replica.intents.is_large(term));
+    let total = quantiles.bytes().max(request.block_bytes);
+    if request.block_bytes == 0 || part.is_empty() {
+        return Ok(SampleResponse { blocks: Vec::new(), bytes: total, end: part.end.clone() });
+    }
+
+    let stride = request.stride_bytes.max(request.block_bytes);
+    let bytes = total.min(stride.saturating_mul(PAGE_BLOCKS));
+    let windows = windows(request.block_bytes, stride, request.seed, bytes);
+    let mut offsets: Vec<u64> = windows.iter().flatten().copied().chain([bytes]).collect();
+    offsets.retain(|offset| (1..total).contains(offset));
+    let positions: Vec<f64> = offsets.iter().map(|offset| *offset as f64 / total as f64).collect();
+    let rows = quantiles.rows_at(&positions)?;
+
+    // A page includes the row at its end, so it is never empty.
+    let last = rows.last().filter(|_| bytes < total);
+    let end = last.map_or_else(|| part.end.clone(), |last| last.after().min(part.end.clone()));
+    let bound = |offset: u64| match offsets.binary_search(&offset) {
+        Ok(at) if offset < bytes => rows[at].clone(),
+        _ if offset == 0 => part.start.clone(),
+        _ => end.clone(),
+    };
+    let blocks = windows.into_iter().map(|[from, to]| Span::new(bound(from), bound(to)));
+    let blocks = blocks.filter(|block| !block.is_empty()).collect();
+    Ok(SampleResponse { blocks, bytes, end })
+}
+
+/// The offsets at which blocks begin and end. The first and the last may be cut, so that the edges have their chance.
+fn windows(block: u64, stride: u64, seed: u64, bytes: u64) -> Vec<[u64; 2]> {
+    let ends = std::iter::successors(Some(seed % stride + 1), |end| end.checked_add(stride));
+    ends.map(|end| [end.saturating_sub(block), end.min(bytes)])
+        .take_while(|[from, _]| *from < bytes)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn every_byte_has_the_same_chance() {
+        let mut hits = [0; 25];
+        for [from, to] in (0..10).flat_map(|seed| super::windows(3, 10, seed, 25)) {
+            (from..to).for_each(|byte| hits[byte as usize] += 1);
+        }
+        assert_eq!(hits, [3; 25]);
+    }
+}

@@ -1,0 +1,65 @@
+//! Block samples of spans (`docs/design/storage.md#sampling`).
+
+use super::TxnClient;
+use crate::meta_client::mismatch;
+use crate::txn::Txn;
+use base::api::sample::{SampleRequest, SampleResponse};
+use base::api::{RangeOp, RangeResponse};
+use base::codec::Needs;
+use base::{KvResult, Span, Version};
+
+/// Chooses blocks of neighbouring rows. Every row has the same chance.
+pub struct BlockSampler {
+    client: TxnClient,
+    state: u64,
+}
+
+impl Txn {
+    /// `None` if the ranges cannot sample these spans: they are of an older version, or lack buffered rows.
+    pub fn block_sampler(&self, spans: &[Span], seed: u64) -> Option<BlockSampler> {
+        let client = TxnClient { core: self.core.clone() };
+        let is_buffered = |span: &Span| self.buffer.range(span, self.visibility()).next().is_some();
+        (client.active_version() >= Version::INCREMENTAL_MAINTENANCE
+            && !spans.iter().any(is_buffered))
+        .then_some(BlockSampler { client, state: seed })
+    }
+}
+
+impl BlockSampler {
+    /// The estimated size of a span.
+    pub async fn bytes(&mut self, mut span: Span) -> KvResult<u64> {
+        let mut bytes = 0;
+        while !span.is_empty() {
+            bytes += self.page(&mut span, 0, 0).await?.bytes;
+        }
+        Ok(bytes)
+    }
+
+    /// Takes a page off the front of a span.
+    pub async fn page(
+        &mut self,
+        span: &mut Span,
+        block_bytes: u64,
+        stride_bytes: u64,
+    ) -> KvResult<SampleResponse> {
+        let request = SampleRequest {
+            span: span.clone(),
+            block_bytes,
+            stride_bytes,
+            seed: self.draw(),
+            needs: Needs,
+        };
+        let answer = self.client.admin_at(&span.start, RangeOp::Sample(Box::new(request))).await?;
+        let RangeResponse::Sample(page, _) = answer else { return Err(mismatch("a sample")) };
+        span.start = page.end.clone();
+        Ok(page)
+    }
+
+    /// SplitMix64.
+    fn draw(&mut self) -> u64 {
+        self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.state ^ (self.state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        mixed ^ (mixed >> 31)
+    }
+}
