@@ -23,6 +23,7 @@
 pub mod advisory;
 mod bootstrap;
 mod catalog;
+pub mod change_counts;
 pub mod changes;
 mod counters;
 mod error;

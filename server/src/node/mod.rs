@@ -62,6 +62,9 @@ const RETRY: Duration = Duration::from_millis(100);
 /// Time limit for a stopping node to transfer its leaders.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The same for storing its counts of changed rows.
+const SAVE_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// A running node with its replication threads.
 pub(crate) struct Process {
     pub(crate) node: Arc<Node>,
@@ -115,6 +118,9 @@ impl Process {
 
     /// Gives the read leases back, and transfers the leadership of all ranges to other nodes.
     pub(crate) async fn drain(&self) {
+        if let Some(engine) = &self.node.engine {
+            let _ = tokio::time::timeout(SAVE_TIMEOUT, engine.save_changed_rows()).await;
+        }
         let _ = tokio::time::timeout(DRAIN_TIMEOUT, self.node.client.close_table_cache()).await;
 
         // Without other running nodes there is no successor: stop after the time limit.

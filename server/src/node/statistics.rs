@@ -1,5 +1,5 @@
-//! Runs ANALYZE for tables whose rows have changed much, as PostgreSQL's autovacuum does. Each node looks at
-//! the tables that its own sessions have changed. Then it makes jobs that rebuild the vector indexes which such a table has outgrown.
+//! Runs ANALYZE for tables whose rows have changed much, as PostgreSQL's autovacuum does. Then it makes jobs
+//! that rebuild the vector indexes which such a table has outgrown.
 
 use super::own_session;
 use node::{Reporter, Supervisor};

@@ -3,12 +3,15 @@
 //!
 //! A small table that every transaction updates is always out of date by that count. So after ANALYZE
 //! a table rests for a minute, as in PostgreSQL. Only a load that doubles it ends the rest early.
+//!
+//! A node adds its counts to the cluster's ([`change_counts`]). The one whose addition passes the threshold runs ANALYZE.
 
 use super::engine::Engine;
 use super::guc::parse_bool;
 use crate::common::quote;
 use crate::transaction::prepared;
-use base::{MonoTime, Striped};
+use base::{MonoTime, Striped, Version};
+use catalog::change_counts::{self, Report};
 use catalog::{Catalog, CatalogSnapshot, Index, IndexMethod, Oid, Table, TableKind};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
@@ -24,6 +27,16 @@ const CHANGED_PART: u64 = 10;
 /// The time for which a table rests after ANALYZE.
 const REST: Duration = Duration::from_secs(60);
 
+/// Until it stops, a node keeps a count to itself that is below this part of the threshold, or below so many rows.
+const UNREPORTED_PART: u64 = 128;
+const UNREPORTED_ROWS: u64 = 10;
+
+/// Most tables whose counts one transaction adds.
+const REPORTS_MAX: usize = 64;
+
+/// The time between two looks for stored counts that no report would find: those of stopped nodes and dropped tables.
+const REVIEW_EVERY: Duration = Duration::from_secs(3600);
+
 /// The changed rows of a node's sessions.
 #[derive(Default)]
 pub(crate) struct ChangedRows {
@@ -31,8 +44,9 @@ pub(crate) struct ChangedRows {
     committed: Striped<Mutex<FxHashMap<Oid, RowCounts>>>,
     /// Of prepared transactions, with the identifier of one that they wait for.
     prepared: Mutex<FxHashMap<Oid, (RowCounts, String)>>,
-    /// Since each table was last looked at.
+    /// What the cluster's counts lack, and what this node has taken out of them.
     tables: Mutex<FxHashMap<Oid, Changes>>,
+    next_review: Mutex<MonoTime>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -70,6 +84,81 @@ pub struct StaleTable {
 impl Engine {
     /// The tables that need ANALYZE. Their changes are forgotten.
     pub async fn take_stale_tables(&self) -> Vec<StaleTable> {
+        self.gather_changes().await;
+        if self.client().active_version() >= Version::INCREMENTAL_MAINTENANCE {
+            let mut reports =
+                self.changed_rows().reports(|table| self.known_rows(table), self.clock().now());
+            reports.extend(self.review_counts().await);
+            self.report_changes(reports).await;
+        }
+
+        let due = self.changed_rows().take_due(|table| self.known_rows(table), self.clock().now());
+        let snapshot = self.catalog().current();
+        due.into_iter().filter_map(|(table, rows)| StaleTable::of(&snapshot, table, rows)).collect()
+    }
+
+    /// Hands all counts of a stopping node to the cluster.
+    pub async fn save_changed_rows(&self) {
+        if self.client().active_version() < Version::INCREMENTAL_MAINTENANCE {
+            return;
+        }
+        self.gather_changes().await;
+        let tables = std::mem::take(&mut *self.changed_rows().tables.lock());
+        let reports = tables.into_iter().map(|(table, own)| Report {
+            table,
+            changed: own.rows.changed,
+            threshold: u64::MAX,
+        });
+        self.report_changes(reports.filter(|report| report.changed > 0).collect()).await;
+    }
+
+    fn known_rows(&self, table: Oid) -> u64 {
+        self.catalog().statistics(table).map_or(0, |statistics| statistics.rows)
+    }
+
+    /// What cannot be stored stays with this node, which then decides by its own counts.
+    async fn report_changes(&self, mut reports: Vec<Report>) {
+        reports.sort_by_key(|report| report.table);
+        reports.dedup_by_key(|report| report.table);
+        for some in reports.chunks(REPORTS_MAX) {
+            let taken = match change_counts::add(self.client(), some).await {
+                Ok(taken) => taken,
+                Err(error) => {
+                    tracing::debug!(?error, "counts of changed rows are not stored");
+                    return;
+                }
+            };
+
+            let mut tables = self.changed_rows().tables.lock();
+            for (report, taken) in some.iter().zip(taken) {
+                let own = &mut tables.entry(report.table).or_default().rows;
+                own.changed = own.changed.saturating_sub(report.changed).saturating_add(taken);
+            }
+        }
+    }
+
+    /// Empty reports that take out the stored counts which are due or useless.
+    async fn review_counts(&self) -> Vec<Report> {
+        let (next_review, now) = (&self.changed_rows().next_review, self.clock().now());
+        if now < *next_review.lock() {
+            return Vec::new();
+        }
+        let Ok(counts) = change_counts::list(self.client()).await else { return Vec::new() };
+        if !counts.is_empty() && !self.has_caught_up().await {
+            return Vec::new();
+        }
+        *next_review.lock() = now + REVIEW_EVERY;
+
+        let snapshot = self.catalog().current();
+        let review = |(table, count): (Oid, u64)| {
+            let threshold = snapshot.table(table).map_or(0, |_| threshold(self.known_rows(table)));
+            (count > threshold).then_some(Report { table, changed: 0, threshold })
+        };
+        counts.into_iter().filter_map(review).collect()
+    }
+
+    /// Sums up what sessions have committed since the last call.
+    async fn gather_changes(&self) {
         let (rows, catalog) = (self.changed_rows(), self.catalog());
         let held = std::mem::take(&mut *rows.prepared.lock());
         for (table, (counts, identifier)) in held {
@@ -86,7 +175,7 @@ impl Engine {
             && !self.has_caught_up().await
         {
             rows.note_committed(committed);
-            return Vec::new();
+            return;
         }
 
         // The rows of a partition count for the tables above it too.
@@ -103,9 +192,9 @@ impl Engine {
             }
         }
 
-        let known_rows = |table| catalog.statistics(table).map_or(0, |statistics| statistics.rows);
-        let due = rows.take_due(known_rows, self.clock().now());
-        due.into_iter().filter_map(|(table, rows)| StaleTable::of(&snapshot, table, rows)).collect()
+        rows.tables
+            .lock()
+            .retain(|table, _| snapshot.table(*table).is_some_and(|table| has_autovacuum(table)));
     }
 
     async fn has_caught_up(&self) -> bool {
@@ -148,6 +237,16 @@ impl ChangedRows {
         self.tables.lock().entry(table).or_default().rows.add(rows);
     }
 
+    /// The counts that are worth a commit. Those of a resting table wait, since this node would not act on them.
+    fn reports(&self, known_rows: impl Fn(Oid) -> u64, now: MonoTime) -> Vec<Report> {
+        let report = |(&table, own): (&Oid, &Changes)| {
+            let (changed, threshold) = (own.rows.changed, threshold(known_rows(table)));
+            let matters = changed >= UNREPORTED_ROWS.max(threshold / UNREPORTED_PART);
+            (matters && !own.is_resting(now)).then_some(Report { table, changed, threshold })
+        };
+        self.tables.lock().iter().filter_map(report).collect()
+    }
+
     /// The tables whose statistics are out of date. Their rest begins.
     fn take_due(&self, known_rows: impl Fn(Oid) -> u64, now: MonoTime) -> Vec<(Oid, RowCounts)> {
         let mut tables = self.tables.lock();
@@ -170,12 +269,16 @@ impl Changes {
     }
 
     fn is_due(&self, known_rows: u64, now: MonoTime) -> bool {
-        // Small tables change by a large part all the time, so a fixed number of rows comes on top.
         match self.is_resting(now) {
             true => self.rows.inserted > CHANGED_MIN + known_rows,
-            false => self.rows.changed > CHANGED_MIN + known_rows / CHANGED_PART,
+            false => self.rows.changed > threshold(known_rows),
         }
     }
+}
+
+/// Small tables change by a large part all the time, so a fixed number of rows comes on top.
+fn threshold(known_rows: u64) -> u64 {
+    CHANGED_MIN + known_rows / CHANGED_PART
 }
 
 impl StaleTable {
