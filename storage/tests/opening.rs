@@ -737,3 +737,21 @@ fn space_comes_back_after_deletions_that_an_earlier_process_has_written() {
         assert!(engine.get(Keyspace::Data, &key(900)).unwrap().is_some());
     }
 }
+
+#[test]
+fn small_ingested_files_are_merged() {
+    let directory = tempfile::tempdir().unwrap();
+    let engine = open(directory.path()).unwrap();
+    for number in 0..130 {
+        let mut files =
+            engine.sorted_files(&Span::prefix(vec![number].into()).into()).unwrap().unwrap();
+        files.put(&[number; 9], b"value").unwrap();
+        engine.ingest(files).unwrap();
+    }
+
+    let bytes = || engine.property("rocksdb.live-sst-files-size").unwrap();
+    let before = bytes();
+    engine.reclaim();
+    assert!(bytes() < before / 10, "{before} before, {} after", bytes());
+    assert!((0..130).all(|number| engine.get(Keyspace::Data, &[number; 9]).unwrap().is_some()));
+}

@@ -63,3 +63,23 @@ async fn restored_statistics_reach_the_planner_of_every_node() {
         assert!(plan[0][0].contains(&format!("rows={count} ")), "{condition}: {plan:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn changes_add_up_over_nodes_and_restarts() {
+    let (often, seldom) =
+        ([("SHARDDB_ANALYZE_EVERY_S", "1")], [("SHARDDB_ANALYZE_EVERY_S", "3600")]);
+    let mut cluster = Cluster::plan(&[None; 3]);
+    for (node, env) in cluster.nodes.iter_mut().zip([often, often, seldom]) {
+        node.spawn_with(&env);
+    }
+    let client = cluster.client(0).await;
+    run(&client, "CREATE TABLE t (n int)").await;
+
+    // Only all three pass the threshold of 50. The last node reports when it stops.
+    for node in 0..3 {
+        run(&cluster.client(node).await, "INSERT INTO t SELECT generate_series(1, 20)").await;
+    }
+    cluster.roll(2, &often).await;
+    let sql = "SELECT reltuples FROM pg_class WHERE relname = 't'";
+    eventually(sql, async || value(&client, sql).await == "60").await;
+}

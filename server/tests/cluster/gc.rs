@@ -93,6 +93,40 @@ async fn settings_are_validated() {
     assert_eq!(value(&client, &format!("{shown} AND NOT is_set")).await, "3600000");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_large_table_is_collected_by_probes_by_keys_and_by_vacuum() {
+    let mut cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    for sql in [
+        "CREATE TABLE t (id int PRIMARY KEY, pad bytea) WITH (autovacuum_enabled = false)",
+        "INSERT INTO t SELECT g, substr(noise, g * 201 % 60000 + 1, 200)
+         FROM generate_series(1, 60000) g, (SELECT string_agg(sha256(int4send(i)), '') noise FROM generate_series(1, 2000) i) n",
+        "DELETE FROM t WHERE id % 2 = 0",
+    ] {
+        crate::past::run(&client, sql).await;
+    }
+
+    // The new leader has no notes.
+    cluster.roll(0, &[]).await;
+    let client = cluster.client(0).await;
+    for (change, repeated, rows) in [
+        ("SELECT sharddb.set_setting('gc.retention_ms', '0')", "SELECT", 30_000),
+        ("DELETE FROM t WHERE id % 200 = 1", "SELECT", 29_700),
+        ("DELETE FROM t WHERE id % 200 BETWEEN 2 AND 31", "VACUUM t", 25_200),
+    ] {
+        crate::past::run(&client, change).await;
+        eventually(change, async || {
+            crate::past::run(&client, repeated).await;
+            tokio::time::sleep(Duration::from_millis(500)).await;
+
+            // The catalog has some rows too.
+            (rows..rows + 200).contains(&versions(&client, 1).await)
+        })
+        .await;
+    }
+    assert_eq!(value(&client, "SELECT count(*) FROM t").await, "25200");
+}
+
 /// A range without writes is not collected again: that would keep idle ranges awake.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_range_is_not_collected_again_and_again() {

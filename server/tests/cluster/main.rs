@@ -14,6 +14,7 @@ mod bad_start;
 mod balancer;
 mod bank;
 mod bench;
+mod block_samples;
 mod bound_definitions;
 mod cached_tables;
 mod cert_manager;

@@ -21,7 +21,7 @@ pub(crate) fn up_to(most: u64, env: &dyn FunctionEnv) -> u64 {
 }
 
 /// At least 0 and less than 1: 53 bits fill a double's mantissa.
-fn fraction(env: &dyn FunctionEnv) -> f64 {
+pub(crate) fn fraction(env: &dyn FunctionEnv) -> f64 {
     (env.random_u64() >> 11) as f64 / (1u64 << 53) as f64
 }
 

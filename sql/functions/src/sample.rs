@@ -2,7 +2,7 @@
 
 use super::native::Native;
 use super::{EvalContext, Function};
-use types::oid::{FLOAT4, FLOAT8};
+use types::oid::{BOOL, FLOAT4, FLOAT8};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// The share of all rows that a percentage stands for.
@@ -12,6 +12,14 @@ pub static SAMPLE_SHARE: Function =
 /// The seed behind REPEATABLE.
 pub static SAMPLE_SEED: Function =
     Function::new("sample_seed", &[FLOAT8], FLOAT8, seed).null_aware();
+
+/// True for this share of the rows. A scan may choose blocks of them instead of calling it.
+pub static SAMPLE_SYSTEM: Function =
+    Function::new("sample_system", &[FLOAT8], BOOL, is_chosen).volatile();
+
+fn is_chosen(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
+    Ok(Datum::Bool(super::random::fraction(context.env) < f64::get(&args[0])?))
+}
 
 fn share(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     let wrong = |message| Err(SqlError::new(sqlstate::INVALID_TABLESAMPLE_ARGUMENT, message));

@@ -83,7 +83,8 @@ impl<'a> Quantiles<'a> {
     fn shrink(&self, keys: &mut Span) -> StorageResult<Option<Key>> {
         let (first, mut last) = (self.next_row(&keys.start)?, Key::MIN);
         for keyspace in self.keyspaces.iter().filter(|_| first < keys.end) {
-            let mut iter = self.iter(*keyspace, keys);
+            let rest = Span::new(last.clone().max(keys.start.clone()), keys.end.clone());
+            let mut iter = self.iter(*keyspace, &rest);
             if iter.seek_to_last()? {
                 last = last.max(Key::copy_from(row_at(*keyspace, &iter)));
             }

@@ -1,6 +1,7 @@
 //! Sample: chooses blocks at equal distances, from a random offset. It answers only bounds, so it touches no keys.
 
 use crate::call::{Call, near_part};
+use crate::replica::garbage::SMALL_BYTES;
 use base::api::sample::{SampleRequest, SampleResponse};
 use base::{KvResult, Span};
 use storage::mvcc::Quantiles;
@@ -11,8 +12,15 @@ pub(super) async fn run(call: &Call, request: SampleRequest) -> KvResult<SampleR
     base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
     let term = call.leading().await?;
     let part = near_part(&*call.descriptor()?, &request.span, false)?;
-    let quantiles =
-        Quantiles::new(&call.replica.env.engine, &part, call.replica.intents.is_large(term));
+
+    // A few intents matter only among few rows.
+    let (engine, intents) = (&call.replica.env.engine, &call.replica.intents);
+    let is_small = || super::stats::bytes_of(engine, &part) <= SMALL_BYTES;
+    let quantiles = Quantiles::new(
+        engine,
+        &part,
+        intents.is_large(term) || (!intents.is_zero(term) && is_small()),
+    );
     let total = quantiles.bytes().max(request.block_bytes);
     if request.block_bytes == 0 || part.is_empty() {
         return Ok(SampleResponse { blocks: Vec::new(), bytes: total, end: part.end.clone() });

@@ -1,5 +1,4 @@
-//! TABLESAMPLE: each row of a table with the same chance. Rows do not lie in pages here, so that SYSTEM
-//! chooses them one by one, as BERNOULLI does.
+//! TABLESAMPLE: a filter that gives each row the same chance. For SYSTEM, scans may choose blocks in its place.
 
 use crate::Binder;
 use crate::deparse::tree::Sample;
@@ -8,7 +7,7 @@ use crate::make::function_call;
 use crate::notes::Meaning;
 use crate::scope::{Item, Scope};
 use crate::syntax::folded_parts;
-use functions::{Function, ROW_VERSION, SAMPLE_SEED, SAMPLE_SHARE};
+use functions::{Function, ROW_VERSION, SAMPLE_SEED, SAMPLE_SHARE, SAMPLE_SYSTEM};
 use grammar::ast::{self, ObjectName, Span, Spanned};
 use plan::HostFunction;
 use plan::eval::{Env, eval_scalar};
@@ -55,6 +54,12 @@ impl Binder<'_> {
         });
 
         let share = self.checked(&SAMPLE_SHARE, percent)?;
+
+        // Blocks follow the files of one replica, so they would not repeat.
+        if method == "system" && seed.is_none() {
+            let predicate = function_call(&SAMPLE_SYSTEM, vec![share], SqlType::BOOL);
+            return Ok(LogicalPlan::Filter { input: Box::new(rel), predicate });
+        }
 
         // Each row has a number between 0 and `all`: a fresh one, or with REPEATABLE one that the seed
         // and its values give.

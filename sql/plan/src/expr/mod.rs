@@ -5,6 +5,7 @@ pub mod case_operand;
 pub mod comparison;
 pub mod equal;
 pub mod parts;
+mod sample;
 
 use crate::catalog_view::HostFunction;
 use functions::{Function, Operator, Volatility};

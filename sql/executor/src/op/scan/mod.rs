@@ -13,6 +13,7 @@ mod optimistic;
 mod pages;
 mod point;
 mod reachability;
+mod sample;
 mod writing;
 
 pub(crate) use fetch::RowKeys;
@@ -89,6 +90,8 @@ enum Source {
     Buckets(Box<BucketMerge>),
     /// Hands out further spans when those at hand are read.
     Groups(Box<Groups>),
+    /// Only some blocks of the spans.
+    Sample(Box<sample::BlockScan>),
     Exhausted,
 }
 
@@ -227,6 +230,7 @@ impl Step for ScanOp {
                 }
                 Source::Groups(_) => Box::pin(self.next_group(scan, cx)).await?,
                 Source::Buckets(_) => Box::pin(self.merged_page(scan, cx)).await?,
+                Source::Sample(_) => Box::pin(self.read_blocks(scan, cx)).await?,
                 _ if self.locks.moved.is_empty() => break,
                 _ => Box::pin(self.take_moved(scan, cx)).await?,
             }
@@ -302,6 +306,8 @@ impl ScanOp {
         } else if let Some(rows) = self.prefetched(cx) {
             self.source = Source::Exhausted;
             self.gather(scan, rows, false, cx).await?;
+        } else if let Some(share) = sample::share_of(scan) {
+            Box::pin(self.begin_sample(scan, share, cx)).await?;
         }
         Ok(true)
     }

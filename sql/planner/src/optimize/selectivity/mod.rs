@@ -122,6 +122,9 @@ impl<'a> Estimator<'a> {
 
     /// The share of rows for which a condition is true.
     fn one(self, part: &Expr) -> f64 {
+        if let Some(Datum::Float8(share)) = part.sampled_share().and_then(Expr::as_const) {
+            return *share;
+        }
         let share = match &part.kind {
             ExprKind::Const(Datum::Bool(true)) => 1.0,
             ExprKind::Const(_) => 0.0,

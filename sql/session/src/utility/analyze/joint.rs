@@ -1,6 +1,7 @@
 //! How several columns and expressions go together: what CREATE STATISTICS asks for, computed as PostgreSQL
 //! does it.
 
+use super::collapse::Collapsed;
 use super::column::Values;
 use catalog::{Combinations, CommonTuple, JointStatistics, ValueDependency};
 use rustc_hash::FxHashMap;
@@ -108,7 +109,10 @@ fn combinations(parts: &[&Values], set: Vec<u16>, rows: u64) -> Combinations {
     let once = groups.counts.iter().filter(|count| **count == 1).count() as f64;
 
     // The estimator Duj1 of Haas and Stokes.
-    let expected = seen * different / (seen - once + once * seen / rows);
+    let expected = match &parts[0].block_ends[..] {
+        [] => seen * different / (seen - once + once * seen / rows),
+        ends => Collapsed::of(&groups.rows, ends, groups.counts.len(), None).distinct(rows),
+    };
     let expected = expected.clamp(different, rows.max(different));
     Combinations { parts: set, count: (expected + 0.5).floor() as u64, ..Default::default() }
 }

@@ -2,6 +2,8 @@
 //! different ones, the frequent ones, and how the others are spread. For CREATE STATISTICS it looks at
 //! expressions and at how several columns go together.
 
+mod blocks;
+mod collapse;
 mod column;
 mod joint;
 mod sample;

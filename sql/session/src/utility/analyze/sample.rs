@@ -1,6 +1,7 @@
 //! What ANALYZE reads: how many rows a table has, and the values of a sample of them.
 
 use super::Part;
+use super::blocks::BlockSample;
 use super::column::Values;
 use crate::execute::{internal, pins};
 use crate::resolve::statement_context::StatementContext;
@@ -8,6 +9,7 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::KvResult;
+use bytes::Bytes;
 use catalog::layout::{RowReader, row_span};
 use catalog::{Table, TableLock};
 use executor::pushdown::Sample;
@@ -18,6 +20,9 @@ use types::{Datum, SqlResult};
 /// About how many rows a query takes. Smaller tables are read as a whole.
 const SAMPLE_ROWS: u64 = 10_000;
 
+/// A query does not tell where its blocks end, so this many rows count as one.
+const QUERY_BLOCK_ROWS: usize = 64;
+
 /// Answers the number of rows and adds the values of a sample of them, a list for each part.
 pub(super) async fn look(
     shared: &Arc<SessionState>,
@@ -27,25 +32,74 @@ pub(super) async fn look(
     parts: &[Part],
     seen: &mut [Values],
 ) -> SqlResult<u64> {
-    // A partitioned table has no rows of its own, and rows hold no values of other expressions than
-    // those of indexes.
-    let places = parts.iter().map(|part| table.position(part.column?));
-    let places: Option<Vec<usize>> = places.collect();
-    let Some(places) = places.filter(|_| !table.is_partitioned()) else {
-        return query_rows(shared, tx, view, table, parts, seen).await;
-    };
+    // As for any other reader, no session may lock the tables before this transaction has ended.
+    let (mut leaves, mut left) = (Vec::new(), vec![table]);
+    while let Some(next) = left.pop() {
+        pins::pin_to_read(shared, tx, next.oid, TableLock::AccessShare).await?;
+        match next.is_partitioned() {
+            true => {
+                left.extend(next.children.iter().filter_map(|child| view.catalog.table(*child)))
+            }
+            false => leaves.push(next),
+        }
+    }
 
-    // As for any other reader, no session may lock the table before this transaction has ended.
-    pins::pin_to_read(shared, tx, table.oid, TableLock::AccessShare).await?;
+    let spans: Vec<_> = leaves.iter().map(|leaf| row_span(leaf)).collect();
+    let blocks = BlockSample::of(&mut tx.txn, &spans, table.oid.into()).await;
+    if let Some(sample) = blocks.map_err(|error| errors::from_kv(error, &view.catalog))? {
+        let places: Option<Vec<_>> =
+            leaves.iter().map(|leaf| places_in(leaf, table, parts)).collect();
+        let Some(places) = places else {
+            return query_rows(shared, tx, view, table, parts, seen, Some(sample.rows)).await;
+        };
+
+        for block in &sample.blocks {
+            let values = block.rows.iter().map(|(_, value)| value);
+            add_rows(leaves[block.span], values, &places[block.span], seen)?;
+            seen.iter_mut().for_each(Values::end_block);
+        }
+        return Ok(sample.rows);
+    }
+
+    let Some(places) = places_in(table, table, parts).filter(|_| !table.is_partitioned()) else {
+        return query_rows(shared, tx, view, table, parts, seen, None).await;
+    };
     let sample = sample(&mut tx.txn, table).await;
     let sample = sample.map_err(|error| errors::from_kv(error, &view.catalog))?;
 
+    add_rows(table, sample.values(), &places, seen)?;
+    Ok(sample.rows)
+}
+
+/// Where the rows of a table, or of one of its partitions, hold the parts. They have no other expressions than those of
+/// their own indexes.
+fn places_in(leaf: &Table, table: &Table, parts: &[Part]) -> Option<Vec<usize>> {
+    let place = |part: &Part| {
+        let own = table.position(part.column?)?;
+        let column = &table.columns[own];
+        match leaf.oid == table.oid {
+            true => Some(own),
+            false => leaf
+                .columns
+                .iter()
+                .position(|its| its.name == column.name && !its.is_dropped && !its.is_hidden),
+        }
+    };
+    parts.iter().map(place).collect()
+}
+
+fn add_rows<'a>(
+    table: &Table,
+    stored: impl Iterator<Item = &'a Bytes>,
+    places: &[usize],
+    seen: &mut [Values],
+) -> SqlResult<()> {
     let reader = RowReader::new(table)?;
-    for value in sample.values() {
+    for value in stored {
         let row = reader.read(value)?;
         places.iter().zip(&mut *seen).for_each(|(place, values)| values.add(&row[*place]));
     }
-    Ok(sample.rows)
+    Ok(())
 }
 
 /// Lets the shards take rows of a table by chance.
@@ -69,7 +123,7 @@ async fn sample(txn: &mut Txn, table: &Table) -> KvResult<Sample> {
     Ok(sample)
 }
 
-/// The same by queries, which know partitions and expressions.
+/// The same by queries, which know partitions and expressions. A large table comes with an estimate of its rows.
 async fn query_rows(
     shared: &Arc<SessionState>,
     tx: &mut Transaction,
@@ -77,22 +131,35 @@ async fn query_rows(
     table: &Table,
     parts: &[Part],
     seen: &mut [Values],
+    estimate: Option<u64>,
 ) -> SqlResult<u64> {
     // Tables that inherit from it have statistics of their own. A partitioned table has no other rows.
     let only = if table.is_partitioned() { "" } else { "ONLY " };
     let source = format!("{only}{}", view.display_name(table.oid));
-    let counted =
-        internal::query(shared, tx, view, &format!("SELECT count(*) FROM {source}")).await?;
-    let rows = match counted.first().and_then(|row| row.first()) {
-        Some(Datum::Int8(count)) => u64::try_from(*count).unwrap_or_default(),
-        _ => 0,
+    let rows = match estimate {
+        Some(rows) => rows,
+        None => {
+            let counted =
+                internal::query(shared, tx, view, &format!("SELECT count(*) FROM {source}"))
+                    .await?;
+            match counted.first().and_then(|row| row.first()) {
+                Some(Datum::Int8(count)) => u64::try_from(*count).unwrap_or_default(),
+                _ => 0,
+            }
+        }
     };
 
     let texts: Vec<String> = parts.iter().map(|part| format!("({})", part.text)).collect();
     let mut sql = format!("SELECT {} FROM {source}", texts.join(", "));
     if rows > SAMPLE_ROWS * 2 {
-        let percent = SAMPLE_ROWS as f64 * 100.0 / rows as f64;
-        sql.push_str(&format!(" TABLESAMPLE BERNOULLI ({percent:.6})"));
+        // Neighbours tell less than single rows.
+        let (method, wanted) = if estimate.is_some() {
+            ("SYSTEM", 2 * SAMPLE_ROWS)
+        } else {
+            ("BERNOULLI", SAMPLE_ROWS)
+        };
+        let percent = wanted as f64 * 100.0 / rows as f64;
+        sql.push_str(&format!(" TABLESAMPLE {method} ({percent:.9})"));
     }
 
     // The values are counted as they come, so the sample is not kept.
@@ -100,5 +167,9 @@ async fn query_rows(
         seen.iter_mut().zip(&row).for_each(|(values, value)| values.add(value));
     };
     internal::each_row(shared, tx, view, &sql, &mut take).await?;
+    for values in seen.iter_mut().filter(|_| estimate.is_some() && rows > SAMPLE_ROWS * 2) {
+        values.block_ends.extend((QUERY_BLOCK_ROWS..values.rows.len()).step_by(QUERY_BLOCK_ROWS));
+        values.end_block();
+    }
     Ok(rows)
 }

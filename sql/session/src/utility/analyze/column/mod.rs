@@ -1,5 +1,6 @@
 //! What a sample tells of one column or expression, by PostgreSQL's rules: plans are to be alike.
 
+use super::collapse::Collapsed;
 use catalog::{ColumnStatistics, CommonValue};
 use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
 use std::hash::Hasher;
@@ -7,6 +8,9 @@ use types::{Datum, Direction, SqlType};
 
 /// Only the beginning of a long key is kept.
 const KEY_MAX: usize = 256;
+
+/// A value whose repeats lie in fewer blocks of a sample may be frequent only there.
+const FREQUENT_BLOCKS_MIN: u32 = 3;
 
 /// The values of a column in a sample of rows. Each different one has a number.
 pub(super) struct Values {
@@ -16,13 +20,19 @@ pub(super) struct Values {
     pub(super) counts: Vec<u32>,
     /// The number of each row's value.
     pub(super) rows: Vec<u32>,
+    /// Where each block of neighbouring rows ends. Empty if the rows were chosen one by one.
+    pub(super) block_ends: Vec<usize>,
     key: Vec<u8>,
 }
 
 impl Values {
     pub(super) fn new(ty: SqlType) -> Values {
-        let (numbers, counts, rows, key) = Default::default();
-        Values { ty, numbers, counts, rows, key }
+        let (numbers, counts, rows, block_ends, key) = Default::default();
+        Values { ty, numbers, counts, rows, block_ends, key }
+    }
+
+    pub(super) fn end_block(&mut self) {
+        self.block_ends.push(self.rows.len());
     }
 
     pub(super) fn add(&mut self, value: &Datum) {
@@ -70,8 +80,21 @@ impl Values {
             present.map(|(key, number)| (key, self.counts[*number as usize])).collect();
         values.sort_unstable();
 
-        let distinct = distinct(&values, f64::from(nulls), f64::from(seen), rows as f64);
-        let frequent = frequent(&values, nulls, seen, distinct, rows as f64, target);
+        let mut candidates = values.clone();
+        let distinct = if self.block_ends.is_empty() {
+            distinct(&values, f64::from(nulls), f64::from(seen), rows as f64)
+        } else {
+            let null = self.numbers.get(&null).copied();
+            let collapsed = Collapsed::of(&self.rows, &self.block_ends, self.counts.len(), null);
+            for (key, count) in candidates.iter_mut().filter(|(_, count)| *count > 1) {
+                if collapsed.blocks[self.numbers[*key] as usize] < FREQUENT_BLOCKS_MIN.min(*count) {
+                    *count = 1;
+                }
+            }
+            collapsed.distinct(rows as f64)
+        };
+
+        let frequent = frequent(&candidates, nulls, seen, distinct, rows as f64, target);
         let common = frequent.iter().map(|(key, rows)| CommonValue {
             key: (*key).clone(),
             rows: *rows,
