@@ -93,7 +93,10 @@ impl Translator<'_> {
 
         // The classes of the crate know only ASCII, those of PostgreSQL all letters.
         let Some(class) = class_of(&name) else { return Err(invalid("invalid character class")) };
-        self.out.push_str(class);
+        match self.flags.ascii {
+            true => self.out.push_str(&format!("[:{name}:]")),
+            false => self.out.push_str(class),
+        }
         Ok(())
     }
 
@@ -123,10 +126,11 @@ const SPACE: &str = r"[\s--\x85\xA0\x{2007}\x{202F}]";
 const WORD: &str = r"\p{Alphabetic}\p{Nd}_";
 
 /// What belongs to `\d`, `\s` and `\w`, or does not belong to `\D`, `\S` and `\W`.
-pub(super) fn members(letter: char) -> &'static str {
+pub(super) fn members(letter: char, ascii: bool) -> &'static str {
     match letter {
         'd' | 'D' => "0-9",
         's' | 'S' => SPACE,
+        _ if ascii => "[:word:]",
         _ => WORD,
     }
 }

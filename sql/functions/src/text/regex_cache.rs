@@ -19,6 +19,8 @@ use types::{SqlError, SqlResult};
 const PATTERNS_MAX: usize = 64;
 /// They take at most the memory budget divided by this.
 const BUDGET_SHARE: usize = 8;
+/// Whether a longer text is ASCII may take longer to find out than whether it matches.
+const CHECKED_BYTES_MAX: usize = 4 << 10;
 /// Memory that one compiled pattern may take.
 const COMPILED_BYTES_MAX: usize = 10 << 20;
 /// Memory that one search may take. It grows with the size of the pattern and with the number of its groups.
@@ -28,7 +30,9 @@ thread_local! {
     static COMPILED: LockedCache<String, Vec<(Flags, Arc<Engine>)>> = Cache::new(share(BUDGET_SHARE), PATTERNS_MAX).locked();
 }
 
-pub(super) fn compile(pattern: &str, flags: Flags) -> SqlResult<Arc<Engine>> {
+/// A pattern for searches in this text.
+pub(super) fn compile(pattern: &str, flags: Flags, text: &str) -> SqlResult<Arc<Engine>> {
+    let flags = Flags { ascii: text.len() <= CHECKED_BYTES_MAX && text.is_ascii(), ..flags };
     if let Some(regex) = cached(pattern, flags) {
         return Ok(regex);
     }

@@ -27,8 +27,8 @@ impl Translator<'_> {
             'b' => self.out.push_str("\\x08"),
             'B' => self.out.push_str("\\\\"),
             'e' => self.out.push_str("\\x1B"),
-            'd' | 's' | 'w' => self.out.push_str(&format!("[{}]", members(c))),
-            'D' | 'S' | 'W' => self.out.push_str(&format!("[^{}]", members(c))),
+            'd' | 's' | 'w' => self.out.push_str(&format!("[{}]", members(c, self.flags.ascii))),
+            'D' | 'S' | 'W' => self.out.push_str(&format!("[^{}]", members(c, self.flags.ascii))),
             'f' | 'n' | 'r' | 't' | 'v' => {
                 self.out.push('\\');
                 self.out.push(c);

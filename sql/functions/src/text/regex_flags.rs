@@ -19,6 +19,8 @@ pub(super) struct Flags {
     pub(super) basic: bool,
     /// All matches, not only the first.
     pub(super) global: bool,
+    /// Only ASCII texts are searched. Classes without all letters of Unicode compile many times faster.
+    pub(super) ascii: bool,
 }
 
 impl Flags {

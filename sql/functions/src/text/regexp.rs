@@ -26,17 +26,17 @@ pub(crate) fn like_regex(text: &str, pattern: &str, flags: &str) -> SqlResult<bo
         literal: has('q'),
         ..Flags::default()
     };
-    compile(pattern, flags)?.is_match(text)
+    compile(pattern, flags, text)?.is_match(text)
 }
 
 fn is_match(args: Args<'_>, case_insensitive: bool) -> SqlResult<bool> {
     let flags = Flags { case_insensitive, ..Flags::default() };
-    compile(text_of(&args[1])?, flags)?.is_match(text_of(&args[0])?)
+    compile(text_of(&args[1])?, flags, text_of(&args[0])?)?.is_match(text_of(&args[0])?)
 }
 
 /// `text ~ pattern`.
 pub fn regex_matches(text: &str, pattern: &str) -> SqlResult<bool> {
-    compile(pattern, Flags::default())?.is_match(text)
+    compile(pattern, Flags::default(), text)?.is_match(text)
 }
 
 fn matches(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -61,7 +61,7 @@ pub(super) fn flags_at(args: Args<'_>, at: usize) -> SqlResult<Flags> {
 
 /// `substring(text from pattern)`: the first group, or the whole match.
 fn substring(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let regex = compile(text_of(&args[1])?, Flags::default())?;
+    let regex = compile(text_of(&args[1])?, Flags::default(), text_of(&args[0])?)?;
     let Some(found) = regex.find(text_of(&args[0])?, 0)? else { return Ok(Datum::Null) };
     Ok(group(&found, usize::from(found.len() > 1)))
 }
@@ -94,14 +94,14 @@ fn first_match(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
         return Err(no_global("regexp_match").with_hint("Use the regexp_matches function instead."));
     }
 
-    let regex = compile(text_of(&args[1])?, flags)?;
+    let regex = compile(text_of(&args[1])?, flags, text_of(&args[0])?)?;
     Ok(regex.find(text_of(&args[0])?, 0)?.map_or(Datum::Null, |found| groups(&found)))
 }
 
 /// `regexp_matches(text, pattern [, flags])`.
 fn all_matches(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
     let flags = flags_at(args, 2)?;
-    let regex = compile(text_of(&args[1])?, Flags { global: false, ..flags })?;
+    let regex = compile(text_of(&args[1])?, Flags { global: false, ..flags }, text_of(&args[0])?)?;
     let limit = if flags.global { usize::MAX } else { 1 };
     let found = regex.find_all(text_of(&args[0])?, Some(0), limit)?;
     let rows = found.iter().map(|found| {
@@ -116,7 +116,7 @@ fn split(args: Args<'_>, function: &str) -> SqlResult<Vec<Datum>> {
     // These functions always cut at all matches, so PostgreSQL refuses the option `g`.
     let flags = flags_without_global(args, 2, function)?;
     let text = text_of(&args[0])?;
-    let regex = compile(text_of(&args[1])?, flags)?;
+    let regex = compile(text_of(&args[1])?, flags, text_of(&args[0])?)?;
     let mut pieces = Vec::new();
     let mut kept = 0;
 

@@ -22,7 +22,9 @@ fn count(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 /// `regexp_like(text, pattern [, flags])`.
 fn like(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let flags = flags_without_global(args, 2, "regexp_like")?;
-    compile(text_of(&args[1])?, flags)?.is_match(text_of(&args[0])?).map(Datum::Bool)
+    compile(text_of(&args[1])?, flags, text_of(&args[0])?)?
+        .is_match(text_of(&args[0])?)
+        .map(Datum::Bool)
 }
 
 /// `regexp_substr(text, pattern [, start [, N [, flags [, subexpression]]]])`.
@@ -78,7 +80,7 @@ fn find_from(
     start: i32,
     limit: usize,
 ) -> SqlResult<Vec<RegexMatch<'_>>> {
-    let regex = compile(text_of(&args[1])?, flags)?;
+    let regex = compile(text_of(&args[1])?, flags, text_of(&args[0])?)?;
     let text = text_of(&args[0])?;
     regex.find_all(text, byte_at(text, start), limit)
 }

@@ -52,7 +52,7 @@ fn replace_occurrence(
 ) -> SqlResult<Datum> {
     let (text, pattern, replacement) = (text_of(&args[0])?, text_of(&args[1])?, text_of(&args[2])?);
     // Compiled expressions are kept by their flags, and `g` does not change an expression.
-    let regex = compile(pattern, Flags { global: false, ..flags })?;
+    let regex = compile(pattern, Flags { global: false, ..flags }, text)?;
     let mut out = String::with_capacity(text.len());
     let mut kept = 0;
     let from = byte_at(text, start);
