@@ -13,8 +13,8 @@
 use crate::optimize::{is_skewed, table_rows};
 use crate::physical::{Test, column_of, restrictions};
 use plan::BoundStatement;
-use plan::expr::{Expr, ExprKind};
-use plan::logical::{Get, LogicalPlan};
+use plan::expr::{ColId, Expr, ExprKind};
+use plan::logical::{Get, LogicalPlan, SortKey};
 use plan::walk::each_rel;
 use schema::IndexColumn;
 use types::Datum;
@@ -22,7 +22,7 @@ use types::Datum;
 /// Any way to the rows of a smaller table is good enough.
 const LARGE_ROWS: f64 = 1000.0;
 
-/// The statement with values in the place of the parameters in its conditions and limits.
+/// The statement with values in the place of the parameters in its conditions, sort keys and limits.
 pub fn with_values(bound: &BoundStatement, values: &[Datum]) -> BoundStatement {
     let mut put_in = |expr: &mut Expr| {
         if let ExprKind::Param(at) = expr.kind
@@ -39,6 +39,12 @@ pub fn with_values(bound: &BoundStatement, values: &[Datum]) -> BoundStatement {
             LogicalPlan::Filter { .. } | LogicalPlan::Join { .. } | LogicalPlan::Limit { .. }
         ) {
             rel.own_exprs_mut(&mut |expr| expr.rewrite(&mut put_in));
+        }
+        if let LogicalPlan::Sort { input, keys } = rel
+            && let LogicalPlan::Project { exprs, .. } = &mut **input
+        {
+            let switches = exprs.iter_mut().filter(|output| is_sorted_switch(output, keys));
+            switches.for_each(|(_, expr)| expr.rewrite(&mut put_in));
         }
     });
     bound
@@ -78,6 +84,12 @@ fn matter_in(query: &LogicalPlan) -> bool {
                         | LogicalPlan::Join { on: predicate, .. },
                         _,
                     ) => predicate.any(&is_switch),
+                    (LogicalPlan::Sort { input, keys }, _) => match &**input {
+                        LogicalPlan::Project { exprs, .. } => {
+                            exprs.iter().any(|output| is_sorted_switch(output, keys))
+                        }
+                        _ => false,
+                    },
                     (LogicalPlan::Limit { limit, offset, .. }, _) => {
                         (has_join || has_sort) && limit.iter().chain(offset).any(has_parameter)
                     }
@@ -127,6 +139,13 @@ fn matter_for_table(get: &Get, parts: &[Expr], has_join: bool, has_sort: bool) -
             && args.last().is_some_and(has_parameter)
             && position.is_some_and(|position| is_in_index(position) || has(&table.key, position))
     };
+    let is_in_range = |part: &Expr| {
+        let Some((op, a, b)) = part.as_binary() else { return false };
+        let (column, range) = if op.symbol == "<@" { (a, b) } else { (b, a) };
+        let position = column_of(column).and_then(|id| get.position(id));
+        types::subtype_of(range.ty.oid) == Some(column.ty.oid)
+            && position.is_some_and(|position| is_in_index(position) || has(&table.key, position))
+    };
     let is_in_predicate = |part: &Expr| {
         get.predicates.iter().any(|(_, holds)| !holds.columns().is_disjoint(&part.columns()))
     };
@@ -134,10 +153,16 @@ fn matter_for_table(get: &Get, parts: &[Expr], has_join: bool, has_sort: bool) -
     open.any(|(at, part)| {
         part.any(&is_switch)
             || part.any(&is_pattern)
+            || is_in_range(part)
             || is_in_predicate(part)
             || matches!(part.kind, ExprKind::Or(_)) && get.rows().is_some()
             || found.iter().any(|r| r.part == at && is_decisive(r.position, &r.test))
     })
+}
+
+/// `ORDER BY CASE WHEN $1 = 'day' THEN day END`
+fn is_sorted_switch((column, expr): &(ColId, Expr), keys: &[SortKey]) -> bool {
+    keys.iter().any(|key| key.expr.as_column() == Some(*column)) && expr.any(&is_switch)
 }
 
 fn has_parameter(expr: &Expr) -> bool {

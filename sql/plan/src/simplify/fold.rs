@@ -15,7 +15,7 @@ use crate::expr::{Callee, Expr, ExprKind};
 use crate::walk::deep;
 use functions::{self, Operator, Volatility};
 use std::sync::Arc;
-use types::oid::RECORD;
+use types::oid::{BOOL, RECORD};
 use types::{Array, Datum, RowType, Settings, SqlType};
 
 /// Folds an expression, operands first.
@@ -26,6 +26,13 @@ pub fn fold_expr(expr: &mut Expr, settings: &Settings) {
 /// Folds one node whose operands are folded.
 pub fn fold_node(expr: &mut Expr, settings: &Settings) {
     super::ctid_text::compare_as_tid(expr);
+    if let Some(bounds) = super::range_bounds::as_bounds(expr) {
+        *expr = bounds;
+    }
+    if is_constant_construct(expr) {
+        return compute(expr, settings);
+    }
+
     match &mut expr.kind {
         // `a AND true` is `a`, and `a AND false` is false.
         ExprKind::And(parts) => {
@@ -55,9 +62,6 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
         ExprKind::Cast { arg, .. } if is_const(arg) && is_stable_cast(arg.ty, expr.ty) => {
             compute(expr, settings);
         }
-        ExprKind::Array(args, _) | ExprKind::Coalesce(args) if all_const(args) => {
-            compute(expr, settings);
-        }
 
         // What a custom plan makes of `coalesce($1, a)` and of `CASE WHEN $1 IS NULL THEN …`.
         ExprKind::Coalesce(args) => {
@@ -65,15 +69,21 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
                 && (is_const(&args[at]) || at + 1 == args.len())
                 && args[at].ty.oid == expr.ty.oid
             {
-                expr.kind = args.swap_remove(at).kind;
+                // With its type, which tells a cast where to cut.
+                *expr = args.swap_remove(at);
             }
         }
-        ExprKind::Case { whens, otherwise } if expr.ty == SqlType::BOOL => {
+        ExprKind::Case { whens, otherwise } => {
             let open = whens.iter().position(|(when, _)| !is_const(when) || when.is_true_const());
-            match open {
-                Some(at) if whens[at].0.is_true_const() => *expr = whens.swap_remove(at).1,
-                Some(_) => {}
-                None => *expr = otherwise.take().map_or(Expr::null(expr.ty), |value| *value),
+            let chosen = match open {
+                Some(at) if whens[at].0.is_true_const() => Some(&mut whens[at].1),
+                Some(_) => return,
+                None => otherwise.as_deref_mut(),
+            };
+            match chosen {
+                Some(value) if value.ty.oid != expr.ty.oid => {}
+                Some(value) => *expr = std::mem::replace(value, Expr::bool(true)),
+                None => *expr = Expr::null(expr.ty),
             }
         }
 
@@ -93,11 +103,6 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
                 expr.kind = kind;
             }
         }
-        ExprKind::Not(arg) | ExprKind::IsNull(arg, _) | ExprKind::IsBool { arg, .. }
-            if is_const(arg) =>
-        {
-            compute(expr, settings);
-        }
         ExprKind::IsNull(arg, is_not) => {
             if let Some(tests) = null_tests(arg, *is_not) {
                 *expr = tests;
@@ -108,16 +113,50 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
                 *expr = opposite;
             }
         }
-        // `(a = 5) = true`, as some libraries write it.
+        // `(a = 5) = true`, as some libraries write it. Indexes know the comparisons of a plain column.
         ExprKind::Call(Callee::Operator(op), args)
-            if op.symbol == "="
-                && args[1].is_true_const()
-                && matches!(args[0].kind, ExprKind::Call(..)) =>
+            if op.left == BOOL && matches!(op.symbol, "=" | "<>") =>
         {
-            *expr = args.swap_remove(0);
+            let at = usize::from(is_const(&args[0]));
+            if let Some(&Datum::Bool(value)) = args[1 - at].as_const()
+                && args[at].ty.oid == BOOL
+                && is_condition(&args[at])
+            {
+                if value == (op.symbol == "=") {
+                    *expr = args.swap_remove(at);
+                } else if let Some(opposite) = negated(&args[at]) {
+                    *expr = opposite;
+                }
+            }
         }
         _ => {}
     }
+}
+
+fn is_condition(expr: &Expr) -> bool {
+    !matches!(expr.kind, ExprKind::Column(..) | ExprKind::Slot(_) | ExprKind::Param(_))
+}
+
+/// True for an immutable construct of the grammar over constants. Calls and casts have rules of their own.
+fn is_constant_construct(expr: &Expr) -> bool {
+    let mut is_constant = match &expr.kind {
+        ExprKind::NullIf(op, _)
+        | ExprKind::Distinct { eq: op, .. }
+        | ExprKind::InList { eq: op, .. }
+        | ExprKind::AnyAll { op, .. } => op.volatility == Volatility::Immutable,
+        ExprKind::Array(..)
+        | ExprKind::Coalesce(_)
+        | ExprKind::Extreme(..)
+        | ExprKind::Subscript(..)
+        | ExprKind::Field(..)
+        | ExprKind::Not(_)
+        | ExprKind::IsNull(..)
+        | ExprKind::IsBool { .. } => true,
+        _ => return false,
+    };
+
+    expr.children(&mut |operand| is_constant &= is_const(operand));
+    is_constant
 }
 
 /// True for an operation on constants that is left, perhaps because it fails.

@@ -1,6 +1,7 @@
 //! Rewrites of logical plans: constants, WITH queries, subqueries, predicates, join order.
 
 mod barrier;
+mod constant_keys;
 mod constants;
 pub mod cte;
 mod decorrelate;
@@ -71,6 +72,7 @@ impl Optimizer<'_> {
         indexed_expressions::substitute(&mut rel, &whole, &mut self.columns);
         checker.after("indexed_expressions", &rel);
         self.fold(&mut rel);
+        constant_keys::remove(&mut rel);
         checker.after("fold", &rel);
         self.go_on()?;
 

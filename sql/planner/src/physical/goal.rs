@@ -134,13 +134,14 @@ impl PhysicalPlanner<'_> {
                 Some(self.pursue(input, goal)?.under(|input| input.filter(predicate.clone())))
             }
             LogicalPlan::Project { input, exprs } => {
-                let found = self.pursue_computed(input, exprs, goal, &|id| source(exprs, id))?;
+                let found =
+                    self.pursue_computed(input, exprs, goal, &|id| sorted_source(exprs, id))?;
                 Some(found.under(|input| LogicalPlan::Project { input, exprs: exprs.clone() }))
             }
             LogicalPlan::Extend { input, exprs } => {
                 let is_own = |id: ColId| exprs.iter().any(|(own, _)| *own == id);
                 let found = self.pursue_computed(input, exprs, goal, &|id| {
-                    if is_own(id) { source(exprs, id) } else { Some(id) }
+                    if is_own(id) { sorted_source(exprs, id) } else { Some(id) }
                 })?;
                 Some(found.under(|input| LogicalPlan::Extend { input, exprs: exprs.clone() }))
             }
@@ -590,6 +591,11 @@ fn cheapest(pipelines: impl Iterator<Item = Pipeline>) -> Option<Pipeline> {
 /// The column of which a computed one is a copy.
 fn source(exprs: &[(ColId, Expr)], column: ColId) -> Option<ColId> {
     exprs.iter().find(|(id, _)| *id == column)?.1.as_column()
+}
+
+/// The same behind casts that keep its order.
+fn sorted_source(exprs: &[(ColId, Expr)], column: ColId) -> Option<ColId> {
+    exprs.iter().find(|(id, _)| *id == column)?.1.uncast().as_column()
 }
 
 /// The columns of `COALESCE(a, b)`.

@@ -34,12 +34,14 @@ impl Walk {
         deep(|| match &mut node.op {
             Op::Empty => keys.len(),
             Op::Scan(scan) => self.scan(scan, keys),
-            Op::Project { input, exprs } => match below(keys, |slot| exprs[slot].as_slot()) {
-                plain if plain.is_empty() && self.is_pipeline && !keys.is_empty() => {
-                    self.coalesced(input, exprs, keys)
+            Op::Project { input, exprs } => {
+                match below(keys, |slot| exprs[slot].uncast().as_slot()) {
+                    plain if plain.is_empty() && self.is_pipeline && !keys.is_empty() => {
+                        self.coalesced(input, exprs, keys)
+                    }
+                    plain => self.node(input, &plain),
                 }
-                plain => self.node(input, &plain),
-            },
+            }
             Op::Filter { input, .. } => self.node(input, keys),
             _ if !self.is_pipeline => 0,
 
