@@ -19,6 +19,7 @@
 
 use super::barrier::push_barrier;
 use super::grouping_keys::{splits_groups, splits_keys, splits_set};
+use super::implied_constants::on_merged_columns;
 use super::join_guards::guard_keys;
 use super::ors::restriction;
 use super::reduce_outer_joins::{reduce_outer_joins, reduced_kind};
@@ -328,7 +329,16 @@ impl Sides {
         }
 
         match (kind, used) {
-            (JoinKind::Full, _) => self.up.push(part),
+            (JoinKind::Full, _) => {
+                if let Some([a, b]) = on_merged_columns(&part, &self.on) {
+                    let (left, right) = if self.used(&a).0 { (a, b) } else { (b, a) };
+                    if (self.used(&left), self.used(&right)) == ((true, false), (false, true)) {
+                        self.left.push(left);
+                        self.right.push(right);
+                    }
+                }
+                self.up.push(part);
+            }
             // A subquery that runs for every row had better see the few that the join leaves.
             (JoinKind::Semi | JoinKind::Anti, _) if self.waits_for_left_row(&part) => {
                 self.up.push(part);

@@ -31,7 +31,7 @@ pub(super) fn prune(rel: &mut LogicalPlan) {
 
 fn take_out_of(rel: &mut LogicalPlan, read: &BTreeSet<ColId>) {
     deep(|| {
-        while let LogicalPlan::Join { kind: JoinKind::Left, left, right, on, lateral: false } = rel
+        while let LogicalPlan::Join { kind: JoinKind::Left, left, right, on, .. } = rel
             && !right.columns().iter().any(|column| read.contains(column))
             && finds_one(right, on)
         {

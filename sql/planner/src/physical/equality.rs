@@ -43,7 +43,7 @@ fn conversion(from: Oid, to: Oid) -> Option<&'static Function> {
 }
 
 /// Equal operands have equal [`hash_keys`]. `<>` asks the same of its equality.
-pub(super) fn is_hashable(op: &Operator) -> bool {
+pub(crate) fn is_hashable(op: &Operator) -> bool {
     // PostgreSQL can only sort these, but our hash keys are sort keys. Boxes, which are equal by their areas, have none.
     let is_sortable = op.left == op.right && matches!(op.left, MONEY | BIT | VARBIT | TSVECTOR);
     let is_known = |equality: &Operator| {

@@ -4,10 +4,11 @@ use super::equality::{hash_keys, is_hashable, keyed};
 use super::goal::driven_fraction;
 use super::host_rows::{is_named, is_told_keys, made_for_each};
 use super::merge_join::{is_merge_pipeline, is_worth_sorting};
+use super::nearest::has_open_search;
 use super::probe::{Outer, Probe};
 use super::search::searched_for_each;
 use super::{NeededColumns, PhysicalPlanner, with_read};
-use crate::optimize::{decorrelate_lateral, estimate, is_indexed};
+use crate::optimize::{decorrelate_lateral, estimate, implied_constants, is_indexed, restrict};
 use plan::expr::parts::read_by;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
 use plan::logical::{JoinKind, LogicalPlan};
@@ -88,6 +89,12 @@ impl PhysicalPlanner<'_> {
 
         // `a.x = b.y` can be hashed. All other conditions are checked on the pairs.
         let (keys, residual) = sides.split_equalities(parts);
+        if kind.starts_from_left_rows() {
+            right = with_constants_of(&left, right, &keys);
+        }
+        if matches!(kind, JoinKind::Inner | JoinKind::Semi) {
+            left = with_constants_of(&right, left, &keys);
+        }
 
         self.join_by((keys, residual), kind, left, right, needed, rows)
     }
@@ -330,6 +337,19 @@ impl PhysicalPlanner<'_> {
         let wanted = self.side_needed(&side, needed, used);
         self.rel(side, &wanted)
     }
+}
+
+/// One side of a join, with the constants that the other one has for their keys.
+fn with_constants_of(other: &LogicalPlan, side: LogicalPlan, keys: &[Expr]) -> LogicalPlan {
+    let implied = implied_constants(other, &side, keys);
+    if implied.is_empty()
+        || driven_fraction(&side).is_some()
+        || has_open_search(&side)
+        || !is_pure(&side)
+    {
+        return side;
+    }
+    restrict(side, implied)
 }
 
 /// The right side of a join without the columns that nothing reads; `None` if it has none of these.

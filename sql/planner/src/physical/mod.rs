@@ -37,6 +37,7 @@ mod subquery;
 mod with;
 mod write;
 
+pub(crate) use equality::is_hashable;
 pub use restrictions::{Restriction, Test, restrictions};
 pub(crate) use restrictions::{column_of, key_compatible};
 
