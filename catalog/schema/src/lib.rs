@@ -17,6 +17,7 @@ mod names;
 mod object_columns;
 pub mod record;
 mod row_encoder;
+pub mod sampled_keys;
 pub mod search_keys;
 mod snapshot;
 mod spellings;

@@ -3,6 +3,7 @@
 
 use crate::descriptor::Oid;
 use crate::record::{UnknownFields, record};
+use crate::sampled_keys::SampledKey;
 
 /// Statistics of a table.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -55,10 +56,20 @@ pub struct ColumnStatistics {
     /// The beginnings of some values as keys, lowest first. Between two of them lie about as many rows
     /// as between any other two.
     pub bounds: Vec<Vec<u8>>,
+    /// The frequent search keys of a few rows, in their order.
+    pub search_keys: Vec<SampledKey>,
     pub unknown: UnknownFields,
 }
 
-record!(ColumnStatistics { 1: column, 2: distinct, 3: nulls, 4: common, 5: bounds, 6: seen });
+record!(ColumnStatistics {
+    1: column,
+    2: distinct,
+    3: nulls,
+    4: common,
+    5: bounds,
+    6: seen,
+    7: search_keys
+});
 
 /// Shares of a table's rows were counted in parts of this number.
 pub const ALL_ROWS: u32 = 1_000_000;

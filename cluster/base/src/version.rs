@@ -63,8 +63,8 @@ impl Version {
     pub const UNICODE_KEYS: Version = Version(8);
     /// BRIN indexes have entries.
     pub const BRIN: Version = Version(8);
-    /// Hints are attached to query ids.
-    pub const STORED_HINTS: Version = Version(8);
+    /// Statistics have the search keys of sampled rows.
+    pub const SAMPLED_KEYS: Version = Version(8);
     /// Jobs run on schedules, and rows expire.
     pub const SCHEDULED_JOBS: Version = Version(8);
     /// A cluster can follow a continuous backup.

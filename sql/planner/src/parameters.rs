@@ -10,7 +10,7 @@
 //!
 //! None of this counts for a small table, or beside a value for a whole unique key.
 
-use crate::optimize::{is_skewed, table_rows};
+use crate::optimize::{has_frequent_keys, is_skewed, table_rows};
 use crate::physical::{Test, column_of, restrictions};
 use plan::BoundStatement;
 use plan::expr::{ColId, Expr, ExprKind};
@@ -149,11 +149,13 @@ fn matter_for_table(get: &Get, parts: &[Expr], has_join: bool, has_sort: bool) -
     let is_in_predicate = |part: &Expr| {
         get.predicates.iter().any(|(_, holds)| !holds.columns().is_disjoint(&part.columns()))
     };
+    let has_other_path = has_sort || found.iter().any(|r| is_in_index(r.position));
     let mut open = parts.iter().enumerate().filter(|(_, part)| has_parameter(part));
     open.any(|(at, part)| {
         part.any(&is_switch)
             || part.any(&is_pattern)
             || is_in_range(part)
+            || has_other_path && has_frequent_keys(get, part)
             || is_in_predicate(part)
             || matches!(part.kind, ExprKind::Or(_)) && get.rows().is_some()
             || found.iter().any(|r| r.part == at && is_decisive(r.position, &r.test))

@@ -38,6 +38,7 @@ pub(crate) use leakproof::may_go_first;
 pub use leakproof::{is_leakproof, leaks};
 pub(crate) use restrict::restrict;
 pub(crate) use run_condition::run_condition;
+pub(crate) use selectivity::{has_frequent_keys, known_selectivity};
 pub use selectivity::{is_skewed, restriction_selectivity, selectivity};
 pub use unnest::decorrelate_lateral;
 

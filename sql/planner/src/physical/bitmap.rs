@@ -7,7 +7,7 @@
 
 use super::access_path::{AccessPath, access_paths};
 use super::keys::ROWS_PER_POINT;
-use super::search::{Finder, ROWS_PER_SEARCH, SHARE, SearchConditions};
+use super::search::{Finder, ROWS_PER_SEARCH, SearchConditions, searched_share};
 use crate::optimize::table_rows;
 use plan::expr::{Expr, ExprKind};
 use plan::logical::Get;
@@ -75,9 +75,10 @@ fn of_arm(get: &Get, arm: &Expr, parts: &[Expr]) -> Option<(SearchFor, f64)> {
     let paths = access_paths(get, &all, &BTreeSet::new()).into_iter().filter(helps);
     match paths.min_by(|a, b| a.entries.total_cmp(&b.entries)) {
         Some(path) => Some((SearchFor::Keys(path.index, path.found.spec), path.entries)),
-        None => {
-            Some((Finder::new(get, &get.own_columns()).test(arm)?, table_rows(get.rows()) * SHARE))
-        }
+        None => Some((
+            Finder::new(get, &get.own_columns()).test(arm)?,
+            table_rows(get.rows()) * searched_share(get, arm),
+        )),
     }
 }
 

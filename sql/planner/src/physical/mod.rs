@@ -30,7 +30,7 @@ mod routes;
 mod row_lock;
 mod scan;
 mod scan_method;
-mod search;
+pub(crate) mod search;
 mod set_op;
 mod skip_scan;
 mod subquery;

@@ -4,7 +4,7 @@ use super::access_path::AccessPath;
 use super::keys::ROWS_PER_POINT;
 use super::restrictions::{column_of, is_known};
 use super::{PhysicalPlanner, bitmap};
-use crate::optimize::{selectivity, table_rows};
+use crate::optimize::{known_selectivity, selectivity, table_rows};
 use plan::expr::parts::conjuncts_of;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
 use plan::logical::{Get, LogicalPlan};
@@ -37,24 +37,40 @@ pub(super) fn find(
     own: &BTreeSet<ColId>,
     other: &AccessPath,
 ) -> Option<SearchConditions> {
-    let finder = Finder::new(get, own);
-
     // A known key is faster than any search.
-    if finder.indexes.is_empty() || other.found.spec.is_points() {
+    if other.found.spec.is_points() {
+        return None;
+    }
+    let (search, share) = candidate(get, parts, own)?;
+
+    // A condition that both can use says nothing against either.
+    let others: Vec<Expr> = other.found.used.iter().map(|at| parts[*at].clone()).collect();
+    let is_rare = share < 1.0 / ROWS_PER_POINT as f64
+        || share * table_rows(get.rows()) <= READ_AT_LEAST as f64;
+    (is_rare && (others.is_empty() || share < selectivity(get, &others))).then_some(search)
+}
+
+/// The search for all conditions that have an index, and its selectivity.
+pub(super) fn candidate(
+    get: &Get,
+    parts: &[Expr],
+    own: &BTreeSet<ColId>,
+) -> Option<(SearchConditions, f64)> {
+    let finder = Finder::new(get, own);
+    if finder.indexes.is_empty() {
         return None;
     }
 
     let tests = parts.iter().enumerate();
     let tests: Vec<_> =
         tests.filter_map(|(at, part)| Some((finder.test(part)?, vec![at]))).collect();
+    let share: f64 = tests.iter().map(|(_, at)| searched_share(get, &parts[at[0]])).product();
+    let cost = ROWS_PER_SEARCH + table_rows(get.rows()) * share * ROWS_PER_POINT as f64;
+    (!tests.is_empty()).then_some((SearchConditions { tests, cost }, share))
+}
 
-    // A condition that both can use says nothing against either.
-    let others = other.found.used.iter().map(|at| parts[*at].clone());
-    let (own, share) =
-        (SHARE.powi(tests.len() as i32), selectivity(get, &others.collect::<Vec<_>>()));
-    let is_better = !tests.is_empty() && (other.found.used.is_empty() || own < share);
-    let cost = ROWS_PER_SEARCH + table_rows(get.rows()) * own * ROWS_PER_POINT as f64;
-    is_better.then_some(SearchConditions { tests, cost })
+pub(super) fn searched_share(get: &Get, part: &Expr) -> f64 {
+    known_selectivity(get, part).max(SHARE)
 }
 
 /// A search takes as long as the comparison with so many rows.
@@ -273,7 +289,7 @@ impl<'a> Finder<'a> {
 }
 
 /// The operator of an extension that a function stands for.
-fn operator_of(function: &str) -> Option<&'static str> {
+pub(crate) fn operator_of(function: &str) -> Option<&'static str> {
     Some(match function {
         "ltree.isparent" | "hstore.contains" | "intarray.contains" => "@>",
         "ltree.matches" => "~",
@@ -309,7 +325,7 @@ fn constants(operands: &[Expr]) -> Option<Vec<Datum>> {
 }
 
 /// A column, or one behind a cast that changes no value.
-fn searched(expr: &Expr) -> Option<ColId> {
+pub(crate) fn searched(expr: &Expr) -> Option<ColId> {
     let element = |ty: SqlType| types::element_of(types::base_oid(ty.oid)).map(types::base_oid);
     match &expr.kind {
         // `varchar[]` to `text[]`
@@ -327,7 +343,7 @@ fn searched(expr: &Expr) -> Option<ColId> {
 }
 
 /// The operator for operands that have changed places.
-fn turned_search(operator: &'static str) -> Option<&'static str> {
+pub(crate) fn turned_search(operator: &'static str) -> Option<&'static str> {
     match operator {
         "@>" => Some("<@"),
         "<@" => Some("@>"),

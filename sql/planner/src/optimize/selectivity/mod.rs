@@ -7,9 +7,11 @@
 
 mod extended;
 mod histogram;
+mod search;
 mod variable;
 
 pub(super) use extended::Object;
+pub(crate) use search::{has_frequent_keys, known_selectivity};
 pub(super) use variable::Variable;
 
 use super::estimate::default_selectivity;
@@ -128,6 +130,7 @@ impl<'a> Estimator<'a> {
         let share = match &part.kind {
             ExprKind::Const(Datum::Bool(true)) => 1.0,
             ExprKind::Const(_) => 0.0,
+            _ if let Some(share) = search::by_sample(self.get, part) => share,
             _ if is_extension_match(part) => UNKNOWN_MATCH,
             ExprKind::And(parts) => self.all(&parts.iter().collect::<Vec<_>>()),
             ExprKind::Or(parts) => self.any(&parts.iter().collect::<Vec<_>>()),

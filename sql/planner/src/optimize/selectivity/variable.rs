@@ -134,8 +134,8 @@ impl<'a> Variable<'a> {
             // Rows with a NULL satisfy neither `=` nor `<>`.
             "<>" => 1.0 - self.equal_to(value) - self.nulls(),
             "<" | "<=" | ">" | ">=" => self.beside(symbol, value).unwrap_or(UNKNOWN_BOUND),
-            "~~" => self.like(value?)?,
-            "!~~" => 1.0 - self.like(value?)? - self.nulls(),
+            "~~" | "~~*" => self.like(value?, symbol == "~~*")?,
+            "!~~" => 1.0 - self.like(value?, false)? - self.nulls(),
             _ => return None,
         };
         Some(share.clamp(0.0, 1.0))
@@ -171,7 +171,7 @@ impl<'a> Variable<'a> {
 
     /// The share of rows that match a pattern, by the frequent values and the bounds. `None` if no bound does, which only
     /// says that they are few.
-    fn like(&self, pattern: &Datum) -> Option<f64> {
+    fn like(&self, pattern: &Datum, ignores_case: bool) -> Option<f64> {
         let (known, Datum::Text(pattern)) = (self.known?, pattern) else { return None };
         if !matches!(self.ty.oid, oid::TEXT | oid::VARCHAR)
             || pattern.len() > PATTERN_BYTES_MAX
@@ -179,7 +179,9 @@ impl<'a> Variable<'a> {
         {
             return None;
         }
-        let matches = |key: &[u8]| text_of(key).is_some_and(|text| is_like(&text, pattern));
+        let fold = |text: String| if ignores_case { text.to_lowercase() } else { text };
+        let pattern = fold(pattern.to_string());
+        let matches = |key: &[u8]| text_of(key).is_some_and(|text| is_like(&fold(text), &pattern));
         let common: f64 =
             self.common().filter(|(key, _)| matches(key)).map(|(_, share)| share).sum();
 

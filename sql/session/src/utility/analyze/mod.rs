@@ -47,6 +47,11 @@ pub(super) async fn analyze(
         let joint = table.statistics.iter().filter_map(|o| together(o, &parts, &seen, rows));
         found.joint = joint.collect();
         found.joint.sort_by_key(|joint| joint.object);
+
+        if shared.engine.client().active_version() < base::Version::SAMPLED_KEYS {
+            let expressions = found.joint.iter_mut().flat_map(|joint| &mut joint.expressions);
+            found.columns.iter_mut().chain(expressions).for_each(|own| own.search_keys.clear());
+        }
     }
     statistics::put(&mut tx.txn, &mut tx.changes, table.oid, found);
     Ok(())

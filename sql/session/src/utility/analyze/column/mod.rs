@@ -1,9 +1,9 @@
 //! What a sample tells of one column or expression, by PostgreSQL's rules: plans are to be alike.
 
 use super::collapse::Collapsed;
-use catalog::{ColumnStatistics, CommonValue};
+use catalog::{ColumnStatistics, CommonValue, sampled_keys};
 use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
-use std::hash::Hasher;
+use std::hash::{DefaultHasher, Hasher};
 use types::{Datum, Direction, SqlType};
 
 /// Only the beginning of a long key is kept.
@@ -11,6 +11,10 @@ const KEY_MAX: usize = 256;
 
 /// A value whose repeats lie in fewer blocks of a sample may be frequent only there.
 const FREQUENT_BLOCKS_MIN: u32 = 3;
+
+/// The search keys of larger values, and of smaller tables, are not sampled.
+const SAMPLED_BYTES_MAX: usize = 64 << 10;
+const SEARCHED_ROWS_MIN: u64 = 1000;
 
 /// The values of a column in a sample of rows. Each different one has a number.
 pub(super) struct Values {
@@ -23,12 +27,15 @@ pub(super) struct Values {
     /// Where each block of neighbouring rows ends. Empty if the rows were chosen one by one.
     pub(super) block_ends: Vec<usize>,
     key: Vec<u8>,
+    /// A reservoir sample of whole values, if their type has search keys.
+    reservoir: Option<Vec<Datum>>,
 }
 
 impl Values {
     pub(super) fn new(ty: SqlType) -> Values {
         let (numbers, counts, rows, block_ends, key) = Default::default();
-        Values { ty, numbers, counts, rows, block_ends, key }
+        let reservoir = (!sampled_keys::classes(ty).is_empty()).then(Vec::new);
+        Values { ty, numbers, counts, rows, block_ends, key, reservoir }
     }
 
     pub(super) fn end_block(&mut self) {
@@ -40,6 +47,7 @@ impl Values {
         self.key.clear();
         types::key::put(value, self.ty, Direction::Asc, &mut self.key);
 
+        self.sample(if self.key.len() > SAMPLED_BYTES_MAX { &Datum::Null } else { value });
         if self.key.len() > KEY_MAX {
             cut(&mut self.key);
         }
@@ -55,6 +63,19 @@ impl Values {
         };
         self.counts[number as usize] += 1;
         self.rows.push(number);
+    }
+
+    fn sample(&mut self, value: &Datum) {
+        let Some(reservoir) = &mut self.reservoir else { return };
+        if reservoir.len() < sampled_keys::ROWS {
+            return reservoir.push(value.clone());
+        }
+
+        let mut hasher = DefaultHasher::new();
+        hasher.write_usize(self.rows.len());
+        if let Some(slot) = reservoir.get_mut(hasher.finish() as usize % (self.rows.len() + 1)) {
+            *slot = value.clone();
+        }
     }
 
     /// The keys of the values, by their numbers; `None` for those that were cut.
@@ -107,7 +128,9 @@ impl Values {
         values.retain(|(key, _)| !taken.contains(key));
         let bounds = bounds(&values, target);
         let known = ColumnStatistics::of_distinct(column, distinct as u64);
-        ColumnStatistics { seen, nulls, common, bounds, ..known }
+        let sample = self.reservoir.as_deref().filter(|_| rows >= SEARCHED_ROWS_MIN);
+        let search_keys = sampled_keys::collect(sample.unwrap_or_default(), self.ty);
+        ColumnStatistics { seen, nulls, common, bounds, search_keys, ..known }
     }
 }
 
