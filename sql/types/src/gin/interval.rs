@@ -102,7 +102,9 @@ impl Class for Intervals {
             true => {
                 is_network(operand) && matches!(operator, "=" | "&&" | "<<" | "<<=" | ">>" | ">>=")
             }
-            false => matches!(operator, "=" | "&&" | "@>" | "<@" | "-|-"),
+            false => {
+                matches!(operator, "=" | "&&" | "@>" | "<@" | "-|-" | "<<" | ">>" | "&<" | "&>")
+            }
         }
     }
 
@@ -122,6 +124,11 @@ impl Class for Intervals {
 
         let (low, high) = match operator {
             "=" => return Search::Key(key(level_of(first_end.saturating_sub(low)), low)),
+            "<<" if !is_network(ty.oid) => (0, low),
+            "&<" => (0, high),
+            // Ranges of a type without numbers all reach from 0 to the end.
+            ">>" if !is_network(ty.oid) => (if high == u64::MAX { low } else { high }, u64::MAX),
+            "&>" => (low, u64::MAX),
             "@>" | ">>" | ">>=" => (low, low),
             _ => (low, high),
         };
