@@ -32,7 +32,7 @@ impl Savepoint {
                 .map(|open| open.map(|open| open.oid))
                 .collect(),
             advisory: shared.transaction.advisory.lock().of_transaction(),
-            pending: shared.pending.lock().clone(),
+            pending: shared.pending.lock().mark(),
             modes: *shared.modes.lock(),
             portal,
         }
@@ -49,7 +49,7 @@ impl Savepoint {
         transaction.changes = self.changes.clone();
         transaction.deferred = self.deferred.clone();
         *shared.constraints.lock() = self.constraints.clone();
-        *shared.pending.lock() = self.pending.clone();
+        shared.pending.lock().truncate(self.pending);
         shared.guc.lock().rollback_to(&self.guc);
         shared.time_transaction(&shared.guc.lock());
         self.restore_modes(shared, transaction);

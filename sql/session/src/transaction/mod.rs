@@ -23,7 +23,6 @@ use crate::locks::fence::Fences;
 use crate::resolve::snapshot_catalog::StoredCatalog;
 use crate::routine::language::{Cache, CodeStack, Transition};
 use crate::state::guc::{Guc, GucMark};
-use crate::state::notify::Pending;
 use crate::state::session_state::{Modes, SessionState};
 use base::Timestamp;
 use catalog::{CatalogChanges, CatalogSnapshot, Oid, Pin, TableLock};
@@ -133,7 +132,7 @@ pub(crate) struct Savepoint {
     /// Advisory locks that it had.
     pub advisory: BTreeSet<HeldLock>,
     /// What had been notified.
-    pub pending: Pending,
+    pub pending: (usize, usize),
     /// What SET TRANSACTION had said.
     pub modes: Modes,
     /// Number of the session's newest portal when it was set.
