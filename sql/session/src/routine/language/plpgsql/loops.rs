@@ -3,7 +3,7 @@
 use super::control::Flow;
 use super::rows::{Consumer, Rows};
 use super::{Interpreter, null_not_allowed};
-use grammar::plpgsql::{Query, Rounds, Sql, Step, Target};
+use grammar::plpgsql::{Action, Query, Rounds, Sql, Step, Target};
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Rounds between two looks whether others should run first.
@@ -25,10 +25,11 @@ impl Interpreter<'_> {
             }
             // The futures of queries are large, so they do not lie inside of that of every loop.
             Rounds::Rows { target, query } => {
+                let consumer = if may_exit(body) { Consumer::ExitingLoop } else { Consumer::Loop };
                 let rows = match query {
-                    Query::Static(sql) => Box::pin(self.start_rows(sql, Consumer::Loop)).await?,
+                    Query::Static(sql) => Box::pin(self.start_rows(sql, consumer)).await?,
                     Query::Dynamic { text, using } => {
-                        Box::pin(self.start_dynamic_rows(text, using)).await?
+                        Box::pin(self.start_dynamic_rows(text, using, consumer)).await?
                     }
                 };
                 let writes = rows.writes;
@@ -166,4 +167,16 @@ impl Interpreter<'_> {
         self.note_found(found);
         Ok(flow)
     }
+}
+
+/// Whether the body of a loop has an EXIT or a RETURN, outside of further loops.
+fn may_exit(body: &[Step]) -> bool {
+    body.iter().any(|step| match &step.action {
+        Action::Leave { is_continue: false, .. } | Action::Return(_) => true,
+        Action::Block(block) => may_exit(&block.body),
+        Action::If { arms, otherwise } => {
+            arms.iter().any(|(_, steps)| may_exit(steps)) || may_exit(otherwise)
+        }
+        _ => false,
+    })
 }

@@ -29,6 +29,8 @@ const ROWS_AT_ONCE: usize = 1000;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Consumer {
     Loop,
+    /// A loop with EXIT or RETURN.
+    ExitingLoop,
     /// A loop over a cursor, which stands on the row of each round.
     CursorLoop,
     /// It may fetch any number of them, also none.
@@ -90,12 +92,13 @@ impl Interpreter<'_> {
         &mut self,
         text: &Sql,
         using: &[Sql],
+        consumer: Consumer,
     ) -> SqlResult<Rows> {
         let (text, types, params) = self.dynamic(text, using).await?;
         let line = statement_line(&text);
         self.note_place(Some(line.as_str().into()));
 
-        let rows = self.start_text(&text, &types, params, Consumer::Loop).await;
+        let rows = self.start_text(&text, &types, params, consumer).await;
         rows.map(|(_, rows)| rows).map_err(|error| in_sql(error, &text, &line))
     }
 
@@ -170,7 +173,7 @@ impl Interpreter<'_> {
 
             let query = Arc::new(LoopQuery::new(reading));
             self.transaction.calls.add_query(&query);
-            let prefetches = consumer == Consumer::Loop && self.is_atomic;
+            let prefetches = consumer != Consumer::CursorLoop && self.is_atomic;
             return Ok(Rows { query: Some((query, prefetches)), ..rows });
         }
 
@@ -183,13 +186,18 @@ impl Interpreter<'_> {
 
         // Each query of a VOLATILE function has a snapshot of its own.
         self.transaction.txn.next_in_function(self.is_fresh);
-        let mut run = planned.start(params.into(), self.settings.clone())?;
+        let may_stop =
+            consumer == Consumer::ExitingLoop && planned.plan.root.rows > ROWS_AT_ONCE as f64;
+        let (mut run, at_once) = match may_stop {
+            true => (planned.start_limited(usize::MAX, params.into(), self.settings.clone())?, 1),
+            false => (planned.start(params.into(), self.settings.clone())?, ROWS_AT_ONCE),
+        };
         run.may_read_ahead = self.is_fresh;
         let mut waiting = VecDeque::new();
 
         while let Some(rows) = query::next_rows(self.shared, self.transaction, &mut run).await? {
             waiting.extend(rows);
-            if waiting.len() >= ROWS_AT_ONCE && !self.transaction.txn.hides_some() {
+            if waiting.len() >= at_once && !self.transaction.txn.hides_some() {
                 // The code goes on with other statements in the transaction, so the rest has a
                 // reader of its own.
                 let reader = self.transaction.txn.reader().await;
