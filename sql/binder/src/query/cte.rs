@@ -36,7 +36,23 @@ pub(crate) struct CteEntry {
     /// What it needs privileges for, by the places in the list of the text.
     pub accesses: Range<usize>,
     /// With NOT MATERIALIZED: the query, which each further reference binds anew.
-    pub repeated: Option<Arc<ast::Query>>,
+    pub repeated: Option<Arc<RepeatedQuery>>,
+}
+
+/// A query with the names that were in sight of it.
+#[derive(Debug)]
+pub(crate) struct RepeatedQuery {
+    query: ast::Query,
+    /// The items and the level of each scope, the innermost first.
+    scopes: Vec<(Vec<Item>, usize)>,
+}
+
+impl RepeatedQuery {
+    fn new(query: &ast::Query, scope: &Scope<'_>) -> RepeatedQuery {
+        let scopes = std::iter::successors(Some(scope), |scope| scope.outer);
+        let scopes = scopes.map(|scope| (scope.items.clone(), scope.level)).collect();
+        RepeatedQuery { query: query.clone(), scopes }
+    }
 }
 
 impl Binder<'_> {
@@ -76,10 +92,7 @@ impl Binder<'_> {
         // A write without RETURNING gives no rows.
         let readable = !is_write(&cte.query) || !bound.output.is_empty();
 
-        let is_repeated = cte.materialized == Some(false)
-            && !is_recursive
-            && is_pure(&bound.rel)
-            && bound.rel.free_columns().is_empty();
+        let is_repeated = cte.materialized == Some(false) && !is_recursive && is_pure(&bound.rel);
 
         // The queries that follow may read this one.
         self.ctes.push(CteEntry {
@@ -90,7 +103,7 @@ impl Binder<'_> {
             readable,
             is_read: false,
             accesses: first_access..self.accesses.get_mut().count(),
-            repeated: is_repeated.then(|| Arc::new(ast::Query::clone(&cte.query))),
+            repeated: is_repeated.then(|| Arc::new(RepeatedQuery::new(&cte.query, &inner(scope)))),
         });
         let ids = column_ids(&bound.output);
         let is_materialized = cte.materialized == Some(true);
@@ -298,11 +311,24 @@ impl Binder<'_> {
 
         // It sees only the queries in front of it.
         let later = self.ctes.split_off(at);
-        let bound = self.query(query, &Scope::default());
+        let bound = self.query_within(&query.query, &query.scopes, None);
         self.ctes.extend(later);
         let BoundQuery { rel, output, .. } = bound?;
         let (name, columns) = (entry.name.clone(), column_ids(&output));
         Ok(Some(Cte { cte, name, rel, columns, is_materialized: false }))
+    }
+
+    fn query_within(
+        &mut self,
+        query: &ast::Query,
+        scopes: &[(Vec<Item>, usize)],
+        outer: Option<&Scope<'_>>,
+    ) -> SqlResult<BoundQuery> {
+        let Some(((items, level), rest)) = scopes.split_last() else {
+            return self.query(query, outer.unwrap_or(&Scope::default()));
+        };
+        let scope = Scope { items: items.clone(), outer, level: *level };
+        plan::walk::deep(|| self.query_within(query, rest, Some(&scope)))
     }
 
     /// Columns for a reference to a WITH query, with their places in its rows, and what names see
