@@ -20,6 +20,7 @@ use super::keys::Conditions;
 use super::merge_join::merged_columns;
 use super::probe::{Outer, POINT_ROWS};
 use super::scan::best_access;
+use super::set_op::union_all;
 use super::skip_scan::scan_paths;
 use super::{NeededColumns, PhysicalPlanner};
 use crate::optimize::{estimate, groups, orders_by_start};
@@ -30,6 +31,7 @@ use plan::logical::{
 };
 use plan::volatility::is_pure;
 use plan::walk::deep;
+use types::SqlType;
 use types::collation::Rules;
 
 /// A plan with more joins keeps the order that it has.
@@ -112,6 +114,17 @@ impl PhysicalPlanner<'_> {
         rows: f64,
         needed: &NeededColumns,
     ) -> Option<(LogicalPlan, f64)> {
+        self.pipeline_within(1.0, rel, rows, needed)
+    }
+
+    /// The same if it costs less than so many times that.
+    pub(super) fn pipeline_within(
+        &self,
+        factor: f64,
+        rel: &LogicalPlan,
+        rows: f64,
+        needed: &NeededColumns,
+    ) -> Option<(LogicalPlan, f64)> {
         let mut joins = 0;
         rel.visit(&mut |rel| joins += usize::from(matches!(rel, LogicalPlan::Join { .. })));
         if joins > JOINS_MAX {
@@ -121,12 +134,14 @@ impl PhysicalPlanner<'_> {
         let (read, fraction) =
             (&columns_read(rel, needed), (rows.max(1.0) / estimate(rel)).min(1.0));
         let found = self.pursue(rel, Goal { order: &[], has_more_keys: false, fraction, read })?;
-        (found.cost < self.cost(rel, read)).then_some((found.rel, found.cost))
+        (found.cost < factor * self.cost(rel, read)).then_some((found.rel, found.cost))
     }
 
     fn pursue(&self, rel: &LogicalPlan, goal: Goal<'_>) -> Option<Pipeline> {
         if let (LogicalPlan::Get(get), filter) = rel.below_filter() {
-            return self.pursue_table(rel, get, filter, goal);
+            let apart =
+                nulls_apart(rel, get, filter, goal.order).and_then(|both| self.pursue(&both, goal));
+            return cheapest(self.pursue_table(rel, get, filter, goal).into_iter().chain(apart));
         }
 
         deep(|| match rel {
@@ -544,6 +559,42 @@ impl PhysicalPlanner<'_> {
             Some(Pipeline { rel, cost: POINT_ROWS + cost, sorted, fraction })
         }))
     }
+}
+
+/// A scan that merges hash buckets cannot move NULLs to its other end. So they get a scan of their own.
+fn nulls_apart(
+    rel: &LogicalPlan,
+    get: &Get,
+    filter: Option<&Expr>,
+    order: &[SortKey],
+) -> Option<LogicalPlan> {
+    let key = order.iter().find(|key| key.desc != key.nulls_first)?;
+    let id = key.expr.as_column()?;
+    let column = get.table_column(id).filter(|column| !column.is_not_null)?;
+    let indexes = get.table.ordered_indexes().filter(|index| index.buckets > 0);
+    indexes
+        .flat_map(|index| &index.columns)
+        .find(|own| own.column == column.id && own.has_nulls_apart)?;
+
+    let parts = filter.map_or(&[][..], Expr::and_parts);
+    let is_test =
+        |part: &Expr| matches!(&part.kind, ExprKind::IsNull(arg, _) if arg.as_column() == Some(id));
+    let is_row = types::is_row_type(types::base_oid(column.ty.oid));
+    if get.row_key.is_some()
+        || get.lock.is_some()
+        || is_row
+        || parts.iter().any(is_test)
+        || !is_pure(rel)
+    {
+        return None;
+    }
+
+    let [nulls, values] = [false, true].map(|negated| {
+        let test = ExprKind::IsNull(Box::new(Expr::column(id, column.ty)), negated);
+        let parts = parts.iter().cloned().chain([Expr::new(test, SqlType::BOOL)]);
+        LogicalPlan::Get(get.clone()).filter(Expr::and(parts.collect()))
+    });
+    Some(union_all(nulls, values, &rel.columns()))
 }
 
 /// A table with the conditions on it.

@@ -10,10 +10,11 @@
 
 use super::cost::columns_read;
 use super::restrictions::column_of;
+use super::set_op::union_all;
 use super::{NeededColumns, PhysicalPlanner};
 use crate::optimize::restrict;
 use plan::expr::{ColId, Expr, ExprKind};
-use plan::logical::{AggregateCall, LogicalPlan, SetOp, SetOpKind, SortKey};
+use plan::logical::{AggregateCall, LogicalPlan, SortKey};
 use plan::volatility::is_pure;
 use types::collation::Rules;
 use types::{Datum, SqlType};
@@ -44,28 +45,18 @@ impl PhysicalPlanner<'_> {
             let is_present =
                 Expr::new(ExprKind::IsNull(Box::new(key.expr.clone()), true), SqlType::BOOL);
             let input = Box::new(restrict(input.clone(), vec![is_present]));
-            let (sorted, own) =
-                self.pipeline_for(&LogicalPlan::Sort { input, keys: vec![key] }, 1.0, needed)?;
+            let sorted = LogicalPlan::Sort { input, keys: vec![key] };
+            let (sorted, own) = match self.pipeline_for(&sorted, 1.0, needed) {
+                Some(found) => found,
+                None => self.dynamic_pipeline(&sorted, 1.0, needed).map(|_| (sorted, 0.0))?,
+            };
             let limit = Some(Expr::constant(Datum::Int8(1), SqlType::INT8));
             ends.push(LogicalPlan::Limit { input: Box::new(sorted), limit, offset: None, ties: 0 });
             cost += own;
         }
 
         let columns: Vec<ColId> = needed.iter().copied().collect();
-        let both = |left, right| {
-            let (left, right) = (Box::new(left), Box::new(right));
-            let (columns, left_columns, right_columns) =
-                (columns.clone(), columns.clone(), columns.clone());
-            LogicalPlan::SetOp(SetOp {
-                kind: SetOpKind::Union,
-                all: true,
-                columns,
-                left,
-                left_columns,
-                right,
-                right_columns,
-            })
-        };
+        let both = |left, right| union_all(left, right, &columns);
         let is_cheaper = cost < self.cost(input, &columns_read(input, needed));
         ends.into_iter().reduce(both).filter(|_| is_cheaper)
     }

@@ -4,6 +4,7 @@ mod access_path;
 mod aggregate;
 mod bitmap;
 mod cost;
+mod dynamic_plan;
 mod equality;
 mod expr;
 mod filter;
@@ -169,6 +170,8 @@ pub(crate) struct PhysicalPlanner<'a> {
     runs: Option<f64>,
     /// Rows for which the expressions at hand are computed.
     input_rows: f64,
+    /// A branch of a dynamic plan is lowered, which must not branch again.
+    is_in_dynamic_plan: bool,
     /// WITH queries that begin once in a run of the plan.
     steady_ctes: BTreeSet<usize>,
     node_count: usize,
@@ -205,6 +208,7 @@ impl<'a> PhysicalPlanner<'a> {
             outer_count: 0,
             runs: None,
             input_rows: 1.0,
+            is_in_dynamic_plan: false,
             steady_ctes: BTreeSet::new(),
             node_count: 0,
             steps: 0,

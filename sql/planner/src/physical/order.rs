@@ -90,6 +90,22 @@ impl PhysicalPlanner<'_> {
     ) -> SqlResult<PhysicalPlan> {
         let mut input = input;
         let is_approximate = self.find_nearest(&mut input, limit.as_ref(), offset.as_ref());
+        if ties == 0
+            && !is_approximate
+            && let Some(wanted) = expected_rows(limit.as_ref(), offset.as_ref())
+            && let Some((test, pipeline)) = self.dynamic_pipeline(&input, wanted, needed)
+            && driven_fraction(&input).is_none()
+            && self.pipeline_for(&input, wanted, needed).is_none()
+        {
+            let both = [pipeline, input].map(|input| LogicalPlan::Limit {
+                input: Box::new(input),
+                limit: limit.clone(),
+                offset: offset.clone(),
+                ties,
+            });
+            return self.dynamic_plan(test, both, needed);
+        }
+
         let limit = self.optional_expr(limit, &[])?;
         let offset = self.optional_expr(offset, &[])?;
         let bounds = LimitExprs { limit, offset };

@@ -1,7 +1,8 @@
 //! UNION, INTERSECT, EXCEPT, and queries that read their own rows.
 
 use super::{NeededColumns, PhysicalPlanner};
-use plan::logical::{Recursive, SetOp};
+use plan::expr::ColId;
+use plan::logical::{LogicalPlan, Recursive, SetOp, SetOpKind};
 use plan::physical::{Op, PhysicalPlan};
 use types::SqlResult;
 
@@ -92,4 +93,17 @@ fn keep_needed(op: &mut SetOp, needed: &NeededColumns) {
         let mut stays = is_needed.iter();
         columns.retain(|_| stays.next() == Some(&true));
     }
+}
+
+/// UNION ALL of two plans with the same columns.
+pub(super) fn union_all(left: LogicalPlan, right: LogicalPlan, columns: &[ColId]) -> LogicalPlan {
+    LogicalPlan::SetOp(SetOp {
+        kind: SetOpKind::Union,
+        all: true,
+        columns: columns.to_vec(),
+        left: Box::new(left),
+        left_columns: columns.to_vec(),
+        right: Box::new(right),
+        right_columns: columns.to_vec(),
+    })
 }
