@@ -1,8 +1,10 @@
 //! What the joins have in common.
 
+use crate::state::State;
 use functions::vector::NO_ROW;
 use plan::batch::{Batch, null_column};
 use plan::logical::JoinKind;
+use plan::physical::{Op, PhysicalPlan};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
@@ -105,4 +107,15 @@ impl Pairs {
 /// The rows that have found a partner (`wanted`), or those that have not. `found` begins with the row `first`.
 pub(super) fn rows_with(found: &[bool], wanted: bool, first: u32) -> Vec<u32> {
     (first..).zip(found).filter(|(_, found)| **found == wanted).map(|(row, _)| row).collect()
+}
+
+/// A smaller right side is read without asking whether there are left rows.
+const CHECKED_ROWS_MIN: f64 = 500.0;
+
+/// True if a join without left rows would save much, and no effect shows which side begins.
+pub(super) fn may_check_left(kind: JoinKind, right: &PhysicalPlan, state: &State) -> bool {
+    right.rows >= CHECKED_ROWS_MIN
+        && !returns_right(kind)
+        && state.plan.pace.is_empty()
+        && !matches!(right.op, Op::Empty)
 }

@@ -1,7 +1,9 @@
 //! Nested loop: every left row with every right row; the right side is kept, or (lateral) runs anew
 //! for every left row.
 
-use super::join::{Pairs, needs_partner, pads_left_rows, returns_left, returns_right, rows_with};
+use super::join::{
+    Pairs, may_check_left, needs_partner, pads_left_rows, returns_left, returns_right, rows_with,
+};
 use super::{Operator, Step, build, keep, mismatch};
 use crate::errors::{ExecError, ExecResult};
 use crate::spill::Store;
@@ -60,6 +62,15 @@ impl Step for NestedOp {
 
         // A side that depends on no left row is read once.
         if let (Some(right), None) = (&mut self.right, &self.kept) {
+            while self.current.is_none() && may_check_left(plan.kind, &plan.right, cx.state) {
+                if self.left_done {
+                    return Ok(None);
+                }
+                let batch = self.left.next(&plan.left, cx).await?;
+                self.left_done = batch.is_none();
+                self.current = batch.filter(|batch| batch.rows > 0).map(|batch| (batch, 0));
+            }
+
             let rows = keep(right, &plan.right, cx).await?;
             self.matched = (0..rows.len()).map(|at| vec![false; rows.rows(at)]).collect();
             self.left_done = rows.len() == 0 && needs_partner(plan.kind);

@@ -8,7 +8,7 @@ mod runtime_filter;
 
 pub(super) use batched::BatchedJoinOp;
 pub(crate) use probe::join_batch;
-pub(super) use runtime_filter::{is_left_first, tell_left, tell_right};
+pub(super) use runtime_filter::{checks_left_first, is_left_first, tell_left, tell_right};
 
 use super::join::needs_partner;
 use super::scan::is_of_value;
@@ -121,6 +121,12 @@ impl HashJoinOp {
                 return Ok(None);
             }
             tell_right(id, plan, rows, cx.state)?;
+        }
+        if is_whole
+            && checks_left_first(plan, cx.state)
+            && !Box::pin(self.left.has_rows(&plan.left, cx)).await?
+        {
+            return Ok(None);
         }
 
         // Each left row may need any of the right ones.
@@ -283,6 +289,17 @@ impl ProbeSide {
             }
         }
         Ok(self.is_done.then_some(&self.ahead))
+    }
+
+    /// Reads up to the first row.
+    async fn has_rows(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<bool> {
+        while self.ahead.is_empty() && !self.is_done {
+            if let Some(batch) = self.read(node, cx).await?.filter(|batch| batch.rows > 0) {
+                cx.state.charge(batch.memory())?;
+                self.ahead.push_back(batch);
+            }
+        }
+        Ok(!self.ahead.is_empty())
     }
 
     /// The first rows of a batch. The others come next.

@@ -1,7 +1,7 @@
 //! What a hash join tells the scans on one of its sides: the keys that the other side has. Rows with other keys
 //! find no partner, so shards may leave them out, and the session need not make them up.
 
-use crate::op::join::{needs_partner, returns_right};
+use crate::op::join::{may_check_left, needs_partner, returns_right};
 use crate::pushdown::KeyFilter;
 use crate::runtime_filters::RuntimeFilters;
 use crate::state::State;
@@ -19,6 +19,9 @@ use types::{Datum, SqlResult, SqlType, oid};
 
 /// The left side is read first if the right one is expected to have so many times its rows.
 const LEFT_FIRST: f64 = 4.0;
+
+/// A whole table is expected to have the keys of up to so many times its rows.
+const KEYS_SHARE: f64 = 10.0;
 
 /// To look up one row of the session takes as long as making up so many of them.
 const ROWS_PER_KEY: u64 = 4;
@@ -131,6 +134,23 @@ pub(in crate::op) fn is_left_first(plan: &HashJoin, state: &State) -> bool {
     let is_made = |key| scans_of(&plan.left, key).iter().any(|place| place.made.is_some());
     let can_be_told = needs_partner(plan.kind) && plan.left_keys.iter().any(is_made);
     !can_be_told || names_keys()
+}
+
+/// True if a join should make sure that it has a left row before it reads the right side. The left side then begins
+/// without a runtime filter, so that must be of little use.
+pub(in crate::op) fn checks_left_first(plan: &HashJoin, state: &State) -> bool {
+    let is_whole = |node: &PhysicalPlan| match &node.op {
+        Op::Scan(scan) => {
+            scan.keys.is_full()
+                && scan.filter.is_none()
+                && scan.local_filter.is_none()
+                && state.runtime_filters.of_scan(node.id).is_empty()
+        }
+        other => matches!(other, Op::Project { .. } | Op::Append { .. } | Op::Aggregate(_)),
+    };
+    let has_most_keys =
+        || plan.right.rows * KEYS_SHARE >= plan.left.rows && plan.right.descendants().all(is_whole);
+    may_check_left(plan.kind, &plan.right, state) && (!needs_partner(plan.kind) || has_most_keys())
 }
 
 // From which scans the key of a hash join comes.

@@ -8,8 +8,9 @@ use super::stream::{ALIGNED_INPUTS_MAX, Layout, Role, Stream};
 use super::{JoinStats, merging};
 use crate::errors::ExecResult;
 use crate::host::TableUse;
-use crate::op::hash_join::{is_left_first, tell_left, tell_right};
+use crate::op::hash_join::{checks_left_first, is_left_first, tell_left, tell_right};
 use crate::op::join::needs_partner;
+use crate::op::scan::is_empty_scan;
 use crate::op::{BuildSide, Operator, build, mismatch};
 use crate::pushdown::stage::decode_exprs;
 use crate::state::{Cx, State};
@@ -204,10 +205,29 @@ impl StageBuilder {
     ) -> ExecResult<Stream> {
         cx.state.runtime_filters.forget(node.id);
         let method = self.strategy.methods[&node.id];
+
+        // The stages of the left side tell if one of its joins is empty.
+        let mut left = Side::Unread;
+        if checks_left_first(join, cx.state) {
+            if Box::pin(is_empty_scan(&join.left, cx)).await? {
+                return Ok(Stream::empty(&node.types));
+            }
+            let has_join = join.left.descendants().any(|node| matches!(node.op, Op::HashJoin(_)));
+            if has_join
+                && !matches!(method, Method::InPlace)
+                && self.strategy.is_distributed(&join.left)
+            {
+                left = match self.stream(&join.left, cx).await? {
+                    stream if stream.is_empty() => return Ok(Stream::empty(&node.types)),
+                    stream => Side::Stream(stream),
+                };
+            }
+        }
+
         let sides = match method {
             Method::Broadcast => match self.read_small(&join.right, cx).await? {
-                (rows, None) => return self.broadcast(node, join, Side::Unread, rows, cx).await,
-                (rows, Some(rest)) => [Side::Unread, Side::Begun(rows, rest)],
+                (rows, None) => return self.broadcast(node, join, left, rows, cx).await,
+                (rows, Some(rest)) => [left, Side::Begun(rows, rest)],
             },
 
             Method::InPlace => {
@@ -222,7 +242,7 @@ impl StageBuilder {
                 }
                 [Side::Stream(left), Side::Stream(right)]
             }
-            Method::Exchange | Method::Lookup => [Side::Unread, Side::Unread],
+            Method::Exchange | Method::Lookup => [left, Side::Unread],
         };
         self.join_by_exchange(node, join, sides, cx).await
     }

@@ -175,6 +175,12 @@ impl Stream {
         Stream::leaf(encode_input(types).into(), None, Role::Other, Layout::Spans, Vec::new())
     }
 
+    /// True if none of its operators brings rows in.
+    pub(super) fn is_empty(&self) -> bool {
+        matches!(self.layout, Layout::Spans)
+            && self.operators.iter().all(|own| matches!(own.role, Role::Other))
+    }
+
     pub(super) fn of_scan(
         code: Blob,
         id: usize,

@@ -17,7 +17,7 @@ mod sample;
 mod writing;
 
 pub(crate) use fetch::RowKeys;
-pub(super) use reachability::is_of_value;
+pub(super) use reachability::{is_empty_scan, is_of_value};
 
 use super::fragment::fragment;
 use super::limit::bounds;

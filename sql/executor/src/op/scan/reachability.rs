@@ -12,7 +12,7 @@ use crate::op::Operator;
 use crate::state::Cx;
 use plan::expr::parts::and_parts;
 use plan::expr::{Expr, ExprKind};
-use plan::physical::{Awaited, Op, PhysicalPlan, Scan};
+use plan::physical::{Awaited, Op, PhysicalPlan, Scan, ScanFeature};
 
 /// Classes of errors that stem from values: too many rows of a subquery, data, RAISE.
 const OF_VALUES: [&str; 3] = ["21", "22", "P0"];
@@ -82,6 +82,21 @@ pub(super) async fn is_reached(
         }
     }
     Ok(false)
+}
+
+/// True for a plain scan that turns out to have no rows. It is read up to the first one.
+pub(in crate::op) async fn is_empty_scan(
+    mut node: &PhysicalPlan,
+    cx: &mut Cx<'_>,
+) -> ExecResult<bool> {
+    while let Op::Project { input, .. } | Op::Filter { input, .. } = &node.op {
+        node = input;
+    }
+    let Op::Scan(scan) = &node.op else { return Ok(matches!(node.op, Op::Empty)) };
+    if !scan.has_only(&[ScanFeature::Filter]) {
+        return Ok(false);
+    }
+    Ok(!is_reached(scan.filter.as_slice(), node, scan, cx).await?)
 }
 
 pub(in crate::op) fn is_of_value(error: &ExecError) -> bool {
