@@ -22,6 +22,7 @@ pub mod search_keys;
 mod snapshot;
 mod spellings;
 pub mod statistics;
+pub mod stored_hint;
 mod table_lock;
 pub mod wire;
 

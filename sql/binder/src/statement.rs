@@ -73,6 +73,7 @@ impl<'a> Binder<'a> {
         let (accesses, functions) = self.accesses.get_mut().take();
         Ok(BoundStatement {
             is_cursor: false,
+            options: None,
             rel,
             output,
             params: std::mem::take(&mut self.params),

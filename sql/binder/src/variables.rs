@@ -89,6 +89,7 @@ pub fn bind_part(
 
     Ok(BoundStatement {
         is_cursor: false,
+        options: None,
         rel,
         output: vec![(column, meta)],
         params: std::mem::take(&mut binder.params),

@@ -144,6 +144,8 @@ pub trait Host: Send + Sync {
     fn count(&self, _use: TableUse<'_>) {}
     /// Frees something large where the client does not wait for it.
     fn offload_drop(&self, _remains: Box<dyn Send>) {}
+    /// Takes the plan of a slow run.
+    fn log_plan(&self, _level: types::Severity, _micros: i64, _plan: &str) {}
     /// How much memory and disk the operators of a statement may use.
     fn limits(&self) -> ResourceLimits {
         ResourceLimits::default()

@@ -55,6 +55,7 @@ pub use write::{
     TransitionRows, TransitionTables, empty_period, transaction_too_large,
 };
 
+use explain::auto::Stopwatch;
 use plan::Plan;
 use plan::batch::{BATCH_ROWS, Batch};
 use plan::physical::{Awaited, Op, Pace};
@@ -85,6 +86,8 @@ pub struct Execution {
     holds_rows: bool,
     /// The whole result of a plan that may restart, and the number of its next batch.
     result: Option<Box<(spill::Store, usize)>>,
+    /// Set if its plan may be logged.
+    stopwatch: Option<Box<Stopwatch>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -100,7 +103,9 @@ pub fn start(plan: &Arc<Plan>, params: Arc<[Datum]>, context: Context) -> Execut
     let mut state = State::new(plan, params, context);
     Buffers { pool: state.pool, stored: state.stored } = idle::take_buffers();
 
+    let stopwatch = Stopwatch::of(&mut state);
     let may_keep = plan.explain.is_none()
+        && state.stats.is_none()
         && !plan.has_large_constant
         && tree_bytes(plan) <= idle::TREE_BYTES_MAX;
     let kept_as = plan.identity.begin_run().filter(|_| may_keep);
@@ -120,6 +125,7 @@ pub fn start(plan: &Arc<Plan>, params: Arc<[Datum]>, context: Context) -> Execut
         wanted: usize::MAX,
         holds_rows: plan.may_restart,
         result: None,
+        stopwatch,
     }
 }
 
@@ -222,6 +228,9 @@ impl Execution {
             self.phase = Phase::Done;
             let lines = explain::run(self, txn).await?;
             return Ok(Some(lines));
+        }
+        if self.stopwatch.is_some() {
+            return self.next_timed(txn).await;
         }
         if self.holds_rows { Box::pin(self.next_held(txn)).await } else { self.pull(txn).await }
     }
@@ -337,6 +346,7 @@ impl Execution {
         fresh.wanted = self.wanted.saturating_add(taken);
         fresh.state.is_read_lazily = self.state.is_read_lazily;
         fresh.holds_rows = self.holds_rows;
+        fresh.stopwatch = self.stopwatch.take();
         *self = fresh;
     }
 
@@ -347,6 +357,9 @@ impl Execution {
 
 impl Drop for Execution {
     fn drop(&mut self) {
+        if self.stopwatch.is_some() {
+            self.log_plan();
+        }
         let (mut root, state) = (std::mem::replace(&mut self.root, op::ended()), &mut self.state);
 
         // The operators of a cancelled statement may hold millions of values.

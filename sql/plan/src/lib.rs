@@ -10,6 +10,7 @@ pub mod bounds;
 pub mod catalog_view;
 pub mod eval;
 pub mod expr;
+pub mod hints;
 pub mod lock_strength;
 pub mod logical;
 pub mod partition;

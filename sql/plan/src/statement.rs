@@ -1,9 +1,11 @@
 //! What binding a statement gives.
 
 use crate::expr::ColId;
+use crate::hints::PlanOptions;
 use crate::logical::LogicalPlan;
 use schema::acl::right;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use types::{Oid, SqlType};
 
 /// What a statement's command tag is made of.
@@ -62,6 +64,8 @@ pub struct BoundStatement {
     pub explain: Option<ExplainOptions>,
     /// The query of a cursor, which may not be read to its end.
     pub is_cursor: bool,
+    /// Hints and parameters for the planner.
+    pub options: Option<Arc<PlanOptions>>,
     /// What it needs privileges for.
     pub accesses: Vec<Access>,
     /// Functions of users that it calls.

@@ -5,6 +5,7 @@
 //! ```
 
 mod check;
+mod hints;
 pub mod optimize;
 mod parameters;
 mod physical;

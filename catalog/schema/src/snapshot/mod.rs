@@ -13,6 +13,7 @@ use crate::descriptor::{
 use crate::fence::{Fence, FenceOwner, is_in_the_way};
 use crate::map::Map;
 use crate::names::{Name, NameKind};
+use crate::stored_hint::StoredHint;
 use crate::table_lock::TableLock;
 use std::cmp::Ordering as Order;
 use std::sync::Arc;
@@ -655,13 +656,13 @@ fn column_types(table: &Table) -> impl Iterator<Item = Oid> {
 /// True for a change that may matter to any statement. A new schema, role or database does not: no
 /// statement has used it yet. What is in a dropped one is dropped itself.
 fn concerns_all(old: Option<&Descriptor>, new: Option<&Descriptor>) -> bool {
-    // Plans note the relations that they use. Settings and extensions matter to no plan.
+    // Plans note the relations that they use. Of settings, only hints matter to them.
     match old.or(new) {
+        Some(Descriptor::DbRoleSetting(_)) => StoredHint::all_in(old) != StoredHint::all_in(new),
         Some(
             Descriptor::Table(_)
             | Descriptor::View(_)
             | Descriptor::Sequence(_)
-            | Descriptor::DbRoleSetting(_)
             | Descriptor::EventTrigger(_)
             | Descriptor::Subscription(_)
             | Descriptor::Extension(_),

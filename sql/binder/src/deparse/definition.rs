@@ -45,6 +45,7 @@ pub fn bind_view_query(view: &View, context: &BindContext<'_>) -> SqlResult<Boun
     let (accesses, functions) = binder.accesses.get_mut().take();
     Ok(BoundStatement {
         is_cursor: false,
+        options: None,
         rel,
         output: output.collect(),
         params: Vec::new(),

@@ -14,6 +14,7 @@ pub(super) fn document(
 ) -> Value {
     let mut top = Map::new();
     top.insert("Plan".to_owned(), node(tree, options));
+    top.extend(requests.footer.iter().map(|(label, value)| ((*label).to_owned(), value.clone())));
     if let Some(size) = options.memory.map(|bytes| bytes.div_ceil(1024)) {
         top.insert("Planning".to_owned(), json!({"Memory Used": size, "Memory Allocated": size}));
     }
@@ -36,7 +37,7 @@ pub(super) fn document(
     Value::Array(vec![Value::Object(top)])
 }
 
-fn node(tree: &PlanNode, options: ExplainOptions) -> Value {
+pub(super) fn node(tree: &PlanNode, options: ExplainOptions) -> Value {
     let mut out = Map::new();
     out.insert("Node Type".to_owned(), json!(tree.name));
     if let Some(label) = &tree.label {

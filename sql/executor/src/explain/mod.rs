@@ -1,6 +1,7 @@
 //! EXPLAIN and EXPLAIN ANALYZE in PostgreSQL's shape, with the ranges and nodes that hold the keys
 //! a plan reads.
 
+pub(crate) mod auto;
 mod deparse;
 mod json;
 mod node;
@@ -26,6 +27,8 @@ struct Requests {
     costs: Costs,
     commit_groups: Option<usize>,
     serialization: Option<serialize::Serialization>,
+    /// See [`footer`].
+    footer: Vec<(&'static str, serde_json::Value)>,
 }
 
 /// Explains a plan, after running it for ANALYZE.
@@ -57,7 +60,8 @@ pub fn run<'a>(
             requests.commit_groups = txn.commit_groups().await;
         }
 
-        let mut tree = PlanNode::of_plan(&plan, execution.state(), txn);
+        requests.footer = footer(&plan, options.verbose);
+        let mut tree = PlanNode::of_plan(&plan, execution.state(), Some::<&txn::Txn>(txn));
         let host = execution.state().host.clone();
         tree.find_ranges(&*host).await;
 
@@ -75,6 +79,19 @@ pub fn run<'a>(
         }
         Ok(out.finish())
     })
+}
+
+/// What is said of the statement as a whole: its hints and its identifier.
+fn footer(plan: &plan::Plan, has_id: bool) -> Vec<(&'static str, serde_json::Value)> {
+    let Some(options) = &plan.options else { return Vec::new() };
+    let mut out = Vec::new();
+    for (label, is_used) in [("Hints", true), ("Unused Hints", false)] {
+        let hints = options.hints.iter().filter(|hint| hint.is_used() == is_used);
+        let texts: Vec<&str> = hints.map(|hint| hint.text.as_str()).collect();
+        out.extend((!texts.is_empty()).then(|| (label, texts.join(" ").into())));
+    }
+    out.extend(options.query_id.filter(|_| has_id).map(|id| ("Query Identifier", id.into())));
+    out
 }
 
 /// `r1 (n1), r2 (n3)`.

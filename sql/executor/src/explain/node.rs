@@ -35,7 +35,7 @@ pub(super) struct PlanNode {
 
 impl PlanNode {
     /// The whole plan.
-    pub(super) fn of_plan(plan: &Plan, state: &State, txn: &Txn) -> PlanNode {
+    pub(super) fn of_plan(plan: &Plan, state: &State, txn: Option<&Txn>) -> PlanNode {
         let maker = Maker { plan, state, txn };
         let mut root = maker.node(&plan.root);
         let queries = plan.awaited.iter().enumerate().filter_map(|(at, awaited)| match awaited {
@@ -78,7 +78,7 @@ impl PlanNode {
 pub(super) struct Maker<'a> {
     plan: &'a Plan,
     pub(super) state: &'a State,
-    pub(super) txn: &'a Txn,
+    pub(super) txn: Option<&'a Txn>,
 }
 
 impl Maker<'_> {
@@ -238,7 +238,9 @@ impl Maker<'_> {
         let is_expected = || input.rows >= USUAL_ROWS_MIN && program(self.plan, input.id).is_some();
         match self.stats(input.id).map(|stats| stats.rows_written) {
             Some(rows @ 1..) => out.details.push(("Rows Written on Shards", rows.to_string())),
-            None if self.txn.allows(Shortcut::WritingFragment) && is_expected() => {
+            None if self.txn.is_some_and(|txn| txn.allows(Shortcut::WritingFragment))
+                && is_expected() =>
+            {
                 out.details.push(("Rows Written on Shards", "expected".into()))
             }
             _ => {}

@@ -52,7 +52,7 @@ impl Maker<'_> {
         out.properties.push(("Alias", scan.alias.clone()));
         self.scan_details(scan, &mut out);
         if let Some(method) = self.state.plan.scan_method(node.id) {
-            add_method(scan, allowed_method(method, self.txn), &mut out);
+            add_method(scan, self.txn.map_or(method, |txn| allowed_method(method, txn)), &mut out);
         }
 
         out.spans = Some(match key_set(scan, &self.state.env()) {

@@ -13,6 +13,12 @@ pub(super) fn render(
 ) -> Vec<String> {
     let mut out = Vec::new();
     node(tree, 0, options, &mut out);
+    for (label, value) in &requests.footer {
+        out.push(format!(
+            "{label}: {}",
+            value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+        ));
+    }
 
     if let Some(size) = options.memory.map(|bytes| bytes.div_ceil(1024)) {
         out.extend([

@@ -156,9 +156,8 @@ impl Resolver<'_> {
     }
 
     fn nearest(&self, index: &Index, test: &SearchTest, operands: &[Datum]) -> SqlResult<Rows> {
-        // Without a limit or a value all rows are as near. The setting is how users of pgvector ask for an exact search.
-        let setting = self.env.functions.setting("enable_indexscan");
-        if has_null(operands) || setting.is_some_and(|value| value == "off") {
+        // Without a limit or a value all rows are as near.
+        if has_null(operands) {
             return Ok(Rows::All);
         }
         let (ty, place) = (test.operands[0].ty, test.place);

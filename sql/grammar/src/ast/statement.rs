@@ -19,6 +19,8 @@ pub enum Statement {
     Transaction(TransactionCommand),
     Session(SessionCommand),
     Lock(Lock),
+    /// LOAD, with the name of a library.
+    Load(String),
     Listen(Ident),
     /// `None` stands for `*`.
     Unlisten(Option<Ident>),
@@ -56,6 +58,7 @@ impl Statement {
             Statement::Transaction(command) => command.tag(),
             Statement::Session(command) => command.tag(),
             Statement::Lock(_) => "LOCK TABLE",
+            Statement::Load(_) => "LOAD",
             Statement::Listen(_) => "LISTEN",
             Statement::Unlisten(_) => "UNLISTEN",
             Statement::Notify { .. } => "NOTIFY",

@@ -28,6 +28,7 @@ const READERS: &[Reader] = &[
     transaction::read,
     set::read,
     explain::read,
+    load,
     cursor::read,
     copy::read,
     prepare::read,
@@ -61,6 +62,10 @@ pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Statement> {
         }
     }
     parser.unexpected()
+}
+
+fn load(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
+    parser.take("load").then(|| parser.string().map(Statement::Load)).transpose()
 }
 
 /// LISTEN, UNLISTEN and NOTIFY.

@@ -9,7 +9,7 @@ mod write;
 pub use group::{
     AggregateCall, Aggregation, Frame, FrameBound, FrameUnit, WindowCall, WindowFunction,
 };
-pub use source::{FunctionScan, FunctionSource, Get, HostRows, RowLock, ScanGoal};
+pub use source::{FunctionScan, FunctionSource, Get, HostRows, RowLock, ScanGoal, ScanOptions};
 pub use write::{
     Conflict, ConflictUpdate, Delete, InheritedWrite, Insert, Merge, MergeAction, MergeHolders,
     MergeOutcome, MergePolicies, MergeWhen, PolicyCheck, Target, Triggers, Update,

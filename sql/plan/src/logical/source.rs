@@ -2,6 +2,7 @@
 
 use crate::catalog_view::{HostFunction, Relation};
 use crate::expr::{ColId, Expr};
+use crate::hints::{Methods, PlanOptions};
 use crate::pruning::PartitionLevel;
 use base::api::local::LockMode;
 use base::api::lock::{LockStrength, LockWait};
@@ -45,6 +46,19 @@ pub struct Get {
     pub expressions: Vec<Expr>,
     /// Set by the planner on the table that drives a query of which only the first rows are wanted.
     pub goal: Option<ScanGoal>,
+    /// Set by the planner on all tables of a statement with hints or disabled methods.
+    pub options: Option<Arc<ScanOptions>>,
+}
+
+/// How a table may be read.
+#[derive(Debug)]
+pub struct ScanOptions {
+    pub statement: Arc<PlanOptions>,
+    /// The position of its scan hint.
+    pub hint: Option<usize>,
+    pub disabled: Methods,
+    /// The indexes that the hint names.
+    pub indexes: Option<Vec<u16>>,
 }
 
 /// How a table is read for the first rows of a query.
@@ -77,7 +91,17 @@ impl Get {
             statistics: None,
             expressions: Vec::new(),
             goal: None,
+            options: None,
         }
+    }
+
+    pub fn allows(&self, method: Methods) -> bool {
+        self.options.as_ref().is_none_or(|options| !options.disabled.has(method))
+    }
+
+    pub fn allows_index(&self, index: u16) -> bool {
+        let named = self.options.as_ref().and_then(|options| options.indexes.as_ref());
+        named.is_none_or(|named| named.contains(&index))
     }
 
     /// How many rows the table has, if ANALYZE has counted them.

@@ -72,6 +72,8 @@ pub struct Plan {
     pub explain: Option<ExplainOptions>,
     /// Names of columns by [`ColId`]; kept for EXPLAIN only.
     pub names: Vec<String>,
+    /// What it was planned under.
+    pub options: Option<Arc<crate::hints::PlanOptions>>,
 }
 
 /// What the executor finds the idle operators of a plan by.

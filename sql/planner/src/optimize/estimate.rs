@@ -3,6 +3,7 @@
 use super::distinct::{self, distinct_values};
 use super::ors::restriction;
 use super::selectivity::selectivity;
+use crate::hints::{aliases, corrected_rows, options_of};
 use crate::physical::nearest::is_search;
 use plan::Relation;
 use plan::eval::values::integer;
@@ -54,7 +55,11 @@ pub fn estimate(rel: &LogicalPlan) -> f64 {
             known.unwrap_or((rows / 5.0).max(1.0))
         }
         LogicalPlan::Limit { input, limit, .. } => limited(input, limit.as_ref()),
-        LogicalPlan::Join { kind, left, right, on, .. } => joined(*kind, left, right, on),
+        LogicalPlan::Join { kind, left, right, on, .. } => {
+            let rows = joined(*kind, left, right, on);
+            let options = options_of([&**right, &**left]).filter(|own| !own.hints.is_empty());
+            options.map_or(rows, |options| corrected_rows(options, &aliases(rel), rows))
+        }
         LogicalPlan::SetOp(op) => match op.kind {
             SetOpKind::Union => estimate(&op.left) + estimate(&op.right),
             // INTERSECT and EXCEPT return only rows of the left side.

@@ -10,7 +10,9 @@
 //! row of the left one (LATERAL) stay as they are, and what other joins pad with NULL, and very many joins.
 
 use super::estimate::{equality_selectivity, estimate, other_selectivity};
+use crate::hints::{Aliases, aliases, corrected_rows, leading, options_of};
 use plan::expr::{ColId, Expr};
+use plan::hints::{JoinTree, Methods, PlanOptions};
 use plan::logical::{JoinKind, LogicalPlan};
 use plan::walk::deep;
 use std::collections::BTreeSet;
@@ -122,32 +124,65 @@ fn is_pure(condition: &Expr) -> bool {
 }
 
 /// Joins the inputs one after the other, with every condition as soon as it can be asked.
-fn joined(inputs: Vec<LogicalPlan>, conditions: Vec<Expr>, start: Option<usize>) -> LogicalPlan {
+fn joined(
+    mut inputs: Vec<LogicalPlan>,
+    conditions: Vec<Expr>,
+    mut start: Option<usize>,
+) -> LogicalPlan {
     let all: BTreeSet<ColId> = inputs.iter().flat_map(LogicalPlan::columns).collect();
 
     // What asks for none of the inputs is checked once, before any of them is read.
     let (mut conditions, constant): (Vec<_>, Vec<_>) =
         conditions.into_iter().partition(|condition| !condition.columns().is_disjoint(&all));
-    let order = join_order(&inputs, &conditions, start);
+    let join = |left: LogicalPlan, right: LogicalPlan, conditions: &mut Vec<Expr>| {
+        let columns: BTreeSet<ColId> = left.columns().into_iter().chain(right.columns()).collect();
+        // Columns of the queries around this one are always known.
+        let can_be_asked =
+            |c: &mut Expr| c.columns().iter().all(|id| columns.contains(id) || !all.contains(id));
+        let now = conditions.extract_if(.., can_be_asked).collect();
+        LogicalPlan::plain_join(JoinKind::Inner, left, right, Expr::and(now))
+    };
+
+    // The tables of a Leading hint become the first input.
+    let options = options_of(&inputs).cloned();
+    if let Some((_, tree, _)) = options.as_deref().and_then(leading)
+        && let Some(first) =
+            take_tree(tree, &mut inputs, &mut |left, right| join(left, right, &mut conditions))
+    {
+        inputs.insert(0, first);
+        start = Some(0);
+    }
+
+    let order = join_order(&inputs, &conditions, start, options.as_deref());
     let mut inputs: Vec<Option<LogicalPlan>> = inputs.into_iter().map(Some).collect();
     let mut ordered = order.into_iter().filter_map(|at| inputs[at].take());
     let Some(mut rel) = ordered.next() else { return LogicalPlan::Unit };
 
-    let mut columns = rel.column_set();
     for right in ordered {
-        columns.extend(right.columns());
-        // Columns of the queries around this one are always known.
-        let can_be_asked =
-            |c: &Expr| c.columns().iter().all(|id| columns.contains(id) || !all.contains(id));
-        let (now, later): (Vec<_>, Vec<_>) = conditions.into_iter().partition(can_be_asked);
-        conditions = later;
-
-        rel = LogicalPlan::plain_join(JoinKind::Inner, rel, right, Expr::and(now));
+        rel = join(rel, right, &mut conditions);
     }
 
     // With a single input there is no join that could ask the first ones.
     conditions.extend(constant);
     rel.filter(Expr::and(conditions))
+}
+
+/// Takes out the inputs that a tree names, and joins them in its shape.
+fn take_tree(
+    tree: &JoinTree,
+    inputs: &mut Vec<LogicalPlan>,
+    join: &mut dyn FnMut(LogicalPlan, LogicalPlan) -> LogicalPlan,
+) -> Option<LogicalPlan> {
+    match tree {
+        JoinTree::Table(name) => {
+            let at = inputs.iter().position(|input| aliases(input).contains(name))?;
+            Some(inputs.remove(at))
+        }
+        JoinTree::Pair(sides) => {
+            let sides = sides.each_ref().map(|side| deep(|| take_tree(side, inputs, join)));
+            sides.into_iter().flatten().reduce(join)
+        }
+    }
 }
 
 // In which order inner joins are made: the one with the smallest results in between.
@@ -165,7 +200,10 @@ fn joined(inputs: Vec<LogicalPlan>, conditions: Vec<Expr>, start: Option<usize>)
 const STARTS_MAX: usize = 12;
 
 /// Inputs by their numbers, and the conditions that connect them.
-struct Graph {
+struct Graph<'a> {
+    /// With the tables of each input.
+    options: Option<(&'a PlanOptions, Vec<Aliases>)>,
+    keeps_order: bool,
     rows: Vec<f64>,
     edges: Vec<Edge>,
 }
@@ -179,7 +217,12 @@ struct Edge {
 }
 
 /// The order in which inputs are joined under these conditions, by their numbers.
-fn join_order(inputs: &[LogicalPlan], conditions: &[Expr], start: Option<usize>) -> Vec<usize> {
+fn join_order(
+    inputs: &[LogicalPlan],
+    conditions: &[Expr],
+    start: Option<usize>,
+    options: Option<&PlanOptions>,
+) -> Vec<usize> {
     let rows: Vec<f64> = inputs.iter().map(estimate).collect();
     let columns: Vec<BTreeSet<ColId>> = inputs.iter().map(LogicalPlan::column_set).collect();
 
@@ -201,11 +244,14 @@ fn join_order(inputs: &[LogicalPlan], conditions: &[Expr], start: Option<usize>)
 
     // A condition on one input connects nothing.
     let edges = conditions.iter().map(edge).filter(|edge| edge.ends.len() > 1).collect();
-    let graph = Graph { rows, edges };
+    let keeps_order = options.is_some_and(|own| own.disabled.has(Methods::JOIN_REORDERING));
+    let options = options.map(|own| (own, inputs.iter().map(aliases).collect()));
+    let graph = Graph { options, keeps_order, rows, edges };
+    let start = if keeps_order { Some(0) } else { start };
     start.map_or_else(|| graph.best_order(), |start| graph.order_from(start).1)
 }
 
-impl Graph {
+impl Graph<'_> {
     fn best_order(&self) -> Vec<usize> {
         let mut starts: Vec<usize> = (0..self.rows.len()).collect();
         starts.sort_by(|a, b| self.rows[*a].total_cmp(&self.rows[*b]));
@@ -230,7 +276,11 @@ impl Graph {
 
                 // `false` comes first in the order, so connected inputs are joined before the
                 // others.
-                (!is_connected, rows * self.rows[input] * share, input)
+                (
+                    !is_connected,
+                    self.corrected(&order, input, rows * self.rows[input] * share),
+                    input,
+                )
             });
             let next = results.min_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
             let Some((_, size, input)) = next else { break };
@@ -241,6 +291,18 @@ impl Graph {
             cost += rows;
         }
         (cost, order)
+    }
+
+    /// The size of a result as hints have it. If all are the same, the written order decides.
+    fn corrected(&self, joined: &[usize], next: usize, rows: f64) -> f64 {
+        match &self.options {
+            _ if self.keeps_order => 1.0,
+            Some((options, aliases)) if !options.hints.is_empty() => {
+                let tables = joined.iter().copied().chain([next]).flat_map(|at| &aliases[at]);
+                corrected_rows(options, &tables.cloned().collect(), rows)
+            }
+            _ => rows,
+        }
     }
 
     /// Whether a condition connects an input with those that are joined, and which fraction of the pairs

@@ -7,6 +7,7 @@ use crate::optimize::{selectivity, table_rows};
 use base::codec::Direction;
 use base::layout::PRIMARY_INDEX;
 use plan::expr::{ColId, Expr};
+use plan::hints::Methods;
 use plan::logical::Get;
 use plan::physical::{ColumnFacts, SkipScan};
 use schema::descriptor::{Index, Table};
@@ -63,7 +64,9 @@ impl AccessPath {
 /// All ways to the rows that satisfy these conditions, the one by the row's key first. `read`: the columns
 /// that are read of them.
 pub(super) fn access_paths(get: &Get, parts: &[Expr], read: &BTreeSet<ColId>) -> Vec<AccessPath> {
-    if let Some(found) = by_row_key(get, parts, &get.own_columns()) {
+    if get.allows(Methods::TID_SCAN)
+        && let Some(found) = by_row_key(get, parts, &get.own_columns())
+    {
         return vec![AccessPath::new(get, PRIMARY_INDEX, found, true)];
     }
     let (table, conditions) = (&get.table, Conditions::new(get, parts));
@@ -71,14 +74,15 @@ pub(super) fn access_paths(get: &Get, parts: &[Expr], read: &BTreeSet<ColId>) ->
         vec![AccessPath::new(get, PRIMARY_INDEX, conditions.keys(&table.key, true), true)];
 
     // With a value for the whole key, no index can be better.
-    if paths[0].found.spec.is_point() {
+    if paths[0].found.spec.is_point() && get.allows_index(PRIMARY_INDEX) {
         return paths;
     }
 
     // An entry has no room for a lock, and does not tell the key of its row.
     let needs_row = get.lock.is_some() || get.row_key.is_some_and(|key| read.contains(&key));
     for index in usable(get) {
-        let covering = !needs_row && covers(get, index, read);
+        let covering =
+            !needs_row && get.allows(Methods::INDEX_ONLY_SCAN) && covers(get, index, read);
         paths.push(AccessPath::new(
             get,
             index.id,
@@ -112,7 +116,10 @@ pub(super) fn cheapest(get: &Get, paths: Vec<AccessPath>) -> AccessPath {
 /// Secondary indexes that hold every row that is wanted, and may be read.
 fn usable(get: &Get) -> impl Iterator<Item = &Index> {
     let has_all = |index: &&Index| index.predicate.is_none() || get.predicate(index.id).is_some();
-    get.table.ordered_indexes().filter(|index| index.is_readable()).filter(has_all)
+    get.table
+        .ordered_indexes()
+        .filter(|index| index.is_readable() && get.allows_index(index.id))
+        .filter(has_all)
 }
 
 fn covers(get: &Get, index: &Index, read: &BTreeSet<ColId>) -> bool {

@@ -1,12 +1,13 @@
 //! Aggregation (on the shards where it can be) and window functions.
 
 use super::goal::{common_keys, counting_order, driven_fraction, partition_key, streaming_order};
-use super::order::sort_slots;
+use super::order::{may_sort, sort_slots};
 use super::pushdown::push_aggregate;
 use super::{NeededColumns, PhysicalPlanner};
 use plan::expr::equal::same_expr;
 use plan::expr::parts::read_by;
 use plan::expr::{ColId, Expr, ExprKind};
+use plan::hints::Methods;
 use plan::logical::{
     AggregateCall, Aggregation, Frame, FrameBound, JoinKind, LogicalPlan, SortKey, WindowCall,
 };
@@ -28,7 +29,7 @@ impl PhysicalPlanner<'_> {
             needed.contains(column) || call.exprs().any(Expr::has_volatile)
         });
 
-        let presorted = grouped_order(&input, &groups).filter(|_| sets.is_none());
+        let mut presorted = grouped_order(&input, &groups).filter(|_| sets.is_none());
         let direct: Vec<Vec<Expr>> = calls.iter_mut().map(|(_, call)| take_direct(call)).collect();
         let mut input = *input;
         for (_, call) in &mut calls {
@@ -40,7 +41,21 @@ impl PhysicalPlanner<'_> {
         let of_calls = calls.iter_mut().flat_map(|(_, call)| call.exprs_mut());
 
         // Subqueries among the arguments run before the rows are grouped.
-        let input = self.wait_below(input, own.chain(of_calls));
+        let mut input = self.wait_below(input, own.chain(of_calls));
+
+        if !self.allows(Methods::HASH_AGGREGATE)
+            && !groups.is_empty()
+            && sets.is_none()
+            && may_sort(&input)
+        {
+            let computed = groups.iter_mut().map(|(_, e)| e).filter(|e| e.as_column().is_none());
+            let below = Box::new(self.compute_below(input, computed));
+            let own = below.column_set();
+            let keys = groups.iter().filter(|(_, e)| e.reads_only(&own));
+            let keys: Vec<SortKey> = keys.map(|(_, e)| super::goal::ascending(e.clone())).collect();
+            presorted = Some(keys.clone());
+            input = if keys.is_empty() { *below } else { LogicalPlan::Sort { input: below, keys } };
+        }
 
         // The input gives only what the aggregates read.
         let mut below = read_by_groups(&groups, &calls);

@@ -38,6 +38,28 @@ pub(super) fn find(get: &Get, parts: &[Expr], single: &AccessPath) -> Option<Sea
     is_better.then_some(best)
 }
 
+/// The searches for all ORs, and for the keys of each of these paths.
+pub(super) fn candidates(get: &Get, parts: &[Expr], paths: &[AccessPath]) -> Vec<SearchConditions> {
+    let is_plain = |path: &&AccessPath| {
+        let keys = &path.found.spec;
+        get.allows_index(path.index)
+            && path.skip.is_none()
+            && !path.found.used.is_empty()
+            && keys.row.is_none()
+            && !keys.any(&has_effect)
+    };
+    let singles = paths.iter().filter(is_plain).map(|path| SearchConditions {
+        tests: vec![test(path)],
+        cost: ROWS_PER_SEARCH + path.entries * (ENTRY_COST + ROWS_PER_POINT as f64),
+    });
+    singles.chain((0..parts.len()).filter_map(|at| union(get, parts, at))).collect()
+}
+
+fn test(path: &AccessPath) -> (SearchFor, Vec<usize>) {
+    let used = BTreeSet::from_iter(path.found.used.iter().copied());
+    (SearchFor::Keys(path.index, path.found.spec.clone()), used.into_iter().collect())
+}
+
 /// The rows of all arms of a conjunct, if it is an OR.
 fn union(get: &Get, parts: &[Expr], at: usize) -> Option<SearchConditions> {
     let ExprKind::Or(arms) = &parts[at].kind else { return None };
@@ -99,9 +121,5 @@ fn intersection(get: &Get, parts: &[Expr], single: &AccessPath) -> Option<Search
     let rows = single.entries * other.entries / table_rows(get.rows());
     let entries = single.entries + other.entries;
     let cost = 2.0 * ROWS_PER_SEARCH + entries * ENTRY_COST + rows * ROWS_PER_POINT as f64;
-    let test = |path: &AccessPath| {
-        let used = BTreeSet::from_iter(path.found.used.iter().copied());
-        (SearchFor::Keys(path.index, path.found.spec.clone()), used.into_iter().collect())
-    };
     Some(SearchConditions { tests: vec![test(single), test(&other)], cost })
 }

@@ -1,11 +1,13 @@
 //! What it costs to get all rows of a plan, in rows that are read in their order.
 
+use super::hinted::{DISABLE_COST, allows_access};
 use super::join::Sides;
 use super::probe::{Outer, POINT_ROWS, SPAN_ROWS};
 use super::scan::best_access;
 use super::{NeededColumns, PhysicalPlanner};
 use crate::optimize::estimate;
 use plan::expr::Expr;
+use plan::hints::Methods;
 use plan::logical::{Get, JoinKind, LogicalPlan};
 use plan::walk::deep;
 
@@ -58,12 +60,12 @@ impl PhysicalPlanner<'_> {
                 back.flatten()
                     .map_or(forward, |(_, cost)| forward.min(self.cost(right, read) + cost))
             }
-            (
-                LogicalPlan::Sort { input, .. }
-                | LogicalPlan::Distinct { input, .. }
-                | LogicalPlan::Window { input, .. },
-                _,
-            ) => self.cost(input, read) + estimate(input),
+            (LogicalPlan::Sort { input, .. }, _) => {
+                self.cost(input, read) + estimate(input) + self.penalty(Methods::SORT)
+            }
+            (LogicalPlan::Distinct { input, .. } | LogicalPlan::Window { input, .. }, _) => {
+                self.cost(input, read) + estimate(input)
+            }
             (
                 LogicalPlan::Rows(_)
                 | LogicalPlan::Function(_)
@@ -85,8 +87,10 @@ impl PhysicalPlanner<'_> {
         }
         let mut get = get.clone();
         self.keep_usable(&mut get, parts);
-        let (access, search) = best_access(&get, parts, read);
-        POINT_ROWS + search.map_or_else(|| access.cost(), |search| search.cost)
+        let best = best_access(&get, parts, read);
+        let penalty = if allows_access(&get, &best) { 0.0 } else { DISABLE_COST };
+        let (access, search) = best;
+        penalty + POINT_ROWS + search.map_or_else(|| access.cost(), |search| search.cost)
     }
 
     /// What the right side of a join costs for these left rows.

@@ -15,6 +15,7 @@
 
 use super::access_path::{AccessPath, ColumnOrder, IndexOrder, WHOLE_TABLE, index_order};
 use super::cost::columns_read;
+use super::hinted::{DISABLE_COST, allows_path};
 use super::join::Sides;
 use super::keys::Conditions;
 use super::merge_join::merged_columns;
@@ -25,6 +26,7 @@ use super::skip_scan::scan_paths;
 use super::{NeededColumns, PhysicalPlanner};
 use crate::optimize::{estimate, groups, orders_by_start};
 use plan::expr::{ColId, Expr, ExprKind};
+use plan::hints::Methods;
 use plan::logical::{
     Aggregation, FrameBound, Get, JoinKind, LogicalPlan, ScanGoal, SetOp, SortKey, WindowCall,
     WindowFunction,
@@ -262,8 +264,11 @@ impl PhysicalPlanner<'_> {
 
         let has_more_keys = goal.has_more_keys || sorted < goal.order.len();
         let found = self.pursue(input, Goal { order: &keys, has_more_keys, ..goal })?;
-        let sorting =
-            if found.sorted < keys.len() { estimate(input) * found.fraction } else { 0.0 };
+        let sorting = if found.sorted < keys.len() {
+            estimate(input) * found.fraction + self.penalty(Methods::INCREMENTAL_SORT)
+        } else {
+            0.0
+        };
         Some(Pipeline { cost: found.cost + sorting, sorted, ..found.sorted_by(keys) })
     }
 
@@ -303,7 +308,17 @@ impl PhysicalPlanner<'_> {
         };
 
         let outer = Outer { rel: left, rows: estimate(left) * found.fraction, kind };
-        let cost = found.cost + self.inner_cost(outer, right, on, lateral, goal.read);
+        let mut cost = found.cost + self.inner_cost(outer, right, on, lateral, goal.read);
+
+        // In place of a disabled hash join, both sides would be sorted.
+        let options = self.join_options(left, right);
+        if !lateral
+            && !options.allows(Methods::HASH_JOIN)
+            && options.allows(Methods::MERGE_JOIN)
+            && self.probe(outer, right, on.and_parts(), goal.read).is_none()
+        {
+            cost += DISABLE_COST;
+        }
         if !lateral
             && let Some((keys, inner)) = self.merged_inner(
                 outer,
@@ -419,7 +434,8 @@ impl PhysicalPlanner<'_> {
             keys[0].push(ascending(column(a)));
             keys[1].push(ascending(column(b)));
         }
-        (!keys[0].is_empty() && !on.waits()).then_some((keys, wanted))
+        let is_allowed = self.join_options(left, right).allows(Methods::MERGE_JOIN);
+        (is_allowed && !keys[0].is_empty() && !on.waits()).then_some((keys, wanted))
     }
 
     /// UNION ALL. A side that has no pipeline is read as a whole.
@@ -532,7 +548,11 @@ impl PhysicalPlanner<'_> {
         };
         let paths =
             scan_paths(&usable, parts, goal.read).into_iter().filter(|path| match goal.order {
-                [] => path.index == usual.index,
+                [] => {
+                    path.index == usual.index
+                        && allows_path(get, path, false) == allows_path(get, &usual, false)
+                }
+                _ if !allows_path(get, path, true) => false,
                 // Without statistics, no condition that an index serves is given up for an order.
                 _ => is_counted || path.found.score() >= usual.found.score(),
             });

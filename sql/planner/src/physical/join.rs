@@ -5,12 +5,14 @@ use super::goal::driven_fraction;
 use super::host_rows::{is_named, is_told_keys, made_for_each};
 use super::merge_join::{is_merge_pipeline, is_worth_sorting};
 use super::nearest::has_open_search;
+use super::order::may_sort;
 use super::probe::{Outer, Probe};
 use super::search::searched_for_each;
 use super::{NeededColumns, PhysicalPlanner, with_read};
 use crate::optimize::{decorrelate_lateral, estimate, implied_constants, is_indexed, restrict};
 use plan::expr::parts::read_by;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
+use plan::hints::Methods;
 use plan::logical::{JoinKind, LogicalPlan};
 use plan::physical::*;
 use plan::volatility::{has_effect, is_pure, is_volatile};
@@ -163,9 +165,13 @@ impl PhysicalPlanner<'_> {
             .filter(|part| sides.is_equality(part) && !part.has_volatile())
             .cloned()
             .collect();
-        let is_better = outer.rows < estimate(left)
+        let is_cheaper = || {
+            outer.rows < estimate(left)
+                && self.probe(outer, left, &equalities, &NeededColumns::new()).is_some()
+        };
+        let is_better = !equalities.is_empty()
             && (equalities.len() == parts.len() || is_pure(right))
-            && self.probe(outer, left, &equalities, &NeededColumns::new()).is_some();
+            && self.join_options(left, right).is_swapped.unwrap_or_else(is_cheaper);
         if !is_better {
             return None;
         }
@@ -235,6 +241,20 @@ impl PhysicalPlanner<'_> {
             }
             return self.nested(kind, left, right, Expr::and(residual), needed, rows);
         }
+
+        let options = self.join_options(&left, &right);
+        if !options.allows(Methods::HASH_JOIN) && !keys.iter().any(Expr::has_volatile) {
+            if options.allows(Methods::MERGE_JOIN)
+                && !has_open_search(&left)
+                && !has_open_search(&right)
+            {
+                return self.sort_and_merge(kind, (left, right), (keys, residual), needed, rows);
+            }
+            if options.allows(Methods::NESTED_LOOP) {
+                let on = Expr::and(keys.into_iter().chain(residual).collect());
+                return self.nested(kind, left, right, on, needed, rows);
+            }
+        }
         self.hash(kind, left, right, keys, residual, needed, rows)
     }
 
@@ -263,7 +283,10 @@ impl PhysicalPlanner<'_> {
             rows: estimate(&left) * driven_fraction(&left).unwrap_or(1.0),
             kind,
         };
+        let options = self.join_options(&left, &right);
+        let may_loop = options.allows(Methods::NESTED_LOOP);
         if kind.starts_from_left_rows()
+            && (may_loop || !has_equality)
             && let Some((right, _)) =
                 self.restricted_for_each(outer, &right, &parts, &with_read(needed, &waiting))
         {
@@ -275,9 +298,12 @@ impl PhysicalPlanner<'_> {
         if has_equality && waiting.iter().all(may_begin_again) {
             let (keys, residual) = sides.split_equalities(parts);
             let residual = residual.into_iter().chain(waiting).collect();
-            return self.hash(kind, *left, *right, keys, residual, needed, rows);
+            return self.join_by((keys, residual), kind, *left, *right, needed, rows);
         }
-        if has_equality && is_worth_sorting(&left, &right) && !parts.iter().any(Expr::has_volatile)
+        if has_equality
+            && options.allows(Methods::MERGE_JOIN)
+            && (is_worth_sorting(&left, &right) || !may_loop && may_sort(&left) && may_sort(&right))
+            && !parts.iter().any(Expr::has_volatile)
         {
             let (keys, residual) = sides.split_equalities(parts);
             let residual = residual.into_iter().chain(waiting).collect();
@@ -290,6 +316,9 @@ impl PhysicalPlanner<'_> {
     /// The right side is the one that is built or looked up: the smaller one, or the one that has a
     /// key when the other is small.
     fn should_swap(&self, left: &LogicalPlan, right: &LogicalPlan, parts: &[Expr]) -> bool {
+        if let Some(is_swapped) = self.join_options(left, right).is_swapped {
+            return is_swapped;
+        }
         let (l, r) = (estimate(left), estimate(right));
         let all = NeededColumns::new();
         let sides = Sides::new(left, right);

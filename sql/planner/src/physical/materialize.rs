@@ -14,6 +14,7 @@ use super::subquery::read_ctes;
 use super::{NeededColumns, PhysicalPlanner, with_read};
 use crate::optimize::{estimate, may_go_first, table_rows};
 use plan::expr::Expr;
+use plan::hints::Methods;
 use plan::logical::{Get, LogicalPlan};
 use plan::physical::{Op, PhysicalPlan};
 use plan::volatility::is_pure;
@@ -62,7 +63,10 @@ impl PhysicalPlanner<'_> {
             }
             _ => ROWS_MAX,
         };
-        self.runs.is_some() && self.is_steady(rel) && estimate(rel) <= most
+        self.runs.is_some()
+            && self.allows(Methods::MATERIALIZE)
+            && self.is_steady(rel)
+            && estimate(rel) <= most
     }
 
     /// Whether a part of the plan gives the same rows whenever it runs.
@@ -117,7 +121,7 @@ impl PhysicalPlanner<'_> {
             true => TABLE_ROWS_MAX.min(runs * POINT_ROWS),
             false => TABLE_ROWS_MAX,
         };
-        if table_rows(get.rows()) > most {
+        if table_rows(get.rows()) > most || !get.allows(Methods::SEQ_SCAN) {
             return None;
         }
 

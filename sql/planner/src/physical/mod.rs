@@ -10,6 +10,7 @@ mod expr;
 mod filter;
 mod function;
 mod goal;
+mod hinted;
 mod host_rows;
 mod join;
 mod keys;
@@ -47,6 +48,7 @@ use crate::optimize::{Optimizer, estimate};
 use crate::parameters;
 use plan::expr::parts::read_by;
 use plan::expr::{ColId, Expr};
+use plan::hints::PlanOptions;
 use plan::logical::LogicalPlan;
 use plan::physical::*;
 use plan::routes::{Routes, RoutesNode};
@@ -88,10 +90,15 @@ pub fn plan_first_rows(
         .map(|_| types::memory::allocated_by_thread());
     let PlanContext { settings, catalog } = *planner;
     let mut optimizer = Optimizer { columns: bound.columns, settings, catalog };
-    let rel = optimizer.optimize(bound.rel)?;
+    let (mut rel, options) = (bound.rel, bound.options.as_ref().filter(|own| own.affect_plan()));
+    if let Some(options) = options {
+        crate::hints::attach(&mut rel, options, catalog);
+    }
+    let rel = optimizer.optimize(rel)?;
 
     let values_matter = !bound.params.is_empty() && parameters::values_matter(&rel);
     let mut lower = PhysicalPlanner::new(optimizer.columns, planner);
+    lower.options = options.map(|own| &**own);
     lower.rechecks_rows = bound.command == Command::Select && !rel.writes();
 
     let wanted: Vec<ColId> = bound.output.iter().map(|(id, _)| *id).collect();
@@ -117,6 +124,8 @@ pub fn plan_first_rows(
     let may_restart = !lower.is_read_only && row_lock::may_restart(&root, &lower.awaited);
     let hides_writes = row_by_row || lower.reads_while_it_writes();
     let scan_methods = scan_method::choose(&root, &lower.awaited, !wanted.is_empty());
+    let is_shown = bound.explain.is_some()
+        || bound.options.as_ref().is_some_and(|own| own.auto_explain.is_some());
     Ok(Plan {
         identity: plan::physical::PlanIdentity::unique(),
         output: bound.output.into_iter().map(|(_, column)| column).collect(),
@@ -141,7 +150,8 @@ pub fn plan_first_rows(
             memory: allocated.map(|before| types::memory::allocated_by_thread() - before),
             ..options
         }),
-        names: if bound.explain.is_some() { names(&lower.columns) } else { Vec::new() },
+        options: bound.options.clone(),
+        names: if is_shown { names(&lower.columns) } else { Vec::new() },
     })
 }
 
@@ -162,6 +172,7 @@ fn shown_name(column: &ColumnMeta, is_qualified: bool) -> String {
 pub(crate) struct PhysicalPlanner<'a> {
     columns: Vec<ColumnMeta>,
     planner: &'a PlanContext<'a>,
+    options: Option<&'a PlanOptions>,
     /// Where values of outer columns are found at run time.
     outer: BTreeMap<ColId, usize>,
     outer_count: usize,
@@ -204,6 +215,7 @@ impl<'a> PhysicalPlanner<'a> {
         PhysicalPlanner {
             columns,
             planner,
+            options: None,
             outer: BTreeMap::new(),
             outer_count: 0,
             runs: None,
@@ -320,7 +332,10 @@ impl PhysicalPlanner<'_> {
                 self.project_set(*input, calls, needed, rows)
             }
             LogicalPlan::Join { kind, left, right, on, lateral } => {
-                self.join(kind, *left, *right, on, lateral, needed, rows)
+                let options = self.join_options(&left, &right);
+                let node = self.join(kind, *left, *right, on, lateral, needed, rows)?;
+                hinted::note_join(options, kind, &node);
+                Ok(node)
             }
             LogicalPlan::Sort { input, keys } => self.sort(*input, keys, None, needed, rows),
             LogicalPlan::Limit { input, limit, offset, ties } => {

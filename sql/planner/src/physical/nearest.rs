@@ -10,6 +10,7 @@ use crate::optimize::{estimate, is_leakproof, orders_by_start, selectivity};
 use plan::expr::equal::same_expr;
 use plan::expr::parts::conjuncts_of;
 use plan::expr::{Callee, ColId, Expr, ExprKind};
+use plan::hints::Methods;
 use plan::logical::{Get, JoinKind, LogicalPlan, SortKey, WindowCall, WindowFunction};
 use plan::physical::NEAREST;
 use plan::simplify::is_implied_by;
@@ -157,6 +158,9 @@ impl PhysicalPlanner<'_> {
     ) -> Option<LogicalPlan> {
         self.keep_usable(&mut get, &parts);
         let (index, column, value) = index_for(&get, key, demand.is_ranked)?;
+        if !get.allows(Methods::INDEX_SCAN) || !get.allows_index(index) {
+            return None;
+        }
 
         // All entries of a partial index satisfy its predicate.
         let given = conjuncts_of(get.predicate(index));

@@ -1,11 +1,14 @@
 //! ORDER BY, DISTINCT and LIMIT.
 
+use super::goal::ascending;
 use super::goal::driven_fraction;
 use super::presorted::presort;
 use super::pushdown::{push_distinct, push_limit, push_top};
 use super::{NeededColumns, PhysicalPlanner, place, with_read};
+use crate::hints::first_table;
 use crate::optimize::expected_rows;
 use plan::expr::{ColId, Expr, ExprKind};
+use plan::hints::Methods;
 use plan::logical::{LogicalPlan, SortKey};
 use plan::physical::{LimitExprs, Op, PhysicalPlan, SortSlot};
 use plan::volatility::is_volatile;
@@ -22,8 +25,11 @@ impl PhysicalPlanner<'_> {
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
         let below = with_read(needed, keys.iter().map(|key| &key.expr));
+        let input = if limit.is_none() { self.in_index_order(input, &keys, needed) } else { input };
         let is_pipeline = driven_fraction(&input).is_some();
-        let reads_all = has_calls_in_from(&input);
+        let reads_all = has_calls_in_from(&input)
+            || !is_pipeline
+                && first_table(&input).is_some_and(|get| !get.allows(Methods::INDEX_SCAN));
         let mut node = self.rel(input, &below)?;
         let keys = sort_slots(&keys, &node.columns)?;
         let columns = node.columns.clone();
@@ -64,6 +70,18 @@ impl PhysicalPlanner<'_> {
         // The compared columns are needed below, even if nothing above reads them.
         let mut below = needed.clone();
         below.extend(on.iter().copied());
+
+        // DISTINCT ON has the order that it needs.
+        let sorts = !self.allows(Methods::HASH_AGGREGATE)
+            && !on.is_empty()
+            && may_sort(&input)
+            && input.columns().iter().all(|id| on.contains(id));
+        let keys = on.iter().map(|id| ascending(Expr::column(*id, self.ty(*id))));
+        let input = if sorts {
+            LogicalPlan::Sort { input: Box::new(input), keys: keys.collect() }
+        } else {
+            input
+        };
 
         let (is_grouped, is_pipeline) =
             (is_grouped(&input, &on), driven_fraction(&input).is_some());
@@ -170,6 +188,13 @@ impl PhysicalPlanner<'_> {
         let columns = node.columns.clone();
         self.node(Op::Limit { input: Box::new(node), bounds, ties }, columns, rows)
     }
+}
+
+/// False if something above may count on the order that the rows have.
+pub(super) fn may_sort(rel: &LogicalPlan) -> bool {
+    let mut has_order = super::nearest::has_open_search(rel);
+    rel.visit(&mut |rel| has_order |= matches!(rel, LogicalPlan::Sort { .. }));
+    !has_order
 }
 
 /// Whether a subquery without an order makes volatile calls. A sort around it gets all of its rows, as in PostgreSQL.

@@ -9,6 +9,7 @@
 use super::access_path::{AccessPath, access_paths, cheapest};
 use super::cost::{PAIR_COST, columns_read};
 use super::equality::keyed;
+use super::hinted::{allows_path, note_scan};
 use super::join::{Sides, output_columns};
 use super::nearest::has_open_search;
 use super::search::searched_for_each;
@@ -17,6 +18,7 @@ use super::{NeededColumns, PhysicalPlanner, with_read};
 use crate::optimize::{estimate, partners, restrict, table_rows};
 use plan::expr::parts::{conjuncts_of, read_by};
 use plan::expr::{ColId, Expr, ExprKind, turned};
+use plan::hints::Methods;
 use plan::logical::{Get, JoinKind, LogicalPlan};
 use plan::physical::{HashJoin, KeySpec, LookupJoin, Op, PhysicalPlan};
 use plan::volatility::is_pure;
@@ -86,7 +88,9 @@ impl PhysicalPlanner<'_> {
         on: &[Expr],
         needed: &NeededColumns,
     ) -> Option<(Probe, f64)> {
-        if !outer.kind.starts_from_left_rows() {
+        if !outer.kind.starts_from_left_rows()
+            || !self.join_options(outer.rel, right).allows(Methods::NESTED_LOOP)
+        {
             return None;
         }
 
@@ -110,7 +114,8 @@ impl PhysicalPlanner<'_> {
         }
     }
 
-    /// A skip scan for each left row, where the join's conditions give only a later column of an index.
+    /// A skip scan for each left row, where the join's conditions give only a later column of an index. Or a bitmap
+    /// scan, where index scans are disabled.
     fn probe_skipping(
         &self,
         outer: Outer<'_>,
@@ -119,7 +124,8 @@ impl PhysicalPlanner<'_> {
         needed: &NeededColumns,
     ) -> Option<(Probe, f64)> {
         let has_later = get.table.indexes.iter().any(|index| index.columns.len() > 1);
-        if !has_later || !scan_paths(get, on, needed).iter().any(|path| path.skip.is_some()) {
+        let skips = has_later && scan_paths(get, on, needed).iter().any(|path| path.skip.is_some());
+        if !skips && get.allows(Methods::INDEX_SCAN) {
             return None;
         }
         let (right, cost) = self.restricted_for_each(outer, right, on, needed)?;
@@ -205,6 +211,7 @@ impl PhysicalPlanner<'_> {
         let has_equality = on.iter().any(|part| sides.is_equality(part));
         let uses_on = |path: &AccessPath| path.found.used.iter().any(|at| *at >= filters.len());
         let mut paths = access_paths(&get, &parts, &with_read(needed, &parts));
+        paths.retain(|path| allows_path(&get, path, false));
         let is_guess = |path: &AccessPath| {
             uses_on(path)
                 && is_by_bounds(&path.found.spec)
@@ -228,7 +235,9 @@ impl PhysicalPlanner<'_> {
         // Without an equality, the alternative is to compare all pairs.
         let crowd = crowd.filter(|_| is_guess(&access));
         let pairs = if has_equality { crowd.unwrap_or(0.0) } else { table };
-        let alternative = table + outer.rows * pairs * PAIR_COST;
+        let is_forced = self.must_probe(outer.rel, right);
+        let alternative =
+            if is_forced { f64::INFINITY } else { table + outer.rows * pairs * PAIR_COST };
         let is_filtered = FILTERING_ROWS.contains(&outer.rows)
             && crowd.is_none()
             && get.rows().is_some()
@@ -253,7 +262,8 @@ impl PhysicalPlanner<'_> {
 
         let cost = outer.rows * (start + fetched);
         if is_open {
-            return (outer.rows <= FEW_ROWS).then(|| (Probe::EachRow(Box::new(each_row())), cost));
+            return (is_forced || outer.rows <= FEW_ROWS)
+                .then(|| (Probe::EachRow(Box::new(each_row())), cost));
         }
         let reads_much = get.rows().is_some() && outer.rows * fetched > 2.0 * alternative;
         (!reads_much).then(|| (Probe::Lookup(Box::new(Lookup { get, filters, access })), cost))
@@ -268,6 +278,7 @@ impl PhysicalPlanner<'_> {
         needed: &NeededColumns,
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
+        note_scan(&get);
         let left = self.rel_side(left, needed, &read_by(&on))?;
 
         // Conditions of the join that the keys are made of belong to the scan. It does not see the left row, so
@@ -366,7 +377,8 @@ impl PhysicalPlanner<'_> {
         on: &[Expr],
         needed: &NeededColumns,
     ) -> Option<f64> {
-        if outer.rows * POINT_ROWS * BATCHED_GAIN > repeatable_rows(right)? {
+        let is_forced = self.must_probe(outer.rel, right);
+        if outer.rows * POINT_ROWS * BATCHED_GAIN > repeatable_rows(right)? && !is_forced {
             return None;
         }
 
@@ -379,7 +391,7 @@ impl PhysicalPlanner<'_> {
         let read = columns_read(right, &with_read(needed, on));
         let cost = outer.rows * POINT_ROWS
             + self.cost(&restricted, &read) * (outer.rows / ARRAY_KEYS).max(1.0);
-        (cost * BATCHED_GAIN < self.cost(right, &read)).then_some(cost)
+        (is_forced || cost * BATCHED_GAIN < self.cost(right, &read)).then_some(cost)
     }
 
     pub(super) fn batched(

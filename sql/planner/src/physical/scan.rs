@@ -1,6 +1,7 @@
 //! Scans of stored tables: which index, which keys, and what the shards evaluate.
 
 use super::access_path::{AccessPath, cheapest};
+use super::hinted::{allowed_access, allows_access, allows_path, note_scan};
 use super::keys::Conditions;
 use super::restrictions::by_tid_range;
 use super::search::SearchConditions;
@@ -10,6 +11,7 @@ use crate::optimize::{may_go_first, selectivity, table_rows, whole_rows};
 use base::layout::PRIMARY_INDEX;
 use plan::expr::parts::read_by;
 use plan::expr::{ColId, Expr};
+use plan::hints::Methods;
 use plan::logical::Get;
 use plan::physical::*;
 use plan::pushable::is_pushable;
@@ -30,10 +32,11 @@ pub(super) fn best_access(
 ) -> (AccessPath, Option<SearchConditions>) {
     let access = cheapest(get, scan_paths(get, parts, read));
     let search = search::find(get, parts, &get.own_columns(), &access);
-    match search.or_else(|| bitmap::find(get, parts, &access)) {
+    let best = match search.or_else(|| bitmap::find(get, parts, &access)) {
         None => (access, None),
         search => (AccessPath::whole_table(get), search),
-    }
+    };
+    if allows_access(get, &best) { best } else { allowed_access(get, parts, read).unwrap_or(best) }
 }
 
 impl PhysicalPlanner<'_> {
@@ -58,6 +61,18 @@ impl PhysicalPlanner<'_> {
             && let Some(found) = by_tid_range(&get, &parts)
         {
             access.found = found;
+        }
+
+        let is_allowed = match search {
+            Some(_) => {
+                get.allows(Methods::BITMAP_SCAN) || parts.iter().any(super::nearest::is_search)
+            }
+            None => {
+                allows_path(&get, &access, false) || allows_path(&get, &access, get.goal.is_some())
+            }
+        };
+        if is_allowed {
+            note_scan(&get);
         }
 
         let search = search.map(|found| self.index_search(&get, &parts, found)).transpose()?;

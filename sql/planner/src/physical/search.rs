@@ -7,6 +7,7 @@ use super::{PhysicalPlanner, bitmap};
 use crate::optimize::{known_selectivity, selectivity, table_rows};
 use plan::expr::parts::conjuncts_of;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
+use plan::hints::Methods;
 use plan::logical::{Get, LogicalPlan};
 use plan::physical::{IndexSearch, NEAREST, SearchFor, SearchTest};
 use schema::descriptor::Index;
@@ -87,7 +88,10 @@ pub(super) fn searched_for_each(
     let mut parts = conjuncts_of(filter);
 
     // A small table is compared as fast.
-    if get.lock.is_some() || table_rows(get.rows()) < ROWS_PER_SEARCH {
+    if get.lock.is_some()
+        || !get.allows(Methods::BITMAP_SCAN)
+        || table_rows(get.rows()) < ROWS_PER_SEARCH
+    {
         return None;
     }
 
@@ -123,7 +127,12 @@ impl PhysicalPlanner<'_> {
         let filter = others.map(|(_, part)| part.clone()).collect();
 
         // If the search finds too many rows, it is faster to read the whole table.
-        let rows = get.rows().map(|_| table_rows(get.rows()) as u64);
+        let rows = get
+            .rows()
+            .filter(|_| {
+                get.allows(Methods::SEQ_SCAN) || parts.iter().any(super::nearest::is_search)
+            })
+            .map(|_| table_rows(get.rows()) as u64);
         Ok(IndexSearch {
             wanted: self.search_tests(tests)?,
             rows_max: rows.map(|rows| READ_AT_LEAST.max(rows / ROWS_PER_POINT) as usize),
@@ -160,8 +169,12 @@ impl<'a> Finder<'a> {
     pub(super) fn new(get: &'a Get, own: &'a BTreeSet<ColId>) -> Finder<'a> {
         let has_all =
             |index: &Index| index.predicate.is_none() || get.predicate(index.id).is_some();
-        let is_usable =
-            |index: &&Index| index.has_search_keys && index.is_readable() && has_all(index);
+        let is_usable = |index: &&Index| {
+            index.has_search_keys
+                && index.is_readable()
+                && has_all(index)
+                && get.allows_index(index.id)
+        };
         Finder { get, own, indexes: get.table.indexes.iter().filter(is_usable).collect() }
     }
 

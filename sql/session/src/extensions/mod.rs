@@ -85,6 +85,12 @@ pub const AVAILABLE: &[Available] = &[
         script: include_str!("moddatetime.sql"),
     },
     Available {
+        name: "pg_hint_plan",
+        release: "1.7.0",
+        comment: "optimizer hints for queries, by their identifiers",
+        script: include_str!("pg_hint_plan.sql"),
+    },
+    Available {
         name: "pg_stat_statements",
         release: "1.10",
         comment: "track planning and execution statistics of all SQL statements executed",

@@ -68,6 +68,9 @@ pub struct PlannedStatement {
     /// Made for what one transaction sees: of no use for another catalog.
     pub(crate) is_private: bool,
     pub(crate) path: Vec<Oid>,
+    pub(super) planner_key: u64,
+    /// The `application_name` that it was made for, if stored hints ask for that.
+    pub(super) application: Option<String>,
 }
 
 /// A plan for a session that sees this catalog.
@@ -136,6 +139,11 @@ impl PlannedStatement {
         let chose_rules = |for_replica: bool| for_replica == view.is_replica();
         // The path decides what names mean. Policies decide what a role sees.
         if self.path != view.path
+            || self.planner_key != view.planner_key()
+            || self
+                .application
+                .as_ref()
+                .is_some_and(|own| *own != super::options::application(view))
             || !self.uses.seen_by.is_none_or(is_for)
             || !self.uses.is_replica.is_none_or(chose_rules)
         {

@@ -37,6 +37,7 @@ pub(crate) fn classify(statement: &Statement) -> Class {
         Statement::Utility(utility) if utility.is_ddl() => Class::Ddl,
         Statement::Utility(_)
         | Statement::Lock(_)
+        | Statement::Load(_)
         | Statement::Listen(_)
         | Statement::Unlisten(_)
         | Statement::Notify { .. }

@@ -107,6 +107,7 @@ pub(crate) fn explains_execute(statement: &Statement) -> bool {
 
 /// EXPLAIN of a prepared statement.
 pub(crate) struct Explained {
+    pub prepared: Arc<Prepared>,
     pub statement: Statement,
     /// The types of its parameters, and their values. Without values, the arguments stand in the statement.
     pub params: Vec<Oid>,
@@ -127,12 +128,12 @@ pub(crate) fn explained(
     let Some(execute) = as_execute(inner) else { return Ok(None) };
 
     let (prepared, types, values) = with_arguments(view, &execute.name, &execute.arguments)?;
-    let prepared = tree_of(&prepared)?;
+    let tree = tree_of(&prepared)?;
 
     let arguments = computed(view, &values, settings);
-    **inner = if arguments.is_some() { prepared.clone() } else { with_values(prepared, &values) };
+    **inner = if arguments.is_some() { tree.clone() } else { with_values(tree, &values) };
     let params = types.iter().filter(|_| arguments.is_some()).map(|ty| ty.oid).collect();
-    Ok(Some(Explained { statement: explain, params, arguments }))
+    Ok(Some(Explained { prepared, statement: explain, params, arguments }))
 }
 
 /// The values of arguments that call no function of the session.

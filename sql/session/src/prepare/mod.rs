@@ -8,6 +8,7 @@ mod foreign_key_tables;
 mod literals;
 pub(crate) mod named;
 pub(crate) mod normalize;
+mod options;
 pub mod planning;
 pub mod prepared;
 mod published;

@@ -5,6 +5,7 @@ pub(crate) use super::cached_plan::{PlannedStatement, Run};
 use super::cached_plan::{has_slow_start, locked_tables, read_tables, runs_code, written_tables};
 use super::executed::{explained, explains_execute};
 use super::literals::LiteralInput;
+use super::options::{Source, options};
 use crate::access::RequiredPrivileges;
 use crate::common::sink::Field;
 use crate::resolve::statement_context::StatementContext;
@@ -54,7 +55,15 @@ pub fn plan_single(
     declared: &[Oid],
     settings: &Settings,
 ) -> SqlResult<CachedPlan> {
-    plan_statement(view, statement, (sql, None), declared, Purpose::Plain, settings)
+    plan_statement(
+        view,
+        statement,
+        (sql, None),
+        Source::nested(sql),
+        declared,
+        Purpose::Plain,
+        settings,
+    )
 }
 
 /// Binds and plans a statement of a query string.
@@ -62,6 +71,7 @@ pub(super) fn plan_statement(
     view: &Arc<StatementContext>,
     statement: &ast::Statement,
     (sql, index): Text<'_>,
+    source: Source<'_>,
     declared: &[Oid],
     purpose: Purpose,
     settings: &Settings,
@@ -83,7 +93,8 @@ pub(super) fn plan_statement(
     let is_cursor = purpose == Purpose::Cursor;
     let bound = BoundStatement { is_cursor, ..binder::bind_statement(statement, &context)? };
     let literals = if purpose == Purpose::Shape { LiteralInput::of(&bound) } else { None };
-    let mut planned = plan_bound(bound, &meter, &noting, view, settings)?;
+    let source = explained.as_ref().map_or(source, |it| it.prepared.source());
+    let mut planned = plan_bound(bound, source, &meter, &noting, view, settings)?;
 
     // With its literals, the planner might have dropped the constant that fails.
     if let Some(own) = Arc::get_mut(&mut planned.statement)
@@ -123,7 +134,7 @@ pub(crate) fn plan_in_function(
     let context =
         BindContext { index, param_types: args, ..BindContext::new(text, &noting, settings) };
     let bound = binder::bind_in_function(statement, parameters, sources, &context)?;
-    plan_bound(bound, &meter, &noting, view, settings)
+    plan_bound(bound, Source::nested(text), &meter, &noting, view, settings)
 }
 
 /// Binds and plans a statement among the variables of code.
@@ -138,7 +149,7 @@ pub(crate) fn plan_in_code(
     let (meter, noting) = (Meter::start(), view.noting());
     let context = noting.bind_context(text, settings);
     let bound = binder::bind_in_code(statement, variables, &context)?;
-    plan_bound(bound, &meter, &noting, view, settings)
+    plan_bound(bound, Source::nested(text), &meter, &noting, view, settings)
 }
 
 /// Binds and plans the value of a variable of which a part changes: see [`binder::bind_part`].
@@ -153,7 +164,7 @@ pub(crate) fn plan_part(
     let (meter, noting) = (Meter::start(), view.noting());
     let context = noting.bind_context("", settings);
     let bound = binder::bind_part(names, steps, value, variables, &context)?;
-    plan_bound(bound, &meter, &noting, view, settings)
+    plan_bound(bound, Source::default(), &meter, &noting, view, settings)
 }
 
 /// The query that fills a new table.
@@ -179,7 +190,14 @@ pub fn plan_filling(
     let collations =
         bound.output.iter().map(|(id, _)| bound.columns[id.0 as usize].collation).collect();
     Ok(FillingPlan {
-        planned: plan_bound(bound, &meter, &noting, view, settings)?,
+        planned: plan_bound(
+            bound,
+            Source { is_top_level: true, ..Source::nested(sql) },
+            &meter,
+            &noting,
+            view,
+            settings,
+        )?,
         params,
         collations,
     })
@@ -194,7 +212,14 @@ pub fn plan_view(
     let settings = &naming(view, settings);
     let (meter, noting) = (Meter::start(), view.noting());
     let context = noting.bind_context("", settings);
-    plan_bound(binder::bind_view_query(definition, &context)?, &meter, &noting, view, settings)
+    plan_bound(
+        binder::bind_view_query(definition, &context)?,
+        Source::default(),
+        &meter,
+        &noting,
+        view,
+        settings,
+    )
 }
 
 /// The same settings for constants whose values depend on the catalog.
@@ -205,11 +230,15 @@ fn naming(view: &Arc<StatementContext>, settings: &Settings) -> Settings {
 /// Plans a bound statement. It was bound since the start of `meter`, with the view `noting`.
 fn plan_bound(
     mut bound: BoundStatement,
+    source: Source<'_>,
     meter: &Meter,
     noting: &StatementContext,
     view: &Arc<StatementContext>,
     settings: &Settings,
 ) -> SqlResult<CachedPlan> {
+    let (options, application) = options(view, source, bound.explain);
+    bound.options = options;
+
     // The planner takes `bound`, so this is looked up first.
     let fields = fields_of(&bound);
     let param_types = bound.params.clone();
@@ -263,6 +292,8 @@ fn plan_bound(
         checked: state_of(view).map(AtomicU64::new),
         is_private: view.catalog.is_private(),
         path: view.path.clone(),
+        planner_key: view.planner_key(),
+        application,
         bytes: meter.bytes(),
     };
 

@@ -4,6 +4,7 @@
 use super::classify::{Class, classify};
 use super::constraint_update::{constraint_update, updated_rows};
 use super::executed::explains_execute;
+use super::options::Source;
 use super::planning::{CachedPlan, PlannedStatement, Purpose, plan_statement};
 use super::statement_cache::StatementKey;
 use super::text::missing_parameter;
@@ -18,7 +19,7 @@ use bytestring::ByteString;
 use grammar::ParsedStatement;
 use grammar::ast::{self, SessionCommand};
 use parking_lot::{Mutex, RwLock};
-use std::ops::Deref;
+use std::ops::{Deref, Range};
 use std::sync::{Arc, OnceLock};
 use types::{Oid, Settings, SqlError, SqlResult};
 
@@ -33,6 +34,8 @@ pub struct SharedStatement {
     index: Option<Arc<TextIndex>>,
     /// Itself as the client wrote it.
     text: ByteString,
+    /// Where the command that it is, or is a part of, stands in the string.
+    place: Range<usize>,
     /// `None` for an empty query.
     pub ast: Option<ast::Statement>,
     pub(crate) class: Class,
@@ -53,13 +56,14 @@ impl SharedStatement {
         parsed: ParsedStatement,
         params: Vec<Oid>,
     ) -> SharedStatement {
-        let (class, ast, text) = (classify(&parsed.ast), Some(parsed.ast), parsed.text);
+        let (class, ast, place) = (classify(&parsed.ast), Some(parsed.ast), parsed.text);
 
-        let text = sql.get(text).map(|text| sql.slice_ref(text)).unwrap_or_default();
+        let text = sql.get(place.clone()).map(|text| sql.slice_ref(text)).unwrap_or_default();
         SharedStatement {
             sql,
             index: None,
             text,
+            place,
             ast,
             class,
             params,
@@ -72,6 +76,16 @@ impl SharedStatement {
 
     pub(crate) fn fingerprint(&self) -> &Fingerprint {
         self.fingerprint.get_or_init(|| Fingerprint::of(&self.text, self.class == Class::Plan))
+    }
+
+    pub(super) fn source(&self) -> Source<'_> {
+        let front = self.sql.get(..self.place.start).unwrap_or_default();
+        let comments = front.rsplit(';').next().unwrap_or_default();
+        Source {
+            comments,
+            text: self.sql.get(self.place.clone()).unwrap_or_default(),
+            is_top_level: true,
+        }
     }
 
     /// What `sharddb.statements` shows as an example.
@@ -136,7 +150,7 @@ impl SharedStatement {
             return Err(SqlError::internal("an empty query has no plan"));
         };
         let text = (&*self.sql, self.index.as_deref());
-        plan_statement(view, ast, text, &self.params, self.purpose, settings)
+        plan_statement(view, ast, text, self.source(), &self.params, self.purpose, settings)
     }
 
     /// Plans on another thread. A walk over the tree of a long text has no pause, and the planner
@@ -230,7 +244,11 @@ impl Statement {
         let shared = SharedStatement::new(self.sql.clone(), parsed, declared);
         Statement {
             text: self.text.clone(),
-            ..Statement::of(Arc::new(SharedStatement { purpose, ..shared }))
+            ..Statement::of(Arc::new(SharedStatement {
+                purpose,
+                place: self.place.clone(),
+                ..shared
+            }))
         }
     }
 
@@ -245,6 +263,7 @@ impl Statement {
             sql,
             index: None,
             text: "".into(),
+            place: 0..0,
             ast: None,
             class: Class::Session,
             params: Vec::new(),

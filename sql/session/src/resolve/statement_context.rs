@@ -5,6 +5,7 @@ use super::search_path::{find_schema, on_path};
 use super::snapshot_catalog;
 use crate::access::EffectiveRole;
 use crate::routine::language::Transition;
+use crate::state::guc::PlannerSettings;
 use crate::state::identity::is_superuser_role;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
@@ -37,6 +38,7 @@ pub struct StatementContext {
     pub(crate) lent: Option<Oid>,
     /// The parameter `row_security`.
     pub row_security: bool,
+    pub(crate) planner: Option<Arc<PlannerSettings>>,
     /// The same role with all that it may act for, once that was asked.
     pub(crate) acting: OnceLock<EffectiveRole>,
     /// In a transaction with one snapshot: the catalog as it was there, which relations of the catalog show.
@@ -107,6 +109,7 @@ impl StatementContext {
 
         let is_superuser = is_superuser_role(&catalog, role);
         let acting = OnceLock::new();
+        let planner = shared.guc.lock().derived().planner.clone();
         let mut view = StatementContext {
             version,
             shared,
@@ -118,6 +121,7 @@ impl StatementContext {
             is_superuser,
             lent: identity.lent,
             row_security: identity.row_security,
+            planner,
             acting,
             transition: None,
             before: None,
@@ -177,6 +181,7 @@ impl StatementContext {
             is_superuser: self.is_superuser,
             lent: self.lent,
             row_security: self.row_security,
+            planner: self.planner.clone(),
             acting: self.acting.clone(),
             before: self.before.clone(),
             new_relations: self.new_relations.clone(),
@@ -223,6 +228,11 @@ impl StatementContext {
     /// The parameter `session_replication_role` is `replica`.
     pub(crate) fn is_replica(&self) -> bool {
         self.shared.guc.lock().derived().is_replica
+    }
+
+    /// See [`PlannerSettings::key`].
+    pub(crate) fn planner_key(&self) -> u64 {
+        self.planner.as_ref().map_or(0, |own| own.key)
     }
 
     /// What was noted.

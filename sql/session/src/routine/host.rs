@@ -156,6 +156,18 @@ impl Host for StatementContext {
         self.shared.limits()
     }
 
+    fn log_plan(&self, level: types::Severity, micros: i64, plan: &str) {
+        let (shared, millis) = (&self.shared, micros as f64 / 1000.0);
+        let user = self.catalog.role(shared.login).map(|role| role.name.as_str());
+        tracing::info!(target: "query", pid = shared.process_id, user, database = shared.database_name, plan, "duration: {millis:.3} ms");
+
+        let message = format!("duration: {millis:.3} ms  plan:\n{plan}");
+        shared.notice(
+            types::SqlError::new(types::sqlstate::SUCCESSFUL_COMPLETION, message)
+                .with_severity(level),
+        );
+    }
+
     fn parallelism(&self, rows: u64) -> Option<Parallelism> {
         let rows_min =
             self.shared.guc.lock().derived().parallel_join_rows.filter(|least| rows >= *least)?;

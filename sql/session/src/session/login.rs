@@ -6,6 +6,7 @@ use crate::state::guc::{Guc, Parameter, parameter, role_value};
 use crate::state::identity::{self, check_may_set};
 use crate::state::listed_session::SessionInfo;
 use catalog::acl::{AclKind, held_by_any, right};
+use catalog::stored_hint::StoredHint;
 use catalog::{CatalogSnapshot, Database, Oid, Role, Through};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -91,7 +92,8 @@ fn set_initial(
 /// What is set for all sessions, for the database and for the role. A setting that is wrong by now
 /// must not keep the role from logging in.
 fn set_stored(guc: &mut Guc, catalog: &CatalogSnapshot, role: &Role, database: Oid) {
-    for setting in catalog.db_role_settings(database).flat_map(|preset| &preset.settings) {
+    let settings = catalog.db_role_settings(database).flat_map(|preset| &preset.settings);
+    for setting in settings.filter(|own| StoredHint::of(&own.name, &own.value).is_none()) {
         if let Err(error) = set_initial(guc, catalog, role, &setting.name, &setting.value) {
             tracing::warn!(%error, "a setting of a database or of all roles was skipped");
         }

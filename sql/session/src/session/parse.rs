@@ -122,7 +122,7 @@ impl Session {
         let view = self.view();
         let mut hasher = FxHasher::default();
         self.shared.guc.lock().derived().types_key.hash(&mut hasher);
-        (self.shared.database, &view.path, view.role).hash(&mut hasher);
+        (self.shared.database, &view.path, view.role, view.planner_key()).hash(&mut hasher);
         let surroundings = hasher.finish();
         (!view.catalog.is_private()).then_some(StatementKey { text, params, purpose, surroundings })
     }

@@ -28,6 +28,7 @@ pub(crate) async fn maintain(
             shared.engine.ddl.lock_tables(shared, tx, lock).await.map(|()| tag)
         }
         Statement::Utility(utility) => run(shared, tx, utility, sql).await.map(|()| tag),
+        Statement::Load(library) => check_built_in(library).map(|()| tag),
         other => notify::run(shared, other)
             .unwrap_or_else(|| Err(SqlError::not_supported(format!("{tag} is not supported")))),
     }
@@ -109,4 +110,15 @@ fn drop_absent(shared: &SessionState, kind: &str, name: &str, if_exists: bool) -
     let notice = SqlError::new(sqlstate::SUCCESSFUL_COMPLETION, missing + ", skipping");
     shared.notices.lock().push(notice.with_severity(Severity::Notice));
     Ok(())
+}
+
+/// LOAD has nothing to do for a module that is a part of the server.
+fn check_built_in(library: &str) -> SqlResult<()> {
+    let name = library.trim_start_matches("$libdir/").trim_end_matches(".so");
+    if matches!(name, "auto_explain" | "plpgsql")
+        || crate::extensions::available_named(name).is_some()
+    {
+        return Ok(());
+    }
+    Err(SqlError::not_supported(format!("library \"{library}\" is not available")))
 }

@@ -30,6 +30,7 @@ use crate::state::{Cx, State};
 use base::NodeId;
 use plan::Batch;
 use plan::expr::Expr;
+use plan::hints::Methods;
 use plan::physical::{AggregateNode, Op, PhysicalPlan};
 use scheduler::{Scheduler, StageRun};
 use stages::StageBuilder;
@@ -94,6 +95,9 @@ pub(super) fn size(mut node: &PhysicalPlan) -> u64 {
 /// What takes the place of an operator of this [`size`], if tasks may be worth their start.
 pub(super) fn gather(node: &PhysicalPlan, size: u64, state: &State) -> Option<Box<dyn Operator>> {
     let parallelism = state.host.parallelism(size)?;
+    if state.plan.options.as_ref().is_some_and(|own| own.disabled.has(Methods::PARALLEL_JOIN)) {
+        return None;
+    }
 
     // The estimates of joins multiply, also over small tables.
     let is_large = |node: &PhysicalPlan| {

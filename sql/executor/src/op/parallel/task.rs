@@ -115,6 +115,7 @@ fn bare_plan(root: PhysicalPlan, node_count: usize) -> Plan {
         outer_count: 0,
         explain: None,
         names: Vec::new(),
+        options: None,
     }
 }
 

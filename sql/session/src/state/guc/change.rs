@@ -48,6 +48,9 @@ pub(super) fn checked(key: &str, name: &str, value: &str) -> SqlResult<String> {
     changeable(key, name)?;
     match parameter(key) {
         Some(parameter) => values::check(parameter, parameter.canonical(value)?),
+        None if let Some(hint) = catalog::stored_hint::StoredHint::of(key, value) => {
+            plan::hints::parse(hint.hints).1.map_or_else(|| Ok(value.to_owned()), Err)
+        }
         None => Ok(value.to_owned()),
     }
 }

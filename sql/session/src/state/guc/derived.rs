@@ -1,5 +1,6 @@
 //! What the session needs from its parameters in a form that costs nothing to use.
 
+use super::PlannerSettings;
 use super::extra::ExtraChecks;
 use super::values::{interval_style, parse_date_style, split_names};
 use super::{Guc, Identity, parse_bool};
@@ -8,6 +9,7 @@ use crate::delegation::Mode;
 use ::functions::Charset;
 use rustc_hash::FxHasher;
 use std::hash::{Hash, Hasher};
+use std::sync::Arc;
 use std::time::Duration;
 use txn::{Isolation, Shortcuts};
 use types::locale::FormatLocale;
@@ -50,6 +52,7 @@ pub struct Derived {
     pub(crate) read_at: Option<String>,
     /// Whether each run gets a plan of its own, if `plan_cache_mode` does not leave that to the planner.
     pub(crate) custom_plans: Option<bool>,
+    pub(crate) planner: Option<Arc<PlannerSettings>>,
     /// Bytes that a transaction may hold in memory until it is committed.
     pub(crate) transaction_bytes_max: usize,
     /// From so many on it spills, where it can.
@@ -97,6 +100,7 @@ impl Default for Derived {
             read_at: None,
 
             custom_plans: None,
+            planner: None,
             transaction_bytes_max: TRANSACTION_BYTES_MAX,
             spill_bytes: SPILL_BYTES,
             disabled_shortcuts: Shortcuts::default(),
@@ -170,6 +174,7 @@ impl Derived {
                 .then(|| text("sharddb.parallel_join_rows").parse().unwrap_or(PARALLEL_JOIN_ROWS)),
             temp_file_limit: text("temp_file_limit").parse().ok(),
             logging: Logging::of(guc),
+            planner: PlannerSettings::of(guc),
             tcp: guc.parse_tcp_settings(),
             min_messages: least_level(text("client_min_messages")),
             extra_checks: ExtraChecks::of(

@@ -69,6 +69,11 @@ fn reason(name: &str, value: &str) -> Option<&'static str> {
             (FormatLocale::named(value).is_none(), "The locale is unknown, so \"C\" is used.")
         }
 
+        _ if name.starts_with("auto_explain.") || name.starts_with("pg_hint_plan.") => (
+            parameter(name).is_none() && parse_bool(value) != Some(false),
+            "ShardDB's module lacks it.",
+        ),
+
         // An empty value resets a parameter of our own.
         _ if value.is_empty() || !name.starts_with("sharddb.") => return None,
         DbRoleSetting::LEADER_ZONE => (true, "Only ALTER DATABASE sets the zone of leaders."),

@@ -13,6 +13,7 @@ mod identity;
 mod ignored;
 mod logging;
 mod parameter;
+mod planner;
 mod snapshot;
 mod table;
 #[cfg(test)]
@@ -31,6 +32,7 @@ pub(crate) use ignored::{check_known, warning_if_ignored};
 pub(crate) use logging::{LogStatement, Logging};
 pub(crate) use parameter::Context;
 pub use parameter::{Parameter, parse_bool};
+pub(crate) use planner::PlannerSettings;
 pub(crate) use snapshot::GucSnapshot;
 pub use undo::GucMark;
 pub(crate) use values::on_off;
@@ -117,7 +119,7 @@ impl Guc {
         self.derived.types.version
     }
 
-    /// Grows with every change of the version, of the search path and of the role that the session acts as.
+    /// Grows with every change of the version, of the search path, of the planner's settings and of the role that the session acts as.
     pub(crate) fn path_version(&self) -> u64 {
         self.path_version
     }
@@ -298,6 +300,7 @@ impl Guc {
         let next = Derived::of(self);
         if (&next.search_path, next.identity) != (&self.derived.search_path, self.derived.identity)
             || next.types.version != self.derived.types.version
+            || next.planner != self.derived.planner
         {
             self.path_version += 1;
         }
