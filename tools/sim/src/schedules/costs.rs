@@ -13,6 +13,7 @@
 //! | `together` | gives all tables one range, led by another node than meta |
 //! | `delegate HOW` | lets the next `count` delegate, with its steps as one `query`, a `pipeline` or `singly` |
 //! | `count` | runs the transaction several times, and shows the least of each count |
+//! | `hold TEXT` | runs it in another transaction, which stays open |
 //! | `beside TEXT` | sets the write that another node commits before each run of `follower` |
 //! | `follower HOW…` | counts on a follower of the tables, with its steps sent one by one, `prepared` or `unprepared` |
 //!
@@ -64,6 +65,7 @@ impl CostScript {
                 runs: 100,
                 sending: None,
                 writer: String::new(),
+                holder: None,
                 first_key: Key::default(),
             }
         });
@@ -102,6 +104,8 @@ struct Client {
     sending: Option<String>,
     /// See `beside`.
     writer: String,
+    /// See `hold`.
+    holder: Option<Connection>,
     /// Numbers the runs of `place` and `crossing`, above those of `count`.
     runs: u32,
     /// The tables begin here.
@@ -127,6 +131,10 @@ impl Client {
             "together" => self.together().await,
             "delegate" => self.sending = Some(text),
             "count" => return self.count().await,
+            "hold" => {
+                let holder = self.holder.insert(self.script.connect(PROXY).await);
+                holder.run(&format!("BEGIN; {text}")).await.expect(&text);
+            }
             "beside" => self.writer = text,
             "follower" => return self.count_on_follower(&text).await,
 
