@@ -87,6 +87,7 @@ pub(crate) struct Frame {
 
 /// Takes the first complete frame off the input; `None` until all of it has arrived. Every error is
 /// FATAL: after a wrong type or length we cannot tell where the next message begins.
+#[inline]
 pub(crate) fn take(
     input: &mut BytesMut,
     limits: &Limits,
@@ -115,6 +116,7 @@ pub(crate) fn take(
 }
 
 /// Type and length of the first frame; `None` until both have arrived.
+#[inline]
 pub(crate) fn header(
     input: &[u8],
     limits: &Limits,

@@ -63,7 +63,7 @@ impl Default for History {
 
 impl History {
     pub(super) fn count(&self, latency: Duration, has_failed: bool) {
-        let bucket = ((latency.as_micros() as f64).log2() * STEPS) as usize;
+        let bucket = ((latency.as_secs_f64() * 1e6).log2() * STEPS) as usize;
         self.latencies[bucket.min(BUCKETS - 1)].fetch_add(1, Relaxed);
         if has_failed {
             self.errors.fetch_add(1, Relaxed);

@@ -136,6 +136,7 @@ async fn step(event: FrontendEvent, session: &mut Session, client: &mut Client) 
             let bound = session.bind(&bind.portal, &bind.statement, &client.bind).await;
 
             // The values would keep the input buffer from serving again.
+            client.input.recycle(bind);
             client.bind.params.clear();
             client.bind.params.shrink_to(KEPT_PARAMS_MAX);
             bound?;

@@ -38,9 +38,9 @@ pub enum FrontendEvent {
     /// A simple query: one string with any number of statements.
     Query(ByteString),
     /// A call of a function by its OID. ReadyForQuery follows the answer, as after a simple query.
-    FunctionCall(FunctionCall),
+    FunctionCall(Box<FunctionCall>),
     Parse(Parse),
-    Bind(Bind),
+    Bind(Box<Bind>),
     Describe(Target),
     Execute(Execute),
     Close(Target),

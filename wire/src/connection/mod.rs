@@ -39,6 +39,8 @@ pub struct Connection {
     fatal: Option<WireError>,
     /// The character set of the client, if it is not UTF-8.
     charset: Option<Arc<dyn Charset>>,
+    /// Room for the next Bind.
+    spare: Option<Box<Bind>>,
 }
 
 impl Connection {
@@ -54,6 +56,7 @@ impl Connection {
             skip_until_sync: false,
             fatal: None,
             charset: None,
+            spare: None,
         }
     }
 
@@ -143,9 +146,17 @@ impl Connection {
 
         let (mut copy, mut events) = (BytesMut::from(&arrived[..end]), Vec::new());
         while let Some(frame) = frame::take(&mut copy, &self.limits, false).ok()? {
-            events.push(self.decoded(frame).ok()?);
+            events.push(self.decoded(frame, None).ok()?);
         }
         Some(events)
+    }
+
+    /// Takes back a message that has been handled, so that the next one needs no allocation.
+    pub fn recycle(&mut self, mut bind: Box<Bind>) {
+        // These share the input buffer, and would keep it from serving again.
+        bind.statement = Default::default();
+        bind.params = Default::default();
+        self.spare = Some(bind);
     }
 
     /// The server sends a question of an authentication method: answers to it are decoded.
@@ -250,16 +261,18 @@ impl Connection {
         }
 
         self.in_extended = frame.tag.is_extended();
-        self.decoded(frame).map(Some).map_err(|error| self.recover(error))
+        let spare = self.spare.take_if(|_| frame.tag == Tag::Bind);
+        self.decoded(frame, spare).map(Some).map_err(|error| self.recover(error))
     }
 
-    fn decoded(&self, frame: Frame) -> Result<FrontendEvent, WireError> {
+    #[inline]
+    fn decoded(&self, frame: Frame, spare: Option<Box<Bind>>) -> Result<FrontendEvent, WireError> {
         // ASCII is the same in all character sets.
         let charset = self.charset.as_deref().filter(|_| !frame.body.is_ascii());
-        let Some(charset) = charset else { return decode(&frame) };
-        match decode(&charset::frame_in_utf8(&frame, charset)?)? {
+        let Some(charset) = charset else { return decode(&frame, spare) };
+        match decode(&charset::frame_in_utf8(&frame, charset)?, spare)? {
             FrontendEvent::Bind(bind) => {
-                charset::bind_in_utf8(bind, charset).map(FrontendEvent::Bind)
+                charset::bind_in_utf8(*bind, charset).map(Box::new).map(FrontendEvent::Bind)
             }
             event => Ok(event),
         }
@@ -282,19 +295,23 @@ impl Connection {
 }
 
 /// Decodes the body of a message whose state has been checked.
-fn decode(frame: &Frame) -> Result<FrontendEvent, WireError> {
+fn decode(frame: &Frame, spare: Option<Box<Bind>>) -> Result<FrontendEvent, WireError> {
     let body = &frame.body;
 
     Ok(match frame.tag {
         Tag::Query => FrontendEvent::Query(frontend::query(body)?),
         Tag::Parse => FrontendEvent::Parse(Parse::decode(body)?),
-        Tag::Bind => FrontendEvent::Bind(Bind::decode(body)?),
+        Tag::Bind => {
+            let mut bind = spare.unwrap_or_default();
+            bind.decode(body)?;
+            FrontendEvent::Bind(bind)
+        }
         Tag::Describe => FrontendEvent::Describe(Target::decode(body, "DESCRIBE")?),
         Tag::Execute => FrontendEvent::Execute(Execute::decode(body)?),
         Tag::Close => FrontendEvent::Close(Target::decode(body, "CLOSE")?),
         Tag::Flush => frontend::empty(body, FrontendEvent::Flush)?,
         Tag::Sync => frontend::empty(body, FrontendEvent::Sync)?,
-        Tag::FunctionCall => FrontendEvent::FunctionCall(FunctionCall::decode(body)?),
+        Tag::FunctionCall => FrontendEvent::FunctionCall(Box::new(FunctionCall::decode(body)?)),
         // The caller has handled this type and the following ones. They only complete the match.
         Tag::Terminate => FrontendEvent::Terminate,
         Tag::CopyData => FrontendEvent::CopyData(body.clone()),

@@ -11,7 +11,7 @@ use smallvec::SmallVec;
 const NULL: i32 = -1;
 
 /// The portal to create.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Bind {
     /// Empty for the unnamed portal.
     pub portal: String,
@@ -122,13 +122,12 @@ impl Params {
 }
 
 impl Bind {
-    pub(crate) fn decode(body: &Bytes) -> Result<Bind, WireError> {
+    pub(crate) fn decode(&mut self, body: &Bytes) -> Result<(), WireError> {
         let mut reader = BodyReader::new(body);
-        let portal = reader.text()?.to_owned();
-        let statement = reader.shared_text()?;
-        let params = Params::decode(&mut reader, body)?;
-        let result_formats = Formats::decode(&mut reader)?;
-        reader.end()?;
-        Ok(Bind { portal, statement, params, result_formats })
+        self.portal = reader.text()?.to_owned();
+        self.statement = reader.shared_text()?;
+        self.params = Params::decode(&mut reader, body)?;
+        self.result_formats = Formats::decode(&mut reader)?;
+        reader.end()
     }
 }

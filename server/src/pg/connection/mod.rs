@@ -25,6 +25,7 @@ use startup::{converse, log_in};
 use std::io;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
@@ -95,7 +96,7 @@ async fn messages(
     let stop_of_stream = session.is_replication().then(|| stop.clone());
 
     // One future for all messages: it enters the list of those that wait for the stop only once.
-    let mut stopping = pin!(stopped(stop));
+    let mut stopping = pin!(stopped_in_task(stop));
     loop {
         match client.next_event() {
             Ok(Some(event)) => {
@@ -192,6 +193,21 @@ fn send_notifications(client: &mut Client, session: &Session) -> bool {
 async fn stopped(stop: &mut watch::Receiver<bool>) {
     // An error means that the sender was dropped, which also means that the server stops.
     let _ = stop.wait_for(|stop| *stop).await;
+}
+
+/// The same for one task that polls it often. Its waker stays registered, so later polls need not lock the list of all waiters.
+async fn stopped_in_task(stop: &mut watch::Receiver<bool>) {
+    let (unseen, mut is_registered) = (stop.clone(), false);
+    let mut stopped = pin!(tokio::task::unconstrained(stopped(stop)));
+    std::future::poll_fn(|cx| {
+        match std::mem::replace(&mut is_registered, true)
+            && matches!(unseen.has_changed(), Ok(false))
+        {
+            true => Poll::Pending,
+            false => stopped.as_mut().poll(cx),
+        }
+    })
+    .await
 }
 
 /// Completes when a transaction was idle for longer than the session allows.
