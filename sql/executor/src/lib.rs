@@ -100,27 +100,22 @@ enum Phase {
 /// Begins a run. Nothing is read or written before the first [`Execution::next_batch`].
 pub fn start(plan: &Arc<Plan>, params: Arc<[Datum]>, context: Context) -> Execution {
     tracing::trace!(target: "statement", "executor::start");
-    let mut state = State::new(plan, params, context);
-    Buffers { pool: state.pool, stored: state.stored } = idle::take_buffers();
-
-    let stopwatch = Stopwatch::of(&mut state);
+    let stopwatch = Stopwatch::of(plan, &*context.host);
+    let counts = stopwatch.is_some() && Stopwatch::analyzes(plan);
     let may_keep = plan.explain.is_none()
-        && state.stats.is_none()
+        && !counts
         && !plan.has_large_constant
         && tree_bytes(plan) <= idle::TREE_BYTES_MAX;
     let kept_as = plan.identity.begin_run().filter(|_| may_keep);
-    let root = match kept_as.and_then(idle::take_tree) {
-        Some(tree) => {
-            (state.subplans, state.references) = (tree.subplans, tree.references);
-            tree.root
-        }
-        None => build(&plan.root),
-    };
+    let OperatorTree { root, subplans, parents } =
+        kept_as.and_then(idle::take_tree).unwrap_or_else(|| OperatorTree::new(build(&plan.root)));
+    let buffers = idle::take_buffers();
+
     Execution {
         root,
         kept_as,
         plan: plan.clone(),
-        state,
+        state: State::with_kept(plan, params, context, buffers, subplans, parents, counts),
         phase: Phase::New,
         wanted: usize::MAX,
         holds_rows: plan.may_restart,
@@ -378,12 +373,11 @@ impl Drop for Execution {
         if let Some(number) = self.kept_as
             && root.reset()
         {
-            state.references.reset();
-            let (subplans, references) = (take(&mut state.subplans), take(&mut state.references));
+            let (subplans, parents) = (take(&mut state.subplans), state.references.take_parents());
             idle::keep_tree(
                 number,
                 tree_bytes(&self.plan),
-                OperatorTree { root, subplans, references },
+                OperatorTree { root, subplans, parents },
             );
         }
     }

@@ -8,16 +8,16 @@ use crate::host::TableUse;
 use crate::op::{BuildSide, Operator, PrefetchedRows, ScanDirection, build};
 use crate::owner::TxnOwner;
 use crate::reuse::BatchPool;
+use crate::reuse::idle::Buffers;
 use crate::runtime_filters::RuntimeFilters;
 use crate::spill::ResourceLimits;
-use crate::write::{InheritedRows, References, Spilling};
+use crate::write::{InheritedRows, ParentChecks, References, Spilling};
 use base::RowBuffer;
 use plan::batch::Batch;
 use plan::eval::{Answers, Env, Largest, SearchedArrays};
 use plan::physical::{Pace, PhysicalPlan, Scan};
 use plan::{OutputColumn, Plan};
 use rustc_hash::FxHashMap;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, sqlstate};
 
@@ -64,7 +64,7 @@ pub struct State {
     /// Set if the plan scrolls.
     pub(crate) direction: Option<ScanDirection>,
     /// Rows of WITH queries, by number.
-    pub ctes: BTreeMap<usize, CteRows>,
+    pub ctes: FxHashMap<usize, CteRows>,
     /// Rows that are kept for all runs of the plan around them, by the operator that does so.
     pub(crate) steady: FxHashMap<usize, CteRows>,
     /// Tables of such rows, by the joins that have built them.
@@ -78,7 +78,7 @@ pub struct State {
     pub(crate) rule_results: Vec<RuleResult>,
     /// Counters of the operators, for EXPLAIN ANALYZE.
     pub stats: Option<Vec<NodeStats>>,
-    pub(crate) parallel_joins: BTreeMap<usize, crate::parallel::JoinStats>,
+    pub(crate) parallel_joins: FxHashMap<usize, crate::parallel::JoinStats>,
     memory: usize,
     /// A function has made a set of many rows. They are not part of `memory`.
     has_large_set: bool,
@@ -140,6 +140,28 @@ pub enum SortUse {
 
 impl State {
     pub(crate) fn new(plan: &Arc<Plan>, params: Arc<[Datum]>, context: Context) -> State {
+        State::with_kept(
+            plan,
+            params,
+            context,
+            Buffers::default(),
+            FxHashMap::default(),
+            None,
+            false,
+        )
+    }
+
+    /// With what an earlier run has left. Inlined, it is built in place.
+    #[inline(always)]
+    pub(crate) fn with_kept(
+        plan: &Arc<Plan>,
+        params: Arc<[Datum]>,
+        context: Context,
+        Buffers { pool, stored }: Buffers,
+        subplans: FxHashMap<usize, Box<dyn Operator>>,
+        parents: Option<Box<ParentChecks>>,
+        wants_stats: bool,
+    ) -> State {
         let analyze = plan.explain.is_some_and(|explain| explain.analyze);
 
         State {
@@ -154,15 +176,15 @@ impl State {
             search_floor: None,
             demand: None,
             direction: None,
-            ctes: BTreeMap::new(),
+            ctes: FxHashMap::default(),
             steady: FxHashMap::default(),
             tables: FxHashMap::default(),
-            references: References::default(),
+            references: References::with_parents(parents),
             seen: InheritedRows::default(),
             spilling: Spilling::default(),
             rule_results: Vec::new(),
-            stats: analyze.then(|| vec![NodeStats::default(); plan.node_count]),
-            parallel_joins: BTreeMap::new(),
+            stats: (analyze || wants_stats).then(|| vec![NodeStats::default(); plan.node_count]),
+            parallel_joins: FxHashMap::default(),
             memory: 0,
             has_large_set: false,
             lasting: 0,
@@ -172,9 +194,9 @@ impl State {
             runtime_filters: RuntimeFilters::default(),
             search_round: Default::default(),
             ahead: PrefetchedRows::default(),
-            pool: BatchPool::default(),
-            stored: RowBuffer::default(),
-            subplans: FxHashMap::default(),
+            pool,
+            stored,
+            subplans,
             unchecked_calls: if analyze { 0 } else { UNCHECKED_CALLS },
         }
     }

@@ -2,8 +2,10 @@
 
 use super::node::PlanNode;
 use super::{Requests, footer, json, text, xml, yaml};
-use crate::{ExecResult, Execution, NodeStats, State, TxnOwner};
+use crate::host::Surroundings;
+use crate::{ExecResult, Execution, State, TxnOwner};
 use base::BoxFuture;
+use plan::Plan;
 use plan::{Batch, ExplainFormat};
 use serde_json::{Map, Value};
 use std::hash::{DefaultHasher, Hasher};
@@ -19,21 +21,25 @@ pub(crate) struct Stopwatch {
 impl Stopwatch {
     /// For a run that may be logged.
     #[inline]
-    pub(crate) fn of(state: &mut State) -> Option<Box<Stopwatch>> {
-        let (config, _) = *state.plan.options.as_ref()?.auto_explain.as_ref()?;
-        Stopwatch::sampled(state, config.sample_rate, config.explain.analyze)
+    pub(crate) fn of(plan: &Plan, host: &dyn Surroundings) -> Option<Box<Stopwatch>> {
+        let (config, _) = *plan.options.as_ref()?.auto_explain.as_ref()?;
+        Stopwatch::sampled(host, config.sample_rate)
+    }
+
+    pub(crate) fn analyzes(plan: &Plan) -> bool {
+        plan.options
+            .iter()
+            .flat_map(|own| &own.auto_explain)
+            .any(|(config, _)| config.explain.analyze)
     }
 
     #[cold]
-    fn sampled(state: &mut State, rate: f64, analyzes: bool) -> Option<Box<Stopwatch>> {
+    fn sampled(host: &dyn Surroundings, rate: f64) -> Option<Box<Stopwatch>> {
         // A draw from the session's generator would change what `random()` gives after `setseed`.
         let mut hasher = DefaultHasher::new();
-        hasher.write_i64(now(state));
+        hasher.write_i64(host.functions().clock_timestamp());
         if hasher.finish() as f64 / u64::MAX as f64 > rate {
             return None;
-        }
-        if analyzes {
-            state.stats = Some(vec![NodeStats::default(); state.plan.node_count]);
         }
         Some(Box::default())
     }

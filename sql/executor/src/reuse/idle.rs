@@ -2,7 +2,7 @@
 
 use super::BatchPool;
 use crate::op::Operator;
-use crate::write::References;
+use crate::write::ParentChecks;
 use base::RowBuffer;
 use base::cache::{Cache, LockedCache};
 use rustc_hash::FxHashMap;
@@ -22,7 +22,13 @@ const COPIES_MAX: usize = 8;
 pub(crate) struct OperatorTree {
     pub root: Box<dyn Operator>,
     pub subplans: FxHashMap<usize, Box<dyn Operator>>,
-    pub references: References,
+    pub parents: Option<Box<ParentChecks>>,
+}
+
+impl OperatorTree {
+    pub(crate) fn new(root: Box<dyn Operator>) -> OperatorTree {
+        OperatorTree { root, subplans: FxHashMap::default(), parents: None }
+    }
 }
 
 /// Memory that serves any plan.

@@ -47,7 +47,8 @@ use std::sync::Arc;
 use stored::{Spool, StoredEvents, is_large};
 use txn::Txn;
 use types::{Datum, Oid, Record, Settings, SqlResult};
-use wanted::{ParentChecks, WantedKeys};
+pub(crate) use wanted::ParentChecks;
+use wanted::WantedKeys;
 
 /// About what a deferred event keeps of its plan.
 const PLAN_BYTES: usize = 1 << 10;
@@ -263,10 +264,15 @@ impl References {
         self
     }
 
-    /// Between two runs: forgets everything, and keeps the memory for checks of parents.
-    pub(crate) fn reset(&mut self) {
-        *self = References { parents: self.parents.take(), ..References::default() };
+    /// The memory for checks of parents, for the next run.
+    pub(crate) fn take_parents(&mut self) -> Option<Box<ParentChecks>> {
         self.parents.iter_mut().for_each(|checks| checks.reset());
+        self.parents.take()
+    }
+
+    #[inline]
+    pub(crate) fn with_parents(parents: Option<Box<ParentChecks>>) -> References {
+        References { parents, ..References::default() }
     }
 
     fn extend(&mut self, more: References) {
@@ -376,10 +382,10 @@ pub(crate) async fn check_references(cx: &mut Cx<'_>) -> ExecResult<()> {
     }
 
     cx.state.references.spool = Spool::default();
-    let noted = std::mem::take(&mut cx.state.references.now);
-    if noted.is_empty() {
+    if cx.state.references.now.is_empty() {
         return Ok(());
     }
+    let noted = std::mem::take(&mut cx.state.references.now);
     let later = QueueRun::new(cx.txn, cx.state.context()).run(noted).await?;
     cx.state.references.later.append(later);
     Ok(())

@@ -52,7 +52,7 @@ struct WantedKey {
 
 /// Gathers such keys and checks them, in memory that is kept between runs.
 #[derive(Default)]
-pub(super) struct ParentChecks {
+pub(crate) struct ParentChecks {
     pub(super) wanted: WantedKeys,
     seen: FxHashSet<Bytes>,
     /// Earlier keys, if there are many.
