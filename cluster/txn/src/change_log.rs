@@ -46,6 +46,14 @@ fn row_bytes(entry: &LogEntry) -> usize {
 }
 
 impl ChangeLog {
+    pub(crate) fn is_unused(&self) -> bool {
+        self.database == 0
+            && self.entries.is_empty()
+            && self.descriptors.is_empty()
+            && self.unlogged.is_empty()
+            && self.unlogged_rows == 0
+    }
+
     /// The number of the next entry.
     pub(crate) fn mark(&self) -> u64 {
         self.spilled + self.entries.len() as u64

@@ -38,6 +38,10 @@ struct PrivateSpan {
 }
 
 impl PrivateSpans {
+    pub(crate) fn is_unused(&self) -> bool {
+        self.spans.is_empty() && self.excluded.is_empty()
+    }
+
     pub(crate) fn exclude(&mut self, span: Span) {
         if !self.excluded.contains(&span) {
             self.excluded.push(span);

@@ -19,6 +19,10 @@ pub(crate) struct ReadLog {
 }
 
 impl ReadLog {
+    pub(crate) fn is_unused(&self) -> bool {
+        self.is_empty() && self.guarded.is_empty()
+    }
+
     /// True if the commit has nothing to check.
     pub(crate) fn is_empty(&self) -> bool {
         self.checked.is_empty() && self.in_flight.is_empty()

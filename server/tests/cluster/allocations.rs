@@ -7,7 +7,8 @@ use std::process::Command;
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/statements");
 
 /// A script, the transactions of one measurement, and the most allocations of each.
-const LIMITS: [(&str, u64, u64); 4] = [
+const LIMITS: [(&str, u64, u64); 5] = [
+    ("select_one", 1_000, 10),
     ("read_by_key", 1_000, 30),
     ("read_by_index", 1_000, 30),
     ("new_order", 60, 700),

@@ -67,6 +67,19 @@ pub(crate) struct WriteBuffer {
 }
 
 impl WriteBuffer {
+    pub(crate) fn is_unused(&self) -> bool {
+        self.is_empty()
+            && self.bytes + self.earlier_bytes == 0
+            && self.undo.is_empty()
+            && self.unchecked.is_empty()
+            && self.empty.is_empty()
+    }
+
+    /// For an unused one.
+    pub(crate) fn reset_timeline(&mut self) {
+        self.timeline = Timeline::default();
+    }
+
     /// The changes as they are now, for a caller that only reads.
     pub(crate) fn to_read(&self) -> WriteBuffer {
         let timeline = Timeline { sequence: self.timeline.sequence, ..Timeline::default() };

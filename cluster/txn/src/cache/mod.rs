@@ -90,6 +90,12 @@ pub(crate) struct CacheUse {
     unchecked: Vec<(Key, HeldLock)>,
 }
 
+impl CacheUse {
+    pub(crate) fn is_unused(&self) -> bool {
+        self.stripe.is_none() && self.locked.is_empty() && self.unchecked.is_empty()
+    }
+}
+
 /// System tables are never cached.
 fn user_table(key: &Key) -> Option<u32> {
     layout::table_of(key).filter(|table| *table >= layout::FIRST_USER_OID)

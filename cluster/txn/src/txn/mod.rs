@@ -1,6 +1,7 @@
 //! One transaction: its state, and the parts of its life that send nothing. Reading, locking and
 //! the commit have files of their own.
 
+mod reuse;
 mod savepoint;
 mod snapshot;
 mod write;

@@ -1,6 +1,7 @@
 //! Command tags.
 
-use std::io::Write;
+/// Room for a command and twenty digits.
+const TAG_BYTES: usize = 32;
 
 /// What CommandComplete says.
 pub(crate) enum CommandTag {
@@ -23,9 +24,16 @@ impl CommandTag {
     pub(crate) fn with_text(&self, take: impl FnOnce(&str)) {
         match self {
             CommandTag::Counted(command, rows) => {
-                let mut out = std::io::Cursor::new([0; 32]);
-                write!(out, "{command} {rows}").expect("room for a command and twenty digits");
-                take(str::from_utf8(&out.get_ref()[..out.position() as usize]).expect("a text"));
+                // `write!` would take 400 instructions.
+                let (mut out, mut start, mut rest) = ([b' '; TAG_BYTES], TAG_BYTES, *rows);
+                while start == TAG_BYTES || rest > 0 {
+                    start -= 1;
+                    (out[start], rest) = (b'0' + (rest % 10) as u8, rest / 10);
+                }
+
+                let tag = &mut out[start - 1 - command.len()..];
+                tag[..command.len()].copy_from_slice(command.as_bytes());
+                take(str::from_utf8(tag).expect("a text"));
             }
             CommandTag::Text(text) => take(text),
         }

@@ -28,6 +28,15 @@ use types::{SqlError, SqlResult, sqlstate};
 
 /// A transaction under the session's defaults. `started` is what `now()` gives in it.
 pub(crate) fn begin_transaction(shared: &Arc<SessionState>, started: i64) -> Box<Transaction> {
+    begin_reusing(None, shared, started)
+}
+
+/// The same in the place of one that [`try_commit`] has ended.
+pub(crate) fn begin_reusing(
+    ended: Option<Box<Transaction>>,
+    shared: &Arc<SessionState>,
+    started: i64,
+) -> Box<Transaction> {
     let mut guc = shared.guc.lock();
     let is_for_past = shared.is_in_past() && !guc.derived().is_read_only;
     let (isolation, is_read_only) =
@@ -48,8 +57,19 @@ pub(crate) fn begin_transaction(shared: &Arc<SessionState>, started: i64) -> Box
     let statement = guc.derived().types.statement_timestamp;
     guc.set_times(started, statement);
     shared.time_transaction(&guc);
-    let txn = begin(shared, &guc, isolation);
-    let mut transaction = Box::new(Transaction::new(shared, txn, isolation, is_read_only, started));
+    let mut transaction = match ended {
+        Some(mut ended) => {
+            ended.begin_again(shared, &guc, isolation, is_read_only, started);
+            ended
+        }
+        None => {
+            let txn = begin(shared, &guc, isolation);
+            Box::write(
+                Box::new_uninit(),
+                Transaction::new(shared, txn, isolation, is_read_only, started),
+            )
+        }
+    };
     transaction.is_read_only_for_past = is_for_past;
     *shared.transaction.id.lock() = transaction.id.clone();
     transaction
@@ -139,6 +159,21 @@ pub(super) async fn run_deferred(
         Box::pin(referential::check(shared, transaction, deferred)).await?;
     }
     Ok(())
+}
+
+/// [`commit`] if neither the transaction nor its session has anything to do at its end.
+pub(crate) fn try_commit(shared: &SessionState, transaction: &mut Transaction) -> bool {
+    let has_ended = shared.shadow.is_none()
+        && !shared.has_commit_actions.load(Ordering::Relaxed)
+        && shared.pending.lock().is_empty()
+        && shared.transaction.advisory.lock().is_empty()
+        && cursors::to_hold(shared).is_empty()
+        && transaction.try_end_reading();
+    if has_ended {
+        shared.count_in_database(Counter::Commits);
+        shared.commit_settings();
+    }
+    has_ended
 }
 
 /// Commits, then does what DDL has left to be done.

@@ -103,7 +103,9 @@ pub(crate) async fn work(
     match job {
         Job::Plan { statement, planned, params, output } => {
             let planned = plan_of(shared, transaction, statement, planned.take())?;
-            let mut run = planned.start((*params).clone(), shared.settings())?;
+            // A run is large, and would be copied out of a result.
+            planned.check()?;
+            let mut run = planned.start_unchecked((*params).clone(), shared.settings());
             query::run_plan(shared, transaction, &mut run, *output, is_alone, sink)
                 .await
                 .map(JobResult::Tag)

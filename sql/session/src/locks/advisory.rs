@@ -72,6 +72,10 @@ pub(crate) struct Request {
 }
 
 impl AdvisoryLocks {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.held.is_empty()
+    }
+
     /// What is locked, and whether others may share it.
     pub(crate) fn held(&self) -> Vec<HeldLock> {
         self.held.keys().copied().collect()

@@ -81,39 +81,59 @@ pub(crate) struct Portals(Mutex<PortalTable>);
 #[derive(Default)]
 pub(crate) struct PortalTable {
     by_name: FxHashMap<String, Portal>,
+    /// The one with the empty name, which most statements use.
+    nameless: Option<Portal>,
     /// Number of the newest portal.
     last: u64,
     /// Names that were made up for cursors.
     unnamed: u64,
 }
 
+impl PortalTable {
+    fn get(&self, name: &str) -> Option<&Portal> {
+        if name.is_empty() { self.nameless.as_ref() } else { self.by_name.get(name) }
+    }
+
+    fn iter(&self) -> impl Iterator<Item = (&str, &Portal)> {
+        let named = self.by_name.iter().map(|(name, portal)| (name.as_str(), portal));
+        named.chain(self.nameless.iter().map(|portal| ("", portal)))
+    }
+}
+
 impl Portals {
     pub(crate) fn contains(&self, name: &str) -> bool {
-        self.0.lock().by_name.contains_key(name)
+        self.0.lock().get(name).is_some()
     }
 
+    #[inline]
     pub(crate) fn take(&self, name: &str) -> Option<Portal> {
         let mut table = self.0.lock();
-        table.by_name.remove(name)
+        if name.is_empty() { table.nameless.take() } else { table.by_name.remove(name) }
     }
 
+    #[inline]
     pub(crate) fn put(&self, name: &str, portal: Portal) {
         let mut table = self.0.lock();
-        table.by_name.insert(name.to_owned(), portal);
+        match name {
+            "" => table.nameless = Some(portal),
+            _ => _ = table.by_name.insert(name.to_owned(), portal),
+        }
     }
 
     pub(crate) fn any(&self, test: impl Fn(&Portal) -> bool) -> bool {
-        self.0.lock().by_name.values().any(test)
+        self.0.lock().iter().any(|(_, portal)| test(portal))
     }
 
     /// Keeps those that pass, and closes the others.
     pub(crate) fn retain(&self, stays: impl Fn(&Portal) -> bool) {
         // What they hold on to is given up without the lock.
         let gone: Vec<Portal> = {
-            let named = &mut self.0.lock().by_name;
-            let names: Vec<String> =
-                named.iter().filter(|(_, p)| !stays(p)).map(|(name, _)| name.clone()).collect();
-            names.iter().filter_map(|name| named.remove(name)).collect()
+            let PortalTable { by_name, nameless, .. } = &mut *self.0.lock();
+            if nameless.is_none() && by_name.is_empty() {
+                return;
+            }
+            let named = by_name.extract_if(|_, portal| !stays(portal)).map(|(_, portal)| portal);
+            named.chain(nameless.take_if(|portal| !stays(portal))).collect()
         };
         drop(gone);
     }
@@ -121,12 +141,12 @@ impl Portals {
     /// The names of some of them.
     pub(crate) fn names(&self, is_meant: impl Fn(&Portal) -> bool) -> Vec<String> {
         let named = self.0.lock();
-        named.by_name.iter().filter(|(_, p)| is_meant(p)).map(|(name, _)| name.clone()).collect()
+        named.iter().filter(|(_, p)| is_meant(p)).map(|(name, _)| name.to_owned()).collect()
     }
 
     /// What is asked of a portal; `None` if there is none of that name.
     pub(crate) fn of<T>(&self, name: &str, ask: impl FnOnce(&Portal) -> T) -> Option<T> {
-        self.0.lock().by_name.get(name).map(ask)
+        self.0.lock().get(name).map(ask)
     }
 
     /// The columns of a portal.

@@ -182,6 +182,10 @@ pub(crate) struct StoredCatalog {
 }
 
 impl StoredCatalog {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.tables.is_empty() && self.empty.is_empty() && self.whole.is_none()
+    }
+
     /// What was read at this time. What was read at another one is forgotten.
     pub(crate) fn at(&mut self, at: Timestamp) -> &mut StoredCatalog {
         if self.at != at {

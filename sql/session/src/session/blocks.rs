@@ -26,6 +26,9 @@ impl Session {
     pub(super) fn new_transaction(&mut self) -> Box<Transaction> {
         // It begins with its first statement, whose constants, such as `'now'::timestamp`, are known by now.
         let started = self.shared.guc.lock().derived().types.statement_timestamp;
+        if self.kept.transaction.is_some() {
+            return ending::begin_reusing(self.kept.transaction.take(), &self.shared, started);
+        }
         let mut transaction = ending::begin_transaction(&self.shared, started);
         transaction.functions = std::mem::take(&mut self.kept.functions);
         transaction
@@ -37,6 +40,10 @@ impl Session {
         mut transaction: Box<Transaction>,
     ) -> SqlResult<()> {
         tracing::trace!(target: "statement", "Session::commit_transaction");
+        if ending::try_commit(&self.shared, &mut transaction) {
+            self.kept.transaction = Some(transaction);
+            return Ok(());
+        }
         self.kept.functions = transaction.functions.take_lasting();
         commit_within_budget(&mut self.kept.commit, &self.shared, transaction).await
     }

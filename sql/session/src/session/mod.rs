@@ -101,7 +101,7 @@ use crate::state::engine::Engine;
 use crate::state::listed_session::SessionInfo;
 use crate::state::notify::Arrived;
 use crate::state::session_state::SessionState;
-use crate::transaction::State;
+use crate::transaction::{State, Transaction};
 use base::{BoxFuture, Clock};
 use catalog::notifications::Notification;
 use executor::Frame;
@@ -138,6 +138,8 @@ struct Kept {
     /// Those of the last Bind message.
     formats: Arc<[Format]>,
     functions: FunctionCache,
+    /// One that has ended, and still has its functions.
+    transaction: Option<Box<Transaction>>,
 }
 
 /// What a view was made from: a new one is needed when it differs.
@@ -325,8 +327,18 @@ impl Session {
 
     /// Sends notices that have gathered, in the character set that the client may have asked for.
     fn send_reports(&mut self, sink: &mut dyn RowSink) {
+        sink.set_charset(self.shared.guc.lock().derived().charset);
+        let sent = self.shared.notices_sent.swap(0, Ordering::Relaxed);
+        if !self.shared.notices.lock().is_empty() {
+            self.send_notices(sent, sink);
+        }
+    }
+
+    /// Those after the first ones, which were sent ahead.
+    #[cold]
+    fn send_notices(&mut self, sent: usize, sink: &mut dyn RowSink) {
         let mut notices = std::mem::take(&mut *self.shared.notices.lock());
-        notices.drain(..self.shared.notices_sent.swap(0, Ordering::Relaxed).min(notices.len()));
+        notices.drain(..sent.min(notices.len()));
 
         // The output takes a copy of them all. A statement that is refused for them loses the later ones.
         if types::memory::need(2 * notices.iter().map(notice_bytes).sum::<usize>()).is_err() {
@@ -343,7 +355,6 @@ impl Session {
         }
 
         let guc = self.shared.guc.lock();
-        sink.set_charset(guc.derived().charset);
         for notice in notices.iter().filter(|n| guc.derived().wants(n.severity)) {
             sink.notice(notice);
         }

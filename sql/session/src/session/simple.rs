@@ -177,7 +177,6 @@ impl Session {
 
     /// Notes times and deadlines of a statement that begins now.
     pub(super) fn start_statement(&mut self) {
-        let now = self.now_micros();
         let mut guc = self.shared.guc.lock();
 
         // `now()` is the time of the transaction, `statement_timestamp()` that of the statement.
@@ -186,7 +185,7 @@ impl Session {
                 open.txn.set_lock_timeout(guc.derived().lock_timeout);
                 open.txn.set_spill_bytes(guc.derived().spill_bytes);
                 open.txn.disable_shortcuts(guc.derived().disabled_shortcuts);
-                guc.set_times(open.started, now);
+                guc.set_times(open.started, self.shared.now_micros());
             }
             // The time of its text, so that `now()` and `'now'` are the same.
             _ => {

@@ -238,6 +238,14 @@ impl SessionSequences {
 
     /// Returns the sequences of which the statement has taken many values or left some, and how many it has taken.
     pub(crate) fn end_statement(&mut self, engine: &Engine) -> Vec<(Arc<Sequence>, i64)> {
+        if self.taken.is_empty()
+            && self.prefetches.is_empty()
+            && self.drawn.is_empty()
+            && self.unused.is_empty()
+        {
+            return Vec::new();
+        }
+
         for own in self.prefetches.values().filter(|own| !own.values.is_empty()) {
             engine.counters().ordered.put_back(engine.client(), &own.sequence, own.values);
             self.in_bulk.retain(|other| other.storage_id != own.sequence.storage_id);

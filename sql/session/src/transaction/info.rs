@@ -140,12 +140,17 @@ impl Pins {
         self.pins.retain(|pin| pin.table() != table);
         self.info.tables.lock().retain(|(used, _)| *used != table);
     }
+
+    pub(super) fn clear(&mut self) {
+        if !self.pins.is_empty() {
+            self.info.tables.lock().clear();
+            self.pins.clear();
+        }
+    }
 }
 
 impl Drop for Pins {
     fn drop(&mut self) {
-        if !self.pins.is_empty() {
-            self.info.tables.lock().clear();
-        }
+        self.clear();
     }
 }

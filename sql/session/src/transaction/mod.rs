@@ -13,6 +13,7 @@ pub mod prepared;
 pub(crate) mod prepared_reads;
 pub mod prepared_recovery;
 pub(crate) mod referential;
+mod reuse;
 pub(crate) mod shared_snapshot;
 mod spill;
 mod uncommitted_types;
@@ -241,15 +242,20 @@ impl Transaction {
 pub fn begin(shared: &SessionState, guc: &Guc, isolation: Isolation) -> Txn {
     // A read-only transaction may write to temporary tables and large objects. So its statements are
     // checked, and not what the store is told.
-    let past = shared.past();
-    let isolation = if past.is_some() { Isolation::RepeatableRead } else { isolation };
-    let mut txn = shared.engine.client().begin(isolation, false);
-    past.into_iter().for_each(|past| txn.set_snapshot(past.at));
-
+    let mut txn = shared.engine.client().begin(store_isolation(shared, isolation), false);
     txn.set_watch(shared.transaction.rows.clone());
+    configure(&mut txn, shared, guc);
+    txn
+}
+
+fn store_isolation(shared: &SessionState, isolation: Isolation) -> Isolation {
+    if shared.is_in_past() { Isolation::RepeatableRead } else { isolation }
+}
+
+fn configure(txn: &mut Txn, shared: &SessionState, guc: &Guc) {
+    shared.past().into_iter().for_each(|past| txn.set_snapshot(past.at));
     txn.set_lock_timeout(guc.derived().lock_timeout);
     txn.set_spill_bytes(guc.derived().spill_bytes);
     txn.disable_shortcuts(guc.derived().disabled_shortcuts);
     txn.set_follower_reads(guc.derived().follower_reads);
-    txn
 }

@@ -65,6 +65,12 @@ type ViewKey = (u64, u64, u64, usize, Option<Timestamp>);
 impl Cache {
     /// The transaction ends. Returns what may serve the next one.
     pub(crate) fn take_lasting(&mut self) -> Cache {
+        self.keep_lasting();
+        std::mem::take(self)
+    }
+
+    /// The same in place.
+    pub(crate) fn keep_lasting(&mut self) {
         if let Some(code) = &self.code {
             let mut code = code.0.lock();
             if std::mem::take(&mut self.has_new_bodies) {
@@ -78,7 +84,6 @@ impl Cache {
         }
 
         self.is_view_inherited = true;
-        std::mem::take(self)
     }
 
     /// Nobody may ask the memory budget under this lock.

@@ -41,7 +41,7 @@ pub use values::{boolean_option, split_names};
 use catalog::Oid;
 use change::{WITH_OIDS, changeable, check_without_oids, checked, unrecognized};
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use types::{PostgresVersion, SqlResult};
 
 /// What the server's own sessions take from the settings of a database, because functions may rely on it.
@@ -77,10 +77,10 @@ pub fn parameters() -> &'static [Parameter] {
 
 /// A parameter by name, in any case.
 pub fn parameter(name: &str) -> Option<&'static Parameter> {
-    let lower = |byte: u8| byte.to_ascii_lowercase();
-    let at =
-        table::TABLE.binary_search_by(|p| p.name.bytes().map(lower).cmp(name.bytes().map(lower)));
-    at.ok().map(|at| &table::TABLE[at])
+    static BY_NAME: LazyLock<rustc_hash::FxHashMap<String, &Parameter>> = LazyLock::new(|| {
+        table::TABLE.iter().map(|own| (own.name.to_ascii_lowercase(), own)).collect()
+    });
+    BY_NAME.get(name).or_else(|| BY_NAME.get(&name.to_ascii_lowercase())).copied()
 }
 
 impl Guc {
