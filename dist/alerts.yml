@@ -88,6 +88,11 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations: {summary: "The verified backup of schedule {{ $labels.schedule }} is six hours late."}
+      - alert: ShardDBStandbyBehind
+        expr: time() - max by (job) (sharddb_standby_timestamp_seconds > 0) > 120
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "A standby is more than two minutes behind its primary."}
       - alert: ShardDBJobRetrying
         expr: max by (kind) (sharddb_jobs{state="retrying"}) > 0
         for: 5m

@@ -41,7 +41,7 @@ impl Garbage {
     }
 
     /// True if a table keeps rows or entries under these keys.
-    pub(crate) fn is_named_by(&self, table: &Table) -> bool {
+    pub fn is_named_by(&self, table: &Table) -> bool {
         let is_live = |id| table.index(id).is_some_and(|index| index.state != IndexState::Failed);
         table.storage_id == self.storage && self.index.is_none_or(is_live)
     }
@@ -61,9 +61,9 @@ impl Garbage {
         out
     }
 
-    fn decode(key: &Key, value: &[u8]) -> Result<Garbage, CodecError> {
+    /// What the key of a note tells. The storage stands in for the table.
+    pub fn of_key(key: &[u8]) -> Result<Garbage, CodecError> {
         let malformed = || CodecError("garbage");
-        // The storage and the index are in the key, the table in the value.
         let (_, _, columns) = layout::split_key(key).ok_or_else(malformed)?;
         let mut reader = KeyReader::new(columns);
         let mut number = || -> Result<i64, CodecError> {
@@ -73,12 +73,13 @@ impl Garbage {
 
         let storage = u32::try_from(number()?).map_err(|_| malformed())?;
         let index = u16::try_from(number()?).map_err(|_| malformed())?;
+        Ok(Garbage { storage, index: (index != 0).then_some(index), table: storage })
+    }
 
-        let (&[VERSION], rest) = value.split_at_checked(1).ok_or_else(malformed)? else {
-            return Err(CodecError("garbage version"));
-        };
-        let table = rest.try_into().map(u32::from_le_bytes).map_err(|_| malformed())?;
-        Ok(Garbage { storage, index: (index != 0).then_some(index), table })
+    fn decode(key: &Key, value: &[u8]) -> Result<Garbage, CodecError> {
+        let [VERSION, rest @ ..] = value else { return Err(CodecError("garbage version")) };
+        let table = rest.try_into().map(u32::from_le_bytes).map_err(|_| CodecError("garbage"))?;
+        Ok(Garbage { table, ..Garbage::of_key(key)? })
     }
 }
 

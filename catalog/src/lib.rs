@@ -33,6 +33,7 @@ pub mod large_objects;
 pub mod notifications;
 mod ordered_sequences;
 mod pending;
+pub mod standby;
 pub mod statistics;
 pub mod store;
 mod sweeper;
@@ -52,3 +53,6 @@ pub use schema::*;
 pub use sweeper::Sweeper;
 pub use templates::{is_builtin_public, is_builtin_template};
 pub use wait_queue::{Poller, Pollers, Wakeup};
+
+/// How many OIDs a node fetches at once.
+pub const OID_BLOCK: u64 = 64;

@@ -76,6 +76,32 @@ pub fn remove(txn: &mut Txn, changes: &mut CatalogChanges, old: &Descriptor) {
     changes.remove(old.oid());
 }
 
+/// Replaces (`Some`) and drops (`None`) objects without locks, for the only writer of a catalog. `stored` is what it holds.
+pub fn overwrite(
+    txn: &mut Txn,
+    changes: &mut CatalogChanges,
+    stored: &schema::CatalogSnapshot,
+    objects: &BTreeMap<Oid, Option<Descriptor>>,
+) {
+    // A name may move from one object to another.
+    let old = objects.keys().filter_map(|oid| stored.object(*oid));
+    old.flat_map(Descriptor::names).for_each(|name| txn.delete_unconditional(name_key(&name)));
+
+    for (oid, object) in objects {
+        let Some(object) = object else {
+            txn.delete_unconditional(descriptor_key(*oid));
+            statistics::forget(txn, *oid);
+            changes.remove(*oid);
+            continue;
+        };
+        for name in object.names() {
+            txn.put_unconditional(name_key(&name), Bytes::copy_from_slice(&oid.to_le_bytes()));
+        }
+        txn.put_unconditional(descriptor_key(*oid), object.encode().into());
+        changes.replace(object.clone());
+    }
+}
+
 /// Reads every descriptor at the transaction's snapshot.
 pub async fn load(txn: &mut Txn) -> Result<Vec<Descriptor>, CatalogError> {
     let mut out = Vec::new();

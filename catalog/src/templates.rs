@@ -89,7 +89,7 @@ impl Catalog {
     /// Creates them if the cluster's version allows it. Several nodes may try at once.
     pub async fn add_templates(self: &Arc<Self>) -> Result<(), CatalogError> {
         let client = self.client();
-        if client.active_version() < Version::INTEGRITY {
+        if client.active_version() < Version::INTEGRITY || self.is_standby() {
             return Ok(());
         }
 

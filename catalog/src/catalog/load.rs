@@ -90,6 +90,8 @@ impl Catalog {
                 if current.snapshot.id() != next.snapshot.id() {
                     self.changed_at.store(at.0, Ordering::Release);
                 }
+                let marker = next.snapshot.object(crate::standby::MARKER);
+                self.is_standby.store(marker.is_some(), Ordering::Release);
                 self.current_id.store(next.snapshot.id(), Ordering::Release);
                 self.wake_fence_waiters(&current.snapshot, &next.snapshot);
                 *current = next;

@@ -43,7 +43,7 @@ use schema::map::Map;
 use schema::{CatalogSnapshot, Statistics};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use txn::TxnClient;
 
 /// One per process.
@@ -57,6 +57,7 @@ pub struct Catalog {
     current_id: AtomicU64,
     /// The time of the load that has brought it.
     changed_at: AtomicU64,
+    is_standby: AtomicBool,
     history: Mutex<History>,
     /// [`History::last_change`], to be compared without a lock.
     last_change: AtomicU64,
@@ -102,6 +103,7 @@ impl Catalog {
                 statistics: Map::default(),
             }),
             changed_at: AtomicU64::new(0),
+            is_standby: AtomicBool::new(false),
             history: Mutex::default(),
             last_change: AtomicU64::new(0),
             lease: Lease::default(),
@@ -150,6 +152,12 @@ impl Catalog {
             None => old.fences() == new.fences(),
         };
         self.fence_waiters.lock().retain(|table, queue| !queue.is_empty() && is_unchanged(table));
+    }
+
+    /// True while the cluster follows the backup of another one, and takes no writes.
+    #[inline]
+    pub fn is_standby(&self) -> bool {
+        self.is_standby.load(Ordering::Acquire)
     }
 
     /// A process that has adopted this time knows all definitions that this one knows.

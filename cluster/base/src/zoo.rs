@@ -142,6 +142,8 @@ pub enum Bug {
     LostPartEnds,
     /// A concurrent index build that is taken over does not wait for older writers again.
     ResumedBuildSkipsDrain,
+    /// A plan on a standby reads at a snapshot whose DDL it does not know.
+    ReplayedDdlMissed,
     /// A feed passes committed intents that are not resolved yet.
     FeedSkipsIntents,
     /// A new leader takes its empty journal for the changes of earlier terms.

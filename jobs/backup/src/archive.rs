@@ -153,6 +153,11 @@ impl Archive {
         self.header().await?.check_cluster(cluster)
     }
 
+    /// The cluster whose backup it is.
+    pub(crate) async fn source(&self) -> JobResult<Bytes> {
+        Ok(self.header().await?.cluster)
+    }
+
     async fn header(&self) -> JobResult<Header> {
         let in_clear = Archive::in_clear(self.store.clone());
         match in_clear.read_record::<Header>(HEADER).await {

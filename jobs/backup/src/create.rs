@@ -6,13 +6,13 @@ use crate::manifest::{DataFile, Manifest};
 use crate::scrub::Scrubber;
 use crate::tail::Tail;
 use crate::{Archive, EXPORT, Env, Layer, Location};
-use base::layout::{FIRST_USER_OID, table_span};
+use base::layout::{FIRST_USER_OID, PRIMARY_INDEX, index_span, table_span};
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::oracle_time::wall_at;
 use base::{Key, NodeId, Span, Timestamp, Version};
 use catalog::layout::{
-    DESCRIPTOR_TABLE, INDEX_NUMBER_TABLE, LARGE_OBJECT_TABLE, ROW_ID_TABLE, SEQUENCE_TABLE,
-    STATISTICS_TABLE,
+    DESCRIPTOR_TABLE, GARBAGE_TABLE, INDEX_NUMBER_TABLE, LARGE_OBJECT_TABLE, ROW_ID_TABLE,
+    SEQUENCE_TABLE, STATISTICS_TABLE,
 };
 use catalog::record::{get_field, record};
 use catalog::wire::Wire;
@@ -273,12 +273,17 @@ async fn share(
 }
 
 /// All that a backup has. Storage that no descriptor names yet is among it: loads are committed before theirs.
-fn spans() -> Vec<Span> {
+pub(crate) fn spans() -> Vec<Span> {
     let users = Span::new(table_span(FIRST_USER_OID).start, Key::max());
-    SYSTEM_TABLES.into_iter().map(table_span).chain([users]).collect()
+    let mut spans: Vec<Span> = SYSTEM_TABLES.into_iter().map(table_span).chain([users]).collect();
+
+    // Ranges clear large garbage without versions, so a standby goes by the notes. A restore skips them.
+    spans.push(index_span(GARBAGE_TABLE, PRIMARY_INDEX));
+    spans.sort_by(|a, b| a.start.cmp(&b.start));
+    spans
 }
 
-fn subtract(spans: &mut Vec<Span>, hole: &Span) {
+pub(crate) fn subtract(spans: &mut Vec<Span>, hole: &Span) {
     let around = |span: &Span| {
         let (before, behind) =
             (Span::new(Key::MIN, hole.start.clone()), Span::new(hole.end.clone(), Key::max()));

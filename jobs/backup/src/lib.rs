@@ -27,6 +27,7 @@ mod restore;
 mod rows;
 mod schedule;
 mod scrub;
+pub mod standby;
 mod store;
 mod tail;
 mod upkeep;
@@ -49,6 +50,7 @@ use std::sync::Arc;
 pub const BACKUP: &str = "backup";
 pub const RESTORE: &str = "restore";
 pub const SCHEDULE: &str = "backup schedule";
+pub const STANDBY: &str = "standby";
 
 /// The kinds of their parts.
 const EXPORT: &str = "backup export";
@@ -70,7 +72,7 @@ pub fn register(
     rebuilder: Arc<dyn Rebuilder>,
 ) {
     let env = Arc::new(Env { stores, catalog, rebuilder });
-    [BACKUP, EXPORT, RESTORE, LOAD, SCHEDULE]
+    [BACKUP, EXPORT, RESTORE, LOAD, SCHEDULE, STANDBY]
         .into_iter()
         .for_each(|kind| runner.register(kind, env.clone()));
 }
@@ -83,6 +85,7 @@ impl Worker for Env {
             EXPORT => Box::pin(export::run_part(env, claim)),
             RESTORE => Box::pin(restore::run(env, claim)),
             SCHEDULE => Box::pin(schedule::run(env, claim)),
+            STANDBY => Box::pin(standby::run(env, claim)),
             _ => Box::pin(restore::run_part(env, claim)),
         }
     }
@@ -90,7 +93,11 @@ impl Worker for Env {
     fn revert(&self, claim: Claim) -> BoxFuture<'static, JobResult<()>> {
         let env = self.clone();
         Box::pin(async move {
-            if claim.job.kind == RESTORE { restore::revert(env, claim).await } else { Ok(()) }
+            match claim.job.kind.as_str() {
+                RESTORE => restore::revert(env, claim).await,
+                STANDBY => standby::revert(env, claim).await,
+                _ => Ok(()),
+            }
         })
     }
 }

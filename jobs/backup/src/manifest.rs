@@ -105,8 +105,7 @@ impl Archive {
 
     /// The same, of a backup whose end is not cut off.
     pub(crate) async fn layers_to_end(&self) -> JobResult<Vec<Layer>> {
-        let latest: String = self.read_record(LATEST).await?;
-        let latest = Layer::named(&latest).ok_or_else(|| damaged(LATEST))?;
+        let latest = self.latest().await?;
 
         // A worker that was late may have named a layer that is pruned.
         for _ in 0..ATTEMPTS {
@@ -116,6 +115,12 @@ impl Archive {
             }
         }
         Err(missing(&latest.name()))
+    }
+
+    /// The layer that was published last. There may be newer ones.
+    pub(crate) async fn latest(&self) -> JobResult<Layer> {
+        let name: String = self.read_record(LATEST).await?;
+        Layer::named(&name).ok_or_else(|| damaged(LATEST))
     }
 
     /// That of a layer that has been replaced since it was listed is taken from its successor.

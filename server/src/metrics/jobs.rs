@@ -14,8 +14,14 @@ use txn::TxnClient;
 /// Time between two readings. A request for metrics does not wait for the cluster.
 const EVERY: Duration = Duration::from_secs(5);
 
-const KINDS: [&str; 5] =
-    [backup::BACKUP, backup::SCHEDULE, backup::RESTORE, subscription::JOB, jobs::INDEX_BUILD];
+const KINDS: [&str; 6] = [
+    backup::BACKUP,
+    backup::SCHEDULE,
+    backup::RESTORE,
+    backup::STANDBY,
+    subscription::JOB,
+    jobs::INDEX_BUILD,
+];
 const MICROS: u64 = 1_000_000;
 
 /// The last reading.
@@ -123,6 +129,11 @@ impl Collector for JobMetrics {
             .map(|job| series(&[("schedule", &job.id.to_string())], job.due / MICROS))
             .collect();
         put("backup_due_timestamp_seconds", "When the next verified full backup is due.", &due)?;
+
+        let standby = jobs.iter().find(|job| job.kind == backup::STANDBY && !job.state.is_final());
+        let replayed = standby.map_or(0, |job| job.as_of) / MICROS;
+        let replayed = [series(&[("position", "replayed")], replayed)];
+        put("standby_timestamp_seconds", "The primary's moment that a standby shows.", &replayed)?;
 
         let counts = ["active", "inactive", "lost"].map(|name| {
             series(

@@ -3,6 +3,7 @@
 mod guarantees;
 mod object_keys;
 mod retention;
+mod standby;
 mod templates;
 
 use crate::bank::Bank;

@@ -221,8 +221,8 @@ fn client_encoding(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     text_result(context.env.setting("client_encoding").unwrap_or_else(|| "UTF8".to_owned()))
 }
 
-fn always_false(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(false))
+fn is_in_recovery(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    Ok(Datum::Bool(context.env.setting("in_hot_standby").is_some_and(|value| value == "on")))
 }
 
 /// FNV-1a: the same on every node and in every release.
@@ -298,7 +298,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("num_nonnulls", &[ANY], INT4, count_present).variadic().null_aware(),
     Function::new("getdatabaseencoding", &[], NAME, encoding_name).stable(),
     Function::new("pg_client_encoding", &[], NAME, client_encoding).stable(),
-    Function::new("pg_is_in_recovery", &[], BOOL, always_false).stable(),
+    Function::new("pg_is_in_recovery", &[], BOOL, is_in_recovery).stable(),
     Function::session("nextval", &[REGCLASS], INT8),
     Function::session("currval", &[REGCLASS], INT8),
     Function::session("setval", &[REGCLASS, INT8], INT8),

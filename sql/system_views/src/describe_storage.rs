@@ -73,8 +73,6 @@ pub(super) fn of_server(view: &StatementContext, name: &str, args: &[Datum]) -> 
             None => Datum::Null,
         },
         "pg_trigger_depth" => Datum::Int4(view.shared.trigger_depth.load(Ordering::Relaxed) as i32),
-        // All nodes take writes: none is a standby server.
-        "pg_is_in_recovery" => Datum::Bool(false),
         "pg_postmaster_start_time" => super::cell::moment(view.shared.engine.started_millis()),
         "pg_is_other_temp_schema" => Datum::Bool(false),
         "pg_my_temp_schema" => {

@@ -24,7 +24,7 @@ pub(crate) struct Cli {
 pub(crate) fn with_json_flag(definition: clap::Command) -> clap::Command {
     let flag = Arg::new("json").long("json").global(true).action(ArgAction::SetTrue);
     let flag = flag.help("Print the result as JSON, and all else on standard error");
-    let commands = ["status", "cluster", "bench", "backup", "check"].into_iter();
+    let commands = ["status", "cluster", "bench", "backup", "standby", "check"].into_iter();
     commands.fold(definition, |all, name| all.mut_subcommand(name, |own| own.arg(flag.clone())))
 }
 
@@ -71,6 +71,9 @@ pub(crate) enum Command {
     /// Make, look at and restore backups.
     #[command(subcommand)]
     Backup(crate::backups::BackupAction),
+    /// Run a standby cluster at a second site, and promote it.
+    #[command(subcommand)]
+    Standby(crate::standby::StandbyAction),
     /// Compare indexes with tables and replicas with each other, and check constraints.
     Check(crate::check::CheckArgs),
     /// Move a database of a running PostgreSQL here.

@@ -109,16 +109,17 @@ impl Place {
     }
 
     /// The statement that begins a job.
-    fn call(&self, function: &str, options: &str) -> Result<String, Failure> {
+    pub(crate) fn call(&self, function: &str, options: &str) -> Result<String, Failure> {
+        let comma = if options.is_empty() { "" } else { ", " };
         Ok(format!(
-            "SELECT sharddb.{function}({}, {options}, passphrase => {}, detached => true)",
+            "SELECT sharddb.{function}({}{comma}{options}, passphrase => {}, detached => true)",
             literal(&self.place),
             nullable(self.passphrase()?.as_ref())
         ))
     }
 }
 
-fn nullable(text: Option<&String>) -> String {
+pub(crate) fn nullable(text: Option<&String>) -> String {
     text.map_or_else(|| "NULL".to_owned(), |text| literal(text))
 }
 
@@ -225,7 +226,7 @@ fn show(bar: &ProgressBar, done: u64, total: u64) {
 }
 
 /// Begins a job and waits for it, also over the loss of the connection. Answers its id, and the time of its data.
-async fn watch(
+pub(crate) async fn watch(
     server: &ServerArgs,
     call: &str,
     is_continuous: bool,
@@ -253,7 +254,7 @@ async fn watch(
                     }
                     return Ok((job, time));
                 }
-                if kind == SCHEDULE && !error.is_empty() {
+                if [SCHEDULE, backup::STANDBY].contains(&kind.as_str()) && !error.is_empty() {
                     return Err(Failure::new(format!("{error}; job {job} will try again")));
                 }
                 if !["running", "paused", "reverting"].contains(&state.as_str()) {

@@ -20,6 +20,7 @@ mod migrate;
 pub mod remote;
 pub mod report;
 pub mod signals;
+mod standby;
 pub mod stores;
 pub mod tls;
 
@@ -87,6 +88,7 @@ fn run(command: &Command, daemon: &dyn Daemon) -> Result<(), Failure> {
         Command::Cert(CertAction::Create(args)) => cert::create(args),
         Command::Bench(args) => runtime.block_on(bench::run(args)),
         Command::Backup(action) => runtime.block_on(backups::run(action)),
+        Command::Standby(action) => runtime.block_on(standby::run(action)),
         Command::Check(args) => runtime.block_on(check::run(args)),
         Command::Import(args) => runtime.block_on(import::run(args)),
         Command::Completions { shell } => {

@@ -94,6 +94,11 @@ impl Cluster {
         self.site.installed.clone()
     }
 
+    /// Where its backups go.
+    pub(crate) fn backup_store(&self) -> Arc<dyn backup::Store> {
+        backup::Stores::open(&*self.site.backups, "").expect("any URL leads there")
+    }
+
     /// All node ids.
     pub fn ids(&self) -> Vec<NodeId> {
         self.nodes.lock().keys().copied().collect()

@@ -83,12 +83,18 @@ pub(super) async fn run(
         return Ok(env.catalog.publish_all().await?);
     }
     claim.save_in(&mut txn, end).await?;
+    commit_and_publish(&env.catalog, txn, changes).await
+}
 
-    // All nodes have to hear of the objects, even if this future is dropped.
-    let (sender, outcome) = oneshot::channel();
-    client.clock().spawn(Box::pin(async move {
-        drop(sender.send(commit(&env.catalog, txn, &changes).await))
-    }));
+/// All nodes hear of the changes, even if this future is dropped.
+pub(crate) async fn commit_and_publish(
+    catalog: &Arc<Catalog>,
+    txn: Txn,
+    changes: CatalogChanges,
+) -> JobResult<()> {
+    let ((sender, outcome), own) = (oneshot::channel(), catalog.clone());
+    let work = async move { drop(sender.send(commit(&own, txn, &changes).await)) };
+    catalog.client().clock().spawn(Box::pin(work));
     outcome.await.unwrap_or(Err(JobError::Lost))
 }
 
@@ -141,16 +147,17 @@ fn objects(
                 role.settings
                     .retain(|own| own.database == 0 || selection.databases.contains(&own.database));
             }
-            // As after `pg_dump`: the slot belongs to the original.
-            (Descriptor::Subscription(subscription), _) => {
-                let own = Arc::make_mut(subscription);
-                (own.is_enabled, own.slot, own.job) = (false, None, 0);
-            }
+            (Descriptor::Subscription(subscription), _) => detach(Arc::make_mut(subscription)),
             _ => {}
         }
         Ok((old.oid(), contents.catalog.renumbered(object, &|oid| selection.number(oid), active)?))
     };
     objects.map(adapted).collect()
+}
+
+/// As after `pg_dump`: the slot belongs to the original.
+pub(crate) fn detach(subscription: &mut catalog::Subscription) {
+    (subscription.is_enabled, subscription.slot, subscription.job) = (false, None, 0);
 }
 
 /// A role that a single database needs may have been dropped on purpose. It gets no way in, and no rights beyond that

@@ -71,6 +71,9 @@ impl Contents {
                 }
             }
         }
+
+        // The backup of a standby restores to a cluster that takes writes.
+        descriptors.remove(&catalog::standby::MARKER);
         Ok(Contents {
             catalog: CatalogSnapshot::new(descriptors.into_values()),
             statistics,
@@ -95,13 +98,17 @@ impl Contents {
 
 impl LargeObjects {
     fn add(&mut self, encoded_oid: &[u8], object: &LargeObject) -> JobResult<()> {
-        let mut reader = KeyReader::new(encoded_oid);
-        reader.present(Direction::Asc)?;
-
-        // Users may choose any number. A very high one must not use up the OIDs of the cluster.
-        self.highest = self.highest.max(i32::try_from(reader.i64()?).unwrap_or(0) as Oid);
+        self.highest = self.highest.max(drawn_oid(encoded_oid)?);
         let granted = object.acl.iter().flatten().flat_map(|item| [item.grantee, item.grantor]);
         self.roles.extend(granted.chain([object.owner]));
         Ok(())
     }
+}
+
+/// The OID in the key of a large object, or 0. Users may choose any number, and a very high one must not use up the OIDs
+/// of the cluster.
+pub(crate) fn drawn_oid(encoded: &[u8]) -> JobResult<Oid> {
+    let mut reader = KeyReader::new(encoded);
+    reader.present(Direction::Asc)?;
+    Ok(i32::try_from(reader.i64()?).unwrap_or(0) as Oid)
 }

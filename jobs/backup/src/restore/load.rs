@@ -45,6 +45,24 @@ impl Load {
     }
 }
 
+/// The parts that load the rows of a full layer with so many files, under their own keys.
+pub(crate) fn verbatim_parts(
+    nodes: &[base::NodeId],
+    location: &Location,
+    layer: &Layer,
+    files: u64,
+) -> Vec<(base::NodeId, Bytes)> {
+    let bound = |share: u64| files * share / nodes.len() as u64;
+    let part = |share| Load {
+        location: location.clone(),
+        selection: Some(Selection::verbatim()),
+        layer: Some(layer.clone()),
+        positions: vec![(bound(share), bound(share + 1))],
+        ..Load::default()
+    };
+    nodes.iter().zip(0..).map(|(node, share)| (*node, part(share).to_bytes())).collect()
+}
+
 pub(crate) async fn run_part(env: Env, claim: Claim) -> JobResult<()> {
     let (load, mut count): (Load, u64) = (get_field(&claim.job.argument)?, claim.job.checkpoint()?);
     let archive = Archive::at(&*env.stores, &load.location).await?;

@@ -16,9 +16,10 @@ mod load;
 mod roles;
 mod selection;
 
-pub(crate) use commit::revert;
 pub use commit::{PendingRestore, Rebuilder};
-pub(crate) use load::run_part;
+pub(crate) use commit::{commit_and_publish, detach, revert};
+pub(crate) use contents::drawn_oid;
+pub(crate) use load::{run_part, verbatim_parts};
 pub use roles::role_notice;
 pub use selection::displaced_oids;
 

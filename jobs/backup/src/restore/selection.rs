@@ -32,9 +32,19 @@ pub(super) struct Selection {
     pub storages: Vec<Storage>,
     /// The [`displaced_oids`], if tables are rebuilt. Since [`Version::INTEGRITY`].
     displaced: Vec<(Oid, Oid)>,
+    /// All keys of users' tables as they are, and no others. Since [`Version::STANDBY`].
+    is_verbatim: bool,
     unknown: UnknownFields,
 }
-record!(Selection { 1: databases, 2: roles, 3: numbers, 4: existing, 5: storages, 6: displaced });
+record!(Selection {
+    1: databases,
+    2: roles,
+    3: numbers,
+    4: existing,
+    5: storages,
+    6: displaced,
+    7: is_verbatim
+});
 
 /// The keys of a table.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -50,6 +60,10 @@ pub(super) struct Storage {
 record!(Storage { 1: id, 2: indexes, 3: is_rewritten, 4: references });
 
 impl Selection {
+    pub(super) fn verbatim() -> Selection {
+        Selection { is_verbatim: true, ..Selection::default() }
+    }
+
     /// Fails if the cluster has something in the way.
     pub(super) async fn choose(
         catalog: &Catalog,
@@ -217,6 +231,10 @@ impl Selection {
         value: Option<Bytes>,
     ) -> JobResult<Option<(Key, Option<Bytes>)>> {
         let Some((table, index, _)) = split_key(key) else { return Ok(None) };
+        if self.is_verbatim {
+            return Ok((table >= FIRST_USER_OID).then(|| (Key::copy_from(key), value)));
+        }
+
         let Ok(at) = self.storages.binary_search_by_key(&table, |storage| storage.id) else {
             return self.translate_system(key, (table, index), value);
         };

@@ -38,9 +38,11 @@ pub(crate) fn begin_reusing(
     started: i64,
 ) -> Box<Transaction> {
     let mut guc = shared.guc.lock();
-    let is_for_past = shared.is_in_past() && !guc.derived().is_read_only;
+    let is_standby = shared.engine.catalog().is_standby();
+    guc.set_standby(is_standby);
+    let is_for_past = !is_standby && shared.is_in_past() && !guc.derived().is_read_only;
     let (isolation, is_read_only) =
-        (guc.derived().isolation, guc.derived().is_read_only || is_for_past);
+        (guc.derived().isolation, guc.derived().is_read_only || is_for_past || is_standby);
     let isolation_name = guc.derived().isolation_name;
     let is_deferrable = guc.derived().is_deferrable;
 
@@ -97,6 +99,10 @@ async fn finish(
         } else {
             Ok((false, None))
         };
+    }
+
+    if transaction.txn.has_writes() {
+        shared.engine.check_primary("a write")?;
     }
 
     // What ON COMMIT says of temporary tables is done by this transaction, so it comes before the

@@ -42,7 +42,7 @@ pub(super) async fn read_ahead(
         }
         false => plan.is_read_only && plan.pace.is_empty() && !run.planned.read.is_empty(),
     };
-    if !is_suited || !transaction.txn.begin_optimistic() {
+    if !is_suited || shared.engine.catalog().is_standby() || !transaction.txn.begin_optimistic() {
         return Ok(());
     }
 

@@ -8,6 +8,7 @@ use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::zoo::Bug;
 use base::{BoxFuture, Timestamp};
+use catalog::standby::is_outdated;
 use catalog::{Catalog, CatalogError, Fence, Oid, Pin, Table, TableKind, TableLock};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -20,12 +21,45 @@ pub(super) async fn before_reading(
     transaction: &mut Transaction,
     planned: &CachedPlan,
 ) -> SqlResult<()> {
+    if shared.engine.catalog().is_standby() && !planned.read.is_empty() && !shared.is_in_past() {
+        check_replayed(shared, transaction, planned).await?;
+    }
+
     let snapshot = transaction.txn.read_ts();
     let doubtful = doubtful(shared, transaction, planned, snapshot.unwrap_or(Timestamp::MAX));
     match doubtful.is_empty() {
         true => Ok(()),
         false => check_snapshot(shared, transaction, planned, doubtful).await,
     }
+}
+
+/// A standby commits DDL without fences, and together with the rows that followed it. So a plan must know all DDL that its
+/// snapshot shows.
+#[inline(never)]
+fn check_replayed<'a>(
+    shared: &'a SessionState,
+    transaction: &'a mut Transaction,
+    planned: &'a CachedPlan,
+) -> BoxFuture<'a, SqlResult<()>> {
+    Box::pin(async move {
+        let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
+        let (txn, failed) = (&mut transaction.txn, |error| errors::from_catalog(error, known));
+        let at = txn.snapshot().await.map_err(|error| errors::from_kv(error, known))?;
+        if Bug::ReplayedDdlMissed.is_planted() || !is_outdated(known, txn).await.map_err(failed)? {
+            return Ok(());
+        }
+
+        // A load misses a commit that came late, until that is announced.
+        catalog.adopt(at, None).await.map_err(failed)?;
+        if is_outdated(&catalog.current(), txn).await.map_err(failed)? {
+            catalog.publish_all().await.map_err(failed)?;
+        }
+        if let Some(first) = &mut transaction.first_catalog {
+            *first = catalog.current();
+            transaction.changed();
+        }
+        Err(catalog_changed())
+    })
 }
 
 /// After a plan has got its snapshot: the process may have paused since [`before_reading`].

@@ -147,6 +147,8 @@ fn check_can_prepare(shared: &Arc<SessionState>, transaction: &Transaction) -> S
         found.any(|object| temporary.as_ref().is_some_and(|own| own.oid == object.header().schema))
     };
 
+    shared.engine.check_primary("PREPARE TRANSACTION")?;
+
     let used = transaction.pins.tables().chain(transaction.fences.tables());
     let what = if used.chain(transaction.changes.changed()).any(is_temporary) {
         "has operated on temporary objects"

@@ -48,6 +48,8 @@ pub(crate) async fn create_slot(
     plugin: &str,
     (is_temporary, has_failover): (bool, bool),
 ) -> SqlResult<Timestamp> {
+    shared.engine.check_primary("logical decoding")?;
+
     let owner = is_temporary.then(|| session_id(shared));
     shared.has_slots.fetch_or(is_temporary, std::sync::atomic::Ordering::Relaxed);
     let slot = Slot {

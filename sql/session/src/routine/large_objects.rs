@@ -106,8 +106,9 @@ impl Objects<'_> {
 
     /// PostgreSQL 15 lets a read-only transaction change large objects.
     fn check_read_only(&self, name: &str, args: &[Datum]) -> SqlResult<()> {
+        let is_strict = self.view.version.is_18() || self.view.shared.engine.catalog().is_standby();
         let mode = match name {
-            _ if !self.transaction.is_read_only || !self.view.version.is_18() => return Ok(()),
+            _ if !self.transaction.is_read_only || !is_strict => return Ok(()),
             "lo_open" if int_arg(args, 1)? & WRITE != 0 => "INV_WRITE",
             "lo_creat" | "lo_create" | "lo_unlink" | "lo_from_bytea" | "lo_put" | "lowrite"
             | "lo_truncate" | "lo_truncate64" => "",

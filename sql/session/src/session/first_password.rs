@@ -18,7 +18,7 @@ impl Engine {
         password: &str,
         salt: &[u8],
     ) -> SqlResult<bool> {
-        if !self.lacks_first_password() {
+        if !self.lacks_first_password() || self.catalog().is_standby() {
             return Ok(false);
         }
 

@@ -146,6 +146,9 @@ impl Session {
         mut guc: Guc,
     ) -> SqlResult<Session> {
         let held_back = hold_version_back(&engine, &mut guc)?;
+        guc.set_standby(engine.catalog().is_standby());
+        guc.take_reports();
+
         let cancel = Arc::new(CancelToken::default());
         let info = engine.register(&params, role.oid, database.oid, cancel);
         info.activity.lock().application_name = guc.get("application_name").unwrap_or("").into();

@@ -185,7 +185,8 @@ impl Session {
             State::Implicit(open) | State::Block(open) => Some(open),
             _ => None,
         };
-        let guc = self.shared.guc.lock();
+        let (mut guc, is_standby) = (self.shared.guc.lock(), self.engine().catalog().is_standby());
+        guc.set_standby(is_standby);
 
         // SET TRANSACTION changes the open transaction alone. Without one, SHOW tells the defaults
         // of the next one.
@@ -195,7 +196,10 @@ impl Session {
                 Ok(name.unwrap_or(guc.derived().isolation_name).to_owned())
             }
             "transaction_read_only" => Ok(on_off(
-                open.map_or(guc.derived().is_read_only, |open| open.refuses_writes(&self.shared)),
+                is_standby
+                    || open.map_or(guc.derived().is_read_only, |open| {
+                        open.refuses_writes(&self.shared)
+                    }),
             )),
             "transaction_deferrable" => {
                 let is_deferrable = open.map(|_| self.shared.modes.lock().is_deferrable);

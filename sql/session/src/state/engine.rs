@@ -20,7 +20,7 @@ use crate::transaction::id::TransactionIds;
 use backup::Stores;
 use base::meta_api::IdKind;
 use base::{Clock, NodeId};
-use catalog::{Catalog, CatalogBroadcast, CatalogSnapshot, Counters, Oid};
+use catalog::{Catalog, CatalogBroadcast, CatalogSnapshot, Counters, OID_BLOCK, Oid};
 use executor::spill::TempSpace;
 use jobs::Runner;
 use parking_lot::Mutex;
@@ -31,9 +31,6 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use txn::TxnClient;
 use types::{SqlError, SqlResult, sqlstate};
-
-/// OIDs fetched at once.
-const OID_BLOCK: u64 = 64;
 
 /// What the engine needs from its process.
 pub struct EngineEnv {
@@ -280,6 +277,15 @@ impl Engine {
         &self.changed_rows
     }
 
+    /// Fails on a standby.
+    pub(crate) fn check_primary(&self, command: &str) -> SqlResult<()> {
+        if !self.catalog.is_standby() {
+            return Ok(());
+        }
+        let message = format!("cannot execute {command} during recovery");
+        Err(SqlError::new(sqlstate::READ_ONLY_SQL_TRANSACTION, message))
+    }
+
     /// A fresh OID. They are fetched in blocks: a table takes several.
     pub async fn new_oid(&self, catalog: &CatalogSnapshot) -> SqlResult<Oid> {
         if let Some(oid) = self.oids.lock().next() {
@@ -295,6 +301,8 @@ impl Engine {
             SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "all object ids are used up")
         })?;
 
+        // The cluster may have become a standby since the statement began.
+        self.check_primary("DDL")?;
         *self.oids.lock() = first + 1..end;
         Ok(first)
     }

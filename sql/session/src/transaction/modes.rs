@@ -97,6 +97,10 @@ pub(crate) fn set_modes(
                     return Err(past::unchangeable("a read-write transaction"));
                 }
                 check_may_write(shared, open)?;
+                if shared.engine.catalog().is_standby() {
+                    let message = "cannot set transaction read-write mode during recovery";
+                    return Err(SqlError::not_supported(message));
+                }
                 open.is_read_only = false;
                 shared.modes.lock().is_read_only = false;
             }

@@ -80,6 +80,9 @@ impl Command<'_> {
             if shared.is_in_past() && self.works_on_tables() {
                 return Err(past::unchangeable(&name));
             }
+            if self.works_on_tables() {
+                shared.engine.check_primary(&name)?;
+            }
 
             // Event triggers know the command by this name.
             let tag = match self.0.utility() {

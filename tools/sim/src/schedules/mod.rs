@@ -30,6 +30,7 @@ mod short_writes;
 mod snapshots;
 mod span_sets;
 mod stalls;
+mod standby;
 mod syncs;
 mod temporary_tables;
 mod tickets;
@@ -107,6 +108,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         index_builds::builder_dies_while_it_waits => Some(Bug::ResumedBuildSkipsDrain),
         index_builds::builder_dies_in_the_backfill => None,
         index_builds::orders_for_a_build => None,
+        standby::readers_beside_replayed_ddl => Some(Bug::ReplayedDdlMissed),
+        standby::promotion_beside_a_paused_step => None,
         nodes::panic_in_every_loop => None,
         nodes::late_registration => None,
         nodes::deadlock_across_nodes => None,

@@ -34,7 +34,12 @@ fn search(mut rest: &str, depth: usize) -> bool {
                     || inner.is_some_and(|inner| depth > 0 && search(inner, depth - 1))
             }
             // The schema may come from the search path. A table may have the same name.
-            _ if own == "(" && is_any(before[2], &["backup", "schedule_backup", "restore"]) => {
+            _ if own == "("
+                && is_any(
+                    before[2],
+                    &["backup", "schedule_backup", "restore", "follow_backup"],
+                ) =>
+            {
                 match before[1] {
                     "." => is_any(before[0], &["sharddb"]),
                     word => !is_any(word, &["into", "table", "copy", "references"]),

@@ -63,24 +63,35 @@ pub(super) fn all() -> Vec<HostFunction> {
                 ("new_name", oid::TEXT, "NULL"),
             ],
         ),
+        declare("follow_backup", &[]),
+        super::standby::promote_declaration(),
         order("pause_job"),
         order("resume_job"),
         order("cancel_job"),
     ]
 }
 
-fn invalid(message: &str) -> JobError {
+pub(super) fn invalid(message: &str) -> JobError {
     JobError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
 }
 
-fn optional(args: &[Datum], at: usize) -> Option<String> {
+pub(super) fn optional(args: &[Datum], at: usize) -> Option<String> {
     text_arg(args, at).ok().map(str::to_owned)
 }
 
 /// In microseconds since 1970.
-fn time_arg(arg: &Datum) -> Option<u64> {
+pub(super) fn time_arg(arg: &Datum) -> Option<u64> {
     let Datum::Timestamptz(time) = arg else { return None };
     Some(time.saturating_add(EPOCH_MICROS).max(0) as u64)
+}
+
+pub(super) async fn open_to_read(
+    engine: &Engine,
+    url: &str,
+    passphrase: Option<String>,
+) -> JobResult<Archive> {
+    let store = engine.stores()?.open(url)?;
+    opened(engine, Box::pin(async move { Archive::open(store, passphrase.as_deref()).await })).await
 }
 
 async fn open_to_write(
@@ -259,10 +270,8 @@ pub(super) async fn restore(view: &StatementContext, args: &[Datum]) -> JobResul
     }
     let time = time_arg(&args[1]);
 
-    let store = engine.stores()?.open(&url)?;
-    let archive =
-        opened(engine, Box::pin(async move { Archive::open(store, passphrase.as_deref()).await }))
-            .await?;
+    engine.check_primary("a restore")?;
+    let archive = open_to_read(engine, &url, passphrase).await?;
     let description =
         [public_url(&url)].into_iter().chain(database.as_deref()).collect::<Vec<_>>().join(", ");
     let mut callers = Vec::new();
@@ -323,12 +332,13 @@ pub(super) async fn order(
     order: Order,
 ) -> JobResult<Datum> {
     let engine = &view.shared.engine;
-    let check = |job: &mut Job| match job.kind == subscription::JOB {
-        true => Err(JobError::new(
-            sqlstate::WRONG_OBJECT_TYPE,
-            "the job of a subscription follows ALTER SUBSCRIPTION",
-        )),
-        false => Ok(()),
+    let check = |job: &mut Job| {
+        let refusal = match (job.kind.as_str(), order) {
+            (subscription::JOB, _) => "the job of a subscription follows ALTER SUBSCRIPTION",
+            (backup::STANDBY, Order::Cancel) => "the job of a standby ends with sharddb.promote",
+            _ => return Ok(()),
+        };
+        Err(JobError::new(sqlstate::WRONG_OBJECT_TYPE, refusal))
     };
 
     let mut txn = rows::begin(engine.client());

@@ -9,6 +9,7 @@ mod leader_of;
 mod locks;
 pub mod sequence;
 pub mod settings;
+mod standby;
 mod user_defined;
 
 pub(crate) use user_defined::{host_function, own_settings};
@@ -158,10 +159,12 @@ pub(crate) async fn call(
         "backup" => Box::pin(backup::backup(view, &args)).await.map_err(from_job),
         "schedule_backup" => Box::pin(backup::schedule(view, &args)).await.map_err(from_job),
         "restore" => Box::pin(backup::restore(view, &args)).await.map_err(from_job),
+        name if standby::has(name) => standby::call(view, name, &args).await.map_err(from_job),
         "pause_job" => Box::pin(backup::order(view, &args, Order::Pause)).await.map_err(from_job),
         "resume_job" => Box::pin(backup::order(view, &args, Order::Resume)).await.map_err(from_job),
         "cancel_job" => Box::pin(backup::order(view, &args, Order::Cancel)).await.map_err(from_job),
         "pg_current_wal_lsn" | "pg_current_wal_insert_lsn" | "pg_current_wal_flush_lsn" => {
+            standby::check_no_recovery(view)?;
             let now = view.shared.engine.client().now().await;
             Ok(slots::lsn(Lsn(now.map_err(|error| from_job(error.into()))?.0)))
         }

@@ -68,6 +68,8 @@ pub struct Guc {
     path_version: u64,
     /// The options that the client's socket has unless the session sets others.
     pub(crate) system_tcp: TcpSettings,
+    /// `in_hot_standby`, which no rollback changes.
+    is_standby: bool,
 }
 
 /// All parameters, sorted by name.
@@ -103,6 +105,7 @@ impl Guc {
             reported: BTreeMap::new(),
             path_version: 0,
             system_tcp: TcpSettings::default(),
+            is_standby: false,
         };
 
         guc.derive();
@@ -129,6 +132,7 @@ impl Guc {
         let key = name.to_ascii_lowercase();
         match self.values.get(&key) {
             Some(value) => Some(value),
+            None if self.is_standby && key == "in_hot_standby" => Some("on"),
             None => match parameter(&key) {
                 Some(parameter) => Some(parameter.default),
                 None => self.initial.get(&key).map(String::as_str),
@@ -221,6 +225,12 @@ impl Guc {
     pub(crate) fn store_initial(&mut self, key: String, value: String) {
         Arc::make_mut(&mut self.initial).insert(key.clone(), value.clone());
         self.store(key, Some(value));
+    }
+
+    pub(crate) fn set_standby(&mut self, is_standby: bool) {
+        if std::mem::replace(&mut self.is_standby, is_standby) != is_standby {
+            self.report("in_hot_standby");
+        }
     }
 
     /// RESET ALL. Who the session is and acts as stays.

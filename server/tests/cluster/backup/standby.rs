@@ -1,0 +1,138 @@
+//! Standby clusters.
+
+use super::{SCHEMA, check_shop, dump, url_of};
+use crate::bank::Bank;
+use crate::common::{Cluster, eventually, fails, json_of, rows, succeeds, value};
+use crate::past::{client_of, failure, go_to, moment, run};
+use tokio_postgres::Client;
+
+const ACCOUNTS: &str =
+    "SELECT sum(balance), md5(string_agg(a::text, '' ORDER BY id)) FROM accounts a";
+
+async fn has_reached(standby: &Client, time: &str) -> bool {
+    value(standby, &format!("SELECT pg_last_xact_replay_timestamp() >= '{time}'")).await == "t"
+}
+
+/// Adds a layer, and waits until the standby has it.
+async fn ship(primary: &Client, standby: &Client, place: &str) {
+    let time = moment(primary).await;
+    run(primary, &format!("SELECT sharddb.backup('{place}')")).await;
+    eventually("the layer", async || has_reached(standby, &time).await).await;
+}
+
+fn promote(url: &str, options: &[&str]) -> String {
+    let (_, said) = json_of(&[&["standby", "promote", "--url", url][..], options].concat());
+    said["as_of"].as_str().expect("a promotion").to_owned()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_has_the_moment_that_it_names_after_kills_on_both_sides() {
+    let (mut primary, mut second) = tokio::join!(Cluster::start(3), Cluster::start(3));
+    let (dir, bank) = (tempfile::tempdir().expect("a folder"), Bank::open(&primary, 0).await);
+    let (place, source, reader) =
+        (url_of(dir.path()), primary.client(0).await, second.client(0).await);
+    succeeds(&["backup", "create", &place, "--continuous", "--url", &primary.url(1)]);
+    succeeds(&["standby", "start", &place, "--url", &second.url(1)]);
+    run(&reader, "SELECT sharddb.split_table('accounts', 45)").await;
+    run(&source, "CREATE INDEX ON accounts (balance); ALTER TABLE accounts ALTER moves TYPE int8")
+        .await;
+
+    // These have the jobs.
+    primary.kill(1);
+    second.kill(1);
+    bank.goes_on().await;
+    let passed = moment(&source).await;
+    eventually("the standby goes on", async || {
+        assert_eq!(value(&reader, ACCOUNTS).await, "9000");
+        has_reached(&reader, &passed).await
+    })
+    .await;
+
+    let named = promote(&second.url(2), &[]);
+    bank.close().await;
+    assert_eq!(value(&reader, &format!("SELECT '{named}'::timestamptz >= '{passed}'")).await, "t");
+    go_to(&source, &named).await;
+    assert_eq!(rows(&reader, ACCOUNTS).await, rows(&source, ACCOUNTS).await);
+
+    second.restart(1);
+    run(&second.client(1).await, "UPDATE accounts SET moves = 0").await;
+    succeeds(&["check", "--url", &second.url(0)]);
+}
+
+async fn check_read_only(standby: &Client) {
+    let modes = "SELECT pg_is_in_recovery(), current_setting('in_hot_standby'), current_setting('transaction_read_only')";
+    assert_eq!(rows(standby, modes).await, [["t", "on", "on"]]);
+    for (sql, code) in [
+        ("DELETE FROM shop.log", "25006"),
+        ("SELECT FROM shop.log FOR UPDATE", "25006"),
+        ("CREATE TEMP TABLE t ()", "25006"),
+        ("SELECT nextval('s')", "25006"),
+        ("SELECT lo_create(0)", "25006"),
+        ("ANALYZE shop.log", "25006"),
+        ("REINDEX TABLE shop.users", "25006"),
+        ("BEGIN READ WRITE", "0A000"),
+        ("SELECT sharddb.restore('file:///none')", "25006"),
+        ("SELECT sharddb.cancel_job(job_id) FROM sharddb.jobs", "42809"),
+    ] {
+        assert_eq!(failure(standby, sql).await, code, "{sql}");
+        run(standby, "ROLLBACK").await;
+    }
+
+    let jobs = "SELECT string_agg(kind, ',') FROM sharddb.jobs";
+    assert_eq!(value(standby, jobs).await, "standby");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_follows_ddl_over_a_pruned_gap_and_hands_back() {
+    let (first, second, third) =
+        tokio::join!(Cluster::start(1), Cluster::start(1), Cluster::start(1));
+    let dir = tempfile::tempdir().expect("a folder");
+    let [place, back] = ["out", "back"].map(|name| url_of(&dir.path().join(name)));
+    let (primary, standby) = (first.client(0).await, second.client(0).await);
+    run(&primary, "CREATE TABLE a AS SELECT generate_series(1, 99) n; CREATE TABLE b (t date); CREATE TABLE c AS SELECT 1; CREATE SEQUENCE s").await;
+    succeeds(&["backup", "create", &place, "--url", &first.url(0)]);
+    let follow = format!("SELECT sharddb.follow_backup('{place}')");
+    assert_eq!(failure(&primary, &follow).await, "55000");
+    run(&standby, &follow).await;
+
+    run(&primary, SCHEMA).await;
+    run(&primary, "ALTER TABLE a RENAME TO x; ALTER TABLE b RENAME TO a; ALTER TABLE x RENAME TO b; CREATE ROLE later LOGIN;
+        CREATE TEMP TABLE own AS SELECT 1; SELECT setval('s', 500); ALTER TABLE a SET (expire_column = t); ANALYZE b").await;
+    ship(&primary, &standby, &place).await;
+    assert_eq!(dump(&second.url(0)), dump(&first.url(0)));
+    let temporary = "SELECT count(*) FROM pg_class WHERE relname = 'own'";
+    assert_eq!(value(&client_of(&second, 0, "later").await, temporary).await, "0");
+
+    // The layer with these changes is pruned before the standby sees it.
+    run(&standby, "SELECT pg_wal_replay_pause()").await;
+    run(&primary, "DELETE FROM b WHERE n % 2 = 0; UPDATE b SET n = -n WHERE n < 9; DROP TABLE c; CREATE INDEX ON b (n)").await;
+    succeeds(&["backup", "create", &place, "--url", &first.url(0)]);
+    succeeds(&["backup", "create", &place, "--full", "--url", &first.url(0)]);
+    succeeds(&["backup", "prune", &place, "--keep-days", "0"]);
+    assert_eq!(json_of(&["standby", "status", "--url", &second.url(0)]).1["state"], "paused");
+    assert_eq!(failure(&standby, "SELECT sharddb.promote()").await, "55000");
+    run(&standby, "SELECT pg_wal_replay_resume()").await;
+    ship(&primary, &standby, &place).await;
+    second.logs(0, "a standby has a gap").await;
+    assert_eq!(dump(&second.url(0)), dump(&first.url(0)));
+    check_read_only(&standby).await;
+
+    // The place is lost with the first site.
+    std::fs::remove_dir_all(dir.path().join("out")).expect("removes");
+    assert!(fails(&["standby", "promote", "--url", &second.url(0)]).1.contains("cannot catch up"));
+    promote(&second.url(0), &["--no-catch-up"]);
+    check_shop(&standby).await;
+    run(&standby, "CREATE TABLE c AS SELECT nextval('s') n; INSERT INTO a VALUES ('2000-01-01')")
+        .await;
+    assert_eq!(rows(&standby, "SELECT n, pg_is_in_recovery() FROM c").await, [["501", "f"]]);
+    run(&standby, "ALTER TABLE a SET (expire_every = '1 s')").await;
+    eventually("rows expire", async || rows(&standby, "TABLE a").await.is_empty()).await;
+
+    // The way back loses nothing.
+    succeeds(&["backup", "create", &back, "--continuous", "--url", &second.url(0)]);
+    succeeds(&["standby", "start", &back, "--url", &third.url(0)]);
+    run(&standby, "INSERT INTO b VALUES (1000)").await;
+    promote(&third.url(0), &["--wait-for", &moment(&standby).await]);
+    assert_eq!(dump(&third.url(0)), dump(&second.url(0)));
+    succeeds(&["check", "--url", &third.url(0)]);
+}

@@ -1,0 +1,79 @@
+//! `sharddb standby`: a cluster that follows the continuous backup of another one.
+
+use crate::args::ServerArgs;
+use crate::backups::{Place, nullable, watch};
+use crate::exit::{Failure, print_json, print_line};
+use crate::remote::{Address, Connection};
+use clap::Subcommand;
+use serde_json::json;
+
+/// Operations on a standby cluster.
+#[derive(Clone, Debug, Subcommand)]
+pub(crate) enum StandbyAction {
+    /// Make a new cluster a read-only standby that follows a continuous backup.
+    Start {
+        #[command(flatten)]
+        place: Place,
+        #[command(flatten)]
+        server: ServerArgs,
+    },
+    /// Show the moment that the standby has reached, and its lag.
+    Status(ServerArgs),
+    /// Replay the rest of the backup, take writes, and say up to which moment the cluster has the data.
+    Promote {
+        /// First wait until the standby has this moment of the primary.
+        #[arg(long, value_name = "TIME")]
+        wait_for: Option<String>,
+        /// Replay nothing more, as when the backup is out of reach.
+        #[arg(long, conflicts_with = "wait_for")]
+        no_catch_up: bool,
+        #[command(flatten)]
+        server: ServerArgs,
+    },
+}
+
+pub(crate) async fn run(action: &StandbyAction) -> Result<(), Failure> {
+    match action {
+        StandbyAction::Start { place, server } => {
+            let (job, time) = watch(server, &place.call("follow_backup", "")?, true).await?;
+            print_json(&json!({ "job": job, "as_of": time }));
+            print_line(&format!("the standby serves reads as of {time}; job {job} goes on"));
+        }
+        StandbyAction::Status(server) => status(connect(server).await?).await?,
+
+        StandbyAction::Promote { wait_for, no_catch_up, server } => {
+            let call = format!(
+                "SELECT sharddb.promote({}, {})",
+                !no_catch_up,
+                nullable(wait_for.as_ref())
+            );
+            let time = connect(server).await?.value(&call).await?;
+            print_json(&json!({ "as_of": time }));
+            print_line(&format!("promoted, with every commit up to {time}"));
+        }
+    }
+    Ok(())
+}
+
+async fn connect(server: &ServerArgs) -> Result<Connection, Failure> {
+    let address = Address::of_command(&server.url, server.tls_dir.as_deref())?;
+    Ok(address.connect(&[], "sharddb standby").await?)
+}
+
+async fn status(mut connection: Connection) -> Result<(), Failure> {
+    let query = "SELECT CASE WHEN NOT pg_is_in_recovery() THEN 'promoted' WHEN state <> 'running' THEN state \
+        WHEN as_of IS NULL THEN 'loading' ELSE 'following' END, as_of, \
+        CASE WHEN pg_is_in_recovery() THEN round(extract(epoch FROM now() - as_of), 1) END, error \
+        FROM sharddb.jobs WHERE kind = 'standby' AND state NOT IN ('reverting', 'failed')";
+    let row = connection.rows(query).await?.pop();
+    let row: [String; 4] = row.ok_or_else(|| Failure::new("this cluster is no standby"))?;
+
+    let fields = row.map(|text| Some(text).filter(|text| !text.is_empty()));
+    for (label, text) in ["state", "as of", "lag in seconds", "error"].iter().zip(&fields) {
+        text.iter().for_each(|text| print_line(&format!("{label:<16}{text}")));
+    }
+    let [state, time, lag, error] = fields;
+    let lag = lag.and_then(|lag| lag.parse::<f64>().ok());
+    print_json(&json!({ "state": state, "as_of": time, "lag_seconds": lag, "error": error }));
+    Ok(())
+}
