@@ -58,6 +58,13 @@ impl Claim {
         Ok(())
     }
 
+    /// Lets a transaction of any isolation level commit only under this claim.
+    pub async fn confirm_in(&self, txn: &mut Txn) -> JobResult<()> {
+        let found = rows::lock_past_snapshot(txn, &self.job).await?;
+        rows::put(txn, &found.filter(|job| self.holds(job)).ok_or(JobError::Lost)?);
+        Ok(())
+    }
+
     /// A timestamp below all that a later run writes. A write on the condition that its key has no newer version
     /// cannot undo what such a run has done.
     pub async fn fence(&self) -> JobResult<Timestamp> {

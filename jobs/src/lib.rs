@@ -26,3 +26,7 @@ pub use runner::{Runner, Worker};
 
 /// The kind of the jobs that build an index concurrently.
 pub const INDEX_BUILD: &str = "index";
+/// The kind of the job that starts the runs of `pg_cron`.
+pub const CRON: &str = "cron";
+/// The kind of the jobs that delete the expired rows of a table.
+pub const ROW_EXPIRY: &str = "row expiry";

@@ -92,6 +92,20 @@ pub async fn lock(txn: &mut Txn, id: u64, part: u32) -> JobResult<Option<Job>> {
     lock_key(txn, key(ACTIVE, &[id, part.into()])).await
 }
 
+/// The same, even if the row is newer than the transaction's snapshot.
+pub(crate) async fn lock_past_snapshot(txn: &mut Txn, job: &Job) -> JobResult<Option<Job>> {
+    let value = txn.lock_past_snapshot(key(ACTIVE, &[job.id, job.part.into()])).await?;
+    Ok(value.map(|value| get_field(&value)).transpose()?)
+}
+
+/// Makes transactions take turns that add a job unless it exists. No job has the id 0, and the write fails the commit of
+/// one that has lost the lock.
+pub async fn take_turn(txn: &mut Txn) -> JobResult<()> {
+    lock(txn, 0, 0).await?;
+    txn.delete(key(ACTIVE, &[0, 0]));
+    Ok(())
+}
+
 /// Locks the parts of a locked job. They are numbered without gaps.
 pub(crate) async fn lock_parts(txn: &mut Txn, id: u64) -> JobResult<Vec<Job>> {
     let mut parts = Vec::new();

@@ -20,7 +20,7 @@ const TIERS: &[&[&str]] = &[
         "delegation",
     ],
     &["prepare", "execute", "portal", "routine", "utility", "copy", "logical"],
-    &["session"],
+    &["session", "scheduler"],
 ];
 
 /// Files that still import a higher tier, with the folder that they import. The list only shrinks.

@@ -11,6 +11,8 @@ use std::time::Duration;
 
 /// Time between two rounds of the job runner while there are jobs.
 const BUSY_JOBS: Duration = Duration::from_millis(250);
+/// Time between two looks for scheduled work without a job.
+const SCHEDULER: Duration = Duration::from_secs(1);
 /// Time between two looks for abandoned slots.
 const SLOT_CLEANUP: Duration = Duration::from_secs(10);
 /// Time between two looks for notifications whose announcement was lost.
@@ -73,6 +75,7 @@ impl Node {
     pub(crate) fn start_sql_loops(self: &Arc<Self>, engine: &Arc<Engine>) {
         self.start_jobs(engine.jobs().clone());
         self.supervisor.spawn("sweeper", engine.clone(), sweep);
+        self.supervisor.spawn("scheduler", engine.clone(), launch_scheduled);
         self.supervisor.spawn("slot_cleanup", engine.clone(), clear_slots);
         self.supervisor.spawn("notifications", engine.clone(), deliver_notifications);
         if let Some(every) = self.intervals.colocation {
@@ -109,6 +112,14 @@ async fn sweep(engine: Arc<Engine>, reporter: Reporter) {
     sweeper.wake();
     loop {
         reporter.report(sweeper.sweep_when_woken().await);
+    }
+}
+
+async fn launch_scheduled(engine: Arc<Engine>, reporter: Reporter) {
+    let mut launcher = sql::Launcher::new(&engine);
+    loop {
+        engine.clock().sleep(SCHEDULER).await;
+        reporter.report(launcher.round().await);
     }
 }
 

@@ -14,13 +14,15 @@ use txn::TxnClient;
 /// Time between two readings. A request for metrics does not wait for the cluster.
 const EVERY: Duration = Duration::from_secs(5);
 
-const KINDS: [&str; 6] = [
+const KINDS: [&str; 8] = [
     backup::BACKUP,
     backup::SCHEDULE,
     backup::RESTORE,
     backup::STANDBY,
     subscription::JOB,
     jobs::INDEX_BUILD,
+    jobs::CRON,
+    jobs::ROW_EXPIRY,
 ];
 const MICROS: u64 = 1_000_000;
 

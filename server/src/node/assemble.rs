@@ -220,6 +220,7 @@ impl Foundation {
             std::fs::File::open(folder.join(name))?.take(most).read_to_end(&mut bytes)?;
             Ok(bytes)
         }));
+        _ = engine.memory_account.set(|work| Box::pin(crate::memory::statement(work)));
         engine.set_publishers(Arc::new(remote::Network));
         engine.jobs().register(
             ::replication::subscription::JOB,

@@ -86,6 +86,7 @@ mod rolling;
 mod rows_read;
 mod rpc_tls;
 mod scan_methods;
+mod scheduled;
 mod sequences;
 mod sessions;
 mod shutdown;

@@ -30,6 +30,11 @@ impl Postgres {
 
     /// Starts the version whose programs are in this folder.
     pub(crate) fn start_from(programs: &Path) -> Postgres {
+        Postgres::start_with_args(programs, &[])
+    }
+
+    /// The same with further arguments of the server.
+    pub(crate) fn start_with_args(programs: &Path, args: &[&str]) -> Postgres {
         let dir = tempfile::tempdir().expect("temporary directory");
         let data = dir.path().join("data");
         let user = user();
@@ -46,7 +51,7 @@ impl Postgres {
 
         let [port, ..] = free_ports();
         let mut server = command(&programs.join("postgres"), user);
-        server.arg("-D").arg(&data).args(["-p", &port.to_string()]);
+        server.arg("-D").arg(&data).args(["-p", &port.to_string()]).args(args);
         for setting in [
             "listen_addresses=127.0.0.1",
             "unix_socket_directories=",

@@ -13,7 +13,7 @@ use sql::access::refused;
 use sql::common::missing::no_object;
 use sql::common::names::fold;
 use sql::depend::{Address, EXTENSION};
-use sql::extensions::{AVAILABLE, Available, PLPGSQL, Update, available_named};
+use sql::extensions::{AVAILABLE, Available, PG_CRON, PLPGSQL, Update, available_named};
 use sql::state::errors::name_taken;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -62,7 +62,12 @@ impl Ddl<'_> {
         };
 
         // All objects of the extension are made in this schema.
-        let schema = self.schema_to_fill(create.schema.as_ref().map(fold).as_deref())?;
+        let mut schema = create.schema.as_ref().map(fold);
+        if name == PG_CRON {
+            self.check_cron()?;
+            schema = Some("pg_catalog".to_owned());
+        }
+        let schema = self.schema_to_fill(schema.as_deref())?;
 
         if required.is_some_and(|other| other != schema.oid && !self.view().path.contains(&other)) {
             return Err(SqlError::not_supported(format!(
@@ -84,6 +89,24 @@ impl Ddl<'_> {
             Some(update) => self.apply_update(oid, &update).await,
             None => Ok(()),
         }
+    }
+
+    /// The owner of `cron.job` can run anything as any role.
+    fn check_cron(&mut self) -> SqlResult<()> {
+        let view = self.view();
+        if !view.is_superuser {
+            return Err(refused(format!("permission denied to create extension \"{PG_CRON}\""))
+                .with_hint("Must be superuser to create this extension."));
+        }
+        self.shared.engine.require_version(base::Version::SCHEDULED_JOBS, PG_CRON)?;
+
+        let wanted = sql::state::guc::system::value(&view.catalog, "cron.database_name");
+        if wanted == self.shared.database_name {
+            return Ok(());
+        }
+        let message = format!("can only create extension in database {wanted}");
+        Err(SqlError::new(sqlstate::RAISE_EXCEPTION, message)
+            .with_hint("ALTER SYSTEM SET cron.database_name chooses another one."))
     }
 
     /// The schema of an extension that another one needs. CASCADE installs it.
@@ -197,7 +220,7 @@ impl Ddl<'_> {
             (ExtensionChange::Update(release), Some(found)) => {
                 self.update_extension(found, release.as_deref()).await
             }
-            (ExtensionChange::SetSchema(schema), Some(found)) => {
+            (ExtensionChange::SetSchema(schema), Some(found)) if name != PG_CRON => {
                 self.move_extension(found, &fold(schema)).await
             }
             // This one is a part of the server.
@@ -206,11 +229,11 @@ impl Ddl<'_> {
                 PLPGSQL.release,
                 release.as_deref().unwrap_or(PLPGSQL.release),
             ),
-            (ExtensionChange::SetSchema(_), None) if name == PLPGSQL.name => {
+            (ExtensionChange::SetSchema(_), _) if name == PLPGSQL.name || found.is_some() => {
                 let message = format!("extension \"{name}\" does not support SET SCHEMA");
                 Err(SqlError::not_supported(message))
             }
-            (_, None) => Err(no_object("extension", &name)),
+            _ => Err(no_object("extension", &name)),
         }
     }
 

@@ -92,7 +92,9 @@ impl Ddl<'_> {
 
         // The value is checked as SET does it, and the session stays as it is.
         check_may_set(&name, is_superuser)?;
-        if database.is_some() && name.eq_ignore_ascii_case(types::PostgresVersion::PARAMETER) {
+        if database == Some(0) && guc::system::is_cluster_wide(&name)
+            || database.is_some() && name.eq_ignore_ascii_case(types::PostgresVersion::PARAMETER)
+        {
             guc::check(&name, &value)?;
         } else {
             let mut trial = self.shared.guc.lock().clone();

@@ -182,6 +182,8 @@ enum Kind {
     Word(&'static [&'static str]),
     /// `auto`, `off` or the name of a group: see [`catalog::colocation`].
     Colocation,
+    /// It is checked with its table.
+    Text,
 }
 
 type Parameters = &'static [(&'static str, Kind)];
@@ -212,6 +214,10 @@ const TABLE: Parameters = &[
     ("autovacuum_vacuum_threshold", Int(0, MOST)),
     ("cached", Word(&["auto", "on", "off", "true", "false"])),
     ("colocation", Kind::Colocation),
+    ("expire_after", Kind::Text),
+    ("expire_batch_rows", Int(1, 10_000)),
+    ("expire_column", Kind::Text),
+    ("expire_every", Kind::Text),
     ("fillfactor", FILL),
     ("log_autovacuum_min_duration", Int(-1, MOST)),
     ("parallel_workers", Int(0, 1024)),
@@ -265,6 +271,7 @@ fn of_index(method: IndexMethod) -> Parameters {
 fn check(name: &str, value: &str, kind: Kind) -> SqlResult<()> {
     let wrong = |kind| invalid_option_value(kind, name, value);
     let is_within = match kind {
+        Kind::Text => true,
         Bool if parse_bool(value).is_some() => true,
         Bool => return Err(wrong("boolean")),
         Word(words) if words.contains(&value) => true,
@@ -304,7 +311,7 @@ fn out_of_bounds(name: &str, value: &str, kind: Kind) -> SqlError {
     let range = match kind {
         Int(least, most) => format!("\"{least}\" and \"{most}\""),
         Real(least, most) => format!("\"{least:.6}\" and \"{most:.6}\""),
-        Bool | Word(_) | Kind::Colocation => String::new(),
+        Bool | Word(_) | Kind::Colocation | Kind::Text => String::new(),
     };
     invalid(format!("value {value} out of bounds for option \"{name}\""))
         .with_detail(format!("Valid values are between {range}."))

@@ -5,6 +5,7 @@ use super::constraints::check_periods;
 use super::generated::check_virtual_columns;
 use catalog::{Descriptor, Oid, Table, store};
 use plan::CatalogView;
+use sql::common::expiry::Expiry;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -112,6 +113,7 @@ impl Ddl<'_> {
         new.drop_unused_computed();
         self.narrow_columns(old, &mut new);
         self.keep_not_null_names(old, &mut new)?;
+        Expiry::follow_rename(old, &mut new);
         self.check_table(&new)?;
         match self.put(&Descriptor::Table(old.clone()), new.into()).await? {
             Descriptor::Table(table) => Ok(table),
@@ -123,6 +125,9 @@ impl Ddl<'_> {
     fn check_table(&self, table: &Table) -> SqlResult<()> {
         check_virtual_columns(table)?;
         check_periods(table)?;
+        if Expiry::of(table)?.is_some() {
+            self.shared.engine.require_version(base::Version::SCHEDULED_JOBS, "row expiry")?;
+        }
         if table.is_partitioned() && table.columns.iter().any(|own| own.not_null.no_inherit) {
             return Err(SqlError::not_supported(
                 "not-null constraints on partitioned tables cannot be NO INHERIT",

@@ -6,7 +6,7 @@
 //! The folders form four tiers, and each imports its own tier and lower ones:
 //!
 //! ```text
-//! 4  session
+//! 4  session  scheduler
 //! 3  prepare  execute  portal  routine  utility  copy  logical
 //! 2  state  transaction  resolve  locks  monitor  access  depend  deparse  load  delegation
 //! 1  common  auth  extensions
@@ -31,6 +31,7 @@ mod portal;
 pub mod prepare;
 pub mod resolve;
 pub mod routine;
+mod scheduler;
 mod session;
 pub mod state;
 pub mod transaction;
@@ -43,6 +44,7 @@ pub use common::api::{
 pub use common::sink::{Backpressure, CopyFormat, CopyInput, Field, Format, RowSink};
 pub use functions::Charset;
 pub use logical::sender::Sender;
+pub use scheduler::Launcher;
 pub use session::Session;
 pub use session::function_call::Returned;
 pub use session::gateway::DELEGATED_BYTES_MAX;

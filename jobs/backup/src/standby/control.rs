@@ -54,9 +54,8 @@ pub async fn follow(catalog: &Arc<Catalog>, archive: &Archive, url: &str) -> Job
     let argument = Source { location, cluster, ..Source::default() }.to_bytes();
     let description = public_url(url).to_owned();
 
-    // No job has the id 0: its lock makes concurrent calls take turns.
     let mut txn = rows::begin(client);
-    rows::lock(&mut txn, 0, 0).await?;
+    rows::take_turn(&mut txn).await?;
     if let Some(Status { job, .. }) = find(client).await? {
         get_field::<Source>(&job.argument)?.check(archive).await?;
         let redirect = |job: &mut Job| {

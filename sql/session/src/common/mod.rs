@@ -2,6 +2,7 @@
 
 pub mod api;
 pub mod checksum;
+pub mod expiry;
 pub mod missing;
 pub mod names;
 pub mod place;

@@ -232,3 +232,28 @@ forward_sink!(RowKeeper {
         true
     }
 });
+
+/// Keeps only how the last statement has ended.
+#[derive(Default)]
+pub(crate) struct RowCounter {
+    pending: usize,
+    pub(crate) rows: usize,
+    pub(crate) tag: String,
+}
+
+forward_sink!(RowCounter {
+    fn row(&mut self, _: &[Datum]) -> SqlResult<()> {
+        self.pending += 1;
+        Ok(())
+    }
+    fn complete(&mut self, tag: &str) {
+        (self.rows, self.tag) = (std::mem::take(&mut self.pending), tag.to_owned());
+    }
+    fn mark(&self) -> usize {
+        self.pending
+    }
+    fn rewind(&mut self, mark: usize) -> bool {
+        self.pending = mark;
+        true
+    }
+});

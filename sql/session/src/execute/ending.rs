@@ -126,6 +126,10 @@ async fn finish(
         }
     }
 
+    if let Some(claim) = shared.job.get().filter(|_| transaction.txn.has_writes()) {
+        Box::pin(claim.confirm_in(&mut transaction.txn)).await.map_err(errors::from_job)?;
+    }
+
     let has_ddl = !transaction.changes.is_empty() || !transaction.fences.is_empty();
     let draw = prepare(shared, transaction, has_ddl).await?;
     if let Some(shadow) = &shared.shadow {

@@ -1,5 +1,6 @@
 //! The available extensions: their scripts, and the operator classes that they bring.
 
+pub mod cron_schedule;
 mod updates;
 
 pub use updates::Update;
@@ -91,6 +92,12 @@ pub const AVAILABLE: &[Available] = &[
         script: include_str!("pg_hint_plan.sql"),
     },
     Available {
+        name: PG_CRON,
+        release: "1.6",
+        comment: "Job scheduler for PostgreSQL",
+        script: include_str!("pg_cron.sql"),
+    },
+    Available {
         name: "pg_stat_statements",
         release: "1.10",
         comment: "track planning and execution statistics of all SQL statements executed",
@@ -139,6 +146,9 @@ pub const AVAILABLE: &[Available] = &[
         script: include_str!("vector.sql"),
     },
 ];
+
+/// The extension whose objects have a schema of their own.
+pub const PG_CRON: &str = "pg_cron";
 
 /// The extension that every database has.
 pub const PLPGSQL: Available = Available {

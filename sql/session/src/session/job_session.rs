@@ -1,5 +1,7 @@
-//! The session in which a job continues a statement whose own session is gone.
+//! The sessions of jobs.
 
+use super::Session;
+use crate::common::sink::{RowKeeper, RowSink};
 use crate::execute::ending;
 use crate::state::cancel::run_statement;
 use crate::state::engine::Engine;
@@ -36,5 +38,38 @@ impl Engine {
         ending::roll_back(&shared, tx).await;
         session.close().await;
         outcome
+    }
+}
+
+impl Session {
+    /// From now on its writes commit only under this claim, and so on this node.
+    pub(crate) fn work_for(&mut self, claim: &jobs::Claim) {
+        self.gateway.serves_client = false;
+        self.shared.job.get_or_init(|| claim.clone());
+    }
+
+    /// Runs a text of statements as a connection would.
+    #[inline(never)]
+    pub(crate) fn run_text<'a>(
+        &'a mut self,
+        sql: &'a str,
+        sink: &'a mut dyn RowSink,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        let (account, drafts) = (self.engine().memory_account.get().copied(), self.drafts());
+        let work: BoxFuture<'a, SqlResult<()>> = Box::pin(async move {
+            let text = sql.into();
+            let mut work = pin!(self.simple_query(&text, sink));
+            poll_fn(|cx| drafts.apply(|| work.as_mut().poll(cx))).await
+        });
+        match account {
+            Some(account) => account(work),
+            None => work,
+        }
+    }
+
+    /// The same for their rows.
+    pub(crate) async fn rows_of_text(&mut self, sql: &str) -> SqlResult<Vec<Vec<types::Datum>>> {
+        let mut sink = RowKeeper::default();
+        self.run_text(sql, &mut sink).await.map(|()| sink.rows)
     }
 }

@@ -64,7 +64,7 @@
 //!
 //! # Inside
 //!
-//! This is the top tier: all methods of [`Session`] are here, and no other folder names it. `run`
+//! This is the top tier: all methods of [`Session`] are here, and only `scheduler` names it too. `run`
 //! executes one statement with retries, and `blocks` is the state machine of transaction blocks.
 
 mod bind;

@@ -37,6 +37,26 @@ impl Engine {
         self.connect_with(self.catalog().current(), database)
     }
 
+    /// The same as any role, and also with its time zone. The statements stay out of `pg_stat_statements`.
+    pub(crate) fn connect_for_job(
+        self: &Arc<Engine>,
+        (role, database): (&Role, &Database),
+        settings: &[(&str, &str)],
+    ) -> SqlResult<Session> {
+        let (user, name) = (role.name.clone(), database.name.clone());
+        let params =
+            ConnectParams { user, database: name, is_untracked: true, ..Default::default() };
+        let catalog = self.catalog().current();
+
+        let usual = login::parameters(&catalog, role, database.oid, &params)?;
+        let mut guc = Guc::new(role.oid, &role.name, role.is_superuser);
+        for name in INHERITED.into_iter().chain(["TimeZone"]) {
+            guc.set_initial(name, usual.get(name).unwrap_or_default())?;
+        }
+        settings.iter().try_for_each(|(name, value)| guc.set_initial(name, value))?;
+        Session::start(self.clone(), &catalog, (role, database), params, guc)
+    }
+
     /// The same for a database that only this catalog may have.
     pub(super) fn connect_with(
         self: &Arc<Engine>,

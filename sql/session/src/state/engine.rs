@@ -88,6 +88,7 @@ pub struct Engine {
     pub(crate) system_views: &'static dyn SystemViews,
     pub hba_rules: OnceLock<Box<dyn Fn() -> Vec<HbaRule> + Send + Sync>>,
     pub search_files: OnceLock<SearchFiles>,
+    pub memory_account: OnceLock<MemoryAccount>,
 }
 
 impl Engine {
@@ -134,6 +135,7 @@ impl Engine {
             system_views: env.system_views,
             hba_rules: OnceLock::new(),
             search_files: OnceLock::new(),
+            memory_account: OnceLock::new(),
         })
     }
 
@@ -277,6 +279,15 @@ impl Engine {
         &self.changed_rows
     }
 
+    /// Fails for a feature whose cluster version is not active yet.
+    pub fn require_version(&self, version: base::Version, feature: &str) -> SqlResult<()> {
+        if self.client.active_version() >= version {
+            return Ok(());
+        }
+        let message = format!("{feature} cannot be used before the cluster's upgrade is complete");
+        Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
+    }
+
     /// Fails on a standby.
     pub(crate) fn check_primary(&self, command: &str) -> SqlResult<()> {
         if !self.catalog.is_standby() {
@@ -310,3 +321,7 @@ impl Engine {
 
 /// Reads at most so many bytes of a file, by its name without a folder.
 pub(crate) type SearchFiles = Box<dyn Fn(&str, u64) -> std::io::Result<Vec<u8>> + Send + Sync>;
+
+/// Charges a statement that has no connection to the memory budget.
+pub type MemoryAccount =
+    for<'a> fn(base::BoxFuture<'a, SqlResult<()>>) -> base::BoxFuture<'a, SqlResult<()>>;

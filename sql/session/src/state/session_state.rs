@@ -102,6 +102,8 @@ pub struct SessionState {
     /// It applies the changes of a subscription.
     pub(crate) is_subscriber: AtomicBool,
     pub(crate) copy_checkpoint: Mutex<Option<CopyCheckpoint>>,
+    /// Its writes commit only while this job has not changed hands.
+    pub(crate) job: std::sync::OnceLock<jobs::Claim>,
     /// If it works for a session of another node.
     pub(crate) shadow: Option<Box<Shadow>>,
 }
@@ -324,6 +326,7 @@ impl SessionState {
             has_slots: AtomicBool::new(false),
             is_subscriber: AtomicBool::default(),
             copy_checkpoint: Mutex::default(),
+            job: Default::default(),
             shadow: None,
         }
     }

@@ -3,7 +3,7 @@
 use super::pg_extension::extensions;
 use crate::cell::{text, yes};
 use crate::source::{Items, source};
-use sql::extensions::{AVAILABLE, PLPGSQL};
+use sql::extensions::{AVAILABLE, PG_CRON, PLPGSQL};
 
 /// Name, release, comment, and whether it is in the session's database.
 type VersionRow = (&'static str, &'static str, &'static str, bool);
@@ -26,9 +26,9 @@ source! {
         version => text(found.1),
         installed => yes(found.3),
         superuser => yes(true),
-        trusted => yes(true),
-        relocatable => yes(found.0 != PLPGSQL.name),
-        schema => match found.0 == PLPGSQL.name {
+        trusted => yes(found.0 != PG_CRON),
+        relocatable => yes(![PLPGSQL.name, PG_CRON].contains(&found.0)),
+        schema => match [PLPGSQL.name, PG_CRON].contains(&found.0) {
             true => text("pg_catalog"),
             false => types::Datum::Null,
         },

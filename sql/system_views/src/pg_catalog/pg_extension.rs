@@ -1,11 +1,12 @@
 //! `pg_extension`.
 
-use crate::cell::{id, text};
+use crate::cell::{array_or_null, id, text};
 use crate::source::{Items, ScanRequest, source};
-use catalog::{Extension, Header, Oid, PG_CATALOG};
+use catalog::{Descriptor, Extension, Header, Oid, PG_CATALOG};
 use sql::extensions::{PLPGSQL, PLPGSQL_OID};
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
+use types::oid::{OID, TEXT};
 
 source! {
     "pg_extension", Items::Now(extensions), |extension: Arc<Extension>, view| {
@@ -14,6 +15,8 @@ source! {
         extowner => id(extension.owner),
         extnamespace => id(extension.schema),
         extversion => text(&extension.release),
+        extconfig => array_or_null(OID, dumped(view, extension).into_iter().map(id).collect()),
+        extcondition => array_or_null(TEXT, vec![text(""); dumped(view, extension).len()]),
     }
 }
 
@@ -28,4 +31,15 @@ pub(super) fn extensions(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Ar
 fn plpgsql(database: Oid) -> Extension {
     let header = Header::new(PLPGSQL_OID, PG_CATALOG, PLPGSQL.name);
     Extension { header, database, release: PLPGSQL.release.to_owned(), ..Extension::default() }
+}
+
+/// All tables and sequences of our extensions hold data of users, which `pg_dump` has to save.
+fn dumped(view: &StatementContext, extension: &Extension) -> Vec<Oid> {
+    let members = view.catalog.referencing(extension.oid);
+    let is_member = |object: &&Descriptor| {
+        let mut needs = object.header().dependencies.iter();
+        matches!(object, Descriptor::Table(_) | Descriptor::Sequence(_))
+            && needs.any(|needed| needed.kind == catalog::DependencyKind::Extension)
+    };
+    members.filter(is_member).map(Descriptor::oid).collect()
 }

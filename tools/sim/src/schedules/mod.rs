@@ -6,6 +6,7 @@ mod cached_tables;
 mod caches;
 mod commits;
 mod costs;
+mod cron;
 mod delegation;
 mod disks;
 mod index_builds;
@@ -110,6 +111,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         index_builds::orders_for_a_build => None,
         standby::readers_beside_replayed_ddl => Some(Bug::ReplayedDdlMissed),
         standby::promotion_beside_a_paused_step => None,
+        cron::each_minute_once_through_faults => None,
+        cron::run_outlives_its_scheduler => None,
         nodes::panic_in_every_loop => None,
         nodes::late_registration => None,
         nodes::deadlock_across_nodes => None,

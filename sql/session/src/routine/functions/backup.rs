@@ -230,9 +230,8 @@ async fn put_schedule(
     let new = Job { kind, description, argument, due, ..Job::default() };
     let is_schedule = |job: &Job| job.kind == SCHEDULE && job.state != JobState::Reverting;
 
-    // No job has the id 0: its lock makes concurrent calls take turns.
     let mut txn = rows::begin(client);
-    rows::lock(&mut txn, 0, 0).await?;
+    rows::take_turn(&mut txn).await?;
     let mut found =
         schedule.location.jobs(client, &**engine.stores()?, is_schedule).await?.into_iter();
     let id = match found.next() {
@@ -336,6 +335,7 @@ pub(super) async fn order(
         let refusal = match (job.kind.as_str(), order) {
             (subscription::JOB, _) => "the job of a subscription follows ALTER SUBSCRIPTION",
             (backup::STANDBY, Order::Cancel) => "the job of a standby ends with sharddb.promote",
+            (jobs::CRON | jobs::ROW_EXPIRY, Order::Cancel) => "scheduled work can only be paused",
             _ => return Ok(()),
         };
         Err(JobError::new(sqlstate::WRONG_OBJECT_TYPE, refusal))

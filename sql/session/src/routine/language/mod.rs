@@ -8,6 +8,7 @@ mod aggregate;
 mod cache;
 mod columns;
 mod connect_by;
+mod cron;
 mod cursors;
 mod enter;
 mod plpgsql;
@@ -68,7 +69,10 @@ const LANGUAGES: &[(&str, Run)] = &[
     ("sql", |call| Box::pin(sql::run(call))),
     ("plpgsql", |call| Box::pin(plpgsql::run(call))),
     (AGGREGATE, |call| Box::pin(aggregate::run(call))),
-    (EXTENSION, |call| Box::pin(tablefunc::run(call))),
+    (EXTENSION, |call| match call.body().starts_with("cron_") {
+        true => Box::pin(cron::run(call)),
+        false => Box::pin(tablefunc::run(call)),
+    }),
 ];
 
 /// The language of aggregates. No name in SQL has a space at its end.

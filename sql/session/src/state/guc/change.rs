@@ -57,6 +57,12 @@ pub(super) fn checked(key: &str, name: &str, value: &str) -> SqlResult<String> {
 
 /// Fails for a parameter that only the start of a session can set.
 pub(super) fn check_not_fixed(key: &str) -> SqlResult<()> {
+    if super::system::is_cluster_wide(key) {
+        let message = format!("parameter \"{key}\" cannot be changed now");
+        return Err(SqlError::new(sqlstate::CANT_CHANGE_RUNTIME_PARAM, message)
+            .with_hint("Use ALTER SYSTEM."));
+    }
+
     if parameter(key).is_none_or(|found| found.context != Context::Backend) {
         return Ok(());
     }

@@ -15,6 +15,7 @@ mod logging;
 mod parameter;
 mod planner;
 mod snapshot;
+pub mod system;
 mod table;
 #[cfg(test)]
 mod tests;

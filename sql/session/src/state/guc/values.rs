@@ -11,7 +11,7 @@ use types::{DateOrder, DateStyle, IntervalStyle, SqlResult, TimeZone};
 pub(super) fn check(parameter: &Parameter, value: String) -> SqlResult<String> {
     match parameter.name {
         // SHOW answers with the usual spelling of the zone, whatever SET was given.
-        "TimeZone" => match TimeZone::parse(&value) {
+        "TimeZone" | "cron.timezone" => match TimeZone::parse(&value) {
             Some(zone) => Ok(zone.name()),
             None => Err(parameter.invalid(&value)),
         },

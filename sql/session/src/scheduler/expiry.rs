@@ -1,0 +1,187 @@
+//! The job that deletes the expired rows of a table, by ordinary statements of its owner.
+//!
+//! **A row is deleted only if it has expired under its lock**, so a pass that is repeated or late does no harm.
+
+use crate::common::expiry::Expiry;
+use crate::common::quote::{literal, qualified};
+use crate::state::engine::Engine;
+use crate::state::guc::system;
+use catalog::wire::Wire;
+use catalog::{CatalogSnapshot, Database, Oid, Role};
+use futures::lock::Mutex;
+use jobs::{Claim, Job, JobError, JobResult};
+use std::sync::Arc;
+use std::time::Duration;
+use types::{Datum, SqlError, sqlstate};
+
+/// Pause between two looks at the table's parameters.
+const POLL: Duration = Duration::from_secs(1);
+
+/// One search lists so many rows. No snapshot stays open while they are deleted.
+const SEARCH_ROWS: usize = 100_000;
+
+/// After a statement the job rests so many times as long: it works a fifth of the time.
+const REST: u32 = 4;
+
+/// But no longer than this: the time may have gone by with an outage or a lock.
+const SEARCH_REST_MAX: Duration = Duration::from_secs(300);
+const BATCH_REST_MAX: Duration = Duration::from_secs(5);
+
+const SEARCH: &[(&str, &str)] = &[("application_name", "row expiry")];
+/// A batch gives way to the application's locks, and a trigger cannot keep the node's turn.
+const BATCH: &[(&str, &str)] =
+    &[SEARCH[0], ("lock_timeout", "200ms"), ("statement_timeout", "1min")];
+
+/// The table as it is now. Each statement looks anew.
+struct Target {
+    name: String,
+    owner: Arc<Role>,
+    database: Arc<Database>,
+    expiry: Expiry,
+    is_enabled: bool,
+}
+
+impl Target {
+    fn of(catalog: &CatalogSnapshot, oid: Oid) -> Option<Target> {
+        let table = catalog.table(oid)?;
+        let schema = catalog.schema(table.schema)?;
+        let database = catalog.database(schema.database)?.clone();
+        Some(Target {
+            name: qualified(&schema.name, &table.name),
+            owner: catalog.role(table.owner)?.clone(),
+            expiry: Expiry::of(table).ok()??,
+            is_enabled: !database.is_closed && system::is_on(catalog, system::ROW_EXPIRY),
+            database,
+        })
+    }
+}
+
+/// The checkpoint is the time at which the last pass has ended.
+pub(super) async fn run(
+    engine: &Arc<Engine>,
+    claim: &Claim,
+    table: Oid,
+    turn: &Mutex<()>,
+) -> JobResult<()> {
+    let (clock, mut ended) = (engine.clock(), claim.job.checkpoint::<u64>()?);
+    while let Some(Target { expiry, is_enabled, .. }) =
+        Target::of(&engine.catalog().current(), table)
+    {
+        let begun = clock.wall_micros();
+        if is_enabled && begun.abs_diff(ended) >= expiry.period {
+            let mut pass = Pass { engine, table, turn, failure: None };
+            let failure = match pass.run().await {
+                Err(error) if error.is_transient() => return Err(error),
+                outcome => outcome.err().or(pass.failure.map(JobError::from)),
+            };
+
+            ended = clock.wall_micros();
+            let record = |job: &mut Job| {
+                job.checkpoint = ended.to_bytes();
+                job.due = ended.saturating_add(expiry.period).min(i64::MAX as u64);
+                if let Some(name) = super::describe(&engine.catalog().current(), table) {
+                    job.description = name;
+                }
+                match &failure {
+                    Some(error) => job.note(error),
+                    None => job.as_of = begun,
+                }
+            };
+            claim.save(record).await?;
+        }
+        clock.sleep(POLL).await;
+    }
+    Ok(())
+}
+
+struct Pass<'a> {
+    engine: &'a Arc<Engine>,
+    table: Oid,
+    turn: &'a Mutex<()>,
+    /// Why some row stays.
+    failure: Option<SqlError>,
+}
+
+impl Pass<'_> {
+    /// Without one the run ends, and the next one finds out why.
+    fn target(&self) -> JobResult<Target> {
+        let target = Target::of(&self.engine.catalog().current(), self.table);
+        target.filter(|target| target.is_enabled).ok_or(JobError::Lost)
+    }
+
+    async fn run(&mut self) -> JobResult<()> {
+        // Rows that stay must not hide those behind them.
+        let mut kept = 0;
+        loop {
+            let target = self.target()?;
+            let search = format!(
+                "SELECT ctid::pg_catalog.text FROM {} WHERE {} OFFSET {kept} LIMIT {SEARCH_ROWS}",
+                target.name, target.expiry.condition
+            );
+            let found = self.execute(&target, &search, SEARCH, SEARCH_REST_MAX).await?;
+
+            for batch in found.chunks(target.expiry.batch_rows) {
+                kept += batch.len().saturating_sub(self.delete_possible(batch).await?);
+            }
+            if found.len() < SEARCH_ROWS {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Bisects a batch that fails, so that a row which a foreign key or trigger holds back stays alone.
+    async fn delete_possible(&mut self, batch: &[Vec<Datum>]) -> JobResult<usize> {
+        let (mut parts, mut deleted) = (vec![batch], 0);
+        while let Some(part) = parts.pop() {
+            match self.delete(part).await {
+                Ok(count) => deleted += count,
+                Err(JobError::Sql(error)) if depends_on_rows(&error) => match part.len() {
+                    1 => self.failure = Some(error),
+                    rows => parts.extend(part.chunks(rows.div_ceil(2))),
+                },
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(deleted)
+    }
+
+    async fn delete(&self, rows: &[Vec<Datum>]) -> JobResult<usize> {
+        let id = |value: &Datum| {
+            if let Datum::Text(id) = value { Some(format!("\"{id}\"")) } else { None }
+        };
+        let ids: Vec<String> = rows.iter().flatten().filter_map(id).collect();
+        let ids = literal(&format!("{{{}}}", ids.join(",")));
+
+        let _turn = self.turn.lock().await;
+        let target = self.target()?;
+        let (name, condition) = (&target.name, &target.expiry.condition);
+        let delete = format!(
+            "DELETE FROM {name} WHERE ctid OPERATOR(pg_catalog.=) ANY (ARRAY(SELECT ctid FROM {name} \
+             WHERE ctid OPERATOR(pg_catalog.=) ANY ({ids}::pg_catalog.tid[]) AND {condition} FOR UPDATE SKIP LOCKED)) RETURNING 1"
+        );
+        Ok(self.execute(&target, &delete, BATCH, BATCH_REST_MAX).await?.len())
+    }
+
+    /// Runs a statement, and rests. Its session does not last, since that would keep the database from being dropped.
+    async fn execute(
+        &self,
+        target: &Target,
+        sql: &str,
+        settings: &[(&str, &str)],
+        rest_max: Duration,
+    ) -> JobResult<Vec<Vec<Datum>>> {
+        let (clock, begun) = (self.engine.clock(), self.engine.clock().now());
+        let mut session =
+            self.engine.connect_for_job((&target.owner, &target.database), settings)?;
+        let rows = session.rows_of_text(sql).await;
+        session.close().await;
+        clock.sleep(rest_max.min(clock.now().since(begun) * REST)).await;
+        Ok(rows?)
+    }
+}
+
+/// False for outages, and for errors of the statement itself such as a missing privilege.
+fn depends_on_rows(error: &SqlError) -> bool {
+    error.code == sqlstate::QUERY_CANCELED
+        || !["08", "0A", "42", "57", "58"].iter().any(|class| error.code.0.starts_with(class))
+}
