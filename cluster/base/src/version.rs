@@ -69,6 +69,8 @@ impl Version {
     pub const SCHEDULED_JOBS: Version = Version(8);
     /// A cluster can follow a continuous backup.
     pub const STANDBY: Version = Version(8);
+    /// Columns can have the types of the extension `isn`.
+    pub const ISN: Version = Version(8);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);

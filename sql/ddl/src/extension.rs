@@ -55,6 +55,10 @@ impl Ddl<'_> {
         view.need_of(database, right::CREATE)
             .map_err(|_| refused(format!("permission denied to create extension \"{name}\"")))?;
 
+        if name == "isn" {
+            self.shared.engine.require_version(base::Version::ISN, &name)?;
+        }
+
         let required = if name == "earthdistance" {
             Some(self.required_extension("cube", create).await?)
         } else {

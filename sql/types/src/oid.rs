@@ -395,3 +395,19 @@ pub const VECTOR: Oid = 13_708;
 pub const HALFVEC: Oid = 13_709;
 /// `cube`
 pub const CUBE: Oid = 13_710;
+/// `ean13` of the extension `isn`.
+pub const EAN13: Oid = 13_741;
+/// `isbn13` of the extension `isn`.
+pub const ISBN13: Oid = 13_742;
+/// `ismn13` of the extension `isn`.
+pub const ISMN13: Oid = 13_743;
+/// `issn13` of the extension `isn`.
+pub const ISSN13: Oid = 13_744;
+/// `isbn` of the extension `isn`.
+pub const ISBN: Oid = 13_745;
+/// `ismn` of the extension `isn`.
+pub const ISMN: Oid = 13_746;
+/// `issn` of the extension `isn`.
+pub const ISSN: Oid = 13_747;
+/// `upc` of the extension `isn`.
+pub const UPC: Oid = 13_748;

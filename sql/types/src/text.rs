@@ -1,7 +1,7 @@
 //! Text input and output of every type: the dispatch. The rules are in the type's own file.
 
 use crate::extension::{cube, vector};
-use crate::extension::{hstore, ltree, query_int};
+use crate::extension::{hstore, isn, ltree, query_int};
 use crate::oid::{self, Oid};
 use crate::{
     Datum, Settings, Shape, SqlError, SqlResult, SqlType, aclitem, array, bits, boolean, bytea,
@@ -77,6 +77,7 @@ fn parse_special(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Dat
         oid::HSTORE => Datum::Bytea(hstore::parse(input)?.into()),
         oid::VECTOR | oid::HALFVEC => vector::parse(input, ty.oid)?,
         oid::CUBE => cube::parse(input)?,
+        other if isn::is_isn(other) => Datum::Int8(isn::parse(input, other)?),
         oid::XML => crate::xml::parse(input, settings.xml_is_document)?,
         oid::LTREE => ltree::parse(input, settings)?,
         // As for `jsonpath`, the canonical text stands for the condition.
@@ -153,6 +154,7 @@ pub fn format(value: &Datum, ty: SqlType, settings: &Settings, out: &mut String)
         Datum::Int8(value) if ty.oid == oid::MONEY => {
             money::format(*value, settings.lc_monetary, out)
         }
+        Datum::Int8(value) if isn::is_isn(ty.oid) => isn::format(*value, ty.oid, out),
         // Without a sign, because `xid8` uses all 64 bits.
         Datum::Int8(value) if ty.oid == oid::XID8 => out.push_str(&(*value as u64).to_string()),
         Datum::Int8(value) => int::format(*value, out),

@@ -12,6 +12,7 @@ mod hstore;
 mod hstore_json;
 mod hstore_rows;
 mod intarray;
+mod isn;
 mod ltree;
 mod metaphone;
 mod pgp;
@@ -35,6 +36,7 @@ pub(super) const FUNCTIONS: &[&[Function]] = &[
     hstore_rows::FUNCTIONS,
     hstore_json::FUNCTIONS,
     intarray::FUNCTIONS,
+    isn::FUNCTIONS,
     ltree::FUNCTIONS,
     trigram::FUNCTIONS,
     unaccent::FUNCTIONS,

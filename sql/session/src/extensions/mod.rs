@@ -1,6 +1,7 @@
 //! The available extensions: their scripts, and the operator classes that they bring.
 
 pub mod cron_schedule;
+mod isn;
 mod updates;
 
 pub use updates::Update;
@@ -74,6 +75,18 @@ pub const AVAILABLE: &[Available] = &[
         script: include_str!("intarray.sql"),
     },
     Available {
+        name: "isn",
+        release: "1.2",
+        comment: "data types for international product numbering standards",
+        script: isn::SCRIPT,
+    },
+    Available {
+        name: "lo",
+        release: "1.1",
+        comment: "Large Object maintenance",
+        script: include_str!("lo.sql"),
+    },
+    Available {
         name: "ltree",
         release: "1.2",
         comment: "data type for hierarchical tree-like structures",
@@ -114,6 +127,12 @@ pub const AVAILABLE: &[Available] = &[
         release: "1.3",
         comment: "cryptographic functions",
         script: include_str!("pgcrypto.sql"),
+    },
+    Available {
+        name: "pgstattuple",
+        release: "1.5",
+        comment: "show tuple-level statistics",
+        script: include_str!("pgstattuple.sql"),
     },
     Available {
         name: "tablefunc",
@@ -244,4 +263,14 @@ pub(crate) const CLASSES: &[(&str, &[Class])] = &[
     ]),
     ("bloom", &[(Bloom, "int4_ops", INT4, true), (Bloom, "text_ops", TEXT, true)]),
     ("cube", &[(Btree, "cube_ops", CUBE, true), (Gist, "gist_cube_ops", CUBE, true)]),
+    ("isn", &[
+        (Btree, "ean13_ops", EAN13, true), (Hash, "ean13_ops", EAN13, true),
+        (Btree, "isbn13_ops", ISBN13, true), (Hash, "isbn13_ops", ISBN13, true),
+        (Btree, "ismn13_ops", ISMN13, true), (Hash, "ismn13_ops", ISMN13, true),
+        (Btree, "issn13_ops", ISSN13, true), (Hash, "issn13_ops", ISSN13, true),
+        (Btree, "isbn_ops", ISBN, true), (Hash, "isbn_ops", ISBN, true),
+        (Btree, "ismn_ops", ISMN, true), (Hash, "ismn_ops", ISMN, true),
+        (Btree, "issn_ops", ISSN, true), (Hash, "issn_ops", ISSN, true),
+        (Btree, "upc_ops", UPC, true), (Hash, "upc_ops", UPC, true),
+    ]),
 ];

@@ -3,6 +3,7 @@
 pub mod condition;
 pub mod cube;
 pub mod hstore;
+pub mod isn;
 pub mod ltree;
 pub mod quantizer;
 pub mod query_int;

@@ -65,7 +65,9 @@ fn read_value(ty: SqlType, reader: &mut KeyReader<'_>, depth: u32) -> Result<Dat
         oid::BOOL => Datum::Bool(reader.byte()? != 0),
         oid::INT2 => Datum::Int2(reader.i16()?),
         oid::INT4 => Datum::Int4(reader.i32()?),
-        oid::INT8 | oid::XID8 | oid::PG_LSN | oid::MONEY => Datum::Int8(reader.i64()?),
+        oid::INT8 | oid::XID8 | oid::PG_LSN | oid::MONEY | oid::EAN13..=oid::UPC => {
+            Datum::Int8(reader.i64()?)
+        }
         // Written as a `double precision`, which holds every `real` exactly.
         oid::FLOAT4 => Datum::Float4(reader.f64()? as f32),
         oid::FLOAT8 => Datum::Float8(reader.f64()?),
