@@ -4,7 +4,7 @@ use crate::cluster::{Cluster, key};
 use base::peer_api::{PeerMessage, RaftEnvelope};
 use base::{KvError, NodeId, RangeId};
 use futures::FutureExt;
-use shard::raft::RaftStoreConfig;
+use shard::raft::{LogRetention, RaftStoreConfig};
 use std::time::Duration;
 use storage::Keyspace;
 
@@ -531,4 +531,33 @@ fn a_node_receives_one_large_snapshot_at_a_time() {
     });
     assert!((10..40).contains(&most), "{most}");
     cluster.check_ledger();
+}
+
+#[test]
+fn the_log_is_retained_for_an_absent_voter_but_not_for_a_non_voter() {
+    for is_voter in [true, false] {
+        let config = RaftStoreConfig {
+            log_entries_max: 50,
+            log_entries_kept: 10,
+            ..RaftStoreConfig::new(NodeId(0), 23)
+        };
+        let mut cluster = Cluster::start_with(config, 4, &[1, 2, 3], 1);
+        let limits = LogRetention { absence: Duration::from_secs(3_600), bytes: 1 << 30 };
+        cluster.nodes.values().for_each(|node| node.handle.retain_logs(limits));
+        fill(&mut cluster, 0, 2_000);
+        let leader = cluster.leader(R1).unwrap();
+        let added = cluster.replica(leader, R1).unwrap().change_non_voters(vec![NodeId(4)], vec![]);
+        cluster.wait(added).unwrap();
+        cluster.run(Duration::from_secs(5));
+
+        let log = |c: &Cluster| storage::raft_log::load(&c.nodes[&leader].engine, R1).unwrap();
+        let last_seen = log(&cluster).last_index;
+        cluster.crash(if is_voter { NodeId(1 + leader.0 % 3) } else { NodeId(4) });
+        for round in 0..10 {
+            (0..60).for_each(|n| assert!(cluster.write(key(1, 5_000 + 100 * round + n), &[7; 50])));
+            cluster.run(Duration::from_millis(500));
+            assert_eq!(cluster.waiting(), 0, "writes are throttled");
+        }
+        assert_eq!(log(&cluster).truncated_index <= last_seen, is_voter);
+    }
 }
