@@ -61,6 +61,8 @@ impl Version {
     pub const DDL_WITHOUT_REWRITE: Version = Version(8);
     /// Keys of `citext` and trigrams know all letters.
     pub const UNICODE_KEYS: Version = Version(8);
+    /// Writers pin the partitions that they write to, so DDL on one leaves its ancestors unfenced.
+    pub const PARTITION_PINS: Version = Version(8);
     /// BRIN indexes have entries.
     pub const BRIN: Version = Version(8);
     /// Statistics have the search keys of sampled rows.

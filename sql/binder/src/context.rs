@@ -2,6 +2,7 @@
 
 use grammar::{Bindings, LineIndex, Locator};
 use plan::CatalogView;
+use plan::partition_tree::Selection;
 use std::sync::Arc;
 use types::{Oid, Settings};
 
@@ -17,12 +18,22 @@ pub struct BindContext<'a> {
     pub settings: &'a Settings,
     /// Declared types of parameters; oid 0 or beyond the end: to be inferred.
     pub param_types: &'a [Oid],
+    /// The partitions for which UPDATE and DELETE are bound. `None` leaves their tables unexpanded: such a statement
+    /// tells which partitions it needs, and has to be bound again for those.
+    pub targets: Option<&'a Selection>,
 }
 
 impl<'a> BindContext<'a> {
     /// For a text of one statement that declares no parameters.
     pub fn new(sql: &'a str, catalog: &'a dyn CatalogView, settings: &'a Settings) -> Self {
-        BindContext { sql, index: None, catalog, settings, param_types: &[] }
+        BindContext {
+            sql,
+            index: None,
+            catalog,
+            settings,
+            param_types: &[],
+            targets: Some(Selection::ALL),
+        }
     }
 
     pub(crate) fn bindings(&self) -> Option<Arc<Bindings>> {

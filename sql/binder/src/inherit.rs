@@ -1,6 +1,6 @@
 //! Tables whose rows lie in several tables: those that others inherit from, and partitioned ones.
 //!
-//! A reference to such a table becomes a UNION ALL of the tables that hold its rows:
+//! A reference to such a table becomes a UNION ALL of the tables that hold its rows; for partitions only after pruning:
 //!
 //! ```text
 //! SELECT a FROM m      m ─┬─ m_old (a, b)       UNION ALL   Get m_old (a, b)
@@ -13,7 +13,8 @@ use crate::make::oid_constant;
 use crate::query::{BoundQuery, with_columns};
 use crate::scope::Item;
 use plan::expr::ColId;
-use plan::logical::{Get, LogicalPlan, SetOp, SetOpKind};
+use plan::logical::{Branch, Get, LogicalPlan, append};
+use rustc_hash::FxHashSet;
 use schema::descriptor::Table;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType};
@@ -31,23 +32,19 @@ pub(crate) struct InheritanceSet {
     pub row_key: ColId,
 }
 
-/// A part of a UNION ALL with the columns that it gives.
-type Branch = (LogicalPlan, Vec<ColId>);
-
 impl Binder<'_> {
     /// The tables that hold the rows that a table stands for, itself first. A partitioned table has none.
     pub(crate) fn holders(&self, table: &Arc<Table>) -> Vec<Arc<Table>> {
         let mut waiting = vec![table.clone()];
         let mut found: Vec<Arc<Table>> = Vec::new();
-        let mut at = 0;
+        let (mut at, mut seen) = (0, FxHashSet::default());
 
         // A table may be reached by way of several parents.
         while let Some(next) = waiting.get(at).cloned() {
             at += 1;
             let children = next.children.iter();
             for child in children.filter_map(|oid| self.context.catalog.table_by_oid(*oid)) {
-                let is_known = waiting.iter().any(|known| known.oid == child.oid);
-                if !is_known && !self.context.catalog.is_anothers(&child) {
+                if seen.insert(child.oid) && !self.context.catalog.is_anothers(&child) {
                     waiting.push(child);
                 }
             }
@@ -79,11 +76,16 @@ impl Binder<'_> {
         let is_visible = |(_, at): &&(ColId, usize)| get.table.columns[*at].is_visible();
         let shown: Vec<(ColId, usize)> = get.columns.iter().filter(is_visible).copied().collect();
         let mut branches = Vec::new();
-        for table in self.holders(&get.table) {
+        let tables = if get.table.is_partitioned() {
+            vec![get.table.clone()]
+        } else {
+            self.holders(&get.table)
+        };
+        for table in tables {
             branches.push(self.branch(&get, &shown, table)?);
         }
         let columns = shown.iter().map(|(column, _)| *column);
-        Ok(self.append(branches, columns.chain([table_oid, row_key]).collect()))
+        Ok(append(branches, columns.chain([table_oid, row_key]).collect(), &mut self.columns))
     }
 
     /// The rows of one table as another one shows them.
@@ -100,14 +102,16 @@ impl Binder<'_> {
         let ids =
             columns[..shown.len()].iter().map(|(column, _)| *column).chain([oid, key]).collect();
         let mut scan = Get { row_key: Some(key), ..self.table_scan(&table, &table.name, columns)? };
-        scan.partition = self.partition_levels(&table, &scan)?;
+        if table.is_partitioned() {
+            self.leave_unexpanded(&mut scan, false)?;
+        }
 
         let value = oid_constant(table.oid);
         Ok((with_columns(LogicalPlan::Get(scan), vec![(oid, value)]), ids))
     }
 
     /// The columns of a table with their places: first those that another one shows, then the rest, which indexes may need.
-    fn branch_columns(
+    pub(crate) fn branch_columns(
         &mut self,
         get: &Get,
         shown: &[(ColId, usize)],
@@ -140,50 +144,6 @@ impl Binder<'_> {
         self.context.catalog.table_by_oid(*partition.parents.first()?)
     }
 
-    /// The rows of all branches, under new columns. The tree is balanced: a thousand partitions are ten
-    /// levels deep.
-    fn append(&mut self, mut branches: Vec<Branch>, columns: Vec<ColId>) -> LogicalPlan {
-        // A partitioned table may have no partitions yet.
-        if branches.is_empty() {
-            return LogicalPlan::Values { columns, rows: Vec::new() };
-        }
-
-        // A single table needs no UNION ALL, only other columns.
-        if branches.len() == 1 {
-            let (rel, from) = branches.remove(0);
-            let exprs = columns.iter().zip(&from).map(|(to, from)| (*to, self.column_expr(*from)));
-            return LogicalPlan::Project { exprs: exprs.collect(), input: Box::new(rel) };
-        }
-
-        let second = branches.split_off(branches.len() / 2);
-        let (left, left_columns) = self.joined(branches);
-        let (right, right_columns) = self.joined(second);
-        LogicalPlan::SetOp(SetOp {
-            kind: SetOpKind::Union,
-            all: true,
-            columns,
-            left: Box::new(left),
-            left_columns,
-            right: Box::new(right),
-            right_columns,
-        })
-    }
-
-    fn joined(&mut self, mut branches: Vec<Branch>) -> Branch {
-        if branches.len() == 1 {
-            return branches.remove(0);
-        }
-        let first = branches.first().map_or(&[][..], |(_, columns)| columns).to_vec();
-
-        // Each UNION ALL has columns of its own, named like those of its first branch.
-        let mut columns = Vec::with_capacity(first.len());
-        for column in first {
-            let (name, ty) = (self.meta(column).name.clone(), self.meta(column).ty);
-            columns.push(self.new_column(&name, ty));
-        }
-        (self.append(branches, columns.clone()), columns)
-    }
-
     /// One statement for each table that holds rows, as one: the rows that all of them return.
     pub(crate) fn together(&mut self, mut parts: Vec<BoundQuery>) -> BoundQuery {
         if parts.len() == 1 {
@@ -199,7 +159,7 @@ impl Binder<'_> {
         let branch = |part: BoundQuery| (part.rel, column_ids(&part.output));
         let branches = parts.into_iter().map(branch).collect();
         let columns = column_ids(&output);
-        BoundQuery { rel: self.append(branches, columns), output }
+        BoundQuery { rel: append(branches, columns, &mut self.columns), output }
     }
 }
 

@@ -29,6 +29,7 @@ mod make;
 mod marks;
 mod names;
 pub mod notes;
+mod partitions;
 mod policy;
 mod polymorphic;
 mod query;
@@ -60,12 +61,15 @@ pub use deparse::definition::{
     bind_view_query, print_expression, print_policy, print_view, view_origins,
 };
 pub use deparse::rule::{print_body_statement, print_rule_text};
-pub use dml::{BoundRule, RuleOf, bind_rule, rows_of, shown_relation, updatable_columns};
+pub use dml::{
+    BoundRule, RuleOf, bind_leaf, bind_rule, rows_of, shown_relation, updatable_columns,
+};
 pub use domain::{bind_domain_condition, check_domain_value, parts_of_domain_condition};
 pub use explain::{explains_generic_plan, filling_query};
 pub use expr::Parameters;
 pub use fields::FieldOf;
 pub use names::output_name;
+pub use partitions::expand_partitions;
 pub use reg_constant::{folded_name, no_such_object, referenced_reg_type, resolve_reg_constant};
 pub use resolve::returned;
 pub use statement::{bind_definition, bind_in_function, bind_statement};
@@ -83,7 +87,6 @@ use grammar::Locator;
 use grammar::ast::{self, Span};
 use plan::ColumnMeta;
 use plan::expr::{ColId, Expr};
-use plan::partition::Partitions;
 use plan::statement::add_column;
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
@@ -120,8 +123,6 @@ pub struct Binder<'a> {
     marks: Vec<marks::Mark>,
     /// The expressions of the virtual generated columns of all table references.
     virtual_columns: virtual_columns::Substitutes,
-    /// The partitions of partitioned tables that were looked at, by the table's OID.
-    partitions: Vec<(Oid, Arc<Partitions>)>,
     /// Where literals of undecided type stand, by the address of their text.
     literals: rustc_hash::FxHashMap<usize, Span>,
     /// What names stand for, where DDL wants to know it.
@@ -203,7 +204,6 @@ impl<'a> Binder<'a> {
             facts: TableFacts::default(),
             marks: Vec::new(),
             virtual_columns: Default::default(),
-            partitions: Vec::new(),
             literals: rustc_hash::FxHashMap::default(),
             notes: None,
             sources: &[],

@@ -74,7 +74,7 @@ impl Binder<'_> {
         }
     }
 
-    fn new_stamp(&mut self, rel: &mut LogicalPlan) -> ColId {
+    pub(crate) fn new_stamp(&mut self, rel: &mut LogicalPlan) -> ColId {
         let column = self.new_column("xmin", SqlType::INT4);
         self.add_stamp(rel, column);
         column

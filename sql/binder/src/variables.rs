@@ -26,6 +26,7 @@ pub trait Variables: Send + Sync {
 }
 
 /// A variable, or a field of one.
+#[derive(Clone)]
 pub struct Variable {
     /// The parameter that brings its value.
     pub parameter: usize,

@@ -5,7 +5,7 @@ use base::codec::Direction;
 use base::layout::{PRIMARY_INDEX, index_prefix};
 use functions::{EvalContext, Function, Volatility};
 use plan::expr::{Callee, ColId, Expr, ExprKind};
-use plan::logical::{LogicalPlan, Target};
+use plan::logical::LogicalPlan;
 use plan::routes::{PlaceInNamed, Routes};
 use schema::descriptor::Table;
 use std::sync::Arc;
@@ -40,14 +40,13 @@ pub(crate) struct WrittenRow<'a> {
     /// By their positions in that table.
     columns: &'a [ColId],
     /// If it may lie in other tables: the column that tells in which, and all of them.
-    holders: Option<(ColId, Vec<&'a Target>)>,
+    holders: Option<(ColId, Vec<&'a Arc<Table>>)>,
 }
 
 impl<'a> WrittenRow<'a> {
     /// The row with this column: a new one, or the one that ON CONFLICT has replaced.
     pub(crate) fn of(rel: &'a LogicalPlan, column: ColId) -> Option<WrittenRow<'a>> {
-        let leaves =
-            |routes: &'a Arc<Routes>| Vec::from_iter(routes.leaves.iter().map(|leaf| &leaf.target));
+        let leaves = |routes: &'a Arc<Routes>| Vec::from_iter(routes.tree.leaves());
         let (target, old, holders) = match rel {
             LogicalPlan::Insert(insert) => {
                 let old = insert
@@ -62,7 +61,7 @@ impl<'a> WrittenRow<'a> {
             LogicalPlan::Merge(merge) => {
                 let holders = merge.holders.as_ref().map(|all| match &all.routes {
                     Some(routes) => leaves(routes),
-                    None => all.targets.iter().collect(),
+                    None => all.targets.iter().map(|target| &target.table).collect(),
                 });
                 (&merge.target, None, Some(merge.outcome.placed).zip(holders))
             }
@@ -77,12 +76,9 @@ impl<'a> WrittenRow<'a> {
     pub(crate) fn key(&self) -> Option<Expr> {
         let Some((placed, holders)) = &self.holders else { return self.key_in(self.table) };
         let equals = Callee::Operator(functions::operator("=", oid::OID, oid::OID)?);
-        let when = |holder: &&Target| {
-            let args = vec![Expr::column(*placed, SqlType::OID), oid_constant(holder.table.oid)];
-            Some((
-                Expr::new(ExprKind::Call(equals, args), SqlType::BOOL),
-                self.key_in(&holder.table)?,
-            ))
+        let when = |holder: &&Arc<Table>| {
+            let args = vec![Expr::column(*placed, SqlType::OID), oid_constant(holder.oid)];
+            Some((Expr::new(ExprKind::Call(equals, args), SqlType::BOOL), self.key_in(holder)?))
         };
 
         let whens = holders.iter().map(when).collect::<Option<_>>()?;

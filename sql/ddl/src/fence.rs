@@ -9,7 +9,6 @@ use catalog::{
     CatalogChanges, Drain, Fence, FenceOwner, Oid, Pin, Table, TableLock, changes, fence,
 };
 use futures::future::{Either, select, try_join};
-use sql::deparse::partition_text::ancestors;
 use sql::execute::pins::is_own_temporary;
 use sql::locks::deadlock::{LOOK_AFTER, check_deadlock_again};
 use sql::locks::fence_wait::{self, FenceWaiter, lock_timeout, timed_out};
@@ -44,8 +43,7 @@ impl Ddl<'_> {
     }
 
     /// Locks a table unless the transaction has made it or has locked it already, and waits for
-    /// transactions that have used it in another way. Rows reach a partition by way of the tables above
-    /// it too: those are fenced with it.
+    /// transactions that have used it in another way.
     pub(super) async fn fence_as(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
         let view = self.view();
         let Some(found) = view.catalog.table(table) else {
@@ -63,7 +61,7 @@ impl Ddl<'_> {
             TableLock::AccessExclusive => TableLock::Definition,
             _ => lock,
         };
-        for table in ancestors(&view.catalog, found).iter().rev() {
+        for table in self.pinned_for(&view.catalog, found).iter().rev() {
             let lock = if table.oid == found.oid { lock } else { above };
             self.fence_one(table.oid, lock).await?;
         }
@@ -166,7 +164,7 @@ impl Ddl<'_> {
 
     /// The owner of a fence goes on to lock the table's descriptor. A statement that has it runs again, behind that one.
     fn check_may_wait(&self, table: Oid) -> SqlResult<()> {
-        match self.locked.contains(&table) {
+        match self.locked.contains(&table) || self.blocks_ddl_above(table) {
             true => Err(catalog_changed()),
             false => Ok(()),
         }

@@ -96,7 +96,9 @@ impl Cx<'_> {
             // The rows are taken out too: `push` counts their memory in the state that holds them.
             let found = self.state.shared(source).ok_or_else(missing)?;
             let mut rows = std::mem::take(&mut found.rows);
-            rows.push(batch, self.state).await?;
+            if batch.rows > 0 {
+                rows.push(batch, self.state).await?;
+            }
 
             let found = self.state.shared(source).ok_or_else(missing)?;
             *found = CteRows { rows, source: Some((node, operator)) };

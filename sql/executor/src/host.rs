@@ -10,6 +10,7 @@ use plan::Plan;
 use plan::catalog_view::{HostFunction, Relation};
 use plan::physical::WriteTarget;
 use plan::references::ChildKey;
+use plan::routes::{LeafNode, RoutesNode};
 use schema::descriptor::{Index, Oid, Table, Timing, Trigger};
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -92,6 +93,17 @@ pub struct Acting {
 pub enum TableUse<'a> {
     Read { scan: &'a plan::physical::Scan, scans: u64, rows: u64 },
     Written { table: Oid, inserted: u64, updated: u64, deleted: u64 },
+}
+
+/// A partition that gets its first row of a run.
+#[derive(Clone, Copy)]
+pub struct RoutedPartition<'a> {
+    pub plan: &'a Plan,
+    pub routes: &'a RoutesNode,
+    /// Its number in the tree of the routes.
+    pub node: usize,
+    /// The rows come from the client, so the statement cannot run again.
+    pub is_copy: bool,
 }
 
 /// What the session keeps of a set-returning function between its rows.
@@ -191,6 +203,15 @@ pub trait Host: Send + Sync {
     fn ordered_keys(&self, children: &[&ChildKey], _is_update: bool) -> BTreeSet<Oid> {
         children.iter().map(|child| child.key.oid).collect()
     }
+    /// Pins a partition, and plans the write to it.
+    fn open_partition<'a>(
+        &'a self,
+        _partition: RoutedPartition<'a>,
+        _txn: &'a mut dyn TxnOwner,
+    ) -> BoxFuture<'a, SqlResult<Arc<LeafNode>>> {
+        Box::pin(async { Err(SqlError::internal("rows cannot be routed here")) })
+    }
+
     /// Plans the statement of a foreign key's action.
     fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>>;
     /// Plans the query for rows that conflict with another one under an EXCLUDE constraint: their keys, then

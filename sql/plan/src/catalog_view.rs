@@ -1,6 +1,7 @@
 //! What the binder and the executor need to know of the catalog. The session hands in a view of one
 //! catalog snapshot; everything found through it stays valid for the life of a plan.
 
+use crate::partition_tree::PartitionTree;
 use functions::Volatility;
 use schema::descriptor::{Collation, Policy, Sequence, Table, TriggerFiring, View};
 use schema::{Statistics, ViewSource};
@@ -34,6 +35,11 @@ pub trait CatalogView: Send + Sync {
             _ => None,
         }
     }
+    /// A partitioned table with all its partitions.
+    fn partition_tree(&self, table: &Arc<Table>) -> SqlResult<Arc<PartitionTree>> {
+        PartitionTree::new(table, &|oid| self.table_by_oid(oid)).map(Arc::new)
+    }
+
     /// True for a temporary table of another session, whose rows are its own.
     fn is_anothers(&self, _table: &Table) -> bool {
         false

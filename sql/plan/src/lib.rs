@@ -14,6 +14,8 @@ pub mod hints;
 pub mod lock_strength;
 pub mod logical;
 pub mod partition;
+mod partition_shape;
+pub mod partition_tree;
 pub mod physical;
 pub mod pruning;
 pub mod pushable;

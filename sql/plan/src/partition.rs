@@ -24,6 +24,7 @@ pub struct Partitions {
     /// By value.
     values: Vec<(Datum, usize)>,
     of_null: Option<usize>,
+    /// By modulus and remainder.
     hashed: Vec<(u32, u32, usize)>,
     default: Option<usize>,
 }
@@ -65,7 +66,8 @@ impl Partitions {
             }
         }
 
-        // Both lists are searched by halves.
+        // The lists are searched by halves.
+        out.hashed.sort_unstable();
         let key = &out.key;
         out.ranges.sort_by(|(a, _, _), (b, _, _)| compare_edges(a, b, key));
         let ty = first_type(key);
@@ -75,11 +77,10 @@ impl Partitions {
 
     /// The places of all partitions in the order of what they hold, the default one last.
     pub fn in_order(&self) -> Vec<usize> {
-        let mut hashed = self.hashed.clone();
-        hashed.sort_unstable();
         let places = self.ranges.iter().map(|(_, _, place)| *place);
         let places = places.chain(self.values.iter().map(|(_, place)| *place));
-        let places = places.chain(self.of_null).chain(hashed.iter().map(|(_, _, place)| *place));
+        let places =
+            places.chain(self.of_null).chain(self.hashed.iter().map(|(_, _, place)| *place));
         let mut seen = BTreeSet::new();
         places.chain(self.default).filter(|place| seen.insert(*place)).collect()
     }
@@ -126,9 +127,15 @@ impl Partitions {
     fn find_hash(&self, key: &[Datum]) -> SqlResult<Option<usize>> {
         let parts = key.iter().cloned().zip(&self.key.parts);
         let hash = partition_hash(parts.map(|(value, part)| key_hash(value, part)))?;
-        let mut hashed = self.hashed.iter();
-        let found = hashed.find(|(modulus, remainder, _)| holds_hash(*modulus, *remainder, hash));
-        Ok(found.map(|(_, _, place)| *place))
+        let mut rest = &self.hashed[..];
+        while let Some(&(modulus, ..)) = rest.first() {
+            let wanted = (modulus, (hash % u64::from(modulus).max(1)) as u32);
+            if let Ok(at) = rest.binary_search_by_key(&wanted, |own| (own.0, own.1)) {
+                return Ok(Some(rest[at].2));
+            }
+            rest = &rest[rest.partition_point(|own| own.0 == modulus)..];
+        }
+        Ok(None)
     }
 }
 
@@ -289,6 +296,11 @@ impl Limits {
         Ok(Limits { key: key.clone(), bound: Bound::new(bound, key)?, siblings })
     }
 
+    /// Those that hold every key.
+    pub fn unbounded(key: &PartitionKey) -> Limits {
+        Limits { key: key.clone(), bound: Bound::Default, siblings: None }
+    }
+
     /// False if it holds no key whose parts are among these values.
     pub(crate) fn may_hold(&self, wanted: &[Values]) -> bool {
         let key = &self.key;
@@ -336,6 +348,56 @@ impl Limits {
 }
 
 impl Partitions {
+    /// The partitions that may hold a key of one of these regions.
+    pub(crate) fn meeting(&self, regions: &[Vec<Values>]) -> BTreeSet<usize> {
+        let mut places = BTreeSet::new();
+        for wanted in regions {
+            match self.key.strategy {
+                PartitionStrategy::Range => self.meet_ranges(wanted, &mut places),
+                PartitionStrategy::List => self.meet_values(&wanted[0], &mut places),
+                PartitionStrategy::Hash => self.meet_hashes(wanted, &mut places),
+            }
+            places.extend(self.default.filter(|_| !self.hold_all(wanted)));
+        }
+        places
+    }
+
+    fn meet_ranges(&self, wanted: &[Values], places: &mut BTreeSet<usize>) {
+        if wanted.iter().any(|values| matches!(values, Values::Null)) {
+            return;
+        }
+        let (low, high, key) = (end_of(wanted, true), end_of(wanted, false), &self.key);
+        let first = self.ranges.partition_point(|(_, to, _)| compare_edges(&low, to, key).is_ge());
+        let met = self.ranges[first..]
+            .iter()
+            .take_while(|(from, ..)| compare_edges(from, &high, key).is_lt());
+        places.extend(met.map(|(.., place)| *place));
+    }
+
+    fn meet_values(&self, wanted: &Values, places: &mut BTreeSet<usize>) {
+        let ty = first_type(&self.key);
+        let first = self.values.partition_point(|(value, _)| match wanted {
+            Values::Between(Included(low), _) => compare::cmp_as(ty, value, low).is_lt(),
+            Values::Between(Excluded(low), _) => compare::cmp_as(ty, value, low).is_le(),
+            _ => false,
+        });
+        let met = self.values[first..].iter().take_while(|(value, _)| wanted.contains(value, ty));
+        places
+            .extend(met.map(|(_, place)| *place).chain(self.of_null.filter(|_| wanted.has_null())));
+    }
+
+    fn meet_hashes(&self, wanted: &[Values], places: &mut BTreeSet<usize>) {
+        let key = wanted
+            .iter()
+            .zip(&self.key.parts)
+            .map(|(values, part)| values.single(part.compared_as().oid));
+        match key.collect::<Option<Vec<_>>>().and_then(|key| self.find_hash(&key).ok()) {
+            Some(place) => places.extend(place),
+            None if places.len() == self.hashed.len() => {}
+            None => places.extend(self.hashed.iter().map(|(.., place)| *place)),
+        }
+    }
+
     /// True if no key whose parts are among these values is left to the default partition.
     fn hold_all(&self, wanted: &[Values]) -> bool {
         let key = &self.key;

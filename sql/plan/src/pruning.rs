@@ -56,10 +56,15 @@ type IsKnown<'a> = &'a dyn Fn(&Expr) -> bool;
 impl PartitionLevel {
     /// True if constants alone show that no row satisfies all of these conditions.
     pub fn excludes(&self, conditions: &[Expr], settings: &Settings) -> bool {
-        let test = self.all(conditions, None);
+        let test = self.constant_test(conditions);
         test.is_some_and(|test| {
             matches!(test.excludes(&self.limits, &Env::bare(settings)), Ok(true))
         })
+    }
+
+    /// The test that constants alone make.
+    pub fn constant_test(&self, conditions: &[Expr]) -> Option<KeyTest> {
+        self.all(conditions, None)
     }
 
     /// The test for the beginning of a scan; `None` if the conditions say nothing of the key.
@@ -130,8 +135,20 @@ type Region = Vec<Values>;
 impl KeyTest {
     /// True if no key within the limits passes.
     pub fn excludes(&self, limits: &Limits, env: &Env<'_>) -> SqlResult<bool> {
-        let all = vec![Values::Any; limits.key.parts.len()];
-        Ok(self.narrow(vec![all], limits, env)?.is_empty())
+        Ok(self.regions(limits, env)?.is_empty())
+    }
+
+    /// The keys within the limits that may pass.
+    pub(crate) fn regions(&self, limits: &Limits, env: &Env<'_>) -> SqlResult<Vec<Region>> {
+        self.narrow(vec![vec![Values::Any; limits.key.parts.len()]], limits, env)
+    }
+
+    /// How many comparisons and NULL tests it has.
+    pub fn size(&self) -> usize {
+        deep(|| match self {
+            KeyTest::All(tests) | KeyTest::Any(tests) => tests.iter().map(KeyTest::size).sum(),
+            KeyTest::Null { .. } | KeyTest::Compare { .. } => 1,
+        })
     }
 
     /// What is left of some regions.

@@ -2,7 +2,7 @@
 //!
 //! Either side may be partitioned. Then the rows lie in partitions, whose columns have numbers of their own.
 
-use crate::partition::Partitions;
+use crate::partition_tree::PartitionTree;
 use schema::descriptor::{ColumnId, ForeignKey, Table};
 use std::sync::Arc;
 use types::{Datum, SqlResult};
@@ -20,20 +20,11 @@ pub struct ParentKey {
 /// A referenced table that is partitioned.
 #[derive(Debug)]
 pub struct PartitionedParent {
-    pub partitions: Arc<Partitions>,
-    /// For each part of the partition key its place among the referenced columns.
-    pub places: Vec<usize>,
-    pub children: Vec<ReferencedPartition>,
-}
-
-/// A partition of a referenced table.
-#[derive(Debug)]
-pub struct ReferencedPartition {
-    pub table: Arc<Table>,
-    /// The referenced columns here.
-    pub columns: Vec<ColumnId>,
-    /// Its own partitions.
-    pub below: Option<PartitionedParent>,
+    pub tree: Arc<PartitionTree>,
+    /// For each of [`PartitionTree::keys`]: the places of its parts among the referenced columns.
+    pub places: Vec<Vec<usize>>,
+    /// For each of [`PartitionTree::shapes`]: the referenced columns there.
+    pub columns: Vec<Vec<ColumnId>>,
 }
 
 /// A foreign key that refers to the written table.
@@ -51,18 +42,16 @@ impl ParentKey {
     /// partitioned table itself, which holds nothing, if no partition takes such a row.
     pub fn holder(&self, values: &[Datum]) -> SqlResult<(&Arc<Table>, &[ColumnId])> {
         let nowhere = (&self.table, self.key.referenced_columns.as_slice());
-        let mut next = self.partitions.as_deref();
-        let mut found = nowhere;
+        let Some(parent) = &self.partitions else { return Ok(nowhere) };
 
-        // A partition may be partitioned itself.
-        while let Some(parent) = next {
-            let key: Vec<Datum> = parent.places.iter().map(|at| values[*at].clone()).collect();
-            let Some(place) = parent.partitions.find(&key)? else { return Ok(nowhere) };
-            let partition = &parent.children[place];
-            found = (&partition.table, partition.columns.as_slice());
-            next = partition.below.as_ref();
+        let mut node = &parent.tree.nodes[0];
+        while let Some(fork) = &node.fork {
+            let key: Vec<Datum> =
+                parent.places[fork.key].iter().map(|at| values[*at].clone()).collect();
+            let Some(place) = fork.bounds.find(&key)? else { return Ok(nowhere) };
+            node = &parent.tree.nodes[fork.first_child + place];
         }
-        Ok(found)
+        Ok((&node.table, &parent.columns[node.shape]))
     }
 }
 

@@ -1,56 +1,55 @@
 //! Where the rows go that a statement writes to a partitioned table.
 //!
-//! ```text
-//! m  PARTITION BY RANGE (day)      forks[0]: day -> m_old | m_new
-//! ├─ m_old                         leaves[0]
-//! └─ m_new  PARTITION BY LIST (x)  forks[1]: x -> m_new_a
-//!    └─ m_new_a                    leaves[1]
-//! ```
+//! A plan has one sample leaf for each shape of partition. The others are planned when a row gets there.
 
 use crate::expr::{ColId, Expr};
-use crate::logical::{Conflict, Target};
+use crate::logical::Target;
 use crate::partition::Partitions;
+use crate::partition_tree::PartitionTree;
 use crate::physical::{ConflictNode, WriteTarget};
 use schema::descriptor::{Column, Table};
+use std::ops::Range;
 use std::sync::Arc;
-use types::Datum;
+use types::{Datum, Oid};
 
 /// The partitions of the table that a statement names.
 #[derive(Debug)]
 pub struct Routes {
     /// Columns of a new row, by position in the named table.
     pub new: Vec<ColId>,
-    /// The named table first, then partitions that are partitioned themselves.
-    pub forks: Vec<Fork>,
-    pub leaves: Vec<Leaf>,
+    pub tree: Arc<PartitionTree>,
+    /// One for each of [`PartitionTree::keys`].
+    pub keys: Vec<RoutingKey>,
+    pub conflict: Option<RoutedConflict>,
+    /// One for each of [`PartitionTree::shapes`].
+    pub samples: Vec<Leaf>,
 }
 
-/// A partitioned table.
-#[derive(Debug)]
-pub struct Fork {
-    pub table: Arc<Table>,
-    /// The schema of the table, and the parts of its partition key as errors show them.
-    pub names: Arc<(String, Vec<String>)>,
-    pub partitions: Arc<Partitions>,
-    /// The partition key over the named table's new row; over its slots once the plan is lowered.
-    pub key: Vec<Expr>,
-    /// What each partition is.
-    pub next: Vec<Next>,
+/// A partition key.
+#[derive(Clone, Debug)]
+pub struct RoutingKey {
+    /// Over the named table's new row; over its slots once the plan is lowered.
+    pub parts: Vec<Expr>,
+    /// The schema of its tables, and its parts, as errors show them.
+    pub schema: String,
+    pub names: Vec<String>,
 }
 
-/// A partition, by its place among the forks or leaves.
-#[derive(Clone, Copy, Debug)]
-pub enum Next {
-    Fork(usize),
-    Leaf(usize),
+/// ON CONFLICT in terms that hold for every partition.
+#[derive(Clone, Debug)]
+pub struct RoutedConflict {
+    /// The arbiter indexes of the named table. `None` stands for all, also those that only a partition has.
+    pub arbiters: Option<Vec<Oid>>,
+    /// The columns that DO UPDATE assigns to.
+    pub assigned: Option<Vec<String>>,
 }
 
 /// A partition that holds rows.
 #[derive(Debug)]
 pub struct Leaf {
     pub target: Target,
-    /// ON CONFLICT with the partition's own indexes. Its DO UPDATE stays with the statement, where rewrites find it.
-    pub conflict: Option<Conflict>,
+    /// Its own indexes for ON CONFLICT. DO UPDATE stays with the statement, where rewrites find it.
+    pub arbiters: Option<Vec<u16>>,
     /// How its rows look there.
     pub from: PlaceInNamed,
 }
@@ -98,14 +97,20 @@ fn position_in(named: &Table, table: &Table, column: &Column) -> Option<usize> {
 /// [`Routes`] of a physical plan.
 #[derive(Debug)]
 pub struct RoutesNode {
-    pub forks: Vec<Fork>,
-    pub leaves: Vec<LeafNode>,
+    /// Unique in the process.
+    pub id: u64,
+    pub tree: Arc<PartitionTree>,
+    pub keys: Vec<RoutingKey>,
+    pub conflict: Option<RoutedConflict>,
+    pub samples: Vec<LeafNode>,
 }
 
 /// [`Leaf`] of a physical plan.
 #[derive(Debug)]
 pub struct LeafNode {
     pub target: Arc<WriteTarget>,
+    /// What the expressions of the target wait for, in [`crate::Plan::awaited`]. All leaves of one shape share it.
+    pub awaited: Range<usize>,
     pub conflict: Option<ConflictNode>,
     pub from: PlaceInNamed,
 }

@@ -256,8 +256,13 @@ mod tests {
         assert_eq!(broken(join(false)), [Invariant::Columns]);
         assert_eq!(broken(LogicalPlan::Unit), [Invariant::Columns]);
         assert_eq!(broken(values().filter(Expr::column(id, SqlType::INT4))), [Invariant::Types]);
-        let lost =
-            LogicalPlan::CteRef { cte: 0, name: "w".into(), columns: vec![(id, 0)], rows: None };
+        let lost = LogicalPlan::CteRef {
+            cte: 0,
+            name: "w".into(),
+            columns: vec![(id, 0)],
+            rows: None,
+            group: None,
+        };
         assert_eq!(broken(lost), [Invariant::Ctes]);
     }
 }

@@ -9,6 +9,11 @@ mod hints;
 pub mod optimize;
 mod parameters;
 mod physical;
+mod pruning;
 
+pub use optimize::share_between_writes;
 pub use parameters::with_values;
-pub use physical::{PlanContext, Restriction, Test, plan, plan_first_rows, restrictions};
+pub use physical::{
+    PlanContext, Restriction, Test, plan, plan_first_rows, plan_leaf, restrictions,
+};
+pub use pruning::Pruning;

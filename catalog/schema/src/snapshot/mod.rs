@@ -2,6 +2,7 @@
 //! one takes its place. A transaction that has changed the catalog sees a private one. The next
 //! value is made from the last one by its changes, and shares the rest with it ([`Map`]).
 
+mod partitions;
 mod versions;
 
 pub use versions::{SystemObjects, split_stored_path, stored_path};
@@ -52,6 +53,10 @@ pub struct CatalogSnapshot {
     storage: Map<u32, Oid>,
     /// `(object, another one that refers to it)`.
     references: Map<(Oid, Oid), ()>,
+    /// `(table, one with a foreign key to it)`.
+    foreign_keys: Map<(Oid, Oid), ()>,
+    /// See [`CatalogSnapshot::partition_generation`].
+    generations: Map<Oid, u64>,
     /// The objects again, by [`Object::CLASS`] and OID.
     classes: Map<(Oid, Oid), Descriptor>,
     /// `(name of a constraint, its table or domain)`.
@@ -224,6 +229,13 @@ impl CatalogSnapshot {
         let entries = self.references.from(move |(to, _)| to.cmp(&oid));
         let entries = entries.take_while(move |((to, _), ())| *to == oid);
         entries.filter_map(|((_, from), ())| self.object(*from))
+    }
+
+    /// Tables with a foreign key to a table, by OID.
+    pub fn referencing_tables(&self, oid: Oid) -> impl Iterator<Item = &Arc<Table>> {
+        let entries = self.foreign_keys.from(move |(to, _)| to.cmp(&oid));
+        let entries = entries.take_while(move |((to, _), ())| *to == oid);
+        entries.filter_map(|((_, from), ())| self.table(*from))
     }
 
     /// A table (virtual ones included).
@@ -586,6 +598,10 @@ impl CatalogSnapshot {
                 self.name(Relation::Index(table.clone(), index.oid));
             }
             column_types(table).for_each(|ty| self.column_types.insert((ty, oid), ()));
+            for key in &table.foreign_keys {
+                self.foreign_keys.insert((key.references, oid), ());
+            }
+            self.renew_generations(table);
         }
         self.classes.insert((object.class(), oid), object.clone());
         self.objects.insert(oid, object);
@@ -615,6 +631,11 @@ impl CatalogSnapshot {
         self.classes.remove(&(object.class(), oid));
 
         if let Descriptor::Table(table) = &object {
+            self.renew_generations(table);
+            self.generations.remove(&oid);
+            for key in &table.foreign_keys {
+                self.foreign_keys.remove(&(key.references, oid));
+            }
             self.storage.remove(&table.storage_id);
             for ty in column_types(table) {
                 self.column_types.remove(&(ty, oid));

@@ -49,6 +49,8 @@ impl Assigner<'_, '_> {
                 let predicates = get.predicates.iter_mut().map(|(_, expr)| expr);
                 let computed = get.computed.iter_mut().map(|(_, expr)| expr);
                 let keys = get.partition.iter_mut().flat_map(|level| &mut level.key);
+                let keys =
+                    keys.chain(get.unexpanded.iter_mut().flat_map(|own| &mut own.keys).flatten());
                 for expr in predicates.chain(computed).chain(keys).chain(&mut get.expressions) {
                     self.expr(expr)?;
                 }

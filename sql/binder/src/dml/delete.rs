@@ -32,7 +32,7 @@ impl Binder<'_> {
         let written = self.written(name, CommandType::Delete)?;
 
         // Each table that holds rows has a plan of its own: columns and indexes differ.
-        let targets = self.targets(&written, *only);
+        let targets = self.targets(&written, *only)?;
         let all = self.write_each(&targets, |binder, written| {
             // The binding of each table takes the rows of a rule, if there are any.
             binder.given.clone_from(&given);

@@ -63,7 +63,7 @@ impl Binder<'_> {
         let columns: Vec<(ColId, usize)> =
             stored.filter(|(_, (c, _))| !c.is_dropped).map(|(i, (_, id))| (*id, i)).collect();
         let mut get = Get { row_key: Some(key), ..self.table_scan(table, alias, columns)? };
-        get.partition = self.partition_levels(table, &get)?;
+        get.partition = self.partition_levels(&get)?;
 
         // Expressions may ask for `ctid`, which is this key.
         self.note_row_key(&get, key);
@@ -80,7 +80,10 @@ impl Binder<'_> {
     ) -> SqlResult<(LogicalPlan, Item, ColId, Vec<ColId>)> {
         let table = &written.table;
         let Some(view) = &written.instead else {
-            let (get, item, key) = self.target_scan(table, alias)?;
+            let (mut get, item, key) = self.target_scan(table, alias)?;
+            if written.is_part && table.is_partitioned() {
+                self.leave_unexpanded(&mut get, true)?;
+            }
             let old = self.old_columns(&get.columns, table.columns.len(), table);
             self.use_named_expressions(written, &old)?;
             return Ok((LogicalPlan::Get(get), item, key, old));

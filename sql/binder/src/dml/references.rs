@@ -1,7 +1,7 @@
 //! Foreign keys that a write has to answer for.
 
 use crate::Binder;
-use plan::references::{ChildKey, ParentKey, PartitionedParent, ReferencedPartition};
+use plan::references::{ChildKey, ParentKey, PartitionedParent};
 use schema::descriptor::{ColumnId, Table};
 use std::sync::Arc;
 use types::{SqlError, SqlResult};
@@ -28,27 +28,29 @@ impl Binder<'_> {
         table: &Arc<Table>,
         columns: &[ColumnId],
     ) -> SqlResult<Option<PartitionedParent>> {
-        let Some(key) = &table.partition_key else { return Ok(None) };
-
-        // A unique index of a partitioned table includes the partition key. So the values of a
-        // foreign key tell in which partition the referenced row lies.
-        let place = |part: &schema::PartitionKeyPart| {
-            columns.iter().position(|column| *column == part.column)
-        };
-        let places: Option<Vec<usize>> = key.parts.iter().map(place).collect();
-        let places =
-            places.ok_or_else(|| SqlError::internal("a unique key lacks the partition key"))?;
-
-        let partitions = self.partitions(table)?;
-        let mut children = Vec::new();
-
-        // Columns have ids of their own in each partition.
-        for child in self.partitions_of(table) {
-            let columns = same_columns(table, columns, &child)?;
-            let below = self.partitioned_parent(&child, &columns)?;
-            children.push(ReferencedPartition { table: child, columns, below });
+        if !table.is_partitioned() {
+            return Ok(None);
         }
-        Ok(Some(PartitionedParent { partitions, places, children }))
+        let tree = self.context.catalog.partition_tree(table)?;
+
+        // A unique index includes the partition keys, so the values of a foreign key tell in which partition their row lies.
+        let mut places = Vec::with_capacity(tree.keys.len());
+        for fork in &tree.keys {
+            let columns = same_columns(table, columns, fork)?;
+            let parts = fork.partition_key.iter().flat_map(|key| &key.parts);
+            let own: Option<Vec<usize>> =
+                parts.map(|part| columns.iter().position(|id| *id == part.column)).collect();
+            places.push(
+                own.ok_or_else(|| SqlError::internal("a unique key lacks the partition key"))?,
+            );
+        }
+
+        let columns = tree
+            .shapes
+            .iter()
+            .map(|leaf| same_columns(table, columns, leaf))
+            .collect::<SqlResult<_>>()?;
+        Ok(Some(PartitionedParent { tree, places, columns }))
     }
 
     /// The foreign keys that refer to a table.

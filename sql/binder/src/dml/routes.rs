@@ -5,46 +5,95 @@ use super::result_relation::{CommandType, ResultRelation};
 use crate::deparse::Style;
 use crate::expr::call::CallName;
 use crate::make::{int8, null_test};
+use crate::query::BoundQuery;
 use crate::scope::{Item, Scope};
 use crate::{BindContext, Binder, print_expression};
 use functions::quote_identifier;
-use plan::HostFunction;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::Conflict;
-use plan::partition::Partitions;
-use plan::routes::{Fork, Leaf, Membership, Next, PlaceInNamed, Routes};
-use schema::descriptor::{Oid, PartitionKey, PartitionKeyPart, Table, Trigger, TriggerTiming};
+use plan::routes::{
+    Leaf, Membership, PlaceInNamed, RoutedConflict, Routes, RoutesNode, RoutingKey,
+};
+use plan::{ColumnMeta, HostFunction};
+use schema::descriptor::{
+    Index, Oid, PartitionKey, PartitionKeyPart, Table, Trigger, TriggerTiming,
+};
 use std::sync::Arc;
 use types::{Settings, SqlError, SqlResult, SqlType};
 
 /// A row of the table that a statement names: what names see, and all columns by position.
 type Row<'r> = (&'r Item, &'r [ColId]);
 
+/// Binds the write to a partition that a row is routed to. `checks_bounds`: the routes may be outdated.
+pub fn bind_leaf(
+    routes: &RoutesNode,
+    table: &Arc<Table>,
+    checks_bounds: bool,
+    context: &BindContext<'_>,
+) -> SqlResult<(Leaf, Vec<ColumnMeta>)> {
+    let mut binder = Binder::new(context);
+    let leaf = binder.leaf(routes.tree.root(), table, routes.conflict.as_ref(), checks_bounds)?;
+    Ok((leaf, binder.columns))
+}
+
 impl Binder<'_> {
-    /// The target once for each table that holds rows of it.
-    pub(super) fn targets(&self, written: &ResultRelation, is_only: bool) -> Vec<ResultRelation> {
+    /// The target once for each table that may hold wanted rows of it.
+    pub(super) fn targets(
+        &self,
+        written: &ResultRelation,
+        is_only: bool,
+    ) -> SqlResult<Vec<ResultRelation>> {
         // Which rows a view shows is the view's own affair.
         let is_only = if written.is_view() { written.is_only } else { is_only };
         if is_only || written.table.children.is_empty() {
-            return vec![written.clone()];
+            return Ok(vec![written.clone()]);
         }
-        let holders = self.holders(&written.table).into_iter();
-        let targets: Vec<ResultRelation> = holders.map(|table| written.held_by(table)).collect();
-        // A partitioned table without partitions has no rows, but the statement is checked.
-        if targets.is_empty() { vec![written.clone()] } else { targets }
+
+        let mut tables = match (written.table.is_partitioned(), self.context.targets) {
+            (false, _) => self.holders(&written.table),
+            (true, Some(selection)) if !self.is_kept() => {
+                selection.leaves(&*self.context.catalog.partition_tree(&written.table)?, true)
+            }
+            (true, _) => Vec::new(),
+        };
+        // Without partitions the statement is still checked, and fires its triggers.
+        tables.extend(tables.is_empty().then(|| written.table.clone()));
+        Ok(tables.into_iter().map(|table| written.held_by(table)).collect())
+    }
+
+    /// The writes to all of these tables, as one.
+    pub(super) fn write_each(
+        &mut self,
+        targets: &[ResultRelation],
+        mut bind: impl FnMut(&mut Self, &ResultRelation) -> SqlResult<BoundQuery>,
+    ) -> SqlResult<BoundQuery> {
+        let parts = targets.iter().map(|written| bind(self, written)).collect::<SqlResult<_>>()?;
+        Ok(self.together(parts))
     }
 
     /// The partitions of a table. `conflict`: ON CONFLICT over the table itself.
     pub(super) fn routes(
         &mut self,
-        table: &Arc<Table>,
-        row: Row<'_>,
+        root: &Arc<Table>,
+        (item, new): Row<'_>,
         conflict: Option<&Conflict>,
     ) -> SqlResult<Arc<Routes>> {
-        let mut routes = Routes { new: row.1.to_vec(), forks: Vec::new(), leaves: Vec::new() };
-        let indexes = table.indexes.iter().map(|index| (index.id, index.oid)).collect();
-        self.add_fork(table, table, row, (conflict, indexes), &mut routes)?;
-        Ok(Arc::new(routes))
+        let tree = self.context.catalog.partition_tree(root)?;
+        let mut keys = Vec::with_capacity(tree.keys.len());
+        for table in &tree.keys {
+            let parts = self.partition_key(table, root, item)?;
+            keys.push(RoutingKey {
+                parts,
+                schema: self.schema_name(table.schema),
+                names: self.key_names(table)?,
+            });
+        }
+
+        let conflict = conflict.map(|conflict| routed_conflict(root, conflict));
+        let samples =
+            tree.shapes.iter().map(|table| self.leaf(root, table, conflict.as_ref(), false));
+        let samples = samples.collect::<SqlResult<_>>()?;
+        Ok(Arc::new(Routes { new: new.to_vec(), tree, keys, conflict, samples }))
     }
 
     /// The same for rows with columns of their own, and without ON CONFLICT.
@@ -53,109 +102,55 @@ impl Binder<'_> {
         self.routes(table, (&item, &new), None)
     }
 
-    /// Adds a partitioned table and all below it; its place among the forks. `indexes`: for each index of the
-    /// root the one that belongs to it here.
-    fn add_fork(
-        &mut self,
-        root: &Arc<Table>,
-        table: &Arc<Table>,
-        row: Row<'_>,
-        (conflict, indexes): (Option<&Conflict>, Vec<(u16, Oid)>),
-        routes: &mut Routes,
-    ) -> SqlResult<usize> {
-        let children = self.partitions_of(table);
-        let partitions = self.partitions(table)?;
-
-        // A fork takes its place before those below it, so the root is the first one.
-        let place = routes.forks.len();
-        let key = self.partition_key(table, root, row.0)?;
-        let schema = self.schema_name(table.schema);
-        let names = Arc::new((schema, self.key_names(table)?));
-        routes.forks.push(Fork { table: table.clone(), names, partitions, key, next: Vec::new() });
-
-        let mut next = Vec::with_capacity(children.len());
-        for child in &children {
-            // ON CONFLICT names indexes of the root. Each partition has indexes of its own that
-            // belong to them.
-            let below = indexes_below(&indexes, child);
-
-            if child.is_partitioned() {
-                let fork = self.add_fork(root, child, row, (conflict, below), routes)?;
-                next.push(Next::Fork(fork));
-                continue;
-            }
-
-            next.push(Next::Leaf(routes.leaves.len()));
-            let leaf = self.leaf(root, child, conflict, &below)?;
-            routes.leaves.push(leaf);
-        }
-        routes.forks[place].next = next;
-        Ok(place)
-    }
-
     fn leaf(
         &mut self,
         root: &Arc<Table>,
         table: &Arc<Table>,
-        conflict: Option<&Conflict>,
-        indexes: &[(u16, Oid)],
+        conflict: Option<&RoutedConflict>,
+        checks_bounds: bool,
     ) -> SqlResult<Leaf> {
         let (mut target, item) = self.free_target(table, &table.name)?;
         be_part(&mut target, root);
-        // The way from the root decides about all below it, unless a trigger changes the row there.
-        let mut may_leave = self.may_change_rows(table, CommandType::Insert);
 
-        // DO UPDATE must not take a row out of its partition either.
-        if let Some(update) = conflict.and_then(|conflict| conflict.update.as_ref()) {
-            let assigned = |name: &str| {
-                update.assignments.iter().any(|(at, _)| root.columns[*at].name == name)
-            };
-            may_leave |= self.may_leave(table, root, &assigned);
+        // The way from the root decides about all below it, unless a trigger or DO UPDATE changes the row there.
+        let mut may_leave = checks_bounds || self.may_change_rows(table, CommandType::Insert);
+        if let Some(assigned) = conflict.and_then(|conflict| conflict.assigned.as_ref()) {
+            may_leave |=
+                self.may_leave(table, root, &|name| assigned.iter().any(|own| own == name));
         }
-        let below = Some(root.oid).filter(|_| !may_leave);
-        target.memberships = self.memberships(table, &item, below)?;
+        target.memberships = self.memberships(table, &item, (!may_leave).then_some(root.oid))?;
 
-        // DO NOTHING without a conflict target means every constraint between rows, also one that only
-        // the partition has.
-        let conflict = conflict.map(|conflict| {
-            let all = root.indexes.iter().filter(|index| index.arbitrates()).count();
-            let is_any = conflict.update.is_none() && conflict.indexes.len() == all;
-            let own = table.indexes.iter().filter(|index| match is_any {
-                true => index.arbitrates(),
-                false => indexes
-                    .iter()
-                    .any(|(id, oid)| *oid == index.oid && conflict.indexes.contains(id)),
+        let arbiters = conflict.map(|conflict| {
+            let own = table.indexes.iter().filter(|index| match &conflict.arbiters {
+                Some(named) => self.is_attached_to(table, index, named),
+                None => index.arbitrates(),
             });
-            Conflict { indexes: own.map(|index| index.id).collect(), update: None }
+            own.map(|index| index.id).collect()
         });
-        Ok(Leaf { target, conflict, from: PlaceInNamed::new(table, root) })
+        Ok(Leaf { target, arbiters, from: PlaceInNamed::new(table, root) })
     }
 
-    pub(super) fn partitions_of(&self, table: &Table) -> Vec<Arc<Table>> {
-        let child = |oid: &Oid| self.context.catalog.table_by_oid(*oid);
-        table.children.iter().filter_map(child).collect()
-    }
-
-    /// The bounds of a table's partitions. A thousand partitions ask for them, one after the other.
-    pub(super) fn partitions(&mut self, table: &Table) -> SqlResult<Arc<Partitions>> {
-        if let Some((_, known)) = self.partitions.iter().find(|(oid, _)| *oid == table.oid) {
-            return Ok(known.clone());
-        }
-        let found = Partitions::of(table, &self.partitions_of(table))?;
-        let found = found.ok_or_else(|| SqlError::internal("a table without a partition key"))?;
-        let found = Arc::new(found);
-        self.partitions.push((table.oid, found.clone()));
-        Ok(found)
+    /// Whether the index of a partition belongs to one of these, at any level above.
+    fn is_attached_to(&self, table: &Table, index: &Index, named: &[Oid]) -> bool {
+        named.contains(&index.parent)
+            || self.parent_of(table).is_some_and(|parent| {
+                parent
+                    .index_by_oid(index.parent)
+                    .is_some_and(|above| self.is_attached_to(&parent, above, named))
+            })
     }
 }
 
-/// The indexes of a partition that belong to those of the table above.
-fn indexes_below(indexes: &[(u16, Oid)], child: &Table) -> Vec<(u16, Oid)> {
-    let below = |(id, parent): &(u16, Oid)| {
-        let own = child.indexes.iter().find(|index| index.parent == *parent)?;
-        Some((*id, own.oid))
-    };
-    indexes.iter().filter_map(below).collect()
+fn routed_conflict(root: &Table, conflict: &Conflict) -> RoutedConflict {
+    // DO NOTHING without a conflict target means every constraint between rows.
+    let all = root.indexes.iter().filter(|index| index.arbitrates()).count();
+    let is_any = conflict.update.is_none() && conflict.indexes.len() == all;
+    let arbiters = conflict.indexes.iter().filter_map(|id| Some(root.index(*id)?.oid));
+
+    let name = |(at, _): &(usize, Expr)| root.columns[*at].name.clone();
+    let assigned =
+        conflict.update.as_ref().map(|update| update.assignments.iter().map(name).collect());
+    RoutedConflict { arbiters: (!is_any).then(|| arbiters.collect()), assigned }
 }
 
 // Rows and the partitions that they belong to: what an UPDATE may move, and what the tables above
@@ -228,11 +223,11 @@ impl Binder<'_> {
 
             // Between the partition and `below` the routes have found the right place already.
             if counts {
-                let children = self.partitions_of(&parent);
+                let tree = self.context.catalog.partition_tree(&parent)?;
 
                 // The bounds know a partition by its place.
-                if let Some(place) = children.iter().position(|child| child.oid == lower.oid) {
-                    let partitions = self.partitions(&parent)?;
+                if let (Some(fork), Some(node)) = (&tree.nodes[0].fork, tree.number(lower.oid)) {
+                    let (partitions, place) = (fork.bounds.clone(), node - fork.first_child);
                     let key = self.partition_key(&parent, table, item)?;
                     out.push(Membership { partitions, key, place });
                 }
@@ -295,7 +290,7 @@ impl Binder<'_> {
     }
 
     /// The partition key of a table over a row of another one that has the same columns.
-    pub(super) fn partition_key(
+    pub(crate) fn partition_key(
         &mut self,
         table: &Table,
         row_of: &Table,

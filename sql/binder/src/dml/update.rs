@@ -37,7 +37,7 @@ impl Binder<'_> {
 
         // Each table that holds rows has a plan of its own: columns and indexes differ.
         let mut routes = None;
-        let targets = self.targets(&written, *only);
+        let targets = self.targets(&written, *only)?;
         let all = self.write_each(&targets, |binder, written| {
             // The binding of each table takes the rows of a rule, if there are any.
             binder.given.clone_from(&given);

@@ -174,7 +174,9 @@ impl Binder<'_> {
         // what the statement has written.
         let of_args: usize = uses.iter().map(|at| subqueries(&args[*at])).sum();
         let is_changing = body.volatility == Volatility::Volatile || has_effect(&value);
-        if body.oid > types::BUILT_IN_MAX && is_changing && subqueries(&value) > of_args {
+        if body.oid > types::BUILT_IN_MAX && is_changing && subqueries(&value) > of_args
+            || self.is_stored && reads_partitions(&value)
+        {
             return Ok(None);
         }
 
@@ -282,6 +284,19 @@ fn is_inlinable(function: &HostFunction) -> bool {
         let is_plain = code.settings.is_empty() && code.acts_for.is_none();
         code.language == "sql" && is_plain && code.body.len() < BODY_BYTES_MAX
     })
+}
+
+/// Partitioned tables are not expanded in the expressions of constraints and indexes.
+fn reads_partitions(expr: &Expr) -> bool {
+    let mut found = false;
+    expr.visit(&mut |part| {
+        if let ExprKind::Subquery(sub) = &part.kind {
+            sub.rel.visit(&mut |rel| {
+                found |= matches!(rel, LogicalPlan::Get(get) if get.unexpanded.is_some())
+            });
+        }
+    });
+    found
 }
 
 fn subqueries(expr: &Expr) -> usize {

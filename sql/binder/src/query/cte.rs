@@ -290,8 +290,13 @@ impl Binder<'_> {
 
         let item = Item::new(alias.to_owned(), visible);
         self.record_reference(|| Source::Cte(name.to_owned()), table_alias, &item, None);
-        let reference =
-            |cte| LogicalPlan::CteRef { cte, name: name.to_owned(), columns, rows: None };
+        let reference = |cte| LogicalPlan::CteRef {
+            cte,
+            name: name.to_owned(),
+            columns,
+            rows: None,
+            group: None,
+        };
         let rel = match self.bind_again(&entry, at)? {
             // As a WITH query of its own, the copy is out of the reach of FOR UPDATE.
             Some(copy) => {

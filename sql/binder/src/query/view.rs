@@ -107,6 +107,7 @@ impl<'a> Binder<'a> {
         self.row_types = std::mem::take(&mut inner.row_types);
         self.marks = std::mem::take(&mut inner.marks);
         self.virtual_columns = std::mem::take(&mut inner.virtual_columns);
+        self.facts.inherited.append(&mut inner.facts.inherited);
         self.next_cte = inner.next_cte;
         self.bound = inner.bound;
         self.has_collations.set(self.has_collations.get() || inner.has_collations.get());

@@ -222,8 +222,7 @@ impl Ddl<'_> {
         let catalog = self.shared.engine.catalog().current();
         let found = catalog.table(table).ok_or_else(catalog_changed)?;
 
-        // Rows reach a partition by way of the tables above it too.
-        for table in ancestors(&catalog, found) {
+        for table in self.pinned_for(&catalog, found) {
             select(Box::pin(self.drain(table.oid, lock)), pin!(self.watch_job()))
                 .await
                 .factor_first()

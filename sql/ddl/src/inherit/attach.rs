@@ -279,6 +279,9 @@ impl Ddl<'_> {
                 SqlError::new(state, message).with_detail("There's no pending concurrent detach.")
             );
         }
+        if mode.is_none() {
+            self.fence_ancestors(&child).await?;
+        }
         self.leave(&parent, child.oid).await
     }
 
@@ -286,6 +289,9 @@ impl Ddl<'_> {
     pub(super) async fn leave(&mut self, parent: &Arc<Table>, child: Oid) -> SqlResult<()> {
         // Other sessions may be writing rows to the table by way of its parent.
         self.fence(child).await?;
+        if self.view().catalog.table(child).is_some_and(|table| table.is_partitioned()) {
+            self.fence_all_below(child, catalog::TableLock::Definition).await?;
+        }
         let old = self.lock_table(child).await?;
         if old.is_partition() {
             self.forget_partition(&old).await?;

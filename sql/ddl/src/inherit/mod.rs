@@ -21,6 +21,7 @@ mod column;
 mod create;
 mod errors;
 mod family;
+mod fences;
 mod follow_checks;
 mod follow_columns;
 mod follow_not_null;

@@ -9,6 +9,7 @@ use crate::state::Cx;
 use plan::batch::Batch;
 use plan::eval::group_table::GroupTable;
 use plan::physical::{Op, PhysicalPlan};
+use types::Datum;
 
 /// Runs the body, and WITH queries as far as it reads them; those that write to their end.
 pub(super) struct WithOp {
@@ -56,11 +57,44 @@ pub(super) struct CteScanOp {
 
 impl Step for CteScanOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        let Op::CteScan { cte, columns, .. } = &node.op else { return mismatch() };
-        let batch = cx.cte_batch(*cte, self.at).await?;
+        let Op::CteScan { cte, columns, group, .. } = &node.op else { return mismatch() };
+        if let (Some(group), 0) = (group, self.at) {
+            self.at = Box::pin(seek_group(*cte, *group, cx)).await?;
+        }
+
+        let mut batch = cx.cte_batch(*cte, self.at).await?;
         self.at += 1;
+        if let (Some(group), Some(all)) = (group, &batch) {
+            let (from, to) = (rows_before(all, *group), rows_before(all, group + 1));
+            batch = (from < to).then(|| all.slice(from, to - from));
+        }
         Ok(batch.map(|batch| batch.project(columns)))
     }
+}
+
+/// The first batch of a sorted WITH query that does not end before a group. Their number is not known, so it gallops.
+async fn seek_group(cte: usize, group: i32, cx: &mut Cx<'_>) -> ExecResult<usize> {
+    let (mut low, mut high) = (0, usize::MAX);
+    while low < high {
+        let at = low + ((high - low) / 2).min(low);
+        match cx.cte_batch(cte, at).await? {
+            Some(batch) if rows_before(&batch, group) == batch.rows => low = at + 1,
+            _ => high = at,
+        }
+    }
+    Ok(low)
+}
+
+fn rows_before(batch: &Batch, group: i32) -> usize {
+    let (mut low, mut high) = (0, batch.rows);
+    while low < high {
+        let at = low.midpoint(high);
+        match batch.get(0, at) {
+            Datum::Int4(own) if own < group => low = at + 1,
+            _ => high = at,
+        }
+    }
+    low
 }
 
 /// WITH RECURSIVE: the step runs over the last round's rows until there are none.

@@ -80,7 +80,7 @@ impl CopyWriter {
             Awaited::Call(call) => call.code.is_some() && call.volatility != Volatility::Immutable,
             Awaited::Query(_) => true,
         };
-        let mut leaves = insert.routes.iter().flat_map(|routes| &routes.leaves);
+        let mut leaves = insert.routes.iter().flat_map(|routes| &routes.samples);
         is_shared(&insert.target)
             || leaves.any(|leaf| is_shared(&leaf.target))
             || self.plan.awaited.iter().any(may_read)

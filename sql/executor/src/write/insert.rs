@@ -229,7 +229,7 @@ impl InsertOp {
 
 /// True if no trigger and no conflict may leave rows out.
 fn writes_every_row(plan: &InsertNode) -> bool {
-    let mut leaves = plan.routes.iter().flat_map(|routes| &routes.leaves);
+    let mut leaves = plan.routes.iter().flat_map(|routes| &routes.samples);
     let has_say = |leaf: &LeafNode| leaf.target.triggers.is_some() || leaf.conflict.is_some();
     plan.target.triggers.is_none() && plan.conflict.is_none() && !leaves.any(has_say)
 }

@@ -7,7 +7,8 @@ use crate::errors::{ExecResult, shown};
 use crate::state::Cx;
 use plan::eval::{Env, eval_row};
 use plan::physical::{UpdateNode, WriteTarget};
-use plan::routes::{Fork, LeafNode, Next, RoutesNode};
+use plan::routes::{LeafNode, RoutesNode, RoutingKey};
+use schema::Table;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Inserts rows of the partitioned table; answers what was written, in the order of the given rows and with
@@ -48,7 +49,7 @@ pub(super) async fn move_rows(
 
     let from = positions_in_root(&plan.target, routes);
     let checks_again = has_row_conditions(&plan.target)
-        && routes.leaves.iter().any(|leaf| has_triggers_before_rows(&leaf.target));
+        && routes.samples.iter().any(|leaf| has_triggers_before_rows(&leaf.target));
     for (at, mut row) in moved {
         let (place, old, behind) = &mut left[at];
 
@@ -80,12 +81,12 @@ fn positions_in_root<'r>(target: &WriteTarget, routes: &'r RoutesNode) -> &'r [O
     own_leaf(target, routes).map_or(&[], |leaf| &leaf.from.positions)
 }
 
-/// The written partition among all that rows can go to.
+/// A leaf with the columns of the written partition.
 fn own_leaf<'r>(target: &WriteTarget, routes: &'r RoutesNode) -> Option<&'r LeafNode> {
-    routes.leaves.iter().find(|leaf| leaf.target.table.oid == target.table.oid)
+    routes.samples.get(routes.tree.node(target.table.oid)?.shape)
 }
 
-/// The partition that holds a row, by its place among the leaves. `key` is only memory to work in.
+/// The partition that holds a row, by its number in the tree. `key` is only memory to work in.
 pub(super) fn leaf_of(
     routes: &RoutesNode,
     row: &[Datum],
@@ -93,24 +94,27 @@ pub(super) fn leaf_of(
     env: &Env<'_>,
 ) -> SqlResult<usize> {
     let mut at = 0;
-    loop {
-        // A partition may be partitioned itself, by another key.
-        let fork = &routes.forks[at];
+    while let Some(fork) = &routes.tree.nodes[at].fork {
         key.clear();
-        for part in &fork.key {
+        for part in &routes.keys[fork.key].parts {
             key.push(eval_row(part, row, env)?);
         }
-        match fork.partitions.find(key)?.map(|place| fork.next[place]) {
-            Some(Next::Leaf(leaf)) => return Ok(leaf),
-            Some(Next::Fork(next)) => at = next,
-            None => return Err(no_partition(fork, key, env.settings)),
-        }
+
+        let missing = || {
+            no_partition(&routes.tree.nodes[at].table, &routes.keys[fork.key], key, env.settings)
+        };
+        at = fork.first_child + fork.bounds.find(key)?.ok_or_else(missing)?;
     }
+    Ok(at)
 }
 
-fn no_partition(fork: &Fork, key: &[Datum], settings: &Settings) -> SqlError {
-    let table = &fork.table;
-    let (schema, names) = &*fork.names;
+fn no_partition(
+    table: &Table,
+    routing: &RoutingKey,
+    key: &[Datum],
+    settings: &Settings,
+) -> SqlError {
+    let RoutingKey { schema, names, .. } = routing;
     let parts = table.partition_key.iter().flat_map(|key| &key.parts);
     let values = key.iter().zip(parts).map(|(value, part)| shown(value, part.ty, settings));
     let message = format!("no partition of relation \"{}\" found for row", table.name);

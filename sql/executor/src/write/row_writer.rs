@@ -15,15 +15,17 @@ use super::row::{
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{ENTRY_BYTES, borrowed, foreign, is_instead, routed};
 use crate::errors::ExecResult;
-use crate::host::TriggerEvent;
+use crate::host::{RoutedPartition, TriggerEvent};
 use crate::reuse;
 use crate::state::Cx;
 use functions::vector::datum_memory;
 use plan::physical::InsertNode;
 use plan::routes::{LeafNode, RoutesNode};
 use schema::TriggerTiming;
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::mem::take;
 use std::ops::Range;
+use std::sync::Arc;
 use types::Datum;
 
 const PORTION_BYTES: usize = 512 << 10;
@@ -52,13 +54,9 @@ impl<'a> Destination<'a> {
         Destination { named: Some(table), routes: None, tells_place: false }
     }
 
-    fn leaf(&self, at: usize) -> Option<&'a LeafNode> {
-        self.routes.map(|routes| &routes.leaves[at])
-    }
-
-    /// The way into a partition, by its place among the leaves; without partitions, into the table.
-    fn way(&self, at: usize) -> Inserter<'a> {
-        let Some(leaf) = self.leaf(at) else { return self.named.expect("rows go somewhere") };
+    /// The way into a partition; without one, into the table.
+    fn way(&self, leaf: Option<&'a Arc<LeafNode>>) -> Inserter<'a> {
+        let Some(leaf) = leaf else { return self.named.expect("rows go somewhere") };
         let named = self.named.unwrap_or(Inserter::new(&leaf.target));
         Inserter { target: &leaf.target, conflict: leaf.conflict.as_ref(), ..named }
     }
@@ -79,7 +77,9 @@ pub(super) struct RowWriter {
     pub(super) is_unwatched: bool,
     pub(super) changes: Changes,
     pub(super) output: Output,
-    /// The tables that have got rows, in the order of their places among the leaves.
+    /// The partitions that this run has opened, by their numbers in the tree.
+    leaves: BTreeMap<usize, Arc<LeafNode>>,
+    /// The tables that have got rows, in the order of these numbers.
     tables: Vec<TableWriter>,
     /// One of an earlier run, for its memory.
     spare: Option<TableWriter>,
@@ -151,7 +151,8 @@ impl RowWriter {
             Some(routes) => self.route(to, routes, cx).await?,
             None => 0,
         };
-        let way = to.way(leaf);
+        let opened = self.leaves.get(&leaf).cloned();
+        let way = to.way(opened.as_ref());
         self.turn_to(leaf, &way, cx);
         if self.tables[self.current].row_id.is_some() {
             self.number(to, &way, cx).await?;
@@ -174,7 +175,7 @@ impl RowWriter {
         if !target.policy_checks.is_empty() {
             check_policies(target, &target.policy_checks, &self.row, cx).await?;
         }
-        if let (Some(leaf), Some(Inserter { target: named, .. })) = (to.leaf(leaf), to.named)
+        if let (Some(leaf), Some(Inserter { target: named, .. })) = (&opened, to.named)
             && has_row_conditions(named)
         {
             Box::pin(check_row_conditions(named, &leaf.from.row(&self.row), cx)).await?;
@@ -207,10 +208,23 @@ impl RowWriter {
         routes: &RoutesNode,
         cx: &mut Cx<'_>,
     ) -> ExecResult<usize> {
-        let RowWriter { row, scratch, .. } = self;
+        let RowWriter { row, scratch, leaves, .. } = self;
         let leaf = cx.evaluate(|env| routed::leaf_of(routes, row, scratch, env)).await?;
 
-        let positions = routes.leaves[leaf].from.positions.iter();
+        let opened = match leaves.entry(leaf) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => {
+                let partition = RoutedPartition {
+                    plan: &cx.state.plan,
+                    routes,
+                    node: leaf,
+                    is_copy: self.names_rows,
+                };
+                new.insert(cx.state.host.open_partition(partition, &mut *cx.txn).await?)
+            }
+        };
+
+        let positions = opened.from.positions.iter();
         scratch.clear();
         scratch.extend(positions.map(|position| match position {
             Some(at) => std::mem::replace(&mut row[*at], Datum::Null),
@@ -223,7 +237,7 @@ impl RowWriter {
             && last.has_triggers_after
             && last.leaf != leaf
         {
-            let way = to.way(last.leaf);
+            let way = to.way(self.leaves.get(&last.leaf));
             Box::pin(last.note(&way, self.names_rows, cx)).await?;
         }
         Ok(leaf)
@@ -284,7 +298,7 @@ impl RowWriter {
         self.pending += (self.changes.memory() - before).max(ENTRY_BYTES);
 
         let table = &mut self.tables[self.current];
-        self.output.push(to, table.leaf, self.given - 1, &self.row);
+        self.output.push(to, self.leaves.get(&table.leaf), self.given - 1, &self.row);
         if table.is_watched {
             // A view may have no columns.
             self.row.extend(self.row.is_empty().then_some(Datum::Null));
@@ -309,7 +323,7 @@ impl RowWriter {
 
         let mut upserted = Vec::new();
         for table in &mut self.tables {
-            let way = to.way(table.leaf);
+            let way = to.way(self.leaves.get(&table.leaf));
             if !table.proposed.is_empty() {
                 table.arbitrate(&way, &mut upserted, cx).await?;
                 let leaf = table.leaf;
@@ -324,11 +338,11 @@ impl RowWriter {
         // AFTER triggers and RETURNING get rows in the order in which they came.
         upserted.sort_unstable_by_key(|(place, ..)| *place);
         for (_, leaf, row) in upserted {
-            to.way(leaf).note_upserted(row, cx).await?;
+            to.way(self.leaves.get(&leaf)).note_upserted(row, cx).await?;
         }
         self.decided.sort_unstable_by_key(|(place, ..)| *place);
         for (place, leaf, row) in self.decided.drain(..) {
-            self.output.push(to, leaf, place, &row);
+            self.output.push(to, self.leaves.get(&leaf), place, &row);
             self.row = row;
         }
         foreign::bound(cx).await
@@ -338,10 +352,10 @@ impl RowWriter {
     pub(super) async fn finish(&mut self, to: &Destination<'_>, cx: &mut Cx<'_>) -> ExecResult<()> {
         self.flush(to, cx).await?;
         if self.tables.is_empty() && to.routes.is_none() {
-            self.turn_to(0, &to.way(0), cx);
+            self.turn_to(0, &to.way(None), cx);
         }
         for table in &self.tables {
-            let way = to.way(table.leaf);
+            let way = to.way(self.leaves.get(&table.leaf));
             if way.target.triggers.is_some() {
                 way.note_triggers(&[], &[], cx).await?;
             }
@@ -357,6 +371,7 @@ impl RowWriter {
             table.arbiter.iter_mut().for_each(|arbiter| arbiter.reset());
             self.spare = Some(table);
         }
+        self.leaves.clear();
         reuse::clear(&mut self.tables);
         reuse::clear(&mut self.decided);
 
@@ -370,9 +385,14 @@ impl RowWriter {
 
 impl Output {
     /// Takes a row with the columns of the table that holds it.
-    fn push(&mut self, to: &Destination<'_>, leaf: usize, place: usize, row: &[Datum]) {
+    fn push(
+        &mut self,
+        to: &Destination<'_>,
+        leaf: Option<&Arc<LeafNode>>,
+        place: usize,
+        row: &[Datum],
+    ) {
         self.count += 1;
-        let leaf = to.leaf(leaf);
         let as_named = || {
             let Some(leaf) = leaf else { return row.to_vec() };
             let tells_old = to.named.is_some_and(|named| named.tells_old);

@@ -103,7 +103,14 @@ pub(crate) async fn settle(cx: &mut Cx<'_>) -> ExecResult<()> {
 fn is_allowed(plan: &Plan) -> bool {
     let Some(writes) = writes_of(&plan.root) else { return false };
     let targets = || writes.iter().flat_map(|write| targets_of(write));
-    let written: BTreeSet<Oid> = targets().map(|target| target.table.oid).collect();
+    let mut written: BTreeSet<Oid> = targets().map(|target| target.table.oid).collect();
+    for write in &writes {
+        if let Op::Insert(insert) = &write.op {
+            written.extend(
+                insert.routes.iter().flat_map(|routes| routes.tree.leaves()).map(|leaf| leaf.oid),
+            );
+        }
+    }
 
     // Triggers may write to any table that a subquery reads.
     let has_triggers = targets().any(has_triggers_before_rows);
@@ -146,7 +153,7 @@ fn targets_of(write: &PhysicalPlan) -> Vec<&WriteTarget> {
         Op::Update(update) => vec![&update.target],
         Op::Delete(delete) => vec![&delete.target],
         Op::Insert(insert) => {
-            let leaves = insert.routes.iter().flat_map(|routes| &routes.leaves);
+            let leaves = insert.routes.iter().flat_map(|routes| &routes.samples);
             leaves.map(|leaf| &*leaf.target).chain([&*insert.target]).collect()
         }
         _ => Vec::new(),

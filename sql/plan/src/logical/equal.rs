@@ -108,9 +108,10 @@ impl Matcher<'_> {
                     && (alias, ordinality.is_some()) == (&y.alias, y.ordinality.is_some())
                     && self.exprs(args, &y.args)
             }
-            (P::CteRef { cte, columns: x, .. }, P::CteRef { cte: other, columns: y, .. }) => {
-                self.ctes.get(cte).unwrap_or(cte) == other && same_positions(x, y)
-            }
+            (
+                P::CteRef { cte, columns: x, group, .. },
+                P::CteRef { cte: other, columns: y, group: own, .. },
+            ) => group == own && self.ctes.get(cte).unwrap_or(cte) == other && same_positions(x, y),
             _ => false,
         }
     }
@@ -185,6 +186,7 @@ impl Matcher<'_> {
 /// The other fields follow from the table, or only choose the way to its rows.
 fn same_scan(a: &Get, b: &Get) -> bool {
     (a.table.oid, &a.alias, a.lock, a.acts_for) == (b.table.oid, &b.alias, b.lock, b.acts_for)
+        && a.unexpanded.is_some() == b.unexpanded.is_some()
         && same_positions(&a.columns, &b.columns)
 }
 

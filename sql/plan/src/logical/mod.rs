@@ -1,11 +1,13 @@
 //! Logical plans: what the binder makes and the optimiser rewrites. Columns are named by
 //! [`ColId`]; a subtree that uses a column which nothing below it produces is correlated.
 
+mod append;
 mod equal;
 mod group;
 mod source;
 mod write;
 
+pub use append::{Branch, append};
 pub use group::{
     AggregateCall, Aggregation, Frame, FrameBound, FrameUnit, WindowCall, WindowFunction,
 };
@@ -36,7 +38,14 @@ pub enum LogicalPlan {
     /// A function in FROM.
     Function(FunctionScan),
     /// A reference to a WITH query that is computed once. `rows`: the planner's estimate.
-    CteRef { cte: usize, name: String, columns: Vec<(ColId, usize)>, rows: Option<f64> },
+    /// `group`: only rows with this value in the first column, by which the query is sorted.
+    CteRef {
+        cte: usize,
+        name: String,
+        columns: Vec<(ColId, usize)>,
+        rows: Option<f64>,
+        group: Option<i32>,
+    },
     /// Rows for which the condition is true.
     Filter { input: Box<LogicalPlan>, predicate: Expr },
     /// Exactly these columns.

@@ -3,6 +3,7 @@
 use crate::catalog_view::{HostFunction, Relation};
 use crate::expr::{ColId, Expr};
 use crate::hints::{Methods, PlanOptions};
+use crate::partition_tree::Unexpanded;
 use crate::pruning::PartitionLevel;
 use base::api::local::LockMode;
 use base::api::lock::{LockStrength, LockWait};
@@ -32,6 +33,8 @@ pub struct Get {
     pub computed: Vec<(ColId, Expr)>,
     /// For a partition: what the tables above it say of its rows, the nearest first.
     pub partition: Vec<PartitionLevel>,
+    /// Set while it stands for the partitions of its table.
+    pub unexpanded: Option<Box<Unexpanded>>,
     /// The role whose policies apply, if that is a view's or rule's owner.
     pub acts_for: Option<Oid>,
     /// The conditions on it begin with those of a policy or a security barrier, so they keep their order.
@@ -84,6 +87,7 @@ impl Get {
             proven: Vec::new(),
             computed: Vec::new(),
             partition: Vec::new(),
+            unexpanded: None,
             acts_for: None,
             is_guarded: false,
             row_key: None,

@@ -169,7 +169,7 @@ pub enum Op {
     /// A function in FROM.
     Function { source: FunctionSource, args: Vec<Expr>, alias: String, ordinality: bool },
     /// Rows of a WITH query.
-    CteScan { cte: usize, name: String, columns: Vec<usize> },
+    CteScan { cte: usize, name: String, columns: Vec<usize>, group: Option<i32> },
     /// Rows that are the same each time: the input runs once, and its rows are kept for all readers.
     Materialize { input: Arc<PhysicalPlan> },
     /// Rows that satisfy a condition.

@@ -75,7 +75,7 @@ pub struct InsertNode {
 }
 
 /// ON CONFLICT.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ConflictNode {
     pub indexes: Vec<u16>,
     /// Over the old row by position, then the excluded row.

@@ -191,7 +191,8 @@ pub(crate) fn is_indexed(rel: &LogicalPlan, column: ColId) -> bool {
     deep(|| match rel {
         LogicalPlan::Get(get) => {
             let mut indexed = get.table.indexes.iter().flat_map(|index| &index.columns);
-            let mut partitioned = get.partition.iter().flat_map(|level| &level.key);
+            let below = get.unexpanded.iter().flat_map(|own| &own.keys).flatten();
+            let mut partitioned = get.partition.iter().flat_map(|level| &level.key).chain(below);
             get.row_key == Some(column)
                 || get
                     .table_column(column)

@@ -23,6 +23,7 @@ mod reduce_outer_joins;
 mod restrict;
 mod run_condition;
 mod selectivity;
+mod shared_join;
 mod shared_subqueries;
 mod unnest;
 mod window_aggregates;
@@ -40,6 +41,7 @@ pub(crate) use restrict::restrict;
 pub(crate) use run_condition::run_condition;
 pub(crate) use selectivity::{has_frequent_keys, known_selectivity};
 pub use selectivity::{is_skewed, restriction_selectivity, selectivity};
+pub use shared_subqueries::share_between_writes;
 pub use unnest::decorrelate_lateral;
 
 use crate::check::Checker;
@@ -85,8 +87,7 @@ impl Optimizer<'_> {
         checker.after("partial_columns", &rel);
         prune_columns::prune(&mut rel);
         checker.after("prune_columns", &rel);
-        shared_subqueries::share(&mut rel);
-        checker.after("shared_subqueries", &rel);
+
         let rel = unnest::unnest(rel);
         checker.after("unnest", &rel);
         self.go_on()?;

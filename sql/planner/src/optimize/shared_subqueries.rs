@@ -7,29 +7,38 @@
 //! DELETE FROM events WHERE id IN (SELECT id FROM events ORDER BY at LIMIT 1000)           merges the partitions once
 //! ```
 
+use super::shared_join::share_join;
+use plan::expr::SubqueryKind;
 use plan::expr::equal::same_query;
 use plan::logical::{Cte, LogicalPlan};
 use plan::volatility::is_pure;
 use plan::walk::deep;
+use plan::{BoundStatement, ColumnMeta};
 use std::collections::BTreeSet;
 
-/// Shares them throughout a plan.
-pub(super) fn share(rel: &mut LogicalPlan) {
-    if rel.writes() {
+/// Shares subqueries and joins throughout a statement. It comes before the partitioned tables that they read are expanded.
+pub fn share_between_writes(bound: &mut BoundStatement) {
+    if bound.rel.writes() {
         // The binder numbers its WITH queries from 0.
-        let mut sharer = Sharer { next_cte: usize::MAX, ctes: Vec::new(), used: BTreeSet::new() };
-        sharer.find_writes(rel);
+        let mut sharer = Sharer {
+            metas: &mut bound.columns,
+            next_cte: usize::MAX,
+            ctes: Vec::new(),
+            used: BTreeSet::new(),
+        };
+        sharer.find_writes(&mut bound.rel);
     }
 }
 
-struct Sharer {
+struct Sharer<'a> {
+    metas: &'a mut Vec<ColumnMeta>,
     next_cte: usize,
     ctes: Vec<Cte>,
     /// Those that the write at hand reads. A subquery that is written twice runs twice.
     used: BTreeSet<usize>,
 }
 
-impl Sharer {
+impl Sharer<'_> {
     fn find_writes(&mut self, rel: &mut LogicalPlan) {
         if !matches!(rel, LogicalPlan::SetOp(_)) {
             return deep(|| rel.inputs_mut(&mut |input| self.find_writes(input)));
@@ -37,6 +46,8 @@ impl Sharer {
 
         if rel.writes() {
             self.each_write(rel);
+            self.next_cte -= 1;
+            self.ctes.extend(share_join(rel, self.next_cte, self.metas));
         }
         if !self.ctes.is_empty() {
             let ctes = std::mem::take(&mut self.ctes);
@@ -62,15 +73,23 @@ impl Sharer {
                 | LogicalPlan::Barrier { .. }
         );
         if !is_own && !rel.writes() {
-            return self.replace(rel);
+            return self.replace(rel, false);
         }
 
-        rel.own_exprs_mut(&mut |expr| expr.subqueries_mut(&mut |sub| self.replace(&mut sub.rel)));
+        rel.own_exprs_mut(&mut |expr| {
+            expr.subqueries_mut(&mut |sub| {
+                self.replace(
+                    &mut sub.rel,
+                    matches!(sub.kind, SubqueryKind::Scalar | SubqueryKind::Array),
+                )
+            })
+        });
         deep(|| rel.inputs_mut(&mut |input| self.within_write(input)));
     }
 
-    fn replace(&mut self, rel: &mut LogicalPlan) {
-        if (is_pure(rel) && !is_computed_whole(rel)) || !rel.free_columns().is_empty() {
+    fn replace(&mut self, rel: &mut LogicalPlan, is_value: bool) {
+        if (is_pure(rel) && !is_value && !is_computed_whole(rel)) || !rel.free_columns().is_empty()
+        {
             return;
         }
 
@@ -93,7 +112,13 @@ impl Sharer {
         let cte = &self.ctes[at];
         self.used.insert(cte.cte);
         let columns = columns.into_iter().zip(0..).collect();
-        *rel = LogicalPlan::CteRef { cte: cte.cte, name: cte.name.clone(), columns, rows: None };
+        *rel = LogicalPlan::CteRef {
+            cte: cte.cte,
+            name: cte.name.clone(),
+            columns,
+            rows: None,
+            group: None,
+        };
     }
 }
 

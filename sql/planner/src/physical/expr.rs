@@ -89,7 +89,7 @@ impl PhysicalPlanner<'_> {
     /// Adds something that expressions wait for, and returns its number.
     pub(super) fn add_awaited(&mut self, awaited: Awaited) -> usize {
         self.awaited.push(awaited);
-        self.awaited.len() - 1
+        self.first_awaited + self.awaited.len() - 1
     }
 
     /// A column of the layout, or of the row around a correlated subquery.

@@ -42,6 +42,7 @@ mod write;
 pub(crate) use equality::is_hashable;
 pub use restrictions::{Restriction, Test, restrictions};
 pub(crate) use restrictions::{column_of, key_compatible};
+pub use routes::plan_leaf;
 
 use crate::check::malformed_operator;
 use crate::optimize::{Optimizer, estimate};
@@ -189,6 +190,8 @@ pub(crate) struct PhysicalPlanner<'a> {
     /// How many operators and rows of VALUES it has begun to lower.
     steps: usize,
     awaited: Vec<Awaited>,
+    /// The number of the first of them, if this is a late part of a plan.
+    first_awaited: usize,
     /// Scalar and array subqueries by their output and the columns they depend on: an expression that was
     /// copied keeps one plan.
     shared: BTreeMap<(Vec<ColId>, BTreeSet<ColId>), usize>,
@@ -225,6 +228,7 @@ impl<'a> PhysicalPlanner<'a> {
             node_count: 0,
             steps: 0,
             awaited: Vec::new(),
+            first_awaited: 0,
             shared: BTreeMap::new(),
             shared_calls: BTreeMap::new(),
             is_read_only: true,
@@ -321,8 +325,8 @@ impl PhysicalPlanner<'_> {
             LogicalPlan::Barrier { input } => self.rel(*input, needed),
             LogicalPlan::Values { columns, rows: values } => self.values(columns, values, rows),
             LogicalPlan::Function(scan) => self.function_scan(scan, rows),
-            LogicalPlan::CteRef { cte, name, columns, .. } => {
-                Ok(self.cte_scan(cte, name, columns, needed, rows))
+            LogicalPlan::CteRef { cte, name, columns, group, .. } => {
+                Ok(self.cte_scan((cte, group), name, columns, needed, rows))
             }
             LogicalPlan::Project { input, exprs } => self.project(*input, exprs, needed, rows),
             LogicalPlan::Extend { input, exprs } => self.extend(*input, exprs, needed, rows),

@@ -215,8 +215,14 @@ impl RecheckPlanner<'_, '_> {
         let (cte, name) = (usize::MAX - self.planner.new_node_id(), "?matches?".to_owned());
         let columns: Vec<ColId> = on.columns().intersection(&right.column_set()).copied().collect();
         let places = columns.iter().copied().zip(0..).collect();
-        let matches =
-            LogicalPlan::CteRef { cte, name: name.clone(), columns: places, rows: None }.filter(on);
+        let matches = LogicalPlan::CteRef {
+            cte,
+            name: name.clone(),
+            columns: places,
+            rows: None,
+            group: None,
+        }
+        .filter(on);
 
         let limit = Some(Expr::constant(Datum::Int8(1), SqlType::INT8));
         let first = LogicalPlan::Limit { input: Box::new(matches), limit, offset: None, ties: 0 };

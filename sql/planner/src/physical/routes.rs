@@ -1,12 +1,45 @@
 //! Partitions of a table that is written to.
 
-use super::PhysicalPlanner;
+use super::{PhysicalPlanner, PlanContext};
 use plan::expr::{ColId, Expr};
-use plan::logical::{Conflict, ConflictUpdate};
-use plan::physical::ConflictNode;
-use plan::routes::{Fork, LeafNode, Membership, Routes, RoutesNode};
+use plan::logical::ConflictUpdate;
+use plan::physical::{Awaited, ConflictNode};
+use plan::routes::{Leaf, LeafNode, Membership, Routes, RoutesNode};
+use plan::{ColumnMeta, Plan};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use types::{SqlError, SqlResult};
+
+/// Plans the write to one more partition for a finished plan. `None` if it makes other calls than the sample of its shape.
+pub fn plan_leaf(
+    leaf: Leaf,
+    columns: Vec<ColumnMeta>,
+    (plan, sample): (&Plan, &LeafNode),
+    context: &PlanContext<'_>,
+) -> SqlResult<Option<LeafNode>> {
+    let mut lower = PhysicalPlanner::new(columns, context);
+    lower.first_awaited = sample.awaited.start;
+    let target = lower.target(leaf.target)?;
+
+    let known = &plan.awaited[sample.awaited.clone()];
+    let is_same = |pair: (&Awaited, &Awaited)| match pair {
+        (Awaited::Call(own), Awaited::Call(other)) => own == other,
+        _ => matches!(pair, (Awaited::Query(_), Awaited::Query(_))),
+    };
+    let fits = lower.awaited.len() <= known.len() && lower.awaited.iter().zip(known).all(is_same);
+
+    let conflict = sample
+        .conflict
+        .clone()
+        .zip(leaf.arbiters)
+        .map(|(shared, indexes)| ConflictNode { indexes, ..shared });
+    Ok(fits.then(|| LeafNode {
+        target,
+        awaited: sample.awaited.clone(),
+        conflict,
+        from: leaf.from,
+    }))
+}
 
 impl PhysicalPlanner<'_> {
     /// The partitions of the table that a statement names. UPDATE has a plan for each partition, and all of
@@ -23,32 +56,37 @@ impl PhysicalPlanner<'_> {
         }
 
         // The partition keys are over a new row of the named table.
-        let mut forks = Vec::with_capacity(routes.forks.len());
-        for fork in &routes.forks {
-            forks.push(Fork {
-                table: fork.table.clone(),
-                names: fork.names.clone(),
-                partitions: fork.partitions.clone(),
-                key: self.exprs(fork.key.clone(), &routes.new)?,
-                next: fork.next.clone(),
-            });
+        let mut keys = routes.keys.clone();
+        for key in &mut keys {
+            key.parts = self.exprs(std::mem::take(&mut key.parts), &routes.new)?;
         }
 
-        // Each partition has constraints, triggers and indexes of its own.
-        let mut leaves = Vec::with_capacity(routes.leaves.len());
-        for leaf in &routes.leaves {
-            let conflict = leaf
-                .conflict
-                .as_ref()
-                .map(|c| self.leaf_conflict(c, update, &leaf.from.positions, &routes.new));
-            leaves.push(LeafNode {
-                target: self.target(leaf.target.clone())?,
+        let mut samples = Vec::with_capacity(routes.samples.len());
+        for leaf in &routes.samples {
+            let conflict = leaf.arbiters.clone().map(|indexes| {
+                self.leaf_conflict(indexes, update, &leaf.from.positions, &routes.new)
+            });
+            // Its calls are numbered as `plan_leaf` will number them.
+            let (first, shared) = (self.awaited.len(), std::mem::take(&mut self.shared_calls));
+            let target = self.target(leaf.target.clone())?;
+            self.shared_calls = shared;
+            samples.push(LeafNode {
+                target,
+                awaited: first..self.awaited.len(),
                 conflict: conflict.transpose()?,
                 from: leaf.from.clone(),
             });
         }
 
-        let node = Arc::new(RoutesNode { forks, leaves });
+        static NEXT_ID: AtomicU64 = AtomicU64::new(0);
+        let id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
+        let node = Arc::new(RoutesNode {
+            id,
+            tree: routes.tree.clone(),
+            keys,
+            conflict: routes.conflict.clone(),
+            samples,
+        });
         self.known_routes = Some((routes.clone(), node.clone()));
         Ok(node)
     }
@@ -57,12 +95,11 @@ impl PhysicalPlanner<'_> {
     /// found at the partition's positions.
     fn leaf_conflict(
         &mut self,
-        conflict: &Conflict,
+        indexes: Vec<u16>,
         update: Option<&ConflictUpdate>,
         from: &[Option<usize>],
         new: &[ColId],
     ) -> SqlResult<ConflictNode> {
-        let indexes = conflict.indexes.clone();
         let Some(update) = update else {
             let (old_policies, new_policies) = (Vec::new(), Vec::new());
             return Ok(ConflictNode { indexes, update: None, old_policies, new_policies });

@@ -45,7 +45,7 @@ impl PhysicalPlanner<'_> {
     /// A reference to a WITH query.
     pub(super) fn cte_scan(
         &mut self,
-        cte: usize,
+        (cte, group): (usize, Option<i32>),
         name: String,
         columns: Vec<(ColId, usize)>,
         needed: &NeededColumns,
@@ -53,6 +53,6 @@ impl PhysicalPlanner<'_> {
     ) -> PhysicalPlan {
         // The WITH query may have columns that this reference does not read.
         let (ids, columns) = only_needed(columns, needed);
-        self.node(Op::CteScan { cte, name, columns }, ids, rows)
+        self.node(Op::CteScan { cte, name, columns, group }, ids, rows)
     }
 }

@@ -41,7 +41,7 @@ pub(crate) fn holds(
     let statement = grammar::parse_statement(&sql)?;
     let settings = shared.settings();
     let planned = Arc::new(plan_single(&view, &statement, &sql, &[base.oid], &settings)?);
-    let mut run = planned.start_unchecked(Arc::new([value.clone()]), settings);
+    let mut run = planned.start_unchecked(Arc::new([value.clone()]), settings)?;
 
     // The functions must not let others run first: nothing would wake them again.
     let _going_on = NoYieldGuard::new(shared);

@@ -59,7 +59,7 @@ fn start(shared: &SessionState, view: &Arc<StatementContext>, sql: &str) -> SqlR
     let planned = Arc::new(plan_single(view, &statement, sql, &[], &settings)?);
 
     // The server asks for itself, whatever the role may do.
-    Ok(planned.start_unchecked(Arc::new([]), settings))
+    planned.start_unchecked(Arc::new([]), settings)
 }
 
 /// Runs a statement in the transaction and hands out its rows one by one.

@@ -105,7 +105,9 @@ pub(crate) async fn work(
             let planned = plan_of(shared, transaction, statement, planned.take())?;
             // A run is large, and would be copied out of a result.
             planned.check()?;
-            let mut run = planned.start_unchecked((*params).clone(), shared.settings());
+            let settings = shared.settings();
+            let planned = planned.instance(params, &settings)?.unwrap_or(planned);
+            let mut run = planned.start_for(false, (*params).clone(), settings);
             query::run_plan(shared, transaction, &mut run, *output, is_alone, sink)
                 .await
                 .map(JobResult::Tag)

@@ -13,6 +13,7 @@ pub(crate) mod query;
 pub(crate) mod read_ahead;
 pub(crate) mod reading;
 pub(crate) mod retry;
+pub(crate) mod routing;
 mod savepoints;
 mod storage_checks;
 pub(crate) mod two_phase;

@@ -90,7 +90,7 @@ fn check_current(
     }
 }
 
-fn refuse_superseded(known: &CatalogSnapshot, table: Oid) -> SqlResult<()> {
+pub(super) fn refuse_superseded(known: &CatalogSnapshot, table: Oid) -> SqlResult<()> {
     match known.is_private().then(|| known.table(table)).flatten() {
         Some(table) if is_superseded(table) => Err(concurrent_ddl(&table.name)),
         _ => Ok(()),
@@ -217,7 +217,7 @@ pub async fn pin_to_read(
     match shared.engine.catalog().pin_to_read(table, wanted, &held) {
         Ok(pin) => {
             transaction.pins.push(pin);
-            if lock == TableLock::RowShare && !held.is_empty() {
+            if lock >= TableLock::RowShare && !held.is_empty() {
                 transaction.pins.rest_on_earlier(table);
             }
             Ok(())

@@ -40,6 +40,8 @@ impl Reading {
         planned: &Arc<CachedPlan>,
         params: &Arc<[Datum]>,
     ) -> SqlResult<Box<Reading>> {
+        let mut run = planned.start(params.clone(), shared.settings())?;
+        let planned = &run.planned;
         pins::prepare_write(shared, transaction, planned).await?;
         let txn = &mut transaction.txn;
         let had_snapshot = txn.read_ts().is_some();
@@ -56,7 +58,6 @@ impl Reading {
         }
 
         // Without forwarding entries, each deleted row makes the query begin again.
-        let mut run = planned.start(params.clone(), shared.settings())?;
         let goes_on = run.execution.plan().rechecks_rows
             && shared.engine.client().active_version() >= Version::INTEGRITY;
         run.execution.hold_rows(planned.has_locks() && !goes_on);

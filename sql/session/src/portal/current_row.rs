@@ -19,7 +19,7 @@ use crate::resolve::statement_context::StatementContext;
 use catalog::{Oid, Relation};
 use grammar::ast::{self, Expr, Ident, ObjectName, SelectItem, SetExpr, TableFactor};
 use parking_lot::Mutex;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use std::sync::{Arc, Weak};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
@@ -202,14 +202,12 @@ fn is_locked(locks: &[ast::LockClause], alias: &Ident) -> bool {
 
 /// A table, and those that inherit from it or are its partitions.
 fn with_tables_below(table: Oid, view: &StatementContext) -> Vec<Oid> {
-    let mut found = vec![table];
+    let (mut found, mut seen) = (vec![table], FxHashSet::default());
     let mut at = 0;
     while let Some(next) = found.get(at).copied() {
         at += 1;
         let children = view.catalog.table(next).map_or(Vec::new(), |table| table.children.clone());
-        found.extend(
-            children.into_iter().filter(|child| !found.contains(child)).collect::<Vec<_>>(),
-        );
+        found.extend(children.into_iter().filter(|child| seen.insert(*child)));
     }
     found
 }

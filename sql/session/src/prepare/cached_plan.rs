@@ -3,22 +3,23 @@
 use super::foreign_key_tables;
 use super::literals::LiteralInput;
 use super::planning::state_of;
+use super::template::Template;
 use crate::access::RequiredPrivileges;
 use crate::common::sink::Field;
 use crate::common::tag::CommandTag;
 use crate::resolve::plan_dependencies::PlanDependencies;
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::large_objects;
-use crate::transaction::referential::add_acting;
+use crate::transaction::referential::{WrittenTables, add_acting};
 use base::Span;
 use base::api::lock::LockStrength;
-use catalog::{Oid, TableKind, TableLock};
+use catalog::{Oid, Table, TableKind, TableLock};
 use executor::Execution;
 use functions::with_waiter;
 use plan::expr::ExprKind;
 use plan::logical::{FunctionScan, FunctionSource, LogicalPlan};
 use plan::{Batch, BoundStatement, Command, HostFunction, Plan};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Deref;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -34,6 +35,8 @@ pub struct PlannedStatement {
     pub(crate) bytes: usize,
     /// What custom plans are made of, if it has parameters and reads tables, or may gain from the next field.
     pub(super) bound: Option<BoundStatement>,
+    /// Set if the plan only describes the statement: each run gets one for the partitions that it needs.
+    pub(super) template: Option<Box<Template>>,
     /// The plan for a reader that wants only the first row, once there was one; `None` if it is the usual plan.
     pub(super) first_row: OnceLock<Option<Arc<Plan>>>,
     /// For EXPLAIN EXECUTE: the arguments, which are the parameters of each run.
@@ -245,7 +248,7 @@ impl CachedPlan {
     /// Begins a run for the session's role, if it may.
     pub fn start(self: &Arc<Self>, params: Arc<[Datum]>, settings: Settings) -> SqlResult<Run> {
         self.check()?;
-        Ok(self.start_unchecked(params, settings))
+        self.start_unchecked(params, settings)
     }
 
     /// Begins a run of the server's own: whatever the role may do.
@@ -253,8 +256,22 @@ impl CachedPlan {
         self: &Arc<Self>,
         params: Arc<[Datum]>,
         settings: Settings,
-    ) -> Run {
-        self.start_for(false, params, settings)
+    ) -> SqlResult<Run> {
+        let instance = self.instance(&params, &settings)?;
+        Ok(instance.as_ref().unwrap_or(self).start_for(false, params, settings))
+    }
+
+    /// If this is a template: the plan that runs in its place.
+    #[inline]
+    pub(crate) fn instance(
+        &self,
+        params: &[Datum],
+        settings: &Settings,
+    ) -> SqlResult<Option<Arc<CachedPlan>>> {
+        let Some(template) = &self.template else { return Ok(None) };
+        let instance = template.instance(&self.view, self.arguments.as_ref(), params, settings)?;
+        instance.check_published()?;
+        Ok(Some(instance))
     }
 
     /// Begins a run of a query that ends after so many rows: SELECT INTO, or the value of a function.
@@ -265,17 +282,21 @@ impl CachedPlan {
         settings: Settings,
     ) -> SqlResult<Run> {
         self.check()?;
-        let mut run = self.start_for(self.plan.root.rows > FEW_ROWS, params, settings);
+        let instance = self.instance(&params, &settings)?;
+        let planned = instance.as_ref().unwrap_or(self);
+        let mut run = planned.start_for(planned.plan.root.rows > FEW_ROWS, params, settings);
         run.execution.stop_after(rows);
         Ok(run)
     }
 
-    fn start_for(
+    /// Begins a run of a plan that is no template.
+    pub(crate) fn start_for(
         self: &Arc<Self>,
         wants_first: bool,
         params: Arc<[Datum]>,
         settings: Settings,
     ) -> Run {
+        assert!(self.template.is_none(), "a template reads no partition");
         let (mut settings, host) = (settings, self.view.for_functions());
         settings.names = Some(types::Names(host.clone()));
         let params = self.arguments.clone().unwrap_or(params);
@@ -430,15 +451,23 @@ pub(super) fn read_tables(view: &StatementContext, rel: &LogicalPlan) -> Vec<(Oi
     let mut out: Vec<(Oid, TableLock)> = Vec::new();
 
     // A table that is used in several ways needs the strongest of its locks.
-    let mut add = |table: Oid, lock: TableLock| match out.iter_mut().find(|(t, _)| *t == table) {
-        Some((_, known)) => *known = lock.max(*known),
-        None => out.push((table, lock)),
+    let mut places = BTreeMap::new();
+    let mut add = |table: Oid, lock: TableLock| {
+        let at = *places.entry(table).or_insert(out.len());
+        out.extend((at == out.len()).then_some((table, lock)));
+        out[at].1 = out[at].1.max(lock);
     };
+
+    // A lock names the table of the query, and comes before the scans of that table's partitions and children.
+    let mut locked = Vec::new();
     let mut look = |node: &LogicalPlan| match node {
-        LogicalPlan::Get(get) if get.lock.is_some() => add(get.table.oid, TableLock::RowShare),
+        LogicalPlan::Get(get) if get.lock.is_some() || inherits(view, &get.table, &locked) => {
+            add(get.table.oid, TableLock::RowShare)
+        }
         LogicalPlan::Get(get) => add(get.table.oid, TableLock::AccessShare),
         LogicalPlan::Lock { targets, .. } => {
             targets.iter().for_each(|(table, _)| add(table.oid, TableLock::RowShare));
+            locked.extend(targets.iter().map(|(table, _)| table.oid));
         }
         _ => foreign_key_tables::of(view, node)
             .into_iter()
@@ -449,20 +478,25 @@ pub(super) fn read_tables(view: &StatementContext, rel: &LogicalPlan) -> Vec<(Oi
     out
 }
 
+fn inherits(view: &StatementContext, table: &Table, ancestors: &[Oid]) -> bool {
+    let mut parents = table.parents.iter().filter_map(|oid| view.catalog.table(*oid));
+    !ancestors.is_empty()
+        && parents
+            .any(|parent| ancestors.contains(&parent.oid) || inherits(view, parent, ancestors))
+}
+
 pub(super) fn written_tables(view: &StatementContext, rel: &LogicalPlan) -> Vec<Oid> {
-    let mut out = Vec::new();
+    let mut out = WrittenTables::default();
     rel.visit(&mut |node| {
         // Nothing is stored in a view.
         for target in node.targets().into_iter().filter(|t| t.table.kind != TableKind::Virtual) {
             let table = target.table.oid;
-            if !out.contains(&table) {
-                out.push(table);
-            }
+            out.insert(table);
             // Foreign keys act when rows go or change, which a plain INSERT never does.
             if !matches!(node, LogicalPlan::Insert(insert) if insert.conflict.is_none()) {
                 add_acting(view, table, &mut out);
             }
         }
     });
-    out
+    out.list
 }

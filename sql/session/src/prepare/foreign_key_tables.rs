@@ -8,10 +8,16 @@ use catalog::{Oid, Table};
 use plan::CatalogView;
 use plan::logical::{LogicalPlan, Update};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// The tables that the foreign keys of one operator read.
 pub(super) fn of(view: &StatementContext, node: &LogicalPlan) -> BTreeSet<Oid> {
     let mut search = Search { view, found: BTreeSet::new(), acted_on: BTreeSet::new() };
+    let routes = if let LogicalPlan::Insert(insert) = node { insert.routes.as_ref() } else { None };
+    for sample in routes.iter().flat_map(|routes| &routes.tree.shapes) {
+        search.referenced(sample, None);
+    }
+
     for table in node.targets().into_iter().map(|target| &target.table) {
         match node {
             LogicalPlan::Insert(insert)
@@ -31,6 +37,16 @@ pub(super) fn of(view: &StatementContext, node: &LogicalPlan) -> BTreeSet<Oid> {
                 search.referencing(table, columns.as_deref());
             }
         }
+    }
+    search.found
+}
+
+/// The same for rows that are routed to a partition. `updates`: under DO UPDATE.
+pub(super) fn of_insert(view: &StatementContext, table: &Table, updates: bool) -> BTreeSet<Oid> {
+    let mut search = Search { view, found: BTreeSet::new(), acted_on: BTreeSet::new() };
+    search.referenced(table, None);
+    if updates {
+        search.referencing(table, None);
     }
     search.found
 }
@@ -60,8 +76,7 @@ impl Search<'_> {
     /// Rows of a table get new values in some columns, or in all.
     fn referenced(&mut self, table: &Table, columns: Option<&[ColumnId]>) {
         let keys = table.enforced_keys().filter(|key| overlaps(columns, &key.columns));
-        self.found.extend(keys.map(|key| key.references));
-        self.in_partitions(table, Self::referenced);
+        keys.for_each(|key| self.add(key.references));
     }
 
     /// Rows of a table lose their values in some columns, or in all.
@@ -73,22 +88,36 @@ impl Search<'_> {
         for child in CatalogView::referencing(self.view, table.oid) {
             let keys = child.enforced_keys().filter(|key| key.references == table.oid);
             for key in keys.filter(|key| overlaps(columns, &key.referenced_columns)) {
-                self.found.insert(child.oid);
+                self.add(child.oid);
                 if changes_rows(key) && self.acted_on.insert(key.oid) {
                     self.referenced(&child, child.triggers.is_empty().then_some(&key.columns[..]));
                     self.referencing(&child, None);
+                    self.act_on_partitions(&child);
                 }
             }
         }
-        self.in_partitions(table, Self::referencing);
     }
 
     /// A partition may have foreign keys of its own.
-    fn in_partitions(&mut self, table: &Table, search: fn(&mut Self, &Table, Option<&[ColumnId]>)) {
-        for oid in table.children.iter().filter(|_| table.is_partitioned()) {
-            if let Some(partition) = CatalogView::table_by_oid(self.view, *oid) {
-                search(self, &partition, None);
-            }
+    fn act_on_partitions(&mut self, table: &Table) {
+        for partition in self.partitions(table) {
+            self.referenced(&partition, None);
+            self.referencing(&partition, None);
+            self.act_on_partitions(&partition);
         }
+    }
+
+    /// DDL on a partition waits only for those who have pinned that partition.
+    fn add(&mut self, oid: Oid) {
+        if self.found.insert(oid)
+            && let Some(table) = CatalogView::table_by_oid(self.view, oid)
+        {
+            self.partitions(&table).iter().for_each(|partition| self.add(partition.oid));
+        }
+    }
+
+    fn partitions(&self, table: &Table) -> Vec<Arc<Table>> {
+        let children = table.children.iter().filter(|_| table.is_partitioned());
+        children.filter_map(|oid| CatalogView::table_by_oid(self.view, *oid)).collect()
     }
 }

@@ -6,6 +6,8 @@ use super::cached_plan::{has_slow_start, locked_tables, read_tables, runs_code, 
 use super::executed::{explained, explains_execute};
 use super::literals::LiteralInput;
 use super::options::{Source, options};
+use super::template::plan_pruned;
+use super::unbound::{RecordedVariables, Scope, UnboundStatement};
 use crate::access::RequiredPrivileges;
 use crate::common::sink::Field;
 use crate::resolve::statement_context::StatementContext;
@@ -88,13 +90,12 @@ pub(super) fn plan_statement(
     // The plan notes what it has asked of the catalog, and serves as long as the answers are the
     // same.
     let (meter, noting) = (Meter::start(), view.noting());
-    let context =
-        BindContext { index, param_types: declared, ..BindContext::new(sql, &noting, settings) };
+    let unbound = UnboundStatement::new(statement, (sql, index), declared, Scope::Client);
     let is_cursor = purpose == Purpose::Cursor;
-    let bound = BoundStatement { is_cursor, ..binder::bind_statement(statement, &context)? };
+    let bound = BoundStatement { is_cursor, ..unbound.bind(None, &noting, settings)? };
     let literals = if purpose == Purpose::Shape { LiteralInput::of(&bound) } else { None };
     let source = explained.as_ref().map_or(source, |it| it.prepared.source());
-    let mut planned = plan_bound(bound, source, &meter, &noting, view, settings)?;
+    let mut planned = plan_bound(bound, Some(unbound), source, &meter, &noting, view, settings)?;
 
     // With its literals, the planner might have dropped the constant that fails.
     if let Some(own) = Arc::get_mut(&mut planned.statement)
@@ -131,10 +132,10 @@ pub(crate) fn plan_in_function(
 ) -> SqlResult<CachedPlan> {
     let settings = &naming(view, settings);
     let (meter, noting) = (Meter::start(), view.noting());
-    let context =
-        BindContext { index, param_types: args, ..BindContext::new(text, &noting, settings) };
-    let bound = binder::bind_in_function(statement, parameters, sources, &context)?;
-    plan_bound(bound, Source::nested(text), &meter, &noting, view, settings)
+    let scope = Scope::Function(parameters, sources.into());
+    let unbound = UnboundStatement::new(statement, (text, index), args, scope);
+    let bound = unbound.bind(None, &noting, settings)?;
+    plan_bound(bound, Some(unbound), Source::nested(text), &meter, &noting, view, settings)
 }
 
 /// Binds and plans a statement among the variables of code.
@@ -147,9 +148,10 @@ pub(crate) fn plan_in_code(
 ) -> SqlResult<CachedPlan> {
     let settings = &naming(view, settings);
     let (meter, noting) = (Meter::start(), view.noting());
-    let context = noting.bind_context(text, settings);
-    let bound = binder::bind_in_code(statement, variables, &context)?;
-    plan_bound(bound, Source::nested(text), &meter, &noting, view, settings)
+    let scope = Scope::Code(RecordedVariables::new(variables));
+    let unbound = UnboundStatement::new(statement, (text, None), &[], scope);
+    let bound = unbound.bind(None, &noting, settings)?;
+    plan_bound(bound, Some(unbound), Source::nested(text), &meter, &noting, view, settings)
 }
 
 /// Binds and plans the value of a variable of which a part changes: see [`binder::bind_part`].
@@ -164,7 +166,7 @@ pub(crate) fn plan_part(
     let (meter, noting) = (Meter::start(), view.noting());
     let context = noting.bind_context("", settings);
     let bound = binder::bind_part(names, steps, value, variables, &context)?;
-    plan_bound(bound, Source::default(), &meter, &noting, view, settings)
+    plan_bound(bound, None, Source::default(), &meter, &noting, view, settings)
 }
 
 /// The query that fills a new table.
@@ -192,6 +194,7 @@ pub fn plan_filling(
     Ok(FillingPlan {
         planned: plan_bound(
             bound,
+            None,
             Source { is_top_level: true, ..Source::nested(sql) },
             &meter,
             &noting,
@@ -214,6 +217,7 @@ pub fn plan_view(
     let context = noting.bind_context("", settings);
     plan_bound(
         binder::bind_view_query(definition, &context)?,
+        None,
         Source::default(),
         &meter,
         &noting,
@@ -223,13 +227,14 @@ pub fn plan_view(
 }
 
 /// The same settings for constants whose values depend on the catalog.
-fn naming(view: &Arc<StatementContext>, settings: &Settings) -> Settings {
+pub(super) fn naming(view: &Arc<StatementContext>, settings: &Settings) -> Settings {
     Settings { names: Some(types::Names(view.clone())), ..settings.clone() }
 }
 
-/// Plans a bound statement. It was bound since the start of `meter`, with the view `noting`.
+/// Plans a statement that was bound since the start of `meter`, with the view `noting`. With `unbound`, its targets are unexpanded.
 fn plan_bound(
     mut bound: BoundStatement,
+    unbound: Option<UnboundStatement<'_>>,
     source: Source<'_>,
     meter: &Meter,
     noting: &StatementContext,
@@ -239,14 +244,33 @@ fn plan_bound(
     let (options, application) = options(view, source, bound.explain);
     bound.options = options;
 
+    let statement = if noting.may_use_partitions() {
+        plan_pruned(bound, unbound, meter, noting, settings)?
+    } else {
+        planner::share_between_writes(&mut bound);
+        plan_expanded(bound, meter, noting, settings)?
+    };
+    Ok(CachedPlan {
+        statement: Arc::new(PlannedStatement { application, ..statement }),
+        view: view.clone(),
+    })
+}
+
+/// The same for a statement whose partitions are chosen, or for a template. The view takes notes.
+pub(super) fn plan_expanded(
+    mut bound: BoundStatement,
+    meter: &Meter,
+    view: &StatementContext,
+    settings: &Settings,
+) -> SqlResult<PlannedStatement> {
     // The planner takes `bound`, so this is looked up first.
     let fields = fields_of(&bound);
     let param_types = bound.params.clone();
 
     // EXPLAIN without ANALYZE writes nothing.
     let is_explain = bound.explain.is_some_and(|options| !options.analyze);
-    let written = if is_explain { Vec::new() } else { written_tables(noting, &bound.rel) };
-    let read = read_tables(noting, &bound.rel);
+    let written = if is_explain { Vec::new() } else { written_tables(view, &bound.rel) };
+    let read = read_tables(view, &bound.rel);
     let locked = if is_explain { Vec::new() } else { locked_tables(&bound.rel) };
     let runs_code = runs_code(&bound.rel);
     let refusal = super::published::check(&view.catalog, &bound.rel, view.version).err();
@@ -263,16 +287,17 @@ fn plan_bound(
     let may_replan =
         !param_types.is_empty() || command == Command::Select && has_slow_start(&bound.rel);
     let kept = (may_replan && !read.is_empty() && is_small(&bound.rel)).then(|| bound.clone());
-    let planner = planner::PlanContext { settings, catalog: noting };
+    let planner = planner::PlanContext { settings, catalog: view };
     let plan = with_waiter(view.shared.clone(), || planner::plan(bound, &planner))?;
 
     // The plan keeps the errors of its constants. An interruption must not stay as one of them.
-    plan::CatalogView::interrupted(noting).map_or(Ok(()), Err)?;
+    plan::CatalogView::interrupted(view).map_or(Ok(()), Err)?;
 
     // Other sessions may use this plan too, so it says for whom and for how long it is right.
-    let statement = PlannedStatement {
+    Ok(PlannedStatement {
         plan: Arc::new(plan),
         bound: kept,
+        template: None,
         first_row: Default::default(),
         arguments: None,
         literals: None,
@@ -288,16 +313,14 @@ fn plan_bound(
         runs_code,
         refusal,
         needs,
-        uses: noting.uses(),
+        uses: view.uses(),
         checked: state_of(view).map(AtomicU64::new),
         is_private: view.catalog.is_private(),
         path: view.path.clone(),
         planner_key: view.planner_key(),
-        application,
+        application: None,
         bytes: meter.bytes(),
-    };
-
-    Ok(CachedPlan { statement: Arc::new(statement), view: view.clone() })
+    })
 }
 
 fn temporary_spans<'a>(

@@ -18,7 +18,7 @@ pub(super) fn check(
     }
 
     rel.visit(&mut |node| {
-        let mut tables: Vec<&Arc<Table>> =
+        let tables: Vec<&Arc<Table>> =
             node.targets().into_iter().map(|target| &target.table).collect();
         let has_action = |merge: &plan::logical::Merge, is: fn(&MergeAction) -> bool| {
             merge.clauses.iter().any(|when| is(&when.action))
@@ -31,13 +31,6 @@ pub(super) fn check(
                 has_action(merge, |action| matches!(action, MergeAction::Delete)),
             ),
             LogicalPlan::Insert(insert) => {
-                tables.extend(
-                    insert
-                        .routes
-                        .iter()
-                        .flat_map(|routes| &routes.leaves)
-                        .map(|leaf| &leaf.target.table),
-                );
                 (insert.conflict.as_ref().is_some_and(|conflict| conflict.update.is_some()), false)
             }
             _ => return,

@@ -9,6 +9,7 @@ use catalog::{
     TableKind, TriggerFiring,
 };
 use plan::catalog_view::{CatalogView, HostFunction, Relation, TypeOrder, UserCast, UserOperator};
+use plan::partition_tree::PartitionTree;
 use replication::publication;
 use std::sync::Arc;
 use types::cast::CastContext;
@@ -39,6 +40,13 @@ impl CatalogView for StatementContext {
     fn table_by_oid(&self, oid: Oid) -> Option<Arc<Table>> {
         self.note_object(oid);
         self.catalog.table(oid).cloned()
+    }
+
+    fn partition_tree(&self, table: &Arc<Table>) -> SqlResult<Arc<PartitionTree>> {
+        if let Some(notes) = &self.notes {
+            notes.partitions(table.oid, self.catalog.partition_generation(table.oid));
+        }
+        self.shared.engine.partitions.tree(&self.catalog, table)
     }
 
     fn published_in(&self, table: &Arc<Table>) -> Option<Oid> {
@@ -351,9 +359,7 @@ impl StatementContext {
         if let Some(notes) = &self.notes {
             notes.referencing(&self.catalog, table);
         }
-        let refers =
-            |other: &&Arc<Table>| other.foreign_keys.iter().any(|key| key.references == table);
-        self.catalog.referencing(table).filter_map(Table::of).filter(refers).cloned().collect()
+        self.catalog.referencing_tables(table).cloned().collect()
     }
 
     fn runs_rules(&self, firing: TriggerFiring) -> bool {

@@ -19,7 +19,9 @@ enum Dependency {
     Name { schemas: Vec<Oid>, name: String, found: Option<Version> },
     /// An object by its id.
     Object { oid: Oid, version: Option<u64> },
-    /// Who refers to an object.
+    /// A partitioned table with all its partitions.
+    Partitions { table: Oid, generation: Option<u64> },
+    /// The tables with a foreign key to a table.
     Referencing { oid: Oid, found: Vec<Version> },
     /// What is known of a table's rows, by a number that changes with it.
     Statistics { table: Oid, mark: Option<u64> },
@@ -35,6 +37,7 @@ pub(crate) struct PlanDependencies {
     pub(crate) is_replica: Option<bool>,
     /// It holds the time of its making, as `'now'::timestamp` does, so it serves only who has made it.
     pub(crate) has_time_constant: bool,
+    has_partitions: bool,
     list: FxHashSet<Dependency>,
 }
 
@@ -49,6 +52,9 @@ impl PlanDependencies {
             Dependency::Name { schemas, name, found } => by_name(catalog, schemas, name) == *found,
             Dependency::Object { oid, version } => version_of(catalog, *oid) == *version,
             Dependency::Referencing { oid, found } => referencing(catalog, *oid) == *found,
+            Dependency::Partitions { table, generation } => {
+                catalog.partition_generation(*table) == *generation
+            }
             Dependency::Statistics { table, mark: known } => mark(*table) == *known,
         };
         self.surroundings == catalog.surroundings() && self.list.iter().all(holds)
@@ -109,6 +115,15 @@ impl Notes {
         self.add(Dependency::Referencing { oid, found: referencing(catalog, oid) });
     }
 
+    pub(crate) fn partitions(&self, table: Oid, generation: Option<u64>) {
+        self.0.lock().has_partitions = true;
+        self.add(Dependency::Partitions { table, generation });
+    }
+
+    pub(crate) fn has_partitions(&self) -> bool {
+        self.0.lock().has_partitions
+    }
+
     pub(crate) fn statistics(&self, table: Oid, mark: Option<u64>) {
         self.add(Dependency::Statistics { table, mark });
     }
@@ -129,5 +144,5 @@ fn version_of(catalog: &CatalogSnapshot, oid: Oid) -> Option<u64> {
 }
 
 fn referencing(catalog: &CatalogSnapshot, oid: Oid) -> Vec<Version> {
-    catalog.referencing(oid).map(|other| (other.oid(), other.header().version)).collect()
+    catalog.referencing_tables(oid).map(|other| (other.oid, other.version)).collect()
 }

@@ -108,7 +108,10 @@ fn without_young_indexes(now: &Table, then: &Table) -> Option<Table> {
 
 /// True if the snapshot's rows of a table are not where `now` would look for them.
 fn has_moved(then: &Table, now: &CatalogSnapshot, transaction: &Transaction) -> bool {
-    let Some(table) = now.table(then.oid) else { return is_used(then, transaction) };
+    let Some(table) = now.table(then.oid) else {
+        let mut ancestors = now.partition_ancestors(then);
+        return is_used(then, transaction) || ancestors.any(|above| is_used(above, transaction));
+    };
 
     // As in PostgreSQL, TRUNCATE empties a table for older snapshots too.
     let is_rewritten = table.storage_id != then.storage_id && table.truncations <= then.truncations;

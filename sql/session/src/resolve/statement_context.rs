@@ -240,6 +240,11 @@ impl StatementContext {
         self.notes.as_ref().map(Notes::take).unwrap_or_default()
     }
 
+    /// False if no partitioned table was noted so far.
+    pub(crate) fn may_use_partitions(&self) -> bool {
+        self.notes.as_ref().is_none_or(Notes::has_partitions)
+    }
+
     /// Which columns of a view can be written; none if its rows cannot be changed.
     pub(crate) fn updatable_columns(&self, schema: &str, view: &str) -> Vec<bool> {
         // Nothing is written through the views of the catalog.

@@ -2,19 +2,20 @@
 
 use super::{functions, language, large_objects, statistics, transaction_functions, user_ordering};
 use crate::delegation::reserve::Counter;
-use crate::execute::periods;
+use crate::execute::{periods, routing};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::{acting_owner, errors};
 use crate::transaction::{action_order, exclusion, referential, shared_snapshot};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use catalog::{Index, Oid, Table, Timing};
-use executor::host::PausedCall;
+use executor::host::{PausedCall, RoutedPartition};
 use executor::parallel::Parallelism;
 use executor::spill::ResourceLimits;
 use executor::{Acting, Action, ExecResult, Firing, Host, PeriodQuery, TxnOwner, WantedRows};
 use plan::Plan;
 use plan::catalog_view::{HostFunction, Relation};
 use plan::references::ChildKey;
+use plan::routes::LeafNode;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, Record, Settings, SqlError, SqlResult};
@@ -219,6 +220,14 @@ impl Host for StatementContext {
 
     fn ordered_keys(&self, children: &[&ChildKey], is_update: bool) -> BTreeSet<Oid> {
         action_order::ordered_keys(self, children, is_update)
+    }
+
+    fn open_partition<'a>(
+        &'a self,
+        partition: RoutedPartition<'a>,
+        txn: &'a mut dyn TxnOwner,
+    ) -> BoxFuture<'a, SqlResult<Arc<LeafNode>>> {
+        Box::pin(routing::open_partition(self, partition, txn))
     }
 
     fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>> {

@@ -14,6 +14,7 @@ use crate::locks::fence::{self, FenceWaits};
 use crate::monitor::ddl_log::DdlLog;
 use crate::monitor::statements::StatementStatistics;
 use crate::monitor::{Nodes, counters};
+use crate::prepare::partition_cache::PartitionCache;
 use crate::prepare::statement_cache::StatementCache;
 use crate::routine::language::Programs;
 use crate::transaction::id::TransactionIds;
@@ -62,6 +63,7 @@ pub struct Engine {
     /// Fetched and not used yet.
     oids: Mutex<Range<Oid>>,
     statements: StatementCache,
+    pub(crate) partitions: PartitionCache,
     programs: Programs,
     pub(crate) sessions: Mutex<BTreeMap<u64, Arc<SessionInfo>>>,
     fence_waits: FenceWaits,
@@ -121,6 +123,7 @@ impl Engine {
             counters: Counters::default(),
             oids: Mutex::new(0..0),
             statements: StatementCache::default(),
+            partitions: PartitionCache::default(),
             programs: Programs::default(),
             sessions: Mutex::new(BTreeMap::new()),
             fence_waits: FenceWaits::default(),

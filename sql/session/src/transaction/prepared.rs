@@ -109,7 +109,18 @@ impl Entry {
         FenceOwner::prepared(self.txn)
     }
 
-    fn is_in_the_way(&self, table: Oid, lock: TableLock) -> bool {
+    /// Below [`base::Version::PARTITION_PINS`], a writer may have pinned only the table above a partition.
+    fn is_in_the_way(&self, engine: &Engine, table: Oid, lock: TableLock) -> bool {
+        let catalog = engine.catalog().current();
+        self.conflicts(table, lock)
+            || catalog.table(table).is_some_and(|table| {
+                let span = layout::table_span(table.storage_id);
+                catalog.partition_ancestors(table).any(|above| self.conflicts(above.oid, lock))
+                    && self.txn().spans.iter().any(|own| own.overlaps(&span))
+            })
+    }
+
+    fn conflicts(&self, table: Oid, lock: TableLock) -> bool {
         let locks = self.tables.iter().filter(|(used, _)| *used == table);
         locks
             .filter_map(|(_, number)| TableLock::of_number(*number as u8))
@@ -139,8 +150,9 @@ pub fn all(engine: &Engine) -> BoxFuture<'_, SqlResult<Vec<Entry>>> {
 
 /// True if one of them holds a lock that one of these drains has to wait for.
 pub async fn holds_up(engine: &Engine, drains: &[catalog::Drain]) -> SqlResult<bool> {
-    let is_meant =
-        |entry: &Entry| drains.iter().any(|drain| entry.is_in_the_way(drain.table, drain.lock));
+    let is_meant = |entry: &Entry| {
+        drains.iter().any(|drain| entry.is_in_the_way(engine, drain.table, drain.lock))
+    };
     Ok(!pending(engine, is_meant).await?.is_empty())
 }
 
@@ -332,7 +344,7 @@ pub(crate) async fn release_if_ended(
 
 /// Waits for those that have used a table so far in a way that a lock does not allow.
 pub async fn wait_for(engine: &Engine, table: Oid, lock: TableLock) -> SqlResult<()> {
-    let is_meant = |entry: &Entry| entry.is_in_the_way(table, lock);
+    let is_meant = |entry: &Entry| entry.is_in_the_way(engine, table, lock);
     for entry in pending(engine, is_meant).await? {
         while find(engine, &entry.identifier).await?.is_some_and(|found| found.txn == entry.txn) {
             engine.clock().sleep(POLL).await;

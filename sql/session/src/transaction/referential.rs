@@ -12,8 +12,9 @@ use executor::{Action, Change, Deferred, ExecError};
 use grammar::ast::ObjectName;
 use parking_lot::Mutex;
 use plan::Plan;
+use plan::partition_tree::Selection;
 use replication::publication::check_identity;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -55,9 +56,9 @@ impl ConstraintModes {
 
 /// True if no trigger or rule sees actions on a table or what follows from them, and no publication refuses them.
 pub(crate) fn may_batch_actions(view: &StatementContext, child: &Table) -> bool {
-    let mut written = Vec::new();
+    let mut written = WrittenTables::default();
     add_written(view, child, &mut written);
-    let mut tables = written.into_iter().map(|oid| view.catalog.table(oid));
+    let mut tables = written.list.into_iter().map(|oid| view.catalog.table(oid));
     tables
         .all(|table| table.is_some_and(|table| table.triggers.is_empty() && table.rules.is_empty()))
         && [false, true]
@@ -181,13 +182,30 @@ fn plan_for_superuser(
     let settings = types::Settings { names, ..view.shared.settings() };
     let statement = grammar::parse_statement(sql)?;
     let context = BindContext { param_types: declared, ..BindContext::new(sql, &view, &settings) };
-    let bound = binder::bind_statement(&statement, &context)?;
+    let mut bound = binder::bind_statement(&statement, &context)?;
+    planner::share_between_writes(&mut bound);
+    binder::expand_partitions(&mut bound, Selection::ALL, &context)?;
     planner::plan(bound, &planner::PlanContext { settings: &settings, catalog: &view })
         .map(Arc::new)
 }
 
+/// Tables in the order in which they are pinned, each once.
+#[derive(Default)]
+pub(crate) struct WrittenTables {
+    pub(crate) list: Vec<Oid>,
+    seen: BTreeSet<Oid>,
+}
+
+impl WrittenTables {
+    pub(crate) fn insert(&mut self, table: Oid) -> bool {
+        let is_new = self.seen.insert(table);
+        self.list.extend(is_new.then_some(table));
+        is_new
+    }
+}
+
 /// Tables that actions of foreign keys may write to when rows of a table go or change.
-pub(crate) fn add_acting(view: &StatementContext, table: Oid, written: &mut Vec<Oid>) {
+pub(crate) fn add_acting(view: &StatementContext, table: Oid, written: &mut WrittenTables) {
     let acts = |key: &ForeignKey| key.references == table && changes_rows(key);
     for child in plan::CatalogView::referencing(view, table) {
         if child.foreign_keys.iter().any(acts) {
@@ -204,11 +222,10 @@ pub(crate) fn changes_rows(key: &ForeignKey) -> bool {
 }
 
 /// Adds a table that an action writes to, with its partitions and all that follows from changes of those.
-fn add_written(view: &StatementContext, table: &Table, written: &mut Vec<Oid>) {
-    if written.contains(&table.oid) {
+fn add_written(view: &StatementContext, table: &Table, written: &mut WrittenTables) {
+    if !written.insert(table.oid) {
         return;
     }
-    written.push(table.oid);
     add_acting(view, table.oid, written);
     let partitions = table.children.iter().filter(|_| table.is_partitioned());
     for partition in partitions.filter_map(|oid| plan::CatalogView::table_by_oid(view, *oid)) {

@@ -156,7 +156,7 @@ pub(in crate::write) fn note_moved(
     moved: &[(Vec<Datum>, Vec<Datum>)],
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
-    let Some(root) = routes.forks.first().map(|fork| &fork.table) else { return Ok(()) };
+    let root = routes.tree.root();
     for (number, child) in target.children.iter().enumerate() {
         let is_of_root = child.above(root).is_some();
 
@@ -188,7 +188,7 @@ pub(in crate::write) fn note_moved(
 /// The error for rows that move although a table between them and the written one is referenced.
 fn referenced_between(child: &ChildKey, routes: &RoutesNode, root: &Table) -> SqlError {
     let referenced = child.declared().references;
-    let found = routes.forks.iter().find(|fork| fork.table.oid == referenced);
+    let found = routes.tree.node(referenced);
     let name = found.map_or("", |fork| &fork.table.name);
     let root = &root.name;
     SqlError::not_supported(

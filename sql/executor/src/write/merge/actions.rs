@@ -315,7 +315,7 @@ impl<'p> MergeWriter<'p> {
         if let Some(routes) = self.routes {
             let leaf =
                 cx.evaluate(|env| routed::leaf_of(routes, &new, &mut Vec::new(), env)).await?;
-            table = routes.leaves[leaf].target.table.oid;
+            table = routes.tree.nodes[leaf].table.oid;
         }
         let Some(&at) = self.places.get(&table) else { return mismatch() };
 

@@ -120,7 +120,11 @@ impl<'a> NestedRun<'a> {
 
             // The conflict may have been with a change of the catalog.
             let view = current_view(self.shared, self.transaction);
-            let Some(fresh) = planned.statement().for_retry(&view) else { break Err(error) };
+            let Some(fresh) = planned.statement().for_retry(&view) else {
+                // The attempt is undone, so the statement can be planned again.
+                self.transaction.unstarted_at = Some(self.transaction.txn.running_functions());
+                break Err(error);
+            };
             planned = Arc::new(fresh);
         };
 

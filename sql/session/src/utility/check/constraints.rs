@@ -120,7 +120,7 @@ impl Check {
         let settings = Settings { reads_former_labels: true, ..view.shared.settings() };
         let planned =
             Arc::new(plan_single(view, &grammar::parse_statement(sql)?, sql, &[], &settings)?);
-        let mut run = planned.start_unchecked(Arc::new([]), settings);
+        let mut run = planned.start_unchecked(Arc::new([]), settings)?;
 
         loop {
             let batch = run.execution.next_batch(&mut *self.tx).await;

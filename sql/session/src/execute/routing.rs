@@ -1,0 +1,135 @@
+//! A statement pins a partition when it routes its first row there.
+//!
+//! **A row is written only under a pin, and by descriptors that were current after that pin was taken.** DDL may have changed
+//! the partition since the statement began. Then the statement runs again, or COPY goes on with the new definition.
+
+use super::pins::{pin_to_read, refuse_superseded};
+use crate::prepare::leaf_plan::LeafPlan;
+use crate::resolve::statement_context::{StatementContext, statement_view};
+use crate::state::errors::{catalog_changed, is_catalog_changed};
+use crate::transaction::Transaction;
+use catalog::{CatalogSnapshot, Oid, Table, TableLock};
+use executor::TxnOwner;
+use executor::host::RoutedPartition;
+use plan::physical::Awaited;
+use plan::routes::LeafNode;
+use std::sync::Arc;
+use types::{SqlError, SqlResult};
+
+pub(crate) async fn open_partition(
+    view: &StatementContext,
+    partition: RoutedPartition<'_>,
+    txn: &mut dyn TxnOwner,
+) -> SqlResult<Arc<LeafNode>> {
+    let transaction =
+        Transaction::behind(txn).ok_or_else(|| SqlError::internal("a reader cannot route rows"))?;
+    let leaf = LeafPlan::cached(view, partition)?;
+
+    // From the top, as DDL fences them. The statement has the root already.
+    let path: Vec<&Arc<Table>> =
+        partition.routes.tree.path(partition.node).map(|node| &node.table).collect();
+    for table in path.iter().rev().skip(1) {
+        pin(view, transaction, table.oid, TableLock::RowExclusive).await?;
+    }
+    let mut pinned = Vec::new();
+    for (table, lock) in &leaf.related {
+        if !transaction.has_pinned(*table, *lock) {
+            pin(view, transaction, *table, *lock).await?;
+            pinned.push(*table);
+        }
+    }
+    if view.shared.engine.catalog().current_id() == view.catalog.base_id() {
+        return Ok(leaf.node.clone());
+    }
+
+    let now = statement_view(&view.shared, Some(transaction));
+    let is_same = |oid: &Oid| {
+        transaction.changes.has_changed(*oid) || view.catalog.table(*oid) == now.catalog.table(*oid)
+    };
+    let may_go_on = pinned.iter().all(is_same)
+        && is_attached(&path, &now.catalog)
+        && has_same_references(partition, &view.catalog, &now.catalog);
+    if may_go_on && is_same(&path[0].oid) && has_same_bounds(&path, &now.catalog, transaction) {
+        return Ok(leaf.node.clone());
+    }
+    if may_go_on && partition.is_copy {
+        replan(&now, partition, path[0])
+    } else {
+        Err(catalog_changed())
+    }
+}
+
+/// Waits for DDL on the table, if need be.
+async fn pin(
+    view: &StatementContext,
+    transaction: &mut Transaction,
+    table: Oid,
+    lock: TableLock,
+) -> SqlResult<()> {
+    refuse_superseded(&view.catalog, table)?;
+    transaction.written.extend((lock == TableLock::RowExclusive).then_some(table));
+    loop {
+        match pin_to_read(&view.shared, transaction, table, lock).await {
+            Err(error) if is_catalog_changed(&error) => {
+                view.shared.interrupted().map_or(Ok(()), Err)?
+            }
+            other => return other,
+        }
+    }
+}
+
+/// True if all tables from a leaf up to the root still have their places and triggers.
+fn is_attached(path: &[&Arc<Table>], now: &CatalogSnapshot) -> bool {
+    path.iter().all(|then| {
+        now.table(then.oid).is_some_and(|now| {
+            (&now.parents, &now.bound, &now.triggers)
+                == (&then.parents, &then.bound, &then.triggers)
+        })
+    })
+}
+
+/// A default partition loses keys to each new sibling.
+fn has_same_bounds(path: &[&Arc<Table>], now: &CatalogSnapshot, transaction: &Transaction) -> bool {
+    let mut defaults =
+        path.windows(2).filter(|pair| pair[0].bound.as_ref().is_some_and(|bound| bound.is_default));
+    defaults.all(|pair| {
+        transaction.changes.has_changed(pair[1].oid)
+            || now.table(pair[1].oid).is_some_and(|now| now.version == pair[1].version)
+    })
+}
+
+/// DO UPDATE has to know every foreign key to its partition.
+fn has_same_references(
+    partition: RoutedPartition<'_>,
+    then: &CatalogSnapshot,
+    now: &CatalogSnapshot,
+) -> bool {
+    let table = partition.routes.tree.nodes[partition.node].table.oid;
+    partition.routes.conflict.as_ref().is_none_or(|conflict| conflict.assigned.is_none())
+        || then
+            .referencing_tables(table)
+            .map(|own| &own.foreign_keys)
+            .eq(now.referencing_tables(table).map(|own| &own.foreign_keys))
+}
+
+/// COPY has chosen its way of writing by foreign keys and by constraints that read the table, so those must be the same.
+fn replan(
+    now: &StatementContext,
+    partition: RoutedPartition<'_>,
+    then: &Table,
+) -> SqlResult<Arc<LeafNode>> {
+    refuse_superseded(&now.catalog, then.oid)?;
+    let reads_itself = |table: &Table| {
+        table.indexes.iter().any(|index| index.is_deferrable || index.is_exclusion())
+    };
+    let table = now
+        .catalog
+        .table(then.oid)
+        .filter(|table| table.foreign_keys == then.foreign_keys && !reads_itself(table));
+
+    // Subqueries of inlined functions cannot be compared with those of the plan.
+    let table =
+        table.filter(|_| partition.plan.awaited.iter().all(|own| matches!(own, Awaited::Call(_))));
+    let leaf = LeafPlan::new(now, partition, table.ok_or_else(catalog_changed)?, true)?;
+    Ok(leaf.ok_or_else(catalog_changed)?.node)
+}

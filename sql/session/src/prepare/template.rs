@@ -1,0 +1,145 @@
+//! Statements over partitioned tables. If parameters decide which partitions one needs, its cached plan is a *template* that
+//! never runs. Each run takes an *instance*: an ordinary plan for the partitions that pruning leaves.
+
+use super::cached_plan::{CachedPlan, PlannedStatement};
+use super::planning::{naming, plan_expanded};
+use super::unbound::UnboundStatement;
+use crate::resolve::statement_context::StatementContext;
+use base::memory::Meter;
+use catalog::TableLock;
+use plan::BoundStatement;
+use plan::eval::Env;
+use plan::partition_tree::Selection;
+use plan::walk::deep;
+use planner::{PlanContext, Pruning};
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use types::{Datum, Settings, SqlResult};
+
+/// Lists of values combine partitions without end. After so many combinations, a run that needs one partition in
+/// [`COMBINED_SHARE`] takes the plan for all, whose scans prune themselves.
+const COMBINATIONS_MAX: u64 = 64;
+const COMBINED_SHARE: usize = 16;
+
+pub(super) struct Template {
+    id: u64,
+    bound: BoundStatement,
+    expansion: Expansion<'static>,
+    /// Those under which its literals were read.
+    settings: Settings,
+    /// How many of its instances have had several partitions of one table.
+    combinations: AtomicU64,
+}
+
+struct Expansion<'a> {
+    pruning: Pruning,
+    /// Set for an UPDATE or DELETE of a partitioned table, which is bound once for each partition.
+    unbound: Option<UnboundStatement<'a>>,
+}
+
+/// Plans a statement for the partitions that its constants leave, or makes it a template.
+pub(super) fn plan_pruned(
+    bound: BoundStatement,
+    unbound: Option<UnboundStatement<'_>>,
+    meter: &Meter,
+    noting: &StatementContext,
+    settings: &Settings,
+) -> SqlResult<PlannedStatement> {
+    let context = PlanContext { settings, catalog: noting };
+    let pruning = functions::with_waiter(noting.shared.clone(), || Pruning::new(&bound, &context))?;
+    let unbound = unbound.filter(|_| pruning.tables().any(|(_, is_target)| is_target));
+    if !pruning.is_variable() {
+        let selection = pruning.select(&Env::bare(settings));
+        return Expansion { pruning, unbound }.plan(bound, &selection, meter, noting, settings);
+    }
+
+    static NEXT_ID: AtomicU64 = AtomicU64::new(0);
+    let template = deep(|| Template {
+        id: NEXT_ID.fetch_add(1, Relaxed),
+        bound: bound.clone(),
+        expansion: Expansion { pruning, unbound: unbound.map(UnboundStatement::into_owned) },
+        settings: Settings { names: None, ..settings.clone() },
+        combinations: AtomicU64::new(0),
+    });
+    let mut own = plan_expanded(bound, meter, noting, settings)?;
+    (own.template, own.bound) = (Some(Box::new(template)), None);
+    Ok(own)
+}
+
+impl Expansion<'_> {
+    fn plan(
+        &self,
+        mut bound: BoundStatement,
+        selection: &Selection,
+        meter: &Meter,
+        noting: &StatementContext,
+        settings: &Settings,
+    ) -> SqlResult<PlannedStatement> {
+        if let Some(unbound) = &self.unbound {
+            let BoundStatement { rel, columns, output, .. } =
+                unbound.bind(Some(selection), noting, settings)?;
+            bound.output.iter_mut().zip(output).for_each(|((id, _), (new, _))| *id = new);
+            (bound.rel, bound.columns) = (rel, columns);
+        }
+        planner::share_between_writes(&mut bound);
+        binder::expand_partitions(&mut bound, selection, &noting.bind_context("", settings))?;
+
+        // A partitioned table is pinned before its partitions, in the order in which DDL fences them.
+        let mut own = plan_expanded(bound, meter, noting, settings)?;
+        for (table, is_target) in self.pruning.tables().rev() {
+            if is_target && !own.written.is_empty() {
+                own.written.insert(0, table);
+            } else if own.read.iter().all(|(read, _)| *read != table) {
+                own.read.insert(0, (table, TableLock::AccessShare));
+            }
+        }
+        Ok(own)
+    }
+}
+
+impl Template {
+    /// The plan for a run with these values, or with the arguments of EXPLAIN EXECUTE, under a view that the template fits.
+    #[inline(never)]
+    pub(super) fn instance(
+        &self,
+        view: &Arc<StatementContext>,
+        arguments: Option<&Arc<[Datum]>>,
+        params: &[Datum],
+        settings: &Settings,
+    ) -> SqlResult<Arc<CachedPlan>> {
+        let (cache, pruning) = (&view.shared.engine.partitions.instances, &self.expansion.pruning);
+        let (host, params) = (view.for_functions(), arguments.map_or(params, |own| own));
+        let mut selection = pruning.select(&Env {
+            params,
+            functions: &*host,
+            ..Env::bare(&naming(&host, settings))
+        });
+
+        // The plan for all would wait for DDL on any of them.
+        let is_combined = selection.0.iter().any(|(_, leaves)| leaves.len() > 1);
+        let selected: usize = selection.0.iter().map(|(_, leaves)| leaves.len()).sum();
+        if is_combined
+            && self.combinations.load(Relaxed) >= COMBINATIONS_MAX
+            && selected * COMBINED_SHARE >= pruning.candidates()
+            && view.catalog.fences().is_empty()
+        {
+            selection = Selection::default();
+        }
+
+        let key = (self.id, selection);
+        let known = cache.get(&key);
+        if let Some(planned) = known.as_ref().and_then(|known| known.for_view(view)) {
+            return Ok(Arc::new(planned));
+        }
+        self.combinations.fetch_add(u64::from(is_combined && known.is_none()), Relaxed);
+
+        let (meter, noting, settings) =
+            (Meter::start(), view.noting(), naming(view, &self.settings));
+        let planned =
+            deep(|| self.expansion.plan(self.bound.clone(), &key.1, &meter, &noting, &settings))?;
+        let statement = Arc::new(PlannedStatement { arguments: arguments.cloned(), ..planned });
+        cache.insert(key, statement.clone(), statement.bytes);
+        Ok(Arc::new(CachedPlan { statement, view: view.clone() }))
+    }
+}
