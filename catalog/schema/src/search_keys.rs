@@ -1,4 +1,4 @@
-//! The entries of GIN, GiST, SP-GiST and bloom indexes: one for each search key in a row's columns.
+//! The entries of GIN, GiST, SP-GiST, bloom and some BRIN indexes: one for each search key in a row's columns.
 //!
 //! ```text
 //! key    prefix(storage id, id) | place of the column (u8) | search key | key columns of the row
@@ -9,7 +9,7 @@
 //! [`types::gin`]. NULL has none. An index of vectors has one entry for a row, with a list and a code in the place of a search key
 //! ([`types::extension::quantizer`]).
 
-use crate::descriptor::{Index, Table};
+use crate::descriptor::{Index, IndexMethod, Table};
 use crate::layout::{IndexEntry, check_key, position, put_columns};
 use base::codec::{KeyReader, put_bytes};
 use base::{Key, Span, layout};
@@ -25,7 +25,11 @@ pub fn class(
     place: usize,
 ) -> SqlResult<(&'static dyn Class, SqlType)> {
     let ty = table.columns[position(table, index.columns[place].column)?].ty;
-    let of = if index.method.is_tree() { gin::tree_class } else { gin::class };
+    let of = if index.method.is_tree() || index.method == IndexMethod::Brin {
+        gin::tree_class
+    } else {
+        gin::class
+    };
     Ok((of(index.class(place), ty), ty))
 }
 
@@ -153,7 +157,7 @@ pub fn row_key(table: &Table, entry: &Key) -> Option<Key> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::descriptor::{Column, Header, IndexColumn, IndexMethod, TableKind};
+    use crate::descriptor::{Column, Header, IndexColumn, TableKind};
     use crate::layout::{index_entries, row_key as key_of};
     use base::codec::Direction;
     use std::sync::Arc;

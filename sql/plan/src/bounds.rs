@@ -125,7 +125,7 @@ pub fn tighter(a: Bound<Datum>, b: Bound<Datum>, ty: SqlType, is_low: bool) -> B
     if keeps_a { a } else { b }
 }
 
-pub(crate) fn value_of(bound: &Bound<Datum>) -> Option<&Datum> {
+pub fn value_of(bound: &Bound<Datum>) -> Option<&Datum> {
     match bound {
         Bound::Included(v) | Bound::Excluded(v) => Some(v),
         Bound::Unbounded => None,

@@ -53,6 +53,9 @@ pub struct Index {
     pub lacks_partitions: bool,
     /// Its entries are search keys. GIN, GiST and SP-GiST indexes of earlier programs are definitions only.
     pub has_search_keys: bool,
+    /// A BRIN index that is kept as a btree. Others have search keys, or no entries if they are older than
+    /// [`base::Version::BRIN`].
+    pub is_ordered_brin: bool,
     /// For an index of vectors: the bytes of its [`types::extension::quantizer::Quantizer`].
     pub quantizer: bytes::Bytes,
     /// The number of its [hash buckets](crate::buckets); 0 without. Since [`base::Version::INTEGRITY`].
@@ -89,6 +92,7 @@ record!(Index {
     42: has_search_keys,
     43: quantizer,
     44: buckets,
+    60: is_ordered_brin,
     80: is_clustered,
     81: is_replica_identity,
 });
@@ -128,8 +132,8 @@ impl IndexMethod {
         matches!(self, IndexMethod::Hnsw | IndexMethod::Ivfflat)
     }
 
-    /// True for methods whose entries are the columns in their order. BRIN indexes have no entries, and the
-    /// others have search keys.
+    /// True for methods whose entries are the columns in their order. The others have search keys, except for
+    /// [some BRIN indexes](Index::is_ordered_brin).
     pub fn is_stored(self) -> bool {
         matches!(self, IndexMethod::Btree | IndexMethod::Hash)
     }
@@ -261,7 +265,10 @@ impl Index {
 
     /// True when the index has entries.
     pub fn is_stored(&self) -> bool {
-        (self.method.is_stored() || self.is_exclusion() || self.has_search_keys)
+        (self.method.is_stored()
+            || self.is_exclusion()
+            || self.has_search_keys
+            || self.is_ordered_brin)
             && self.state != IndexState::Failed
     }
 

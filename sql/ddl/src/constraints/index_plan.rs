@@ -129,11 +129,11 @@ impl Ddl<'_> {
             initially_deferred: plan.initially_deferred,
             exclusion: plan.exclusion,
             has_period: plan.has_period,
-            has_search_keys: Self::has_search_keys(plan.method),
             ..Index::default()
         };
 
         Box::pin(self.choose_columns(table, &mut index)).await?;
+        self.choose_entries(table, &mut index);
         let columns = self.order_keys(table, &index)?;
         let quantizer = Box::pin(self.train(table, &index)).await?;
         table.indexes.push(Index { columns, quantizer, ..index });
@@ -150,8 +150,21 @@ impl Ddl<'_> {
         Ok(buckets)
     }
 
-    pub(crate) fn has_search_keys(method: IndexMethod) -> bool {
-        !method.is_stored() && method != IndexMethod::Brin
+    /// Decides what kind of entries a new or rebuilt index gets (`docs/design/queries.md#brin-indexes`).
+    pub(crate) fn choose_entries(&self, table: &Table, index: &mut Index) {
+        let is_brin = index.method == IndexMethod::Brin;
+        let has_entries =
+            !is_brin || self.shared.engine.client().active_version() >= base::Version::BRIN;
+
+        // A btree would refuse long texts, and serve only the first of several columns.
+        let is_short = |key: &IndexColumn| {
+            let ty = table.column(key.column).map_or(0, |column| types::base_oid(column.ty.oid));
+            ty == types::oid::UUID
+                || types::type_by_oid(ty).is_some_and(|info| "NDT".contains(info.category))
+        };
+        index.is_ordered_brin =
+            is_brin && has_entries && matches!(&index.columns[..], [key] if is_short(key));
+        index.has_search_keys = has_entries && !index.method.is_stored() && !index.is_ordered_brin;
     }
 
     /// A number that no other index of the table ever had, those of rolled back DDL included.

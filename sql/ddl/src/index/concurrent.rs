@@ -377,6 +377,7 @@ fn swap_entries(table: &mut Table, index: Oid, twin: Oid) -> SqlResult<()> {
     swap(&mut a.id, &mut b.id);
     swap(&mut a.columns, &mut b.columns);
     swap(&mut a.has_search_keys, &mut b.has_search_keys);
+    swap(&mut a.is_ordered_brin, &mut b.is_ordered_brin);
     swap(&mut a.quantizer, &mut b.quantizer);
     Ok(())
 }

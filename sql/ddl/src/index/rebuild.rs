@@ -141,7 +141,7 @@ impl Ddl<'_> {
 
         Box::pin(self.choose_columns(table, &mut index)).await?;
         index.columns = self.order_keys(table, &index)?;
-        index.has_search_keys = Self::has_search_keys(index.method);
+        self.choose_entries(table, &mut index);
         index.quantizer = Box::pin(self.train(table, &index)).await?;
         Ok(Index { id, state, ..index })
     }

@@ -13,11 +13,14 @@ use crate::state::Cx;
 use base::layout::PRIMARY_INDEX;
 use base::{BoxFuture, Key, Span};
 use bytes::Bytes;
+use plan::bounds::{as_bound, value_of};
 use plan::eval::values::has_null;
 use plan::eval::{Env, eval_scalars};
 use plan::physical::{IndexSearch, NEAREST, Scan, SearchFor, SearchTest};
-use schema::descriptor::{Index, Table};
+use schema::descriptor::{Index, IndexMethod, Table};
 use schema::search_keys::{class, key_span, range_span, row_key};
+use std::collections::BTreeMap;
+use std::slice::from_ref;
 use txn::TxnScan;
 use types::gin::shape::Origin;
 use types::gin::{Search, trigram};
@@ -100,7 +103,10 @@ struct Resolver<'a> {
 impl Resolver<'_> {
     fn rows(&self, wanted: &SearchFor) -> SqlResult<Rows> {
         match wanted {
-            SearchFor::Test(test) => self.test(test),
+            SearchFor::Test(test) => match self.brin_span(test)? {
+                Some(span) => Ok(Rows::Behind(vec![span])),
+                None => self.test(test),
+            },
             SearchFor::Keys(index, keys) => {
                 let none: &[Datum] = &[];
                 Ok(Rows::Keyed(*index, resolve(keys, self.table, *index, none, self.env)?))
@@ -120,7 +126,18 @@ impl Resolver<'_> {
 
     fn all(&self, parts: &[SearchFor]) -> SqlResult<Rows> {
         let mut kept = Vec::with_capacity(parts.len());
+        let mut bounded: BTreeMap<(u16, usize), Span> = BTreeMap::new();
         for part in parts {
+            // Each bound of BETWEEN alone may let half of the rows pass.
+            if let SearchFor::Test(test) = part
+                && let Some(span) = self.brin_span(test)?
+            {
+                bounded
+                    .entry((test.index, test.place))
+                    .and_modify(|known| *known = known.intersect(&span))
+                    .or_insert(span);
+                continue;
+            }
             match self.rows(part)? {
                 Rows::All => {}
                 // Sets within the set are seen together, so that the rarest key of all decides.
@@ -129,9 +146,49 @@ impl Resolver<'_> {
             }
         }
 
+        kept.extend(bounded.into_values().map(|span| Rows::Behind(vec![span])));
+
         // Ranges and shapes tend to be rarer than frequent values beside them, which then need not be read whole.
         kept.sort_by_key(|part| !part.is_spread());
         Ok(if kept.is_empty() { Rows::All } else { Rows::Some(kept.len(), kept) })
+    }
+
+    /// The entries for a comparison with an ordered column of a BRIN index; `None` for other tests.
+    fn brin_span(&self, test: &SearchTest) -> SqlResult<Option<Span>> {
+        let index = self.table.index(test.index).filter(|index| index.method == IndexMethod::Brin);
+        let Some(index) = index else { return Ok(None) };
+        let (class, ty) = class(self.table, index, test.place)?;
+        if !class.finds("<=", ty.oid, ty.oid) {
+            return Ok(None);
+        }
+
+        let value = eval_scalars(&test.operands, self.env)?
+            .pop()
+            .filter(|value| !matches!(value, Datum::Null));
+        let mut span = range_span(self.table, index, test.place, &[], None);
+        for (operator, opposite) in [(">=", '<'), ("<=", '>')] {
+            if test.operator.starts_with(opposite) {
+                continue;
+            }
+            let bound = value
+                .clone()
+                .and_then(|value| as_bound(value, true, ty, opposite == '<', self.env.settings));
+            let Some(bound) = bound else {
+                return Ok(Some(Span::new(span.start.clone(), span.start)));
+            };
+            if let Some(Search::Range(from, to)) =
+                value_of(&bound).map(|value| class.search(operator, from_ref(value), ty))
+            {
+                span = span.intersect(&range_span(
+                    self.table,
+                    index,
+                    test.place,
+                    &from,
+                    to.as_deref(),
+                ));
+            }
+        }
+        Ok(Some(span))
     }
 
     fn test(&self, test: &SearchTest) -> SqlResult<Rows> {

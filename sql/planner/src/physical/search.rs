@@ -5,12 +5,13 @@ use super::keys::ROWS_PER_POINT;
 use super::restrictions::{column_of, is_known};
 use super::{PhysicalPlanner, bitmap};
 use crate::optimize::{known_selectivity, selectivity, table_rows};
+use plan::bounds::{is_time, key_compatible};
 use plan::expr::parts::conjuncts_of;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
 use plan::hints::Methods;
 use plan::logical::{Get, LogicalPlan};
 use plan::physical::{IndexSearch, NEAREST, SearchFor, SearchTest};
-use schema::descriptor::Index;
+use schema::descriptor::{Index, IndexMethod};
 use schema::search_keys::class;
 use std::collections::BTreeSet;
 use types::gin::trigram::MEASURES;
@@ -30,6 +31,9 @@ pub(super) const SHARE: f64 = 0.005;
 
 /// Smallest number of rows up to which an index is read, whatever the table's size is.
 const READ_AT_LEAST: u64 = 1000;
+
+/// A search holds its keys in memory, and BRIN is used for wide ranges of the largest tables.
+const BRIN_ROWS_MAX: u64 = 1_000_000;
 
 /// What GIN indexes are asked for; `None` where the other way to the rows is better.
 pub(super) fn find(
@@ -132,10 +136,13 @@ impl PhysicalPlanner<'_> {
             .filter(|_| {
                 get.allows(Methods::SEQ_SCAN) || parts.iter().any(super::nearest::is_search)
             })
-            .map(|_| table_rows(get.rows()) as u64);
+            .map(|_| READ_AT_LEAST.max(table_rows(get.rows()) as u64 / ROWS_PER_POINT));
+        let mut indexes =
+            tests.iter().flat_map(SearchFor::indexes).filter_map(|id| get.table.index(id));
+        let brin = indexes.any(|index| index.method == IndexMethod::Brin).then_some(BRIN_ROWS_MAX);
         Ok(IndexSearch {
             wanted: self.search_tests(tests)?,
-            rows_max: rows.map(|rows| READ_AT_LEAST.max(rows / ROWS_PER_POINT) as usize),
+            rows_max: rows.into_iter().chain(brin).min().map(|rows| rows as usize),
             condition,
             filter,
         })
@@ -275,16 +282,24 @@ impl<'a> Finder<'a> {
 
         let table = &self.get.table;
         let place = |index: &&Index| {
+            // For BRIN the search converts a bound to the type of its column.
+            let operand_type = |ty: SqlType| {
+                let own = operands[0].ty.oid;
+                let converts = key_compatible(ty.oid, own) || is_time(ty.oid) && is_time(own);
+                if converts && index.method == IndexMethod::Brin { ty.oid } else { own }
+            };
             let places = index.columns.iter().enumerate().filter(|(_, own)| own.column == column);
             let mut places = places.map(|(place, _)| (place, class(table, index, place)));
             let (place, found) = places.find(|(_, found)| {
-                found
-                    .as_ref()
-                    .is_ok_and(|(class, ty)| class.finds(operator, ty.oid, operands[0].ty.oid))
+                found.as_ref().is_ok_and(|(class, ty)| {
+                    class.finds(operator, ty.oid, operand_type(*ty)) && ty.oid != types::oid::TID
+                })
             })?;
             let (class, ty) = found.ok()?;
             // A search that finds everything is worse than none.
-            let helps = match constants(&operands) {
+            let helps = match constants(&operands)
+                .filter(|_| operand_type(ty) == operands[0].ty.oid)
+            {
                 Some(values) => {
                     class.search_typed(operator, &values, ty, operands[0].ty) != Search::Everything
                 }
