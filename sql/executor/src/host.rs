@@ -26,6 +26,8 @@ pub struct WantedRows<'a> {
     /// Values of which a column has to have one, by its position. The query checks that itself: more
     /// rows than these do no harm.
     pub equal: &'a [(usize, Vec<Datum>)],
+    /// Of rows that are equal in these columns, the first is enough.
+    pub ignores_duplicates: bool,
 }
 
 /// What a trigger runs for.

@@ -138,7 +138,7 @@ fn catalog_table(view: &StatementContext, name: &str) -> Option<&'static Arc<Tab
 }
 
 fn read(view: &StatementContext, table: &Table, columns: &[usize]) -> Vec<Vec<Datum>> {
-    let wanted = ScanRequest { columns, equal: &[], table };
+    let wanted = ScanRequest { columns, equal: &[], ignores_duplicates: false, table };
     match SOURCES.get(&table.oid).map(|source| source.rows(view, &wanted)) {
         Some(ScanResult::Rows(rows)) => rows,
         _ => Vec::new(),

@@ -30,7 +30,12 @@ impl SystemViews for Provider {
         table: &'a Table,
         wanted: &'a WantedRows<'_>,
     ) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>> {
-        let request = ScanRequest { columns: wanted.columns, equal: wanted.equal, table };
+        let request = ScanRequest {
+            columns: wanted.columns,
+            equal: wanted.equal,
+            ignores_duplicates: wanted.ignores_duplicates,
+            table,
+        };
         Box::pin(async move { rows(view, &request).await })
     }
 

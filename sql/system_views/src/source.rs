@@ -30,6 +30,8 @@ pub(crate) struct ScanRequest<'a> {
     /// Values that a column has to equal one of. The query checks that itself: a source may use it to
     /// look rows up, and may give more rows than these.
     pub(crate) equal: &'a [(usize, Vec<Datum>)],
+    /// Of rows that are equal in these columns, the first is enough.
+    pub(crate) ignores_duplicates: bool,
     /// The relation.
     pub(crate) table: &'a Table,
 }

@@ -19,7 +19,7 @@ pub(super) struct HostRowsOp {
 
 impl Step for HostRowsOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        let Op::HostRows { relation, columns, equal, .. } = &node.op else {
+        let Op::HostRows { relation, columns, equal, ignores_duplicates, .. } = &node.op else {
             return mismatch();
         };
 
@@ -51,7 +51,14 @@ impl Step for HostRowsOp {
         equal.extend(runtime_filters.map(|(slot, keys)| (columns[slot], keys.to_vec())));
 
         let host = cx.state.host.clone();
-        let rows = host.rows(&WantedRows { relation, columns, equal: &equal }).await?;
+        let rows = host
+            .rows(&WantedRows {
+                relation,
+                columns,
+                equal: &equal,
+                ignores_duplicates: *ignores_duplicates,
+            })
+            .await?;
 
         let mut out = BatchBuilder::new(&node.types);
         rows.into_iter().for_each(|row| out.push(row));

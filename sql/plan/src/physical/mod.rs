@@ -163,6 +163,8 @@ pub enum Op {
         columns: Vec<usize>,
         equal: Vec<(usize, KeyColumn)>,
         all: u64,
+        /// The result is the same without rows that repeat earlier ones.
+        ignores_duplicates: bool,
     },
     /// VALUES.
     Values { rows: Vec<Vec<Expr>> },

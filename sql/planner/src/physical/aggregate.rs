@@ -80,6 +80,7 @@ impl PhysicalPlanner<'_> {
         let marks = marks.into_iter().map(|(_, values)| values).collect();
         let mut node =
             AggregateNode { input, groups, calls: slots, sets, marks, merges: false, presorted };
+        super::host_rows::ignore_duplicates_below(&mut node);
         // What runs for each row looks up few rows, but those of many runs at once.
         if node.presorted.is_empty() && (self.runs.is_none() || !looks_up_few(&node.input)) {
             push_aggregate(&mut node);

@@ -8,7 +8,7 @@ use plan::Relation;
 use plan::expr::parts::conjuncts_of;
 use plan::expr::{ColId, Expr};
 use plan::logical::{HostRows, JoinKind, LogicalPlan};
-use plan::physical::{KeyColumn, Op, PhysicalPlan};
+use plan::physical::{AggregateNode, AggregateSlot, KeyColumn, Op, PhysicalPlan};
 use plan::walk::deep;
 use std::collections::BTreeSet;
 use types::SqlResult;
@@ -34,8 +34,37 @@ impl PhysicalPlanner<'_> {
 
         let (columns, places) = only_needed(host.columns, needed);
         let HostRows { relation, alias, rows: all, .. } = host;
-        let op = Op::HostRows { relation, alias, columns: places, equal, all };
+        let op = Op::HostRows {
+            relation,
+            alias,
+            columns: places,
+            equal,
+            all,
+            ignores_duplicates: false,
+        };
         Ok(self.node(op, columns, rows))
+    }
+}
+
+/// Tells rows of the session that only their distinct values count.
+pub(super) fn ignore_duplicates(node: &mut PhysicalPlan) {
+    match &mut node.op {
+        Op::HostRows { ignores_duplicates, .. } => *ignores_duplicates = true,
+        Op::Filter { input, predicate } if !predicate.has_volatile() => ignore_duplicates(input),
+        Op::Project { input, exprs } if !exprs.iter().any(Expr::has_volatile) => {
+            ignore_duplicates(input)
+        }
+        _ => {}
+    }
+}
+
+/// The same below an aggregation whose results no duplicate changes.
+pub(super) fn ignore_duplicates_below(node: &mut AggregateNode) {
+    let is_idempotent = |call: &AggregateSlot| {
+        call.distinct && !call.args.iter().chain(&call.filter).any(Expr::has_volatile)
+    };
+    if node.calls.iter().all(is_idempotent) && !node.groups.iter().any(Expr::has_volatile) {
+        ignore_duplicates(&mut node.input);
     }
 }
 

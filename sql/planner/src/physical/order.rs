@@ -92,6 +92,7 @@ impl PhysicalPlanner<'_> {
         if !is_pipeline {
             push_distinct(&mut input, &slots);
         }
+        super::host_rows::ignore_duplicates(&mut input);
         let columns = input.columns.clone();
         let distinct = Op::Distinct { input: Box::new(input), on: slots, is_grouped };
         Ok(self.node(distinct, columns, rows))
