@@ -84,6 +84,14 @@ impl RangeDescriptor {
         spans.len() <= Self::SPANS_MAX && bytes <= Self::BOUNDS_BYTES_MAX
     }
 
+    /// The same for the union of two sets, which is formed only near the limits.
+    pub fn can_hold_both(one: &SpanSet, other: &SpanSet) -> bool {
+        let bytes: usize =
+            one.iter().chain(other).map(|span| span.start.len() + span.end.len()).sum();
+        (one.len() + other.len() <= Self::SPANS_MAX && bytes <= Self::BOUNDS_BYTES_MAX)
+            || Self::can_hold(&one.union(other))
+    }
+
     /// The first range of a new cluster, with voters on the given nodes.
     pub fn first(nodes: &[NodeId]) -> RangeDescriptor {
         RangeDescriptor::bootstrap(RangeId::FIRST, nodes)
@@ -165,7 +173,7 @@ impl RangeDescriptor {
     /// lowest of its range.
     pub fn may_merge(&self, other: &RangeDescriptor) -> bool {
         let higher = if self.start() < other.start() { other } else { self };
-        higher.merging.0.is_allowed && Self::can_hold(&self.spans.union(&other.spans))
+        higher.merging.0.is_allowed && Self::can_hold_both(&self.spans, &other.spans)
     }
 }
 

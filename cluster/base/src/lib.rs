@@ -21,6 +21,7 @@ pub mod oracle_time;
 pub mod peer_api;
 pub mod placement;
 mod pushdown;
+pub mod range_listing;
 mod read_counts;
 mod rows;
 pub mod session_wait;

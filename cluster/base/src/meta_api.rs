@@ -3,6 +3,7 @@
 
 use crate::codec::{Blob, Needs, Since};
 use crate::colocation::{ColocationReport, Membership, TableKeys};
+use crate::range_listing::SpanDetail;
 use crate::{
     ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, RangeId, RemovedNode, Timestamp,
     TxnId, Version,
@@ -51,7 +52,8 @@ pub enum MetaRequest {
     Heartbeat(NodeHeartbeat),
     /// The range that holds the key. Answers [`MetaResponse::Ranges`] with one entry.
     Lookup { key: Key },
-    /// The ranges that have keys from this one on, in the order of the first such key; at most `limit` (0: all).
+    /// The ranges that have keys from this one on, in the order of the first such key; at most `limit`, and at most a page.
+    /// 0 asks for all, which only clusters without [`MetaRequest::RangePage`] need.
     Ranges { from: Key, limit: u64 },
     /// All nodes. Answers [`MetaResponse::Nodes`].
     Nodes,
@@ -94,6 +96,13 @@ pub enum MetaRequest {
     Quorums(Needs<{ Version::REPLICA_PROGRESS.0 }>),
     /// Answers [`MetaResponse::Bottleneck`].
     Bottleneck(Needs<{ Version::NON_VOTERS.0 }>),
+    /// At most `limit` ranges, from an id on. Answers [`MetaResponse::RangePage`].
+    RangePage {
+        from: RangeId,
+        limit: u64,
+        detail: SpanDetail,
+        needs: Needs<{ Version::PAGED_RANGES.0 }>,
+    },
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.
@@ -148,6 +157,12 @@ pub enum MetaResponse {
     Memberships(Vec<Membership>, Needs<{ Version::INTEGRITY.0 }>),
     Quorums(Vec<NodeQuorum>, Needs<{ Version::REPLICA_PROGRESS.0 }>),
     Bottleneck(Box<crate::placement::Bottleneck>, Needs<{ Version::NON_VOTERS.0 }>),
+    RangePage {
+        ranges: Vec<RangeStatus>,
+        /// Where the next page begins.
+        next: Option<RangeId>,
+        needs: Needs<{ Version::PAGED_RANGES.0 }>,
+    },
 }
 
 /// The time between two revocations of a node's lease. What the node's sessions hold (pins, fences,
@@ -340,16 +355,21 @@ pub struct RangeStatus {
 }
 
 impl RangeStatus {
+    /// The size of one of its spans, by its position.
+    pub fn bytes_of_span(&self, at: usize) -> u64 {
+        let count = self.descriptor.spans.len() as u64;
+        match self.span_bytes.0.len() as u64 == count {
+            true => self.span_bytes.0[at],
+            false => self.bytes / count + u64::from((at as u64) < self.bytes % count),
+        }
+    }
+
     /// One entry for each span of the ranges, in key order, with that span alone and its size. Not for routing.
     pub fn by_span(ranges: &[RangeStatus]) -> Vec<RangeStatus> {
         let mut pieces = Vec::with_capacity(ranges.len());
-        for RangeStatus { descriptor, leader, bytes, span_bytes } in ranges {
-            let count = descriptor.spans.len() as u64;
+        for range @ RangeStatus { descriptor, leader, .. } in ranges {
             for (at, span) in descriptor.spans.iter().enumerate() {
-                let bytes = match span_bytes.0.len() as u64 == count {
-                    true => span_bytes.0[at],
-                    false => bytes / count + u64::from((at as u64) < bytes % count),
-                };
+                let bytes = range.bytes_of_span(at);
                 let descriptor =
                     RangeDescriptor { spans: span.clone().into(), ..descriptor.clone() };
                 pieces.push(RangeStatus {

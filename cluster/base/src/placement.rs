@@ -2,7 +2,7 @@
 
 use crate::codec::Since;
 use crate::colocation::CutRequest;
-use crate::{NodeId, RangeId, SpanSet, Version};
+use crate::{NodeId, RangeId, Span, SpanSet, Version};
 use bincode::{Decode, Encode};
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -124,6 +124,8 @@ pub enum Action {
     SplitOff(SpanSet),
     /// Takes the keys of another range, which has this epoch.
     Merge { right: RangeId, epoch: u64 },
+    /// Only finds out whether the range stores anything in a span.
+    Probe(Span),
 }
 
 impl fmt::Display for Action {
@@ -153,6 +155,7 @@ impl fmt::Display for Action {
             | Action::Divide(_)
             | Action::SplitOff(_) => f.write_str("split"),
             Action::Merge { right, .. } => write!(f, "merge with range {}", right.0),
+            Action::Probe(span) => write!(f, "probe {span}"),
         }
     }
 }

@@ -58,8 +58,8 @@ impl Span {
     /// The keys that lie in both; empty when the spans do not overlap.
     pub fn intersect(&self, other: &Span) -> Span {
         Span::new(
-            self.start.clone().max(other.start.clone()),
-            self.end.clone().min(other.end.clone()),
+            std::cmp::max(&self.start, &other.start).clone(),
+            std::cmp::min(&self.end, &other.end).clone(),
         )
     }
 }

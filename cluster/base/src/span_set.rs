@@ -7,11 +7,12 @@ use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 use std::sync::Arc;
 
 /// Spans in order, none of them empty, with a gap between any two. Cheap to clone; it derefs to a slice.
-#[derive(Clone, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Default, Eq)]
 pub struct SpanSet(Arc<[Span]>);
 
 impl SpanSet {
@@ -81,21 +82,29 @@ impl SpanSet {
     /// The keys that lie in both.
     pub fn intersect(&self, other: &SpanSet) -> SpanSet {
         let (few, many) = if self.len() <= other.len() { (self, other) } else { (other, self) };
-        few.iter().flat_map(|span| many.parts_of(span)).collect()
+        let (mut cursor, mut shared) = (Cursor(&many.0), Vec::new());
+        for span in few.iter().filter(|span| !span.is_empty()) {
+            shared.extend(cursor.overlapping(span).iter().map(|own| own.intersect(span)));
+        }
+        SpanSet(shared.into())
     }
 
     /// The keys that do not lie in the other set.
     pub fn subtract(&self, other: &SpanSet) -> SpanSet {
-        let mut kept = Vec::new();
+        let (mut cursor, mut kept) = (Cursor(&other.0), Vec::new());
         for span in self {
             let mut start = &span.start;
-            for hole in other.overlapping(span) {
-                kept.push(Span::new(start.clone(), hole.start.clone()));
+            for hole in cursor.overlapping(span) {
+                if *start < hole.start {
+                    kept.push(Span::new(start.clone(), hole.start.clone()));
+                }
                 start = &hole.end;
             }
-            kept.push(Span::new(start.clone(), span.end.clone()));
+            if *start < span.end {
+                kept.push(Span::new(start.clone(), span.end.clone()));
+            }
         }
-        kept.into_iter().collect()
+        SpanSet(kept.into())
     }
 
     /// From the first key to the last, **gaps included**.
@@ -107,6 +116,39 @@ impl SpanSet {
     pub fn start(&self) -> &Key {
         static MIN: Key = Key::MIN;
         self.first().map_or(&MIN, |first| &first.start)
+    }
+}
+
+/// Clones are compared in constant time.
+impl PartialEq for SpanSet {
+    fn eq(&self, other: &SpanSet) -> bool {
+        Arc::ptr_eq(&self.0, &other.0) || self.0 == other.0
+    }
+}
+
+impl Hash for SpanSet {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.0.hash(state);
+    }
+}
+
+/// Walks along a set, for spans that come in order.
+struct Cursor<'a>(&'a [Span]);
+
+impl<'a> Cursor<'a> {
+    /// As [`SpanSet::overlapping`]. It gallops, so two sets of like size are compared in linear time.
+    fn overlapping(&mut self, span: &Span) -> &'a [Span] {
+        let is_before = |own: &Span| own.end <= span.start;
+        let mut step = 1;
+        while self.0.get(step - 1).is_some_and(is_before) {
+            self.0 = &self.0[step..];
+            step *= 2;
+        }
+
+        let rest: &'a [Span] = self.0;
+        let rest = &rest[rest[..rest.len().min(step - 1)].partition_point(is_before)..];
+        self.0 = rest;
+        &rest[..rest.iter().take_while(|own| own.start < span.end).count()]
     }
 }
 

@@ -38,7 +38,7 @@ mod usage;
 pub use config::MetaConfig;
 pub use deadlock::Detector;
 pub use machine::{MetaMachine, MetaView};
-pub use range_map::{Changes, RangeEntry, RangeMap};
+pub use range_map::{Changes, EntryId, RangeEntry, RangeMap};
 pub use roster::{Member, Roster, Standing};
 pub use service::{MetaCounts, MetaService};
 pub use state::MetaState;

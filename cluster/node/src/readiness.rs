@@ -8,9 +8,10 @@ use crate::Node;
 use crate::timeout::timeout;
 use base::api::stats::{StatsRequest, StatsResponse};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::meta_api::{MetaRequest, MetaResponse, NodeStatus};
+use base::meta_api::NodeStatus;
+use base::range_listing::SpanDetail;
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvError, NodeId, RangeDescriptor, RangeId};
+use base::{BoxFuture, KvError, NodeId, RangeDescriptor, RangeId};
 use futures::future::join_all;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -57,10 +58,8 @@ impl Readiness {
         if !self.node.descriptor.is_shard {
             return Ok(Vec::new());
         }
-        let answer = self.node.client.meta(MetaRequest::Ranges { from: Key::MIN, limit: 0 }).await;
-        let MetaResponse::Ranges(ranges) = answer.map_err(meta_failure)? else {
-            return Err("meta gave an unexpected answer".into());
-        };
+        let ranges =
+            self.node.client.router().list(SpanDetail::First).await.map_err(meta_failure)?;
 
         let live = nodes.iter().filter(|node| node.is_live).map(|node| node.descriptor.node);
         let live: BTreeSet<NodeId> = live.chain([self.node.id]).collect();

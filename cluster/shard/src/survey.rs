@@ -1,7 +1,7 @@
 //! What a node tells meta of its ranges. A range that nobody uses costs a look at its counters.
 
 use crate::Store;
-use crate::eval::stats::bytes_of;
+use crate::eval::stats::bytes_of_each;
 use crate::replica::Replica;
 use base::RangeId;
 use base::codec::Since;
@@ -16,6 +16,11 @@ const REPEAT_ROUNDS_MIN: u64 = 10;
 
 /// About so many are in each round at most.
 const REPEATED_MAX: u64 = 100;
+/// And about so many of their spans.
+const REPEATED_SPANS_MAX: u64 = 2000;
+
+/// Further reports wait for the next round: those of one may become a single entry of meta's log.
+const REPORTED_SPANS_MAX: usize = 1 << 16;
 
 /// A range with more spans is not measured in every round.
 const SPANS_PER_ROUND: usize = 64;
@@ -28,6 +33,7 @@ pub struct Findings {
     /// Those that lead.
     pub leaders: u64,
     pub reports: Vec<RangeReport>,
+    reported_spans: usize,
     pub traffic: Vec<RangeTraffic>,
     pub writes: Vec<RangeWrites>,
 }
@@ -65,7 +71,11 @@ impl Survey {
         };
         let led: Vec<&Arc<Replica>> = replicas.iter().filter(leads).collect();
         self.round += 1;
-        let period = REPEAT_ROUNDS_MIN.max(led.len() as u64 / REPEATED_MAX);
+        let spans: usize =
+            led.iter().map(|replica| replica.replication.descriptor().spans.len()).sum();
+        let period = REPEAT_ROUNDS_MIN
+            .max(led.len() as u64 / REPEATED_MAX)
+            .max(spans as u64 / REPEATED_SPANS_MAX);
 
         let mut found = Findings {
             replicas: replicas.len() as u64,
@@ -112,15 +122,18 @@ impl Known {
         if reported.is_some() && (self.pause > 0 || (self.writes == writes && !self.is_due)) {
             return;
         }
+        if found.reported_spans >= REPORTED_SPANS_MAX {
+            return;
+        }
         (self.writes, self.pause) = (writes, descriptor.spans.len().div_ceil(SPANS_PER_ROUND));
 
-        let sizes: Vec<u64> =
-            descriptor.spans.iter().map(|span| bytes_of(&replica.env.engine, span)).collect();
+        let sizes = bytes_of_each(&replica.env.engine, &descriptor.spans);
         let bytes: u64 = sizes.iter().sum();
         if std::mem::take(&mut self.is_due)
             || reported.is_none_or(|(_, _, known)| known.abs_diff(bytes) > known / 16)
         {
             self.reported = Some((epoch, term, bytes));
+            found.reported_spans += sizes.len();
             let (descriptor, leader) = ((*descriptor).clone(), replica.env.node);
             let span_bytes = Since(if sizes.len() > 1 { sizes } else { Vec::new() });
             found.reports.push(RangeReport { descriptor, leader, term, bytes, span_bytes });

@@ -51,6 +51,10 @@ impl RangeMap {
             descriptor.replica_on(kept).map(|replica| replica.node)
         });
 
+        if let Some(same) = known.as_ref().filter(|known| known.descriptor == descriptor) {
+            return self.set_leader(same, leader);
+        }
+
         // Remove the range's own old entry too: its bounds may have changed.
         known.iter().for_each(|route| self.remove(route));
         for span in descriptor.spans.iter() {
@@ -61,6 +65,20 @@ impl RangeMap {
 
         self.newest.insert(range, (descriptor.epoch, descriptor.start().0.clone()));
         self.put(Route { descriptor, leader });
+    }
+
+    /// The same if it displaces nothing: what the ranges themselves have told may be newer. False if it would.
+    pub(crate) fn insert_if_unknown(
+        &mut self,
+        descriptor: RangeDescriptor,
+        leader: Option<NodeId>,
+    ) -> bool {
+        let is_unknown = self.find(descriptor.range).is_none()
+            && descriptor.spans.iter().all(|span| self.last_in(span).is_none());
+        if is_unknown {
+            self.insert(descriptor, leader);
+        }
+        is_unknown
     }
 
     /// Records the leader of a range, if its descriptor has not changed.

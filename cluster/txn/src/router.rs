@@ -5,14 +5,21 @@ use crate::backoff::Backoff;
 use crate::client::TxnEnv;
 use crate::meta_client::{MetaClient, mismatch};
 use crate::range_map::RangeMap;
+use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
+use base::range_listing::{RangeListing, SpanDetail};
 use base::zoo::Bug;
 use base::{
-    BoxFuture, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, ReplicaKind, Span,
+    BoxFuture, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, ReplicaKind, Span, Version,
 };
 use parking_lot::RwLock;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+/// After so many misses just behind a cached span, scans are taken to be under way.
+const PREFETCH_AFTER: u32 = 8;
+const PREFETCHED_RANGES: u64 = 256;
 
 /// A range as the router knows it. This may be outdated: then the range refuses the request and
 /// returns its new descriptor.
@@ -49,11 +56,13 @@ pub struct Router {
     env: Arc<TxnEnv>,
     meta: Arc<MetaClient>,
     map: RwLock<RangeMap>,
+    /// Since the last prefetch that was of no use.
+    sequential_misses: AtomicU32,
 }
 
 impl Router {
     pub(crate) fn new(env: Arc<TxnEnv>, meta: Arc<MetaClient>) -> Router {
-        Router { env, meta, map: RwLock::default() }
+        Router { env, meta, map: RwLock::default(), sequential_misses: AtomicU32::new(0) }
     }
 
     /// The range that holds a key, if it is in the cache.
@@ -73,7 +82,7 @@ impl Router {
             if let Some(route) = self.cached(key) {
                 return Ok(route);
             }
-            self.refresh(key).await?;
+            self.fetch_missing(key).await?;
             if let Some(route) = self.cached(key) {
                 return Ok(route);
             }
@@ -83,6 +92,43 @@ impl Router {
             let why = KvError::Unavailable(format!("no range is known to hold {key}"));
             backoff.wait(&self.env, false, &why).await?;
         }
+    }
+
+    #[inline(never)]
+    fn fetch_missing<'a>(&'a self, key: &'a Key) -> BoxFuture<'a, KvResult<()>> {
+        Box::pin(async move {
+            let is_scan = self.cached_before(key).is_some()
+                && self.sequential_misses.fetch_add(1, Ordering::Relaxed) >= PREFETCH_AFTER;
+            if is_scan {
+                let request = MetaRequest::Ranges { from: key.clone(), limit: PREFETCHED_RANGES };
+                let mut added = 0;
+                for status in self.fetch(request).await? {
+                    added += usize::from(
+                        self.map.write().insert_if_unknown(status.descriptor, status.leader),
+                    );
+                }
+
+                if added <= 1 {
+                    self.sequential_misses.store(0, Ordering::Relaxed);
+                }
+                if self.cached(key).is_some() {
+                    return Ok(());
+                }
+            }
+            self.refresh(key).await
+        })
+    }
+
+    /// All ranges as meta knows them, in the order of their lowest keys. The cache has no part in it.
+    #[inline(never)]
+    pub fn list(&self, detail: SpanDetail) -> BoxFuture<'_, KvResult<Vec<RangeStatus>>> {
+        Box::pin(async move {
+            let mut listing = RangeListing::new(self.env.transport.active_version(), detail);
+            while let Some(request) = listing.next_request() {
+                listing.add(self.meta.call(request).await?)?;
+            }
+            Ok(listing.finish())
+        })
     }
 
     /// The range that holds the last keys of a span.
@@ -119,12 +165,22 @@ impl Router {
         Ok(routes.filter(|route| seen.insert(route.descriptor.range)).collect())
     }
 
-    /// The range with this id. If it is not in the cache, this asks meta for all ranges.
+    /// The range with this id, from the cache or from meta.
     pub async fn find(&self, range: RangeId) -> KvResult<Arc<Route>> {
         if let Some(route) = self.map.read().find(range) {
             return Ok(route.clone());
         }
-        for status in self.fetch(MetaRequest::Ranges { from: Key::MIN, limit: 0 }).await? {
+
+        let request = match self.env.transport.active_version() >= Version::PAGED_RANGES {
+            true => MetaRequest::RangePage {
+                from: range,
+                limit: 1,
+                detail: SpanDetail::All,
+                needs: Needs,
+            },
+            false => MetaRequest::Ranges { from: Key::MIN, limit: 0 },
+        };
+        for status in self.fetch(request).await? {
             self.insert(status.descriptor, status.leader);
         }
         self.map.read().find(range).cloned().ok_or(KvError::RangeNotFound(range))
@@ -151,6 +207,7 @@ impl Router {
     /// Forgets all ranges. They are asked for again when they are needed.
     pub fn clear(&self) {
         self.map.write().clear();
+        self.sequential_misses.store(0, Ordering::Relaxed);
     }
 
     /// Sends a lookup to meta.
@@ -158,7 +215,7 @@ impl Router {
     fn fetch(&self, request: MetaRequest) -> BoxFuture<'_, KvResult<Vec<RangeStatus>>> {
         Box::pin(async move {
             match self.meta.call(request).await? {
-                MetaResponse::Ranges(ranges) => Ok(ranges),
+                MetaResponse::Ranges(ranges) | MetaResponse::RangePage { ranges, .. } => Ok(ranges),
                 _ => Err(mismatch("a lookup of ranges")),
             }
         })

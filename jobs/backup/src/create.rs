@@ -7,8 +7,8 @@ use crate::scrub::Scrubber;
 use crate::tail::Tail;
 use crate::{Archive, EXPORT, Env, Layer, Location};
 use base::layout::{FIRST_USER_OID, PRIMARY_INDEX, index_span, table_span};
-use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::oracle_time::wall_at;
+use base::range_listing::SpanDetail;
 use base::{Key, NodeId, Span, Timestamp, Version};
 use catalog::layout::{
     DESCRIPTOR_TABLE, GARBAGE_TABLE, INDEX_NUMBER_TABLE, LARGE_OBJECT_TABLE, ROW_ID_TABLE,
@@ -298,14 +298,13 @@ async fn pieces(
     spans: &[Span],
 ) -> JobResult<(BTreeMap<NodeId, Vec<Vec<Span>>>, u64)> {
     let nodes = claim.nodes().await?;
-    let ranges = match claim.client.meta(MetaRequest::Ranges { from: Key::MIN, limit: 0 }).await? {
-        MetaResponse::Ranges(ranges) => RangeStatus::by_span(&ranges),
-        _ => Vec::new(),
-    };
+    let ranges = claim.client.router().list(SpanDetail::All).await?;
 
     // Meta's map is a hint, and may have gaps. Only the starts are used, so every key is in exactly one piece.
     let mut starts = BTreeMap::from([(Key::MIN, None)]);
-    starts.extend(ranges.iter().map(|range| (range.descriptor.start().clone(), range.leader)));
+    for range in &ranges {
+        starts.extend(range.descriptor.spans.iter().map(|span| (span.start.clone(), range.leader)));
+    }
     let ends = starts.keys().skip(1).cloned().chain([Key::max()]);
 
     let mut pieces: BTreeMap<NodeId, Vec<Vec<Span>>> = BTreeMap::new();

@@ -69,7 +69,7 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::Join { .. } => "join",
         MetaRequest::Heartbeat(_) => "heartbeat",
         MetaRequest::Lookup { .. } => "lookup",
-        MetaRequest::Ranges { .. } => "ranges",
+        MetaRequest::Ranges { .. } | MetaRequest::RangePage { .. } => "ranges",
         MetaRequest::Nodes => "nodes",
         MetaRequest::Quorums(_) => "quorums",
         MetaRequest::Bottleneck(_) => "bottleneck",

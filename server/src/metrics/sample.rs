@@ -374,6 +374,7 @@ struct MetaMetrics {
     under_replicated: Gauge,
     unavailable: Gauge,
     non_voters: Gauge,
+    oids_left: Gauge,
     bottleneck: Family<[(&'static str, &'static str); 1], Gauge>,
 }
 
@@ -386,6 +387,7 @@ impl MetaMetrics {
             bottleneck,
             non_voters: gauge(to, "meta_non_voters", "Non-voting replicas of all ranges"),
             is_leader: gauge(to, "meta_is_leader", "1 on the meta group's leader"),
+            oids_left: gauge(to, "meta_oids_left", "OIDs that were never given out"),
             nodes: gauge(to, "meta_nodes", "Nodes registered"),
             ranges: gauge(to, "meta_ranges", "Ranges in the RangeMap"),
             under_replicated: gauge(
@@ -404,6 +406,7 @@ impl MetaMetrics {
         set(&self.unavailable, sample.unavailable);
         set(&self.ranges, sample.ranges);
         set(&self.non_voters, sample.non_voters);
+        set(&self.oids_left, sample.oids_left);
         for resource in Resource::ALL {
             let gauge = self.bottleneck.get_or_create(&[("resource", resource.name())]);
             set(&gauge, (sample.bottleneck == Some(resource)).into());

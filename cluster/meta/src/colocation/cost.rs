@@ -1,6 +1,7 @@
 //! Whether some ranges do their work better apart or as one. It is the cost model of splits by load, with a margin to them.
 
-use crate::placement::{Goal, Layout, Owners, ReadDemand};
+use super::owners::Owners;
+use crate::placement::{Goal, Layout, ReadDemand};
 use base::MonoTime;
 use base::colocation::{COMMIT_COST, CROSSING_COST, CommitSample, REMOTE_COST};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -9,6 +9,7 @@ use base::colocation::{
 use base::layout::{PRIMARY_INDEX, index_span, table_span};
 use base::{Span, SpanSet};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// Each member is a span in every range of its group, so more of them form several groups.
 const MEMBERS_MAX: usize = 1024;
@@ -19,7 +20,7 @@ const BY_OPTION: &str = "table option";
 #[derive(Debug, Default)]
 pub(crate) struct Grouping {
     /// Those with more than one index.
-    pub(super) sets: Vec<AffinitySet>,
+    pub(super) sets: Arc<[AffinitySet]>,
     /// By storage and number.
     pub(super) indexes: BTreeMap<(u32, u16), IndexView>,
     /// Groups are numbered. Indexes that are to be left alone have none.

@@ -11,15 +11,21 @@ mod cost;
 mod grouping;
 mod history;
 mod observation;
+mod owners;
+mod probes;
 mod targets;
 
 pub(crate) use grouping::Grouping;
 pub use observation::{Observation, Observations};
+pub use probes::IndexKey;
 
-use crate::placement::{Goal, Layout};
+use crate::placement::{Goal, Layout, RangeView};
 use base::colocation::{ColocationReport, CommitSample, TableKeys};
-use base::{MonoTime, SpanSet, Timestamp};
+use base::layout::{index_span, split_key};
+use base::placement::{Action, Step};
+use base::{MonoTime, Span, SpanSet, Timestamp};
 use history::History;
+use owners::Owners;
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 use targets::{Memory, Targets};
@@ -49,11 +55,18 @@ pub struct Colocator {
     learn_at: MonoTime,
     history: History,
     memory: Memory,
+    owners: Owners,
 }
 
 impl Colocator {
     /// Takes a node's report. True if that node should send its tables.
     pub fn hear(&mut self, report: ColocationReport, now: MonoTime) -> bool {
+        for key in report.commits.iter().flat_map(|commit| &commit.written) {
+            if let Some((storage, index, _)) = split_key(key) {
+                self.memory.probes.note_rows((storage, index));
+            }
+        }
+
         self.unread += report.commits.len();
         self.recent.extend(report.commits.into_iter().map(|commit| (now, commit)));
         self.recent.drain(..self.recent.len().saturating_sub(RECENT_MAX));
@@ -126,22 +139,55 @@ impl Colocator {
             .partition_point(|(at, _)| now.since(*at) > window.max(Duration::from_secs(2)));
         self.recent.drain(..old.min(self.recent.len().saturating_sub(self.unread)));
 
+        self.owners.update(layout);
         let memory = std::mem::take(&mut self.memory);
-        let (colocation, memory) = Targets::new(self, layout, goal, (now, window)).find(memory);
+        let (mut colocation, memory) = Targets::new(self, layout, goal, (now, window)).find(memory);
         self.memory = memory;
         for at in colocation.set_ranges.iter().flatten() {
             layout.ranges[*at].demand.holds_set = true;
         }
 
-        for (zone, spans) in &colocation.zones {
-            for range in layout.ranges.iter_mut().filter(|range| !range.spans.is_disjoint(spans)) {
-                let known = range.spans.intersect(&colocation.known);
-                if !known.is_empty() && spans.is_superset(&known) {
-                    range.leader_zone = Some(zone.clone());
-                }
+        for (at, range) in layout.ranges.iter_mut().enumerate() {
+            let Some(contents) = self.owners.contents(range.range, &self.grouping) else {
+                continue;
+            };
+            range.leader_zone.clone_from(&contents.zone);
+            if !contents.unused.is_empty() {
+                colocation.unused.push((at, contents.unused.clone()));
+            }
+            if range.is_small_and_quiet(goal) && !colocation.is_incomplete {
+                let successors = self.owners.successors(range.range);
+                colocation.neighbours.extend(successors.into_iter().map(|next| (at, next)));
             }
         }
         layout.colocation = Some(colocation);
+    }
+
+    /// The indexes that may be empty, each with a probe for its ranges in the layout that was just annotated.
+    pub fn begin_probes(&mut self, layout: &Layout, now: MonoTime) -> Vec<(IndexKey, Vec<Step>)> {
+        if !self.owners.is_complete() {
+            return Vec::new();
+        }
+
+        let due = self.memory.probes.begin(now);
+        let step = |(piece, at): (Span, usize)| {
+            let RangeView { range, epoch, leader, .. } = layout.ranges[at];
+            Step { range, epoch, leader, action: Action::Probe(piece) }
+        };
+        let mut probes = Vec::new();
+        for index in due {
+            let span = index_span(index.0, index.1);
+            probes.push((index, self.owners.pieces(&span).map(step).collect()));
+        }
+        probes
+    }
+
+    /// Takes the outcome of an index's probes.
+    pub fn end_probes(&mut self, index: IndexKey, is_empty: bool, time: (MonoTime, Duration)) {
+        match is_empty {
+            true => self.memory.probes.note_empty(index, time),
+            false => self.memory.probes.note_rows(index),
+        }
     }
 
     /// A range with these keys is about to be split for its load, which its parts do not show at once.
@@ -151,7 +197,9 @@ impl Colocator {
 
     fn group(&mut self, observations: &Observations) {
         if !self.grouped_by.as_ref().is_some_and(|known| known.keys().eq(observations.keys())) {
-            self.grouping = Grouping::of(&self.tables, observations);
+            let old =
+                std::mem::replace(&mut self.grouping, Grouping::of(&self.tables, observations));
+            self.owners.invalidate(&old, &self.grouping);
             self.grouped_by = Some(observations.clone());
         }
     }

@@ -3,9 +3,12 @@
 //! **A target stays until it is reached**, although the steps towards it change the sizes and loads by which it was chosen.
 
 use super::cost::CommitRates;
+use super::owners::{Generation, Owners};
+use super::probes::{IndexKey, Probes};
 use super::{Colocator, Grouping};
-use crate::placement::{Colocation, Goal, Handover, Layout, Owners};
+use crate::placement::{Colocation, Goal, Handover, Layout};
 use base::colocation::{AffinitySet, Group, IndexRef, Member, with_gaps};
+use base::layout::split_key;
 use base::{Key, MonoTime, NodeId, Span, SpanSet};
 use std::cell::OnceCell;
 use std::cmp::Reverse;
@@ -23,6 +26,10 @@ const FREE_SHARE: u64 = 4;
 /// The parts of one value count as large or busy above this share of the limits.
 const PART_SHARE: u64 = 8;
 
+/// In a group of so many ranges, an empty member is not aligned while it lies in at most so many.
+const DEFERRED_FROM: usize = 3;
+const DEFERRED_PIECES_MAX: usize = 8;
+
 /// The storage and number of each member. A group or set with other members is judged anew.
 type Identity = Vec<(u32, u16)>;
 
@@ -35,6 +42,7 @@ fn identity<'m>(members: impl Iterator<Item = &'m Member>) -> Identity {
 pub(super) struct Memory {
     sets: BTreeMap<Identity, SetState>,
     groups: BTreeMap<Identity, GroupState>,
+    pub(super) probes: Probes,
 }
 
 #[derive(Debug, Default)]
@@ -51,9 +59,16 @@ struct SetState {
 struct GroupState {
     /// While it is not aligned: the member that the others follow.
     pivot: Option<usize>,
+    /// The member with which the others were last compared.
+    last_pivot: Option<usize>,
+    /// The members that have keys of a slice outside of its range.
+    misplaced: BTreeMap<Slice, Vec<usize>>,
     /// A value among these keys may be divided for its load, until then.
     busy: Vec<(SpanSet, MonoTime)>,
 }
+
+/// The values from one up to another, and the spans of the range in which they belong.
+type Slice = (Generation, Key, Key);
 
 impl GroupState {
     fn note_busy(&mut self, keys: SpanSet, until: MonoTime) {
@@ -113,7 +128,9 @@ pub(super) struct Targets<'a> {
     goal: &'a Goal,
     now: MonoTime,
     window: Duration,
-    owners: Owners,
+    owners: &'a Owners,
+    /// The indexes in which an operator has split.
+    split_by_hand: BTreeSet<IndexKey>,
     bytes_max: u64,
     rates: OnceCell<CommitRates>,
     used: OnceCell<BTreeSet<IndexRef>>,
@@ -127,13 +144,17 @@ impl<'a> Targets<'a> {
         (now, window): (MonoTime, Duration),
     ) -> Targets<'a> {
         let bytes_max = goal.colocated_bytes_max.min(room(layout, goal)).max(goal.range_bytes_max);
+        let fixed = layout.ranges.iter().filter(|range| !range.may_merge);
+        let fixed = fixed.filter_map(|range| split_key(range.spans.start()));
+
         Targets {
             colocator,
             layout,
             goal,
             now,
             window,
-            owners: Owners::of(layout),
+            owners: &colocator.owners,
+            split_by_hand: fixed.map(|(storage, index, _)| (storage, index)).collect(),
             bytes_max,
             rates: OnceCell::new(),
             used: OnceCell::new(),
@@ -143,6 +164,7 @@ impl<'a> Targets<'a> {
     pub(super) fn find(&self, mut before: Memory) -> (Colocation, Memory) {
         let grouping = &self.colocator.grouping;
         let mut found = Colocation {
+            sets: grouping.sets.clone(),
             known: grouping.known.clone(),
             zones: grouping.zones.clone(),
             bytes_max: self.bytes_max,
@@ -153,9 +175,8 @@ impl<'a> Targets<'a> {
             return (found, before);
         }
 
-        let mut memory = Memory::default();
-        for set in &grouping.sets {
-            found.sets.push(set.clone());
+        let mut memory = Memory { probes: std::mem::take(&mut before.probes), ..Memory::default() };
+        for set in grouping.sets.iter() {
             if set.is_kept_whole {
                 let (id, ranges) = (identity(set.members()), self.owners.of_keys(&set.spans()));
                 let mut state = before.sets.remove(&id).unwrap_or_default();
@@ -172,11 +193,12 @@ impl<'a> Targets<'a> {
             for group in set.groups.iter().filter(|group| group.members.len() > 1) {
                 let id = identity(group.members.iter());
                 let mut state = before.groups.remove(&id).unwrap_or_default();
-                let strays = self.align(group, &mut state);
+                let strays = self.align(group, &mut state, &mut memory.probes);
                 self.hand_over(strays, &group.members.iter().collect::<Vec<_>>(), true, &mut found);
                 memory.groups.insert(id, state);
             }
         }
+        memory.probes.end_round();
         (found, memory)
     }
 
@@ -275,8 +297,24 @@ impl<'a> Targets<'a> {
         })
     }
 
-    /// Each value belongs in the range that holds it in the pivot. The member in most ranges is the largest, and dearest to move.
-    fn align(&self, group: &Group, state: &mut GroupState) -> Strays {
+    /// Each value belongs in the range that holds it in the pivot.
+    fn align(&self, group: &Group, state: &mut GroupState, probes: &mut Probes) -> Strays {
+        // Any member shows that a group is aligned, and choosing one looks at all its spans.
+        let mut pivot = state.last_pivot.unwrap_or_else(|| self.choose_pivot(group));
+        let mut strays = self.strays(group, pivot, state, probes);
+        if !strays.is_empty() && state.pivot != state.last_pivot {
+            pivot = self.choose_pivot(group);
+            strays = self.strays(group, pivot, state, probes);
+        }
+
+        (state.pivot, state.last_pivot) = ((!strays.is_empty()).then_some(pivot), Some(pivot));
+        state.busy.retain(|(_, until)| *until > self.now);
+        self.spare_divided_values(group, state, &mut strays);
+        strays
+    }
+
+    /// The member in most ranges is the largest, and dearest to move.
+    fn choose_pivot(&self, group: &Group) -> usize {
         // Only the widest integer shows all cuts.
         let rank = |at: &usize| {
             let member = &group.members[*at];
@@ -286,10 +324,11 @@ impl<'a> Targets<'a> {
                 Reverse(*at),
             )
         };
-        let at =
-            state.pivot.or_else(|| (0..group.members.len()).max_by_key(rank)).unwrap_or_default();
-        let pivot = &group.members[at];
+        (0..group.members.len()).max_by_key(rank).unwrap_or_default()
+    }
 
+    /// The slices of a group, each with its range.
+    fn slices(&self, pivot: &Member) -> Vec<(Slice, usize)> {
         let mut homes: Vec<(Key, usize)> = self
             .owners
             .pieces(&pivot.span())
@@ -298,33 +337,79 @@ impl<'a> Targets<'a> {
         if pivot.key.is_some_and(|key| key.is_descending) {
             homes.reverse();
         }
-        let mut strays = Strays::new();
-        for (at, (from, home)) in homes.iter().enumerate() {
-            let to = homes.get(at + 1).map_or_else(Key::max, |(next, _)| next.clone());
-            group
-                .members
-                .iter()
-                .for_each(|member| self.add_strays(&member.between(from, &to), *home, &mut strays));
+
+        let ends = homes.iter().skip(1).map(|(next, _)| next.clone()).chain([Key::max()]);
+        let generation = |home: usize| self.owners.generation(self.layout.ranges[home].range);
+        homes
+            .iter()
+            .zip(ends)
+            .map(|((from, home), to)| ((generation(*home), from.clone(), to), *home))
+            .collect()
+    }
+
+    /// Only the slices that have changed are compared with all members.
+    fn strays(
+        &self,
+        group: &Group,
+        pivot: usize,
+        state: &mut GroupState,
+        probes: &mut Probes,
+    ) -> Strays {
+        let slices = self.slices(&group.members[pivot]);
+        let (mut known, mut moving) = (std::mem::take(&mut state.misplaced), BTreeSet::new());
+        for (slice, home) in &slices {
+            let is_misplaced = |at: &usize| {
+                let keys = group.members[*at].between(&slice.1, &slice.2);
+                !keys.is_empty() && !self.layout.ranges[*home].spans.covers(&keys)
+            };
+            let members = known
+                .remove(slice)
+                .unwrap_or_else(|| (0..group.members.len()).filter(is_misplaced).collect());
+            moving.extend(members.iter().copied());
+            state.misplaced.insert(slice.clone(), members);
+        }
+        if slices.len() >= DEFERRED_FROM && !moving.is_empty() {
+            self.defer_empty(group, &mut moving, probes);
         }
 
-        state.pivot = (!strays.is_empty()).then_some(at);
-        state.busy.retain(|(_, until)| *until > self.now);
-        self.spare_divided_values(group, state, &mut strays);
+        let mut strays = Strays::new();
+        for (slice, home) in slices.iter().filter(|_| !moving.is_empty()) {
+            for at in state.misplaced[slice].iter().filter(|at| moving.contains(*at)) {
+                self.add_strays(
+                    &group.members[*at].between(&slice.1, &slice.2),
+                    *home,
+                    &mut strays,
+                );
+            }
+        }
         strays
+    }
+
+    /// Takes out the members without rows. An operator who splits a group wants it spread before they come.
+    fn defer_empty(&self, group: &Group, moving: &mut BTreeSet<usize>, probes: &mut Probes) {
+        if group.members.iter().any(|own| self.split_by_hand.contains(&(own.storage, own.index))) {
+            return;
+        }
+        moving.retain(|at| {
+            let (member, span) = (&group.members[*at], group.members[*at].span());
+            let is_spread = self.owners.pieces(&span).nth(DEFERRED_PIECES_MAX).is_some();
+            is_spread || probes.has_rows((member.storage, member.index)) == Some(true)
+        });
     }
 
     /// Ranges that hold nothing but a part of one value stay while that value is too large or too busy for one range.
     fn spare_divided_values(&self, group: &Group, state: &mut GroupState, strays: &mut Strays) {
         let mut values: BTreeMap<(Key, usize), BTreeSet<usize>> = BTreeMap::new();
         for (&(from, home), spans) in strays.iter() {
-            let Some(member) =
-                group.members.iter().find(|member| member.span().overlaps(&spans[0]))
-            else {
-                continue;
-            };
+            let index = split_key(&spans[0].start).map(|(storage, index, _)| (storage, index));
+            let found =
+                group.members.binary_search_by_key(&index, |own| Some((own.storage, own.index)));
+            let Ok(member) = found.map(|at| &group.members[at]) else { continue };
+
             let value = member.lowest_value(&spans[0]);
-            let known = self.layout.ranges[from].spans.intersect(&self.colocator.grouping.known);
-            if !value.is_empty() && group.with_value(&value).is_superset(&known) {
+            let is_one_value = member.between(&value, &group.next_value(&value)).covers(&spans[0]);
+            let known = || self.layout.ranges[from].spans.intersect(&self.colocator.grouping.known);
+            if !value.is_empty() && is_one_value && group.with_value(&value).is_superset(&known()) {
                 values.entry((value, home)).or_default().insert(from);
             }
         }
@@ -371,7 +456,14 @@ impl<'a> Targets<'a> {
         if strays.is_empty() {
             return;
         }
-        let padded = |keys: SpanSet| with_gaps(&keys, members.iter().copied(), |_| true);
+        let by_end: BTreeMap<Key, &Member> =
+            members.iter().map(|member| (member.span().end, *member)).collect();
+        let padded = |keys: SpanSet| {
+            let ending =
+                keys.iter().flat_map(|span| by_end.range::<Key, _>(&span.start..=&span.end));
+            with_gaps(&keys, ending.map(|(_, member)| *member), |_| true)
+        };
+
         let related = padded(members.iter().map(|member| member.span()).collect());
         for ((from, to), spans) in strays {
             let keys =
@@ -385,6 +477,6 @@ impl<'a> Targets<'a> {
     }
 
     fn rates(&self) -> &CommitRates {
-        self.rates.get_or_init(|| CommitRates::of(&self.colocator.recent, &self.owners, self.now))
+        self.rates.get_or_init(|| CommitRates::of(&self.colocator.recent, self.owners, self.now))
     }
 }

@@ -1,6 +1,6 @@
 //! Splits large and busy ranges, and merges small quiet ones.
 
-use super::{Layout, Owners, RangeView, Reason, Round};
+use super::{Goal, Layout, RangeView, Reason, Round};
 use base::codec::{Needs, Since};
 use base::colocation::CutRequest;
 use base::placement::Action;
@@ -8,8 +8,8 @@ use base::{NodeId, RangeDescriptor, RangeId};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-/// Most splits and merges that run at a time.
-pub(super) const RESHAPES_MAX: usize = 4;
+/// So many splits and merges may run at a time in any cluster.
+pub(super) const RESHAPES_MIN: usize = 4;
 
 /// The move of a range this small mostly waits for round trips, so several go to one node at a time.
 const SMALL_BYTES: u64 = 2 << 20;
@@ -23,8 +23,25 @@ impl RangeView {
         let higher = if self.spans.start() < other.spans.start() { other } else { self };
         higher.may_merge
             && self.leader_zone == other.leader_zone
-            && RangeDescriptor::can_hold(&self.spans.union(&other.spans))
+            && RangeDescriptor::can_hold_both(&self.spans, &other.spans)
     }
+
+    /// Only such a range merges with a neighbour.
+    pub(crate) fn is_small_and_quiet(&self, goal: &Goal) -> bool {
+        self.is_quiet && self.bytes <= goal.range_bytes_max / MERGED_SHARE
+    }
+}
+
+/// The places of ranges that meet and may be due for a merge.
+fn neighbours(layout: &Layout) -> Vec<(usize, usize)> {
+    if let Some(colocation) = &layout.colocation {
+        return colocation.neighbours.clone();
+    }
+    let meets = |at: &usize| {
+        let (left, right) = (&layout.ranges[*at - 1], &layout.ranges[*at]);
+        left.range != RangeId::META && left.spans.span_before(right.spans.start()).is_some()
+    };
+    (1..layout.ranges.len()).filter(meets).map(|at| (at - 1, at)).collect()
 }
 
 /// The nodes with a voter of one range and none of the other.
@@ -52,7 +69,7 @@ impl Round<'_> {
 
         let (shards, write_share) = (layout.shards(), layout.write_share());
         for range in amiss {
-            if self.tally.splits >= RESHAPES_MAX
+            if self.tally.splits >= self.reshapes_max
                 || !self.is_ready(range)
                 || unsplit.contains(&range.range)
             {
@@ -76,7 +93,9 @@ impl Round<'_> {
                     let sets = colocation
                         .sets
                         .iter()
-                        .filter(|set| !set.spans().is_disjoint(&range.spans))
+                        .filter(|set| {
+                            set.members().any(|member| range.spans.overlaps(&member.span()))
+                        })
                         .cloned()
                         .collect();
                     Action::Divide(CutRequest {
@@ -131,7 +150,7 @@ impl Round<'_> {
 
     pub(super) fn merge(&mut self, layout: &Layout) {
         let mut waiting = Vec::new();
-        for (one, other) in Owners::of(layout).neighbours() {
+        for (one, other) in neighbours(layout) {
             // Two ranges can meet at several bounds, and always the same one has to move.
             let (left, right) = (&layout.ranges[one.min(other)], &layout.ranges[one.max(other)]);
             let bytes = left.bytes + right.bytes;
@@ -159,7 +178,7 @@ impl Round<'_> {
 
     /// Merges two ranges whose voters are on the same nodes.
     pub(super) fn absorb(&mut self, left: &RangeView, right: &RangeView, reason: Reason) {
-        if self.align_non_voters(left, right, reason) && self.tally.splits < RESHAPES_MAX {
+        if self.align_non_voters(left, right, reason) && self.tally.splits < self.reshapes_max {
             self.take(left, Action::Merge { right: right.range, epoch: right.epoch }, reason);
             self.busy.insert(right.range);
         }
@@ -168,7 +187,7 @@ impl Round<'_> {
     /// Moves a range to the nodes of another.
     pub(super) fn bring(&mut self, range: &RangeView, to: &RangeView, reason: Reason) {
         let (add, remove) = (only_in(to, range), only_in(range, to));
-        let incoming_max = if range.bytes <= SMALL_BYTES { RESHAPES_MAX } else { 1 };
+        let incoming_max = if range.bytes <= SMALL_BYTES { RESHAPES_MIN } else { 1 };
         if add.iter().map(|node| self.tally.node(*node)).all(|node| {
             (node.incoming < incoming_max || range.non_voters.contains(&node.view.id))
                 && node.suits(range)

@@ -15,14 +15,12 @@ mod bounds;
 mod layout;
 mod leaders;
 mod non_voters;
-mod owners;
 mod regroup;
 mod repair;
 mod tally;
 
 pub use bottleneck::bottleneck;
 pub use layout::{Demand, Goal, Health, Layout, NodeView, RangeView, ReadDemand, Reason};
-pub(crate) use owners::Owners;
 pub use regroup::{Colocation, Handover};
 
 use base::RangeId;
@@ -48,6 +46,7 @@ pub fn plan(layout: &Layout, goal: &Goal, pending: &Pending) -> Vec<(Step, Reaso
     let mut round = Round {
         goal,
         tally: Tally::of(layout, goal),
+        reshapes_max: bounds::RESHAPES_MIN.max(layout.shards() / 2),
         busy: pending.failed.clone(),
         steps: Vec::new(),
     };
@@ -96,6 +95,8 @@ pub fn plan(layout: &Layout, goal: &Goal, pending: &Pending) -> Vec<(Step, Reaso
 struct Round<'a> {
     goal: &'a Goal,
     tally: Tally<'a>,
+    /// Most splits and merges that run at a time.
+    reshapes_max: usize,
     /// Ranges that get no further step.
     busy: BTreeSet<RangeId>,
     steps: Vec<(Step, Reason)>,

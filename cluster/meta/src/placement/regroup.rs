@@ -2,13 +2,14 @@
 //!
 //! Keys for many ranges are halved, and pieces for one range merge in pairs, so the rounds grow with the logarithm of their number.
 
-use super::bounds::{RESHAPES_MAX, only_in};
+use super::bounds::only_in;
 use super::{Layout, RangeView, Reason, Round};
 use base::colocation::{AffinitySet, system_span};
 use base::layout::{INDEX_PREFIX_LEN, index_span, split_key};
 use base::placement::Action;
 use base::{Key, RangeDescriptor, RangeId, Span, SpanSet};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// A range sheds spans between indexes when it has so many.
 const GAPS_MAX: usize = 8;
@@ -17,12 +18,16 @@ const GAPS_MAX: usize = 8;
 #[derive(Clone, Debug, Default)]
 pub struct Colocation {
     /// What splits must respect.
-    pub sets: Vec<AffinitySet>,
+    pub sets: Arc<[AffinitySet]>,
     pub handovers: Vec<Handover>,
     /// The ranges of each affinity set, by their places in the layout.
     pub set_ranges: Vec<BTreeSet<usize>>,
     /// The keys of all indexes and of the system tables. The others go with whatever lies beside them.
     pub known: SpanSet,
+    /// The spans without such keys, by the places of their ranges.
+    pub unused: Vec<(usize, SpanSet)>,
+    /// Each small quiet range, with each range that begins at the end of one of its spans.
+    pub neighbours: Vec<(usize, usize)>,
     /// The keys of the databases that prefer a zone.
     pub zones: BTreeMap<String, SpanSet>,
     /// Most bytes of what is kept together.
@@ -115,7 +120,7 @@ impl Round<'_> {
             && to.holders().chain(from.holders()).all(|node| self.tally.is_up(node))
             && only_in(to, from).iter().all(|node| self.tally.node(*node).suits(from))
             && to.bytes <= colocation.bytes_max
-            && RangeDescriptor::can_hold(&to.spans.union(keys))
+            && RangeDescriptor::can_hold_both(&to.spans, keys)
     }
 
     /// Splits the ranges that hold keys for several. Returns the others by the range that takes them.
@@ -178,7 +183,7 @@ impl Round<'_> {
                 .iter()
                 .filter(|range| range.range != RangeId::META && range.leader_zone.is_none())
             {
-                if !range.spans.is_disjoint(&known) {
+                if !range.spans.is_disjoint(keys) && !range.spans.is_disjoint(&known) {
                     self.split_off(range, keys, Reason::OwnZone);
                 }
             }
@@ -187,12 +192,10 @@ impl Round<'_> {
 
     /// A dropped member leaves a span in each range of its group. Split off, these merge as small quiet ranges do.
     fn shed_leftovers(&mut self, layout: &Layout, colocation: &Colocation) {
-        for range in layout.ranges.iter().filter(|range| range.spans.len() > 1) {
-            let spans = range.spans.iter().skip(usize::from(!range.may_merge));
-            let unused: SpanSet = spans
-                .filter(|span| span.end != Key::max() && !colocation.known.overlaps(span))
-                .cloned()
-                .collect();
+        for (at, unused) in &colocation.unused {
+            let range = &layout.ranges[*at];
+            let is_fixed = !range.may_merge && unused.start() == range.spans.start();
+            let unused: SpanSet = unused.iter().skip(usize::from(is_fixed)).cloned().collect();
             let was_cut =
                 unused.iter().any(|span| span.start.len().max(span.end.len()) > INDEX_PREFIX_LEN);
             if (was_cut || unused.len() >= GAPS_MAX) && !range.spans.is_disjoint(&colocation.known)
@@ -205,7 +208,7 @@ impl Round<'_> {
     fn split_off(&mut self, range: &RangeView, keys: &SpanSet, reason: Reason) {
         let keys = keys.intersect(&range.spans);
         if self.is_ready(range)
-            && self.tally.splits < RESHAPES_MAX
+            && self.tally.splits < self.reshapes_max
             && !keys.is_empty()
             && keys != range.spans
         {

@@ -2,62 +2,56 @@
 //!
 //! Other ranges lose these keys, unless they hold them with a higher epoch.
 
-use crate::range_map::entry::RangeEntry;
-use crate::range_map::{Changes, RangeMap};
-use base::Span;
+use super::{Changes, EntryId, RangeEntry, RangeMap};
+use base::{Key, SpanSet};
+use std::collections::BTreeSet;
 
 impl RangeMap {
-    /// Gives the entry all keys of one of its spans, except those that another range holds with a higher
-    /// epoch.
-    pub(super) fn claim(&mut self, entry: &RangeEntry, span: &Span) -> Changes {
-        let mut changes = Changes::new();
-        let touched =
-            self.pieces_from(&span.start).take_while(|piece| piece.span().start < span.end);
-        let touched: Vec<(RangeEntry, bool)> =
-            touched.map(|piece| (piece.clone(), self.yields(piece, entry))).collect();
+    /// Adds an entry with all its keys, except those that another range holds with a higher epoch.
+    pub(super) fn claim(&mut self, mut entry: RangeEntry) -> Changes {
+        let claimed = entry.descriptor.spans.clone();
+        let (losers, winners): (Vec<EntryId>, Vec<EntryId>) =
+            self.holders(&claimed).into_iter().partition(|id| self.yields(*id, &entry));
+        for id in winners {
+            entry.descriptor.spans =
+                entry.descriptor.spans.subtract(&self.entries[&id].descriptor.spans);
+        }
 
-        // Go through the pieces from left to right. `free_from` is the end of the last piece that
-        // keeps its keys.
-        let mut free_from = span.start.clone();
-        let mut claimed = Vec::new();
-        for (piece, yields) in touched {
-            // This piece keeps its keys: the entry gets the gap before it.
-            if !yields {
-                claimed.push((free_from, piece.span().start.clone()));
-                free_from = piece.span().end.clone();
-                continue;
+        let mut changes = Changes::from([(entry.id(), SpanSet::default())]);
+        for id in losers {
+            let Some(mut loser) = self.remove(id) else { continue };
+            let before = loser.descriptor.spans.clone();
+            // Placement knows unchanged spans by their address.
+            if before == entry.descriptor.spans {
+                entry.descriptor.spans = before.clone();
             }
 
-            self.take_from(&piece, span, &mut changes);
+            loser.descriptor.spans = before.subtract(&claimed);
+            self.insert(loser);
+            changes.insert(id, before);
         }
-
-        claimed.push((free_from, span.end.clone()));
-        for (from, to) in claimed.into_iter().filter(|(from, to)| from < to) {
-            changes.insert(from.clone());
-            self.insert(entry.cut(from, to));
-        }
-
+        self.insert(entry);
         changes
     }
 
-    /// Takes the keys of a span from a piece, which keeps the parts before and behind it.
-    fn take_from(&mut self, piece: &RangeEntry, span: &Span, changes: &mut Changes) {
-        self.remove(piece);
-        changes.insert(piece.span().start.clone());
-
-        let (head, tail) = (piece.span().start.clone(), piece.span().end.clone());
-        for (from, to) in [(head, span.start.clone()), (span.end.clone(), tail)] {
-            if from < to {
-                changes.insert(from.clone());
-                self.insert(piece.cut(from, to));
+    /// The entries with some of these keys; beside a gap of the map, also the one in front of that.
+    fn holders(&self, keys: &SpanSet) -> BTreeSet<EntryId> {
+        let mut holders = BTreeSet::new();
+        for span in keys {
+            for (start, id) in self.by_start.range::<Key, _>(..&span.end).rev() {
+                holders.insert(*id);
+                if *start <= span.start {
+                    break;
+                }
             }
         }
+        holders
     }
 
-    /// True when a piece loses its keys to a new entry.
-    fn yields(&self, piece: &RangeEntry, to: &RangeEntry) -> bool {
-        piece.descriptor.range == to.descriptor.range
-            || self.is_outdated(piece)
-            || piece.descriptor.epoch <= to.descriptor.epoch
+    /// True when an entry loses its keys to a new one.
+    fn yields(&self, (range, epoch): EntryId, to: &RangeEntry) -> bool {
+        range == to.descriptor.range
+            || self.is_outdated((range, epoch))
+            || epoch <= to.descriptor.epoch
     }
 }

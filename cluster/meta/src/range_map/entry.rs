@@ -1,13 +1,16 @@
-//! One piece of the RangeMap.
+//! One entry of the RangeMap.
 
 use base::meta_api::RangeStatus;
-use base::{Key, NodeId, RangeDescriptor, Span};
+use base::{NodeId, RangeDescriptor, RangeId, Span};
 use bincode::{Decode, Encode};
 
-/// One piece of the map.
+/// A range and one of its epochs.
+pub type EntryId = (RangeId, u64);
+
+/// A range as it was reported.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct RangeEntry {
-    /// The range's descriptor; the map stores it cut to one span.
+    /// The range's descriptor, without the keys that later reports have claimed.
     pub descriptor: RangeDescriptor,
     /// The node that was the last to report as leader.
     pub leader: Option<NodeId>,
@@ -18,15 +21,14 @@ pub struct RangeEntry {
 }
 
 impl RangeEntry {
-    /// The span of a stored piece.
-    pub(super) fn span(&self) -> &Span {
-        &self.descriptor.spans[0]
+    pub fn id(&self) -> EntryId {
+        (self.descriptor.range, self.descriptor.epoch)
     }
 
-    /// The same entry for a part of its span.
-    pub(super) fn cut(&self, start: Key, end: Key) -> RangeEntry {
+    /// The same entry for one of its spans.
+    pub fn cut(&self, span: &Span) -> RangeEntry {
         let mut piece = self.clone();
-        piece.descriptor.spans = Span::new(start, end).into();
+        piece.descriptor.spans = span.clone().into();
         piece
     }
 

@@ -46,7 +46,7 @@ impl MetaService {
         loop {
             let observed = self.observe_commits().await;
             let begun = self.clock.now();
-            let planned = self.next_steps(&mut steps);
+            let planned = self.next_steps(&mut steps, &carry_out);
             let idle = if steps.is_empty() && planned.is_empty() {
                 self.clock.now().since(begun) * IDLE_SHARE
             } else {
@@ -110,7 +110,11 @@ impl MetaService {
     }
 
     /// Forgets the steps whose rest is over, and plans.
-    fn next_steps(&self, steps: &mut BTreeMap<RangeId, (Step, Stage)>) -> Vec<(Step, Reason)> {
+    fn next_steps(
+        &self,
+        steps: &mut BTreeMap<RangeId, (Step, Stage)>,
+        carry_out: &impl Fn(Step) -> BoxFuture<'static, KvResult<bool>>,
+    ) -> Vec<(Step, Reason)> {
         let (now, mut pending) = (self.clock.now(), Pending::default());
         steps.retain(|range, (step, stage)| {
             match stage {
@@ -133,7 +137,7 @@ impl MetaService {
         let active = self.view.read(|state| roster::active_version(&state.settings));
         match self.layout() {
             Ok(layout) if active >= Version::INTEGRITY => {
-                self.plan_colocated(layout, &self.goal(), &pending)
+                self.plan_colocated(layout, &self.goal(), &pending, carry_out)
             }
             Ok(layout) => plan(&layout, &self.goal(), &pending),
             Err(_) => Vec::new(),

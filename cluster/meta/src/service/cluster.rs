@@ -2,11 +2,10 @@
 
 use super::{MetaService, drain_setting, unexpected};
 use crate::command::{Applied, Command};
-use crate::roster;
 use crate::state::MetaState;
 use base::codec::Since;
-use base::meta_api::{MetaResponse, NodeHeartbeat, NodeStatus, RangeReport, RangeStatus};
-use base::{ClusterId, Key, KvError, KvResult, MonoTime, NodeDescriptor, Version};
+use base::meta_api::{MetaResponse, NodeHeartbeat, NodeStatus, RangeReport};
+use base::{ClusterId, KvError, KvResult, MonoTime, NodeDescriptor};
 
 impl MetaService {
     /// Admits a node, or a new address of a known one, and returns all nodes.
@@ -78,11 +77,7 @@ impl MetaService {
         let dead = self.leading.lock().liveness.dead_holders(now, self.config.heartbeat_timeout);
         for node in dead {
             let held = self.view.read(|state| {
-                state
-                    .ranges
-                    .first_pieces()
-                    .filter_map(|piece| piece.descriptor.replica_on(node))
-                    .count()
+                state.ranges.current().filter_map(|piece| piece.descriptor.replica_on(node)).count()
             });
             self.leading.lock().liveness.set_dead_replicas(node, held as u64);
         }
@@ -116,42 +111,6 @@ impl MetaService {
             self.propose(Command::ReportSplit { left, right }).await?;
         }
         Ok(())
-    }
-
-    /// The range that holds a key.
-    pub(super) fn lookup(&self, key: &Key) -> KvResult<MetaResponse> {
-        let found = self.view.read(|state| {
-            let piece = state.ranges.get(key)?;
-            Some(if knows_span_sets(state) {
-                state.ranges.whole(piece).status()
-            } else {
-                piece.status()
-            })
-        });
-        let status = found
-            .ok_or_else(|| KvError::Unavailable(format!("no range has reported key {key} yet")))?;
-        Ok(MetaResponse::Ranges(vec![self.with_size(status)]))
-    }
-
-    /// The ranges from a key on, at most `limit` (0: all).
-    pub(super) fn ranges(&self, from: &Key, limit: u64) -> MetaResponse {
-        let limit = if limit == 0 { usize::MAX } else { limit as usize };
-        let found: Vec<RangeStatus> = self.view.read(|state| match knows_span_sets(state) {
-            true => state.ranges.current(from).take(limit).map(|range| range.status()).collect(),
-            false => {
-                state.ranges.current_pieces(from).take(limit).map(|piece| piece.status()).collect()
-            }
-        });
-        MetaResponse::Ranges(found.into_iter().map(|status| self.with_size(status)).collect())
-    }
-
-    /// Replaces the replicated size, which may be old, by the last reported one.
-    pub(super) fn with_size(&self, mut status: RangeStatus) -> RangeStatus {
-        let (range, leading) = (status.descriptor.range, self.leading.lock());
-        if let Some(bytes) = leading.liveness.bytes(range) {
-            (status.bytes, status.span_bytes) = (bytes, Since(leading.liveness.span_bytes(range)));
-        }
-        status
     }
 
     /// All nodes. Of those with the role meta, only the members of the group keep that mark.
@@ -192,9 +151,4 @@ impl MetaService {
 
         descriptors.into_iter().map(status).collect()
     }
-}
-
-/// Late reports can leave a range in several pieces under any version, but older programs read only one.
-fn knows_span_sets(state: &MetaState) -> bool {
-    roster::active_version(&state.settings) >= Version::INTEGRITY
 }

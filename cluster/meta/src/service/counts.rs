@@ -2,6 +2,7 @@
 
 use super::MetaService;
 use super::quorums::Quorums;
+use base::meta_api::IdKind;
 use base::placement::Resource;
 
 /// The numbers as this process's replica of the meta group sees them.
@@ -13,6 +14,8 @@ pub struct MetaCounts {
     pub nodes: u64,
     /// Ranges in the RangeMap.
     pub ranges: u64,
+    /// OIDs that were never given out.
+    pub oids_left: u64,
     /// On the leader: groups with fewer caught-up voters than the replication factor, meta included.
     pub under_replicated: u64,
     /// On the leader: groups without a majority of them.
@@ -34,14 +37,15 @@ impl MetaService {
             bottleneck,
             non_voters: state
                 .ranges
-                .first_pieces()
+                .current()
                 .map(|own| own.descriptor.non_voters().count() as u64)
                 .sum(),
             under_replicated,
             unavailable,
             is_leader,
             nodes: state.nodes.len() as u64,
-            ranges: state.ranges.range_count() as u64,
+            ranges: state.ranges.current().count() as u64,
+            oids_left: u64::from(u32::MAX).saturating_sub(state.next_id(IdKind::Oid)),
         })
     }
 }

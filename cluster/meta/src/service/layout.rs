@@ -13,7 +13,7 @@ use base::placement::{
     RANGE_MAX_COLOCATED_BYTES, RANGE_MAX_LOAD, RANGE_READ_LEASES, REPAIR_AFTER_MS,
     REPLICATION_FACTOR,
 };
-use base::{Key, KvError, KvResult, MonoTime, NodeDescriptor, NodeId, RangeId};
+use base::{KvError, KvResult, MonoTime, NodeDescriptor, NodeId, RangeId};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -61,12 +61,12 @@ impl MetaService {
         // Timestamps and leases wait for the leader's memory, so the ranges are copied without it.
         let mut ranges: Vec<RangeView> = meta.into_iter().collect();
         self.view.read(|state| {
-            let from = Key::MIN;
-            let all = state.ranges.current(&from);
+            let all = state.ranges.current();
             ranges.extend(
                 all.map(|range| RangeView::of(&range.descriptor, range.leader, range.bytes)),
             );
         });
+        ranges.sort_by(|one, other| one.spans.start().cmp(other.spans.start()));
         let holders: BTreeSet<NodeId> = ranges.iter().flat_map(RangeView::holders).collect();
 
         self.in_term(term, |leading| {

@@ -12,6 +12,7 @@ mod counts;
 mod events;
 mod layout;
 mod leases;
+mod listing;
 mod quorums;
 mod removal;
 mod retention;
@@ -123,6 +124,9 @@ impl MetaService {
             MetaRequest::Heartbeat(heartbeat) => self.heartbeat(term, heartbeat).await,
             MetaRequest::Lookup { key } => self.lookup(&key),
             MetaRequest::Ranges { from, limit } => Ok(self.ranges(&from, limit)),
+            MetaRequest::RangePage { from, limit, detail, .. } => {
+                Ok(self.range_page(from, limit, detail))
+            }
             MetaRequest::Nodes => Ok(MetaResponse::Nodes(self.nodes(self.clock.now()))),
             MetaRequest::Quorums(_) => {
                 Ok(MetaResponse::Quorums(self.quorums()?.into_nodes(), Needs))

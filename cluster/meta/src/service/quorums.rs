@@ -96,7 +96,7 @@ impl MetaService {
         self.view.read(|state| {
             state
                 .ranges
-                .first_pieces()
+                .current()
                 .for_each(|own| quorums.judge(&own.descriptor, own.leader, factor));
         });
         Ok(quorums)

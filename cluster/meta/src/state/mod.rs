@@ -4,6 +4,7 @@
 //! clock or draws a random number.
 
 mod pairs;
+mod range_records;
 mod recovery;
 mod removal;
 
@@ -32,6 +33,8 @@ pub struct MetaState {
     pub removed: BTreeMap<NodeId, RemovedNode>,
     /// Which range holds which key.
     pub ranges: RangeMap,
+    /// The map is stored as one record for each range, not for each span.
+    has_range_records: bool,
     /// The settings of the cluster, by name.
     pub settings: BTreeMap<String, Blob>,
     /// The next id of every kind from which ids were taken.
@@ -53,20 +56,8 @@ impl MetaState {
             }
             Command::AllocateIds { kind, count } => self.allocate(kind, count),
             Command::Join { node } => self.join(node),
-            Command::ReportRanges { reports } => {
-                let mut changes = Vec::new();
-                for report in &reports {
-                    for start in self.ranges.update(report) {
-                        changes.push(self.range_change(&start));
-                    }
-                }
-                (Applied::Done, changes)
-            }
-            Command::ReportSplit { left, right } => {
-                let starts = self.ranges.split(&left, &right);
-                let changes = starts.iter().map(|start| self.range_change(start)).collect();
-                (Applied::Done, changes)
-            }
+            Command::ReportRanges { reports } => (Applied::Done, self.report(&reports)),
+            Command::ReportSplit { left, right } => (Applied::Done, self.report(&[*left, *right])),
             Command::SetSetting { name, value } => self.set(name, value),
             Command::RevokeLease { node, epoch } => {
                 let epoch = epoch.max(self.lease_epoch(node));
@@ -107,7 +98,7 @@ impl MetaState {
     }
 
     /// The next free id of a kind.
-    fn next_id(&self, kind: IdKind) -> u64 {
+    pub(crate) fn next_id(&self, kind: IdKind) -> u64 {
         let first = match kind {
             IdKind::Node | IdKind::Txn => 1,
             // Range 1 holds a new cluster's whole key space.

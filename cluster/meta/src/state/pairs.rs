@@ -4,7 +4,7 @@ use crate::range_map::{RangeEntry, RangeMap};
 use crate::state::MetaState;
 use base::codec::{Blob, CodecError, from_message, to_message};
 use base::meta_api::{IdKind, LeaseEpoch};
-use base::{Key, NodeDescriptor, NodeId, RemovedNode};
+use base::{NodeDescriptor, NodeId, RemovedNode};
 use bytes::Bytes;
 
 /// First bytes of the persisted keys.
@@ -13,7 +13,8 @@ pub(super) mod tag {
     pub(in crate::state) const TIMESTAMP_END: u8 = b't';
     pub(in crate::state) const ID: u8 = b'i';
     pub(in crate::state) const NODE: u8 = b'n';
-    pub(in crate::state) const RANGE: u8 = b'r';
+    pub(in crate::state) const SPAN: u8 = b'r';
+    pub(in crate::state) const RANGE: u8 = b'R';
     pub(in crate::state) const SETTING: u8 = b's';
     pub(in crate::state) const LEASE_EPOCH: u8 = b'l';
     pub(in crate::state) const REMOVED: u8 = b'x';
@@ -30,8 +31,7 @@ impl MetaState {
         changes.push(put(vec![tag::TIMESTAMP_END], &self.timestamp_end));
         changes.extend(self.next_ids.iter().map(|(kind, next)| put(id_key(*kind), next)));
         changes.extend(self.nodes.iter().map(|(id, node)| put(node_key(*id), node)));
-        changes
-            .extend(self.ranges.pieces().map(|piece| self.range_change(piece.descriptor.start())));
+        changes.extend(self.ranges.entries().flat_map(|entry| self.records(entry)));
         changes.extend(self.settings.iter().map(|(name, value)| {
             (tagged(tag::SETTING, name.as_bytes()).into(), Some(value.0.clone()))
         }));
@@ -58,7 +58,10 @@ impl MetaState {
                     let node: NodeDescriptor = from_message(&value)?;
                     state.nodes.insert(node.node, node);
                 }
-                tag::RANGE => pieces.push(from_message::<RangeEntry>(&value)?),
+                tag::SPAN | tag::RANGE => {
+                    state.has_range_records = *tag == tag::RANGE;
+                    pieces.push(from_message::<RangeEntry>(&value)?);
+                }
                 tag::SETTING => {
                     let name = String::from_utf8(rest.to_vec());
                     let name = name.map_err(|_| CodecError("name of a setting"))?;
@@ -76,18 +79,8 @@ impl MetaState {
             }
         }
 
-        // The RangeMap needs all of its pieces at once to derive the newest epochs.
         state.ranges = RangeMap::from_pieces(pieces);
         Ok(state)
-    }
-
-    /// The persisted form of a piece of the RangeMap: its value, or its removal.
-    pub(super) fn range_change(&self, start: &Key) -> Change {
-        let key = tagged(tag::RANGE, start);
-        match self.ranges.piece_at(start) {
-            Some(piece) => put(key, piece),
-            None => (key.into(), None),
-        }
     }
 }
 

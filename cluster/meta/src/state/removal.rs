@@ -5,7 +5,7 @@ use super::pairs::{Change, node_key, removed_pair};
 use crate::command::Applied;
 use crate::roster::Standing;
 use crate::service::drain_setting;
-use base::{Fingerprint, Key, NodeId, RemovedNode};
+use base::{Fingerprint, NodeId, RemovedNode};
 
 impl MetaState {
     /// Bars a node, unless the cluster needs it.
@@ -33,8 +33,7 @@ impl MetaState {
             return Err(format!("there is no node {}", node.0));
         }
 
-        let from = Key::MIN;
-        let mut ranges = self.ranges.current_pieces(&from).map(|piece| &piece.descriptor);
+        let mut ranges = self.ranges.current().map(|entry| &entry.descriptor);
         match ranges.find(|range| range.replica_on(node).is_some()) {
             Some(range) => {
                 Err(format!("node {} holds a replica of range {}", node.0, range.range.0))

@@ -3,10 +3,10 @@
 use crate::placement::{change_non_voters, set_reads};
 use base::codec::{Direction, put_i32, put_i64, put_present};
 use base::colocation::{ColocationReport, CommitSample, KeyForm, LeadingColumn, TableKeys};
-use base::layout::{FIRST_USER_OID, index_prefix};
+use base::layout::{FIRST_USER_OID, index_prefix, index_span};
 use base::placement::{Action, PlacementMode, Step};
 use base::{Key, MonoTime, NodeId, RangeId, Span, SpanSet};
-use meta::colocation::{Colocator, Observation, Observations};
+use meta::colocation::{Colocator, IndexKey, Observation, Observations};
 use meta::placement::{Goal, Health, Layout, NodeView, Pending, RangeView, plan};
 use proptest::prelude::*;
 use std::collections::BTreeSet;
@@ -60,6 +60,10 @@ struct Model {
     observations: Observations,
     now: MonoTime,
     next_range: u64,
+    /// The indexes without rows.
+    empty: BTreeSet<IndexKey>,
+    /// How many were taken.
+    steps: usize,
 }
 
 impl Model {
@@ -112,7 +116,9 @@ impl Model {
             colocator: Colocator::default(),
             observations: Observations::new(),
             now: MonoTime(0),
-            next_range: 1000,
+            next_range: 1 << 20,
+            empty: BTreeSet::new(),
+            steps: 0,
         }
     }
 
@@ -147,10 +153,24 @@ impl Model {
         self.commit(0, |_| Vec::new());
         let mut layout = self.layout.clone();
         self.colocator.annotate(&mut layout, &self.goal, &self.observations, (self.now, WINDOW));
+        let probes = self.colocator.begin_probes(&layout, self.now);
+        for (index, _) in &probes {
+            self.colocator.end_probes(*index, self.empty.contains(index), (self.now, WINDOW));
+        }
+        if !probes.is_empty() {
+            self.colocator.annotate(
+                &mut layout,
+                &self.goal,
+                &self.observations,
+                (self.now, WINDOW),
+            );
+        }
+
         let unsplit = layout.ranges.iter().map(|range| range.range).collect();
         let steps = plan(&layout, &self.goal, &Pending { unsplit, ..Pending::default() });
         steps.iter().for_each(|(step, _)| self.take(step));
         self.layout.ranges.sort_by_key(|range| range.spans.start().clone());
+        self.steps += steps.len();
         !steps.is_empty()
     }
 
@@ -382,6 +402,103 @@ fn a_dropped_member_leaves_no_spans() {
         .for_each(|range| range.is_quiet = dropped.contains(&range.range));
     model.settle();
     assert_eq!(model.holders(&[1], 4..14).len(), 1);
+}
+
+#[test]
+fn a_new_index_splits_nothing_until_it_has_rows() {
+    let mut model = Model::new((1..6).map(|tenant| (key(0, 3 * tenant, 0), false)).collect());
+    model.settle();
+    let pieces = |model: &Model| {
+        model
+            .layout
+            .ranges
+            .iter()
+            .filter(|range| range.spans.overlaps(&index_span(oid(1), 2)))
+            .count()
+    };
+
+    model.add_empty_index(1);
+    assert!((0..10).all(|_| !model.round()));
+    assert_eq!(pieces(&model), 1);
+
+    model.empty.clear();
+    model.now = model.now + WINDOW;
+    model.settle();
+    assert_eq!(pieces(&model), 6);
+}
+
+impl Model {
+    fn add_empty_index(&mut self, table: u32) {
+        let indexes = &mut self.tables[table as usize].indexes;
+        indexes.push((2, indexes[0].1));
+        self.empty.insert((oid(table), 2));
+    }
+
+    /// Aligned groups of tables, with one range for each of their tenants, on 50 nodes.
+    fn of_groups(groups: u32, tables: u32, tenants: i32) -> Model {
+        let mut model = Model::new(vec![(index_prefix(oid(10), 1).into(), false)]);
+        let (node, pattern) = (model.layout.nodes[0].clone(), model.layout.ranges.remove(1));
+        model.layout.nodes = (1..=50)
+            .map(|id| NodeView { id: NodeId(id), zone: id.to_string(), ..node.clone() })
+            .collect();
+        let end = 10 + groups * tables;
+        model.tables = (0..end).map(table).collect();
+
+        let bound = |table: u32, tenant: i32| match tenant {
+            0 => index_prefix(oid(table), 1).into(),
+            _ if tenant < tenants => Key::copy_from(&key(table, 10 * tenant, 0)[..12]),
+            _ if table + 1 < end => index_prefix(oid(table + 1), 1).into(),
+            _ => Key::max(),
+        };
+        for first in (10..end).step_by(tables as usize) {
+            for table in first + 1..first + tables {
+                model.tables[table as usize].references.push((1, (oid(first), 1)));
+            }
+
+            for tenant in 0..tenants {
+                let id = model.layout.ranges.len() as u64 + 1;
+                let span = |table| Span::new(bound(table, tenant), bound(table, tenant + 1));
+                model.layout.ranges.push(RangeView {
+                    range: RangeId(id),
+                    spans: (first..first + tables).map(span).collect(),
+                    voters: (id..id + 3).map(|node| NodeId(node % 50 + 1)).collect(),
+                    leader: NodeId(id % 50 + 1),
+                    ..pattern.clone()
+                });
+            }
+        }
+        model
+    }
+}
+
+/// Prints the figures of `make placement`.
+#[test]
+#[ignore = "a model of 4 million spans: `make placement`"]
+#[expect(clippy::disallowed_methods, reason = "it measures")]
+fn a_large_cluster_of_colocated_groups() {
+    let mut model = Model::of_groups(20, 500, 400);
+    let settle = |model: &mut Model, what: &str| {
+        let start = std::time::Instant::now();
+        let rounds = (1..2000).find(|_| !model.round()).expect("it comes to rest");
+        let steps = std::mem::take(&mut model.steps);
+        println!(
+            "groups, {what}: {steps} steps in {rounds} rounds of {:?}",
+            start.elapsed() / rounds
+        );
+        steps
+    };
+
+    settle(&mut model, "a new leader of meta");
+    assert_eq!(settle(&mut model, "at rest"), 0);
+    model.add_empty_index(11);
+    assert_eq!(settle(&mut model, "an empty index"), 0);
+    model.empty.clear();
+    assert!(settle(&mut model, "the index has rows") > 0);
+    model.layout.nodes[6].is_draining = true;
+    settle(&mut model, "a node drains");
+
+    assert_eq!(model.layout.ranges.len(), 20 * 400 + 1);
+    assert!(model.is_aligned(&[10, 11, 509]));
 }
 
 proptest! {

@@ -190,7 +190,9 @@ fn show(response: MetaResponse) -> String {
                 .collect();
             format!("live {}; safe point {safe_point}", live.join(","))
         }
-        MetaResponse::Ranges(ranges) => ranges.iter().map(show_range).collect(),
+        MetaResponse::Ranges(ranges) | MetaResponse::RangePage { ranges, .. } => {
+            ranges.iter().map(show_range).collect()
+        }
         MetaResponse::Nodes(nodes) => nodes.iter().fold(String::new(), |mut out, node| {
             let _ = writeln!(
                 out,

@@ -149,7 +149,9 @@ impl Model {
                 left.bytes += gone.bytes;
                 left.spans = left.spans.union(&gone.spans);
             }
-            Action::Divide(_) | Action::SplitOff(_) => panic!("{step:?} without colocation"),
+            Action::Divide(_) | Action::SplitOff(_) | Action::Probe(_) => {
+                panic!("{step:?} without colocation")
+            }
         }
     }
 

@@ -38,8 +38,9 @@ fn key(byte: u8) -> Key {
 /// No overlaps, no gaps, and persisted pieces give the same map.
 fn check(map: &RangeMap) {
     let mut from = Key::MIN;
-    for piece in map.pieces() {
-        let [span] = &piece.descriptor.spans[..] else { panic!("a piece has one span") };
+    let mut spans: Vec<&Span> = map.entries().flat_map(|entry| &entry.descriptor.spans).collect();
+    spans.sort_by_key(|span| span.start.clone());
+    for span in spans {
         assert_eq!(span.start, from);
         from = span.end.clone();
     }
@@ -120,10 +121,10 @@ proptest! {
         let mut persisted = std::collections::BTreeMap::new();
         let mut deliver = |map: &mut RangeMap, report: &RangeReport| {
             let changes = map.update(report);
-            for start in changes {
-                match map.piece_at(&start) {
-                    Some(piece) => persisted.insert(start, piece.clone()),
-                    None => persisted.remove(&start),
+            for id in changes.into_keys() {
+                match map.entry(id) {
+                    Some(entry) => persisted.insert(id, entry.clone()),
+                    None => persisted.remove(&id),
                 };
             }
             check(map);
@@ -144,14 +145,14 @@ proptest! {
         for report in &last {
             deliver(&mut map, report);
         }
-        truth.ranges.sort_by_key(|report| report.descriptor.start().clone());
-        let current: Vec<_> = map.current(&Key::MIN).collect();
+        truth.ranges.sort_by_key(|report| report.descriptor.range);
+        let current: Vec<_> = map.current().collect();
         prop_assert_eq!(current.len(), truth.ranges.len());
         for (piece, report) in current.iter().zip(&truth.ranges) {
             prop_assert_eq!(&piece.descriptor, &report.descriptor);
             prop_assert_eq!((piece.leader, piece.term), (Some(report.leader), report.term));
             let found = map.find(report.descriptor.range);
-            prop_assert_eq!(found.map(|piece| map.whole(piece).descriptor), Some(report.descriptor.clone()));
+            prop_assert_eq!(found, Some(*piece));
         }
     }
 
@@ -170,10 +171,10 @@ proptest! {
             let before = truth.ranges.len();
             truth.split(n, Span::new(key(*cut), Key::max()));
             if truth.ranges.len() > before {
-                map.split(&truth.ranges[n], &truth.ranges[n + 1]);
+                map.update_all(&truth.ranges[n..n + 2]);
             }
             check(&map);
-            prop_assert_eq!(map.current(&Key::MIN).count(), truth.ranges.len());
+            prop_assert_eq!(map.current().count(), truth.ranges.len());
         }
         while truth.ranges.len() > 1 {
             let absorbed = truth.ranges[1].descriptor.range;
@@ -181,11 +182,11 @@ proptest! {
             map.update(&truth.ranges[1]);
             truth.merge(0, 1);
             map.update(&truth.ranges[0]);
-            let read_back = RangeMap::from_pieces(map.pieces().cloned());
+            let read_back = RangeMap::from_pieces(map.entries().cloned());
             prop_assert_eq!(&read_back, &map);
             check(&map);
             prop_assert_eq!(map.find(absorbed), None);
-            prop_assert_eq!(map.current(&Key::MIN).count(), truth.ranges.len());
+            prop_assert_eq!(map.current().count(), truth.ranges.len());
         }
         prop_assert_eq!(&map.get(&key(7)).expect("covered").descriptor.spans, &SpanSet::all());
     }

@@ -1,6 +1,6 @@
 //! Finds rows by the estimated bytes in front of them.
 
-use crate::eval::stats::bytes_of;
+use crate::eval::stats::{bytes_of, bytes_of_each};
 use base::{Key, Span, SpanSet};
 use storage::{Engine, mvcc};
 
@@ -11,9 +11,9 @@ pub(super) const TOLERANCE: u64 = 20;
 
 const PARTS: [Part; 2] = [Part::Versions, Part::Intents];
 
-/// Estimates the size of everything that is stored for some spans.
+/// Estimates the size of everything that is stored for some spans in order.
 pub(crate) fn bytes_in(engine: &Engine, spans: &[Span]) -> u64 {
-    spans.iter().map(|span| bytes_of(engine, span)).sum()
+    bytes_of_each(engine, spans).iter().sum()
 }
 
 /// The key of the first row, committed or not.
@@ -25,7 +25,7 @@ pub(crate) fn first_row(engine: &Engine, spans: &SpanSet) -> Option<Key> {
 
 /// A key with about as many bytes before it as behind it: a row, or the start of a span.
 pub(super) fn median(engine: &Engine, spans: &SpanSet) -> Option<Key> {
-    let sizes: Vec<u64> = spans.iter().map(|span| bytes_of(engine, span)).collect();
+    let sizes = bytes_of_each(engine, spans);
     let total: u64 = sizes.iter().sum();
 
     // Each key with the bytes in front of it.

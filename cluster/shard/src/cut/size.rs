@@ -2,9 +2,9 @@
 
 use super::rows::{TOLERANCE, bytes_in, first_row, median};
 use super::{around, from_key, slices};
-use crate::eval::stats::size_by;
+use crate::eval::stats::{bytes_of_each, sizes_by};
 use crate::replica::load::Sample;
-use base::colocation::{AffinitySet, CutRequest, Group, system_span, with_gaps};
+use base::colocation::{AffinitySet, CutRequest, Group, Member, system_span, with_gaps};
 use base::{Key, Span, SpanSet};
 use storage::Engine;
 
@@ -70,8 +70,8 @@ pub(super) struct ValueCut {
 
 /// Cuts beside the value in the middle of the largest member. The others may still be empty.
 pub(super) fn beside_middle(engine: &Engine, owned: &SpanSet, group: &Group) -> Option<ValueCut> {
-    let parts = group.members.iter().map(|member| (member, owned.intersect(&member.span().into())));
-    let (member, part) = parts.max_by_key(|(_, part)| bytes_in(engine, part))?;
+    let member = largest_member(engine, owned, group)?;
+    let part = owned.intersect(&member.span().into());
     let middle = median(engine, &part).unwrap_or_default();
     let value = member.value(&first_row(engine, &from_key(&part, middle))?)?;
 
@@ -83,6 +83,21 @@ pub(super) fn beside_middle(engine: &Engine, owned: &SpanSet, group: &Group) -> 
     });
     let (smaller_side, upper) = cuts.into_iter().max_by_key(|(bytes, _)| *bytes)?;
     Some(ValueCut { value, upper, smaller_side })
+}
+
+fn largest_member<'g>(engine: &Engine, owned: &SpanSet, group: &'g Group) -> Option<&'g Member> {
+    let (mut parts, mut members) = (Vec::new(), Vec::new());
+    for (at, member) in group.members.iter().enumerate() {
+        parts.extend(owned.parts_of(&member.span()));
+        members.resize(parts.len(), at);
+    }
+
+    let mut sizes = vec![0_u64; group.members.len()];
+    members
+        .into_iter()
+        .zip(bytes_of_each(engine, &parts))
+        .for_each(|(at, bytes)| sizes[at] += bytes);
+    group.members.iter().zip(sizes).max_by_key(|(_, bytes)| *bytes).map(|(member, _)| member)
 }
 
 fn in_group(
@@ -114,10 +129,9 @@ pub(crate) fn key_by_size(engine: &Engine, owned: &SpanSet) -> Option<Key> {
 /// A split does not rest on the guess for the write buffers, which can be several times too high. Where they count,
 /// they are flushed for the next attempt.
 pub(crate) fn bytes_for_split(engine: &Engine, owned: &SpanSet) -> u64 {
-    let in_files = |span| {
-        size_by(span, |keyspace, lower, upper| engine.bytes_in_files(keyspace, lower, upper))
-    };
-    let filed: u64 = owned.iter().map(in_files).sum();
+    let sizes =
+        sizes_by(owned, &|keyspace, lower, upper| engine.bytes_in_files(keyspace, lower, upper));
+    let filed: u64 = sizes.iter().sum();
     if bytes_in(engine, owned) > filed + filed / TOLERANCE {
         engine.start_flush();
     }

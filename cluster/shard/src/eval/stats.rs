@@ -39,6 +39,7 @@ pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse>
 
     let detail = match request.hint.0 {
         Some(SplitBy::Load | SplitBy::Groups(_)) => Detail::Size,
+        Some(SplitBy::FirstRow(..)) => Detail::Progress,
         None if !request.count => Detail::Progress,
         _ => Detail::All,
     };
@@ -52,6 +53,9 @@ pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse>
             });
         }
         Some(SplitBy::Groups(request)) => answer.cut.0 = choose_cut(&call.replica, &owned, request),
+        Some(SplitBy::FirstRow(span, _)) => {
+            answer.split_hint = first_row(engine, &owned.parts_of(span).collect());
+        }
         None => {}
     }
 
@@ -119,16 +123,43 @@ pub(crate) fn stats(replica: &Replica, detail: Detail) -> StatsResponse {
 
 /// Estimates the size of what is stored for a span.
 pub(crate) fn bytes_of(engine: &Engine, span: &Span) -> u64 {
-    size_by(span, |keyspace, lower, upper| engine.approximate_bytes(keyspace, lower, upper))
+    bytes_of_each(engine, std::slice::from_ref(span))[0]
 }
 
-/// The same by some measure. Resolved intents stay in the files beside their versions until a compaction, and the store
-/// cannot tell them from others. So only the larger of the two counts.
-pub(crate) fn size_by(span: &Span, measure: impl Fn(Keyspace, &[u8], &[u8]) -> u64) -> u64 {
-    let (mut versions, mut locks) = (0, 0);
-    for (keyspace, lower, upper) in mvcc::range_parts(span) {
-        let sum = if keyspace == Keyspace::Data { &mut versions } else { &mut locks };
-        *sum += measure(keyspace, &lower, &upper);
+/// The same for spans in order.
+pub(crate) fn bytes_of_each(engine: &Engine, spans: &[Span]) -> Vec<u64> {
+    sizes_by(spans, &|keyspace, lower, upper| engine.approximate_bytes(keyspace, lower, upper))
+}
+
+type Measure<'a> = &'a dyn Fn(Keyspace, &[u8], &[u8]) -> u64;
+
+/// The same by some measure.
+pub(crate) fn sizes_by(spans: &[Span], measure: Measure<'_>) -> Vec<u64> {
+    let mut sizes = Vec::with_capacity(spans.len());
+    measure_runs(spans, u32::MAX, measure, &mut sizes);
+    sizes
+}
+
+/// Measures runs of spans by their hulls, and descends only where something is stored: most spans have no locks, and many no
+/// rows. `parts` has a bit for each of the [`mvcc::range_parts`] that may not be empty.
+fn measure_runs(spans: &[Span], parts: u32, measure: Measure<'_>, sizes: &mut Vec<u64>) {
+    const FANOUT: usize = 8;
+    for run in spans.chunks(spans.len().div_ceil(FANOUT).max(1)) {
+        let hull = Span::new(run[0].start.clone(), run[run.len() - 1].end.clone());
+        let (mut versions, mut locks, mut occupied) = (0_u64, 0_u64, 0_u32);
+        for (at, (keyspace, lower, upper)) in mvcc::range_parts(&hull).into_iter().enumerate() {
+            let bytes = if (parts >> at) & 1 == 1 { measure(keyspace, &lower, &upper) } else { 0 };
+            let sum = if keyspace == Keyspace::Data { &mut versions } else { &mut locks };
+            *sum += bytes;
+            occupied |= u32::from(bytes > 0) << at;
+        }
+
+        if run.len() > 1 && occupied != 0 {
+            measure_runs(run, occupied, measure, sizes);
+        } else {
+            // Resolved intents stay in the files beside their versions until a compaction, and the store cannot tell them
+            // from others. So only the larger of the two counts.
+            sizes.resize(sizes.len() + run.len(), versions.max(locks));
+        }
     }
-    u64::max(versions, locks)
 }

@@ -3,8 +3,9 @@
 use crate::cell::{array, int8, opt_text, text};
 use crate::pg_catalog::may_read;
 use crate::source::{Items, ScanRequest, source};
-use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
-use base::{BoxFuture, Key, ReplicaKind, layout};
+use base::meta_api::RangeStatus;
+use base::range_listing::SpanDetail;
+use base::{BoxFuture, Key, ReplicaKind, Span, layout};
 use catalog::{CatalogSnapshot, PG_READ_ALL_STATS, Table};
 use sql::resolve::statement_context::StatementContext;
 use sql::state::errors;
@@ -12,47 +13,73 @@ use std::sync::Arc;
 use types::{Datum, SqlResult, oid};
 
 source! {
-    "ranges", Items::Later(ranges), |found: RangeStatus, view| {
-        range_id => int8(found.descriptor.range.0),
-        start_key => text(shown_key(view, found.descriptor.start())),
-        end_key => text(shown_key(view, &found.descriptor.spans[0].end)),
+    "ranges", Items::Later(ranges), |found: RangeSpan, view| {
+        range_id => int8(found.range.descriptor.range.0),
+        start_key => text(shown_key(view, &found.span().start)),
+        end_key => text(shown_key(view, &found.span().end)),
         database_name => {
-            let table = layout::table_of(found.descriptor.start()).and_then(|id| view.catalog.table_by_storage(id));
+            let table = layout::table_of(&found.span().start).and_then(|id| view.catalog.table_by_storage(id));
             let schema = table.and_then(|table| view.catalog.schema(table.schema));
             let database = schema.and_then(|schema| view.catalog.database(schema.database));
             opt_text(database.map(|database| &database.name))
         },
         table_name => opt_text(table_of(view, found).map(|table| &table.name)),
         index_name => opt_text(table_of(view, found).and_then(|table| {
-            let (_, index, _) = layout::split_key(found.descriptor.start())?;
+            let (_, index, _) = layout::split_key(&found.span().start)?;
             Some(&table.index(index)?.name)
         })),
-        leader => found.leader.map_or(Datum::Null, |node| int8(node.0)),
+        leader => found.range.leader.map_or(Datum::Null, |node| int8(node.0)),
         replicas => nodes(found, ReplicaKind::Voter),
         learners => nodes(found, ReplicaKind::Learner),
-        epoch => int8(found.descriptor.epoch),
-        bytes => int8(found.bytes),
+        epoch => int8(found.range.descriptor.epoch),
+        bytes => int8(found.range.bytes_of_span(found.at)),
         non_voters => nodes(found, ReplicaKind::NON_VOTER),
+    }
+}
+
+/// The columns in which the rows of one range differ.
+const SPAN_COLUMNS: [&str; 6] =
+    ["start_key", "end_key", "database_name", "table_name", "index_name", "bytes"];
+
+/// A span of a range, by its position.
+pub(crate) struct RangeSpan {
+    range: Arc<RangeStatus>,
+    at: usize,
+}
+
+impl RangeSpan {
+    fn span(&self) -> &Span {
+        &self.range.descriptor.spans[self.at]
     }
 }
 
 fn ranges<'a>(
     view: &'a StatementContext,
-    _: &ScanRequest<'_>,
-) -> BoxFuture<'a, SqlResult<Vec<RangeStatus>>> {
+    wanted: &ScanRequest<'_>,
+) -> BoxFuture<'a, SqlResult<Vec<RangeSpan>>> {
+    let needs_spans = !wanted.ignores_duplicates
+        || SPAN_COLUMNS
+            .iter()
+            .any(|column| wanted.reads(column) || wanted.values(column).is_some());
+    let detail = if needs_spans { SpanDetail::All } else { SpanDetail::First };
+
     Box::pin(async move {
-        let request = MetaRequest::Ranges { from: Key::MIN, limit: 0 };
-        let answer = view.shared.engine.client().meta(request).await;
-        match answer.map_err(|error| errors::from_kv(error, &view.catalog))? {
-            MetaResponse::Ranges(ranges) => Ok(RangeStatus::by_span(&ranges)),
-            _ => Ok(Vec::new()),
+        let listed = view.shared.engine.client().router().list(detail).await;
+        let mut spans = Vec::new();
+        for range in listed.map_err(|error| errors::from_kv(error, &view.catalog))? {
+            let range = Arc::new(range);
+            spans.extend(
+                (0..range.descriptor.spans.len()).map(|at| RangeSpan { range: range.clone(), at }),
+            );
         }
+        spans.sort_by(|one, other| one.span().start.cmp(&other.span().start));
+        Ok(spans)
     })
 }
 
 /// The table that a span begins in.
-fn table_of<'v>(view: &'v StatementContext, found: &RangeStatus) -> Option<&'v Arc<Table>> {
-    named_table(view, layout::table_of(found.descriptor.start())?)
+fn table_of<'v>(view: &'v StatementContext, found: &RangeSpan) -> Option<&'v Arc<Table>> {
+    named_table(view, layout::table_of(&found.span().start)?)
 }
 
 /// The tables of other databases have names only for those who monitor the cluster.
@@ -62,8 +89,8 @@ pub(super) fn named_table(view: &StatementContext, storage: u32) -> Option<&Arc<
         .then_some(table)
 }
 
-fn nodes(found: &RangeStatus, kind: ReplicaKind) -> Datum {
-    let replicas = found.descriptor.replicas.iter().filter(|replica| replica.kind == kind);
+fn nodes(found: &RangeSpan, kind: ReplicaKind) -> Datum {
+    let replicas = found.range.descriptor.replicas.iter().filter(|replica| replica.kind == kind);
     array(oid::INT8, replicas.map(|replica| int8(replica.node.0)).collect())
 }
 

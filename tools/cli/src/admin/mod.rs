@@ -19,6 +19,7 @@ use base::api::RangeOp;
 use base::api::admin::TransferLeaderRequest;
 use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse, NodeQuorum, RangeStatus};
+use base::range_listing::{RangeListing, SpanDetail};
 use base::{Key, KvError, NodeId, RangeId, Version};
 use control::{Control, unexpected};
 use meta::Roster;
@@ -179,11 +180,12 @@ impl Cluster {
     }
 
     /// All ranges of the cluster.
-    async fn ranges(&self) -> Result<Vec<RangeStatus>, Failure> {
-        match self.meta(MetaRequest::Ranges { from: Key::MIN, limit: 0 }).await? {
-            MetaResponse::Ranges(ranges) => Ok(ranges),
-            _ => Err(unexpected()),
+    async fn ranges(&self, roster: &Roster) -> Result<Vec<RangeStatus>, Failure> {
+        let mut listing = RangeListing::new(roster.active, SpanDetail::All);
+        while let Some(request) = listing.next_request() {
+            listing.add(self.meta(request).await?).map_err(|_| unexpected())?;
         }
+        Ok(listing.finish())
     }
 }
 

@@ -30,7 +30,8 @@ impl Overview {
         let live = live.map(|member| member.status.descriptor.node.0).collect();
         let quorums = cluster.quorums(&roster).await?;
         let lagging = quorums.iter().flat_map(|own| &own.lagging).copied().collect();
-        Ok(Overview { roster, live, quorums, lagging, ranges: cluster.ranges().await? })
+        let ranges = cluster.ranges(&roster).await?;
+        Ok(Overview { roster, live, quorums, lagging, ranges })
     }
 
     pub(super) fn state(&self, range: &RangeStatus) -> &'static str {

@@ -1,0 +1,94 @@
+//! Lookups and pages of the RangeMap.
+
+use super::MetaService;
+use crate::range_map::RangeEntry;
+use crate::roster;
+use crate::state::MetaState;
+use base::codec::{Needs, Since};
+use base::meta_api::{MetaResponse, RangeStatus};
+use base::range_listing::SpanDetail;
+use base::{Key, KvError, KvResult, RangeId, Version};
+use std::collections::BTreeSet;
+
+/// A page ends with the range that takes it to about this size.
+const PAGE_BYTES: usize = 1 << 20;
+
+/// A page in key order looks at so many spans for each range that is asked for.
+const SPANS_PER_RANGE: usize = 8;
+
+/// About what an entry takes in a message.
+fn weight(entry: &RangeEntry) -> usize {
+    let spans = entry.descriptor.spans.iter();
+    64 + spans.map(|span| span.start.len() + span.end.len() + 4).sum::<usize>()
+}
+
+impl MetaService {
+    /// The range that holds a key.
+    pub(super) fn lookup(&self, key: &Key) -> KvResult<MetaResponse> {
+        let found = self.view.read(|state| {
+            let entry = state.ranges.get(key)?;
+            let span = entry.descriptor.spans.span_of(key)?;
+            Some(if knows_span_sets(state) { entry.status() } else { entry.cut(span).status() })
+        });
+        let status = found
+            .ok_or_else(|| KvError::Unavailable(format!("no range has reported key {key} yet")))?;
+        Ok(MetaResponse::Ranges(vec![self.with_size(status)]))
+    }
+
+    /// The ranges from a key on: a page of at most `limit`, or with 0 all.
+    pub(super) fn ranges(&self, from: &Key, limit: u64) -> MetaResponse {
+        let (limit, bytes_max) =
+            if limit == 0 { (usize::MAX, usize::MAX) } else { (limit as usize, PAGE_BYTES) };
+        let (mut found, mut seen, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
+
+        self.view.read(|state| {
+            let has_sets = knows_span_sets(state);
+            let spans = state.ranges.spans_from(from).take(limit.saturating_mul(SPANS_PER_RANGE));
+            for (span, entry) in spans.filter(|(_, entry)| !has_sets || seen.insert(entry.id())) {
+                found.push(if has_sets { entry.status() } else { entry.cut(span).status() });
+                bytes += weight(entry);
+                if found.len() >= limit || bytes >= bytes_max {
+                    break;
+                }
+            }
+        });
+        MetaResponse::Ranges(found.into_iter().map(|status| self.with_size(status)).collect())
+    }
+
+    /// A page of the ranges from an id on.
+    pub(super) fn range_page(&self, from: RangeId, limit: u64, detail: SpanDetail) -> MetaResponse {
+        let (mut found, mut bytes) = (Vec::new(), 0);
+        let next = self.view.read(|state| {
+            for entry in state.ranges.current_from(from) {
+                if found.len() as u64 >= limit || bytes >= PAGE_BYTES {
+                    return Some(entry.descriptor.range);
+                }
+                let entry = match detail {
+                    SpanDetail::All => entry.clone(),
+                    SpanDetail::First => entry.cut(&entry.descriptor.spans[0]),
+                };
+                bytes += weight(&entry);
+                found.push(entry.status());
+            }
+            None
+        });
+
+        let ranges = found.into_iter().map(|status| self.with_size(status)).collect();
+        MetaResponse::RangePage { ranges, next, needs: Needs }
+    }
+
+    /// Replaces the replicated size, which may be old, by the last reported one.
+    fn with_size(&self, mut status: RangeStatus) -> RangeStatus {
+        let (range, leading) = (status.descriptor.range, self.leading.lock());
+        status.bytes = leading.liveness.bytes(range).unwrap_or(status.bytes);
+        if status.descriptor.spans.len() > 1 {
+            status.span_bytes = Since(leading.liveness.span_bytes(range));
+        }
+        status
+    }
+}
+
+/// Late reports can leave a range in several pieces under any version, but older programs read only one.
+fn knows_span_sets(state: &MetaState) -> bool {
+    roster::active_version(&state.settings) >= Version::INTEGRITY
+}
