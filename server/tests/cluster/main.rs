@@ -58,6 +58,7 @@ mod local_reads;
 mod lock_waits;
 mod logins;
 mod manual;
+mod many_objects;
 mod memory;
 mod migrate;
 mod monitoring;

@@ -170,3 +170,29 @@ async fn a_cursor_locks_the_nearest_rows_as_it_fetches_them() {
     run(&other, "UPDATE points SET v = '[1,0,1]' WHERE id = 1").await;
     assert_eq!(value(&client, "FETCH c").await, "[1,0,1]");
 }
+
+/// At this width a thousand rows have more lists than one level of centres allows.
+#[tokio::test]
+async fn two_levels_of_centres_find_the_neighbours() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    let row = |id: &str| {
+        format!(
+            "(repeat(('x' || md5(({id} / 10)::text))::bit(128)::text, 67) || ({id})::bit(128)::text)::bit(8704)"
+        )
+    };
+    let setup = format!(
+        "CREATE EXTENSION vector; CREATE TABLE v AS SELECT id, {} AS e FROM generate_series(0, 999) id;
+         CREATE INDEX near ON v USING hnsw (e bit_hamming_ops);
+         DELETE FROM v WHERE id % 100 = 1; INSERT INTO v VALUES (5000, {})",
+        row("id"),
+        row("5000")
+    );
+    run(&client, &setup).await;
+
+    for (id, count) in [("3", 9), ("444", 10), ("999", 10), ("5000", 1)] {
+        let nearest = format!("SELECT id FROM v ORDER BY e <~> {} LIMIT {count}", row(id));
+        assert_exact(&client, &format!("SELECT * FROM ({nearest}) s ORDER BY 1")).await;
+    }
+    assert_eq!(value(&client, "SELECT count(*) FROM sharddb.check()").await, "0");
+}

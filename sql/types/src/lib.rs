@@ -81,10 +81,10 @@ pub use reg::{descriptor_text, is_reg};
 pub use registry::{
     BUILT_IN_MAX, BaseType, Composite, Definition, DefinitionKind, Domain, Drafts, EnumLabel,
     Shape, TypeInfo, TypeKind, TypeRef, all_types, array_of, base_oid, base_type, code_of,
-    composite, define, define_for, definition_count, domain_of, element_of, extension_code,
-    fields_of, format_type, has_part, is_defined, is_extension_code, is_row_type, labels_of,
-    multirange_of, own_base_type, plain_type, put_definitions, range_of, sql_name, subtype_of,
-    take_definitions, type_by_name, type_by_oid, without_drafts,
+    composite, define, define_for, domain_of, element_of, extension_code, fields_of, format_type,
+    has_part, is_defined, is_extension_code, is_row_type, labels_of, multirange_of, own_base_type,
+    plain_type, put_definitions, range_of, sql_name, subtype_of, take_definitions, type_by_name,
+    type_by_oid, without_drafts,
 };
 pub use settings::{
     ByteaOutput, DateOrder, DateStyle, IntervalStyle, Names, ObjectNames, PostgresVersion,

@@ -116,11 +116,6 @@ pub(crate) fn composite_of(row_type: &Arc<RowType>) -> Option<(Oid, Arc<Composit
     types().composites.get(&(Arc::as_ptr(row_type) as usize)).cloned()
 }
 
-/// How many versions of types the process keeps.
-pub fn definition_count() -> usize {
-    types().versions.values().map(Vec::len).sum()
-}
-
 /// Takes a definition from a catalog, for as long as its descriptor exists. It replaces what was known of the type.
 pub fn define_for<T: Any + Send + Sync>(definition: Definition, descriptor: &Arc<T>) {
     let owner: Weak<T> = Arc::downgrade(descriptor);
@@ -202,4 +197,36 @@ pub(super) fn version(definition: Definition) -> Arc<Known> {
         types.sweep();
     }
     known
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{DefinitionKind, fields_of};
+
+    fn row_type(oid: Oid, version: u64) -> Definition {
+        let row_type = Arc::new(RowType { fields: Vec::new() });
+        let kind = DefinitionKind::Composite(Composite { row_type, numbers: Vec::new() });
+        let (name, array_name, sql_name) = Default::default();
+        Definition { oid, array_oid: oid + 1, version, name, array_name, sql_name, kind }
+    }
+
+    #[test]
+    fn a_definition_stays_only_while_something_holds_it() {
+        let ([owned, pinned, dropped], table) = ([920_000, 920_002, 920_004], Arc::new(()));
+        define_for(row_type(owned, 1), &table);
+        let of_value = fields_of(owned).expect("defined");
+        define_for(row_type(owned, 2), &table);
+        let replaced = Arc::downgrade(&fields_of(owned).expect("defined"));
+        define_for(row_type(owned, 3), &table);
+        let _pin = define_if_newer(row_type(pinned, 1));
+
+        for oid in (dropped..).step_by(2).take(20_000) {
+            define_for(row_type(oid, 1), &Arc::new(()));
+        }
+        let is_known = [owned, owned + 1, pinned, dropped].map(|oid| committed(oid).is_some());
+        assert_eq!(is_known, [true, true, true, false]);
+        assert!(composite_of(&of_value).is_some() && replaced.upgrade().is_none());
+        assert!(types().composites.len() < 3 * SWEEP_INTERVAL_MIN);
+    }
 }

@@ -15,7 +15,7 @@ mod table;
 mod wire;
 
 pub(crate) use cache::composite_of;
-pub use cache::{define, define_for, definition_count};
+pub use cache::{define, define_for};
 pub use defined::{BaseType, Definition, DefinitionKind};
 pub use drafts::{Drafts, without_drafts};
 pub use extension::{extension_code, is_extension_code};

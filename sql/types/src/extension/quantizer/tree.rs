@@ -206,3 +206,71 @@ impl LeafTrainer {
         [&count[..], &self.ends, &self.parents, &self.leaves].concat()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DIMENSIONS: usize = 384;
+
+    /// A row is removed from its index by finding its list again.
+    #[test]
+    fn the_projection_keeps_its_signs() {
+        let projected = project(&Code::of(&[127.0; 4 * PROJECTED_MAX]).0);
+        assert_eq!(
+            projected[..8],
+            [0.0, 4.0, 2.0, -2.0, 0.0, 4.0, -2.0, 0.0].map(|sum: f32| 127.0 * sum)
+        );
+    }
+
+    /// Points of a subspace of eight dimensions, with noise in all.
+    fn embeddings(count: usize) -> Vec<Code> {
+        let mut state = 7_u64;
+        let mut random = || {
+            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            (state >> 40) as f32 / (1 << 24) as f32 - 0.5
+        };
+        let axes: Vec<[f32; 8]> =
+            (0..DIMENSIONS).map(|_| std::array::from_fn(|_| random())).collect();
+
+        let point = |_| {
+            let place: [f32; 8] = std::array::from_fn(|_| random());
+            let along = |axis: &[f32; 8]| axis.iter().zip(place).map(|(a, b)| a * b).sum::<f32>();
+            Code::of(&axes.iter().map(|axis| along(axis) + 0.2 * random()).collect::<Vec<f32>>())
+        };
+        (0..count).map(point).collect()
+    }
+
+    #[test]
+    fn a_tenth_of_the_lists_has_most_neighbours() {
+        let mut parents = KMeans::new(embeddings(500), 50);
+        while parents.step() {}
+        let (all, mut trainer) =
+            (embeddings(3050), LeafTrainer::new(parents.finish(), DIMENSIONS, 220));
+        let (rows, queries) = all.split_at(3000);
+        rows.iter().for_each(|row| trainer.offer(row));
+        while trainer.step() {}
+
+        let bytes = trainer.finish();
+        let tree = Tree::of(&bytes, DIMENSIONS).expect("a tree");
+        let (mut own, _) = tree.lists_near(Metric::Euclidean, &rows[9], 1);
+        assert_eq!(usize::from(own[0]), tree.list_of(&rows[9]));
+        own.sort_unstable();
+        assert!(own.len() > 200 && own.into_iter().eq(0..tree.lists() as u16));
+
+        for metric in [Metric::Euclidean, Metric::InnerProduct] {
+            let mut found = 0;
+            for query in queries {
+                let (lists, _) = tree.lists_near(metric, query, 22);
+                let mut exact: Vec<(f32, &Code)> =
+                    rows.iter().map(|row| (metric.between(query, &row.0), row)).collect();
+                exact.sort_by(|a, b| a.0.total_cmp(&b.0));
+                found += exact[..10]
+                    .iter()
+                    .filter(|(_, row)| lists[..22].contains(&(tree.list_of(row) as u16)))
+                    .count();
+            }
+            assert!(found >= 450, "{metric:?} finds {found} of 500");
+        }
+    }
+}
