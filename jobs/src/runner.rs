@@ -60,6 +60,11 @@ impl Runner {
         self.is_stopping.store(true, Ordering::Relaxed);
     }
 
+    /// True after [`Runner::stop`].
+    pub fn is_stopping(&self) -> bool {
+        self.is_stopping.load(Ordering::Relaxed)
+    }
+
     /// Adds a kind of job.
     pub fn register(&self, kind: &'static str, worker: Arc<dyn Worker>) {
         self.workers.lock().insert(kind, worker);

@@ -129,6 +129,11 @@ impl Scheduler {
     }
 
     async fn tick(&mut self, session: &mut Session, database: Oid, now: i64) -> JobResult<()> {
+        // A run that began now would be cut off. The next node makes up for it.
+        if self.engine.jobs().is_stopping() {
+            return Err(JobError::Lost);
+        }
+
         let (mut jobs, catalog) =
             (CronJob::active(session).await?, self.engine.catalog().current());
         self.running.retain(|id, run| {

@@ -326,5 +326,5 @@ impl Engine {
 pub(crate) type SearchFiles = Box<dyn Fn(&str, u64) -> std::io::Result<Vec<u8>> + Send + Sync>;
 
 /// Charges a statement that has no connection to the memory budget.
-pub type MemoryAccount =
+pub(crate) type MemoryAccount =
     for<'a> fn(base::BoxFuture<'a, SqlResult<()>>) -> base::BoxFuture<'a, SqlResult<()>>;
