@@ -73,6 +73,7 @@ mod past;
 mod pauses;
 mod pgbench;
 mod placement;
+mod plan_hints;
 mod plan_variants;
 mod portals;
 mod postgres;

@@ -19,6 +19,8 @@ fn schema(size: usize) -> String {
         CREATE TABLE users (id int PRIMARY KEY, email text UNIQUE, org int, active boolean);
         INSERT INTO users SELECT g, 'User' || lpad(g::text, 6, '0'), g / 3, g > 4 FROM generate_series(1, {users}) g;
         CREATE INDEX ON users (lower(email)); CREATE INDEX ON users (org); CREATE INDEX ON users (active);
+        CREATE TABLE visits AS SELECT g AS id, nullif(g / 2 * (g % 3), 0) AS seen FROM generate_series(1, {users}) g;
+        CREATE INDEX ON visits (seen DESC NULLS LAST) WITH (buckets = 4);
 
         CREATE TABLE orders (id int PRIMARY KEY, buyer int NOT NULL, seller int, shop int, state text, made timestamp, note text);
         INSERT INTO orders SELECT g, 1 + g / 3, CASE WHEN g > 5 THEN 1 + g / 4 END, g % 4, CASE WHEN g <= 9 THEN 'new' ELSE 'done' END,
@@ -95,6 +97,8 @@ const QUERIES: &[&str] = &[
     "SELECT id, generate_series(1, 2) FROM orders ORDER BY made LIMIT 5",
     "SELECT * FROM events ORDER BY at DESC LIMIT 10",
     "SELECT * FROM events ORDER BY device LIMIT 10",
+    "SELECT * FROM visits ORDER BY seen DESC NULLS LAST LIMIT 10",
+    "SELECT * FROM visits ORDER BY seen NULLS FIRST LIMIT 10",
     // Keys come from outer rows.
     "SELECT * FROM orders WHERE buyer IN (SELECT id FROM users WHERE org = 7)",
     "SELECT * FROM users u WHERE EXISTS (SELECT FROM orders o WHERE o.buyer = u.id AND o.id < 9 AND o.seller <> u.org)",
@@ -143,7 +147,7 @@ async fn ten_times_the_rows_are_not_read() {
             )
             .await
             .unwrap();
-        client.batch_execute("ANALYZE users, orders, events, places").await.unwrap();
+        client.batch_execute("ANALYZE users, orders, events, places, visits").await.unwrap();
     }
 
     let mut wrong = Vec::new();
@@ -170,9 +174,10 @@ async fn ten_times_the_rows_are_not_read() {
 }
 
 /// Scripts of `testdata/sql` in which a line `# reads at most 10` stands above queries. Other tests check the answers.
-const SCRIPTS: [&str; 7] = [
+const SCRIPTS: [&str; 8] = [
     "query/bounded_reads",
     "query/shared_reads",
+    "query/simplified_reads",
     "privileges/barrier_keys",
     "privileges/policy_keys",
     "indexes/index_conditions",
