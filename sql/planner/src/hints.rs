@@ -18,6 +18,9 @@ pub(crate) fn attach(rel: &mut LogicalPlan, options: &Arc<PlanOptions>, catalog:
     each_rel(rel, &mut |rel| {
         if let LogicalPlan::Get(get) = rel {
             get.options = Some(Arc::new(scan_options(get, options, catalog)));
+            if options.disabled.has(Methods::PARTITION_PRUNING) {
+                get.partition.clear();
+            }
         }
     });
 }

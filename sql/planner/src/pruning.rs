@@ -8,6 +8,7 @@ use crate::optimize::Optimizer;
 use plan::BoundStatement;
 use plan::eval::Env;
 use plan::expr::{ColId, Expr, ExprKind};
+use plan::hints::Methods;
 use plan::logical::LogicalPlan;
 use plan::partition::Limits;
 use plan::partition_tree::{PartitionTree, Selection, Unexpanded};
@@ -49,6 +50,10 @@ impl Pruning {
         });
         if tables.is_empty() {
             return Ok(Pruning::default());
+        }
+        if bound.options.as_ref().is_some_and(|own| own.disabled.has(Methods::PARTITION_PRUNING)) {
+            tables.values_mut().for_each(|tests| tests.needs_all = true);
+            return Ok(Pruning { tables });
         }
 
         let PlanContext { settings, catalog, .. } = *context;
