@@ -39,7 +39,7 @@ pub(crate) use leakproof::may_go_first;
 pub use leakproof::{is_leakproof, leaks};
 pub(crate) use restrict::restrict;
 pub(crate) use run_condition::run_condition;
-pub(crate) use selectivity::{has_frequent_keys, known_selectivity};
+pub(crate) use selectivity::{has_frequent_keys, search_selectivity};
 pub use selectivity::{is_skewed, restriction_selectivity, selectivity};
 pub use shared_subqueries::share_between_writes;
 pub use unnest::decorrelate_lateral;

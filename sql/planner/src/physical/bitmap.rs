@@ -7,8 +7,8 @@
 
 use super::access_path::{AccessPath, access_paths};
 use super::keys::ROWS_PER_POINT;
-use super::search::{Finder, ROWS_PER_SEARCH, SearchConditions, searched_share};
-use crate::optimize::table_rows;
+use super::search::{Finder, ROWS_PER_SEARCH, SHARE, SearchConditions};
+use crate::optimize::{search_selectivity, table_rows};
 use plan::expr::{Expr, ExprKind};
 use plan::logical::Get;
 use plan::physical::SearchFor;
@@ -99,7 +99,7 @@ fn of_arm(get: &Get, arm: &Expr, parts: &[Expr]) -> Option<(SearchFor, f64)> {
         Some(path) => Some((SearchFor::Keys(path.index, path.found.spec), path.entries)),
         None => Some((
             Finder::new(get, &get.own_columns()).test(arm)?,
-            table_rows(get.rows()) * searched_share(get, arm),
+            table_rows(get.rows()) * search_selectivity(get, [arm], SHARE),
         )),
     }
 }

@@ -4,7 +4,7 @@ use super::access_path::AccessPath;
 use super::keys::ROWS_PER_POINT;
 use super::restrictions::{column_of, is_known};
 use super::{PhysicalPlanner, bitmap};
-use crate::optimize::{known_selectivity, selectivity, table_rows};
+use crate::optimize::{search_selectivity, selectivity, table_rows};
 use plan::bounds::{is_time, key_compatible};
 use plan::expr::parts::conjuncts_of;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
@@ -69,13 +69,9 @@ pub(super) fn candidate(
     let tests = parts.iter().enumerate();
     let tests: Vec<_> =
         tests.filter_map(|(at, part)| Some((finder.test(part)?, vec![at]))).collect();
-    let share: f64 = tests.iter().map(|(_, at)| searched_share(get, &parts[at[0]])).product();
+    let share = search_selectivity(get, tests.iter().map(|(_, at)| &parts[at[0]]), SHARE);
     let cost = ROWS_PER_SEARCH + table_rows(get.rows()) * share * ROWS_PER_POINT as f64;
     (!tests.is_empty()).then_some((SearchConditions { tests, cost }, share))
-}
-
-pub(super) fn searched_share(get: &Get, part: &Expr) -> f64 {
-    known_selectivity(get, part).max(SHARE)
 }
 
 /// A search takes as long as the comparison with so many rows.

@@ -11,7 +11,7 @@ mod search;
 mod variable;
 
 pub(super) use extended::Object;
-pub(crate) use search::{has_frequent_keys, known_selectivity};
+pub(crate) use search::{has_frequent_keys, search_selectivity};
 pub(super) use variable::Variable;
 
 use super::estimate::default_selectivity;

@@ -58,19 +58,31 @@ pub(crate) fn has_frequent_keys(get: &Get, part: &Expr) -> bool {
     SearchTerm::of(get, part).is_some_and(|term| term.sample.iter().any(is_frequent))
 }
 
-/// The selectivity of a condition as far as statistics show it; 0 where they do not.
-pub(crate) fn known_selectivity(get: &Get, part: &Expr) -> f64 {
-    let of = |part: &Expr| deep(|| known_selectivity(get, part));
-    match (&part.kind, part.as_binary()) {
-        (ExprKind::Or(arms), _) => arms.iter().map(of).fold(0.0, either),
-        (ExprKind::And(parts), _) => parts.iter().map(of).product(),
-        (_, Some((op, column, value)))
-            if (turned(op.symbol).is_some() || matches!(op.symbol, "~~" | "~~*"))
-                && value.as_const().is_some()
-                && Variable::of(get, column).known.is_some() =>
-        {
-            selectivity(get, std::slice::from_ref(part))
+/// The selectivity of conjuncts that a search serves. `rare`: that of one which statistics do not show to be frequent.
+pub(crate) fn search_selectivity<'e>(
+    get: &Get,
+    parts: impl IntoIterator<Item = &'e Expr>,
+    rare: f64,
+) -> f64 {
+    let (mut share, mut comparisons) = (1.0, Vec::new());
+    for part in parts {
+        match (&part.kind, part.as_binary()) {
+            (ExprKind::Or(arms), _) => {
+                let arms =
+                    arms.iter().map(|arm| deep(|| search_selectivity(get, arm.and_parts(), 0.0)));
+                share *= arms.fold(0.0, either).max(rare);
+            }
+            (_, Some((op, column, value)))
+                if (turned(op.symbol).is_some() || matches!(op.symbol, "~~" | "~~*"))
+                    && value.as_const().is_some()
+                    && Variable::of(get, column).known.is_some() =>
+            {
+                comparisons.push(part.clone())
+            }
+            _ => share *= by_sample(get, part).unwrap_or(rare),
         }
-        _ => by_sample(get, part).unwrap_or(0.0),
     }
+
+    // The two bounds of a range are not independent.
+    share * selectivity(get, &comparisons).max(rare.powi(comparisons.len() as i32))
 }
