@@ -29,7 +29,8 @@
 # make fuzz      a long run of the fuzzer of our parsers (docs/reliability.md)
 # make postgres-18  psql, dumps and an import against PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
 # make s3        backup and restore against a real server of S3, which micromamba installs
-# make perf-speed, -tpcc, -tpch, -trips, -growth, -endurance, -rolling, -idle, -instructions, -large, -serial   benchmarks; they take SHARDDB=binary and ARGS (docs/performance.md)
+# make perf-speed, -tpcc, -tpch, -trips, -growth, -endurance, -rolling, -idle, -instructions, -large, -serial, -sizes   benchmarks; they take SHARDDB=binary and ARGS (docs/performance.md)
+# make perf-soak  10 GB under load, through maintenance and a restore; resumes, and takes MEGABYTES and MINUTES
 # make model     checks the protocol of read leases exhaustively
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
@@ -150,8 +151,10 @@ $(VENV)/perf-installed: tools/perf/requirements.txt $(VENV)/installed
 	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
 	touch $@
 
-PERF := $(addprefix perf-,speed tpcc tpch trips growth endurance rolling idle instructions large serial)
+PERF := $(addprefix perf-,speed tpcc tpch trips growth endurance rolling idle instructions large serial sizes soak)
 .PHONY: $(PERF)
+
+perf-soak: override ARGS += $(call option,MEGABYTES,megabytes) $(call option,MINUTES,minutes)
 
 # Nothing is built if the command line names a binary.
 $(PERF): perf-%: $(if $(filter file,$(origin SHARDDB)),build) $(VENV)/perf-installed

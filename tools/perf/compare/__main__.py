@@ -8,7 +8,7 @@ from pathlib import Path
 
 import psycopg
 
-from compare import growth, idle, instructions, large, rolling, scale, serial, speed, tpcc, tpch
+from compare import growth, idle, instructions, large, rolling, scale, serial, sizes, soak, speed, tpcc, tpch
 from compare.application import Application
 from compare.forum import Forum
 from compare.launch import Launcher
@@ -75,6 +75,17 @@ def parse_arguments() -> argparse.Namespace:
     command.add_argument("--rate", type=count, default=100, help="transactions a second")
     command.add_argument("--kill", action="store_true", help="also kill nodes, which may fail the holders of row locks")
 
+    command = add("sizes", "costs that must not grow with ten times the rows, objects or ranges")
+    command.add_argument("--axes", nargs="+", choices=sizes.AXES, default=list(sizes.AXES), help="what to run")
+    command.add_argument("-n", type=count, help="the smaller size; each axis has its own default")
+    command.add_argument("--postgres", action="store_true", help="PostgreSQL runs the larger size too")
+
+    command = add("soak", "a large forum under load, through maintenance and a restore; it resumes in DIR/sharddb-soak")
+    command.add_argument("--megabytes", type=count, default=10_000, help="size of one copy of the data")
+    command.add_argument("--minutes", type=factor, default=30, help="least time under load")
+    command.add_argument("--memory", type=count, default=1024, help="each node's budget, in MiB")
+    command.add_argument("--rate", type=count, default=50, help="transactions a second")
+
     trips = add("trips", "network round trips per transaction on three nodes")
     trips.add_argument("--transactions", type=count, default=25, help="of each kind, through each node")
     capacity = add("growth", "processor time per transaction, by cluster size", nodes=[1, 3, 9], seconds=3)
@@ -132,6 +143,10 @@ def run(args: argparse.Namespace) -> None:
             idle.measure(launcher, args.seconds)
         case "rolling":
             rolling.measure(launcher, rolling.Options(args.joining, args.scale, args.rate, args.seconds, args.kill))
+        case "sizes":
+            sizes.measure(launcher, args.axes, args.n, with_postgres=args.postgres)
+        case "soak":
+            soak.measure(launcher, soak.Options(args.megabytes, args.minutes, args.memory, args.rate))
         case "trips":
             scale.trips(launcher, application(), args.transactions)
         case "growth":

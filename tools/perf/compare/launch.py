@@ -79,7 +79,7 @@ class Launcher:
         command = [*self.wrapper, self.binary, "start", "--data-dir", data, "--advertise-rpc", advertised(number)]
         for offset, kind in enumerate(["sql", "rpc", "http"]):
             command += [f"--{kind}-listen", f"{HOST}:{port + offset}"]
-        if founders > 1:
+        if max(founders, number) > 1:
             command += ["--join", ",".join(map(advertised, range(1, founders + 1)))]
         if links:
             links.add(port + 3, port + 1)
