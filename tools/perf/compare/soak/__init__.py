@@ -13,6 +13,7 @@ from threading import Event
 from compare.launch import Launcher
 from compare.nodes import Nodes, file_sizes, proc_field
 from compare.report import print_table, progress
+from compare.rolling import await_rest
 from compare.server import BenchmarkError, Server, run
 from compare.soak import plot
 from compare.soak.clients import Clients
@@ -26,8 +27,6 @@ SAMPLE_SECONDS = 0.5
 RETENTION_SECONDS_MAX = 60
 # At most this share of the table files may be left once a third of the rows has gone.
 SPACE_LEFT_MAX = 0.75
-# Placement is at rest when no replica has come or gone for so long.
-REST_SECONDS = 10
 
 
 @dataclass(frozen=True)
@@ -172,20 +171,26 @@ class Soak:
             self.save()
             self.nodes.start(self.state.nodes)
         self.clients.route(list(self.nodes.servers.values()))
-        layouts: list[str] = []
 
-        def is_at_rest() -> bool:
-            layouts.append(self.first.psql("select distinct range_id, replicas, non_voters from sharddb.ranges order by 1"))
-            is_copying = any(file_sizes(server.folder / "raft-snapshots") for server in self.nodes.servers.values())
-            has_data = self.first.psql("select min(bytes) > 0 from sharddb.nodes") == "t"
-            if is_copying or not has_data:
-                layouts.clear()
-            return len(layouts) >= REST_SECONDS and len(set(layouts[-REST_SECONDS:])) == 1
+        # Placement may see no gain in moving the one range of an affinity set.
+        def has_largest_range() -> bool:
+            found = "select range_id from sharddb.ranges group by 1 order by sum(bytes) desc limit 1"
+            voters = f"select distinct range_id, {FOUNDERS + 1} = any (replicas) from sharddb.ranges where range_id = ({found})"
+            largest, has_it = self.first.psql(voters).split("|")
+            if has_it == "f":
+                try:
+                    self.first.psql(f"select sharddb.move_range({largest}, {FOUNDERS + 1})")
+                except BenchmarkError as error:
+                    progress(f"warning: placement may be at the same range: {error}")
+            return has_it == "t"
 
-        self.wait("the fourth node gets its replicas", is_at_rest)
+        self.wait("the fourth node gets a replica", has_largest_range)
+        await_rest(self.first)
 
     def table_bytes(self) -> int:
-        return sum(file_sizes(self.nodes.folder, "*.sst"))
+        """For one copy of the data. Non-voters come and go with the load."""
+        copies = "sum(bytes * cardinality(replicas || non_voters)) / sum(bytes)::float8"
+        return round(sum(file_sizes(self.nodes.folder, "*.sst")) / float(self.first.psql(f"select {copies} from sharddb.ranges")))
 
     def delete(self) -> None:
         self.state.bytes_before_deletion = self.state.bytes_before_deletion or self.table_bytes()
@@ -226,7 +231,7 @@ def report(state: State, picture: Path) -> None:
 
     picture.write_text(plot.draw(state.phases))
     print(
-        f"\nTable files: {state.bytes_before_deletion / 1e6:,.0f} MB before the deletion, "
+        f"\nTable files of one copy: {state.bytes_before_deletion / 1e6:,.0f} MB before the deletion, "
         f"{state.bytes_after_deletion / 1e6:,.0f} MB after."
     )
     print(f"Most memory of a node, load and restore included: {max(state.peak_memory.values()) / 1e6:,.0f} MB. Plot: {picture}")
