@@ -6,12 +6,13 @@ use crate::call::Call;
 use crate::command::proposal::{Plan, replicate};
 use crate::eval;
 use crate::replica::Replica;
-use crate::replica::garbage::{Estimate, SMALL_BYTES, Task};
+use crate::replica::garbage::{Estimate, SMALL_BYTES, Task, URGENT_SHARE};
 use crate::store::Store;
-use base::{KvError, KvResult, RangeId, Span, SpanSet, Timestamp};
+use base::{Key, KvError, KvResult, RangeId, Span, SpanSet, Timestamp};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use storage::Keyspace;
+use storage::mvcc::gc::Probe;
 use storage::mvcc::{self, Quantiles};
 
 /// A seek costs as much as a scan of so many bytes.
@@ -85,11 +86,15 @@ impl Collector<'_> {
                 return self.remove(keys.points().into(), PAGE_KEYS).await;
             }
             Task::Probe(_) if bytes > SMALL_BYTES => {
-                let estimate = self.estimate(&parts, bytes).await?;
-                self.replica.garbage.set_estimate(span, estimate)
+                let probes = self.probe(&parts, bytes).await?;
+                if self.replica.garbage.set_estimate(span, estimate(&probes, bytes)) {
+                    true
+                } else {
+                    return self.remove_dense_part(span, &probes, bytes).await;
+                }
             }
             Task::Vacuum(_) if bytes > SMALL_BYTES => {
-                self.estimate(&parts, bytes).await?.share >= VACUUM_SHARE_MIN
+                estimate(&self.probe(&parts, bytes).await?, bytes).share >= VACUUM_SHARE_MIN
             }
             _ => true,
         };
@@ -101,15 +106,36 @@ impl Collector<'_> {
         Ok(())
     }
 
+    /// Garbage often lies together, as after the deletion of the oldest rows.
+    async fn remove_dense_part(
+        &self,
+        span: &Span,
+        probes: &[(Key, Probe)],
+        bytes: u64,
+    ) -> KvResult<()> {
+        let is_dense = |(_, probe): &(Key, Probe)| probe.share() >= URGENT_SHARE;
+        let Some(first) = probes.iter().position(is_dense) else { return Ok(()) };
+        let end = first + probes[first..].iter().take_while(|probe| is_dense(probe)).count();
+
+        // It may reach up to the neighbouring probes.
+        let start = probes[..first].last().map_or(&span.start, |(row, _)| row);
+        let part =
+            Span::new(start.clone(), probes.get(end).map_or(&span.end, |(row, _)| row).clone());
+        if self.replica.garbage.deduct(span, estimate(&probes[first..end], bytes)) {
+            self.remove([part].into(), 1).await?;
+        }
+        Ok(())
+    }
+
     fn bytes_of(&self, span: &Span) -> u64 {
         self.replica.env.engine.approximate_bytes(Keyspace::Data, &span.start, &span.end)
     }
 
     /// Probes at equal distances. The offset varies, so that no garbage can hide between the probes for good.
-    async fn estimate(&self, parts: &[Span], bytes: u64) -> KvResult<Estimate> {
+    async fn probe(&self, parts: &[Span], bytes: u64) -> KvResult<Vec<(Key, Probe)>> {
         let (env, stride) = (&self.replica.env, bytes / PROBES);
         let mut offset = stride * (self.safe_point.millis() % 101) / 101;
-        let (mut shares, mut dead_versions, mut dead_bytes) = (0.0, 0, 0);
+        let mut probes = Vec::new();
         for part in parts {
             let (own, mut positions) = (self.bytes_of(part), Vec::new());
             while offset < own {
@@ -120,22 +146,12 @@ impl Collector<'_> {
 
             let rows = Quantiles::new(&env.engine, part, false).rows_at(&positions)?;
             for row in rows.into_iter().filter(|row| *row < part.end) {
-                let probe = mvcc::gc::probe(
-                    &env.engine.live(),
-                    &Span::new(row, part.end.clone()),
-                    self.safe_point,
-                )?;
-                shares += probe.dead_bytes as f64 / probe.bytes.max(1) as f64;
-                dead_versions += probe.dead_versions;
-                dead_bytes += probe.dead_bytes;
+                let rest = Span::new(row.clone(), part.end.clone());
+                probes.push((row, mvcc::gc::probe(&env.engine.live(), &rest, self.safe_point)?));
             }
             base::yield_if_due(|| env.clock.is_time_slice_over()).await;
         }
-        Ok(Estimate {
-            bytes,
-            share: shares / PROBES as f64,
-            version_bytes: dead_bytes / dead_versions.max(1),
-        })
+        Ok(probes)
     }
 
     /// Collects spans page by page. A page reads at most `spans_max` of them.
@@ -175,6 +191,17 @@ impl Collector<'_> {
             base::yield_if_due(|| self.replica.env.clock.is_time_slice_over()).await;
         }
         Ok(())
+    }
+}
+
+/// The garbage for which some of the probes of a span stand.
+fn estimate(probes: &[(Key, Probe)], bytes: u64) -> Estimate {
+    let probes = || probes.iter().map(|(_, probe)| probe);
+    let versions: u64 = probes().map(|probe| probe.dead_versions).sum();
+    Estimate {
+        bytes,
+        share: probes().map(Probe::share).sum::<f64>() / PROBES as f64,
+        version_bytes: probes().map(|probe| probe.dead_bytes).sum::<u64>() / versions.max(1),
     }
 }
 

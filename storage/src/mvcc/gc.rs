@@ -91,6 +91,13 @@ pub struct Probe {
     pub dead_bytes: u64,
 }
 
+impl Probe {
+    /// The dead share of its bytes.
+    pub fn share(&self) -> f64 {
+        self.dead_bytes as f64 / self.bytes.max(1) as f64
+    }
+}
+
 /// Examines a few versions, from that of the span's first row at the safe point.
 pub fn probe(snapshot: &Snapshot, span: &Span, safe_point: Timestamp) -> StorageResult<Probe> {
     let mut iter = snapshot.iter(Keyspace::Data, &span.start, &span.end);

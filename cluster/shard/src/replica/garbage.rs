@@ -16,7 +16,7 @@ use std::time::Duration;
 pub(crate) const SMALL_BYTES: u64 = 4 << 20;
 
 /// A larger one is due at once with this share of garbage.
-const URGENT_SHARE: f64 = 0.25;
+pub(crate) const URGENT_SHARE: f64 = 0.25;
 
 /// From this share on, it is due when share times age reaches [`SHARE_TIME`].
 const SHARE_MIN: f64 = 1.0 / 32.0;
@@ -301,12 +301,23 @@ impl Garbage {
     /// Takes the result of [`Task::Probe`]. True if the span is due at once.
     pub(crate) fn set_estimate(&self, span: &Span, estimate: Estimate) -> bool {
         let mut state = self.state.lock();
-        let mut backlogs = state.backlogs.values_mut();
-        let Some(backlog) = backlogs.find(|own| own.writes.first == span.start[..]) else {
-            return false;
-        };
+        let Some(backlog) = state.backlog_of(span) else { return false };
         (backlog.estimate, backlog.unprobed) = (Some(estimate), 0);
         backlog.share() >= URGENT_SHARE
+    }
+
+    /// Takes a part of the garbage out of that estimate, to be collected now. False if too few writes are left to pay
+    /// for it. The next round probes the rest.
+    pub(crate) fn deduct(&self, span: &Span, part: Estimate) -> bool {
+        let mut state = self.state.lock();
+        let writes =
+            (URGENT_SHARE * part.share * part.bytes as f64) as u64 / part.version_bytes.max(1) + 1;
+        let Some(backlog) = state.backlog_of(span).filter(|own| own.writes.count >= writes) else {
+            return false;
+        };
+        backlog.writes.count -= writes;
+        backlog.estimate = None;
+        true
     }
 
     /// The span has no ripe garbage any more.
@@ -318,6 +329,10 @@ impl Garbage {
 }
 
 impl State {
+    fn backlog_of(&mut self, span: &Span) -> Option<&mut Backlog> {
+        self.backlogs.values_mut().find(|own| own.writes.first == span.start[..])
+    }
+
     fn end_generation(&mut self) {
         let young = std::mem::take(&mut self.young);
         let is_full = self.waiting.len() == GENERATIONS_MAX;
