@@ -214,6 +214,15 @@ pub trait Host: Send + Sync {
         Box::pin(async { Err(SqlError::internal("rows cannot be routed here")) })
     }
 
+    /// Pins the partition in which a foreign key is about to lock this key.
+    fn pin_referenced<'a>(
+        &'a self,
+        _key: &'a Key,
+        _txn: &'a mut dyn TxnOwner,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async { Err(SqlError::internal("a partition cannot be pinned here")) })
+    }
+
     /// Plans the statement of a foreign key's action.
     fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>>;
     /// Plans the query for rows that conflict with another one under an EXCLUDE constraint: their keys, then

@@ -1,16 +1,20 @@
-//! A statement pins a partition when it routes its first row there.
+//! A statement pins a partition when it routes its first row there, or when a foreign key looks for one.
 //!
 //! **A row is written only under a pin, and by descriptors that were current after that pin was taken.** DDL may have changed
 //! the partition since the statement began. Then the statement runs again, or COPY goes on with the new definition.
 
 use super::pins::{pin_to_read, refuse_superseded};
 use crate::prepare::leaf_plan::LeafPlan;
+use crate::resolve::snapshot_catalog::{has_storage_of, is_superseded};
 use crate::resolve::statement_context::{StatementContext, statement_view};
 use crate::state::errors::{catalog_changed, is_catalog_changed};
 use crate::transaction::Transaction;
+use base::Key;
+use base::layout::table_of;
 use catalog::{CatalogSnapshot, Oid, Table, TableLock};
 use executor::TxnOwner;
 use executor::host::RoutedPartition;
+use plan::CatalogView;
 use plan::physical::Awaited;
 use plan::routes::LeafNode;
 use std::sync::Arc;
@@ -21,8 +25,7 @@ pub(crate) async fn open_partition(
     partition: RoutedPartition<'_>,
     txn: &mut dyn TxnOwner,
 ) -> SqlResult<Arc<LeafNode>> {
-    let transaction =
-        Transaction::behind(txn).ok_or_else(|| SqlError::internal("a reader cannot route rows"))?;
+    let transaction = writer(txn)?;
     let leaf = LeafPlan::cached(view, partition)?;
 
     // From the top, as DDL fences them. The statement has the root already.
@@ -31,12 +34,8 @@ pub(crate) async fn open_partition(
     for table in path.iter().rev().skip(1) {
         pin(view, transaction, table.oid, TableLock::RowExclusive).await?;
     }
-    let mut pinned = Vec::new();
     for (table, lock) in &leaf.related {
-        if !transaction.has_pinned(*table, *lock) {
-            pin(view, transaction, *table, *lock).await?;
-            pinned.push(*table);
-        }
+        pin(view, transaction, *table, *lock).await?;
     }
     if view.shared.engine.catalog().current_id() == view.catalog.base_id() {
         return Ok(leaf.node.clone());
@@ -46,8 +45,13 @@ pub(crate) async fn open_partition(
     let is_same = |oid: &Oid| {
         transaction.changes.has_changed(*oid) || view.catalog.table(*oid) == now.catalog.table(*oid)
     };
-    let may_go_on = pinned.iter().all(is_same)
-        && is_attached(&path, &now.catalog)
+    let may_go_on = leaf.related.iter().all(|(oid, lock)| {
+        is_same(oid)
+            || *lock == TableLock::RowShare && keeps_storage(*oid, &view.catalog, &now.catalog)
+    }) && is_attached(&path, &now.catalog)
+        && path.iter().all(|then| {
+            now.catalog.table(then.oid).is_some_and(|now| now.triggers == then.triggers)
+        })
         && has_same_references(partition, &view.catalog, &now.catalog);
     if may_go_on && is_same(&path[0].oid) && has_same_bounds(&path, &now.catalog, transaction) {
         return Ok(leaf.node.clone());
@@ -57,6 +61,59 @@ pub(crate) async fn open_partition(
     } else {
         Err(catalog_changed())
     }
+}
+
+pub(crate) async fn pin_referenced(
+    view: &StatementContext,
+    key: &Key,
+    txn: &mut dyn TxnOwner,
+) -> SqlResult<()> {
+    let transaction = writer(txn)?;
+    // The transaction may have dropped it before a deferred check.
+    let Some(table) = table_of(key).and_then(|storage| view.catalog.table_by_storage(storage))
+    else {
+        return Ok(());
+    };
+    let was_pinned = transaction.has_pinned(table.oid, TableLock::RowShare);
+    pin(view, transaction, table.oid, TableLock::RowShare).await?;
+    if view.shared.engine.catalog().current_id() == view.catalog.base_id()
+        || transaction.changes.has_changed(table.oid)
+    {
+        return Ok(());
+    }
+
+    let now = statement_view(&view.shared, Some(transaction)).catalog;
+    let path: Vec<_> = [table].into_iter().chain(view.catalog.partition_ancestors(table)).collect();
+    let holds = keeps_storage(table.oid, &view.catalog, &now)
+        && is_attached(&path, &now)
+        && (was_pinned || has_same_bounds(&path, &now, transaction));
+    if holds { Ok(()) } else { Err(catalog_changed()) }
+}
+
+/// COPY cannot run again, so it begins by pinning all partitions that its foreign keys may look into.
+pub(crate) async fn pin_all_referenced(
+    view: &StatementContext,
+    transaction: &mut Transaction,
+    read: &[(Oid, TableLock)],
+) -> SqlResult<()> {
+    for (oid, _) in read {
+        let Some(table) = view.catalog.table(*oid).filter(|table| table.is_partitioned()) else {
+            continue;
+        };
+        for node in &view.partition_tree(table)?.nodes {
+            pin_to_read(&view.shared, transaction, node.table.oid, TableLock::RowShare).await?;
+        }
+    }
+    Ok(())
+}
+
+fn writer(txn: &mut dyn TxnOwner) -> SqlResult<&mut Transaction> {
+    Transaction::behind(txn).ok_or_else(|| SqlError::internal("a reader cannot pin partitions"))
+}
+
+fn keeps_storage(table: Oid, then: &CatalogSnapshot, now: &CatalogSnapshot) -> bool {
+    let both = then.table(table).zip(now.table(table));
+    both.is_some_and(|(then, now)| has_storage_of(now, then) && !is_superseded(now))
 }
 
 /// Waits for DDL on the table, if need be.
@@ -78,13 +135,11 @@ async fn pin(
     }
 }
 
-/// True if all tables from a leaf up to the root still have their places and triggers.
+/// True if all tables from a leaf up to the root still have their places.
 fn is_attached(path: &[&Arc<Table>], now: &CatalogSnapshot) -> bool {
     path.iter().all(|then| {
-        now.table(then.oid).is_some_and(|now| {
-            (&now.parents, &now.bound, &now.triggers)
-                == (&then.parents, &then.bound, &then.triggers)
-        })
+        now.table(then.oid)
+            .is_some_and(|now| now.parents == then.parents && now.bound == then.bound)
     })
 }
 
@@ -94,7 +149,7 @@ fn has_same_bounds(path: &[&Arc<Table>], now: &CatalogSnapshot, transaction: &Tr
         path.windows(2).filter(|pair| pair[0].bound.as_ref().is_some_and(|bound| bound.is_default));
     defaults.all(|pair| {
         transaction.changes.has_changed(pair[1].oid)
-            || now.table(pair[1].oid).is_some_and(|now| now.version == pair[1].version)
+            || now.table(pair[1].oid).is_some_and(|now| now == pair[1])
     })
 }
 

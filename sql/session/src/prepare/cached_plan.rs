@@ -492,8 +492,7 @@ pub(super) fn written_tables(view: &StatementContext, rel: &LogicalPlan) -> Vec<
         for target in node.targets().into_iter().filter(|t| t.table.kind != TableKind::Virtual) {
             let table = target.table.oid;
             out.insert(table);
-            // Foreign keys act when rows go or change, which a plain INSERT never does.
-            if !matches!(node, LogicalPlan::Insert(insert) if insert.conflict.is_none()) {
+            if foreign_key_tables::may_remove_keys(node) {
                 add_acting(view, table, &mut out);
             }
         }

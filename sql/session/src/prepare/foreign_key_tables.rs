@@ -12,7 +12,12 @@ use std::sync::Arc;
 
 /// The tables that the foreign keys of one operator read.
 pub(super) fn of(view: &StatementContext, node: &LogicalPlan) -> BTreeSet<Oid> {
-    let mut search = Search { view, found: BTreeSet::new(), acted_on: BTreeSet::new() };
+    let mut search = Search {
+        view,
+        found: BTreeSet::new(),
+        expanded: BTreeSet::new(),
+        acted_on: BTreeSet::new(),
+    };
     let routes = if let LogicalPlan::Insert(insert) = node { insert.routes.as_ref() } else { None };
     for sample in routes.iter().flat_map(|routes| &routes.tree.shapes) {
         search.referenced(sample, None);
@@ -43,12 +48,35 @@ pub(super) fn of(view: &StatementContext, node: &LogicalPlan) -> BTreeSet<Oid> {
 
 /// The same for rows that are routed to a partition. `updates`: under DO UPDATE.
 pub(super) fn of_insert(view: &StatementContext, table: &Table, updates: bool) -> BTreeSet<Oid> {
-    let mut search = Search { view, found: BTreeSet::new(), acted_on: BTreeSet::new() };
+    let mut search = Search {
+        view,
+        found: BTreeSet::new(),
+        expanded: BTreeSet::new(),
+        acted_on: BTreeSet::new(),
+    };
     search.referenced(table, None);
     if updates {
         search.referencing(table, None);
     }
     search.found
+}
+
+/// False if an operator neither deletes rows nor changes a key that is referenced.
+pub(super) fn may_remove_keys(node: &LogicalPlan) -> bool {
+    match node {
+        LogicalPlan::Insert(insert) => {
+            insert.conflict.as_ref().is_some_and(|conflict| conflict.update.is_some())
+        }
+        LogicalPlan::Update(update) => {
+            let changed = changed_columns(update);
+            update
+                .target
+                .children
+                .iter()
+                .any(|child| overlaps(changed.as_deref(), &child.key.referenced_columns))
+        }
+        _ => true,
+    }
 }
 
 /// `None` if any column may change, or the row may move.
@@ -68,6 +96,8 @@ fn overlaps(changed: Option<&[ColumnId]>, key: &[ColumnId]) -> bool {
 struct Search<'a> {
     view: &'a StatementContext,
     found: BTreeSet<Oid>,
+    /// Those that were added with their partitions.
+    expanded: BTreeSet<Oid>,
     /// Foreign keys whose actions were followed.
     acted_on: BTreeSet<Oid>,
 }
@@ -76,7 +106,13 @@ impl Search<'_> {
     /// Rows of a table get new values in some columns, or in all.
     fn referenced(&mut self, table: &Table, columns: Option<&[ColumnId]>) {
         let keys = table.enforced_keys().filter(|key| overlaps(columns, &key.columns));
-        keys.for_each(|key| self.add(key.references));
+        for key in keys.filter(|key| !table.is_copy_for_partition(key)) {
+            // An immediate check pins the partitions that it looks into. A commit could not run again after a wait.
+            match key.has_period || key.timing().is_deferrable {
+                true => self.add(key.references),
+                false => _ = self.found.insert(key.references),
+            }
+        }
     }
 
     /// Rows of a table lose their values in some columns, or in all.
@@ -109,7 +145,8 @@ impl Search<'_> {
 
     /// DDL on a partition waits only for those who have pinned that partition.
     fn add(&mut self, oid: Oid) {
-        if self.found.insert(oid)
+        self.found.insert(oid);
+        if self.expanded.insert(oid)
             && let Some(table) = CatalogView::table_by_oid(self.view, oid)
         {
             self.partitions(&table).iter().for_each(|partition| self.add(partition.oid));

@@ -230,6 +230,14 @@ impl Host for StatementContext {
         Box::pin(routing::open_partition(self, partition, txn))
     }
 
+    fn pin_referenced<'a>(
+        &'a self,
+        key: &'a Key,
+        txn: &'a mut dyn TxnOwner,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(routing::pin_referenced(self, key, txn))
+    }
+
     fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>> {
         referential::plan_action(self, action)
     }

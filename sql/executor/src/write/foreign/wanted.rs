@@ -14,7 +14,7 @@ use crate::state::{Cx, State};
 use base::Key;
 use base::api::local::LockMode;
 use base::api::lock::{LockStrength, LockWait};
-use base::layout::{PRIMARY_INDEX, split_key};
+use base::layout::{PRIMARY_INDEX, split_key, table_of};
 use bytes::Bytes;
 use plan::batch::{BATCH_ROWS, BatchBuilder};
 use plan::physical::{SortSlot, WriteTarget};
@@ -203,6 +203,16 @@ impl ParentChecks {
         keys.sort_unstable_by(|a, b| {
             (sources[a.source].1, &a.key).cmp(&(sources[b.source].1, &b.key))
         });
+
+        let mut pinned = None;
+        for WantedKey { key, source, .. } in keys.iter() {
+            let (target, number) = &sources[*source];
+            if target.parents[*number].partitions.is_some()
+                && std::mem::replace(&mut pinned, table_of(key)) != pinned
+            {
+                host.pin_referenced(key, txn).await?;
+            }
+        }
 
         for chunk in self.wanted.keys.chunks(BATCH_ROWS) {
             self.asked.clear();
