@@ -68,6 +68,7 @@ mod notifications;
 mod outage;
 mod overload;
 mod parallel_joins;
+mod partitions;
 mod passwords;
 mod past;
 mod pauses;

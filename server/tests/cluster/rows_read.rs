@@ -174,7 +174,7 @@ async fn ten_times_the_rows_are_not_read() {
 }
 
 /// Scripts of `testdata/sql` in which a line `# reads at most 10` stands above queries. Other tests check the answers.
-const SCRIPTS: [&str; 8] = [
+const SCRIPTS: [&str; 10] = [
     "query/bounded_reads",
     "query/shared_reads",
     "query/simplified_reads",
@@ -183,6 +183,8 @@ const SCRIPTS: [&str; 8] = [
     "indexes/index_conditions",
     "indexes/index_searches",
     "partitions/pruning",
+    "partitions/shared_join",
+    "indexes/brin",
 ];
 
 #[tokio::test]

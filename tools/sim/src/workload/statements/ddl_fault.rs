@@ -52,6 +52,9 @@ async fn strike(connection: &mut Connection, workload: Workload) -> SqlResult<()
     let world = connection.world();
     let ((table, column), how) = (world.pick(targets(workload)), world.pick(&["", "CONCURRENTLY"]));
     let statement = match world.pick(&[0, 0, 1, 2, 3, 4, 5, 5]) {
+        0 if table == "orders" && world.chance(0.7) => {
+            return orders::index_partition(connection, how).await;
+        }
         0 if world.chance(0.5) => format!(
             "CREATE INDEX {how} IF NOT EXISTS {table}_plain ON {table} ({column}) WITH (buckets = 3)"
         ),

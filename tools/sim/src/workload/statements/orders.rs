@@ -15,7 +15,7 @@ pub(super) const TABLES: &str = "
 /// One operation, with its name.
 pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, SqlResult<()>) {
     let order = connection.world().pick(&[1, 2, 3]);
-    let statement = match connection.world().pick(&[0, 0, 1, 2, 3, 3, 4, 5, 5, 6, 6, 6]) {
+    let statement = match connection.world().pick(&[0, 0, 1, 2, 3, 3, 4, 5, 5, 6, 6, 7]) {
         0 => format!("INSERT INTO line VALUES ({id}, {order}); SELECT pg_sleep(1)"),
         1 => format!("INSERT INTO invoice VALUES ({id}, {order})"),
         2 => format!("UPDATE line SET id = -id WHERE of_order = {order}"),
@@ -23,6 +23,10 @@ pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, 
         4 => format!("DELETE FROM orders WHERE id = {order}"),
         // It looks for invoices long after it was planned.
         5 => format!("DELETE FROM orders WHERE id = (SELECT {order} FROM pg_sleep(0.8))"),
+        // It pins its partition long after it was planned.
+        7 => format!(
+            "INSERT INTO orders SELECT {order}, 0 FROM pg_sleep(0.8) ON CONFLICT DO NOTHING"
+        ),
         _ => format!("INSERT INTO orders VALUES ({order}, 0) ON CONFLICT DO NOTHING"),
     };
 
@@ -48,6 +52,12 @@ pub(super) async fn write_after_ddl(connection: &mut Connection, table: &str) ->
     connection.run(statement).await
 }
 
+/// Builds an index on one partition, which leaves the table unfenced. A row that was routed past it would lack its entry.
+pub(super) async fn index_partition(connection: &mut Connection, how: &str) -> SqlResult<()> {
+    connection.run("DROP INDEX IF EXISTS most_orders_own").await?;
+    connection.run(&format!("CREATE INDEX {how} most_orders_own ON most_orders (n)")).await
+}
+
 /// Takes a partition away for a while, if no row refers to it.
 pub(super) async fn detach(connection: &mut Connection) -> SqlResult<()> {
     // An earlier attempt may have left it detached.
@@ -59,8 +69,11 @@ pub(super) async fn detach(connection: &mut Connection) -> SqlResult<()> {
 
 pub(super) async fn audit(connection: &mut Connection) -> SqlResult<()> {
     let query = "SELECT * FROM (SELECT * FROM line UNION ALL SELECT * FROM invoice) child
-        WHERE of_order NOT IN (SELECT id FROM orders)";
+        WHERE of_order NOT IN (SELECT id FROM orders)
+        UNION ALL (SELECT * FROM most_orders EXCEPT SELECT * FROM most_orders WHERE n = 0)";
     let orphans = connection.rows(query).await?;
-    connection.expect(orphans.is_empty(), || format!("rows without their order: {orphans:?}"));
+    connection.expect(orphans.is_empty(), || {
+        format!("rows without their order or index entry: {orphans:?}")
+    });
     Ok(())
 }

@@ -1,0 +1,107 @@
+//! A statement pays for the partitions that it uses, and writes correctly beside DDL on single partitions.
+
+use crate::common::{Cluster, eventually, rows, value};
+use futures::SinkExt;
+use tokio_postgres::Client;
+
+async fn create(client: &Client, partitions: usize) {
+    let mut sql =
+        "CREATE TABLE t (day int, id int, n int, PRIMARY KEY (day, id)) PARTITION BY LIST (day)"
+            .to_owned();
+    for day in 0..partitions {
+        sql += &format!(
+            "; CREATE TABLE t{day} PARTITION OF t (CHECK (day = {day})) FOR VALUES IN ({day})"
+        );
+    }
+    rows(client, &sql).await;
+}
+
+#[tokio::test]
+async fn a_statement_pins_only_its_partitions() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    create(&client, 40).await;
+    rows(&client, "INSERT INTO t SELECT g, 1, 0 FROM generate_series(0, 39) g").await;
+    rows(&client, "CREATE TABLE child (day int, id int, FOREIGN KEY (day, id) REFERENCES t)").await;
+    let pinned = "SELECT string_agg(DISTINCT relname, ' ') FROM pg_locks l JOIN pg_class c ON c.oid = l.relation
+        WHERE relispartition AND pid = pg_backend_pid()";
+
+    for (statement, expected) in [
+        ("SELECT * FROM t WHERE day = $1", "t7"),
+        ("SELECT * FROM t WHERE day BETWEEN $1 AND $1 + 1 FOR UPDATE", "t7 t8"),
+        ("INSERT INTO t SELECT g, 2 FROM generate_series($1, 8) g", "t7 t8"),
+        ("INSERT INTO t VALUES ($1, 1) ON CONFLICT (day, id) DO UPDATE SET n = 1", "t7"),
+        ("INSERT INTO child VALUES ($1, 1)", "t7"),
+        ("UPDATE t SET n = 1 WHERE day = $1", "t7"),
+        ("UPDATE t SET day = 9, id = 2 WHERE day = $1", "t7 t9"),
+        ("DELETE FROM t WHERE day = $1 AND id IN (SELECT id FROM t WHERE day = 3)", "t3 t7"),
+    ] {
+        rows(&client, &format!("DEALLOCATE ALL; PREPARE q (int) AS {statement}")).await;
+        let code = statement.replace("$1", "v").replace("SELECT *", "PERFORM *");
+        for form in [
+            statement.replace("$1", "7"),
+            "EXECUTE q (7)".to_owned(),
+            format!("DO 'DECLARE v int = 7; BEGIN {code}; END'"),
+        ] {
+            rows(&client, &format!("BEGIN; {form}")).await;
+            assert_eq!(value(&client, pinned).await, expected, "{statement} as {form}");
+            rows(&client, "ROLLBACK").await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_copy_goes_on_after_ddl_on_partitions_that_it_had_not_reached() {
+    let cluster = Cluster::start(3).await;
+    let (client, other) = (cluster.client(0).await, cluster.client(1).await);
+    create(&client, 4).await;
+    rows(&client, "CREATE TABLE rest PARTITION OF t DEFAULT; INSERT INTO t SELECT g, -1, 0 FROM generate_series(0, 3) g").await;
+    let copy = async |meanwhile: &str, lines: &'static str| {
+        let mut sink = Box::pin(client.copy_in("COPY t FROM STDIN").await.expect("begins"));
+        rows(&other, meanwhile).await;
+        sink.send(bytes::Bytes::from(lines)).await.expect("sends");
+        sink.as_mut()
+            .finish()
+            .await
+            .map_err(|error| error.code().expect("a code").code().to_owned())
+    };
+
+    let ddl = "CREATE INDEX ON t1 (n); TRUNCATE t2; CREATE INDEX ON t3 ((n + 1)); CREATE TABLE t4 PARTITION OF t FOR VALUES IN (4)";
+    assert_eq!(copy(ddl, "0\t1\t1\n1\t1\t1\n2\t1\t1\n3\t1\t1\n9\t1\t1\n").await, Ok(5));
+    for (ddl, lines, code) in [
+        ("CREATE TABLE t5 PARTITION OF t FOR VALUES IN (5)", "5\t1\t1\n", "23514"),
+        ("ALTER TABLE t0 ADD CHECK (n < 5)", "0\t2\t7\n", "23514"),
+        ("CREATE UNIQUE INDEX ON t2 (n)", "2\t2\t1\n", "23505"),
+    ] {
+        assert_eq!(copy(ddl, lines).await, Err(code.to_owned()), "{ddl}");
+    }
+    assert_eq!(value(&other, "SELECT count(*) FROM t WHERE n = 1 AND n + 1 = 2").await, "5");
+    assert_eq!(value(&other, "SELECT count(*) FROM sharddb.check('t')").await, "0");
+}
+
+#[tokio::test]
+async fn an_insert_finds_the_partition_that_was_added_while_it_waited() {
+    let cluster = Cluster::start(3).await;
+    let (client, other) = (cluster.client(0).await, cluster.client(1).await);
+    create(&client, 1).await;
+    rows(&client, "CREATE TABLE rest PARTITION OF t DEFAULT").await;
+    let is_waiting = format!(
+        "SELECT cardinality(pg_blocking_pids({})) > 0",
+        value(&client, "SELECT pg_backend_pid()").await
+    );
+
+    for (day, level) in [(1, "READ COMMITTED"), (2, "REPEATABLE READ")] {
+        rows(&other, &format!("BEGIN; CREATE TABLE t{day} PARTITION OF t FOR VALUES IN ({day})"))
+            .await;
+        let commit = async {
+            eventually(level, async || value(&other, &is_waiting).await == "t").await;
+            rows(&other, "COMMIT").await;
+        };
+        let insert = format!(
+            "BEGIN ISOLATION LEVEL {level}; INSERT INTO t VALUES (0, {day}), ({day}, 1); COMMIT"
+        );
+        tokio::join!(rows(&client, &insert), commit);
+    }
+    let places = "SELECT string_agg(tableoid::regclass::text, ' ' ORDER BY day) FROM t";
+    assert_eq!(value(&other, places).await, "t0 t0 t1 t2");
+}
