@@ -112,6 +112,11 @@ pub fn row_span(table: &Table) -> Span {
     layout::index_span(table.storage_id, layout::PRIMARY_INDEX)
 }
 
+/// Every chunk of a table's large values.
+pub fn chunk_span(table: &Table) -> Span {
+    layout::index_span(table.storage_id, layout::CHUNK_INDEX)
+}
+
 /// Every entry of an index; of the primary key, every row.
 pub fn index_span(table: &Table, index: &Index) -> Span {
     layout::index_span(table.storage_id, index.id)
@@ -316,6 +321,11 @@ impl RowReader {
         let needed = entry_columns(table, index);
         reader.wanted.retain(|(id, _)| needed.binary_search(id).is_ok());
         Ok(reader)
+    }
+
+    /// The columns that it decodes. Their [large values](crate::large_values) have to be inline.
+    pub fn columns(&self) -> Vec<ColumnId> {
+        self.wanted.iter().map(|(id, _)| *id).collect()
     }
 
     /// A datum for each of [`Table::columns`].

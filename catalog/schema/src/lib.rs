@@ -10,6 +10,7 @@ mod copied;
 mod definitions;
 pub mod descriptor;
 pub mod fence;
+pub mod large_values;
 pub mod layout;
 pub mod map;
 mod membership;

@@ -11,6 +11,9 @@ use types::{Datum, SqlError, SqlResult, sqlstate, tuple};
 
 const BLOCK_BYTES_MAX: usize = 64 << 10;
 
+/// A row with its large values. An entry of a change log has two, and must stay below 1 GiB.
+pub(crate) const ROW_BYTES_MAX: usize = 500 << 20;
+
 /// The size of the blocks of short statements. A single key keeps its whole block alive.
 const KEPT_BYTES: usize = 4 << 10;
 
@@ -35,7 +38,8 @@ impl RowEncoder {
         Ok(Key(self.blocks.copy(&self.key)))
     }
 
-    /// Dropped columns are not stored. An updated row has a [`STAMP`].
+    /// Dropped columns are not stored. An updated row has a [`STAMP`]. All values are inline: see
+    /// [`crate::large_values::externalize`].
     pub fn row_value(
         &mut self,
         table: &Table,
@@ -45,7 +49,7 @@ impl RowEncoder {
         let columns = table.columns.iter().zip(row).filter(|(column, _)| !column.is_dropped);
         let columns = columns.map(|(column, datum)| (column.id, datum));
         let columns = columns.chain(stamp.map(|stamp| (STAMP, stamp)));
-        encode_value(&mut self.tuples, &mut self.blocks, columns)
+        encode_value(&mut self.tuples, &mut self.blocks, columns, ROW_BYTES_MAX)
     }
 
     /// Gives the entries of a row in a secondary index: one, or any number if it is a GIN index. The predicate of a
@@ -78,9 +82,10 @@ impl RowEncoder {
             return search_keys::put(table, index, row, |key| visit(key, &[]));
         }
 
-        // An entry is no larger than its row, whose size was checked.
         self.set_entry_key(table, index, row)?;
-        visit(&self.key, self.tuples.encode(stored_values(&mut self.stored, table, index, row)));
+        let value = self.tuples.encode(stored_values(&mut self.stored, table, index, row));
+        check_size("row", value.len(), VALUE_BYTES_MAX)?;
+        visit(&self.key, value);
         Ok(())
     }
 
@@ -88,7 +93,7 @@ impl RowEncoder {
     pub fn entry(&mut self, table: &Table, index: &Index, row: &[Datum]) -> SqlResult<IndexEntry> {
         let (key, is_unique) = self.entry_key(table, index, row)?;
         let columns = stored_values(&mut self.stored, table, index, row);
-        let value = encode_value(&mut self.tuples, &mut self.blocks, columns)?;
+        let value = encode_value(&mut self.tuples, &mut self.blocks, columns, VALUE_BYTES_MAX)?;
         Ok(IndexEntry { key, value, is_unique })
     }
 
@@ -180,6 +185,7 @@ fn encode_value<'a>(
     tuples: &mut tuple::Encoder,
     blocks: &mut Blocks,
     columns: impl Iterator<Item = (ColumnId, &'a Datum)> + Clone,
+    bytes_max: usize,
 ) -> SqlResult<Bytes> {
     let value = tuples.encode(columns);
     if value.len() <= BLOCK_BYTES_MAX {
@@ -187,13 +193,17 @@ fn encode_value<'a>(
     }
 
     let mut value = tuples.take();
-    if value.len() > VALUE_BYTES_MAX {
-        let size = value.len();
-        let message = format!("row is too big: size {size}, maximum size {VALUE_BYTES_MAX}");
-        return Err(SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message));
-    }
+    check_size("row", value.len(), bytes_max)?;
     value.shrink_to_fit();
     Ok(value.into())
+}
+
+pub(crate) fn check_size(what: &str, size: usize, most: usize) -> SqlResult<()> {
+    if size <= most {
+        return Ok(());
+    }
+    let message = format!("{what} is too big: size {size}, maximum size {most}");
+    Err(SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message))
 }
 
 /// Memory for keys and values. Blocks grow with the output, so a single row wastes none.

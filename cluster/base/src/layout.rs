@@ -16,6 +16,8 @@ pub const TABLE_DATA: u8 = 0x08;
 pub const PRIMARY_INDEX: u16 = 1;
 /// No index: its keys tell where rows have moved, and are never more than tombstones.
 pub const FORWARDING_INDEX: u16 = 0;
+/// No index either: the [chunks](crate::chunks) of a table's large values.
+pub const CHUNK_INDEX: u16 = u16::MAX;
 /// First OID for objects that users create, as in PostgreSQL.
 pub const FIRST_USER_OID: u32 = 16384;
 

@@ -6,6 +6,7 @@
 
 pub mod api;
 pub mod change_log;
+pub mod chunks;
 mod clock;
 pub mod codec;
 pub mod colocation;

@@ -1,5 +1,6 @@
 //! The interface through which `shard` runs plan fragments, which only the SQL layer understands.
 
+use crate::chunks::Chunk;
 use crate::{KvResult, StoredRows};
 use bytes::Bytes;
 use std::any::Any;
@@ -35,6 +36,17 @@ pub trait FragmentRun: Send {
         }
         Ok(RowFlow::Continue)
     }
+    /// The chunks that it needs of a row with references; `None` if it rejects the row anyway. Without them the
+    /// methods above fail with [`crate::KvError::unresolved`].
+    fn chunks_of(&mut self, _key: &[u8], _value: &[u8]) -> KvResult<Option<Vec<Chunk>>> {
+        Ok(Some(Vec::new()))
+    }
+
+    /// Takes the next row with the values of those chunks.
+    fn push_resolved(&mut self, key: &[u8], value: &[u8], _chunks: &[Bytes]) -> KvResult<RowFlow> {
+        self.push(key, value)
+    }
+
     /// If the next rows may take long: how many of them it wants before the host checks the time.
     fn few_rows(&self) -> Option<usize> {
         None

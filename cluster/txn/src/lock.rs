@@ -433,8 +433,9 @@ impl Txn {
                 let (observed, is_live) = (*observed, value.is_some());
                 let lock = HeldLock { observed, since, is_live, strength, is_needed: false };
                 self.locks.grant(key.clone(), lock);
-                if !is_live {
-                    self.note_tombstone(key, observed);
+                match value {
+                    Some(row) => self.large.note_lock(key, observed, &row.0),
+                    None => self.note_tombstone(key, observed),
                 }
             }
             if is_proposed {

@@ -113,6 +113,7 @@ impl Txn {
         }
         let value = self.get_one(key).await;
         if takes_newest {
+            self.large.candidate_ts = self.optimistic_ts().or(self.view.ts());
             self.view = View::Open;
         }
         value

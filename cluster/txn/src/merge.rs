@@ -1,7 +1,7 @@
 //! Merges the rows of a range with the transaction's own buffered changes.
 
 use crate::buffer::Change;
-use base::{Key, KvResult, Pushdown, RowFlow};
+use base::Key;
 use bytes::Bytes;
 use std::cmp::Ordering;
 
@@ -30,25 +30,6 @@ pub(crate) fn merge<'a>(
         }
         rows.next()
     })
-}
-
-/// Runs a plan fragment over rows on this node. Returns its output, and true if it needs no more
-/// rows.
-pub(crate) fn run_fragment(
-    pushdown: &dyn Pushdown,
-    fragment: &[u8],
-    rows: impl Iterator<Item = (Key, Bytes)>,
-) -> KvResult<(Bytes, bool)> {
-    let mut run = pushdown.start(fragment)?;
-    let mut is_done = false;
-    for (key, value) in rows {
-        // The fragment has enough rows, for example because of a LIMIT.
-        if run.push(&key, &value)? == RowFlow::Done {
-            is_done = true;
-            break;
-        }
-    }
-    Ok((run.finish()?, is_done))
 }
 
 #[cfg(test)]

@@ -138,6 +138,11 @@ impl Txn {
         matches!(self.view, View::Optimistic(_))
     }
 
+    /// The timestamp at which its reads so far hold.
+    pub(crate) fn optimistic_ts(&self) -> Option<Timestamp> {
+        if let View::Optimistic(snapshot) = &self.view { Some(snapshot.ts) } else { None }
+    }
+
     /// Gives up an optimistic snapshot, if there is one. The next read draws another.
     pub fn end_optimistic(&mut self) -> bool {
         let was_optimistic = self.is_optimistic();

@@ -11,15 +11,15 @@ use tokio_postgres::error::SqlState;
 
 const NONE: [&str; 0] = [];
 
-async fn run(client: &Client, sql: &str) {
+pub(crate) async fn run(client: &Client, sql: &str) {
     client.batch_execute(sql).await.unwrap_or_else(|error| panic!("{sql}: {error:?}"));
 }
 
-async fn error_of(client: &Client, sql: &str) -> SqlState {
+pub(crate) async fn error_of(client: &Client, sql: &str) -> SqlState {
     client.batch_execute(sql).await.expect_err(sql).code().expect("a SQLSTATE").clone()
 }
 
-async fn problems(client: &Client, table: &str) -> Vec<String> {
+pub(crate) async fn problems(client: &Client, table: &str) -> Vec<String> {
     let sql = format!(
         "SELECT DISTINCT concat_ws(' ', object_name, problem, detail) FROM sharddb.check('{table}') ORDER BY 1"
     );
@@ -32,13 +32,13 @@ async fn define(client: &Client, name: &str, result: &str) {
     run(client, &format!("CREATE OR REPLACE FUNCTION {name}(n int) RETURNS int {body}")).await;
 }
 
-async fn storage_of(client: &Client, table: &str) -> u32 {
+pub(crate) async fn storage_of(client: &Client, table: &str) -> u32 {
     let sql = format!("SELECT relfilenode FROM pg_class WHERE oid = '{table}'::regclass");
     value(client, &sql).await.parse().expect("a number")
 }
 
 /// The stored keys and values of an index.
-fn export(cluster: &Cluster, storage: u32, index: u16) -> Vec<Value> {
+pub(crate) fn export(cluster: &Cluster, storage: u32, index: u16) -> Vec<Value> {
     let span = index_span(storage, index);
     let [start, end] = [span.start, span.end].map(|key| const_hex::encode(&key[..]));
     let request = format!("GET /debug/export?start={start}&end={end}");
@@ -47,7 +47,7 @@ fn export(cluster: &Cluster, storage: u32, index: u16) -> Vec<Value> {
 }
 
 /// Writes a key and a value below SQL.
-fn ingest(cluster: &Cluster, key: &Value, value: &Value) {
+pub(crate) fn ingest(cluster: &Cluster, key: &Value, value: &Value) {
     let body = format!(
         "{}\n{}\n",
         json!({ "key": key["key"], "value": value["value"] }),

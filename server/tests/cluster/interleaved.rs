@@ -64,6 +64,16 @@ fn sessions_do_the_same_when_every_write_spills() {
 
 #[test]
 #[ignore = "long: make crossed"]
+fn sessions_do_the_same_with_large_values() {
+    assert!(!testkit::is_update(), "only PostgreSQL's results are recorded");
+    let runtime = Arc::new(Runtime::new().expect("a runtime"));
+    let cluster = runtime.block_on(Cluster::start(1));
+    let setup = ["ALTER DATABASE sessions SET sharddb.inline_bytes_max = 0"];
+    testkit::run_scripts(&folder(), || World::new(&runtime, &cluster.url(0), &setup), World::run);
+}
+
+#[test]
+#[ignore = "long: make crossed"]
 fn sessions_do_the_same_without_shortcuts() {
     assert!(!testkit::is_update(), "only PostgreSQL's results are recorded");
     let runtime = Arc::new(Runtime::new().expect("a runtime"));

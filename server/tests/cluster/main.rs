@@ -65,6 +65,7 @@ mod monitoring;
 mod newer_tables;
 mod non_voters;
 mod notifications;
+mod out_of_line;
 mod outage;
 mod overload;
 mod parallel_joins;

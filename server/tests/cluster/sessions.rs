@@ -213,7 +213,7 @@ async fn a_transaction_too_large_fails_alone() {
 async fn a_row_or_key_too_large_is_refused() {
     let cluster = Cluster::start(1).await;
     let client = connect(cluster.nodes[0].sql).await.expect("connects");
-    run(&client, "CREATE TABLE t (id text PRIMARY KEY, v text)").await;
+    run(&client, "CREATE TABLE t (id text PRIMARY KEY, v text STORAGE PLAIN)").await;
     run(&client, "INSERT INTO t VALUES ('a', repeat('x', 33000000)), (repeat('k', 60000), '')")
         .await;
     for row in ["('b', repeat('x', 34000000))", "(repeat('k', 70000), '')"] {

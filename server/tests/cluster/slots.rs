@@ -158,7 +158,10 @@ async fn transactions_come_as_from_postgresql() {
     let buckets =
         "ALTER TABLE t DROP CONSTRAINT t_pkey CASCADE, ADD PRIMARY KEY (id) WITH (buckets = 4);
         ALTER TABLE c ADD FOREIGN KEY (t) REFERENCES t ON DELETE CASCADE ON UPDATE CASCADE";
-    for (database, settings) in [("plain", ""), ("spilling", spills), ("buckets", buckets)] {
+    let large = "SET sharddb.inline_bytes_max = 0";
+    for (database, settings) in
+        [("plain", ""), ("spilling", spills), ("buckets", buckets), ("large", large)]
+    {
         let found = decoded(&cluster.url(1), database, settings).await;
         for (at, line) in wanted.iter().enumerate() {
             assert_eq!(

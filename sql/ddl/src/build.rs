@@ -7,7 +7,7 @@ use super::rewrite::CHUNK_BYTES;
 use base::{Key, KvError, Version, layout as keys};
 use catalog::layout::{RowReader, read_key, row_span};
 use catalog::{CatalogError, Index, Table};
-use executor::{ExecError, RowOrigin};
+use executor::{ExecError, RowOrigin, large_values};
 use sql::execute::internal;
 use sql::load::LoadMode;
 use sql::monitor::sessions::LongCommand;
@@ -27,11 +27,17 @@ impl Ddl<'_> {
             return Err(SqlError::internal("an index is missing from its table"));
         };
 
+        // A predicate may read any column.
+        let reader = match index.predicate {
+            Some(_) => RowReader::new(table)?,
+            None => RowReader::for_entries(table, &index)?,
+        };
+
         // The transaction's snapshot may be older than the fence, and rows committed in between
         // need entries too.
         let mut fresh = self.fresh_reader(table);
         let least = self.shared.guc.lock().derived().spill_bytes.clamp(1, PARALLEL_BYTES_MIN);
-        let (mut page, is_large) = self.read_first_rows(&mut fresh, table, least).await?;
+        let (mut page, is_large) = self.read_first_rows(&mut fresh, &reader, table, least).await?;
         if is_large
             && self.fill_mode() == LoadMode::Apart
             && self.shared.engine.client().active_version() >= Version::INTEGRITY
@@ -42,12 +48,6 @@ impl Ddl<'_> {
                 return Ok(());
             }
         }
-
-        // A predicate may read any column.
-        let reader = match index.predicate {
-            Some(_) => RowReader::new(table)?,
-            None => RowReader::for_entries(table, &index)?,
-        };
 
         let mut writer = fill_writer(&self.view(), table, RowOrigin::Stored, |own| own.id == id)?;
         let (mut load, mut row) = (self.sorted_load(), Vec::new());
@@ -71,6 +71,7 @@ impl Ddl<'_> {
             page = self
                 .read_page(
                     &mut fresh,
+                    &reader,
                     TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) },
                 )
                 .await?;
@@ -82,6 +83,7 @@ impl Ddl<'_> {
     async fn read_first_rows(
         &mut self,
         fresh: &mut Option<Txn>,
+        reader: &RowReader,
         table: &Table,
         bytes: usize,
     ) -> SqlResult<(TxnScanPage, bool)> {
@@ -89,7 +91,11 @@ impl Ddl<'_> {
             (TxnScanPage { resume: Some(row_span(table)), ..TxnScanPage::default() }, 0);
         while let Some(span) = all.resume.take_if(|_| read < bytes) {
             let page = self
-                .read_page(fresh, TxnScan { limit_bytes: bytes as u64, ..TxnScan::forward(span) })
+                .read_page(
+                    fresh,
+                    reader,
+                    TxnScan { limit_bytes: bytes as u64, ..TxnScan::forward(span) },
+                )
                 .await?;
             read += page.rows.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>();
             all.rows.extend(page.rows);
@@ -181,19 +187,24 @@ impl Ddl<'_> {
     }
 
     /// One page of a fenced table as it is now: through [`Ddl::fresh_reader`], or with this
-    /// transaction's own changes.
+    /// transaction's own changes. It has the large values that `reader` decodes.
     pub(super) async fn read_page(
         &mut self,
         fresh: &mut Option<Txn>,
+        reader: &RowReader,
         request: TxnScan,
     ) -> SqlResult<TxnScanPage> {
         let page = match fresh {
-            Some(fresh) => fresh.scan(request).await,
+            Some(fresh) => large_values::scan(request, reader.columns(), fresh).await,
             None => {
                 // Its snapshot may be older than the fence, and would hide rows committed in between.
-                async { ViewScope::latest(&mut self.tx.txn).await?.scan(request).await }.await
+                async {
+                    let mut latest = ViewScope::latest(&mut self.tx.txn).await?;
+                    large_values::scan(request, reader.columns(), &mut latest).await
+                }
+                .await
             }
         };
-        page.map_err(|e| self.kv(e))
+        page.map_err(|e| self.failed(e))
     }
 }

@@ -206,7 +206,8 @@ impl Ddl<'_> {
         let mut next = Some(index_span(source.storages[&table.oid], PRIMARY_INDEX));
         while let Some(span) = next {
             let request = TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) };
-            let page = source.txn.scan(request).await.map_err(|error| self.kv(error))?;
+            let page = executor::large_values::scan(request, reader.columns(), source.txn).await;
+            let page = page.map_err(|error| self.failed(error))?;
             for (_, value) in &page.rows {
                 let value = types::tuple::renumber(value, &references, &number)?;
                 let mut row = reader.read(&value)?;

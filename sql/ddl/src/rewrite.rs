@@ -55,7 +55,7 @@ impl Ddl<'_> {
 
         while let Some(span) = next {
             let request = TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) };
-            let page = self.read_page(&mut fresh, request).await?;
+            let page = self.read_page(&mut fresh, &reader, request).await?;
             for (_, value) in &page.rows {
                 let row = change.change(reader.read(value)?, &mut *self.tx).await;
                 let row = row.map_err(|error| self.failed(error))?;

@@ -8,7 +8,7 @@ use super::copied_rows::RowSource;
 use backup::displaced_oids;
 use base::Key;
 use base::api::increment::{Counter, IncrementOp};
-use base::layout::{PRIMARY_INDEX, index_span};
+use base::layout::{CHUNK_INDEX, PRIMARY_INDEX, index_span};
 use catalog::layout::{IndexEntry, row_id_key, sequence_key};
 use catalog::{CatalogSnapshot, Database, Descriptor, Oid, Table, TableKind, large_objects};
 use sql::state::errors::catalog_changed;
@@ -120,8 +120,9 @@ impl Ddl<'_> {
             || old.stored_columns().any(|column| column.ty.oid > BUILT_IN_MAX);
 
         let mut load = self.sorted_load();
-        for index in
-            std::iter::once(PRIMARY_INDEX).chain(old.secondary_indexes().map(|index| index.id))
+        for index in [PRIMARY_INDEX, CHUNK_INDEX]
+            .into_iter()
+            .chain(old.secondary_indexes().map(|index| index.id))
         {
             let mut next = Some(index_span(old.storage_id, index));
             while let Some(span) = next {
@@ -132,7 +133,7 @@ impl Ddl<'_> {
                 for (key, value) in page.rows {
                     let mut key = key.to_vec();
                     key[1..5].copy_from_slice(&new.storage_id.to_be_bytes());
-                    let value = match is_rewritten && !value.is_empty() {
+                    let value = match is_rewritten && index != CHUNK_INDEX && !value.is_empty() {
                         true => {
                             types::tuple::renumber(&value, &references, &|oid| numbers.of(oid))?
                                 .into()

@@ -24,6 +24,7 @@ mod grouping;
 pub mod host;
 mod keys;
 mod kv;
+pub mod large_values;
 mod one_time;
 mod op;
 mod owner;

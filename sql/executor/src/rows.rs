@@ -3,11 +3,13 @@
 use crate::pushdown::Reader;
 use crate::reuse::BatchPool;
 use base::Key;
+use base::chunks::has_references;
 use base::codec::CodecError;
 use functions::vector::Vector;
 use plan::Batch;
 use plan::expr::Expr;
 use plan::physical::{Scan, ScanColumn};
+use schema::large_values::with_placeholders;
 use types::{Datum, SqlResult, SqlType, tuple};
 
 /// Decodes rows of one table into slots.
@@ -68,6 +70,8 @@ pub(crate) struct BatchDecoder {
     reader: Reader,
     /// The row's key is one more slot.
     with_key: bool,
+    /// The columns whose references decode as placeholders.
+    unread: Vec<u32>,
     /// Empty between calls.
     columns: Vec<Vector>,
 }
@@ -75,7 +79,8 @@ pub(crate) struct BatchDecoder {
 impl BatchDecoder {
     pub(crate) fn new(scan: &Scan, with_key: bool) -> BatchDecoder {
         let columns = scan.columns.iter().map(|c| (c.id, c.ty, c.missing.clone())).collect();
-        BatchDecoder { reader: Reader::new(columns, false), with_key, columns: Vec::new() }
+        let unread = scan.columns.iter().filter(|c| c.is_unread).map(|c| c.id).collect();
+        BatchDecoder { reader: Reader::new(columns, false), with_key, unread, columns: Vec::new() }
     }
 
     pub(crate) fn decode<V: AsRef<[u8]>>(
@@ -87,7 +92,13 @@ impl BatchDecoder {
         self.columns.extend(self.reader.types().iter().map(|ty| pool.vector(*ty)));
         let (mut keys, mut count) = (self.with_key.then(|| pool.vector(SqlType::BYTEA)), 0);
         for (key, value) in rows {
-            self.reader.push(&[], value.as_ref(), &mut self.columns)?;
+            let row = value.as_ref();
+            if has_references(row) && !self.unread.is_empty() {
+                let row = with_placeholders(row, |id| self.unread.contains(&id))?;
+                self.reader.push(&[], &row, &mut self.columns)?;
+            } else {
+                self.reader.push(&[], row, &mut self.columns)?;
+            }
             if let Some(keys) = &mut keys {
                 keys.push(Datum::Bytea(key.0));
             }

@@ -1,6 +1,6 @@
 //! `pg_relation_size` and its kin: the store's estimate for one replica, compressed and with old versions.
 
-use base::layout::PRIMARY_INDEX;
+use base::layout::{CHUNK_INDEX, PRIMARY_INDEX};
 use catalog::{Index, Oid, Relation, Table, TableKind};
 use sql::monitor::{Answer, Question, gather};
 use sql::resolve::statement_context::StatementContext;
@@ -85,7 +85,7 @@ async fn measure(view: &StatementContext, tables: Vec<&Arc<Table>>) {
         table
             .secondary_indexes()
             .map(|index| index.id)
-            .chain([PRIMARY_INDEX])
+            .chain([PRIMARY_INDEX, CHUNK_INDEX])
             .map(|id| (table.storage_id, id))
             .collect::<Vec<_>>()
     };
@@ -145,7 +145,7 @@ fn indexes(view: &StatementContext, table: &Table) -> u64 {
 }
 
 fn rows(view: &StatementContext, table: &Table) -> u64 {
-    stored(view, table, PRIMARY_INDEX)
+    stored(view, table, PRIMARY_INDEX) + stored(view, table, CHUNK_INDEX)
 }
 
 /// The rows are their primary key's index. In PostgreSQL the first page says where the tree begins.
@@ -155,8 +155,9 @@ fn entries(view: &StatementContext, table: &Table, index: &Index) -> u64 {
 
 /// The store may overlook a few rows.
 fn stored(view: &StatementContext, table: &Table, index: u16) -> u64 {
-    let has_rows =
-        !table.is_partitioned() && view.counted_rows(table.oid).is_some_and(|rows| rows > 0);
+    let has_rows = index != CHUNK_INDEX
+        && !table.is_partitioned()
+        && view.counted_rows(table.oid).is_some_and(|rows| rows > 0);
     let bytes = view.shared.sizes.lock().1.get(&(table.storage_id, index)).copied();
     bytes.unwrap_or(0).max(has_rows.into()).next_multiple_of(PAGE_BYTES)
 }

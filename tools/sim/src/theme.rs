@@ -43,13 +43,16 @@ pub enum Theme {
     Recovery,
     /// Sessions insert a child and update its parent, or a parent that others refer to.
     ForeignKeys,
+    /// Values of a few bytes are stored out of line.
+    LargeValues,
     /// Ranges split, merge and move, but nothing fails and no client cancels. So each error needs another cause.
     Faultless,
 }
 
 impl Theme {
     /// Those that bring their own workload in SQL. The first that a run has counts.
-    pub(crate) const WITH_WORKLOAD: [Theme; 9] = [
+    pub(crate) const WITH_WORKLOAD: [Theme; 10] = [
+        Theme::LargeValues,
         Theme::ForeignKeys,
         Theme::CachedTables,
         Theme::Delegation,

@@ -50,7 +50,7 @@ pub struct Column {
     pub is_inherited: bool,
     /// Privileges for the column alone; `None` before the first GRANT.
     pub acl: Option<Vec<AclItem>>,
-    /// What SET STATISTICS, SET STORAGE and SET COMPRESSION have said. It is shown and changes nothing.
+    /// What SET STATISTICS has said.
     pub statistics_target: Option<i32>,
     /// The letter of `attstorage`; 0 for the type's own.
     pub storage: u8,

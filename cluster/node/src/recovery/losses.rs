@@ -50,6 +50,9 @@ fn objects(catalog: &CatalogSnapshot) -> Vec<(Span, String)> {
     for table in catalog.tables().filter(|table| !table.is_partitioned()) {
         let name = qualified(catalog, table);
         objects.push((index_span(table.storage_id, PRIMARY_INDEX), format!("table {name}")));
+        if table.stored_columns().any(|column| column.storage_letter() != b'p') {
+            objects.push((catalog::layout::chunk_span(table), format!("large values of {name}")));
+        }
         for index in table.secondary_indexes() {
             objects.push((
                 index_span(table.storage_id, index.id),

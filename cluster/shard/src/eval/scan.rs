@@ -3,14 +3,14 @@
 
 use super::overlay::{Overlay, is_crowded};
 use super::read::{self, ReadView};
-use super::scan_page::{Feed, Page};
+use super::scan_page::{Feed, Page, References};
 use super::{merged, scan_blocks};
 use crate::call::{Call, near_part};
 use crate::conflict::Outcome;
 use crate::sequencer::latches::LatchSpans;
 use base::api::ReadAt;
 use base::api::scan::{ScanRequest, ScanResponse};
-use base::{Key, KvResult, RowBuffer, Span};
+use base::{Key, KvError, KvResult, RowBuffer, Span};
 use storage::mvcc::{self, ScanMode};
 
 /// About how many versions a page covers while there are many intents.
@@ -24,7 +24,17 @@ pub(super) async fn run(call: &Call, request: ScanRequest) -> KvResult<ScanRespo
     // Several pages may be wanted of one task at once.
     base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
     let spans = [page_span(call, &request)?];
-    let look = |read_view: &ReadView<'_>| evaluate(call, read_view, &request, &spans[0], None);
+    let look = |read_view: &ReadView<'_>| {
+        let attempt = |references| evaluate(call, read_view, &request, &spans[0], None, references);
+        let mut page = attempt(References::Unexpected);
+        for next in [References::Resolved(&read_view.view.snapshot), References::Returned] {
+            if page.as_ref().is_err_and(KvError::is_unresolved) {
+                page = attempt(next);
+            }
+        }
+        page
+    };
+
     let (mut page, read_ts) = read::read(call, request.at, LatchSpans::spans(&spans), look).await?;
     page.read_ts = read_ts;
     Ok(page)
@@ -39,7 +49,7 @@ pub(super) fn try_run(
     let spans = [page_span(call, request).ok()?];
     let look = |read_view: &ReadView<'_>| {
         rows.clear();
-        evaluate(call, read_view, request, &spans[0], Some(&mut *rows))
+        evaluate(call, read_view, request, &spans[0], Some(&mut *rows), References::Unexpected)
     };
     let (page, read_ts) = read::try_read(call, request.at, LatchSpans::spans(&spans), look)?;
     Some(ScanResponse { read_ts, ..page })
@@ -62,6 +72,7 @@ fn evaluate(
     request: &ScanRequest,
     own: &Span,
     buffer: Option<&mut RowBuffer>,
+    references: References<'_>,
 ) -> KvResult<Outcome<ScanResponse>> {
     let (snapshot, at) = (&read_view.view.snapshot, read_view.at);
     let part = &mvcc::without_deleted(snapshot, own, at, request.reverse);
@@ -75,7 +86,8 @@ fn evaluate(
 
     // The intents of a range may all belong to another table.
     let has_many = has_many && is_crowded(read_view, part, way)?;
-    let (mut page, mut span, mut last) = (Page::start(call, request, buffer)?, part.clone(), None);
+    let (mut page, mut span, mut last) =
+        (Page::start(call, request, buffer, references)?, part.clone(), None);
 
     // A page with a limit of rows has to end at any one of them.
     if !request.reverse && request.limit_rows == 0 && page.fragment().is_some() {
@@ -103,6 +115,10 @@ fn evaluate(
 
     let wanted = &request.span;
     let resume = match (last, request.reverse) {
+        (Some(next), false) if page.lacks_last_row => Some(Span::new(next, wanted.end.clone())),
+        (Some(next), true) if page.lacks_last_row => {
+            Some(Span::new(wanted.start.clone(), next.after()))
+        }
         (Some(last), reverse) => behind(wanted, reverse, &last),
         (None, false) if span.end < part.end => Some(Span::new(span.end, wanted.end.clone())),
         (None, true) if part.start < span.start => {

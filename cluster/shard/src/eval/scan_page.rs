@@ -2,10 +2,15 @@
 
 use crate::call::Call;
 use base::api::scan::{ScanRequest, ScanResponse};
+use base::chunks::{Chunk, has_references, total_bytes};
 use base::codec::Blob;
-use base::{FragmentRun, Key, KvResult, MonoTime, RowBuffer, RowFlow, Span, StoredRows};
+use base::{
+    FragmentRun, Key, KvError, KvResult, MonoTime, RowBuffer, RowFlow, Span, StoredRows, Timestamp,
+};
+use bytes::Bytes;
 use std::ops::ControlFlow;
-use storage::mvcc::RowSink;
+use storage::Snapshot;
+use storage::mvcc::{self, RowSink};
 
 /// What a row takes in a page besides its bytes.
 const ROW_OVERHEAD: usize = 16;
@@ -18,6 +23,19 @@ const LOOK_EVERY: u64 = 128;
 
 /// Rows that a fragment takes at once: after them it looks at the time.
 const AT_ONCE_MAX: u64 = 1_024;
+
+/// Rows with more bytes of large values are left to the coordinator, which reads them in several messages.
+const RESOLVED_BYTES_MAX: usize = 4 << 20;
+
+/// What a page does about the large values that its fragment reads. Each is tried if the one before it fails.
+#[derive(Clone, Copy)]
+pub(super) enum References<'a> {
+    Unexpected,
+    /// They are read from this node's store, whichever replica has them.
+    Resolved(&'a Snapshot),
+    /// The coordinator gets the rows, and runs the fragment.
+    Returned,
+}
 
 /// Puts the rows of a scan on a page.
 pub(super) struct Feed<'p, 'a> {
@@ -75,6 +93,9 @@ pub(super) struct Page<'a> {
     bytes: usize,
     bytes_max: usize,
     is_done: bool,
+    references: References<'a>,
+    /// It ends in front of the last row that it was given.
+    pub(super) lacks_last_row: bool,
 }
 
 enum Sink<'a> {
@@ -82,6 +103,8 @@ enum Sink<'a> {
     Buffer(&'a mut RowBuffer),
     Rows(Vec<(Key, Blob)>),
     Fragment(Box<dyn FragmentRun>),
+    /// The fragment only tells which large values count towards the page.
+    Unresolved(Vec<(Key, Blob)>, Box<dyn FragmentRun>),
 }
 
 impl<'a> Page<'a> {
@@ -89,6 +112,7 @@ impl<'a> Page<'a> {
         call: &'a Call,
         request: &ScanRequest,
         buffer: Option<&'a mut RowBuffer>,
+        references: References<'a>,
     ) -> KvResult<Page<'a>> {
         let unlimited = |limit: u64| if limit == 0 { u64::MAX } else { limit };
         let mut rows_max = unlimited(request.limit_rows);
@@ -96,6 +120,10 @@ impl<'a> Page<'a> {
         // A newer node may send what this one cannot run. It gets the rows, and runs it itself.
         let pushdown = &call.replica.env.pushdown;
         let sink = match request.fragment.as_ref().and_then(|bytes| pushdown.start(bytes).ok()) {
+            Some(run) if matches!(references, References::Returned) => {
+                rows_max = rows_max.min(AT_ONCE_MAX);
+                Sink::Unresolved(Vec::new(), run)
+            }
             Some(run) => {
                 // A fragment with a strict WHERE may read many rows before it returns one.
                 rows_max = rows_max.min(call.config().fragment_rows_max);
@@ -110,7 +138,18 @@ impl<'a> Page<'a> {
         let bytes_max = usize::try_from(unlimited(request.limit_bytes)).unwrap_or(usize::MAX);
         let bytes_max = bytes_max.min(call.config().page_bytes_max);
         let (rows_read, bytes) = (0, 0);
-        Ok(Page { call, sink, ends: None, rows_read, rows_max, bytes, bytes_max, is_done: false })
+        Ok(Page {
+            call,
+            sink,
+            ends: None,
+            rows_read,
+            rows_max,
+            bytes,
+            bytes_max,
+            is_done: false,
+            references,
+            lacks_last_row: false,
+        })
     }
 
     /// Most rows and bytes that it takes.
@@ -125,7 +164,8 @@ impl<'a> Page<'a> {
     /// Its fragment, if that takes blocks.
     pub(super) fn fragment(&mut self) -> Option<&mut dyn FragmentRun> {
         let Sink::Fragment(run) = &mut self.sink else { return None };
-        if run.takes_blocks() { Some(&mut **run) } else { None }
+        let is_direct = matches!(self.references, References::Unexpected);
+        if is_direct && run.takes_blocks() { Some(&mut **run) } else { None }
     }
 
     /// The fragment was given so many rows.
@@ -144,6 +184,12 @@ impl<'a> Page<'a> {
 
     /// Takes a row; breaks when the page is full.
     pub(super) fn push(&mut self, key: &[u8], value: &[u8]) -> KvResult<ControlFlow<()>> {
+        if let References::Resolved(snapshot) = self.references
+            && has_references(value)
+        {
+            return self.push_resolved(snapshot, key, value);
+        }
+
         self.rows_read += 1;
         let mut is_slow = false;
         match &mut self.sink {
@@ -152,8 +198,14 @@ impl<'a> Page<'a> {
                 self.bytes += key.len() + value.len() + ROW_OVERHEAD;
             }
             Sink::Rows(rows) => {
-                rows.push((Key::copy_from(key), bytes::Bytes::copy_from_slice(value).into()));
+                rows.push((Key::copy_from(key), Bytes::copy_from_slice(value).into()));
                 self.bytes += key.len() + value.len() + ROW_OVERHEAD;
+            }
+            Sink::Unresolved(rows, run) => {
+                if let Some(chunks) = run.chunks_of(key, value)? {
+                    rows.push((Key::copy_from(key), Bytes::copy_from_slice(value).into()));
+                    self.bytes += key.len() + value.len() + ROW_OVERHEAD + total_bytes(&chunks);
+                }
             }
             Sink::Fragment(run) => {
                 self.ends.get_or_insert_with(|| end_of_page(self.call));
@@ -169,9 +221,33 @@ impl<'a> Page<'a> {
         Ok(self.flow(is_late))
     }
 
+    /// The same for a row with references. The page ends in front of it if this node lacks a chunk.
+    fn push_resolved(
+        &mut self,
+        snapshot: &Snapshot,
+        key: &[u8],
+        value: &[u8],
+    ) -> KvResult<ControlFlow<()>> {
+        let Sink::Fragment(run) = &mut self.sink else { return Err(KvError::unresolved()) };
+        if let Some(chunks) = run.chunks_of(key, value)? {
+            let Some(values) = local_chunks(snapshot, &chunks)? else {
+                self.lacks_last_row = true;
+                return (self.rows_read > 0)
+                    .then_some(ControlFlow::Break(()))
+                    .ok_or_else(KvError::unresolved);
+            };
+            self.is_done = run.push_resolved(key, value, &values)? == RowFlow::Done;
+        }
+
+        self.took(1);
+        Ok(self.flow(self.is_late()))
+    }
+
     /// Rows that [`Page::push_rows`] may take now; `None` when there is no fragment to take them.
     fn room_at_once(&self) -> Option<usize> {
-        let Sink::Fragment(run) = &self.sink else { return None };
+        let (Sink::Fragment(run), References::Unexpected) = (&self.sink, self.references) else {
+            return None;
+        };
         let room = (self.rows_max - self.rows_read).clamp(1, AT_ONCE_MAX) as usize;
         Some(run.few_rows().map_or(room, |few| few.min(room)))
     }
@@ -202,7 +278,7 @@ impl<'a> Page<'a> {
     pub(super) fn finish(self, resume: Option<Span>, cuts: Vec<Key>) -> KvResult<ScanResponse> {
         let (rows, output) = match self.sink {
             Sink::Buffer(_) => (Vec::new(), None),
-            Sink::Rows(rows) => (rows, None),
+            Sink::Rows(rows) | Sink::Unresolved(rows, _) => (rows, None),
             Sink::Fragment(run) => (Vec::new(), Some(run.finish()?.into())),
         };
         Ok(ScanResponse {
@@ -212,7 +288,7 @@ impl<'a> Page<'a> {
             cuts,
             done: self.is_done,
             // `run` replaces this by the timestamp of the read.
-            read_ts: base::Timestamp::ZERO,
+            read_ts: Timestamp::ZERO,
             rows_read: self.rows_read,
         })
     }
@@ -221,4 +297,17 @@ impl<'a> Page<'a> {
 /// When the page of a fragment ends that takes its first row now.
 fn end_of_page(call: &Call) -> MonoTime {
     call.now() + call.config().fragment_time_max
+}
+
+/// A chunk's key determines its content, so this needs neither a latch nor a lease.
+fn local_chunks(snapshot: &Snapshot, chunks: &[Chunk]) -> KvResult<Option<Vec<Bytes>>> {
+    if total_bytes(chunks) > RESOLVED_BYTES_MAX {
+        return Ok(None);
+    }
+
+    // As for many keys, which keeps them out of the row cache.
+    let mut reader = mvcc::Reader::for_keys(snapshot, usize::MAX);
+    let read =
+        |chunk: &Chunk| Ok(reader.get(&chunk.key, Timestamp::MAX)?.and_then(|own| own.value));
+    chunks.iter().map(read).collect()
 }

@@ -21,10 +21,11 @@ impl Txn {
             self.confirm().await?;
             self.refuse_shadowed(&|key| requests.iter().any(|own| own.span.contains(key))).await?;
             if let Some(copy) = self.local_copy(&all).await? {
-                return requests
-                    .into_iter()
-                    .map(|request| self.scan_copy(request, &copy))
-                    .collect();
+                let mut pages = Vec::with_capacity(requests.len());
+                for request in requests {
+                    pages.push(self.scan_copy(request, &copy).await?);
+                }
+                return Ok(pages);
             }
 
             // As in `scan`: a long one draws, and a fragment may have failed on a row that the final snapshot lacks.
@@ -60,8 +61,9 @@ impl Txn {
         };
 
         let mut pages = Vec::with_capacity(answers.len());
-        for (request, part) in answers {
-            self.note_part(&request, &part);
+        answers.iter().for_each(|(request, part)| self.note_part(request, part));
+        for (request, mut part) in answers {
+            self.finish_run(&mut part).await?;
             let mut page = TxnScanPage::default();
             page.resume = part.add_to(&request.span.start, &mut page);
             for (range, node) in page.ranges.iter().zip(&page.nodes) {

@@ -1,6 +1,7 @@
 //! Scans: page by page through the ranges of a span, or a page of many ranges at once.
 
 mod each;
+mod local_run;
 mod scanner;
 
 use crate::backoff::Backoff;
@@ -35,7 +36,7 @@ impl Txn {
             if let Some(copy) = self.local_copy(&request.span).await? {
                 let clock = &self.core.env.clock;
                 base::yield_if_due(|| clock.is_time_slice_over()).await;
-                return self.scan_copy(request, &copy);
+                return self.scan_copy(request, &copy).await;
             }
 
             // A long scan draws: the later it did, the more it would have to refresh.
@@ -101,18 +102,19 @@ impl Txn {
     }
 
     /// The next page of a copy.
-    fn scan_copy(&mut self, mut request: TxnScan, copy: &SpanCopy) -> KvResult<TxnScanPage> {
+    async fn scan_copy(&mut self, mut request: TxnScan, copy: &SpanCopy) -> KvResult<TxnScanPage> {
         let plan = ReadPlan { at: ReadAt::Snapshot(copy.ts) };
         let mut page = TxnScanPage::default();
         self.begin_page(request.spans().filter(|_| copy.is_shared));
         let resume = loop {
-            let part = self
+            let mut part = self
                 .scanner(plan)
                 .past_deleted(&request, page.rows_read)
                 .in_copy(&request, copy)?;
             if copy.is_shared {
                 self.note_read(&request_part(&request, part.resume.as_ref()));
             }
+            self.finish_run(&mut part).await?;
             match part.add_to(&request.span.start, &mut page) {
                 Some(rest) if page.rows.is_empty() && page.outputs.is_empty() => {
                     request.span = rest
@@ -136,7 +138,7 @@ impl Txn {
         loop {
             let plan = self.plan_read(&request.span, 1).await?;
             let scanner = self.scanner(plan).past_deleted(&request, page.rows_read);
-            let part = match scanner.one_range(&request).await {
+            let mut part = match scanner.one_range(&request).await {
                 Ok(part) => part,
                 Err(Failed::Recut { .. }) => {
                     backoff.recut(&self.core.env).await?;
@@ -147,6 +149,7 @@ impl Txn {
 
             self.accept(ReadTimes::default().with(part.read_ts)).await?;
             self.note_part(&request, &part);
+            self.finish_run(&mut part).await?;
             let resume = part.add_to(&request.span.start, &mut page);
             match resume {
                 // An empty page would only make the caller ask again.
@@ -197,8 +200,9 @@ impl Txn {
         };
 
         let mut page = TxnScanPage::default();
+        answers.iter().for_each(|(request, part)| self.note_part(request, part));
         for (request, mut part) in answers {
-            self.note_part(&request, &part);
+            self.finish_run(&mut part).await?;
             let cuts = std::mem::take(&mut part.cuts);
             if let Some(rest) = part.add_to(&request.span.start, &mut page) {
                 page.more.extend(part_at(rest, cuts));

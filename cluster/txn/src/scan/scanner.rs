@@ -1,10 +1,11 @@
 //! Reads the part of a scan that lies in one span of a range.
 
+use super::local_run::LocalRun;
 use super::{PAGE_BYTES, touch};
 use crate::backoff::Backoff;
 use crate::buffer::{Change, Visibility, WriteBuffer};
 use crate::client::Core;
-use crate::merge::{merge, run_fragment};
+use crate::merge::merge;
 use crate::meta_client::mismatch;
 use crate::read::ReadPlan;
 use crate::scan_types::{TxnScan, TxnScanPage};
@@ -88,8 +89,16 @@ impl Scanner<'_> {
 
     /// Reads one page of a copy, without a request.
     pub(super) fn in_copy(&self, request: &TxnScan, copy: &SpanCopy) -> KvResult<Part> {
+        match self.read_copy(request, copy, true) {
+            Err(error) if error.is_unresolved() => self.read_copy(request, copy, false),
+            part => part,
+        }
+    }
+
+    /// `is_direct`: the fragment takes the rows as they are stored.
+    fn read_copy(&self, request: &TxnScan, copy: &SpanCopy, is_direct: bool) -> KvResult<Part> {
         let is_merged = self.buffer.range(&request.span, self.visibility).next().is_some();
-        let fragment = request.fragment.as_ref().filter(|_| !is_merged);
+        let fragment = request.fragment.as_ref().filter(|_| is_direct && !is_merged);
         let mut run =
             fragment.map(|fragment| self.core.env.pushdown.start(fragment)).transpose()?;
         let limit_bytes = if request.limit_bytes == 0 { PAGE_BYTES } else { request.limit_bytes };
@@ -130,7 +139,7 @@ impl Scanner<'_> {
 
     /// Merges own changes in and runs the fragment here where the range could not.
     fn finish(&self, request: &TxnScan, mut part: Part, is_merged: bool) -> KvResult<Part> {
-        // A range that does not know the fragment's functions has sent rows instead of its output.
+        // A range that lacks the fragment's functions or large values has sent rows instead of its output.
         let is_refused = request.fragment.is_some() && part.output.is_none();
         if !is_merged && !is_refused {
             return Ok(part);
@@ -152,8 +161,8 @@ impl Scanner<'_> {
         match &request.fragment {
             None => part.rows = page.collect(),
             Some(fragment) => {
-                let (output, has_enough) = run_fragment(&*self.core.env.pushdown, fragment, page)?;
-                (part.output, is_done) = (Some(output), has_enough);
+                let run = LocalRun::over(self.core.env.pushdown.start(fragment)?, page)?;
+                is_done = part.run.insert(run).is_done;
             }
         }
 
@@ -208,7 +217,9 @@ pub(super) struct Part {
     sent: Option<Sent>,
     pub(super) read_ts: base::Timestamp,
     rows: Vec<(base::Key, bytes::Bytes)>,
-    output: Option<bytes::Bytes>,
+    pub(super) output: Option<bytes::Bytes>,
+    /// See [`crate::Txn::finish_run`].
+    pub(super) run: Option<LocalRun>,
     pub(super) resume: Option<Span>,
     /// What the range has not looked at, even if nobody wants it.
     pub(super) unread: Option<Span>,
@@ -226,6 +237,7 @@ impl Part {
             output: response.output.map(|output| output.0),
             unread: response.resume.clone().filter(|rest| !rest.is_empty()),
             resume: response.resume.filter(|rest| !rest.is_empty() && !response.done),
+            run: None,
             cuts: response.cuts,
             rows_read: response.rows_read,
         }
@@ -233,6 +245,7 @@ impl Part {
 
     /// Adds itself to a page; answers what is left to read. `start` is where it begins.
     pub(super) fn add_to(self, start: &Key, page: &mut TxnScanPage) -> Option<Span> {
+        assert!(self.run.is_none(), "the fragment has finished");
         page.rows.extend(self.rows);
         page.starts.extend(self.output.is_some().then(|| start.clone()));
         page.outputs.extend(self.output);

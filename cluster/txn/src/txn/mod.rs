@@ -15,6 +15,7 @@ use crate::client::Core;
 use crate::commit::Spilled;
 use crate::gateways::UsedRanges;
 use crate::keeper::KeptLocks;
+use crate::large_values::LargeValues;
 use crate::locks::LockSet;
 use crate::private::PrivateSpans;
 use crate::read_log::ReadLog;
@@ -122,6 +123,7 @@ pub struct Txn {
     pub(crate) reads: ReadLog,
     /// Locked keys that were emptied after the snapshot ([`crate::shadowed`]).
     pub(crate) shadowed: BTreeSet<Key>,
+    pub(crate) large: LargeValues,
     pub(crate) private: PrivateSpans,
     pub(crate) cache: CacheUse,
     pub(crate) disabled: Shortcuts,
@@ -166,6 +168,7 @@ impl Txn {
             kept: None,
             reads: ReadLog::default(),
             shadowed: BTreeSet::new(),
+            large: LargeValues::default(),
             private: PrivateSpans::default(),
             cache: CacheUse::default(),
             disabled: Shortcuts::default(),

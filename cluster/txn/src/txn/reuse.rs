@@ -45,6 +45,7 @@ impl Txn {
             touched: _,
             used: _,
             watch: _,
+            large: _,
             next_savepoint: _,
         } = self
         else {
@@ -71,6 +72,7 @@ impl Txn {
     /// Like [`crate::TxnClient::begin`], but it keeps its watch.
     pub fn begin_again(&mut self, isolation: Isolation) {
         self.buffer.reset_timeline();
+        self.large.candidate_ts = None;
         (self.isolation, self.used, self.next_savepoint) = (isolation, UsedRanges::begin(), 1);
         (self.keeps_hidden, self.is_alone, self.follower_reads) = (false, false, false);
         (self.lock_timeout, self.spill_bytes, self.disabled) =

@@ -51,6 +51,7 @@ impl Txn {
 
     /// Writes a value whatever is there: index entries that their row's lock guards.
     pub fn put_unconditional(&mut self, key: Key, value: Bytes) {
+        self.large.note_write(&key);
         self.buffer.change(key, Change::Put(value), Guard::Free);
     }
 

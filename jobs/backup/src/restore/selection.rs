@@ -5,7 +5,7 @@
 
 use super::Restore;
 use super::contents::Contents;
-use base::layout::{FIRST_USER_OID, PRIMARY_INDEX, split_key, table_of};
+use base::layout::{CHUNK_INDEX, FIRST_USER_OID, PRIMARY_INDEX, split_key, table_of};
 use base::meta_api::IdKind;
 use base::{Key, Span, Version};
 use bytes::Bytes;
@@ -196,7 +196,7 @@ impl Selection {
                     .iter()
                     .filter(|_| needs_entries)
                     .map(|index| index.id)
-                    .chain([PRIMARY_INDEX])
+                    .chain([PRIMARY_INDEX, CHUNK_INDEX])
                     .collect(),
                 is_rewritten: is_renumbered && has_types || !references.is_empty(),
                 references,
@@ -248,7 +248,7 @@ impl Selection {
 
         // The entries of GIN indexes have no value.
         let value = match value {
-            Some(row) if storage.is_rewritten && !row.is_empty() => Some(
+            Some(row) if storage.is_rewritten && index != CHUNK_INDEX && !row.is_empty() => Some(
                 types::tuple::renumber(&row, &storage.references, &|oid| self.number(oid))?.into(),
             ),
             value => value,

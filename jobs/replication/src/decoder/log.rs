@@ -44,8 +44,8 @@ impl LogReader {
         self.has_header
     }
 
-    /// Sends the entries that end in the next chunk.
-    pub(super) async fn send(&mut self, chunk: &[u8], output: &mut Output) -> JobResult<()> {
+    /// Sends the entries that end in the next chunk. After false or an error, a call with an empty one sends the rest.
+    pub(super) async fn send(&mut self, chunk: &[u8], output: &mut Output) -> JobResult<bool> {
         self.rest.extend_from_slice(chunk);
         if !std::mem::replace(&mut self.has_header, true) {
             let (header, size) = header_of(chunk)?;
@@ -55,16 +55,19 @@ impl LogReader {
         }
 
         while let Some((entry, size)) = read_frame(&self.rest)? {
-            self.rest.advance(size);
+            if output.fetched_bytes >= super::STEP_BYTES {
+                return Ok(false);
+            }
             while self.undone.front().is_some_and(|(_, end)| *end <= self.number) {
                 self.undone.pop_front();
             }
             if self.undone.front().is_none_or(|(start, _)| self.number < *start) {
                 self.send_entry(entry, output).await?;
             }
+            self.rest.advance(size);
             self.number += 1;
         }
-        Ok(())
+        Ok(true)
     }
 
     async fn send_entry(&mut self, entry: LogEntry, output: &mut Output) -> JobResult<()> {

@@ -7,6 +7,7 @@
 //! on the bounds of its window.
 
 mod catalogs;
+mod large_values;
 mod log;
 mod net;
 mod output;
@@ -19,6 +20,8 @@ use crate::slot::SlotStatistics;
 use crate::{EPOCH_MICROS, Lsn};
 use base::api::changes::Change;
 use base::change_log::{chunk_number, log_span};
+use base::chunks::has_references;
+use base::layout::table_of;
 use base::oracle_time::{ClockSample, wall_at};
 use base::{BoxFuture, MonoTime, Span, Timestamp};
 use catalog::layout::row_span;
@@ -85,6 +88,9 @@ struct Window {
     catalogs: Catalogs,
     /// `None` once all changes are gathered.
     feed: Option<Feed>,
+    /// A page and a record that the next step goes on with.
+    page: Option<Vec<Change>>,
+    unfinished: Option<Record>,
     sorter: Sorter,
     net: NetChanges,
     /// The commit that is being sent, its log, and its tables whose rows are still to be sent as a whole.
@@ -102,7 +108,12 @@ impl Decoder {
         host: Box<dyn DecoderHost>,
     ) -> JobResult<Decoder> {
         let position = from.timestamp();
-        let output = Output::new(Arc::new(catalog.as_of(position).await?), options, host);
+        let output = Output::new(
+            catalog.client().clone(),
+            Arc::new(catalog.as_of(position).await?),
+            options,
+            host,
+        );
         Ok(Decoder {
             client: catalog.client().clone(),
             position,
@@ -135,7 +146,11 @@ impl Decoder {
             None if upto > self.position => self.open(upto).await?,
             None => {}
             Some(true) => self.gather().await?,
-            Some(false) => self.send().await?,
+            Some(false) => match self.send().await {
+                // The position has passed these messages, so they must leave before a keepalive tells it.
+                Err(error) if error.is_transient() && !self.output.messages.is_empty() => {}
+                sent => sent?,
+            },
         }
         Ok(std::mem::take(&mut self.output.messages))
     }
@@ -152,14 +167,29 @@ impl Decoder {
         spans.push(log_span(self.output.options.database));
         let feed = Some(self.client.feed(spans, self.position, upto).with_previous());
         let (net, commit, log, refills) = Default::default();
-        self.window = Some(Window { upto, catalogs, feed, sorter, net, commit, log, refills });
+        self.window = Some(Window {
+            upto,
+            catalogs,
+            feed,
+            page: None,
+            unfinished: None,
+            sorter,
+            net,
+            commit,
+            log,
+            refills,
+        });
         Ok(())
     }
 
     async fn gather(&mut self) -> JobResult<()> {
         let Some(window) = &mut self.window else { return Ok(()) };
         let Some(feed) = &mut window.feed else { return Ok(()) };
-        if let Some(changes) = feed.next().await? {
+        if window.page.is_none() {
+            window.page = feed.next().await?;
+        }
+        window.resolve_keys(&self.client).await?;
+        if let Some(changes) = window.page.take() {
             let Output { options, host, statistics, .. } = &mut self.output;
             window.add(changes, options)?;
             let limits = host.limits();
@@ -182,12 +212,16 @@ impl Decoder {
     async fn send(&mut self) -> JobResult<()> {
         let (Some(window), output) = (&mut self.window, &mut self.output) else { return Ok(()) };
         let mut bytes = 0;
-        while bytes < STEP_BYTES {
+        output.fetched_bytes = 0;
+        while bytes + output.fetched_bytes < STEP_BYTES {
             if !window.refills.is_empty() {
                 return window.refill(&self.client, output).await;
             }
 
-            let record = window.sorter.next().await?;
+            let record = match window.unfinished.take() {
+                None => window.sorter.next().await?,
+                unfinished => unfinished,
+            };
             let ts = record.as_ref().map_or(window.upto.next(), |record| record.ts);
             if ts != window.commit {
                 let time = wall_at(&self.samples.1, ts).unwrap_or(ts.millis() * 1000) as i64
@@ -209,6 +243,23 @@ impl Decoder {
 }
 
 impl Window {
+    /// Fetches the large values in the unique keys of the page's updates.
+    async fn resolve_keys(&mut self, client: &TxnClient) -> JobResult<()> {
+        let Some(page) = &mut self.page else { return Ok(()) };
+        for Change { key, ts, value, previous } in page {
+            if let (Some(old), Some(new)) = (previous, value)
+                && (has_references(&old.0) || has_references(&new.0))
+                && let Some((_, table)) =
+                    self.catalogs.table(table_of(key).unwrap_or_default(), *ts)
+            {
+                let columns = unique::key_columns(table);
+                large_values::resolve(client, (table, *ts), &columns, &mut old.0).await?;
+                large_values::resolve(client, (table, *ts), &columns, &mut new.0).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Takes a page of the feed. The keys of logs come before those of rows.
     fn add(&mut self, changes: Vec<Change>, options: &Options) -> JobResult<()> {
         for change in changes {
@@ -227,10 +278,19 @@ impl Window {
 
     async fn send(&mut self, record: Record, output: &mut Output) -> JobResult<()> {
         match record.step {
-            Step::Log => self.log.send(&record.new.unwrap_or_default(), output).await?,
+            Step::Log => {
+                self.unfinished = Some(Record::new(record.ts, Step::Log, 0, None, None));
+                if self.log.send(&record.new.unwrap_or_default(), output).await? {
+                    self.unfinished = None;
+                }
+            }
             Step::Count => output.expect_changes(record.number.into()),
             Step::Catalog => self.send_renewed(record.ts, output)?,
-            _ => self.send_version(record, output).await?,
+            _ => {
+                self.unfinished = Some(record.clone());
+                self.send_version(record, output).await?;
+                self.unfinished = None;
+            }
         }
         Ok(())
     }
@@ -267,7 +327,7 @@ impl Window {
         &mut self,
         Record { ts, step, number, old, new, .. }: Record,
         output: &mut Output,
-    ) -> SqlResult<()> {
+    ) -> JobResult<()> {
         let found = self.catalogs.table(number, ts).filter(|(_, table)| self.log.lacks(table.oid));
         let Some((catalog, table)) = found else { return Ok(()) };
 
@@ -294,7 +354,13 @@ impl Window {
             let page = txn
                 .scan(TxnScan { limit_bytes: STEP_BYTES as u64, ..TxnScan::forward(span) })
                 .await?;
-            for (_, row) in page.rows {
+            for (key, row) in page.rows {
+                if let Some((_, unsent)) = self.refills.last_mut() {
+                    unsent.start = key;
+                }
+                if output.fetched_bytes >= STEP_BYTES {
+                    return Ok(());
+                }
                 output.change(&table, None, Some(row)).await?;
             }
             rest = page.resume;

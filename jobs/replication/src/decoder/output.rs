@@ -1,20 +1,28 @@
 //! Makes the messages for the changes of a transaction.
 
 use super::catalogs::types_of;
+use super::large_values::resolve;
 use super::route::Route;
 use super::{DecoderHost, Options};
 use crate::Lsn;
 use crate::pgoutput::{Message, OldRow, Relation, Value};
 use crate::slot::SlotStatistics;
 use base::change_log::BLOCK_POSITIONS;
+use base::chunks::has_references;
 use base::{Span, Timestamp};
 use bytes::Bytes;
+use catalog::large_values::with_placeholders;
 use catalog::{Actions, CatalogSnapshot, Oid, Table};
+use jobs::JobResult;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use txn::TxnClient;
 use types::{Datum, Drafts, Settings, SqlResult};
 
 pub(super) struct Output {
+    client: TxnClient,
+    /// The large values of this step.
+    pub fetched_bytes: usize,
     pub options: Options,
     pub host: Box<dyn DecoderHost>,
     /// Of the change that is being sent, and what follows from it.
@@ -62,11 +70,14 @@ impl Positions {
 
 impl Output {
     pub(super) fn new(
+        client: TxnClient,
         catalog: Arc<CatalogSnapshot>,
         options: Options,
         mut host: Box<dyn DecoderHost>,
     ) -> Output {
         Output {
+            client,
+            fetched_bytes: 0,
             settings: host.enter(&catalog),
             types: types_of(&catalog),
             options,
@@ -178,11 +189,26 @@ impl Output {
     pub(super) async fn change(
         &mut self,
         table: &Arc<Table>,
-        old: Option<Bytes>,
-        new: Option<Bytes>,
-    ) -> SqlResult<()> {
+        mut old: Option<Bytes>,
+        mut new: Option<Bytes>,
+    ) -> JobResult<()> {
+        // This may fail and be repeated, so it comes before any effect.
+        let route = self.route(table)?;
+        for (row, is_old) in [(&mut old, true), (&mut new, false)] {
+            if let (Some(route), Some(row)) = (&route, row)
+                && has_references(row)
+            {
+                let columns = route.needed_columns(table, is_old);
+                self.fetched_bytes +=
+                    resolve(&self.client, (table, self.commit), &columns, row).await?;
+                if has_references(row) {
+                    *row = with_placeholders(row, |_| true)?.into_owned().into();
+                }
+            }
+        }
+
         self.positions.count += 1;
-        let Some(route) = self.route(table)? else { return Ok(()) };
+        let Some(route) = route else { return Ok(()) };
         self.statistics.total_bytes +=
             old.iter().chain(&new).map(|row| row.len() as u64).sum::<u64>();
 

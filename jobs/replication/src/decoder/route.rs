@@ -39,6 +39,16 @@ pub(super) fn memberships(
 }
 
 impl Route {
+    /// The columns of an old or new row that are sent, or that a filter may read.
+    pub(super) fn needed_columns(&self, table: &Table, is_old: bool) -> Vec<u32> {
+        if self.memberships.iter().any(|own| own.filter().is_some()) {
+            return self.reader.columns();
+        }
+        let sent = self.places.iter().zip(&self.relation.columns);
+        let sent = sent.filter(|(_, column)| !is_old || self.is_full || column.is_key);
+        sent.map(|(place, _)| table.columns[*place].id).collect()
+    }
+
     /// `None` if the table is not published.
     pub(super) fn of(
         catalog: &CatalogSnapshot,

@@ -33,7 +33,7 @@ pub(super) enum Step {
 wire_enum!(Step { Catalog = 1, Delete = 2, Vacate = 3, Update = 4, Insert = 5, Log = 6, Count = 7 });
 
 /// A change.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Record {
     pub ts: Timestamp,
     pub step: Step,

@@ -8,6 +8,7 @@ use super::catalogs::types_of;
 use base::Timestamp;
 use base::layout::PRIMARY_INDEX;
 use bytes::Bytes;
+use catalog::large_values::with_placeholders;
 use catalog::layout::{RowReader, index_entry, is_stored_alike};
 use catalog::{CatalogSnapshot, Oid, Table};
 use std::collections::BTreeMap;
@@ -84,7 +85,8 @@ impl UniqueKeys {
         };
 
         types.apply(|| {
-            let (old, new) = (reader.read(old)?, reader.read(new)?);
+            let read = |row: &[u8]| reader.read(&with_placeholders(row, |_| true)?);
+            let (old, new) = (read(old)?, read(new)?);
             let mut moves = Vec::new();
             for index in unique {
                 // Any two values of an exclusion constraint may conflict, so all count as one key.
@@ -113,4 +115,10 @@ impl UniqueKeys {
             Ok(moves)
         })
     }
+}
+
+/// The columns whose large values [`UniqueKeys`] needs.
+pub(super) fn key_columns(table: &Table) -> Vec<u32> {
+    let keys = table.indexes.iter().filter(|index| index.is_unique || index.is_exclusion());
+    keys.flat_map(|index| &index.columns).map(|key| key.column).collect()
 }

@@ -30,6 +30,8 @@ struct Mode {
     has_small_pages: bool,
     spills: bool,
     copies: bool,
+    /// Values of a few bytes are stored out of line.
+    has_large_values: bool,
     /// No shortcut is taken, and no cache of rows is used.
     is_unoptimised: bool,
 }
@@ -40,6 +42,7 @@ const EVERYTHING: Mode = Mode {
     has_small_pages: true,
     spills: true,
     copies: true,
+    has_large_values: false,
     is_unoptimised: false,
 };
 const NOTHING: Mode = Mode {
@@ -48,6 +51,7 @@ const NOTHING: Mode = Mode {
     has_small_pages: false,
     spills: false,
     copies: false,
+    has_large_values: false,
     is_unoptimised: false,
 };
 
@@ -95,6 +99,27 @@ fn a_sample_without_shortcuts() {
 #[ignore = "long: make crossed"]
 fn all_without_shortcuts() {
     run_all(Mode { is_unoptimised: true, ..NOTHING }, files());
+}
+
+#[test]
+fn a_sample_with_large_values() {
+    let names = std::env::var("FILES").unwrap_or_else(|_| "out_of_line,copied_oids".into());
+    run_all(
+        Mode { nodes: 3, has_large_values: true, ..EVERYTHING },
+        choose(all_files(), Some(&names)).expect("scripts"),
+    );
+}
+
+#[test]
+#[ignore = "long: make crossed"]
+fn all_with_large_values_alone() {
+    run_all(Mode { has_large_values: true, ..NOTHING }, files());
+}
+
+#[test]
+#[ignore = "long: make crossed"]
+fn all_with_large_values_and_everything() {
+    run_all(Mode { has_large_values: true, ..EVERYTHING }, files());
 }
 
 fn run_all(mode: Mode, files: Vec<PathBuf>) {
@@ -160,6 +185,10 @@ async fn start(mode: Mode) -> Cluster {
             "ALTER ROLE postgres SET sharddb.disabled_shortcuts = 'all'",
         )
         .await;
+    }
+    if mode.has_large_values {
+        rows(&cluster.client(0).await, "ALTER ROLE postgres SET sharddb.inline_bytes_max = 2")
+            .await;
     }
     if mode.spills {
         rows(

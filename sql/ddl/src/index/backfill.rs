@@ -14,8 +14,10 @@ use crate::messages::duplicates_in_index;
 use crate::rewrite::CHUNK_BYTES;
 use base::api::lock::{LockStrength, LockWait};
 use base::{Key, Span};
+use catalog::large_values::externalize;
 use catalog::layout::{IndexEntry, RowReader, index_span, row_key, row_span, row_value};
 use catalog::{Index, Table};
+use executor::large_values::{self, resolve, shorten, values_of};
 use executor::{FillWriter, RowExpr, RowOrigin};
 use sql::common::checksum::Checksum;
 use sql::monitor::sessions::LongCommand;
@@ -160,14 +162,25 @@ impl Ddl<'_> {
     ) -> SqlResult<Option<Span>> {
         let mut reader = self.shared.engine.client().begin(Isolation::RepeatableRead, true);
         let at = reader.snapshot().await.map_err(|error| self.kv(error))?;
+        let end = span.end.clone();
         let request =
             TxnScan { limit_rows: rows, limit_bytes: BATCH_BYTES, ..TxnScan::forward(span) };
-        let page = reader.scan(request).await.map_err(|error| self.kv(error))?;
+        let mut page = reader.scan(request).await.map_err(|error| self.kv(error))?;
+
+        let read = match pass {
+            Pass::Columns(_) => RowReader::new(table)?.columns(),
+            Pass::Entries(entries) => entries.columns(table),
+        };
+        shorten(&mut page, end, &read).map_err(|error| self.failed(error))?;
+        let stored = page.rows.clone();
+        let resolved =
+            resolve(table.storage_id, values_of(&mut page.rows), || read, &mut reader).await;
+        resolved.map_err(|error| self.failed(error))?;
 
         match pass {
             Pass::Columns(columns) => {
                 let txn = self.begin_batch(Isolation::ReadCommitted, rows)?;
-                self.put_columns(txn, table, columns, &page).await?;
+                self.put_columns(txn, table, columns, &page, &stored).await?;
             }
             Pass::Entries(entries) => {
                 self.shared.advance(
@@ -211,18 +224,20 @@ impl Ddl<'_> {
         table: &Table,
         columns: &mut [(usize, RowExpr)],
         page: &TxnScanPage,
+        unresolved: &[(Key, bytes::Bytes)],
     ) -> SqlResult<()> {
         // The expressions are computed before any row is locked. Rows that writers have filled are left alone.
         let reader = RowReader::new(table)?;
         let (mut keys, mut values) = (Vec::new(), Vec::new());
-        for (key, stored) in &page.rows {
-            let mut row = reader.read(stored)?;
+        for ((key, stored), (_, resolved)) in unresolved.iter().zip(&page.rows) {
+            let mut row = reader.read(resolved)?;
             for (place, expr) in columns.iter_mut() {
                 let value = expr.value(&row, &mut *self.tx).await;
                 row[*place] = value.map_err(|error| self.failed(error))?;
             }
-            let filled = row_value(table, &row)?;
-            if filled != *stored {
+            // No value moves out of line, or slots would take this for a change.
+            let filled = externalize(table, key, (&row, &row_value(table, &row)?), stored, None)?;
+            if filled.row != *stored {
                 keys.push(key.clone());
                 values.push((stored, filled));
             }
@@ -234,7 +249,8 @@ impl Ddl<'_> {
         let locked = locked.map_err(|error| self.kv(error))?;
         for ((key, (stored, filled)), locked) in keys.into_iter().zip(values).zip(locked) {
             if matches!(locked, TxnLocked::Held { value: Some(newest), .. } if newest == *stored) {
-                txn.put(key, filled);
+                txn.put(key, filled.row);
+                filled.removed.into_iter().for_each(|chunk| txn.delete_unconditional(chunk));
             }
         }
         txn.commit().await.map(drop).map_err(|error| self.kv(error))
@@ -294,7 +310,8 @@ impl Ddl<'_> {
 
         let mut next = Some(row_span(table));
         while let Some(span) = next {
-            let page = txn.scan(request(span)).await.map_err(|error| self.kv(error))?;
+            let page = large_values::scan(request(span), entries.columns(table), &mut txn).await;
+            let page = page.map_err(|error| self.failed(error))?;
             for (entry, row) in self.entries_of(table, entries, &page).await? {
                 wanted.add(&entry.key, &row);
             }
@@ -323,6 +340,16 @@ impl Ddl<'_> {
 }
 
 impl Entries {
+    /// The columns that it reads of a row.
+    fn columns(&self, table: &Table) -> Vec<u32> {
+        match self.index.predicate {
+            Some(_) => {
+                table.columns.iter().filter(|own| !own.is_dropped).map(|own| own.id).collect()
+            }
+            None => self.reader.columns(),
+        }
+    }
+
     /// The key of the row that the value of an entry names.
     fn row_of(&self, table: &Table, value: &[u8]) -> SqlResult<Key> {
         row_key(table, &self.reader.read(value)?)

@@ -78,7 +78,7 @@ impl Ddl<'_> {
         let (mut fresh, mut next) = (self.fresh_reader(stored), Some(row_span(stored)));
         while let Some(span) = next {
             let request = TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) };
-            let page = self.read_page(&mut fresh, request).await?;
+            let page = self.read_page(&mut fresh, &reader, request).await?;
             for (_, value) in &page.rows {
                 let row = reader.read(value)?;
                 match expr.value(&row, &mut *self.tx).await.map_err(|error| self.failed(error)) {

@@ -97,7 +97,7 @@ impl Ddl<'_> {
         let (mut fresh, mut next) = (self.fresh_reader(table), Some(row_span(table)));
         while let Some(span) = next {
             let request = TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) };
-            let page = self.read_page(&mut fresh, request).await?;
+            let page = self.read_page(&mut fresh, &reader, request).await?;
             for (key, value) in &page.rows {
                 if row_key(table, &reader.read(value)?)? != *key {
                     return Ok(true);

@@ -95,7 +95,11 @@ impl Ddl<'_> {
         let (mut fresh, mut next) = (self.fresh_reader(old), Some(row_span(old)));
         while let Some(span) = next {
             let page = self
-                .read_page(&mut fresh, TxnScan { limit_bytes: 1 << 20, ..TxnScan::forward(span) })
+                .read_page(
+                    &mut fresh,
+                    &reader,
+                    TxnScan { limit_bytes: 1 << 20, ..TxnScan::forward(span) },
+                )
                 .await?;
             for (_, value) in &page.rows {
                 let row = reader.read(value)?;

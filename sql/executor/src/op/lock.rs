@@ -5,6 +5,7 @@ use super::limit::bounds;
 use super::{Operator, Step, build, mismatch};
 use crate::errors::{ExecError, ExecResult};
 use crate::kv::lock_order;
+use crate::large_values::resolve;
 use crate::rows::RowDecoder;
 use crate::state::Cx;
 use crate::write::changes_key;
@@ -16,6 +17,7 @@ use plan::batch::{Batch, BatchBuilder};
 use plan::logical::RowLock;
 use plan::physical::{LockTarget, Op, PhysicalPlan, Recheck};
 use schema::Table;
+use schema::large_values::with_placeholders;
 use schema::layout::RowReader;
 use std::collections::BTreeMap;
 use txn::{RowFate, TxnLocked};
@@ -184,7 +186,8 @@ pub(super) async fn lock_rows(
 
 fn have_same_keys(table: &Table, [old, new]: [&[u8]; 2]) -> SqlResult<bool> {
     let reader = RowReader::new(table)?;
-    Ok(!changes_key(table, &reader.read(old)?, &reader.read(new)?))
+    let read = |row: &[u8]| reader.read(&with_placeholders(row, |_| true)?);
+    Ok(!changes_key(table, &read(old)?, &read(new)?))
 }
 
 /// Finds the changed rows that have got other keys. SKIP LOCKED leaves them out: their mover had locked them.
@@ -250,7 +253,7 @@ async fn recheck_batch(
             continue;
         }
 
-        hand_in(recheck, &found, &mut cx.state.outer)?;
+        hand_in(recheck, &found, cx).await?;
         for (outer, slot) in &recheck.copies {
             cx.state.outer[*outer] = batch.get(*slot, row);
         }
@@ -267,16 +270,24 @@ async fn recheck_batch(
 }
 
 /// Puts the newest version of each target's row among the outer values.
-fn hand_in(recheck: &Recheck, found: &[Option<&LockedRow>], outer: &mut [Datum]) -> ExecResult<()> {
+async fn hand_in(
+    recheck: &Recheck,
+    found: &[Option<&LockedRow>],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
     for own in &recheck.tables {
         match found[own.target].and_then(|row| row.newest.as_ref()) {
             Some((key, value)) if table_of(key) == Some(own.table.storage_id) => {
+                let (mut row, columns) =
+                    (value.clone(), || own.columns.iter().map(|c| c.id).collect());
+                resolve(own.table.storage_id, [&mut row], columns, cx.txn).await?;
+
                 let mut decoder = RowDecoder::new(&own.columns, true);
-                for (place, value) in own.outer.iter().zip(decoder.decode(key, value)?) {
-                    outer[*place] = value.clone();
+                for (place, value) in own.outer.iter().zip(decoder.decode(key, &row)?) {
+                    cx.state.outer[*place] = value.clone();
                 }
             }
-            _ => own.outer.iter().for_each(|place| outer[*place] = Datum::Null),
+            _ => own.outer.iter().for_each(|place| cx.state.outer[*place] = Datum::Null),
         }
     }
     Ok(())

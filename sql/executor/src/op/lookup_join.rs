@@ -6,6 +6,7 @@ use super::{Operator, Step, mismatch};
 use crate::errors::ExecResult;
 use crate::host::TableUse;
 use crate::keys::{KeyBuffer, KeySet, disjoint};
+use crate::large_values::resolve_scanned;
 use crate::reuse::{BatchPool, clear};
 use crate::rows::{BatchDecoder, filters};
 use crate::state::Cx;
@@ -146,6 +147,8 @@ impl LookupOp {
 
     /// The fetched rows that pass the scan's conditions, as it emits them. The lookup forgets the others.
     async fn right_rows(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<Batch> {
+        resolve_scanned(scan, self.lookup.rows.iter_mut().map(|row| &mut row.value), cx.txn)
+            .await?;
         let stored =
             self.lookup.rows.iter_mut().map(|row| (take(&mut row.key), take(&mut row.value)));
         let mut rows = self.decoder.decode(stored, &mut cx.state.pool)?;

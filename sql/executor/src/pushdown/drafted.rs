@@ -1,5 +1,6 @@
 //! Fragments of a transaction that has changed a type: they run with its [`Drafts`].
 
+use base::chunks::Chunk;
 use base::{FragmentRun, KvResult, RowFlow, StoredRows};
 use bytes::Bytes;
 use types::Drafts;
@@ -21,6 +22,14 @@ impl FragmentRun for DraftedRun {
 
     fn push_rows(&mut self, rows: StoredRows<'_>) -> KvResult<RowFlow> {
         self.drafts.apply(|| self.run.push_rows(rows))
+    }
+
+    fn chunks_of(&mut self, key: &[u8], value: &[u8]) -> KvResult<Option<Vec<Chunk>>> {
+        self.drafts.apply(|| self.run.chunks_of(key, value))
+    }
+
+    fn push_resolved(&mut self, key: &[u8], value: &[u8], chunks: &[Bytes]) -> KvResult<RowFlow> {
+        self.drafts.apply(|| self.run.push_resolved(key, value, chunks))
     }
 
     fn few_rows(&self) -> Option<usize> {

@@ -11,7 +11,9 @@ use super::sample::Sample;
 use super::stored::{Reader, ShapedRows};
 use super::top::TopState;
 use super::wire::encode_batch;
+use base::chunks::Chunk;
 use base::codec::CodecError;
+use base::layout::split_key;
 use base::{BlockBuilder, ColumnBlock};
 use base::{FragmentRun, KvError, KvResult, Pushdown, RowFlow, StoredRows, Transport, Version};
 use bytes::Bytes;
@@ -21,6 +23,7 @@ use plan::batch::null_column;
 use plan::batch::{BATCH_ROWS, add_slots};
 use plan::eval::{Env, SearchedArrays, filter_batch};
 use plan::expr::Expr;
+use schema::large_values::{chunks_of, inline, with_placeholders};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType};
@@ -79,6 +82,8 @@ pub(super) struct Run {
     rows_max: usize,
     sink: Sink,
     reader: Reader,
+    /// The ids of the columns, by slot.
+    ids: Vec<u32>,
     /// `None` if it takes no blocks.
     of_blocks: Option<Wanted>,
     /// Rows that came one by one, and on which the filter has not run.
@@ -120,6 +125,7 @@ impl Run {
         let is_costly = fragment.is_costly();
         let of_blocks = fragment.takes_blocks().then(|| Wanted::new(&fragment.columns)).flatten();
         let Fragment { columns, with_key, filter, limit, output, runtime_filters } = fragment;
+        let ids = columns.iter().map(|(id, ..)| *id).collect();
         let reader = Reader::new(columns, with_key);
 
         let mut filtered = BTreeSet::new();
@@ -137,6 +143,7 @@ impl Run {
             rows_max: if is_costly { 1 } else { BATCH_ROWS },
             sink,
             reader,
+            ids,
             of_blocks,
             pending,
             passed,
@@ -225,6 +232,18 @@ impl Run {
         filter_batch(filter, &batch, &env)
     }
 
+    /// True if the filter rejects a row. It fails if that depends on a large value.
+    fn rejects(&mut self, key: &[u8], row: &[u8]) -> SqlResult<bool> {
+        let Some(filter) = &self.filter else { return Ok(false) };
+        let is_unread = |id| self.filtered.iter().all(|slot| self.ids.get(*slot) != Some(&id));
+        let mut columns = self.reader.fresh(1);
+        self.reader.push(key, &with_placeholders(row, is_unread)?, &mut columns)?;
+
+        let env = Env { searched: Some(&self.searched), ..Env::bare(&self.settings) };
+        Ok(filter_batch(filter, &Batch::of_vectors(columns, 1), &env)?
+            .is_some_and(|kept| kept.is_empty()))
+    }
+
     /// Hands on the rows that have passed the filter.
     fn flush_passed(&mut self) -> SqlResult<()> {
         if self.passed.rows == 0 {
@@ -298,6 +317,21 @@ impl FragmentRun for Run {
             rows = rest;
         }
         Ok(RowFlow::Continue)
+    }
+
+    fn chunks_of(&mut self, key: &[u8], value: &[u8]) -> KvResult<Option<Vec<Chunk>>> {
+        let storage = split_key(key).map_or(0, |(storage, ..)| storage);
+        let chunks = chunks_of(storage, value, &self.ids).map_err(damaged)?;
+
+        // An error of the filter comes again when it is this row's turn.
+        Ok((chunks.is_empty() || !self.rejects(key, value).unwrap_or(false)).then_some(chunks))
+    }
+
+    fn push_resolved(&mut self, key: &[u8], value: &[u8], chunks: &[Bytes]) -> KvResult<RowFlow> {
+        match chunks {
+            [] => self.push(key, value),
+            _ => self.push(key, &inline(value, &self.ids, chunks).map_err(sql)?),
+        }
     }
 
     fn takes_blocks(&self) -> bool {

@@ -8,12 +8,15 @@ use super::fragment::{Fragment, put_slots, take_slots};
 use super::run::{FragmentHost, damaged, sql};
 use super::wire::decode_batch;
 use crate::write::fragment::RowProgram;
+use base::chunks::has_references;
 use base::codec::CodecError;
-use base::{FragmentRun, KvResult, RowFlow, StoredRows, Version};
+use base::{FragmentRun, Key, KvResult, RowFlow, StoredRows, Version};
 use bytes::Bytes;
+use plan::batch::add_slots;
 use plan::eval::{Env, SearchedArrays};
 use plan::expr::{Expr, ExprKind};
 use schema::Table;
+use schema::large_values::with_placeholders;
 use schema::wire::Wire;
 use std::collections::BTreeSet;
 use types::tuple::{put_sized, put_varint, take_sized, take_varint};
@@ -58,6 +61,9 @@ pub(crate) fn encode_writing(
     }
     put_exprs(&mut out, &program.checks);
     put_exprs(&mut out, &program.conditions);
+    if let Some(bytes) = settings.inline_bytes_max {
+        put_varint(&mut out, bytes.into());
+    }
     out
 }
 
@@ -69,14 +75,28 @@ pub(super) fn begin(active: Version, bytes: &[u8]) -> Option<KvResult<Box<dyn Fr
 fn start(active: Version, mut bytes: &[u8]) -> KvResult<Box<dyn FragmentRun>> {
     let rest = &mut bytes;
     let drafts = types::take_definitions(rest).map_err(damaged)?;
-    let scan = FragmentHost::start_at(active, take_sized(rest).map_err(damaged)?)?;
+    let encoded = take_sized(rest).map_err(damaged)?;
+    let (scan, filtered) = (FragmentHost::start_at(active, encoded)?, filtered_columns(encoded)?);
     let width = take_varint(rest).map_err(damaged)? as usize;
     let transaction_timestamp = take_varint(rest).map_err(damaged)? as i64;
     let program = drafts.apply(|| take_program(rest, width)).map_err(damaged)?;
 
+    let inline_bytes_max = take_varint(rest).ok().map(|bytes| bytes as u32);
     let allows_newer_values = active >= Version::INTEGRITY;
-    let settings = Settings { transaction_timestamp, allows_newer_values, ..Settings::default() };
-    Ok(with_drafts(Box::new(WritingRun { scan, program, settings }), drafts))
+    let settings = Settings {
+        transaction_timestamp,
+        allows_newer_values,
+        inline_bytes_max,
+        ..Settings::default()
+    };
+    let run = WritingRun { scan, program, settings, filtered, left: BTreeSet::new() };
+    Ok(with_drafts(Box::new(run), drafts))
+}
+
+fn filtered_columns(scan: &[u8]) -> KvResult<Vec<u32>> {
+    let ((scan, _), mut slots) = (Fragment::decode(scan).map_err(damaged)?, BTreeSet::new());
+    scan.filter.iter().for_each(|filter| add_slots(filter, &mut slots));
+    Ok(slots.into_iter().filter_map(|slot| Some(scan.columns.get(slot)?.0)).collect())
 }
 
 /// `width`: how many slots the scan has.
@@ -110,15 +130,28 @@ struct WritingRun {
     scan: Box<dyn FragmentRun>,
     program: RowProgram,
     settings: Settings,
+    /// The columns that the filter reads. A large value there leaves the whole statement to the session.
+    filtered: Vec<u32>,
+    /// Rows with references, which only the session writes.
+    left: BTreeSet<Key>,
 }
 
 impl FragmentRun for WritingRun {
     fn push(&mut self, key: &[u8], value: &[u8]) -> KvResult<RowFlow> {
-        self.scan.push(key, value)
+        if !has_references(value) {
+            return self.scan.push(key, value);
+        }
+        self.left.insert(Key::copy_from(key));
+        let row = with_placeholders(value, |id| !self.filtered.contains(&id)).map_err(damaged)?;
+        self.scan.push(key, &row)
     }
 
     fn push_rows(&mut self, rows: StoredRows<'_>) -> KvResult<RowFlow> {
-        self.scan.push_rows(rows)
+        if !(0..rows.len()).any(|at| has_references(rows.value(at))) {
+            return self.scan.push_rows(rows);
+        }
+        // The fragment of a locking scan has no limit.
+        (0..rows.len()).try_fold(RowFlow::Continue, |_, at| self.push(rows.key(at), rows.value(at)))
     }
 
     fn few_rows(&self) -> Option<usize> {
@@ -130,10 +163,10 @@ impl FragmentRun for WritingRun {
     }
 
     fn finish(self: Box<Self>) -> KvResult<Bytes> {
-        let WritingRun { scan, program, settings } = *self;
+        let WritingRun { scan, program, settings, left, .. } = *self;
         let rows = decode_batch(&scan.finish()?).map_err(damaged)?;
         let searched = SearchedArrays::default();
         let env = Env { searched: Some(&searched), ..Env::bare(&settings) };
-        program.run(&rows, &env).map(Bytes::from).map_err(sql)
+        program.run(&rows, &left, &env).map(Bytes::from).map_err(sql)
     }
 }

@@ -4,26 +4,27 @@ use super::exclusion_order::ExclusionOrder;
 use super::foreign::meets_other_row;
 use super::logged::{LoggedChange, identity_of, in_applicable_order};
 use super::row::belongs;
-use super::triggers::{TriggerOp, check_untouched};
+use super::stored_row::{self, FoundRow};
+use super::triggers::{TriggerOp, already_modified, check_untouched};
 use super::{ENTRY_BYTES, check_size, has_triggers_before_rows, lock_all, spilling};
 use crate::errors::{ExecError, ExecResult};
-use crate::host::TableUse;
+use crate::host::{TableUse, TriggerEvent};
 use crate::reuse;
 use crate::state::Cx;
 use base::Key;
 use base::api::lock::LockStrength;
 use base::change_log::{LogEntry, RowChange};
 use bytes::Bytes;
-use functions::{is_large, offload};
 use plan::batch::BATCH_ROWS;
 use plan::eval::Env;
 use plan::physical::WriteTarget;
 use schema::descriptor::{ColumnId, Index};
+use schema::large_values::references;
 use schema::layout::{self, IndexEntry};
 use schema::{RowEncoder, Table, stored_columns};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use txn::RowMove;
+use txn::{PreviousRow, RowMove};
 use types::Oid;
 use types::{Datum, SqlResult};
 
@@ -38,6 +39,8 @@ pub(super) struct Changes {
     gone: Vec<RemovedEntry>,
     new: Vec<NewEntry>,
     moves: Vec<RowMove>,
+    /// The versions whose references new ones have taken over.
+    replaced: Vec<(Key, Bytes)>,
     /// The unique entries among those that go, until they are locked.
     freed: Vec<Key>,
     /// Rows that lose a key, and may be locked only FOR NO KEY UPDATE.
@@ -102,15 +105,11 @@ impl Changes {
         self.counts_of(target)[0] += 1;
         let before = self.lengths();
         let key = self.encoder.row_key(&target.table, row)?;
-        let value = self.row_value(&target.table, row, None, env)?;
-        self.bytes += ENTRY_BYTES + key.len() + value.len();
-        self.new.push(match target.table.row_id() {
-            Some(_) => NewEntry::Numbered(key, value),
-            None => NewEntry::Insert(key, value),
-        });
-
+        let entry =
+            if target.table.row_id().is_some() { NewEntry::Numbered } else { NewEntry::Insert };
+        let logged = self.put_row(target, entry, (key, None), (row, None), env)?;
         self.insert_entries(target, row, env)?;
-        self.log(target, (None, Some(row)), before, env)
+        self.log(target, (None, Some(row)), logged, before, env)
     }
 
     /// The index entries of a row that has none yet.
@@ -131,22 +130,47 @@ impl Changes {
         Ok(())
     }
 
-    /// A row as it is stored. Copying a large value takes long, so another thread does it.
-    fn row_value(
+    /// Adds a row with its stamp, and the changes of its chunks. Answers what a change log gets.
+    fn put_row(
         &mut self,
-        table: &Arc<Table>,
-        row: &[Datum],
-        stamp: Option<Datum>,
+        target: &WriteTarget,
+        entry: fn(Key, Bytes) -> NewEntry,
+        (key, previous): FoundRow<'_>,
+        row: (&[Datum], Option<Datum>),
         env: &Env<'_>,
-    ) -> SqlResult<Bytes> {
-        if !row.iter().any(is_large) {
-            return self.encoder.row_value(table, row, stamp.as_ref());
+    ) -> SqlResult<Option<Bytes>> {
+        let (inline, stored) =
+            stored_row::encode(&mut self.encoder, (target, &key), row, previous, env)?;
+        let mut logged = target.published_in.map(|_| inline.clone());
+        let Some(stored) = stored else {
+            self.bytes += ENTRY_BYTES + key.len() + inline.len();
+            self.new.push(entry(key, inline));
+            return Ok(logged);
+        };
+
+        if let Some(PreviousRow { value, is_committed }) =
+            previous.filter(|_| stored.keeps_references())
+        {
+            self.replaced.push((key.clone(), value.clone()));
+            // The decoder finds these chunks below the commit. Those of an own write may never become versions.
+            if *is_committed && logged.is_some() {
+                logged = Some(stored.with_new_values(&inline)?);
+            }
         }
-        let (table, row) = (table.clone(), row.to_vec());
-        offload(env.functions, move || {
-            let _reserved = types::memory::reserve_output(&row)?;
-            RowEncoder::default().row_value(&table, &row, stamp.as_ref())
-        })
+
+        self.bytes += ENTRY_BYTES + key.len() + logged.as_ref().unwrap_or(&stored.row).len();
+        self.new.push(entry(key, stored.row));
+        for (key, chunk) in stored.added {
+            self.bytes += ENTRY_BYTES + key.len() + chunk.len();
+            self.new.push(NewEntry::Entry(key, chunk));
+        }
+        stored.removed.into_iter().for_each(|key| self.remove_chunk(key));
+        Ok(logged)
+    }
+
+    fn remove_chunk(&mut self, key: Key) {
+        self.bytes += ENTRY_BYTES + key.len();
+        self.gone.push(RemovedEntry::Entry(key));
     }
 
     /// Takes out inserted rows and their entries, for a load. Their counts and log stay for [`Changes::apply`].
@@ -193,6 +217,7 @@ impl Changes {
         &mut self,
         target: &WriteTarget,
         (old, row): (Option<&[Datum]>, Option<&[Datum]>),
+        value: Option<Bytes>,
         before: (usize, usize),
         env: &Env<'_>,
     ) -> SqlResult<()> {
@@ -201,17 +226,10 @@ impl Changes {
         self.has_new_keys |= self.exclusions.note(at, target, (old, row), env)?;
 
         let (gone, new) = (&self.gone[before.0..], &self.new[before.1..]);
-        let value = new.first().map(|row| {
-            let (NewEntry::Put(_, value)
-            | NewEntry::Insert(_, value)
-            | NewEntry::Numbered(_, value)
-            | NewEntry::Entry(_, value)) = row;
-            value.clone().into()
-        });
         let change = RowChange {
             table: target.table.oid,
             old: old.map(|old| identity_of(&target.table, old)),
-            new: value,
+            new: value.map(Into::into),
             changes_key: old.is_some() && matches!(new, [NewEntry::Insert(..), ..]),
         };
 
@@ -240,7 +258,7 @@ impl Changes {
     pub(super) fn delete(
         &mut self,
         target: &WriteTarget,
-        key: Key,
+        (key, previous): FoundRow<'_>,
         row: &[Datum],
         env: &Env<'_>,
     ) -> SqlResult<()> {
@@ -248,32 +266,40 @@ impl Changes {
         let before = self.lengths();
         self.bytes += ENTRY_BYTES + key.len();
         self.gone.push(RemovedEntry::Row(key));
+        if let Some(previous) = previous {
+            for reference in references(&previous.value)? {
+                reference
+                    .chunks(target.table.storage_id)
+                    .for_each(|chunk| self.remove_chunk(chunk.key));
+            }
+        }
+
         for index in target.table.secondary_indexes() {
             if belongs(target, index, row, env)? {
                 self.remove_entries(&target.table, index, row)?;
             }
         }
-        self.log(target, (Some(row), None), before, env)
+        self.log(target, (Some(row), None), None, before, env)
     }
 
     /// A row that goes to another partition.
     pub(super) fn move_out(
         &mut self,
         target: &WriteTarget,
-        key: Key,
+        (key, previous): FoundRow<'_>,
         row: &[Datum],
         env: &Env<'_>,
     ) -> SqlResult<()> {
         self.moves.push(RowMove { from: key.clone(), to: None });
         self.note_upgrade(key.clone());
-        self.delete(target, key, row, env)
+        self.delete(target, (key, previous), row, env)
     }
 
     /// A row that changes.
     pub(super) fn update(
         &mut self,
         target: &WriteTarget,
-        key: Key,
+        (key, previous): FoundRow<'_>,
         old: &[Datum],
         new: &[Datum],
         env: &Env<'_>,
@@ -284,18 +310,18 @@ impl Changes {
             true => key.clone(),
             false => self.encoder.row_key(&target.table, new)?,
         };
-        let stamp = functions::update_stamp(env.settings);
-        let value = self.row_value(&target.table, new, Some(stamp), env)?;
-        self.bytes += ENTRY_BYTES + new_key.len() + value.len();
-        if new_key == key {
-            self.new.push(NewEntry::Put(new_key, value));
+
         // A row under a new key may meet another one there, which is an error.
+        let entry = if new_key == key {
+            NewEntry::Put
         } else {
             self.moves.push(RowMove { from: key.clone(), to: Some(new_key.clone()) });
             self.gone.push(RemovedEntry::Row(key.clone()));
-            self.new.push(NewEntry::Insert(new_key, value));
             self.has_new_keys = true;
-        }
+            NewEntry::Insert
+        };
+        let stamp = Some(functions::update_stamp(env.settings));
+        let logged = self.put_row(target, entry, (new_key, previous), (new, stamp), env)?;
 
         for index in target.table.secondary_indexes() {
             self.update_entries(target, index, old, new, env)?;
@@ -306,7 +332,7 @@ impl Changes {
         if (self.gone.len() > before.0 || has_period()) && changes_key(&target.table, old, new) {
             self.note_upgrade(key);
         }
-        self.log(target, (Some(old), Some(new)), before, env)
+        self.log(target, (Some(old), Some(new)), logged, before, env)
     }
 
     /// The entries of a changed row in one index.
@@ -545,6 +571,12 @@ impl Changes {
 
         if !self.moves.is_empty() {
             cx.txn.forward_rows(std::mem::take(&mut self.moves));
+        }
+
+        // A write in between may have removed the chunks.
+        if std::mem::take(&mut self.replaced).iter().any(|(key, row)| cx.txn.has_replaced(key, row))
+        {
+            return Err(already_modified(TriggerEvent::Update).into());
         }
 
         // Old keys go first, so that rows can take the keys that others have left.

@@ -9,11 +9,13 @@ use super::row::{
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{second_time, spilling, written};
 use crate::errors::{ExecError, ExecResult};
+use crate::large_values::{resolve, resolve_constrained};
 use crate::op::mismatch;
 use crate::reuse;
 use crate::state::Cx;
 use base::Key;
 use base::api::lock::LockStrength;
+use base::chunks::has_references;
 use base::layout::PRIMARY_INDEX;
 use bytes::Bytes;
 use plan::batch::BATCH_ROWS;
@@ -332,9 +334,10 @@ impl Arbitration<'_> {
         let mut old = take(&mut self.buffers.old);
         match self.held.get(&row_key) {
             // A trigger may have changed the row since it was looked at.
-            Some(Held::Taken(row)) if !cx.txn.is_hidden(&row_key) => {
-                self.reader.read_into(row, &mut old)?
-            }
+            Some(Held::Taken(row)) if !cx.txn.is_hidden(&row_key) => match has_references(row) {
+                true => old = Box::pin(self.read_large(row.clone(), cx)).await?,
+                false => self.reader.read_into(row, &mut old)?,
+            },
             Some(Held::Own) => return self.met_own().map(Some),
             _ => return Ok(None),
         }
@@ -347,6 +350,18 @@ impl Arbitration<'_> {
             }
         }
         Ok(Some(if is_update { Decision::Update(row_key, old) } else { Decision::Nothing }))
+    }
+
+    /// Decodes a row with references. DO NOTHING needs only its keys.
+    async fn read_large(&self, row: Bytes, cx: &mut Cx<'_>) -> ExecResult<Vec<Datum>> {
+        let (target, mut rows) = (self.plan.target, [Some(row)]);
+        if self.conflict.update.is_some() {
+            resolve(target.table.storage_id, rows[0].as_mut(), || self.reader.columns(), cx.txn)
+                .await?;
+        } else {
+            resolve_constrained(target, &mut rows, cx.txn).await?;
+        }
+        Ok(self.reader.read(rows[0].as_deref().unwrap_or_default())?)
     }
 
     /// The row in the way is one that this statement has written.
@@ -470,7 +485,10 @@ impl Arbitration<'_> {
         both.clone_from(&old);
         both.append(&mut excluded);
         both.push(Datum::Null);
+        let mut previous = None;
         if let Some(Held::Taken(stored)) = self.held.get(&row_key) {
+            previous =
+                has_references(stored).then(|| cx.txn.previous_row(&row_key, Some(stored.clone())));
             let last = both.len() - 1;
             types::tuple::read_into(stored, &[(schema::layout::STAMP, last)], &mut both)
                 .map_err(|error| SqlError::internal(error.to_string()))?;
@@ -505,7 +523,7 @@ impl Arbitration<'_> {
         complete(self.plan.target, &mut new, cx).await?;
         know_replaced(self.plan.target, &old, &new, cx).await?;
         let env = cx.state.env();
-        changes.update(self.plan.target, row_key.clone(), &old, &new, &env)?;
+        changes.update(self.plan.target, (row_key.clone(), previous.as_ref()), &old, &new, &env)?;
         self.held.insert(row_key, Held::Own);
 
         // The row leaves its old keys to later rows, and is found by its new ones.

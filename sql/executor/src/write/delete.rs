@@ -4,6 +4,7 @@ use super::changes::Changes;
 use super::inherited_write::tell;
 use super::returning::ReturningRows;
 use super::row::know_entries;
+use super::stored_row::FoundRow;
 use super::target_rows::{Locks, TargetRows};
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{
@@ -122,7 +123,8 @@ impl Work {
                         .iter()
                         .map(|slot| slot.map_or(Datum::Null, |slot| batch.get(slot, at))),
                 );
-                if self.delete(plan, key, cx).await? {
+                let previous = found.previous.get(&key);
+                if self.delete(plan, (key, previous), cx).await? {
                     count += 1;
                     self.returned.push(batch.values(at));
                 }
@@ -138,7 +140,12 @@ impl Work {
     }
 
     /// Deletes the row at hand, unless a trigger keeps it.
-    async fn delete(&mut self, plan: &DeleteNode, key: Key, cx: &mut Cx<'_>) -> ExecResult<bool> {
+    async fn delete(
+        &mut self,
+        plan: &DeleteNode,
+        (key, previous): FoundRow<'_>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<bool> {
         let (target, old) = (&plan.target, &self.old[..]);
 
         // Functions that triggers or the statement call for a row must see that the rows before it are gone.
@@ -156,7 +163,7 @@ impl Work {
         // Triggers of a view do the work themselves.
         if !is_instead(target) {
             know_entries(target, old, cx).await?;
-            self.changes.delete(target, key, old, &cx.state.env())?;
+            self.changes.delete(target, (key, previous), old, &cx.state.env())?;
             self.changes.check_size(cx)?;
         }
         if at_once {

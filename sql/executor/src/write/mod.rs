@@ -25,6 +25,7 @@ mod routed;
 mod row;
 mod row_writer;
 mod spilling;
+mod stored_row;
 mod target_rows;
 mod transition_rows;
 mod triggers;

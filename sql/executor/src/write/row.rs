@@ -285,7 +285,7 @@ fn failing_row(target: &WriteTarget, row: &[Datum], settings: &Settings) -> Stri
     format!("Failing row contains ({}).", texts.join(", "))
 }
 
-fn shortened(text: String) -> String {
+pub(super) fn shortened(text: String) -> String {
     // PostgreSQL shortens long values here too.
     match text.len() > SHOWN_BYTES {
         true => format!("{}...", &text[..text.floor_char_boundary(SHOWN_BYTES)]),

@@ -18,8 +18,9 @@ use plan::physical::{MergeNode, Op, PhysicalPlan, SortSlot, UpdateNode};
 use plan::volatility::is_volatile;
 use schema::Table;
 use schema::layout::is_stored_alike;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::slice::from_ref;
+use txn::PreviousRow;
 use types::Datum;
 
 /// What a row takes besides its values until it is written: its lock, here and in its range.
@@ -41,6 +42,8 @@ pub(super) struct TargetRows<'a> {
     has_keys: bool,
     /// MERGE leaves out the rows that no clause acts on, before they are locked.
     merge: Option<&'a MergeNode>,
+    /// The stored rows of the last batch, if they may have references.
+    pub(super) previous: BTreeMap<Key, PreviousRow>,
 }
 
 enum Rest {
@@ -77,8 +80,16 @@ impl<'a> TargetRows<'a> {
             _ => (true, None),
         };
         let (is_merge, mark) = (merge.is_some(), cx.txn.lock_mark());
-        let mut rows =
-            TargetRows { known, rest: Rest::Pulled, input, node, locks, has_keys, merge };
+        let mut rows = TargetRows {
+            known,
+            rest: Rest::Pulled,
+            input,
+            node,
+            locks,
+            has_keys,
+            merge,
+            previous: BTreeMap::new(),
+        };
         if cx.state.plan.row_by_row && !is_merge {
             return Ok(rows);
         }
@@ -131,6 +142,10 @@ impl<'a> TargetRows<'a> {
         let batch = self.next_locked(cx).await?;
         if let Some(batch) = batch.as_ref().filter(|_| self.has_keys) {
             spilling::recall_all(batch, self.locks.row_key, cx).await?;
+            if cx.txn.has_met_references() {
+                self.previous =
+                    cx.txn.previous_rows(keys_in(from_ref(batch), self.locks.row_key)).await?;
+            }
         }
         Ok(batch)
     }

@@ -195,7 +195,7 @@ pub(super) fn check_untouched(key: &Key, trigger_op: TriggerOp<'_>, cx: &Cx<'_>)
     Err(already_modified(trigger_op.event).into())
 }
 
-fn already_modified(event: TriggerEvent) -> SqlError {
+pub(super) fn already_modified(event: TriggerEvent) -> SqlError {
     let done = if event == TriggerEvent::Delete { "deleted" } else { "updated" };
     let message = format!(
         "tuple to be {done} was already modified by an operation triggered by the current command"

@@ -4,6 +4,7 @@ use super::changes::Changes;
 use super::inherited_write::tell;
 use super::returning::ReturningRows;
 use super::row::{check_policies, check_routed, complete, is_member, know_entries, know_replaced};
+use super::stored_row::{FoundRow, with_values};
 use super::target_rows::{Locks, TargetRows};
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{
@@ -22,6 +23,7 @@ use plan::physical::{Awaited, Locking, Op, PhysicalPlan, UpdateNode};
 use plan::routes::RoutesNode;
 use std::collections::{BTreeSet, VecDeque};
 use std::mem::take;
+use txn::PreviousRow;
 use types::Datum;
 
 /// About what a row takes until it has moved to another partition.
@@ -187,7 +189,12 @@ impl Work<'_> {
                 triggers::check_untouched(&key, self.trigger_op, cx)?;
                 if (is_distinct || seen.insert(key.clone())) && !cx.txn.is_hidden(&key) {
                     self.assign(&batch, at, cx).await?;
-                    self.update(key, cx).await?;
+                    let previous = found.previous.get(&key);
+                    if let Err(error) = self.update(key, previous, cx).await {
+                        return Err(
+                            Box::pin(with_values(error, &plan.target.table, previous, cx)).await?
+                        );
+                    }
                 } else if cx.state.plan.awaited.iter().any(Awaited::is_volatile) {
                     // PostgreSQL has computed the new values by then.
                     self.assign(&batch, at, cx).await?;
@@ -222,7 +229,12 @@ impl Work<'_> {
     }
 
     /// Updates the row at hand, which has this key.
-    async fn update(&mut self, key: Key, cx: &mut Cx<'_>) -> ExecResult<()> {
+    async fn update(
+        &mut self,
+        key: Key,
+        previous: Option<&PreviousRow>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
         let (plan, Buffers { old, new, .. }) = (self.plan, &mut *self.buffers);
         let target = &plan.target;
         if self.at_once {
@@ -242,13 +254,18 @@ impl Work<'_> {
         if let Some(routes) = &plan.moves
             && !is_member(target, new, cx).await?
         {
-            return Box::pin(self.take_out(routes, key, cx)).await;
+            return Box::pin(self.take_out(routes, (key, previous), cx)).await;
         }
-        self.replace(key, cx).await
+        self.replace((key, previous), cx).await
     }
 
     /// Deletes a row that goes to another partition.
-    async fn take_out(&mut self, routes: &RoutesNode, key: Key, cx: &mut Cx<'_>) -> ExecResult<()> {
+    async fn take_out(
+        &mut self,
+        routes: &RoutesNode,
+        row: FoundRow<'_>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
         let target = &self.plan.target;
         let (old, new) = (take(&mut self.buffers.old), take(&mut self.buffers.new));
 
@@ -262,7 +279,7 @@ impl Work<'_> {
         check_routed(target, &new, cx).await?;
 
         know_entries(target, &old, cx).await?;
-        self.buffers.changes.move_out(target, key, &old, &cx.state.env())?;
+        self.buffers.changes.move_out(target, row, &old, &cx.state.env())?;
         let (before, after) =
             (routed::to_root(target, routes, &old), routed::to_root(target, routes, &new));
 
@@ -277,7 +294,7 @@ impl Work<'_> {
     }
 
     /// Writes a row that stays where it is.
-    async fn replace(&mut self, key: Key, cx: &mut Cx<'_>) -> ExecResult<()> {
+    async fn replace(&mut self, row: FoundRow<'_>, cx: &mut Cx<'_>) -> ExecResult<()> {
         let target = &self.plan.target;
         let Buffers { found, old, new, changes, returned } = &mut *self.buffers;
         complete(target, new, cx).await?;
@@ -285,7 +302,7 @@ impl Work<'_> {
 
         // The triggers of a view have done the work already.
         if !is_instead(target) {
-            changes.update(target, key, old, new, &cx.state.env())?;
+            changes.update(target, row, old, new, &cx.state.env())?;
             changes.check_size(cx)?;
         }
         if self.at_once {

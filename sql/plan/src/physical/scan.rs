@@ -157,6 +157,8 @@ pub struct ScanColumn {
     pub missing: Datum,
     /// Its name in the plan.
     pub column: ColId,
+    /// The write above only passes it on, so a placeholder may stand for a large value.
+    pub is_unread: bool,
 }
 
 /// Keys of an index by conditions on its columns.

@@ -36,6 +36,7 @@ pub(crate) mod search;
 mod set_op;
 mod skip_scan;
 mod subquery;
+mod unread;
 mod with;
 mod write;
 

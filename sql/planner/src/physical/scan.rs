@@ -179,6 +179,7 @@ impl PhysicalPlanner<'_> {
                 ty: column.ty,
                 missing: column.missing_value()?,
                 column: *id,
+                is_unread: false,
             });
         }
 

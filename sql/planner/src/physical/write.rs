@@ -1,7 +1,7 @@
 //! INSERT, UPDATE, DELETE and MERGE.
 
 use super::row_lock::lock_in_scan;
-use super::{NeededColumns, PhysicalPlanner, place};
+use super::{NeededColumns, PhysicalPlanner, place, unread};
 use base::api::lock::{LockStrength, LockWait};
 use plan::expr::parts::read_by;
 use plan::expr::{ColId, Expr};
@@ -103,7 +103,8 @@ impl PhysicalPlanner<'_> {
         below.insert(row_key);
         below.extend(&old);
         assignments.iter().for_each(|(_, e)| e.free_columns(&mut below));
-        let input = self.rel(input, &below)?;
+        let unread = unread::columns(&target, (&input, &old), &assignments, needed);
+        let mut input = self.rel(input, &below)?;
         let assignments = self.assignments(assignments, &input.columns)?;
 
         // RETURNING sees the new row first and the columns of the input behind it.
@@ -119,6 +120,10 @@ impl PhysicalPlanner<'_> {
         let old = old_slots(&old, &input);
         let row_key = key_slot(&input, row_key)?;
         let target = self.target(target)?;
+
+        if moves.is_none() {
+            unread::mark(&unread, &mut input, &target);
+        }
 
         // If the partition key changes, the row may have to move to another partition.
         let moves = moves.map(|routes| self.routes(&routes, None)).transpose()?;
@@ -152,12 +157,14 @@ impl PhysicalPlanner<'_> {
         {
             below.extend(&old);
         }
-        let input = self.rel(input, &below)?;
+        let unread = unread::columns(&target, (&input, &old), &[], needed);
+        let mut input = self.rel(input, &below)?;
         let columns = if_read(input.columns.clone(), needed);
 
         let old = old_slots(&old, &input);
         let row_key = key_slot(&input, row_key)?;
         let target = self.target(target)?;
+        unread::mark(&unread, &mut input, &target);
         self.writes += 1;
         let node = DeleteNode { target, input, row_key, old, locked };
         Ok(self.node(Op::Delete(Box::new(node)), columns, rows))

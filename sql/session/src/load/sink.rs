@@ -4,7 +4,7 @@ use super::sorters::Sorters;
 use super::{FEW_BYTES, Load, LoadMode, WRITE_OVERHEAD, write_entry};
 use crate::state::session_state::SessionState;
 use base::BoxFuture;
-use base::layout::{PRIMARY_INDEX, split_key};
+use base::layout::{CHUNK_INDEX, PRIMARY_INDEX, split_key};
 use catalog::layout::IndexEntry;
 use executor::ExecResult;
 use txn::Txn;
@@ -44,7 +44,9 @@ impl Sink {
         self.bytes += entry.key.len() + entry.value.len() + WRITE_OVERHEAD;
         let is_sorted = match self.sorting {
             Sorting::Nothing => false,
-            Sorting::PlainEntries => index != PRIMARY_INDEX && !entry.is_unique,
+            Sorting::PlainEntries => {
+                ![PRIMARY_INDEX, CHUNK_INDEX].contains(&index) && !entry.is_unique
+            }
             Sorting::All => true,
         };
         match is_sorted {

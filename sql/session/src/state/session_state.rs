@@ -359,9 +359,11 @@ impl SessionState {
 
     /// What input and output of values depend on, as of now.
     pub fn settings(&self) -> Settings {
-        let mut settings = self.guc.lock().derived().types.clone();
-        settings.allows_newer_values =
-            self.engine.client().active_version() >= base::Version::INTEGRITY;
+        let (active, guc) = (self.engine.client().active_version(), self.guc.lock());
+        let mut settings = guc.derived().types.clone();
+        settings.allows_newer_values = active >= base::Version::INTEGRITY;
+        settings.inline_bytes_max =
+            (active >= base::Version::LARGE_VALUES).then_some(guc.derived().inline_bytes_max);
         settings
     }
 
@@ -384,6 +386,7 @@ impl SessionState {
             names: known.names.clone(),
             reads_former_labels: known.reads_former_labels,
             allows_newer_values: known.allows_newer_values,
+            inline_bytes_max: known.inline_bytes_max,
             ..now.clone()
         })
     }

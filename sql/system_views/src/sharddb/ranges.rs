@@ -129,7 +129,7 @@ fn key_text(table: &Table, key: &Key, with_values: bool) -> Option<String> {
     let columns = match table.index(id) {
         Some(index) => &index.columns,
         // The primary index has no descriptor.
-        None if id == layout::PRIMARY_INDEX => &table.key,
+        None if [layout::PRIMARY_INDEX, layout::CHUNK_INDEX].contains(&id) => &table.key,
         None => return None,
     };
 

@@ -50,6 +50,8 @@ pub struct Settings {
     pub version: PostgresVersion,
     /// False while the cluster may have nodes that cannot read infinite intervals or the newer labels of `ltree`.
     pub allows_newer_values: bool,
+    /// Longer values are stored out of line. `None` while the cluster may have nodes that cannot read them.
+    pub inline_bytes_max: Option<u32>,
 }
 
 /// Names of the objects of a catalog.
@@ -134,6 +136,7 @@ impl Default for Settings {
             lc_time: FormatLocale::default(),
             version: PostgresVersion::default(),
             allows_newer_values: true,
+            inline_bytes_max: None,
         }
     }
 }

@@ -11,11 +11,12 @@
 //! and keeps them as long as the rows begin with the same bytes ([`Columns`]); no column is read to
 //! get at another one. A row needs no catalog to be read, and a reader gets past tags that it does not
 //! know. A column that is not there was added later: its default is the reader's affair; NULL is
-//! written as such.
+//! written as such. A column may hold a reference to a large value instead; the form says so, and decoding it fails.
 
 mod column;
 mod document;
 mod encode;
+mod fields;
 mod nested;
 mod payload;
 mod raw;
@@ -25,10 +26,11 @@ mod varint;
 
 pub use column::{Column, Shape};
 pub use encode::{Encoder, encode};
+pub use fields::assemble;
 pub use nested::{put_row_type, take_row_type};
 pub use payload::{put_value, take_value};
 pub use raw::RawValue;
-pub use read::{Columns, read_into};
+pub use read::{Columns, fields, read_into};
 pub use renumber::renumber;
 pub use varint::{put_sized, put_varint, take_sized, take_varint, unzigzag, zigzag};
 

@@ -50,6 +50,8 @@ pub(super) mod tag {
     pub(in crate::tuple) const RECORD: u8 = 0xe5;
     pub(in crate::tuple) const RANGE: u8 = 0xe6;
     pub(in crate::tuple) const COMPOSITE: u8 = 0xe7;
+    /// Stands for a value that is stored out of line. Since cluster version 8.
+    pub(in crate::tuple) const REFERENCE: u8 = 0xe8;
 
     /// In the shape of a row: no column, but a number of ids that the row has no column for.
     pub(in crate::tuple) const SKIP: u8 = 0xff;
@@ -227,6 +229,7 @@ pub(super) fn read_payload(tag: u8, payload: &[u8], depth: u32) -> Result<Datum,
         RANGE => Datum::Range(Arc::new(take_range(rest, depth)?)),
         COMPOSITE => Datum::Record(Arc::new(take_composite(rest, depth)?)),
         RECORD => Datum::Record(Arc::new(take_record(rest, depth)?)),
+        REFERENCE => return Err(primitives::references::UNRESOLVED),
         _ => return Err(CodecError("row column tag")),
     };
 

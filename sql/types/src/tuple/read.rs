@@ -1,10 +1,11 @@
 //! Columns of rows.
 
+use super::FIRST_ID;
 use super::column::Shape;
+use super::fields::take_form;
 use super::payload::{WIDTHS, is_variable, tag, width};
 use super::raw::RawValue;
 use super::varint::take_varint;
-use super::{FIRST_ID, NARROW, WIDE};
 use crate::Datum;
 use primitives::codec::CodecError;
 use std::sync::Arc;
@@ -155,6 +156,15 @@ pub fn read_into(
     Ok(())
 }
 
+/// All columns of a row with their ids, not decoded.
+pub fn fields(row: &[u8]) -> Result<Vec<(u32, RawValue<'_>)>, CodecError> {
+    let (mut walk, mut fields) = (Walk::new(row)?, Vec::new());
+    while let Some((id, place)) = walk.next()? {
+        fields.push((id, walk.layout.read(place, row)?));
+    }
+    Ok(fields)
+}
+
 impl Layout {
     #[inline]
     pub(super) fn read<'r>(&self, place: Place, row: &'r [u8]) -> Result<RawValue<'r>, CodecError> {
@@ -197,11 +207,7 @@ struct Walk<'a> {
 
 impl<'a> Walk<'a> {
     fn new(row: &'a [u8]) -> Result<Walk<'a>, CodecError> {
-        let (end_bytes, mut rest) = match row {
-            [NARROW, rest @ ..] => (2, rest),
-            [WIDE, rest @ ..] => (4, rest),
-            _ => return Err(CodecError("row form")),
-        };
+        let (end_bytes, mut rest) = take_form(row)?;
         let length = take_varint(&mut rest)?;
         let shape = usize::try_from(length).ok().and_then(|length| rest.get(..length));
         let shape = shape.ok_or(ENDS_EARLY)?;

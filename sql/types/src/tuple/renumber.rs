@@ -1,11 +1,13 @@
 //! Gives the types in a stored row other OIDs. It works on the bytes, so the types need not be known.
 
+use super::fields::take_form;
 use super::payload::tag::{ARRAY, COMPOSITE, OID, RANGE, RECORD, SKIP};
 use super::payload::{is_variable, width};
 use super::varint::{put_sized, put_varint, take, take_count, take_sized, take_varint};
-use super::{FIRST_ID, NARROW, WIDE, put_row_type, take_row_type};
+use super::{FIRST_ID, WIDE, put_row_type, take_row_type};
 use crate::Oid;
 use primitives::codec::CodecError;
+use primitives::references::REFERENCES_FLAG;
 
 /// Deepest nesting that is followed.
 const DEPTH_MAX: u32 = 256;
@@ -17,11 +19,7 @@ pub fn renumber(
     references: &[u32],
     number: &dyn Fn(Oid) -> Oid,
 ) -> Result<Vec<u8>, CodecError> {
-    let (end_bytes, mut rest) = match row {
-        [NARROW, rest @ ..] => (2, rest),
-        [WIDE, rest @ ..] => (4, rest),
-        _ => return Err(CodecError("row form")),
-    };
+    let (end_bytes, mut rest) = take_form(row)?;
     let shape = take_sized(&mut rest)?;
 
     // Each column with its payload, or with the end of that in the variable part.
@@ -41,7 +39,8 @@ pub fn renumber(
     }
 
     // Payloads may grow, so the result always has the wide form.
-    let (mut out, mut variable, mut start) = (vec![WIDE], Vec::new(), 0);
+    let (mut out, mut variable, mut start) =
+        (vec![WIDE | (row[0] & REFERENCES_FLAG)], Vec::new(), 0);
     put_sized(&mut out, shape);
     for (id, tag, fixed) in columns {
         let numbers = Numbers { number, has_references: references.contains(&id) };

@@ -98,6 +98,15 @@ fn seeds_with_joins() {
 }
 
 #[test]
+fn seeds_with_large_values() {
+    let themes = |seed: u64| {
+        let beside = [Plain, Spills, Faultless, Placement, Ddl];
+        Themes::of(&[LargeValues, beside[seed as usize % beside.len()]])
+    };
+    run_seeds(themes, sql_seeds(1..6), &["document done"]);
+}
+
+#[test]
 fn seeds_with_temporary_tables() {
     run_seeds(|_| TemporaryTables.into(), sql_seeds(1..4), &["temporary row done"]);
 }

@@ -3,6 +3,7 @@
 use super::{ScanOp, needs_key};
 use crate::errors::ExecResult;
 use crate::keys::{KeyBuffer, put_index_prefix};
+use crate::large_values::{resolve_scanned, values_of};
 use crate::op::mismatch;
 use crate::rows::RowDecoder;
 use crate::state::Cx;
@@ -25,6 +26,7 @@ impl ScanOp {
     ) -> ExecResult<Batch> {
         cx.state.count_read(self.id, scan, keys.len() as u64);
         cx.txn.get_into(keys, &mut self.values).await?;
+        resolve_scanned(scan, self.values.iter_mut().flatten(), cx.txn).await?;
         let key = |key: &Key| if needs_key(scan) { key.clone() } else { Key::MIN };
         let rows = keys
             .iter()
@@ -175,10 +177,11 @@ impl ScanOp {
     pub(super) async fn gather(
         &mut self,
         scan: &Scan,
-        rows: Vec<(Key, Bytes)>,
+        mut rows: Vec<(Key, Bytes)>,
         recheck: bool,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
+        resolve_scanned(scan, values_of(&mut rows), cx.txn).await?;
         let batch = self.decoder.decode(rows, &mut cx.state.pool)?;
         self.keep_matching(scan, batch, recheck, cx).await
     }

@@ -3,6 +3,7 @@
 
 use super::{FILTERED_ROWS_MIN, Fetch, LockPhase, ScanOp, needs_key};
 use crate::errors::ExecResult;
+use crate::large_values::needs_chunks;
 use crate::pushdown::aggregate_rows;
 use crate::state::Cx;
 use base::{Key, Span};
@@ -76,6 +77,11 @@ impl ScanOp {
 
         // Sums of floats and the order of equal rows would depend on where this page ends.
         if rest.is_some() && is_first && (scan.partial.is_some() || scan.top.is_some()) {
+            cx.state.clear_stored();
+            return Ok(false);
+        }
+        // A fragment reads the large values of matching rows only, and a page at a time.
+        if is_first && (0..count).any(|at| needs_chunks(scan, cx.state.stored.value(at))) {
             cx.state.clear_stored();
             return Ok(false);
         }

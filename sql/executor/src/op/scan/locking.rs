@@ -4,6 +4,7 @@
 use super::{ScanOp, key_set};
 use crate::errors::{ExecError, ExecResult};
 use crate::keys::KeySet;
+use crate::large_values::{resolve_scanned, values_of};
 use crate::op::lock::lock_rows;
 use crate::reuse::{clear, clear_queue};
 use crate::rows::filters;
@@ -169,6 +170,7 @@ impl ScanOp {
         if !is_certain || self.locks.locked.iter().any(crate::kv::is_changed) {
             return Box::pin(self.recheck(scan, lock, cx)).await;
         }
+        resolve_scanned(scan, self.locks.locked.iter_mut().filter_map(held_row), cx.txn).await?;
         let rows =
             self.keys.drain(..).zip(self.locks.locked.drain(..)).filter_map(|(key, found)| {
                 match found {
@@ -269,13 +271,14 @@ impl ScanOp {
         // A volatile condition is not asked twice about one version.
         while let Some(is_changed) = rows.peek().map(|row| row.is_changed) {
             let run = std::iter::from_fn(|| rows.next_if(|row| row.is_changed == is_changed));
-            let run: Vec<(Key, Bytes)> =
+            let mut run: Vec<(Key, Bytes)> =
                 run.filter_map(|row| Some((row.key, row.value?))).collect();
             let is_tested = !scan.keys.is_point()
                 || run.first().map(|(_, value)| value) == self.locks.tested.as_ref();
             if is_changed || !is_tested {
                 self.gather(scan, run, true, cx).await?;
             } else {
+                resolve_scanned(scan, values_of(&mut run), cx.txn).await?;
                 let batch = self.decoder.decode(run, &mut cx.state.pool)?;
                 self.ready.push_back(cx.state.pool.project(batch, &scan.emit));
             }
@@ -298,4 +301,8 @@ fn contains(set: &KeySet, key: &Key) -> bool {
             .get(spans.partition_point(|span| span.end <= *key))
             .is_some_and(|span| span.contains(key)),
     }
+}
+
+fn held_row(locked: &mut TxnLocked) -> Option<&mut Bytes> {
+    if let TxnLocked::Held { value, .. } = locked { value.as_mut() } else { None }
 }

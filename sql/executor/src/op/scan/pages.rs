@@ -2,6 +2,7 @@
 
 use super::{Fetch, ScanOp};
 use crate::errors::ExecResult;
+use crate::large_values::{portion, read_by, resolve_scanned, values_of};
 use crate::op::mismatch;
 use crate::pushdown::decode_batch;
 use crate::state::Cx;
@@ -105,20 +106,37 @@ impl ScanOp {
     pub(super) async fn take_stored(
         &mut self,
         scan: &Scan,
+        mut rows: Vec<(Key, Bytes)>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        if let Fetch::Lookup = self.fetch {
+            let entries = rows.into_iter().map(|(_, value)| value).collect();
+            return self.through_entries(scan, entries, cx).await;
+        }
+
+        loop {
+            let rest = rows.split_off(portion(&rows, &read_by(scan))?);
+            resolve_scanned(scan, values_of(&mut rows), cx.txn).await?;
+            self.take_resolved(scan, std::mem::replace(&mut rows, rest), cx).await?;
+            if rows.is_empty() {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn take_resolved(
+        &mut self,
+        scan: &Scan,
         rows: Vec<(Key, Bytes)>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
         match &self.fetch {
-            Fetch::Lookup => {
-                let entries = rows.into_iter().map(|(_, value)| value).collect();
-                self.through_entries(scan, entries, cx).await
-            }
             Fetch::Huge(fragment) => {
                 let output = fragment.run(&rows)?;
                 self.take_output(scan, &output, cx).await
             }
             Fetch::Unreduced => Box::pin(self.take_unreduced(scan, rows, cx)).await,
-            Fetch::LocalFirst | Fetch::Deferred | Fetch::Fragment(_) => mismatch(),
+            Fetch::Lookup | Fetch::LocalFirst | Fetch::Deferred | Fetch::Fragment(_) => mismatch(),
         }
     }
 

@@ -3,6 +3,7 @@
 
 use super::ScanOp;
 use crate::errors::ExecResult;
+use crate::large_values::resolve_scanned;
 use crate::rows::filters;
 use crate::state::Cx;
 use base::Key;
@@ -27,10 +28,9 @@ impl ScanOp {
         let mut tested = None;
         if filters(scan).next().is_some() {
             let candidate = cx.txn.read_candidate(key.clone(), lock.mode()).await?;
-            match (
-                self.matching(scan, key.clone(), candidate.value.as_deref(), cx)?,
-                candidate.mark,
-            ) {
+            let mut value = candidate.value.clone();
+            resolve_scanned(scan, value.as_mut(), cx.txn).await?;
+            match (self.matching(scan, key.clone(), value.as_deref(), cx)?, candidate.mark) {
                 (Some(row), _) if candidate.is_locked => return Ok(Some(row)),
                 (Some(row), _) => tested = Some((candidate.value, row)),
                 (None, Some(mark)) => {
@@ -41,10 +41,13 @@ impl ScanOp {
         }
 
         let is_blind = self.method.locking == Locking::Blind;
-        let value = cx.txn.lock_point(key.clone(), lock.strength, is_blind).await?;
+        let mut value = cx.txn.lock_point(key.clone(), lock.strength, is_blind).await?;
         match tested {
             Some((seen, row)) if seen == value => Ok(Some(row)),
-            _ => self.matching(scan, key, value.as_deref(), cx),
+            _ => {
+                resolve_scanned(scan, value.as_mut(), cx.txn).await?;
+                self.matching(scan, key, value.as_deref(), cx)
+            }
         }
     }
 

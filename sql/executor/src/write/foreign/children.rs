@@ -4,6 +4,7 @@ use super::keys::{key_to_check, same, shown_values};
 use super::wanted::{ParentChecks, refers};
 use super::{Event, QueueRun, has_index_checks};
 use crate::errors::ExecResult;
+use crate::large_values::resolve_constrained;
 use crate::state::Cx;
 use crate::write::table_error;
 use base::Key;
@@ -95,7 +96,9 @@ impl QueueRun<'_> {
     ) -> ExecResult<()> {
         let (reader, mut row) = (RowReader::new(&target.table)?, Vec::new());
         for keys in written.chunks(BATCH_ROWS) {
-            for value in self.txn.get(keys).await?.into_iter().flatten() {
+            let mut rows = self.txn.get(keys).await?;
+            resolve_constrained(target, &mut rows, self.txn).await?;
+            for value in rows.into_iter().flatten() {
                 reader.read_into(&value, &mut row)?;
                 checks.add((target, number), &row, &self.settings, |table| {
                     self.host.table_now(table)

@@ -5,6 +5,7 @@ use super::exclusion_locks::ValueLocks;
 use super::keys::{has_values, key_columns, key_to_check, shown_values, values_of};
 use super::{Event, QueueRun};
 use crate::errors::ExecResult;
+use crate::large_values::resolve_constrained;
 use crate::op::mismatch;
 use crate::state::Cx;
 use crate::write::row::belongs;
@@ -201,7 +202,8 @@ impl QueueRun<'_> {
     ) -> ExecResult<Vec<(Key, Vec<Datum>)>> {
         let reader = RowReader::new(&target.table)?;
         let columns = key_columns(index);
-        let found = self.txn.get(&rows).await?;
+        let mut found = self.txn.get(&rows).await?;
+        resolve_constrained(target, &mut found, self.txn).await?;
         let env = Env { functions: self.host.functions(), ..Env::bare(&self.settings) };
         let mut out = Vec::with_capacity(rows.len());
 

@@ -494,7 +494,7 @@ async fn first_in_table(
     let mut first: Option<(usize, Key)> = None;
     let mut rest = Some(schema::layout::row_span(table));
     while let Some(span) = rest.take() {
-        let page = txn.scan(TxnScan::forward(span)).await?;
+        let page = crate::large_values::scan(TxnScan::forward(span), columns.to_vec(), txn).await?;
         for (key, row) in &page.rows {
             let values = decoder.decode(&[], row)?;
             // A key with a NULL refers to nothing.

@@ -7,6 +7,7 @@ use super::keys::values_of;
 use super::parents::RemovedKey;
 use super::wanted::refers;
 use crate::errors::ExecResult;
+use crate::large_values::resolve_constrained;
 use crate::{Context, start};
 use base::Key;
 use base::api::lock::{LockStrength, LockWait};
@@ -67,7 +68,9 @@ impl QueueRun<'_> {
         for keys in written.chunks(BATCH_ROWS) {
             let mut latest = ViewScope::latest(&mut *self).await?;
             let mut references = Vec::with_capacity(keys.len());
-            for value in latest.txn.get(keys).await?.into_iter().flatten() {
+            let mut rows = latest.txn.get(keys).await?;
+            resolve_constrained(target, &mut rows, latest.txn).await?;
+            for value in rows.into_iter().flatten() {
                 let row = reader.read(&value)?;
                 if refers(target, number, &row)? {
                     references.push(values_of(&target.table, &parent.key.columns, &row));

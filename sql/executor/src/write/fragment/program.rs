@@ -6,11 +6,13 @@ use crate::write::row::completed;
 use base::Key;
 use base::api::WriteOp;
 use base::api::write_scan::RowWrite;
+use base::chunks::has_references;
 use plan::batch::Batch;
 use plan::eval::{BatchRow, Env, eval_condition, eval_row};
 use plan::expr::Expr;
 use plan::physical::WriteTarget;
 use schema::Table;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::tuple::{put_sized, put_varint};
 use types::{Datum, SqlError, SqlResult};
@@ -48,8 +50,13 @@ impl RowProgram {
         numbered.map(|(_, expr)| expr).chain(&mut self.checks).chain(&mut self.conditions)
     }
 
-    /// The [`RowWrite`]s for rows with all slots of the scan. The last one is the key.
-    pub(crate) fn run(self, rows: &Batch, env: &Env<'_>) -> SqlResult<Vec<u8>> {
+    /// The [`RowWrite`]s for rows with all slots of the scan. The last one is the key. `left`: rows for the session.
+    pub(crate) fn run(
+        self,
+        rows: &Batch,
+        left: &BTreeSet<Key>,
+        env: &Env<'_>,
+    ) -> SqlResult<Vec<u8>> {
         let (input, is_update) = (rows.project(&self.emit), self.is_update);
         let target = WriteTarget {
             table: Arc::new(self.table),
@@ -67,15 +74,18 @@ impl RowProgram {
             published_in: None,
         };
 
-        // False if a view or a policy refuses the row.
+        // False if the row is left, or a view or a policy refuses it.
         let (mut old, mut new) = (Vec::<Datum>::new(), Vec::<Datum>::new());
         let mut change = |changes: &mut Changes, key: Key, row: usize| -> SqlResult<bool> {
+            if left.contains(&key) {
+                return Ok(false);
+            }
             old.clear();
             old.extend(
                 self.old.iter().map(|slot| slot.map_or(Datum::Null, |slot| input.get(slot, row))),
             );
             if !is_update {
-                return changes.delete(&target, key, &old, env).map(|()| true);
+                return changes.delete(&target, (key, None), &old, env).map(|()| true);
             }
 
             new.clone_from(&old);
@@ -88,7 +98,7 @@ impl RowProgram {
                     return Ok(false);
                 }
             }
-            changes.update(&target, key, &old, &new, env).map(|()| true)
+            changes.update(&target, (key, None), &old, &new, env).map(|()| true)
         };
 
         let (mut changes, mut entries, mut out, mut bytes) =
@@ -109,7 +119,9 @@ impl RowProgram {
             let op = take_row(&mut changes, &key, &mut entries);
             bytes += key.len() + op.value_len() + entries.len();
 
-            let is_small = op.value_len() < VALUE_BYTES_MAX && entries.len() <= ENTRIES_BYTES_MAX;
+            let is_small = op.value_len() < VALUE_BYTES_MAX
+                && entries.len() <= ENTRIES_BYTES_MAX
+                && !matches!(&op, WriteOp::Put(row) if has_references(&row.0));
             match is_valid && is_small && (op == WriteOp::Delete) != is_update {
                 true => RowWrite::put(&mut out, &key, Some(&op), &entries),
                 false => RowWrite::put(&mut out, &key, Some(&WriteOp::Check), &[]),

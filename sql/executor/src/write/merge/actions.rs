@@ -24,6 +24,7 @@ use schema::TableKind;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
+use txn::PreviousRow;
 use types::{Datum, Oid};
 
 /// What a MERGE has done so far.
@@ -75,6 +76,7 @@ pub(super) struct UncheckedRows {
 pub(super) struct MatchedRow {
     pub(super) key: Key,
     pub(super) old: Vec<Datum>,
+    pub(super) previous: Option<PreviousRow>,
     pub(super) table: usize,
 }
 
@@ -379,7 +381,13 @@ impl<'p> MergeWriter<'p> {
             self.check_untouched(&row.key, TriggerOp::UPDATE, cx).await?;
             know_replaced(target, old, &new, cx).await?;
             let changes = &mut self.tables[at].changes;
-            changes.update(target, row.key.clone(), old, &new, &cx.state.env())?;
+            changes.update(
+                target,
+                (row.key.clone(), row.previous.as_ref()),
+                old,
+                &new,
+                &cx.state.env(),
+            )?;
             if cx.state.plan.row_by_row || self.has_triggers_before {
                 changes.hold_if_excluded(target, (old, &new[..]), cx).await?;
             }
@@ -407,11 +415,21 @@ impl<'p> MergeWriter<'p> {
             self.note_event(at, TriggerEvent::Delete, Some(old), None);
             let TableChanges { changes, unchecked, .. } = &mut self.tables[at];
             if let Some(new) = moved {
-                changes.move_out(target, row.key.clone(), old, &cx.state.env())?;
+                changes.move_out(
+                    target,
+                    (row.key.clone(), row.previous.as_ref()),
+                    old,
+                    &cx.state.env(),
+                )?;
                 unchecked.moved.push((old.to_vec(), new));
             } else {
                 changes.note_upgrade(row.key.clone());
-                changes.delete(target, row.key.clone(), old, &cx.state.env())?;
+                changes.delete(
+                    target,
+                    (row.key.clone(), row.previous.as_ref()),
+                    old,
+                    &cx.state.env(),
+                )?;
                 unchecked.deleted.push(old.to_vec());
             }
         }

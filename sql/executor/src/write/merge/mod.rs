@@ -10,6 +10,7 @@ use super::old_row;
 use super::returning::ReturningRows;
 use super::target_rows::{Locks, TargetRows};
 use crate::errors::ExecResult;
+use crate::large_values::resolve;
 use crate::op::{Operator, Step, mismatch};
 use crate::state::Cx;
 use actions::{MatchedRow, MergeWriter};
@@ -68,7 +69,7 @@ impl MergeOp {
                 let Some(clause) = chosen_clause(plan, &here, cx).await? else { continue };
 
                 let (action, matched) =
-                    (&plan.clauses[clause].action, matched_row(plan, &held, &here));
+                    (&plan.clauses[clause].action, matched_row(plan, &held, &found, &here));
                 if let Some(outcome) = writer.apply(action, matched, &here, cx).await? {
                     self.returned.push(outcome.chain(batch.values(row)));
                 }
@@ -155,13 +156,18 @@ async fn acting_clause(
 type HeldRows = BTreeMap<Key, (usize, Vec<Datum>)>;
 
 /// The row of the target that a row of the join has.
-fn matched_row(plan: &MergeNode, held: &HeldRows, here: &BatchRow<'_>) -> Option<MatchedRow> {
+fn matched_row(
+    plan: &MergeNode,
+    held: &HeldRows,
+    found: &TargetRows<'_>,
+    here: &BatchRow<'_>,
+) -> Option<MatchedRow> {
     let key = here.batch.key_at(plan.row_key, here.row)?;
     let (table, old) = match held.get(&key) {
         Some(held) => held.clone(),
         None => (0, old_row(&plan.old, here.batch, here.row)),
     };
-    Some(MatchedRow { key, old, table })
+    Some(MatchedRow { previous: found.previous.get(&key).cloned(), key, old, table })
 }
 
 /// The input has the columns of the named table. Partitions and tables that inherit have their own, so their rows are
@@ -177,7 +183,8 @@ async fn held_rows(plan: &MergeNode, batch: &Batch, cx: &mut Cx<'_>) -> ExecResu
         let keys: Vec<Key> = keys.into_iter().collect();
         for chunk in keys.chunks(BATCH_ROWS) {
             let reader = RowReader::new(&holder.target.table)?;
-            let rows = cx.txn.get(chunk).await?;
+            let (storage, mut rows) = (holder.target.table.storage_id, cx.txn.get(chunk).await?);
+            resolve(storage, rows.iter_mut().flatten(), || reader.columns(), cx.txn).await?;
             for (key, row) in chunk.iter().zip(rows) {
                 if let Some(row) = row {
                     out.insert(key.clone(), (at, reader.read(&row)?));

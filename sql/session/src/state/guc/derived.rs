@@ -57,6 +57,8 @@ pub struct Derived {
     pub(crate) transaction_bytes_max: usize,
     /// From so many on it spills, where it can.
     pub spill_bytes: usize,
+    /// Longer values are stored out of line.
+    pub(crate) inline_bytes_max: u32,
     pub(crate) disabled_shortcuts: Shortcuts,
     /// Bytes that an operator may hold, once `work_mem` is set. Until then the executor decides: it can
     /// use far more memory than PostgreSQL's default allows.
@@ -103,6 +105,7 @@ impl Default for Derived {
             planner: None,
             transaction_bytes_max: TRANSACTION_BYTES_MAX,
             spill_bytes: SPILL_BYTES,
+            inline_bytes_max: INLINE_BYTES_MAX,
             disabled_shortcuts: Shortcuts::default(),
             work_mem: None,
             parallel_join_rows: Some(PARALLEL_JOIN_ROWS),
@@ -122,6 +125,9 @@ const TRANSACTION_BYTES_MAX: usize = 1 << 30;
 
 /// `sharddb.transaction_spill_bytes` unless it is set.
 const SPILL_BYTES: usize = 16 << 20;
+
+/// `sharddb.inline_bytes_max` unless it is set.
+const INLINE_BYTES_MAX: u32 = 4 << 10;
 
 /// `sharddb.parallel_join_rows` unless it is set.
 const PARALLEL_JOIN_ROWS: u64 = 50_000;
@@ -165,6 +171,8 @@ impl Derived {
                 .filter(|text| !text.is_empty())
                 .map(str::to_owned),
             transaction_bytes_max,
+            inline_bytes_max: bytes("sharddb.inline_bytes_max")
+                .map_or(INLINE_BYTES_MAX, |bytes| bytes.min(base::layout::VALUE_BYTES_MAX) as u32),
             // So low a limit is meant for all that a transaction writes.
             spill_bytes: if spill_bytes < transaction_bytes_max { spill_bytes } else { usize::MAX },
             disabled_shortcuts: Shortcuts::parse(text("sharddb.disabled_shortcuts"))

@@ -90,7 +90,9 @@ fn reason(name: &str, value: &str) -> Option<&'static str> {
         "sharddb.follower_reads" | "sharddb.strict_sequences" | "sharddb.tid_aliases" => {
             (parse_bool(value).is_none(), "A Boolean value is required.")
         }
-        "sharddb.transaction_bytes_max" | "sharddb.transaction_spill_bytes" => (
+        "sharddb.inline_bytes_max"
+        | "sharddb.transaction_bytes_max"
+        | "sharddb.transaction_spill_bytes" => (
             parse_integer(value, "B").is_none_or(|bytes| bytes < 0),
             "A size in bytes is required.",
         ),

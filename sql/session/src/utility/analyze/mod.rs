@@ -6,6 +6,7 @@ mod blocks;
 mod collapse;
 mod column;
 mod joint;
+mod large_values;
 mod sample;
 
 use crate::common::quote::identifier;

@@ -3,6 +3,7 @@
 use super::Part;
 use super::blocks::BlockSample;
 use super::column::Values;
+use super::large_values::read_sampled;
 use crate::execute::{internal, pins};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
@@ -54,8 +55,9 @@ pub(super) async fn look(
         };
 
         for block in &sample.blocks {
-            let values = block.rows.iter().map(|(_, value)| value);
-            add_rows(leaves[block.span], values, &places[block.span], seen)?;
+            let values = block.rows.iter().map(|(_, value)| value).collect();
+            add_rows(&mut tx.txn, (view, leaves[block.span]), values, &places[block.span], seen)
+                .await?;
             seen.iter_mut().for_each(Values::end_block);
         }
         return Ok(sample.rows);
@@ -67,7 +69,7 @@ pub(super) async fn look(
     let sample = sample(&mut tx.txn, table).await;
     let sample = sample.map_err(|error| errors::from_kv(error, &view.catalog))?;
 
-    add_rows(table, sample.values(), &places, seen)?;
+    add_rows(&mut tx.txn, (view, table), sample.values().collect(), &places, seen).await?;
     Ok(sample.rows)
 }
 
@@ -88,15 +90,16 @@ fn places_in(leaf: &Table, table: &Table, parts: &[Part]) -> Option<Vec<usize>> 
     parts.iter().map(place).collect()
 }
 
-fn add_rows<'a>(
-    table: &Table,
-    stored: impl Iterator<Item = &'a Bytes>,
+async fn add_rows(
+    txn: &mut Txn,
+    (view, table): (&StatementContext, &Table),
+    stored: Vec<&Bytes>,
     places: &[usize],
     seen: &mut [Values],
 ) -> SqlResult<()> {
     let reader = RowReader::new(table)?;
     for value in stored {
-        let row = reader.read(value)?;
+        let row = read_sampled(txn, (&view.catalog, table), &reader, value).await?;
         places.iter().zip(&mut *seen).for_each(|(place, values)| values.add(&row[*place]));
     }
     Ok(())

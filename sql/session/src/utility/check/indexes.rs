@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use types::{Datum, SqlResult};
 
 /// Keys in one look-up. Rows may be large.
-const LOOKUP_KEYS: usize = 128;
+pub(super) const LOOKUP_KEYS: usize = 128;
 
 /// An index that is being compared.
 struct Comparison<'a> {
@@ -123,10 +123,10 @@ impl Check {
         while let Some(page) = self.next_page(&mut rest).await? {
             let (mut rows, mut expected) = (Vec::new(), Vec::new());
             for (key, value) in &page {
-                let Ok(row) = reader.read(value) else { continue };
+                let Some(row) = self.read_row(table, reader, value).await? else { continue };
                 let entries = self.entries_of(comparison, &row).await?;
                 expected.extend(entries.into_iter().map(|entry| (rows.len(), entry)));
-                rows.push((key, row));
+                rows.push((key, row_text(table, &row)));
             }
 
             // A row with many search keys is reported once.
@@ -146,7 +146,7 @@ impl Check {
                         _ => Problem::MissingEntry,
                     };
                     if reported.replace(*at) != Some(*at) {
-                        self.report.add(problem, Some(&index.name), || row_text(table, row));
+                        self.report.add(problem, Some(&index.name), || row.clone());
                     }
                 }
             }
@@ -176,10 +176,13 @@ impl Check {
             for some in entries.chunks(LOOKUP_KEYS) {
                 let found = self.get(some.iter().map(|(_, row)| row.clone()).collect()).await?;
                 for ((key, row_key), found) in some.iter().zip(found) {
-                    let expected = match found.map(|value| reader.read(&value)) {
-                        Some(Ok(row)) => self.entries_of(comparison, &row).await?,
-                        // It is reported already.
-                        Some(Err(_)) => continue,
+                    let expected = match found {
+                        Some(value) => match self.read_row(comparison.table, reader, &value).await?
+                        {
+                            Some(row) => self.entries_of(comparison, &row).await?,
+                            // It is reported already.
+                            None => continue,
+                        },
                         None => Vec::new(),
                     };
                     if expected.iter().all(|entry| entry.key != **key) {
@@ -193,7 +196,7 @@ impl Check {
         Ok(())
     }
 
-    async fn get(&mut self, keys: Vec<Key>) -> SqlResult<Vec<Option<Bytes>>> {
+    pub(super) async fn get(&mut self, keys: Vec<Key>) -> SqlResult<Vec<Option<Bytes>>> {
         self.tx.txn.get(&keys).await.map_err(|error| self.kv(error))
     }
 }

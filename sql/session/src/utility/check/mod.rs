@@ -5,6 +5,7 @@
 
 mod constraints;
 mod indexes;
+mod large_values;
 mod replicas;
 mod report;
 mod rows;
@@ -161,6 +162,7 @@ impl Check {
         // What cannot be checked must not hide the problems of other tables.
         let checked = async {
             let suspects = self.rows_and_indexes(table).await?;
+            self.chunks(table).await?;
             self.constraints(table, &suspects).await
         };
         match checked.await {

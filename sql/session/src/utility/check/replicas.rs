@@ -22,6 +22,7 @@ impl Check {
 
     pub(super) async fn table_replicas(&mut self, table: &Table) -> SqlResult<()> {
         self.replicas(row_span(table), None).await?;
+        self.replicas(catalog::layout::chunk_span(table), None).await?;
         for index in table.secondary_indexes().filter(|index| index.is_valid()) {
             self.replicas(index_span(table, index), Some(&index.name)).await?;
         }

@@ -48,7 +48,7 @@ impl Check {
         key: &Key,
         value: &[u8],
     ) -> SqlResult<Option<Vec<Datum>>> {
-        let Ok(row) = check.reader.read(value) else {
+        let Some(row) = self.read_row(table, &check.reader, value).await? else {
             self.report.add(Problem::UnreadableRow, None, || format!("key {key}"));
             return Ok(None);
         };

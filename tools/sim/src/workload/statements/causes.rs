@@ -20,8 +20,10 @@ impl Causes {
         Causes { has_faults: true, has_cycles: true, keeps_snapshot: false };
 
     pub(super) fn of(themes: Themes, workload: Workload) -> Causes {
-        let upgrades_locks =
-            matches!(workload, Workload::References | Workload::Schema | Workload::Locks);
+        let upgrades_locks = matches!(
+            workload,
+            Workload::References | Workload::Schema | Workload::Locks | Workload::Documents
+        );
         Causes {
             has_faults: !themes.has(Theme::Faultless),
             has_cycles: upgrades_locks || themes.has(Theme::Ddl),

@@ -36,6 +36,7 @@ fn targets(workload: Workload) -> &'static [(&'static str, &'static str)] {
         Workload::Payments => &[("wallet", "paid"), ("payment", "wallet")],
         Workload::Gifts => &[("member", "n"), ("club", "n"), ("gift", "member")],
         Workload::HotRows => &[("tally", "n")],
+        Workload::Documents => &[("document", "hits")],
         Workload::Bids | Workload::Templates => &[("bid", "n"), ("rival_bid", "n")],
         Workload::Snapshots => &[("stock", "item")],
         Workload::Orders => &[

@@ -6,6 +6,7 @@
 //! * `schema`: indexes are built and dropped and the table is rewritten, beside writers.
 //! * `locks`: counters that are read and written under a lock; no two holders at once.
 //! * `hot_rows`: increments of one row and sums of many; what a session sees is committed, and current.
+//! * `documents`: large values; each reader gets those of its rows, and no chunk is left over.
 //! * `two_phase`: write skew among prepared transactions; also the commits of `schema` and `locks` in two steps.
 //! * `snapshots`: snapshots that outlast DDL, and changes of primary keys; every statement finds all its rows.
 //! * `orders`: foreign key checks that stay open during DDL; no orphan.
@@ -25,6 +26,7 @@ pub(crate) mod bulk_writes;
 mod causes;
 pub(crate) mod connection;
 pub(crate) mod ddl_fault;
+mod documents;
 mod gifts;
 mod hot_rows;
 pub(crate) mod joins;
@@ -64,6 +66,7 @@ enum Workload {
     Schema,
     Locks,
     HotRows,
+    Documents,
     Gifts,
     Bids,
     Snapshots,
@@ -83,6 +86,7 @@ impl Workload {
     fn of(clients: &Clients) -> Workload {
         match (clients.cluster.themes().first_of(&Theme::WITH_WORKLOAD), clients.cluster.scenario())
         {
+            (Theme::LargeValues, _) => Workload::Documents,
             (Theme::ForeignKeys, _) => Workload::Gifts,
             (Theme::CachedTables, _) => Workload::Prices,
             (Theme::Delegation, _) => Workload::Payments,
@@ -135,6 +139,7 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
     let text = match Workload::of(clients) {
         Workload::Templates if !templates::set_up(clients).await => return false,
         Workload::Bids | Workload::Templates => two_phase::TABLES,
+        Workload::Documents => documents::TABLES,
         Workload::Gifts => gifts::TABLES,
         Workload::HotRows => hot_rows::TABLES,
         Workload::References => references::TABLES,
@@ -196,6 +201,7 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
                         ("copy", templates::copy(connection, id).await)
                     }
                     Workload::Bids | Workload::Templates => two_phase::one(connection).await,
+                    Workload::Documents => documents::one(connection, id).await,
                     Workload::Gifts => gifts::one(connection, id).await,
                     Workload::HotRows => hot_rows::one(connection, id).await,
                     Workload::References if connection.world().chance(0.15) => {
@@ -238,6 +244,7 @@ pub(crate) async fn check_at_end(clients: &Clients, limit: Duration) {
                 }
                 match workload {
                     Workload::Bids | Workload::Templates => two_phase::outbid(connection).await,
+                    Workload::Documents => documents::check_at_end(connection).await,
                     Workload::Gifts => gifts::audit(connection).await,
                     Workload::HotRows => hot_rows::sum(connection).await.map(drop),
                     Workload::References => references::check_at_end(connection).await,

@@ -16,6 +16,9 @@ const FREQUENT_BLOCKS_MIN: u32 = 3;
 const SAMPLED_BYTES_MAX: usize = 64 << 10;
 const SEARCHED_ROWS_MIN: u64 = 1000;
 
+/// With its digest, this stands for a large value that was not read. No key begins so.
+const UNREAD: [u8; KEY_MAX] = [0xff; KEY_MAX];
+
 /// The values of a column in a sample of rows. Each different one has a number.
 pub(super) struct Values {
     ty: SqlType,
@@ -45,9 +48,13 @@ impl Values {
     pub(super) fn add(&mut self, value: &Datum) {
         // Equal values have the same key, as in an index.
         self.key.clear();
-        types::key::put(value, self.ty, Direction::Asc, &mut self.key);
+        match catalog::large_values::placeholder(value, self.ty) {
+            Some(digest) => self.key.extend(UNREAD.iter().chain(digest)),
+            None => types::key::put(value, self.ty, Direction::Asc, &mut self.key),
+        }
 
-        self.sample(if self.key.len() > SAMPLED_BYTES_MAX { &Datum::Null } else { value });
+        let is_long = self.key.len() > SAMPLED_BYTES_MAX || self.key.starts_with(&UNREAD);
+        self.sample(if is_long { &Datum::Null } else { value });
         if self.key.len() > KEY_MAX {
             cut(&mut self.key);
         }
@@ -125,7 +132,7 @@ impl Values {
 
         // The others are spread between the bounds.
         let taken: FxHashSet<&Vec<u8>> = frequent.iter().map(|(key, _)| *key).collect();
-        values.retain(|(key, _)| !taken.contains(key));
+        values.retain(|(key, _)| !taken.contains(key) && !key.starts_with(&UNREAD));
         let bounds = bounds(&values, target);
         let known = ColumnStatistics::of_distinct(column, distinct as u64);
         let sample = self.reservoir.as_deref().filter(|_| rows >= SEARCHED_ROWS_MIN);

@@ -1,0 +1,101 @@
+//! What only ShardDB shows of large values. `out_of_line.slt` has their semantics.
+
+use crate::check::{error_of, export, ingest, problems, run, storage_of};
+use crate::common::{Cluster, value};
+use base::layout::{CHUNK_INDEX, PRIMARY_INDEX};
+use serde_json::json;
+use tokio_postgres::error::SqlState;
+
+const TABLE: &str = "CREATE TABLE t (id int PRIMARY KEY, hits int, body text)";
+
+/// A damaged chunk shows who reads it and who writes it again.
+#[tokio::test]
+async fn only_statements_that_name_a_value_touch_it() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(
+        &client,
+        &format!(
+            "{TABLE}; INSERT INTO t VALUES (1, 0, repeat('a', 9000)), (2, 5, repeat('b', 9000))"
+        ),
+    )
+    .await;
+    let storage = storage_of(&client, "t").await;
+    let (rows, chunks) =
+        (export(&cluster, storage, PRIMARY_INDEX), export(&cluster, storage, CHUNK_INDEX));
+    ingest(&cluster, &chunks[0], &json!({ "value": "00" }));
+
+    run(&client, "UPDATE t SET hits = 1 WHERE id = 1 RETURNING hits; UPDATE t SET hits = hits + 1; CREATE INDEX i ON t (hits); DROP INDEX i; ANALYZE t").await;
+    assert_eq!(value(&client, "SELECT sum(hits) FROM t").await, "8");
+    assert_eq!(value(&client, "SELECT length(body) FROM t WHERE hits = 6").await, "9000");
+    for sql in ["SELECT body FROM t", "SELECT body FROM t WHERE id = 1"] {
+        assert_eq!(error_of(&client, sql).await, SqlState::DATA_CORRUPTED);
+    }
+
+    // Another value of the same length, a missing chunk, and one without a row.
+    let problem = async || problems(&client, "t").await.concat();
+    ingest(&cluster, &chunks[0], &chunks[1]);
+    assert!(problem().await.starts_with("unreadable_row"));
+    run(&client, "DELETE FROM t WHERE id = 1").await;
+    assert_eq!(problem().await, "");
+
+    ingest(&cluster, &rows[0], &rows[0]);
+    assert!(problem().await.starts_with("unreadable_row"));
+    assert_eq!(error_of(&client, "TABLE t").await, SqlState::DATA_CORRUPTED);
+    run(&client, "UPDATE t SET body = NULL").await;
+    ingest(&cluster, &chunks[1], &chunks[1]);
+    assert!(problem().await.starts_with("dangling_chunk"));
+}
+
+#[tokio::test]
+async fn an_inline_value_moves_when_its_row_is_written() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(&client, &format!("{TABLE}; SET sharddb.inline_bytes_max = '1MB'; INSERT INTO t VALUES (1, 0, repeat('a', 600000))")).await;
+    let storage = storage_of(&client, "t").await;
+    let sizes = |index| -> Vec<usize> {
+        export(&cluster, storage, index)
+            .iter()
+            .filter_map(|row| Some(row["value"].as_str()?.len() / 2))
+            .collect()
+    };
+    assert!(sizes(CHUNK_INDEX).is_empty());
+
+    run(&client, "RESET sharddb.inline_bytes_max; UPDATE t SET hits = 1").await;
+    let all = [sizes(PRIMARY_INDEX), sizes(CHUNK_INDEX)].concat();
+    assert!(all.len() == 4 && all.iter().all(|bytes| *bytes < 100), "{all:?}");
+    assert_eq!(value(&client, "SELECT body = repeat('a', 600000) FROM t").await, "t");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_value_may_exceed_a_log_entry() {
+    let cluster = Cluster::start(3).await;
+    let client = cluster.client(1).await;
+    run(&client, &format!("{TABLE}; ALTER TABLE t ALTER body SET STORAGE EXTERNAL")).await;
+    run(&client, "INSERT INTO t VALUES (1, 0, repeat('0123456', 5000000))").await;
+    let same = "SELECT body = repeat('0123456', 5000000) FROM t";
+    assert_eq!(value(&cluster.client(2).await, same).await, "t");
+}
+
+#[tokio::test]
+async fn slots_send_unchanged_values_and_those_that_never_commit() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(&client, &format!("{TABLE}; CREATE PUBLICATION p FOR TABLE t")).await;
+    run(&client, "SELECT pg_create_logical_replication_slot('s', 'pgoutput')").await;
+    let (insert, update) =
+        ("INSERT INTO t VALUES (1, 0, repeat('a', 300000))", "UPDATE t SET hits = 1");
+    for sql in [
+        insert,
+        update,
+        &format!("{update}; {update}; DELETE FROM t"),
+        &format!("{insert}; {update}; DELETE FROM t"),
+    ] {
+        run(&client, sql).await;
+    }
+
+    let whole = "SELECT string_agg(chr(get_byte(data, 0)), '')
+        FROM pg_logical_slot_get_binary_changes('s', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')
+        WHERE right(encode(data, 'escape'), 300000) = repeat('a', 300000)";
+    assert_eq!(value(&client, whole).await, "IUUUIU");
+}

@@ -1,0 +1,143 @@
+//! Fetches the large values of stored rows, which must precede their decoding (`docs/design/storage.md#large-values`).
+
+use crate::errors::ExecResult;
+use base::chunks::{has_references, total_bytes};
+use base::layout::table_of;
+use base::{BoxFuture, Key, Span};
+use bytes::Bytes;
+use futures::future::{Either, Ready, ready};
+use plan::physical::{Scan, WriteTarget};
+use schema::large_values::{chunks_of, inline, references, with_placeholders};
+use schema::{ColumnId, stored_columns};
+use txn::{Txn, TxnScan, TxnScanPage};
+
+/// Bytes of large values that are fetched at a time.
+const PORTION_BYTES: usize = 16 << 20;
+
+/// Ready at once, without an allocation, if no row has references.
+pub type Resolution<'a> = Either<Ready<ExecResult<()>>, BoxFuture<'a, ExecResult<()>>>;
+
+/// Puts the values of some columns in place of their references.
+pub fn resolve<'a>(
+    storage: u32,
+    rows: impl IntoIterator<Item = &'a mut Bytes>,
+    columns: impl FnOnce() -> Vec<ColumnId>,
+    txn: &'a mut Txn,
+) -> Resolution<'a> {
+    let rows: Vec<_> = rows.into_iter().filter(|row| has_references(row)).collect();
+    match rows.is_empty() {
+        true => Either::Left(ready(Ok(()))),
+        false => Either::Right(fetch(storage, rows, columns(), txn)),
+    }
+}
+
+#[inline(never)]
+fn fetch<'a>(
+    storage: u32,
+    mut rows: Vec<&'a mut Bytes>,
+    columns: Vec<ColumnId>,
+    txn: &'a mut Txn,
+) -> BoxFuture<'a, ExecResult<()>> {
+    Box::pin(async move {
+        let (mut chunks, mut places, mut bytes) = (Vec::new(), Vec::new(), 0);
+        for at in 0..rows.len() {
+            let own = chunks_of(storage, &rows[at][..], &columns)?;
+            places.extend((!own.is_empty()).then(|| (at, chunks.len()..chunks.len() + own.len())));
+            bytes += total_bytes(&own);
+            chunks.extend(own);
+
+            if bytes >= PORTION_BYTES || bytes > 0 && at + 1 == rows.len() {
+                types::memory::need(std::mem::take(&mut bytes)).map_err(types::SqlError::from)?;
+                let values = txn.get_chunks(&chunks).await?;
+                for (at, own) in places.drain(..) {
+                    *rows[at] = inline(&rows[at][..], &columns, &values[own])?;
+                }
+                chunks.clear();
+            }
+        }
+        Ok(())
+    })
+}
+
+/// One page of a forward scan over rows, with the values of some columns.
+pub fn scan<'a>(
+    request: TxnScan,
+    columns: Vec<ColumnId>,
+    txn: &'a mut Txn,
+) -> BoxFuture<'a, ExecResult<TxnScanPage>> {
+    Box::pin(async move {
+        let Span { start, end } = request.span.clone();
+        let mut page = txn.scan(request).await?;
+        shorten(&mut page, end, &columns)?;
+        let storage = table_of(&start).unwrap_or_default();
+        resolve(storage, values_of(&mut page.rows), || columns, txn).await?;
+        Ok(page)
+    })
+}
+
+/// Ends a page of a forward scan up to `end` where its large values would take too much memory.
+pub fn shorten(page: &mut TxnScanPage, end: Key, columns: &[ColumnId]) -> ExecResult<()> {
+    let count = portion(&page.rows, columns)?;
+    if let Some((next, _)) = page.rows.drain(count..).next() {
+        page.resume = Some(Span::new(next, end));
+    }
+    Ok(())
+}
+
+/// How many of some rows may be resolved together; one at least.
+pub(crate) fn portion(rows: &[(Key, Bytes)], columns: &[ColumnId]) -> ExecResult<usize> {
+    let mut bytes = 0;
+    for (at, (_, row)) in rows.iter().enumerate().filter(|(_, (_, row))| has_references(row)) {
+        let wanted = references(row)?.into_iter().filter(|own| columns.contains(&own.column));
+        bytes += wanted.map(|own| own.bytes).sum::<usize>();
+        if bytes >= PORTION_BYTES {
+            return Ok(at + 1);
+        }
+    }
+    Ok(rows.len())
+}
+
+pub fn values_of(rows: &mut [(Key, Bytes)]) -> impl Iterator<Item = &mut Bytes> {
+    rows.iter_mut().map(|(_, value)| value)
+}
+
+/// The columns whose values a scan needs.
+pub(crate) fn read_by(scan: &Scan) -> Vec<ColumnId> {
+    scan.columns.iter().filter(|own| !own.is_unread).map(|own| own.id).collect()
+}
+
+/// True if a scan cannot decode a row as it is.
+pub(crate) fn needs_chunks(scan: &Scan, row: &[u8]) -> bool {
+    has_references(row) && !chunks_of(0, row, &read_by(scan)).is_ok_and(|own| own.is_empty())
+}
+
+/// [`resolve`] for the rows of a scan.
+pub(crate) fn resolve_scanned<'a>(
+    scan: &Scan,
+    rows: impl IntoIterator<Item = &'a mut Bytes>,
+    txn: &'a mut Txn,
+) -> Resolution<'a> {
+    resolve(scan.table.storage_id, rows, || read_by(scan), txn)
+}
+
+/// [`resolve`] for what indexes and foreign keys look at. Other large values become placeholders.
+pub(crate) async fn resolve_constrained(
+    target: &WriteTarget,
+    rows: &mut [Option<Bytes>],
+    txn: &mut Txn,
+) -> ExecResult<()> {
+    resolve(target.table.storage_id, rows.iter_mut().flatten(), || constrained(target), txn)
+        .await?;
+    for row in rows.iter_mut().flatten().filter(|row| has_references(row)) {
+        *row = with_placeholders(row, |_| true)?.into_owned().into();
+    }
+    Ok(())
+}
+
+fn constrained(target: &WriteTarget) -> Vec<ColumnId> {
+    let (table, mut positions) = (&target.table, std::collections::BTreeSet::new());
+    target.predicates.iter().for_each(|(_, expr)| plan::batch::add_slots(expr, &mut positions));
+    let indexed = table.indexes.iter().flat_map(|index| stored_columns(table, index));
+    let referencing = target.parents.iter().flat_map(|parent| parent.key.columns.iter().copied());
+    positions.iter().map(|at| table.columns[*at].id).chain(indexed).chain(referencing).collect()
+}
