@@ -199,7 +199,18 @@ pub(super) fn query_of(object: &Descriptor) -> Option<Arc<View>> {
 
 /// Relations with one of these names, in whatever schema. Composite types are among them.
 pub(super) fn named(view: &StatementContext, names: &[&str]) -> Vec<Relation> {
-    let schemas: Vec<&Arc<Schema>> = schemas(view).collect();
+    named_in(view, None, names)
+}
+
+/// The same in the schemas with these names, if any are given.
+pub(super) fn named_in(
+    view: &StatementContext,
+    only: Option<&[&str]>,
+    names: &[&str],
+) -> Vec<Relation> {
+    let is_wanted =
+        |schema: &&Arc<Schema>| only.is_none_or(|only| only.contains(&schema.name.as_str()));
+    let schemas: Vec<&Arc<Schema>> = schemas(view).filter(is_wanted).collect();
     let mut out = Vec::new();
     for (name, schema) in names.iter().flat_map(|name| schemas.iter().map(move |s| (name, s))) {
         out.extend(view.catalog.relation(schema.oid, name).cloned());

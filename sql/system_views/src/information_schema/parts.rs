@@ -57,7 +57,7 @@ fn all_relations(
 ) -> Vec<Descriptor> {
     // A name leaves fewer relations than a schema, so it is looked up first.
     if let Some(names) = wanted.names(name) {
-        let oids: Vec<Oid> = own::named(view, &names)
+        let oids: Vec<Oid> = own::named_in(view, wanted.names(schema).as_deref(), &names)
             .into_iter()
             .filter(|relation| !matches!(relation, Relation::Index(..)))
             .map(|relation| relation.oid())
