@@ -38,6 +38,8 @@ const RECENT_MAX: usize = 2048;
 
 /// While the catalog keeps changing, the tables are asked for this often.
 const TABLES_EVERY: Duration = Duration::from_millis(900);
+/// Or after so long for each of them, since all are grouped anew. That keeps it near a hundredth of a processor.
+const PAUSE_PER_TABLE: Duration = Duration::from_millis(1);
 
 /// What one leader of meta knows about colocation.
 #[derive(Debug, Default)]
@@ -76,7 +78,7 @@ impl Colocator {
 
         let is_wanted = report.tables.is_none() && self.ask_at <= now;
         if is_wanted {
-            self.ask_at = now + TABLES_EVERY;
+            self.ask_at = now + TABLES_EVERY.max(PAUSE_PER_TABLE * self.tables.len() as u32);
         }
         if let Some(tables) = report.tables {
             self.grouped_by.take_if(|_| tables != self.tables);
