@@ -58,7 +58,7 @@ export function ownKey(name: string): string {
   return `${name} ${savedLogin()?.user}`;
 }
 
-async function post<T>(path: string, body: object, signal?: AbortSignal): Promise<T> {
+export async function post<T>(path: string, body: object, signal?: AbortSignal): Promise<T> {
   const token = savedLogin()?.token;
   const headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) };
   const response = await fetch(`console/${path}`, {
@@ -77,8 +77,20 @@ async function post<T>(path: string, body: object, signal?: AbortSignal): Promis
   throw response.status === 401 ? new Unauthorized(reason) : new Error(reason);
 }
 
-export async function logIn(user: string, database: string, password?: string): Promise<Login> {
-  const answer = await post<{ node: number; token?: string }>("login", { user, database, password });
+/** What the user brings back from the identity provider. */
+interface Grant {
+  code: string;
+  verifier: string;
+  redirect_uri: string;
+  issuer: string | null;
+}
+
+export async function logIn(
+  user: string,
+  database: string,
+  proof?: { password: string } | { grant: Grant },
+): Promise<Login> {
+  const answer = await post<{ node: number; token?: string }>("login", { user, database, ...proof });
   const login = { token: savedLogin()?.token, user, database, ...answer };
   sessionStorage.setItem(KEY, JSON.stringify(login));
   return login;

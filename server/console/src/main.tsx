@@ -14,6 +14,7 @@ import { Sql } from "./pages/sql";
 import { Statements } from "./pages/statements";
 import { NodeName } from "./parts";
 import { Peers, useOwnView } from "./peers";
+import { finishSignOn, isBackFromProvider } from "./sso";
 import "./style.css";
 
 const PAGES = { Overview, Ranges, Statements, Sessions, Data, Jobs, Events, SQL: Sql };
@@ -90,11 +91,23 @@ function Unavailable({ reason }: { reason: string }): JSX.Element {
 
 function App(): JSX.Element {
   const [state, setState] = useState<Login | Error | "form">();
+  const [refusal, setRefusal] = useState<string>();
   useEffect(() => {
     const { user, database } = savedLogin() ?? { user: "postgres", database: "postgres" };
-    logIn(user, database).then(setState, (error: Error) => setState(error instanceof Unauthorized ? "form" : error));
+    const refuse = (error: Error): void => {
+      setRefusal(error.message);
+      setState("form");
+    };
+    if (isBackFromProvider()) finishSignOn().then(setState, refuse);
+    else
+      logIn(user, database).then(setState, (error: Error) => setState(error instanceof Unauthorized ? "form" : error));
     addEventListener("unauthorized", () => setState("form"));
   }, []);
+
+  const enter = (login: Login): void => {
+    setRefusal(undefined);
+    setState(login);
+  };
 
   if (state === undefined)
     return (
@@ -102,7 +115,7 @@ function App(): JSX.Element {
         Loading…
       </p>
     );
-  if (state === "form") return <LoginForm done={setState} />;
+  if (state === "form") return <LoginForm done={enter} refusal={refusal} />;
   if (state instanceof Error) return <Unavailable reason={state.message} />;
   return <Console login={state} leave={() => void logOut().then(() => setState("form"))} />;
 }

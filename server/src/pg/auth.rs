@@ -1,5 +1,5 @@
-//! Clients prove who they are, in the way that their rule asks for: by a certificate, by the user of their process, or by
-//! the password of their role with SCRAM-SHA-256 or MD5.
+//! Clients prove who they are, in the way that their rule asks for: by a certificate, by the user of their process, by
+//! [single sign-on](super::sso), or by the password of their role with SCRAM-SHA-256 or MD5.
 //!
 //! ```text
 //! client                                  server
@@ -17,6 +17,7 @@ use super::hba::{Applicant, ClientCert, Method};
 use super::listener::PgServer;
 use super::peer::Peer;
 use super::refusal::{INVALID_AUTHORIZATION, Refusal, fatal};
+use super::sso::{Authority, Identity, SsoLogin, oauth_bearer};
 use super::throttle::Turn;
 use catalog::Through;
 use sql::auth::md5;
@@ -37,13 +38,15 @@ pub(super) async fn admit(
 ) -> Result<Option<String>, Refusal> {
     let user = startup.user.as_str();
     let database = if startup.database.is_empty() { user } else { &startup.database };
-    let (method, client_cert) = server.security.hba.decide(&Applicant {
+    let rule = server.security.hba.decide(&Applicant {
         peer,
         user,
         database,
         is_encrypted: client.tls().is_some(),
         is_member_of: &|role| is_member(server, user, role),
     })?;
+    let (method, client_cert) = (rule.method, rule.client_cert);
+    let is_mapped = |name: &str| rule.maps(name, user, &|role| is_member(server, user, role));
 
     let certificate = client_cert.and_then(|_| client.tls()?.client());
     if client_cert.is_some() && certificate.is_none() {
@@ -53,31 +56,49 @@ pub(super) async fn admit(
 
     // Another user's certificate is refused before it can be used to try passwords.
     let name = certificate.as_ref().and_then(|certificate| certificate.common_name.as_deref());
-    if client_cert == Some(ClientCert::VerifyFull) && name != Some(user) {
+    if client_cert == Some(ClientCert::VerifyFull) && !name.is_some_and(is_mapped) {
         let (code, what) = match method {
             Method::Trust => (INVALID_AUTHORIZATION, "\"trust\""),
             Method::Scram | Method::Md5 => (INVALID_PASSWORD, "password"),
-            Method::Cert | Method::Peer | Method::Reject => (INVALID_AUTHORIZATION, "certificate"),
+            _ => (INVALID_AUTHORIZATION, "certificate"),
         };
         return Err(Refusal::Certificate(fatal(code, has_failed(what, user))));
     }
-
-    match method {
-        Method::Scram | Method::Md5 => Login { server, peer, user }.ask(client, method).await,
-        Method::Trust | Method::Cert => Ok(()),
-        Method::Peer if peer.is_system_user(user).await => Ok(()),
-        Method::Peer => Err(Refusal::Rule(fatal(INVALID_AUTHORIZATION, has_failed("Peer", user)))),
-        Method::Reject => unreachable!("the rules have refused the client"),
-    }?;
 
     let identity = match method {
         Method::Trust => None,
         Method::Cert => certificate.map(|own| {
             own.subject.rsplit('/').filter(|part| !part.is_empty()).collect::<Vec<_>>().join(",")
         }),
-        _ => Some(user.to_owned()),
+        Method::Scram | Method::Md5 => {
+            Login { server, peer, user }.ask(client, method).await?;
+            Some(user.to_owned())
+        }
+        Method::Peer => match peer.system_user().await {
+            Some(name) if is_mapped(&name) => Some(name),
+            _ => return Err(Refusal::Rule(fatal(INVALID_AUTHORIZATION, has_failed("Peer", user)))),
+        },
+        Method::Ldap | Method::Jwt | Method::OAuth => {
+            let login = SsoLogin { server, rule: &rule, peer, user };
+            Some(Box::pin(sign_on(client, &login)).await?.name)
+        }
+        Method::Reject => unreachable!("the rules have refused the client"),
     };
     Ok(identity.map(|identity| format!("{}:{identity}", method.keyword())))
+}
+
+async fn sign_on(client: &mut Client, login: &SsoLogin<'_>) -> Result<Identity, Refusal> {
+    client.input.ask_password();
+    let authority = login.rule.authority.as_ref().expect("the method has an authority");
+    if let (Method::OAuth, Authority::Oidc(party)) = (login.rule.method, authority) {
+        return oauth_bearer::exchange(client, login, party).await;
+    }
+
+    client.out.authentication_cleartext();
+    let body = answer(client).await?;
+    let secret =
+        std::ffi::CStr::from_bytes_with_nul(&body).ok().and_then(|text| text.to_str().ok());
+    login.check(authority, secret.ok_or_else(|| malformed("invalid password packet"))?).await
 }
 
 /// As in PostgreSQL, being a superuser makes no member here.
@@ -186,7 +207,7 @@ impl Login<'_> {
 }
 
 /// Sends the question, and waits for the answer.
-async fn answer(client: &mut Client) -> Result<bytes::Bytes, Refusal> {
+pub(super) async fn answer(client: &mut Client) -> Result<bytes::Bytes, Refusal> {
     client.flush().await?;
     loop {
         match client.input.next_event()? {
@@ -205,10 +226,10 @@ pub(super) fn wrong_password(user: &str) -> Refusal {
     Refusal::Password(fatal(INVALID_PASSWORD, has_failed("password", user)))
 }
 
-fn has_failed(method: &str, user: &str) -> String {
+pub(super) fn has_failed(method: &str, user: &str) -> String {
     format!("{method} authentication failed for user \"{user}\"")
 }
 
-fn malformed(message: &'static str) -> Refusal {
+pub(super) fn malformed(message: &'static str) -> Refusal {
     Refusal::Protocol(fatal(PROTOCOL_VIOLATION, message))
 }

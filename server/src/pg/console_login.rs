@@ -1,11 +1,13 @@
 //! The rules of SQL connections, for a caller of the console.
 
 use super::auth::{is_member, wrong_password};
-use super::hba::{Applicant, Method};
+use super::hba::{Applicant, Method, Rule};
 use super::listener::PgServer;
 use super::refusal::{INVALID_AUTHORIZATION, Refusal, fatal};
+use super::sso::{Authority, AuthorizationRequest, Grant, SsoError, SsoLogin};
 use crate::time_slices::beside_tasks;
 use std::net::IpAddr;
+use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlState, sqlstate};
 
 /// A verifier that no password has. It makes a role without one take as long as any other.
@@ -24,8 +26,19 @@ pub(crate) struct Caller<'a> {
 pub(crate) enum Proof<'a> {
     None,
     Password(&'a str),
-    /// A login, which tells whether it was made with a stored password. A new password ends it.
+    /// An authorization code of the rule's provider.
+    Grant(&'a Grant),
+    /// A login, which tells whether it was made with an [`Admission::credential`].
     Earlier(&'a (dyn Fn(&str) -> bool + Sync)),
+}
+
+/// What a new proof has established.
+pub(crate) struct Admission {
+    /// The stored password, or the rule of single sign-on. A login ends when it changes.
+    pub credential: String,
+    pub system_user: String,
+    /// The end of a token, in seconds since 1970.
+    pub expiry: Option<u64>,
 }
 
 impl PgServer {
@@ -34,29 +47,50 @@ impl PgServer {
         self.security.hba.trusts(peer)
     }
 
-    /// Answers the stored password that was proved, if one was needed.
+    /// True if the login form should offer single sign-on.
+    pub(crate) fn has_console_provider(&self, peer: IpAddr) -> bool {
+        self.security.hba.has_console_provider(peer)
+    }
+
+    /// `None` if the caller is trusted, or has logged in before.
     pub(crate) async fn admit_to_console(
         &self,
         caller: &Caller<'_>,
         proof: &Proof<'_>,
-    ) -> SqlResult<Option<String>> {
+    ) -> SqlResult<Option<Admission>> {
         self.check_caller(caller, proof).await.map_err(|refusal| {
             // A page asks first without a password, to learn whether it needs a form.
-            if matches!(proof, Proof::Password(_)) {
+            if matches!(proof, Proof::Password(_) | Proof::Grant(_)) {
                 refusal.note(caller.peer.into(), &self.metrics);
             }
-            let fields =
-                refusal.into_fields().unwrap_or_else(|| *fatal(INVALID_AUTHORIZATION, "refused"));
-            SqlError::new(
-                SqlState::from_code(&fields.code).unwrap_or(sqlstate::INVALID_PASSWORD),
-                fields.message,
-            )
+            sql_error(refusal)
         })
     }
 
-    /// How the caller has to prove its password; `None` if it is trusted.
-    fn method_for(&self, caller: &Caller<'_>) -> Result<Option<Method>, Refusal> {
-        let Caller { peer, user, database, may_be_trusted } = *caller;
+    /// Begins a login through the provider of the caller's rule.
+    pub(crate) async fn authorization_request(
+        &self,
+        caller: &Caller<'_>,
+        redirect_uri: &str,
+    ) -> SqlResult<AuthorizationRequest> {
+        let rule = self.rule_for(caller).map_err(sql_error)?;
+        let Some(party) = rule.console_party() else {
+            let message = format!("role \"{}\" does not log in by single sign-on", caller.user);
+            return Err(SqlError::new(sqlstate::INVALID_AUTHORIZATION_SPECIFICATION, message));
+        };
+
+        let login =
+            SsoLogin { server: self, rule: &rule, peer: caller.peer.into(), user: caller.user };
+        party.authorization_request(redirect_uri).await.map_err(|error| {
+            let (SsoError::Denied(reason) | SsoError::Unavailable(reason)) = error;
+            let refusal = login.outage(&reason);
+            refusal.note(login.peer, &self.metrics);
+            sql_error(refusal)
+        })
+    }
+
+    fn rule_for(&self, caller: &Caller<'_>) -> Result<Arc<Rule>, Refusal> {
+        let Caller { peer, user, database, .. } = *caller;
         let is_encrypted = self.security.certificates.is_some();
         let applicant = Applicant {
             peer: peer.into(),
@@ -66,42 +100,79 @@ impl PgServer {
             is_member_of: &|role| is_member(self, user, role),
         };
 
-        match self.security.hba.decide(&applicant)? {
-            (Method::Trust, None) if may_be_trusted => Ok(None),
-            (Method::Cert, _) | (_, Some(_)) => Err(Refusal::Certificate(fatal(
-                INVALID_AUTHORIZATION,
-                "the rules ask for a client certificate, which the console cannot check",
-            ))),
-            (method, None) => Ok(Some(method)),
+        let rule = self.security.hba.decide(&applicant)?;
+        if rule.client_cert.is_some() {
+            let message = "the rules ask for a client certificate, which the console cannot check";
+            return Err(Refusal::Certificate(fatal(INVALID_AUTHORIZATION, message)));
         }
+        Ok(rule)
     }
 
     async fn check_caller(
         &self,
         caller: &Caller<'_>,
         proof: &Proof<'_>,
-    ) -> Result<Option<String>, Refusal> {
-        let Some(method) = self.method_for(caller)? else { return Ok(None) };
-        let user = caller.user;
+    ) -> Result<Option<Admission>, Refusal> {
+        let (rule, peer, user) = (self.rule_for(caller)?, caller.peer.into(), caller.user);
+        if rule.method == Method::Trust && caller.may_be_trusted {
+            return Ok(None);
+        }
+        if let Some(authority) = &rule.authority {
+            return sign_on(&SsoLogin { server: self, rule: &rule, peer, user }, authority, proof)
+                .await;
+        }
+
         let stored = self
             .engine
             .password_of(user)
-            .filter(|stored| method != Method::Scram || !sql::auth::md5::is_stored(stored));
-
+            .filter(|stored| rule.method != Method::Scram || !sql::auth::md5::is_stored(stored));
         match proof {
             Proof::Earlier(was_made_with) if stored.as_deref().is_some_and(was_made_with) => {
-                Ok(stored)
+                Ok(None)
             }
-            Proof::None | Proof::Earlier(_) => Err(wrong_password(user)),
+            Proof::None | Proof::Earlier(_) | Proof::Grant(_) => Err(wrong_password(user)),
             Proof::Password(password) => {
-                let turn = self.throttle.turn(caller.peer.into(), user).await?;
+                let turn = self.throttle.turn(peer, user).await?;
                 let verifier = stored.as_deref().unwrap_or(NO_PASSWORD);
                 if !beside_tasks(|| sql::auth::is_password(verifier, user, password)) {
                     return Err(turn.fail(user));
                 }
                 turn.succeed();
-                Ok(stored)
+                let system_user = format!("password:{user}");
+                Ok(stored.map(|credential| Admission { credential, system_user, expiry: None }))
             }
         }
+    }
+}
+
+async fn sign_on(
+    login: &SsoLogin<'_>,
+    authority: &Authority,
+    proof: &Proof<'_>,
+) -> Result<Option<Admission>, Refusal> {
+    // A new role of the same name inherits no logins.
+    let role =
+        login.server.engine.catalog().current().role_named(login.user).map_or(0, |role| role.oid);
+    let credential = format!("{role} {}", login.rule.fingerprint());
+
+    let identity = match (proof, authority) {
+        (Proof::Earlier(was_made_with), _) if was_made_with(&credential) => return Ok(None),
+        (Proof::Password(secret), _) => login.check(authority, secret).await?,
+        (Proof::Grant(grant), Authority::Oidc(party)) => {
+            login.authorize(party.redeem(grant).await).await?
+        }
+        _ => return Err(wrong_password(login.user)),
+    };
+    let system_user = format!("{}:{}", login.rule.method.keyword(), identity.name);
+    Ok(Some(Admission { credential, system_user, expiry: identity.expiry }))
+}
+
+/// The page shows only the message.
+fn sql_error(refusal: Refusal) -> SqlError {
+    let fields = refusal.into_fields().unwrap_or_else(|| *fatal(INVALID_AUTHORIZATION, "refused"));
+    let code = SqlState::from_code(&fields.code).unwrap_or(sqlstate::INVALID_PASSWORD);
+    match &fields.detail {
+        Some(detail) => SqlError::new(code, format!("{}. {detail}", fields.message)),
+        None => SqlError::new(code, fields.message),
     }
 }

@@ -70,6 +70,8 @@ impl PgServer {
     ) -> PgServer {
         let hba = security.hba.clone();
         engine.show_hba_rules(move || hba.rows());
+        let hba = security.hba.clone();
+        engine.show_ident_mappings(move || hba.mapping_rows());
 
         let slots = ConnectionSlots::new(
             files.sessions,

@@ -15,11 +15,11 @@ impl Peer {
         matches!(self, Peer::Local(_))
     }
 
-    /// True if the client runs as the operating system's user of this name.
-    pub(super) async fn is_system_user(self, name: &str) -> bool {
-        let Peer::Local(uid) = self else { return false };
+    /// The operating system's user that the client runs as.
+    pub(super) async fn system_user(self) -> Option<String> {
+        let Peer::Local(uid) = self else { return None };
         let users = tokio::fs::read("/etc/passwd").await.unwrap_or_default();
-        user_name(&String::from_utf8_lossy(&users), uid) == Some(name)
+        user_name(&String::from_utf8_lossy(&users), uid).map(str::to_owned)
     }
 }
 

@@ -23,15 +23,21 @@ pub(super) enum Refusal {
     Rule(Box<ErrorFields>),
     Certificate(Box<ErrorFields>),
     Password(Box<ErrorFields>),
+    /// A directory has refused its password, or its token is invalid. With the reason for the log.
+    Denied(Box<ErrorFields>, String),
+    /// The directory or the provider could not be asked.
+    Provider(Box<ErrorFields>, String),
+    /// It has only asked where tokens come from.
+    Discovery(Box<ErrorFields>),
     /// Too many passwords from its address were wrong.
     Rate,
 }
 
 impl Refusal {
-    /// Counts and logs it. Only wrong passwords are warnings: nothing bounds how often the others come.
+    /// Counts and logs it. Only wrong passwords and outages are warnings: nothing bounds how often the others come.
     pub(super) fn note(&self, peer: Peer, metrics: &Metrics) {
         let (reason, text) = match self {
-            Refusal::Gone => return,
+            Refusal::Gone | Refusal::Discovery(_) => return,
             Refusal::Timeout => ("timeout", "it took too long to log in".to_owned()),
             Refusal::Evicted => ("evicted", "too many clients have not logged in".to_owned()),
             Refusal::Rate => ("rate", "too many wrong passwords".to_owned()),
@@ -40,6 +46,8 @@ impl Refusal {
             Refusal::Rule(fields) => ("rule", fields.message.to_string()),
             Refusal::Certificate(fields) => ("certificate", fields.message.to_string()),
             Refusal::Password(fields) => ("password", fields.message.to_string()),
+            Refusal::Denied(fields, why) => ("password", format!("{}: {why}", fields.message)),
+            Refusal::Provider(fields, why) => ("provider", format!("{}: {why}", fields.message)),
         };
         metrics.login_failed(reason);
 
@@ -47,7 +55,9 @@ impl Refusal {
         let text =
             text[..text.floor_char_boundary(LOGGED_BYTES_MAX)].replace(char::is_control, " ");
         match self {
-            Refusal::Password(_) => tracing::warn!(%peer, reason, "login refused: {text}"),
+            Refusal::Password(_) | Refusal::Denied(..) | Refusal::Provider(..) => {
+                tracing::warn!(%peer, reason, "login refused: {text}")
+            }
             _ => tracing::info!(%peer, reason, "login refused: {text}"),
         }
     }
@@ -65,6 +75,9 @@ impl Refusal {
             Refusal::Protocol(fields)
             | Refusal::Rule(fields)
             | Refusal::Certificate(fields)
+            | Refusal::Denied(fields, _)
+            | Refusal::Provider(fields, _)
+            | Refusal::Discovery(fields)
             | Refusal::Password(fields) => Some(*fields),
         }
     }

@@ -53,6 +53,8 @@ pub(crate) struct Settings {
     pub sql_auth: Auth,
     /// A file of rules in the format of `pg_hba.conf`, in place of the two settings above; empty: none.
     pub hba_file: PathBuf,
+    /// The user name maps of these rules, in the format of `pg_ident.conf`; empty: none.
+    pub ident_file: PathBuf,
     /// Where CREATE TEXT SEARCH DICTIONARY finds its files.
     pub tsearch_dir: PathBuf,
     /// The password that `postgres` gets if it has none; empty: none.
@@ -318,6 +320,8 @@ impl Settings {
             "first_password cannot be set together with first_password_file"
         } else if !(1..=600).contains(&self.authentication_timeout_s) {
             "authentication_timeout_s must be from 1 to 600"
+        } else if self.hba_file.as_os_str().is_empty() && !self.ident_file.as_os_str().is_empty() {
+            "ident_file cannot be set without hba_file"
         } else if self.max_pending_logins == 0 {
             "max_pending_logins must be at least 1"
         } else {
@@ -368,6 +372,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("sql_trust", "loopback"),
     ("sql_auth", "trust"),
     ("hba_file", ""),
+    ("ident_file", ""),
     ("tsearch_dir", "/usr/share/postgresql/15/tsearch_data"),
     ("first_password", ""),
     ("first_password_file", ""),

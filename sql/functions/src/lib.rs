@@ -87,6 +87,6 @@ pub use registry::{
 pub use sample::{SAMPLE_SEED, SAMPLE_SHARE, SAMPLE_SYSTEM};
 pub use server::COLLATED;
 pub use system::{CURSOR_ROW, LABELLED, ROW_VERSION, UPDATE_STAMP, update_stamp, with_modifier};
-pub use text::{Charset, like_matches, md5, quote_identifier, regex_matches};
+pub use text::{Charset, like_matches, md5, quote_identifier, regex_first_group, regex_matches};
 pub use textsearch::{Dictionary, KINDS as TOKEN_KINDS};
 pub use waiter::{BoxedCall, Waiter, waiter_interrupted, with_waiter};

@@ -38,8 +38,8 @@ pub mod transaction;
 pub mod utility;
 
 pub use common::api::{
-    BindParams, ClientCertificate, ConnectParams, HbaRule, Message, PortalDescription,
-    StatementDescription, TlsInfo, TxnStatus,
+    BindParams, ClientCertificate, ConnectParams, HbaRule, IdentMapping, Message,
+    PortalDescription, StatementDescription, TlsInfo, TxnStatus,
 };
 pub use common::sink::{Backpressure, CopyFormat, CopyInput, Field, Format, RowSink};
 pub use functions::Charset;

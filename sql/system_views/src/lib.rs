@@ -104,7 +104,6 @@ fn is_queried(view: &View) -> bool {
         "pg_backend_memory_contexts",
         "pg_config",
         "pg_file_settings",
-        "pg_ident_file_mappings",
         "pg_replication_origin_status",
         "pg_shmem_allocations",
         "pg_shmem_allocations_numa",

@@ -30,6 +30,11 @@ impl Writer {
         self.message(Authentication::Ok);
     }
 
+    /// Asks the client for its password as it is.
+    pub fn authentication_cleartext(&mut self) {
+        self.message(Authentication::CleartextPassword);
+    }
+
     /// Asks the client for its password, hashed with MD5 and this salt.
     pub fn authentication_md5(&mut self, salt: [u8; 4]) -> Result<(), MessageTooLong> {
         self.framed(b'R', |out| {

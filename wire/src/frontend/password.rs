@@ -37,9 +37,9 @@ pub(crate) fn take(input: &mut BytesMut, limits: &Limits) -> Result<Option<Bytes
         return Ok(None);
     };
 
-    // The length counts itself.
+    // The length counts itself. A token with many groups is far longer than a password.
     let length = usize::try_from(i32::from_be_bytes(length)).unwrap_or(0);
-    if !(4..=limits.small_message_bytes_max).contains(&length) {
+    if !(4..limits.unauthenticated_bytes_max).contains(&length) {
         return Err(WireError::fatal(PROTOCOL_VIOLATION, "invalid message length"));
     }
     if input.len() < 1 + length {

@@ -1,15 +1,24 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { type Login, logIn, savedLogin } from "../api";
 import { Failure } from "../live";
+import { beginSignOn, hasProvider } from "../sso";
 
-export function LoginForm({ done }: { done: (login: Login) => void }): JSX.Element {
-  const [error, setError] = useState<string>();
+export function LoginForm({ done, refusal }: { done: (login: Login) => void; refusal?: string }): JSX.Element {
+  const [error, setError] = useState(refusal);
+  const [offersSignOn, setOffersSignOn] = useState(false);
+  useEffect(() => void hasProvider().then(setOffersSignOn, () => undefined), []);
+
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
     const field = (name: string): string => form.get(name) as string;
-    logIn(field("user"), field("database"), field("password")).then(done, (error: Error) => setError(error.message));
+    const [user, database] = [field("user"), field("database")];
+    const attempt =
+      event.submitter?.id === "sign-on"
+        ? beginSignOn(user, database)
+        : logIn(user, database, { password: field("password") }).then(done);
+    attempt.catch((error: Error) => setError(error.message));
   };
 
   return (
@@ -33,6 +42,7 @@ export function LoginForm({ done }: { done: (login: Login) => void }): JSX.Eleme
       {!isSecureContext && <p class="note">This node has no certificate: the password crosses the network in clear.</p>}
       {error !== undefined && <Failure>{error}</Failure>}
       <button class="primary">Log in</button>
+      {offersSignOn && <button id="sign-on">Use single sign-on</button>}
     </form>
   );
 }

@@ -3,6 +3,7 @@
 //! Meta has only digests, from which no token or password can be derived. Each node keeps a copy of the logins that it
 //! has seen, which counts while meta does not answer. One that meta could not take holds on its own node alone.
 
+use crate::pg::Admission;
 use base::Version;
 use base::meta_api::{MetaRequest, MetaResponse};
 use parking_lot::Mutex;
@@ -26,8 +27,10 @@ const CUT_OFF_TIMEOUT: Duration = Duration::from_millis(500);
 #[derive(Clone, Deserialize, Serialize)]
 pub(super) struct Login {
     user: String,
-    /// The digest of the token with the role's stored password.
+    /// The digest of the token with the [`Admission::credential`].
     password: String,
+    #[serde(default)]
+    system_user: Option<String>,
     /// In milliseconds since 1970.
     end: u64,
     #[serde(skip)]
@@ -35,8 +38,12 @@ pub(super) struct Login {
 }
 
 impl Login {
-    pub(super) fn is_of(&self, token: &str, user: &str, stored_password: &str) -> bool {
-        self.user == user && self.password == digest(token, stored_password)
+    pub(super) fn system_user_of(self, user: &str) -> Option<String> {
+        self.system_user.filter(|_| self.user == user)
+    }
+
+    pub(super) fn is_of(&self, token: &str, user: &str, credential: &str) -> bool {
+        self.user == user && self.password == digest(token, credential)
     }
 }
 
@@ -46,16 +53,16 @@ pub(super) struct Logins(Mutex<HashMap<String, Login>>);
 
 impl Logins {
     /// Returns the token.
-    pub(super) async fn create(
-        &self,
-        engine: &Engine,
-        user: &str,
-        stored_password: &str,
-    ) -> String {
+    pub(super) async fn create(&self, engine: &Engine, user: &str, admission: Admission) -> String {
         let token = const_hex::encode(rand::random::<[u8; 32]>());
-        let password = digest(&token, stored_password);
-        let mut login =
-            Login { user: user.to_owned(), password, end: now() + LOGIN_MILLIS, is_local: false };
+        let expiry = admission.expiry.map_or(u64::MAX, |seconds| seconds.saturating_mul(1000));
+        let mut login = Login {
+            user: user.to_owned(),
+            password: digest(&token, &admission.credential),
+            system_user: Some(admission.system_user),
+            end: expiry.min(now() + LOGIN_MILLIS),
+            is_local: false,
+        };
 
         login.is_local = share(engine, &token, &login).await.is_none();
         self.remember(setting(&token), login);

@@ -8,7 +8,7 @@ mod query;
 
 use super::guard::{header, is_own_name};
 use super::{HttpState, Refusal};
-use crate::pg::{Caller, PgServer, Proof};
+use crate::pg::{Admission, AuthorizationRequest, Caller, Grant, PgServer, Proof};
 use axum::extract::{ConnectInfo, DefaultBodyLimit, Request, State};
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -66,6 +66,30 @@ struct Credentials {
     #[serde(deserialize_with = "name")]
     database: String,
     password: Option<String>,
+    grant: Option<Grant>,
+    /// Set once the caller is admitted.
+    #[serde(skip)]
+    system_user: Option<String>,
+}
+
+impl Credentials {
+    fn caller(&self, peer: SocketAddr, headers: &HeaderMap) -> Caller<'_> {
+        Caller {
+            peer: peer.ip().to_canonical(),
+            user: &self.user,
+            database: &self.database,
+            may_be_trusted: header(headers, header::HOST).is_some_and(is_own_name),
+        }
+    }
+}
+
+/// A wish to log in through a provider.
+#[derive(Deserialize)]
+struct SignOn {
+    #[serde(flatten)]
+    who: Credentials,
+    /// The page's address. The provider accepts only those that are registered.
+    redirect_uri: String,
 }
 
 /// A name is truncated as in a startup packet, before the log or the throttle keep it.
@@ -79,6 +103,11 @@ pub(super) fn router(node: Arc<dyn HttpState>, sessions: Handle) -> Router {
     let refresh = axum::middleware::map_request_with_state(console.clone(), refresh_login);
     let requests = Router::new()
         .route("/console/login", post(log_in).layer(DefaultBodyLimit::max(ANONYMOUS_BYTES_MAX)))
+        .route("/console/methods", post(methods))
+        .route(
+            "/console/authorize",
+            post(authorize).layer(DefaultBodyLimit::max(ANONYMOUS_BYTES_MAX)),
+        )
         .route("/console/logout", post(log_out))
         .route("/console/query", post(query::run).layer(limit))
         .route("/console/peers", post(peers).layer(DefaultBodyLimit::max(ANONYMOUS_BYTES_MAX)))
@@ -142,8 +171,8 @@ impl Console {
         &self,
         peer: SocketAddr,
         headers: &HeaderMap,
-        who: &Credentials,
-    ) -> Result<(Arc<PgServer>, Option<String>), Refusal> {
+        who: &mut Credentials,
+    ) -> Result<(Arc<PgServer>, Option<Admission>), Refusal> {
         let server = self.server(headers)?;
         let login = token(headers).and_then(|token| Some((token, self.logins.get(token)?)));
         let was_made_with = |stored: &str| {
@@ -154,18 +183,19 @@ impl Console {
             .password
             .as_deref()
             .map(Proof::Password)
+            .or(who.grant.as_ref().map(Proof::Grant))
             .or(login.is_some().then_some(Proof::Earlier(&was_made_with)))
             .unwrap_or(Proof::None);
-        let may_be_trusted = header(headers, header::HOST).is_some_and(is_own_name);
-        let caller = Caller {
-            peer: peer.ip().to_canonical(),
-            user: &who.user,
-            database: &who.database,
-            may_be_trusted,
+        let admission = server
+            .admit_to_console(&who.caller(peer, headers), &proof)
+            .await
+            .map_err(|error| unauthorized(&error))?;
+
+        who.system_user = match &admission {
+            Some(admission) => Some(admission.system_user.clone()),
+            None => login.and_then(|(_, own)| own.system_user_of(&who.user)),
         };
-        let proved =
-            server.admit_to_console(&caller, &proof).await.map_err(|error| unauthorized(&error))?;
-        Ok((server, proved))
+        Ok((server, admission))
     }
 }
 
@@ -181,16 +211,37 @@ async fn log_in(
     State(console): State<Arc<Console>>,
     ConnectInfo(peer): ConnectInfo<SocketAddr>,
     headers: HeaderMap,
-    Json(who): Json<Credentials>,
+    Json(mut who): Json<Credentials>,
 ) -> Result<Json<Value>, Refusal> {
-    let (server, proved) = console.admit(peer, &headers, &who).await?;
+    let (server, admission) = console.admit(peer, &headers, &mut who).await?;
     query::connect(&server, peer, &who, true).await?.close().await;
-    let Some(stored_password) = proved.filter(|_| who.password.is_some()) else {
+    let Some(admission) = admission else {
         return Ok(Json(json!({ "node": console.node.node().0 })));
     };
 
-    let token = console.logins.create(&server.engine, &who.user, &stored_password).await;
+    let token = console.logins.create(&server.engine, &who.user, admission).await;
     Ok(Json(json!({ "node": console.node.node().0, "token": token })))
+}
+
+/// What the login form offers besides a password.
+async fn methods(
+    State(console): State<Arc<Console>>,
+    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    headers: HeaderMap,
+) -> Result<Json<Value>, Refusal> {
+    let has_provider = console.server(&headers)?.has_console_provider(peer.ip().to_canonical());
+    Ok(Json(json!({ "provider": has_provider })))
+}
+
+async fn authorize(
+    State(console): State<Arc<Console>>,
+    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    headers: HeaderMap,
+    Json(wish): Json<SignOn>,
+) -> Result<Json<AuthorizationRequest>, Refusal> {
+    let (server, caller) = (console.server(&headers)?, wish.who.caller(peer, &headers));
+    let request = server.authorization_request(&caller, &wish.redirect_uri).await;
+    request.map(Json).map_err(|error| unauthorized(&error))
 }
 
 async fn log_out(
@@ -212,7 +263,7 @@ async fn peers(
     State(console): State<Arc<Console>>,
     ConnectInfo(peer): ConnectInfo<SocketAddr>,
     headers: HeaderMap,
-    Json(who): Json<Credentials>,
+    Json(mut who): Json<Credentials>,
 ) -> Result<Json<Value>, Refusal> {
     let node = &console.node;
     let is_trusted =
@@ -221,7 +272,7 @@ async fn peers(
         // A node that is starting knows no roles, so only an address can be let in.
         Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, _)) if is_trusted => {}
         _ => {
-            let (server, _) = console.admit(peer, &headers, &who).await?;
+            let (server, _) = console.admit(peer, &headers, &mut who).await?;
             query::connect(&server, peer, &who, true).await?.close().await;
         }
     }

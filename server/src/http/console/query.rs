@@ -125,6 +125,7 @@ pub(super) async fn connect(
         options.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
     let params = ConnectParams {
         user: who.user.clone(),
+        system_user: who.system_user.clone(),
         database: who.database.clone(),
         options,
         is_untracked,
@@ -162,6 +163,7 @@ async fn connect_as(
 
     let params = ConnectParams {
         user: author.to_owned(),
+        system_user: who.system_user.clone(),
         database: who.database.clone(),
         is_untracked: true,
         ..ConnectParams::default()
@@ -173,9 +175,9 @@ pub(super) async fn run(
     State(console): State<Arc<Console>>,
     ConnectInfo(peer): ConnectInfo<SocketAddr>,
     headers: HeaderMap,
-    Json(request): Json<Request>,
+    Json(mut request): Json<Request>,
 ) -> Result<Json<Answer>, Refusal> {
-    let (server, _) = console.admit(peer, &headers, &request.who).await?;
+    let (server, _) = console.admit(peer, &headers, &mut request.who).await?;
     let permit = server
         .admit(&request.who.user, false)
         .map_err(|fields| Refusal(StatusCode::SERVICE_UNAVAILABLE, fields.message.to_string()))?;

@@ -3,7 +3,9 @@
 
 mod fields;
 mod files;
+mod ident;
 mod network;
+mod options;
 mod parse;
 mod rule;
 #[cfg(test)]
@@ -14,44 +16,64 @@ use super::trust::{Auth, Trust};
 use crate::exit::Failure;
 use crate::settings::Settings;
 pub(super) use network::Network;
+pub(super) use options::Options;
 use parking_lot::RwLock;
-pub(super) use rule::{Applicant, ClientCert, Method};
-use rule::{Name, Rule, Transport};
-use sql::HbaRule;
+pub(super) use rule::{Applicant, ClientCert, Method, Rule};
+use rule::{Name, Transport};
+use sql::{HbaRule, IdentMapping};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// The rules in force.
 pub(crate) struct Hba {
     file: Option<PathBuf>,
+    ident_file: Option<PathBuf>,
     has_tls: bool,
-    rules: RwLock<Vec<Rule>>,
+    rules: RwLock<Vec<Arc<Rule>>>,
+    mappings: RwLock<Vec<IdentMapping>>,
 }
 
 impl Hba {
     pub(crate) fn load(settings: &Settings, has_tls: bool) -> Result<Hba, Failure> {
-        let file = Some(settings.hba_file.clone()).filter(|path| !path.as_os_str().is_empty());
-        let rules = match &file {
-            Some(path) => read(path, has_tls)?,
-            None => short_form(settings),
-        };
-        Ok(Hba { file, has_tls, rules: RwLock::new(rules) })
+        let [file, ident_file] = [&settings.hba_file, &settings.ident_file]
+            .map(|path| Some(path.clone()).filter(|path| !path.as_os_str().is_empty()));
+        let rules = RwLock::new(short_form(settings).into_iter().map(Arc::new).collect());
+        let hba = Hba { file, ident_file, has_tls, rules, mappings: RwLock::default() };
+        hba.reload().transpose()?;
+        Ok(hba)
     }
 
-    /// Reads the file again, if there is one. After a failure the old rules stay.
+    /// Reads the files again, if there are any. After a failure the old rules stay.
     pub(crate) fn reload(&self) -> Option<Result<(), Failure>> {
-        let rules = read(self.file.as_ref()?, self.has_tls);
-        Some(rules.map(|rules| *self.rules.write() = rules))
+        Some(self.read(self.file.as_ref()?).map_err(Failure::new))
     }
 
-    /// What a client has to show. The method is never `reject`.
-    pub(super) fn decide(
-        &self,
-        applicant: &Applicant<'_>,
-    ) -> Result<(Method, Option<ClientCert>), Refusal> {
+    fn read(&self, path: &Path) -> Result<(), String> {
+        let mut rules = files::rules(path, self.has_tls, 0)?;
+        if rules.is_empty() {
+            return Err(format!("{} contains no entries", path.display()));
+        }
+
+        // A map without lines admits nobody: its last user may have been removed.
+        let mappings = self.ident_file.as_deref().map(ident::read).transpose()?;
+        for (name, lines) in rules.iter_mut().filter_map(|rule| rule.map.as_mut()) {
+            let all = mappings
+                .as_ref()
+                .ok_or_else(|| format!("map={name} needs the setting ident_file"))?;
+            lines.extend(all.iter().filter(|line| line.row.map == *name).cloned());
+        }
+
+        *self.rules.write() = rules.into_iter().map(Arc::new).collect();
+        *self.mappings.write() = mappings.into_iter().flatten().map(|line| line.row).collect();
+        Ok(())
+    }
+
+    /// The rule that says what a client has to show. Its method is never `reject`.
+    pub(super) fn decide(&self, applicant: &Applicant<'_>) -> Result<Arc<Rule>, Refusal> {
         let verdict = match self.rules.read().iter().find(|rule| rule.matches(applicant)) {
             Some(rule) if rule.method == Method::Reject => "pg_hba.conf rejects connection",
-            Some(rule) => return Ok((rule.method, rule.client_cert)),
+            Some(rule) => return Ok(rule.clone()),
             None => "no pg_hba.conf entry",
         };
 
@@ -82,14 +104,18 @@ impl Hba {
     pub(super) fn rows(&self) -> Vec<HbaRule> {
         self.rules.read().iter().zip(1..).map(|(rule, number)| rule.row(number)).collect()
     }
-}
 
-fn read(path: &Path, has_tls: bool) -> Result<Vec<Rule>, Failure> {
-    match files::rules(path, has_tls, 0).map_err(Failure::new)? {
-        rules if rules.is_empty() => {
-            Err(Failure::new(format!("{} contains no entries", path.display())))
-        }
-        rules => Ok(rules),
+    /// The rows of `pg_ident_file_mappings`.
+    pub(super) fn mapping_rows(&self) -> Vec<IdentMapping> {
+        self.mappings.read().clone()
+    }
+
+    /// True if some role at this address logs in to the console through a provider.
+    pub(super) fn has_console_provider(&self, peer: IpAddr) -> bool {
+        self.rules
+            .read()
+            .iter()
+            .any(|rule| rule.console_party().is_some() && rule.covers(peer.into()))
     }
 }
 
@@ -104,6 +130,9 @@ fn short_form(settings: &Settings) -> Vec<Rule> {
         network,
         method,
         client_cert: None,
+        authority: None,
+        map: None,
+        options: Vec::new(),
     };
 
     // `md5` is SCRAM for all passwords but those that are stored as MD5 hashes.

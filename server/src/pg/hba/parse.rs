@@ -3,11 +3,12 @@
 
 use super::fields::{self, Word};
 use super::network::{Network, parse_address};
+use super::options::Options;
 use super::rule::{ClientCert, Method, Name, Rule, Transport};
+use crate::pg::sso::{Authority, Directory, RelyingParty};
 
 /// PostgreSQL's other methods.
-const UNSUPPORTED_METHODS: [&str; 8] =
-    ["password", "gss", "sspi", "ident", "ldap", "radius", "pam", "bsd"];
+const UNSUPPORTED_METHODS: [&str; 7] = ["password", "gss", "sspi", "ident", "radius", "pam", "bsd"];
 
 /// The fields of a line that have not been read.
 type Fields = std::vec::IntoIter<Vec<Word>>;
@@ -50,16 +51,30 @@ fn rule(line: usize, mut fields: Fields, has_tls: bool) -> Result<Rule, String> 
         return Err("peer authentication is only supported on local sockets".into());
     }
 
-    let mut client_cert = None;
-    for word in fields.flatten() {
-        client_cert = Some(option(&word.text, transport, method)?);
-    }
+    let mut options = Options::parse(method, fields.flatten().map(|word| word.text))?;
+    let mut client_cert = options
+        .take("clientcert")
+        .map(|value| client_cert(&value, transport, method))
+        .transpose()?;
     if method == Method::Cert {
         if transport != Transport::Tls {
             return Err("cert authentication is only supported on hostssl connections".into());
         }
         client_cert = Some(ClientCert::VerifyFull);
     }
+
+    let shown = options.shown();
+    let authority = match method {
+        Method::Ldap => Some(Authority::Ldap(Directory::parse(&mut options)?)),
+        Method::Jwt | Method::OAuth => Some(Authority::Oidc(RelyingParty::parse(&mut options)?)),
+        _ => None,
+    };
+    let map = match method {
+        Method::Cert | Method::Peer | Method::Jwt | Method::OAuth => options.take("map"),
+        _ => None,
+    };
+    options.finish()?;
+
     Ok(Rule {
         file: None,
         line: Some(line),
@@ -69,6 +84,9 @@ fn rule(line: usize, mut fields: Fields, has_tls: bool) -> Result<Rule, String> 
         network,
         method,
         client_cert,
+        authority,
+        map: map.map(|name| (name, Vec::new())),
+        options: shown,
     })
 }
 
@@ -106,7 +124,7 @@ fn database(word: Word) -> Result<Name, String> {
     }
 }
 
-fn user(word: Word) -> Result<Name, String> {
+pub(super) fn user(word: Word) -> Result<Name, String> {
     match word.text.strip_prefix('+').filter(|_| !word.is_quoted) {
         Some(role) => Ok(Name::Members(role.to_owned())),
         None => name(word),
@@ -116,14 +134,19 @@ fn user(word: Word) -> Result<Name, String> {
 fn name(Word { text, is_quoted }: Word) -> Result<Name, String> {
     // From PostgreSQL 16 on, quotes do not keep a slash from beginning a regular expression.
     if let Some(pattern) = text.strip_prefix('/') {
-        functions::regex_matches("", pattern)
-            .map_err(|error| format!("{}: \"{pattern}\"", error.message))?;
+        check_pattern(pattern)?;
         return Ok(Name::Pattern(pattern.to_owned()));
     }
     if text.starts_with('@') && !is_quoted {
         return Err(format!("files of names are not supported: \"{text}\""));
     }
     Ok(if text == "all" && !is_quoted { Name::All } else { Name::Exact(text) })
+}
+
+pub(super) fn check_pattern(pattern: &str) -> Result<(), String> {
+    functions::regex_matches("", pattern)
+        .map(drop)
+        .map_err(|error| format!("{}: \"{pattern}\"", error.message))
 }
 
 fn network(fields: &mut Fields) -> Result<Network, String> {
@@ -143,13 +166,7 @@ fn method(word: &str) -> Result<Method, String> {
     })
 }
 
-fn option(text: &str, transport: Transport, method: Method) -> Result<ClientCert, String> {
-    let Some((name, value)) = text.split_once('=') else {
-        return Err(format!("authentication option not in name=value format: {text}"));
-    };
-    if name != "clientcert" {
-        return Err(format!("authentication option \"{name}\" is not supported"));
-    }
+fn client_cert(value: &str, transport: Transport, method: Method) -> Result<ClientCert, String> {
     if transport != Transport::Tls {
         return Err("clientcert can only be configured for \"hostssl\" rows".into());
     }

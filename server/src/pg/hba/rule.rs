@@ -1,7 +1,9 @@
 //! One rule, and the clients that it matches.
 
 use super::Network;
+use super::ident::Mapping;
 use crate::pg::peer::Peer;
+use crate::pg::sso::{Authority, RelyingParty};
 use sql::HbaRule;
 
 /// A client that wants a session.
@@ -14,16 +16,21 @@ pub(in crate::pg) struct Applicant<'a> {
     pub(in crate::pg) is_member_of: &'a dyn Fn(&str) -> bool,
 }
 
-#[derive(Debug)]
-pub(super) struct Rule {
+pub(in crate::pg) struct Rule {
     pub(super) file: Option<String>,
     pub(super) line: Option<usize>,
     pub(super) transport: Transport,
     pub(super) databases: Vec<Name>,
     pub(super) users: Vec<Name>,
     pub(super) network: Network,
-    pub(super) method: Method,
-    pub(super) client_cert: Option<ClientCert>,
+    pub(in crate::pg) method: Method,
+    pub(in crate::pg) client_cert: Option<ClientCert>,
+    /// Set for the methods of single sign-on.
+    pub(in crate::pg) authority: Option<Authority>,
+    /// The name of its user name map, and the lines of that.
+    pub(super) map: Option<(String, Vec<Mapping>)>,
+    /// All but `clientcert`, without secrets.
+    pub(super) options: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +57,7 @@ impl Transport {
 }
 
 /// An item in the list of databases or users.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum Name {
     All,
     Exact(String),
@@ -99,11 +106,25 @@ pub(in crate::pg) enum Method {
     Cert,
     /// The role is called like the operating system's user of the client.
     Peer,
+    Ldap,
+    /// A token in place of the password.
+    Jwt,
+    /// A token by OAUTHBEARER.
+    OAuth,
 }
 
 impl Method {
-    pub(super) const ALL: [Method; 6] =
-        [Method::Trust, Method::Reject, Method::Scram, Method::Md5, Method::Cert, Method::Peer];
+    pub(super) const ALL: [Method; 9] = [
+        Method::Trust,
+        Method::Reject,
+        Method::Scram,
+        Method::Md5,
+        Method::Cert,
+        Method::Peer,
+        Method::Ldap,
+        Method::Jwt,
+        Method::OAuth,
+    ];
 
     pub(in crate::pg) fn keyword(self) -> &'static str {
         match self {
@@ -113,6 +134,9 @@ impl Method {
             Method::Md5 => "md5",
             Method::Cert => "cert",
             Method::Peer => "peer",
+            Method::Ldap => "ldap",
+            Method::Jwt => "jwt",
+            Method::OAuth => "oauth",
         }
     }
 }
@@ -148,6 +172,37 @@ impl Rule {
             && self.users.iter().any(|name| name.matches(applicant.user, applicant, rejects))
     }
 
+    /// True if an external identity may log in as this role.
+    pub(in crate::pg) fn maps(
+        &self,
+        identity: &str,
+        user: &str,
+        is_member_of: &dyn Fn(&str) -> bool,
+    ) -> bool {
+        match &self.map {
+            Some((_, lines)) => lines.iter().any(|line| line.allows(identity, user, is_member_of)),
+            None => identity == user,
+        }
+    }
+
+    /// Set if the console can send its users to the rule's provider.
+    pub(in crate::pg) fn console_party(&self) -> Option<&RelyingParty> {
+        match &self.authority {
+            Some(Authority::Oidc(party)) if party.has_console_client() => Some(party),
+            _ => None,
+        }
+    }
+
+    /// Changes with the method, its options and its map.
+    pub(in crate::pg) fn fingerprint(&self) -> String {
+        let lines = self.map.iter().flat_map(|(_, lines)| lines);
+        let names = lines.flat_map(|line| [&line.row.identity, &line.row.role]);
+        self.options
+            .iter()
+            .chain(names)
+            .fold(self.method.keyword().to_owned(), |all, part| all + "\n" + part.as_str())
+    }
+
     pub(super) fn row(&self, number: usize) -> HbaRule {
         let (address, netmask) = match self.network {
             Network::All => ("all".to_owned(), None),
@@ -168,7 +223,11 @@ impl Rule {
             address: (self.transport != Transport::Local).then_some(address),
             netmask,
             method: self.method.keyword(),
-            options: option.into_iter().collect(),
+            options: option
+                .map(str::to_owned)
+                .into_iter()
+                .chain(self.options.iter().cloned())
+                .collect(),
         }
     }
 }

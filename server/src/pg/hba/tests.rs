@@ -100,19 +100,26 @@ fn what_is_wrong_or_not_supported_is_refused_with_its_line() {
         ("host all all ::/ trust", "invalid CIDR mask"),
         ("host all all 10.0.0.1 trust", "invalid IP mask \"trust\""),
         ("host all all ::1 255.0.0.0 trust", "IP address and mask do not match"),
-        ("host all all all ldap", "authentication method \"ldap\" is not supported"),
+        ("host all all all pam", "authentication method \"pam\" is not supported"),
+        ("host all all all ldap", "requires argument \"ldapserver\""),
+        ("host all all all ldap ldapserver=localhost", "requires argument \"ldapbasedn\""),
+        ("host all all all ldap ldapurl=ldap://localhost/o=a ldapprefix=b", "cannot mix"),
+        ("host all all all ldap ldapurl=ldap://localhost/o=a???(b", "invalid LDAP filter"),
+        ("host all all all ldap ldaptls=yes", "invalid ldaptls value"),
+        ("host all all all jwt issuer=https://localhost", "requires argument \"audience\""),
+        ("host all all all oauth issuer=http://id.invalid audience=a", "must be an https URL"),
         ("host all all all Trust", "invalid authentication method \"Trust\""),
         ("host all all all cert", "only supported on hostssl connections"),
         ("host all all all md5 clientcert=verify-ca", "only be configured for \"hostssl\" rows"),
         ("hostssl all all all cert clientcert=verify-ca", "only accepts \"verify-full\""),
         ("hostssl all all all md5 clientcert=1", "invalid value for clientcert: \"1\""),
-        ("hostssl all all all cert map=users", "option \"map\" is not supported"),
+        ("hostssl all all all md5 map=users", "option \"map\" is not supported"),
         ("host all all all trust reject", "not in name=value format: reject"),
     ] {
         let (number, reason) =
-            parsed(&format!("host all all all md5\r\n{line}"), true).unwrap_err();
+            parsed(&format!("host all all all md5\r\n{line}"), true).err().unwrap();
         assert!(number == 2 && reason.contains(expected), "{line}: {number} {reason}");
     }
 
-    assert!(parsed("hostssl all all all md5", false).unwrap_err().1.contains("tls_dir"));
+    assert!(parsed("hostssl all all all md5", false).err().unwrap().1.contains("tls_dir"));
 }

@@ -47,7 +47,7 @@ pub use charset::Charset;
 pub use hash::md5;
 pub use pattern::like_matches;
 pub(super) use regexp::like_regex;
-pub use regexp::regex_matches;
+pub use regexp::{regex_first_group, regex_matches};
 
 pub(super) const FUNCTIONS: &[&[Function]] = &[
     bits::FUNCTIONS,

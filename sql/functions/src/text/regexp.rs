@@ -34,6 +34,12 @@ fn is_match(args: Args<'_>, case_insensitive: bool) -> SqlResult<bool> {
     compile(text_of(&args[1])?, flags, text_of(&args[0])?)?.is_match(text_of(&args[0])?)
 }
 
+/// `None` without a match; else the text of the first group, if that has taken part.
+pub fn regex_first_group(text: &str, pattern: &str) -> SqlResult<Option<Option<String>>> {
+    let found = compile(pattern, Flags::default(), text)?.find(text, 0)?;
+    Ok(found.map(|found| (1..found.len()).next().and_then(|at| found.text(at)).map(str::to_owned)))
+}
+
 /// `text ~ pattern`.
 pub fn regex_matches(text: &str, pattern: &str) -> SqlResult<bool> {
     compile(pattern, Flags::default(), text)?.is_match(text)

@@ -69,7 +69,19 @@ pub struct HbaRule {
     pub address: Option<String>,
     pub netmask: Option<String>,
     pub method: &'static str,
-    pub options: Vec<&'static str>,
+    pub options: Vec<String>,
+}
+
+/// A row of `pg_ident_file_mappings`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct IdentMapping {
+    /// Its place among all mappings, from 1.
+    pub number: usize,
+    pub file: String,
+    pub line: usize,
+    pub map: String,
+    pub identity: String,
+    pub role: String,
 }
 
 /// What a Bind message says.

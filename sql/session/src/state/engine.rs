@@ -7,7 +7,7 @@ use super::listed_session::SessionInfo;
 use super::notify::Listeners;
 use super::session_state::EPOCH_MICROS;
 use super::system_views::SystemViews;
-use crate::common::api::HbaRule;
+use crate::common::api::{HbaRule, IdentMapping};
 use crate::delegation::Delegation;
 use crate::locks::advisory;
 use crate::locks::fence::{self, FenceWaits};
@@ -89,6 +89,7 @@ pub struct Engine {
     pub(crate) ddl: &'static dyn DdlRunner,
     pub(crate) system_views: &'static dyn SystemViews,
     pub hba_rules: OnceLock<Box<dyn Fn() -> Vec<HbaRule> + Send + Sync>>,
+    pub ident_mappings: OnceLock<Box<dyn Fn() -> Vec<IdentMapping> + Send + Sync>>,
     pub search_files: OnceLock<SearchFiles>,
     pub memory_account: OnceLock<MemoryAccount>,
 }
@@ -137,6 +138,7 @@ impl Engine {
             ddl: env.ddl,
             system_views: env.system_views,
             hba_rules: OnceLock::new(),
+            ident_mappings: OnceLock::new(),
             search_files: OnceLock::new(),
             memory_account: OnceLock::new(),
         })
@@ -177,6 +179,14 @@ impl Engine {
     /// Names the source of `pg_hba_file_rules`. Only the first call counts.
     pub fn show_hba_rules(&self, list: impl Fn() -> Vec<HbaRule> + Send + Sync + 'static) {
         let _ = self.hba_rules.set(Box::new(list));
+    }
+
+    /// The same for `pg_ident_file_mappings`.
+    pub fn show_ident_mappings(
+        &self,
+        list: impl Fn() -> Vec<IdentMapping> + Send + Sync + 'static,
+    ) {
+        let _ = self.ident_mappings.set(Box::new(list));
     }
 
     /// Names the reader of the files of text search. Only the first call counts.

@@ -26,6 +26,7 @@ mod pg_event_trigger;
 mod pg_extension;
 mod pg_group;
 mod pg_hba_file_rules;
+mod pg_ident_file_mappings;
 mod pg_index;
 mod pg_indexes;
 mod pg_inherits;
@@ -125,6 +126,7 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_extension::SOURCE,
     &pg_group::SOURCE,
     &pg_hba_file_rules::SOURCE,
+    &pg_ident_file_mappings::SOURCE,
     &pg_index::SOURCE,
     &pg_indexes::SOURCE,
     &pg_inherits::SOURCE,
