@@ -1,5 +1,6 @@
 //! Functions that make XML. The grammar turns XMLELEMENT and its kin into calls of those whose names begin with `xml.`.
 
+mod cdata;
 mod indent;
 mod mapping;
 mod path;

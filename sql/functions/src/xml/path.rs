@@ -1,7 +1,7 @@
 //! XPath 1.0: `xpath`, XMLEXISTS and XMLTABLE.
 
 use super::xpath::{Node, TreeNode, Value, XML_NAMESPACE, XPath};
-use super::{Args, Context, escape};
+use super::{Args, Context, cdata, escape};
 use crate::native::{plain_array, text_of};
 use crate::{Function, SetRows};
 use types::oid::*;
@@ -10,7 +10,17 @@ use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 const PATH_BYTES_MAX: usize = 4096;
 
-fn document(text: &str) -> SqlResult<roxmltree::Document<'_>> {
+/// `storage`: for the text, if it has to be changed.
+fn document<'t>(
+    text: &'t str,
+    storage: &'t mut Option<String>,
+) -> SqlResult<roxmltree::Document<'t>> {
+    let plain = parse(text)?;
+    *storage = cdata::separated(&plain);
+    storage.as_deref().map_or(Ok(plain), parse)
+}
+
+fn parse(text: &str) -> SqlResult<roxmltree::Document<'_>> {
     xml::tree(Declaration::of(text).map_or(text, |(_, rest)| rest)).map_err(|error| {
         SqlError::new(sqlstate::INVALID_XML_DOCUMENT, "could not parse XML document")
             .with_detail(error.to_string())
@@ -21,6 +31,7 @@ fn document(text: &str) -> SqlResult<roxmltree::Document<'_>> {
 fn write<'d>(node: TreeNode<'d>, declared: &[(Option<&'d str>, &'d str)], out: &mut String) {
     let text = node.text().unwrap_or_default();
     match node.pi() {
+        Some(_) if cdata::is_separator(node) => {}
         Some(own) => {
             let value = own.value.map(|value| format!(" {value}")).unwrap_or_default();
             out.push_str(&format!("<?{}{value}?>", own.target));
@@ -31,6 +42,7 @@ fn write<'d>(node: TreeNode<'d>, declared: &[(Option<&'d str>, &'d str)], out: &
         }
         None if node.is_element() => write_element(node, declared.to_vec(), out),
         None if node.is_comment() => out.push_str(&format!("<!--{text}-->")),
+        None if cdata::is_section(node) => cdata::write(text, out),
         None => escape(text, false, out),
     }
 }
@@ -147,8 +159,9 @@ fn items(value: &Value<'_>) -> Vec<String> {
 
 /// The path, the document, and perhaps namespaces.
 fn select(args: Args<'_>) -> SqlResult<Vec<String>> {
-    let namespaces = Namespaces::of(args.get(2))?;
-    let (path, document) = (namespaces.compile(&args[0])?, document(text_of(&args[1])?)?);
+    let (namespaces, mut storage) = (Namespaces::of(args.get(2))?, None);
+    let (path, document) =
+        (namespaces.compile(&args[0])?, document(text_of(&args[1])?, &mut storage)?);
     Ok(items(&path.evaluate(Node::of(document.root()))?))
 }
 
@@ -158,7 +171,8 @@ fn table(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
     let [namespaces, rows, Datum::Text(text), columns @ ..] = args else {
         return crate::set_rows::no_rows();
     };
-    let (namespaces, document) = (Namespaces::of(Some(namespaces))?, document(text)?);
+    let mut storage = None;
+    let (namespaces, document) = (Namespaces::of(Some(namespaces))?, document(text, &mut storage)?);
     let paths = columns
         .chunks_exact(4)
         .map(|column| namespaces.compile(&column[1]))

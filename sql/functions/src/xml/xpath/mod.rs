@@ -129,6 +129,7 @@ fn in_document_order(mut nodes: Vec<Node<'_>>) -> Vec<Node<'_>> {
 fn passes(node: Node<'_>, step: &Step<'_>) -> bool {
     let (tree, (uri, local)) = (node.in_tree(), node.name());
     match step.test {
+        _ if tree.is_some_and(super::cdata::is_separator) => false,
         NodeTest::Any => true,
         NodeTest::Text => tree.is_some_and(|own| own.is_text()),
         NodeTest::Comment => tree.is_some_and(|own| own.is_comment()),
