@@ -4,11 +4,20 @@ use super::lexer::{SpannedToken, Token, near, tokens};
 use super::{Arithmetic, JsonPath, Path, Predicate};
 use crate::{Jsonb, SqlError, SqlResult, numeric, sqlstate};
 
-/// Deepest nesting that is read.
-const DEPTH_MAX: usize = 200;
+// A path is kept as its printed text, so printing must not take it beyond any of these limits.
+
+/// Deepest nesting of filters and subscripts.
+const SCOPES_MAX: usize = 200;
 
 /// Most steps and operators. Each may make the tree deeper by one without any parenthesis: `$.a.a`, `1 + 1 + 1`.
 const STEPS_MAX: usize = 10_000;
+
+/// Deepest nesting of parentheses. Printing puts up to two pairs around the operand of a step or operator.
+const DEPTH_MAX: usize = 3 * STEPS_MAX;
+
+/// With less stack left, the parser goes on in a new segment. The whole tree must be droppable in the margin.
+const STACK_MARGIN: usize = 4 << 20;
+const STACK_SEGMENT: usize = 16 << 20;
 
 /// An expression or a condition: which it is shows only behind it.
 pub(super) enum Either {
@@ -46,10 +55,13 @@ pub(super) fn parse(input: &str) -> SqlResult<JsonPath> {
 }
 
 fn makes_deeper(token: &Token) -> bool {
-    matches!(
-        token,
-        Token::Symbol("." | "[" | "?" | "+" | "-" | "*" | "/" | "%" | "!" | "&&" | "||")
-    )
+    match token {
+        Token::Symbol(symbol) => !matches!(*symbol, "(" | ")" | "]" | "{" | "}" | "," | "$" | "@"),
+        Token::Word(word) => ["exists", "is", "like_regex", "starts"]
+            .iter()
+            .any(|own| word.eq_ignore_ascii_case(own)),
+        _ => false,
+    }
 }
 
 fn too_deep() -> SqlError {
@@ -123,12 +135,18 @@ impl Parser<'_> {
 
     pub(super) fn either(&mut self) -> SqlResult<Either> {
         self.depth += 1;
-
-        // Each parenthesis is a call of this function. Too many would overflow the stack.
-        if self.depth > DEPTH_MAX {
+        if self.depth > DEPTH_MAX || self.filters + self.subscripts > SCOPES_MAX {
             return Err(too_deep());
         }
 
+        // Each parenthesis is a call of this function.
+        let margin = if self.depth > SCOPES_MAX { STACK_MARGIN } else { 0 };
+        let found = stacker::maybe_grow(margin, STACK_SEGMENT, || self.disjunction());
+        self.depth -= 1;
+        found
+    }
+
+    fn disjunction(&mut self) -> SqlResult<Either> {
         let mut left = self.conjunction()?;
 
         // `||` binds least, so its operands are whole conjunctions.
@@ -137,7 +155,6 @@ impl Parser<'_> {
             let b = self.condition(b)?;
             left = Either::Predicate(Predicate::Or(Box::new(a), Box::new(b)));
         }
-        self.depth -= 1;
         Ok(left)
     }
 

@@ -77,9 +77,9 @@ fn path(item: &Path, brackets: bool, f: &mut Formatter<'_>) -> fmt::Result {
             f.write_str(&out)
         }
         Path::Step(inner, next) => {
-            // A number in front of a step would swallow its point.
+            // A number in front of a step would swallow its point, and a condition takes steps only in parentheses.
             match **inner {
-                Path::Value(Jsonb::Number(_)) => {
+                Path::Value(Jsonb::Number(_)) | Path::Predicate(_) => {
                     f.write_str("(")?;
                     path(inner, false, f)?;
                     f.write_str(")")?;
