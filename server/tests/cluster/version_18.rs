@@ -104,3 +104,26 @@ async fn stored_queries_keep_their_version_and_plans_are_not_shared() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_definition_keeps_the_answers_of_its_version() {
+    let cluster = Cluster::start(1).await;
+    let (old, new) = (cluster.client(0).await, open(&in_version(&cluster.url(0), 18)).await);
+    let column = "bool GENERATED ALWAYS AS (a ^ 20 > 0) STORED";
+    run(
+        &old,
+        &format!(
+            "CREATE TABLE t (a numeric, of_15 {column}); CREATE INDEX ON t (a) WHERE a ^ 20 > 0"
+        ),
+    )
+    .await;
+    run(&new, &format!("ALTER TABLE t ADD of_18 {column}; CREATE INDEX ON t ((a ^ 20))")).await;
+    run(&new, "CREATE VIEW v AS SELECT of_15, of_18, a ^ 20 > 0 FROM t").await;
+
+    for (client, count) in [(&old, "0"), (&new, "2")] {
+        run(client, "INSERT INTO t VALUES (0.1); SET enable_seqscan = off").await;
+        assert_eq!(rows(client, "SELECT DISTINCT * FROM v").await, [["f", "t", "t"]]);
+        assert_eq!(value(client, "SELECT count(*) FROM t WHERE a ^ 20 > 0").await, count);
+        assert_eq!(value(client, "SELECT count(*) FROM sharddb.check('t')").await, "0");
+    }
+}

@@ -203,8 +203,12 @@ fn to_number(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
 
     // `to_char` multiplies for a `V`, so here it divides.
     if template.shift > 0 {
-        let factor = numeric::power(&Numeric::from(10), &Numeric::from(template.shift as i64))?;
-        return numeric_result(numeric::div(&value, &factor)?);
+        let factor = numeric::power(
+            &Numeric::from(10),
+            &Numeric::from(-(template.shift as i64)),
+            context.settings.version,
+        )?;
+        return numeric_result(numeric::mul(&value, &factor)?);
     }
     numeric_result(value)
 }

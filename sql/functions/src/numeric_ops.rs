@@ -4,7 +4,7 @@ use super::arithmetic::plus;
 use super::native::{numeric, numeric_of};
 use super::{EvalContext, Operator};
 use types::oid::NUMERIC;
-use types::{Datum, SqlResult, numeric as math};
+use types::{Datum, PostgresVersion, SqlResult, numeric as math};
 
 fn add(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     numeric(math::add(numeric_of(&args[0])?, numeric_of(&args[1])?)?)
@@ -31,7 +31,11 @@ fn neg(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
 }
 
 pub(super) fn power(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    numeric(math::power(numeric_of(&args[0])?, numeric_of(&args[1])?)?)
+    numeric(math::power(numeric_of(&args[0])?, numeric_of(&args[1])?, PostgresVersion::V15)?)
+}
+
+pub(super) fn newer_power(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
+    numeric(math::power(numeric_of(&args[0])?, numeric_of(&args[1])?, PostgresVersion::V18)?)
 }
 
 pub(super) const OPERATORS: &[Operator] = &[

@@ -420,6 +420,7 @@ impl Binder<'_> {
             arg.ty = SqlType::new(types::oid::UNKNOWN);
         }
 
+        let function = self.revise(function.name, &mut bound).unwrap_or(function);
         let returns = poly.or_declared(function.returns);
         // A record has the fields of the one that it stands for.
         let same = bound.iter().zip(declared).find(|(arg, declared)| {

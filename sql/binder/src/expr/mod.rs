@@ -22,6 +22,7 @@ mod predicate;
 mod procedure;
 pub(crate) mod resolve_call;
 mod retention;
+mod revised;
 mod rows;
 mod special;
 mod subquery;

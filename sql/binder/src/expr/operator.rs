@@ -110,8 +110,10 @@ impl Binder<'_> {
             self.check_fields(a.ty, symbol)?;
             self.check_fields(b.ty, symbol)?;
         }
-        let (args, ty) = self.operator_args(op, a, b)?;
-        Ok(Expr::new(ExprKind::Call(Callee::Operator(op), args), ty))
+        let (mut args, ty) = self.operator_args(op, a, b)?;
+        let callee =
+            self.revise(op.symbol, &mut args).map_or(Callee::Operator(op), Callee::Function);
+        Ok(Expr::new(ExprKind::Call(callee, args), ty))
     }
 
     /// An operator of a user as definitions show it: in the plan it is a call of its function.

@@ -31,6 +31,27 @@ fn date_part(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     Ok(part.map_or(Datum::Null, Datum::Float8))
 }
 
+/// Since PostgreSQL 18 the quarters of a negative interval count from -1.
+fn negative_quarter(args: &[Datum]) -> SqlResult<Option<i32>> {
+    let (unit, span) = (text_of(&args[0])?, interval_of(&args[1])?);
+    let is_quarter = ["quarter", "qtr"].iter().any(|own| own.eq_ignore_ascii_case(unit));
+    Ok((is_quarter && span.months < 0).then_some(span.months % 12 / 3 - 1))
+}
+
+fn newer_extract(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
+    match (extract(args, context)?, negative_quarter(args)?) {
+        (part @ Datum::Null, _) | (part, None) => Ok(part),
+        (_, Some(quarter)) => numeric(types::Numeric::from(i64::from(quarter))),
+    }
+}
+
+fn newer_date_part(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
+    match (date_part(args, context)?, negative_quarter(args)?) {
+        (part @ Datum::Null, _) | (part, None) => Ok(part),
+        (_, Some(quarter)) => Ok(Datum::Float8(quarter.into())),
+    }
+}
+
 /// `date_part` of a date goes by the timestamp of its midnight, as PostgreSQL's does.
 fn date_part_of_date(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     let midnight = midnight_of(&args[1])?;
@@ -104,6 +125,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("date_part", &[TEXT, TIMESTAMP], FLOAT8, date_part),
     Function::new("date_part", &[TEXT, TIMESTAMPTZ], FLOAT8, date_part).stable(),
     Function::new("date_part", &[TEXT, INTERVAL], FLOAT8, date_part),
+    Function::new("extract.newer", &[INTERNAL], NUMERIC, newer_extract),
+    Function::new("date_part.newer", &[INTERNAL], FLOAT8, newer_date_part),
     Function::new("date_trunc", &[TEXT, TIMESTAMP], TIMESTAMP, trunc_timestamp),
     Function::new("date_trunc", &[TEXT, TIMESTAMPTZ], TIMESTAMPTZ, trunc_timestamptz).stable(),
     Function::new("date_trunc", &[TEXT, TIMESTAMPTZ, TEXT], TIMESTAMPTZ, trunc_in_zone).stable(),

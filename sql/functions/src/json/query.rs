@@ -1,6 +1,6 @@
 //! `jsonb_path_query` and its kin: functions and operators that take a `jsonpath`.
 
-use super::path::{Goal, Item, can_be_silent, find, parsed};
+use super::path::{Goal, Item, can_be_silent, find, parsed, with_newer_forms};
 use crate::errors::invalid_parameter;
 use crate::native::{Native, jsonb as jsonb_result, jsonb_of, text_of};
 use crate::set_rows::one_column;
@@ -136,6 +136,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("jsonb_path_query_array_tz", PATH, JSONB, Zoned::query_array).stable(),
     Function::new("jsonb_path_query_first", PATH, JSONB, Plain::query_first),
     Function::new("jsonb_path_query_first_tz", PATH, JSONB, Zoned::query_first).stable(),
+    Function::new("jsonpath.newer", &[INTERNAL], JSONPATH, |args, _| {
+        Ok(Datum::Text(with_newer_forms(text_of(&args[0])?).into()))
+    }),
 ];
 
 pub(super) const OPERATORS: &[Operator] = &[

@@ -213,6 +213,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("log10", F, FLOAT8, log10_float),
     Function::new("power", NN, NUMERIC, numeric_ops::power),
     Function::new("power", FF, FLOAT8, power_float),
+    Function::new("power.newer", &[types::oid::INTERNAL], NUMERIC, numeric_ops::newer_power),
     Function::new("pow", NN, NUMERIC, numeric_ops::power),
     Function::new("pow", FF, FLOAT8, power_float),
     Function::new("mod", &[INT2, INT2], INT2, rem2),

@@ -38,6 +38,8 @@ pub enum Binding {
     Object { name: String, reg_type: Oid, oid: Oid },
     /// The name of the function whose body the text is, which qualifies its parameters.
     Routine { name: String },
+    /// It calls functions whose answers have changed, and means those of PostgreSQL 18.
+    Postgres18,
 }
 
 /// Those of one text.
@@ -134,7 +136,7 @@ impl Bindings {
                 Binding::Cast { source, target, function, .. } => {
                     [source, target, function].into_iter().for_each(|oid| *oid = number(*oid));
                 }
-                Binding::Routine { .. } => {}
+                Binding::Routine { .. } | Binding::Postgres18 => {}
             }
             binding
         };
@@ -171,6 +173,7 @@ impl Binding {
                 Binding::Field { ty, number, name, is_read: read != 0 }
             }
             ("object", &[reg_type, oid]) => Binding::Object { name, reg_type, oid },
+            ("postgres", [18]) => Binding::Postgres18,
             ("routine", []) => Binding::Routine { name },
             _ => return None,
         })
@@ -193,6 +196,7 @@ impl fmt::Display for Binding {
             Binding::Object { name, reg_type, oid } => {
                 write!(f, "object:{}:{reg_type}:{oid}", escape(name))
             }
+            Binding::Postgres18 => f.write_str("postgres::18"),
             Binding::Routine { name } => write!(f, "routine:{}", escape(name)),
         }
     }
@@ -233,7 +237,7 @@ fn unescape(escaped: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    const STORED: &str = "a + 1\n{'bound operator:s:20 text::21 cast:i:22:23:24 field:a%27%20é:25:2:1 object:k:0:26 routine:f'}";
+    const STORED: &str = "a + 1\n{'bound operator:s:20 text::21 cast:i:22:23:24 field:a%27%20é:25:2:1 object:k:0:26 routine:f postgres::18'}";
 
     #[test]
     fn the_stored_form_stays() {
@@ -246,7 +250,7 @@ mod tests {
 
     #[test]
     fn copies_renumber_objects_but_not_fields() {
-        let copy = "a + 1\n{'bound operator:s:30 text::31 cast:i:32:33:34 field:a%27%20é:35:2:1 object:k:0:36 routine:f'}";
+        let copy = "a + 1\n{'bound operator:s:30 text::31 cast:i:32:33:34 field:a%27%20é:35:2:1 object:k:0:36 routine:f postgres::18'}";
         assert_eq!(crate::with_oids(STORED, |oid| oid + 10), copy);
     }
 

@@ -6,13 +6,13 @@ use super::convert::{exact_integer, to_f64};
 use super::decimal_math::{exp_of, fraction, result_scale};
 use super::fixed::Fixed;
 use super::{Decimal, Numeric, overflow, round};
-use crate::{SqlError, SqlResult, sqlstate};
+use crate::{PostgresVersion, SqlError, SqlResult, sqlstate};
 use Numeric::{Finite, Infinity, NaN, NegInfinity};
 use num_bigint::BigInt;
 use num_traits::{One, Signed};
 
 /// `power(base, exponent)`.
-pub fn power(base: &Numeric, exponent: &Numeric) -> SqlResult<Numeric> {
+pub fn power(base: &Numeric, exponent: &Numeric, version: PostgresVersion) -> SqlResult<Numeric> {
     let (Finite(b), Finite(e)) = (base, exponent) else { return power_special(base, exponent) };
 
     let bad = |message| Err(SqlError::new(sqlstate::INVALID_ARGUMENT_FOR_POWER_FUNCTION, message));
@@ -24,7 +24,7 @@ pub fn power(base: &Numeric, exponent: &Numeric) -> SqlResult<Numeric> {
     }
 
     if let Some(whole) = exact_integer(e).and_then(|whole| i32::try_from(whole).ok()) {
-        return power_integer(b, whole, e);
+        return power_integer(b, whole, e, version);
     }
 
     if base.is_zero() {
@@ -125,7 +125,12 @@ fn power_of_infinity(base: &Numeric, exponent: &Numeric, digits: &Decimal) -> Sq
 
 /// Raises to an integer power by repeated squaring. It computes more digits than it returns and
 /// rounds once.
-fn power_integer(base: &Decimal, exponent: i32, typed_exponent: &Decimal) -> SqlResult<Numeric> {
+fn power_integer(
+    base: &Decimal,
+    exponent: i32,
+    typed_exponent: &Decimal,
+    version: PostgresVersion,
+) -> SqlResult<Numeric> {
     let Some(decimal_exponent) = base.exponent() else {
         let zero_to_zero = if exponent == 0 { Numeric::from(1) } else { Numeric::ZERO };
         let scale = result_scale(0, &[base, typed_exponent]);
@@ -141,8 +146,10 @@ fn power_integer(base: &Decimal, exponent: i32, typed_exponent: &Decimal) -> Sql
     if weight > super::WHOLE_DIGITS_MAX as f64 {
         return Err(overflow());
     }
-    // Integer powers always show sixteen digits behind the point, however small they are.
-    let scale = result_scale(0, &[base, typed_exponent]);
+    // Sixteen digits: significant ones in 18, and behind the point in 15.
+    let digits_before =
+        if version.is_18() { weight.max(-f64::from(DISPLAY_SCALE_MAX)) as i32 } else { 0 };
+    let scale = result_scale(digits_before, &[base, typed_exponent]);
     if weight + 1.0 < -f64::from(DISPLAY_SCALE_MAX) {
         return round(&Numeric::ZERO, scale);
     }

@@ -12,6 +12,7 @@ mod step;
 
 use crate::long_work::Steps;
 pub(super) use item::Item;
+pub(super) use moment::with_newer_forms;
 use std::cell::Cell;
 use std::sync::Arc;
 use types::datetime::template::Moment;

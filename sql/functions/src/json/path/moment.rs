@@ -15,8 +15,29 @@ const CLOCKS: [&str; 2] = ["HH24:MI:SS", "HH24:MI:SS.US"];
 const ZONES: [&str; 3] = ["", "TZH", "TZH:TZM"];
 pub(super) const NEWER_ZONES: [&str; 2] = ["", "TZ"];
 
+/// Stands for the `.datetime()` of PostgreSQL 18. It is no valid template.
+const NEWER_FORMS: &str = "ISO 8601";
+
+/// The printed text of a path, in which `.datetime()` also reads `Z` and other names of zones.
+pub(in crate::json) fn with_newer_forms(path: &str) -> String {
+    let (mut out, mut is_quoted, mut is_escaped) =
+        (String::with_capacity(path.len()), false, false);
+    for c in path.chars() {
+        if c == ')' && !is_quoted && out.ends_with(".datetime(") {
+            out.extend(["\"", NEWER_FORMS, "\""]);
+        }
+        is_quoted ^= c == '"' && !is_escaped;
+        is_escaped = c == '\\' && !is_escaped;
+        out.push(c);
+    }
+    out
+}
+
 /// The text's value by a template, or by one of the forms of ISO 8601.
 pub(super) fn read(text: &str, template: Option<&str>, is_newer: bool) -> SqlResult<Moment> {
+    if template == Some(NEWER_FORMS) {
+        return read(text, None, true);
+    }
     if template == Some("") {
         let message = "datetime format is not dated and not timed";
         return Err(SqlError::new(sqlstate::INVALID_DATETIME_FORMAT, message));

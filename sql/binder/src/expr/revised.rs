@@ -1,0 +1,61 @@
+//! Immutable functions whose answers PostgreSQL has changed since 15.
+//!
+//! Their code cannot ask for the version, so a call is bound to another function. A definition notes that among its
+//! bindings, and so means the same in every session.
+
+use crate::Binder;
+use crate::make::function_call;
+use functions::Function;
+use grammar::Binding;
+use plan::expr::Expr;
+use types::{Datum, oid};
+
+impl Binder<'_> {
+    /// The function that takes the place of a built-in function or operator. It may change the arguments instead.
+    pub(super) fn revise(&self, name: &str, args: &mut [Expr]) -> Option<&'static Function> {
+        let [first, second, ..] = args else { return None };
+        let is_quarter =
+            |unit: &str| ["quarter", "qtr"].iter().any(|own| own.eq_ignore_ascii_case(unit));
+        let takes_path = || matches!(name, "@?" | "@@") || name.starts_with("jsonb_path_");
+
+        match (name, types::base_oid(second.ty.oid)) {
+            ("power" | "pow" | "^" | "numeric_power", oid::NUMERIC) => self.revised("power.newer"),
+            ("extract", oid::INTERVAL) if may_be(first, is_quarter) => {
+                self.revised("extract.newer")
+            }
+            ("date_part", oid::INTERVAL) if may_be(first, is_quarter) => {
+                self.revised("date_part.newer")
+            }
+            // The operator stays, for the sake of GIN indexes.
+            (_, oid::JSONPATH)
+                if takes_path() && may_be(second, |path| path.contains(".datetime()")) =>
+            {
+                *second =
+                    function_call(self.revised("jsonpath.newer")?, vec![second.clone()], second.ty);
+                None
+            }
+            _ => None,
+        }
+    }
+
+    /// `None` where the answers of 15 count.
+    fn revised(&self, name: &str) -> Option<&'static Function> {
+        let is_revised = match &self.bindings {
+            _ if self.is_recording() => false,
+            Some(bindings) => bindings.iter().any(|own| *own == Binding::Postgres18),
+            None => {
+                !self.has_legacy_resolution() && self.context.catalog.postgres_version().is_18()
+            }
+        };
+        if !is_revised {
+            return None;
+        }
+        self.note_binding(|| Binding::Postgres18);
+        functions::lookup(name).first().copied()
+    }
+}
+
+/// False for a constant text that fails the test.
+fn may_be(expr: &Expr, test: impl Fn(&str) -> bool) -> bool {
+    !matches!(expr.as_const(), Some(Datum::Text(text)) if !test(text))
+}
