@@ -27,6 +27,9 @@ pub(crate) fn start(settings: &Settings) -> Result<(), Failure> {
     let filter = given.as_ref().unwrap_or(&settings.log);
     let filter = tracing_subscriber::EnvFilter::try_new(filter)
         .map_err(|e| Failure::new(format!("invalid log filter \"{filter}\": {e}")))?;
+
+    // Only its own parameters turn the audit log off.
+    let filter = filter.add_directive("pgaudit=info".parse().expect("a valid directive"));
     let subscriber = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
 
     // It fails if logging was started before, as in tests.

@@ -13,6 +13,7 @@ const TIERS: &[&[&str]] = &[
         "resolve",
         "locks",
         "monitor",
+        "audit",
         "access",
         "depend",
         "deparse",

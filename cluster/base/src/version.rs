@@ -49,6 +49,8 @@ impl Version {
     pub const BATCHED_LOCKS: Version = Version(8);
     /// Statistics tell local reads from remote ones.
     pub const READ_COUNTS: Version = Version(8);
+    /// A shadow session returns audited statements to their gateway.
+    pub const AUDIT: Version = Version(8);
     /// Large values are stored out of line.
     pub const LARGE_VALUES: Version = Version(8);
     /// Ranges are sampled by seeks, and counts of changed rows are stored.

@@ -7,6 +7,7 @@ mod addresses;
 mod advisory_locks;
 mod allocations;
 mod atomic_commit;
+mod audit;
 mod auto_analyze;
 mod background_loops;
 mod backup;

@@ -8,13 +8,14 @@
 //! ```text
 //! 4  session  scheduler
 //! 3  prepare  execute  portal  routine  utility  copy  logical
-//! 2  state  transaction  resolve  locks  monitor  access  depend  deparse  load  delegation
+//! 2  state  transaction  resolve  locks  monitor  audit  access  depend  deparse  load  delegation
 //! 1  common  auth  extensions
 //! ```
 //!
 //! [`Session`] has the calls of a connection; `session/mod.rs` shows their order.
 
 pub mod access;
+mod audit;
 pub mod auth;
 pub mod common;
 pub mod copy;

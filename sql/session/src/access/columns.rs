@@ -26,7 +26,7 @@ impl EffectiveRole {
 }
 
 /// How many places for columns an object has.
-pub(super) fn count(object: &Descriptor) -> usize {
+pub(crate) fn count(object: &Descriptor) -> usize {
     match object {
         Descriptor::Table(table) => table.columns.len(),
         Descriptor::View(view) => view.columns.len(),

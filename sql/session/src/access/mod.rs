@@ -16,6 +16,7 @@ mod statement;
 mod text;
 
 pub use columns::column_acl;
+pub(crate) use columns::count as column_count;
 pub(crate) use inquire::has_large_object_privilege;
 pub use inquire::inquire;
 pub use object::{acl_kind, acl_of, word};

@@ -38,6 +38,10 @@ impl RequiredPrivileges {
         RequiredPrivileges::new(vec![access], Vec::new())
     }
 
+    pub(crate) fn accesses(&self) -> &[Access] {
+        &self.accesses
+    }
+
     /// True for roles whose runs need no look. In the past a superuser's function may run for another role.
     pub(crate) fn is_free_for(&self, view: &StatementContext) -> bool {
         view.is_superuser && !self.has_views && !view.catalog.is_private()

@@ -3,6 +3,7 @@
 use super::binary::SIGNATURE;
 use super::named_columns::{name_list, positions};
 use super::options::{CopyForm, CopyOptions};
+use crate::audit::Origin;
 use crate::common::names::qualified;
 use crate::common::sink::{CopyFormat, Field, RowSink};
 use crate::execute::query;
@@ -124,7 +125,7 @@ fn plan(
             // COPY of a table sends the rows of a query for its columns.
             let select = table_query(shared, view, table_name, columns, options)?;
             let statement = grammar::parse_statement(&select)?;
-            plan_single(view, &statement, &select, &[], settings)
+            Ok(plan_single(view, &statement, &select, &[], settings)?.with_origin(Origin::Copy))
         }
     }
 }

@@ -185,7 +185,10 @@ fn check_allowed(
     view: &Arc<StatementContext>,
     (table, positions): (&Arc<Table>, &[usize]),
 ) -> SqlResult<()> {
-    view.check_needs(&RequiredPrivileges::inserting(table.oid, positions))?;
+    let needs = RequiredPrivileges::inserting(table.oid, positions);
+    view.check_needs(&needs)?;
+    crate::audit::log_copy_from(view, &needs);
+
     if view.policies(table, None)?.is_some() {
         let message = "COPY FROM not supported with row-level security";
         let error = SqlError::not_supported(message);

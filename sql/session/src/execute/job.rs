@@ -105,9 +105,10 @@ pub(crate) async fn work(
             let planned = plan_of(shared, transaction, statement, planned.take())?;
             // A run is large, and would be copied out of a result.
             planned.check()?;
-            let settings = shared.settings();
+            let (audit, settings) = (planned.audit(params)?, shared.settings());
             let planned = planned.instance(params, &settings)?.unwrap_or(planned);
             let mut run = planned.start_for(false, (*params).clone(), settings);
+            run.audit = audit;
             query::run_plan(shared, transaction, &mut run, *output, is_alone, sink)
                 .await
                 .map(JobResult::Tag)

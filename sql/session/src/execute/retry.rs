@@ -1,6 +1,7 @@
 //! A job in an open transaction runs again after conflicts, as far as that is allowed.
 
 use super::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Job, JobResult, work};
+use crate::audit::TrailMark;
 use crate::common::sink::RowSink;
 use crate::locks::advisory;
 use crate::prepare::named;
@@ -21,6 +22,7 @@ pub(crate) struct RetryPoint {
     deferred: usize,
     pending: (usize, usize),
     notices: usize,
+    audit: TrailMark,
     guc: GucMark,
     advisory: u64,
     sequences: usize,
@@ -41,6 +43,7 @@ impl RetryPoint {
             deferred: transaction.deferred.len(),
             pending,
             notices,
+            audit: shared.audit.mark(),
             guc,
             advisory,
             sequences,
@@ -79,6 +82,7 @@ impl RetryPoint {
         named::undo_since(shared, self.statements);
         shared.pending.lock().truncate(self.pending);
         shared.notices.lock().truncate(self.notices);
+        shared.audit.retry_from(self.audit);
         let mut guc = shared.guc.lock();
         if guc.has_changed(&self.guc) {
             guc.rollback_to(&self.guc);

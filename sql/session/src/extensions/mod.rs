@@ -123,6 +123,12 @@ pub const AVAILABLE: &[Available] = &[
         script: include_str!("pg_trgm.sql"),
     },
     Available {
+        name: "pgaudit",
+        release: "1.7",
+        comment: "provides auditing functionality",
+        script: "",
+    },
+    Available {
         name: "pgcrypto",
         release: "1.3",
         comment: "cryptographic functions",

@@ -1,10 +1,12 @@
 //! A plan with what the session has to know about it, and a run of it.
 
+use super::audited::PendingEntries;
 use super::foreign_key_tables;
 use super::literals::LiteralInput;
 use super::planning::state_of;
 use super::template::Template;
 use crate::access::RequiredPrivileges;
+use crate::audit::Origin;
 use crate::common::sink::Field;
 use crate::common::tag::CommandTag;
 use crate::resolve::plan_dependencies::PlanDependencies;
@@ -62,6 +64,8 @@ pub struct PlannedStatement {
     pub runs_code: bool,
     /// What it needs privileges for.
     pub(crate) needs: RequiredPrivileges,
+    /// For the audit log.
+    pub(super) origin: Origin,
     /// Why publications do not let it run.
     pub(super) refusal: Option<SqlError>,
     /// What it rests on in the catalog.
@@ -101,6 +105,7 @@ pub struct Run {
     pub(crate) may_read_ahead: bool,
     /// What the execution has given already.
     pub(crate) ahead: HeldBatches,
+    pub(crate) audit: Option<Box<PendingEntries>>,
 }
 
 /// A queue that needs no memory of its own for one batch.
@@ -248,7 +253,10 @@ impl CachedPlan {
     /// Begins a run for the session's role, if it may.
     pub fn start(self: &Arc<Self>, params: Arc<[Datum]>, settings: Settings) -> SqlResult<Run> {
         self.check()?;
-        self.start_unchecked(params, settings)
+        let audit = self.audit(&params)?;
+        let mut run = self.start_unchecked(params, settings)?;
+        run.audit = audit;
+        Ok(run)
     }
 
     /// Begins a run of the server's own: whatever the role may do.
@@ -282,9 +290,11 @@ impl CachedPlan {
         settings: Settings,
     ) -> SqlResult<Run> {
         self.check()?;
+        let audit = self.audit(&params)?;
         let instance = self.instance(&params, &settings)?;
         let planned = instance.as_ref().unwrap_or(self);
         let mut run = planned.start_for(planned.plan.root.rows > FEW_ROWS, params, settings);
+        run.audit = audit;
         run.execution.stop_after(rows);
         Ok(run)
     }
@@ -311,6 +321,7 @@ impl CachedPlan {
             rows_sent: 0,
             may_read_ahead: false,
             ahead: HeldBatches::default(),
+            audit: None,
         }
     }
 

@@ -9,6 +9,7 @@ use super::options::{Source, options};
 use super::template::plan_pruned;
 use super::unbound::{RecordedVariables, Scope, UnboundStatement};
 use crate::access::RequiredPrivileges;
+use crate::audit::Origin;
 use crate::common::sink::Field;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::inputs::Inputs;
@@ -47,6 +48,8 @@ pub(crate) enum Purpose {
     Cursor,
     /// Simple queries that differ in their literals: see [`super::normalize`].
     Shape,
+    /// The query that computes the arguments of EXECUTE.
+    Arguments,
 }
 
 /// Binds and plans a statement that is alone in its text.
@@ -313,6 +316,7 @@ pub(super) fn plan_expanded(
         runs_code,
         refusal,
         needs,
+        origin: Origin::Command,
         uses: view.uses(),
         checked: state_of(view).map(AtomicU64::new),
         is_private: view.catalog.is_private(),

@@ -8,6 +8,7 @@ use super::options::Source;
 use super::planning::{CachedPlan, PlannedStatement, Purpose, plan_statement};
 use super::statement_cache::StatementKey;
 use super::text::missing_parameter;
+use crate::audit::Origin;
 use crate::common::sink::Field;
 use crate::monitor::Fingerprint;
 use crate::resolve::statement_context::StatementContext;
@@ -88,6 +89,11 @@ impl SharedStatement {
         }
     }
 
+    /// The whole query string with its comments, unless that has other statements.
+    pub(crate) fn audited_text(&self) -> ByteString {
+        if self.index.is_some() { self.text.clone() } else { self.sql.clone() }
+    }
+
     /// What `sharddb.statements` shows as an example.
     pub(crate) fn sample(&self) -> Option<&str> {
         (self.class == Class::Plan).then_some(&*self.text)
@@ -150,7 +156,12 @@ impl SharedStatement {
             return Err(SqlError::internal("an empty query has no plan"));
         };
         let text = (&*self.sql, self.index.as_deref());
-        plan_statement(view, ast, text, self.source(), &self.params, self.purpose, settings)
+        let planned =
+            plan_statement(view, ast, text, self.source(), &self.params, self.purpose, settings)?;
+        Ok(planned.with_origin(match self.purpose {
+            Purpose::Arguments => Origin::Expression(self.audited_text()),
+            _ => Origin::Statement(self.audited_text()),
+        }))
     }
 
     /// Plans on another thread. A walk over the tree of a long text has no pause, and the planner

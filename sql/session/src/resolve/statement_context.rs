@@ -39,6 +39,7 @@ pub struct StatementContext {
     /// The parameter `row_security`.
     pub row_security: bool,
     pub(crate) planner: Option<Arc<PlannerSettings>>,
+    pub(crate) is_audited: bool,
     /// The same role with all that it may act for, once that was asked.
     pub(crate) acting: OnceLock<EffectiveRole>,
     /// In a transaction with one snapshot: the catalog as it was there, which relations of the catalog show.
@@ -122,6 +123,7 @@ impl StatementContext {
             lent: identity.lent,
             row_security: identity.row_security,
             planner,
+            is_audited: identity.is_audited,
             acting,
             transition: None,
             before: None,
@@ -182,6 +184,7 @@ impl StatementContext {
             lent: self.lent,
             row_security: self.row_security,
             planner: self.planner.clone(),
+            is_audited: self.is_audited,
             acting: self.acting.clone(),
             before: self.before.clone(),
             new_relations: self.new_relations.clone(),

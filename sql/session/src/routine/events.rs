@@ -5,6 +5,7 @@
 //! ```
 
 use super::language;
+use crate::audit::{self, DdlObject};
 use crate::deparse::identity::{Identity, identify};
 use crate::depend::{Address, Graph, RELATION, SCHEMA};
 use crate::resolve::statement_context::{StatementContext, make_view};
@@ -37,7 +38,7 @@ pub(crate) struct Watch {
     before: StatementContext,
 }
 
-/// Runs the event triggers that come before a command; `None` when there are none for it at all.
+/// Runs the event triggers that come before a command; `None` when neither they nor the audit log wait for it.
 pub(crate) async fn begin(
     shared: &Arc<SessionState>,
     tx: &mut Transaction,
@@ -49,7 +50,9 @@ pub(crate) async fn begin(
     }
     let before = make_view(shared, Some(tx));
     let triggers = triggers(&before, tag);
-    if triggers.iter().all(|trigger| trigger.event == DdlEvent::Login) {
+    if triggers.iter().all(|trigger| trigger.event == DdlEvent::Login)
+        && !audit::needs_ddl_objects(shared)
+    {
         return Ok(None);
     }
     fire(shared, tx, &triggers, tag, EventTriggerState::default(), DdlEvent::CommandStart).await?;
@@ -60,13 +63,13 @@ pub(crate) async fn begin(
 }
 
 impl Watch {
-    /// Runs those that come after it.
+    /// Runs those that come after it. Returns what the audit log names.
     pub(crate) async fn finish(
         self,
         shared: &Arc<SessionState>,
         tx: &mut Transaction,
         tag: &str,
-    ) -> SqlResult<()> {
+    ) -> SqlResult<Vec<DdlObject>> {
         let Watch { triggers, before } = self;
 
         // What the command has done is the difference between the catalogs before and after it.
@@ -89,8 +92,33 @@ impl Watch {
         if !gone.dropped.is_empty() {
             fire(shared, tx, &triggers, tag, gone, DdlEvent::Drop).await?;
         }
-        fire(shared, tx, &triggers, tag, end, DdlEvent::CommandEnd).await
+        let objects = audited_objects(&end, tag);
+        fire(shared, tx, &triggers, tag, end, DdlEvent::CommandEnd).await?;
+        Ok(objects)
     }
+}
+
+/// As in pgaudit, dropped types and dropped objects without a schema are left out.
+fn audited_objects(happened: &EventTriggerState, tag: &str) -> Vec<DdlObject> {
+    let string =
+        |value: &Datum| if let Datum::Text(own) = value { own.to_string() } else { String::new() };
+    let object = |command, kind: &Datum, identity: &Datum| DdlObject {
+        command,
+        kind: string(kind),
+        identity: string(identity),
+    };
+
+    let dropped = happened.dropped.iter().filter_map(|row| match &row[..] {
+        [.., kind, Datum::Text(_), _, identity, _, _] if string(kind) != "type" => {
+            Some(object(tag.to_owned(), kind, identity))
+        }
+        _ => None,
+    });
+    let changed = happened.commands.iter().filter_map(|row| match &row[..] {
+        [.., command, kind, _, identity, _, _] => Some(object(string(command), kind, identity)),
+        _ => None,
+    });
+    dropped.chain(changed).collect()
 }
 
 /// The event triggers of the database that run for a command, by name.

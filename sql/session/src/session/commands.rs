@@ -7,7 +7,8 @@ use crate::execute::job::Output;
 use crate::locks::advisory;
 use crate::portal::cursors;
 use crate::prepare::named;
-use crate::prepare::prepared::Statement;
+use crate::prepare::planning::Purpose;
+use crate::prepare::prepared::{SharedStatement, Statement};
 use crate::state::{notify, past};
 use crate::utility::set::setting_value;
 use base::BoxFuture;
@@ -102,11 +103,13 @@ impl Session {
         }
     }
 
-    /// Runs a query and keeps its rows.
+    /// Runs the query for the arguments of EXECUTE, and keeps its rows.
     pub(super) async fn query_rows(&mut self, sql: &str) -> SqlResult<Vec<Vec<Datum>>> {
         let sql: ByteString = sql.into();
         let parsed = ParsedStatement { ast: grammar::parse_statement(&sql)?, text: 0..sql.len() };
-        let statement = Statement::new(sql, parsed, Vec::new());
+        let mut shared = SharedStatement::new(sql, parsed, Vec::new());
+        shared.purpose = Purpose::Arguments;
+        let statement = Statement::of(Arc::new(shared));
         let mut keeper = RowKeeper::default();
         let none: Arc<[Datum]> = Arc::new([]);
 

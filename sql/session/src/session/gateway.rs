@@ -110,6 +110,7 @@ impl Session {
     fn is_tied(&mut self) -> bool {
         let (view, shared) = (self.view(), &self.shared);
         view.schema_named("pg_temp").is_some()
+            || view.is_audited && shared.engine.client().active_version() < base::Version::AUDIT
             || shared.is_in_past()
             || !shared.transaction.advisory.lock().held().is_empty()
             || shared.portals.any(|portal| portal.listing.is_some())
@@ -130,7 +131,13 @@ impl Session {
         calls: &[Call<'_>],
     ) -> Option<Target> {
         (self.shared.database, self.is_idle()).hash(&mut texts);
-        self.view().path.hash(&mut texts);
+        let view = self.view();
+        view.path.hash(&mut texts);
+
+        // An audited transaction stays here, which says nothing about those of other sessions.
+        if view.is_audited {
+            self.shared.login.hash(&mut texts);
+        }
         let (shape, mode) = (texts.finish(), self.shared.guc.lock().derived().delegation);
 
         let target = if mode == Mode::Always {

@@ -1,6 +1,7 @@
 //! What `pg_stat_statements` and the log learn of a statement.
 
 use super::Session;
+use crate::audit::Scope;
 use crate::common::sink::RowSink;
 use crate::execute::job::Output;
 use crate::monitor::counters::Counter;
@@ -10,7 +11,7 @@ use crate::monitor::statements::Measurement;
 use crate::monitor::statements::redaction::{has_secret, redacted};
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::{SharedStatement, Statement};
-use crate::state::guc::{LogStatement, Logging};
+use crate::state::guc::{Identity, LogStatement, Logging};
 use crate::state::session_state::SessionState;
 use base::MonoTime;
 use futures::future::{Either, select};
@@ -32,6 +33,7 @@ pub(super) struct Begun {
     /// Its parameters are constants that were taken out of the client's text.
     is_simple: bool,
     role: catalog::Oid,
+    audit: Option<Scope>,
     pub(super) costs: Costs,
 }
 
@@ -73,10 +75,17 @@ impl Session {
         params: &[Datum],
         is_simple: bool,
     ) -> Begun {
-        let role = self.shared.identity().current;
+        let Identity { current: role, is_audited, .. } = self.shared.identity();
+        let audit = if is_audited { self.begin_audit(statement) } else { None };
         let logging = self.shared.guc.lock().derived().logging;
-        let begun =
-            Begun { at: self.clock().now(), logging, is_simple, role, costs: Costs::default() };
+        let begun = Begun {
+            at: self.clock().now(),
+            logging,
+            is_simple,
+            role,
+            audit,
+            costs: Costs::default(),
+        };
         self.rows = 0;
 
         let is_logged = match logging.statement {
@@ -113,11 +122,15 @@ impl Session {
 
     pub(super) fn end_measuring(
         &mut self,
-        begun: Begun,
+        mut begun: Begun,
         statement: &Statement,
         params: &[Datum],
         error: Option<&SqlError>,
     ) {
+        if error.is_none() && statement.class != Class::Plan {
+            self.end_audit(begun.audit.take(), statement);
+        }
+
         let (took, database) = (self.clock().now().since(begun.at), self.shared.database);
         let is_deadlock = error.is_some_and(|error| error.code == sqlstate::T_R_DEADLOCK_DETECTED);
         self.shared.count(&[

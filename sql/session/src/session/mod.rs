@@ -67,6 +67,7 @@
 //! This is the top tier: all methods of [`Session`] are here, and only `scheduler` names it too. `run`
 //! executes one statement with retries, and `blocks` is the state machine of transaction blocks.
 
+mod audited;
 mod bind;
 mod blocks;
 mod commands;

@@ -107,6 +107,7 @@ impl Session {
         // Another attempt begins with the output and the notices as they are now.
         let (mark, notices) = (sink.mark(), self.shared.notices.lock().len());
         let locks = self.shared.transaction.advisory.lock().mark();
+        let audited = self.shared.audit.mark();
         let mut backoff = BACKOFF_MIN;
         let mut attempt = 1;
         loop {
@@ -163,6 +164,7 @@ impl Session {
 
             // The next attempt sends its notices again.
             self.shared.notices.lock().truncate(notices);
+            self.shared.audit.retry_from(audited);
             self.shared.sequences.lock().forget_unused();
             named::undo_since(&self.shared, 0);
             self.clock().sleep(backoff).await;

@@ -32,6 +32,11 @@ pub fn set_parameter(
     check_may_set(name, is_superuser_role(catalog, acting))?;
     shared.guc.lock().set(name, value, is_local)?;
     warn_if_ignored(shared, name, value);
+    if let Some(parameter) =
+        parameter.filter(|own| identity.is_audited && own.name.starts_with("pgaudit."))
+    {
+        crate::audit::log_setting(shared, parameter.name, value);
+    }
 
     if parameter.is_some_and(|parameter| parameter.name == "transaction_timeout") {
         shared.require_gateway()?;

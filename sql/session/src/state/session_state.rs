@@ -9,6 +9,7 @@ use super::listed_session::SessionInfo;
 use super::notify::{Inbox, Pending};
 use super::past::Past;
 use super::prefetch::Prefetch;
+use crate::audit::Trail;
 use crate::delegation::shadow::Shadow;
 use crate::portal::Portals;
 use crate::portal::current_row::CursorRows;
@@ -91,6 +92,7 @@ pub struct SessionState {
     pub(crate) drafts: Drafts,
     /// Where `sharddb.read_at` has taken it.
     pub(crate) past: Mutex<Option<Arc<Past>>>,
+    pub(crate) audit: Trail,
     pub(crate) is_replication: bool,
     pub(crate) info: Arc<SessionInfo>,
     /// So many of the notices have been sent while their statement runs. Another attempt does not repeat them.
@@ -319,6 +321,7 @@ impl SessionState {
             temp_bytes: Arc::default(),
             drafts: Drafts::default(),
             past: Mutex::default(),
+            audit: Trail::default(),
             is_replication: false,
             info: info.clone(),
             notices_sent: Default::default(),

@@ -3,6 +3,7 @@
 
 use super::maintain;
 use super::set::{characteristic, setting_value};
+use crate::audit::{self, Scope};
 use crate::prepare::classify::{Class, classify};
 use crate::resolve::statement_context::make_view;
 use crate::routine::events;
@@ -90,6 +91,12 @@ impl Command<'_> {
                 Some(Utility::EventTrigger(_)) => "ALTER EVENT TRIGGER".to_owned(),
                 _ => name,
             };
+
+            // A block is audited ahead of its statements.
+            let is_block = matches!(self.0.utility(), Some(Utility::Do { .. }));
+            if is_block {
+                audit::log_command(shared, self.0, &[]);
+            }
             let watch = events::begin(shared, tx, &tag).await?;
             let done = match classify(self.0) {
                 Class::Ddl => shared.engine.ddl.run(shared, tx, self.0, sql, inputs).await?,
@@ -97,8 +104,12 @@ impl Command<'_> {
             };
 
             // Event triggers for the end of a command run only after its success.
-            if let Some(watch) = watch {
-                watch.finish(shared, tx, &tag).await?;
+            let objects = match watch {
+                Some(watch) => watch.finish(shared, tx, &tag).await?,
+                None => Vec::new(),
+            };
+            if !is_block {
+                audit::log_command(shared, self.0, &objects);
             }
             Ok(done)
         })
@@ -118,9 +129,12 @@ impl Command<'_> {
             shared.check_not_confined(&self.0.tag())?;
         }
 
+        let _scope = shared.identity().is_audited.then(|| Scope::enter(shared, sql.into()));
         match self.0 {
             Statement::Session(command) => {
-                set_in_function(shared, tx, command).map(|()| self.0.tag())
+                set_in_function(shared, tx, command)?;
+                audit::log_command(shared, self.0, &[]);
+                Ok(self.0.tag())
             }
             _ => self.run(shared, tx, sql, inputs).await,
         }

@@ -5,6 +5,7 @@ use super::cache::current_view;
 use super::cursors::{NestedReader, is_about_cursor};
 use super::prepared::is_about_prepared;
 use super::retry::{NestedRun, with_current_plan};
+use crate::audit::Origin;
 use crate::execute::reading::Reading;
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::{CachedPlan, PlannedStatement, Text, plan_in_function};
@@ -110,6 +111,10 @@ impl Cached {
         }
     }
 
+    fn text_of(&self, parsed: &ParsedStatement) -> &str {
+        self.text.get(parsed.text.clone()).unwrap_or(&self.text)
+    }
+
     pub(super) fn len(&self) -> usize {
         self.statements.len()
     }
@@ -132,7 +137,12 @@ pub(super) async fn run_statement(
             && !call.function.returns_set
             && call.function.returns.oid != types::oid::VOID;
         return with_current_plan!(call, {
-            let planned = plan(call, statement, (&cached.text, Some(&cached.index)), planned)?;
+            let planned = plan(
+                call,
+                (statement, cached.text_of(parsed)),
+                (&cached.text, Some(&cached.index)),
+                planned,
+            )?;
             let rows = run_plan(call, &planned, if is_value { 1 } else { usize::MAX }).await;
             (planned, rows)
         });
@@ -171,7 +181,12 @@ pub(super) async fn open_statement(
     let Some(statement) = planned_node(parsed) else { return Ok(None) };
 
     with_current_plan!(call, {
-        let planned = plan(call, statement, (&cached.text, Some(&cached.index)), known)?;
+        let planned = plan(
+            call,
+            (statement, cached.text_of(parsed)),
+            (&cached.text, Some(&cached.index)),
+            known,
+        )?;
         if !planned.has_effects_by_row() {
             return Ok(None);
         }
@@ -188,7 +203,7 @@ pub(super) fn planned_node(parsed: &ParsedStatement) -> Option<&Statement> {
 /// The plan made before, if it still fits.
 fn plan(
     call: &mut Call<'_>,
-    statement: &Statement,
+    (statement, own_text): (&Statement, &str),
     text: Text<'_>,
     known: &Mutex<Option<Arc<PlannedStatement>>>,
 ) -> SqlResult<Arc<CachedPlan>> {
@@ -211,7 +226,7 @@ fn plan(
     let settings = Settings { reads_former_labels: path.is_some(), ..call.shared.settings() };
     let text = (text, function.sources());
     let fresh = plan_in_function(&view, statement, text, &function.args, parameters, &settings)?;
-    let fresh = Arc::new(fresh);
+    let fresh = Arc::new(fresh.with_origin(Origin::Statement(own_text.into())));
     call.transaction.functions.make_room(fresh.bytes);
     *known = Some(fresh.statement().clone());
     call.transaction.functions.has_new_bodies = true;

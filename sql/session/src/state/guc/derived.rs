@@ -3,6 +3,7 @@
 use super::PlannerSettings;
 use super::extra::ExtraChecks;
 use super::values::{interval_style, parse_date_style, split_names};
+use super::{AuditClass, AuditSettings};
 use super::{Guc, Identity, parse_bool};
 use super::{LogStatement, Logging};
 use crate::delegation::Mode;
@@ -70,6 +71,8 @@ pub struct Derived {
     /// Lowest severity of notices that are sent: position in PostgreSQL's order of levels.
     pub(crate) min_messages: usize,
     pub(crate) logging: Logging,
+    /// `None` if nothing is audited.
+    pub(crate) audit: Option<Arc<AuditSettings>>,
     pub(super) tcp: super::TcpSettings,
     /// What PL/pgSQL looks for besides errors.
     pub(crate) extra_checks: ExtraChecks,
@@ -86,6 +89,7 @@ impl Default for Derived {
             types_key: 0,
             search_path: Vec::new(),
             identity: Identity::default(),
+            audit: None,
             statement_timeout: None,
             lock_timeout: None,
             transaction_timeout: None,
@@ -138,7 +142,7 @@ const LEVELS: [&str; 9] =
 impl Derived {
     pub(super) fn of(guc: &Guc) -> Derived {
         let text = |name: &str| guc.get(name).unwrap_or("");
-        let types = type_settings(guc);
+        let (types, audit) = (type_settings(guc), AuditSettings::of(guc));
         let kilobytes = |number: usize| number.saturating_mul(1024);
         let bytes = |name| usize::try_from(super::units::parse_integer(text(name), "B")?).ok();
         let transaction_bytes_max =
@@ -149,7 +153,8 @@ impl Derived {
             types_key: key_of(&types),
             types,
             search_path: split_names(text("search_path")).unwrap_or_default(),
-            identity: Identity::of(guc),
+            identity: Identity::of(guc, audit.is_some()),
+            audit,
             statement_timeout: timeout(text("statement_timeout")),
             lock_timeout: timeout(text("lock_timeout")),
             transaction_timeout: timeout(text("transaction_timeout")),
@@ -201,6 +206,8 @@ impl Derived {
             && !self.types.uses_tid_aliases
             && self.read_at.is_none()
             && self.charset.is_none()
+// COMMIT is audited when it is too late to return to the gateway.
+&& self.audit.as_ref().is_none_or(|audit| !audit.logs(AuditClass::Misc))
             && !self.strings_have_escapes
             && matches!(self.logging.statement, LogStatement::None | LogStatement::Ddl)
     }

@@ -44,6 +44,8 @@ pub struct Identity {
     pub(crate) is_restricted: bool,
     /// `row_security`: policies may leave rows out without an error.
     pub row_security: bool,
+    /// The audit log wants some of what it does.
+    pub(crate) is_audited: bool,
 }
 
 /// The value of a parameter that names a role.
@@ -62,7 +64,7 @@ fn oid_of(value: Option<&str>) -> Option<Oid> {
 }
 
 impl Identity {
-    pub(super) fn of(guc: &Guc) -> Identity {
+    pub(super) fn of(guc: &Guc, is_audited: bool) -> Identity {
         let session = oid_of(guc.get("session_authorization")).unwrap_or_default();
         let definer = oid_of(guc.written(DEFINER));
 
@@ -76,6 +78,7 @@ impl Identity {
             lent: oid_of(guc.written(LENT)),
             is_restricted: guc.written(RESTRICTED).is_some(),
             row_security,
+            is_audited,
         }
     }
 }

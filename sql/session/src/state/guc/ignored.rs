@@ -73,6 +73,9 @@ fn reason(name: &str, value: &str) -> Option<&'static str> {
             parameter(name).is_none() && parse_bool(value) != Some(false),
             "ShardDB's module lacks it.",
         ),
+        _ if name.starts_with("pgaudit.") => {
+            (parameter(name).is_none(), "pgaudit has no such parameter.")
+        }
 
         // An empty value resets a parameter of our own.
         _ if value.is_empty() || !name.starts_with("sharddb.") => return None,

@@ -3,6 +3,7 @@
 //! Changes belong to the transaction that makes them: they go back with ROLLBACK (also to a
 //! savepoint), SET LOCAL goes back at the end of the transaction in any case.
 
+mod audit;
 mod change;
 pub(crate) mod connection;
 mod derived;
@@ -23,6 +24,7 @@ mod undo;
 pub(crate) mod units;
 mod values;
 
+pub(crate) use audit::{AuditClass, AuditSettings};
 pub use change::check;
 pub use connection::TcpSettings;
 pub(crate) use derived::{Derived, given_isolation, isolation};

@@ -36,6 +36,9 @@ pub(super) fn check(parameter: &Parameter, value: String) -> SqlResult<String> {
                 None => Ok(value),
             }
         }
+        "pgaudit.log" if super::audit::parse_classes(&value).is_none() => {
+            Err(parameter.invalid(&value))
+        }
         "default_text_search_config" => {
             text_search(&value).ok_or_else(|| parameter.invalid(&value))
         }

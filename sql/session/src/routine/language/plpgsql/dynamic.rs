@@ -5,6 +5,7 @@ use super::into::Source;
 use super::run::{StatementResult, statement_line};
 use super::value::Runnable;
 use super::{Interpreter, current_view, null_not_allowed};
+use crate::audit;
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::planning::{plan_part, plan_single};
 use crate::prepare::text::{missing_parameter, parse_dynamic};
@@ -98,8 +99,11 @@ impl Interpreter<'_> {
                         // Each statement may use what the ones before it have made.
                         let view = current_view(self.shared, self.transaction);
                         let settings = &self.settings;
-                        let planned =
-                            Arc::new(plan_single(&view, &statement.ast, text, types, settings)?);
+                        let origin = audit::Origin::Statement(
+                            text.get(statement.text.clone()).unwrap_or(text).into(),
+                        );
+                        let planned = plan_single(&view, &statement.ast, text, types, settings)?;
+                        let planned = Arc::new(planned.with_origin(origin));
 
                         // Unlike SELECT INTO, EXECUTE has the effects of all rows.
                         let limit = if planned.plan.pace.is_empty() { limit } else { usize::MAX };

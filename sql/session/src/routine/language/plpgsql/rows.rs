@@ -5,6 +5,7 @@ use super::context::{in_prepared, in_sql};
 use super::loop_query::LoopQuery;
 use super::program::Prepared;
 use super::run::{columns_of, kind_of, statement_line};
+use crate::audit;
 use crate::execute::query;
 use crate::execute::reading::{Access, Reading};
 use crate::portal::current_row::{CursorRow, with_row_keys};
@@ -142,7 +143,8 @@ impl Interpreter<'_> {
         let rows = with_current_plan!(self, {
             // The code may have made the tables of the query just before.
             let view = super::current_view(self.shared, self.transaction);
-            let planned = Arc::new(plan_single(&view, &parsed.ast, text, types, &self.settings)?);
+            let planned = plan_single(&view, &parsed.ast, text, types, &self.settings)?;
+            let planned = Arc::new(planned.with_origin(audit::Origin::Statement(text.into())));
             let rows = Box::pin(self.start(&planned, params.clone(), consumer)).await;
             (planned, rows)
         })?;

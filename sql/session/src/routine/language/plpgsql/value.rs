@@ -7,6 +7,7 @@ use super::in_sight::VariableScope;
 use super::program::{Prepared, VariableUse};
 use super::run::{columns_of, kind_of};
 use super::{Interpreter, current_view};
+use crate::audit::Origin;
 use crate::common::values::first_value;
 use crate::prepare::planning::{CachedPlan, plan_in_code};
 use crate::resolve::statement_context::StatementContext;
@@ -176,7 +177,11 @@ impl Interpreter<'_> {
             return Ok((known, params, Arc::new(planned)));
         }
 
-        let (mut planned, variables) = plan(self, &view)?;
+        let (planned, variables) = plan(self, &view)?;
+        let mut planned = planned.with_origin(match sql.kind {
+            SqlKind::Statement => Origin::Statement((&*sql.text).into()),
+            _ => Origin::Expression((&*sql.text).into()),
+        });
         let array_change =
             place.and_then(|place| ArrayChange::split_off(&mut planned, &variables, place));
         let is_simple = is_simple(&planned.plan) && !planned.is_write();

@@ -1,0 +1,15 @@
+//! The audit log, with pgaudit's settings and lines (`docs/design/queries.md#audit-log`).
+//!
+//! A plan is logged when it starts, and a command when it has succeeded. Each makes one [`Entry`], which the session's
+//! [`Trail`] numbers and writes. No function here is called for a query of a session that audits nothing.
+
+mod command;
+mod entry;
+mod query;
+mod redaction;
+mod trail;
+
+pub(crate) use command::{DdlObject, log_command, needs_ddl_objects};
+pub(crate) use entry::Entry;
+pub(crate) use query::{Origin, log_copy_from, log_functions, query_entry};
+pub(crate) use trail::{Scope, Trail, TrailMark, log_setting};

@@ -1,0 +1,88 @@
+-- Session auditing: each class, and the statements inside functions.
+SET pgaudit.log = 'all';
+CREATE TABLE account (id int PRIMARY KEY, name text);
+INSERT INTO account VALUES (1, 'a "b"'), (2, 'c');
+SELECT name FROM account WHERE id = 1;
+SELECT name FROM account WHERE id = 2;
+SELECT name FROM account WHERE id = 3;
+SELECT 1;
+SELECT name
+FROM account;
+BEGIN;
+UPDATE account SET name = 'd';
+SAVEPOINT s;
+DELETE FROM account WHERE id = 2;
+ROLLBACK TO s;
+LOCK account;
+DECLARE c CURSOR FOR SELECT * FROM account;
+FETCH c;
+CLOSE c;
+COMMIT;
+BEGIN;
+INSERT INTO account VALUES (1, 'twice');
+COMMIT;
+SELECT * FROM missing;
+CREATE TABLE account ();
+PREPARE q(int) AS SELECT name FROM account WHERE id = $1;
+PREPARE w(int) AS DELETE FROM account WHERE id = $1;
+EXECUTE q(1);
+EXECUTE w(9);
+DEALLOCATE q;
+EXPLAIN SELECT * FROM account;
+EXPLAIN DELETE FROM account;
+EXPLAIN ANALYZE DELETE FROM account WHERE id = 9;
+COPY account TO STDOUT;
+COPY (SELECT id FROM account) TO STDOUT;
+COPY account FROM STDIN;
+3	e
+\.
+SHOW work_mem;
+RESET work_mem;
+VACUUM account;
+ANALYZE account;
+CHECKPOINT;
+REINDEX TABLE account;
+NOTIFY news;
+
+CREATE FUNCTION named(wanted int) RETURNS text LANGUAGE plpgsql AS $$ BEGIN wanted := wanted + 0; RETURN (SELECT name FROM account WHERE id = wanted); END $$;
+CREATE FUNCTION forget(int) RETURNS void LANGUAGE sql AS 'DELETE FROM account WHERE id = $1';
+CREATE PROCEDURE rename() LANGUAGE plpgsql AS $$ BEGIN UPDATE account SET name = 'f'; END $$;
+SELECT named(id) FROM account;
+SELECT forget(9);
+CALL rename();
+DO $$ DECLARE r record; BEGIN FOR r IN SELECT id FROM account WHERE id < 3 ORDER BY 1 LOOP EXECUTE 'DELETE FROM account WHERE id = -' || r.id; END LOOP; CREATE TABLE history (id int); SET LOCAL work_mem = '8MB'; END $$;
+CREATE FUNCTION remember() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO history VALUES (new.id); RETURN new; END $$;
+CREATE TRIGGER remember AFTER INSERT ON account FOR EACH ROW EXECUTE FUNCTION remember();
+INSERT INTO account VALUES (4), (5);
+TRUNCATE history;
+
+CREATE TABLE "Copy, of" AS SELECT * FROM account;
+ALTER TABLE "Copy, of" ALTER id TYPE text;
+ALTER TABLE "Copy, of" DROP COLUMN name;
+CREATE INDEX by_name ON account (name);
+CREATE VIEW names AS SELECT name FROM account;
+COMMENT ON TABLE account IS 'money';
+CREATE SCHEMA other;
+DROP SCHEMA other;
+DROP INDEX by_name;
+DROP TABLE "Copy, of";
+DROP TABLE IF EXISTS missing;
+CREATE ROLE clerk LOGIN PASSWORD 'hush';
+ALTER ROLE clerk PASSWORD 'hush';
+ALTER ROLE clerk SET work_mem = '8MB';
+GRANT SELECT ON account TO clerk;
+REVOKE SELECT ON account FROM clerk;
+GRANT pg_monitor TO clerk;
+DROP ROLE clerk;
+
+SET pgaudit.log = 'ALL, -misc, -read';
+SELECT forget(9);
+SHOW work_mem;
+SET pgaudit.log = 'misc_set';
+SHOW work_mem;
+SET pgaudit.log = 'misc';
+SHOW work_mem;
+SET pgaudit.log = 'read, nonsense';
+SET pgaudit.log_level = 'error';
+SET pgaudit.log = 'none';
+SELECT 1;
