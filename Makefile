@@ -113,6 +113,7 @@ compose: deps rocksdb
 	.ci/with-tool docker-compose cargo test $(QUICKER) --release --locked --workspace --test compose -- --ignored
 
 tests:
+	@.ci/install sso
 	cargo test $(QUICKER) --release --locked --workspace --no-fail-fast
 
 large-upsert: deps rocksdb
@@ -232,7 +233,7 @@ $(CONSOLE)/node_modules: $(CONSOLE)/package-lock.json
 console: $(CONSOLE)/node_modules
 	npm --prefix $(CONSOLE) run build
 
-JAVASCRIPT := dist/npm examples/accounts.test.mjs
+JAVASCRIPT := dist/npm examples/accounts.test.mjs tools/oidc-provider/provider.js
 
 # With the console's tools and rules.
 javascript-lints: $(CONSOLE)/node_modules

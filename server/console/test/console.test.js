@@ -15,7 +15,7 @@ const PATIENCE = 90_000;
 const EVIL = "<script>window.hacked = true</script><img src=x>";
 const dir = fs.mkdtempSync(`${os.tmpdir()}/console-`);
 const [nodes, children, problems] = [[], [], []];
-let browser, page;
+let browser, page, providerPort;
 
 async function freePort() {
   const server = net.createServer().listen(0, "127.0.0.1");
@@ -131,7 +131,15 @@ async function type(text, button = "Run") {
 }
 
 before(async () => {
-  fs.writeFileSync(`${dir}/hba`, "host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n");
+  providerPort = await freePort();
+  const provider = `issuer=http://127.0.0.1:${providerPort} audience=sharddb`;
+  fs.writeFileSync(
+    `${dir}/hba`,
+    `host all postgres 127.0.0.1/32 trust
+    host all ann 127.0.0.1/32 oauth ${provider} client_id=public
+    host all bob 127.0.0.1/32 jwt ${provider} client_id=confidential client_secret=a:b+c
+    host all all 127.0.0.1/32 scram-sha-256`,
+  );
   while (nodes.length < 4)
     nodes.push({ ports: { sql: await freePort(), rpc: await freePort(), http: await freePort() } });
   [0, 1, 2].forEach(start);
@@ -165,6 +173,45 @@ after(async () => {
 });
 
 test("a trusted caller needs no form", () => see("Any one node can be lost now"));
+
+test("a role logs in through the provider, for all nodes", async (t) => {
+  sql(0, "CREATE ROLE ann LOGIN; CREATE ROLE bob LOGIN");
+  const home = `http://${address(0)}/`;
+  children.push(
+    spawn("node", ["../../tools/oidc-provider/provider.js", providerPort, home], {
+      stdio: ["pipe", "ignore", "ignore"],
+    }),
+  );
+  await eventually("a provider", async () => (await fetch(`http://127.0.0.1:${providerPort}/jwks`)).ok);
+
+  const tab = await browser.newPage();
+  t.after(() => tab.close());
+  tab.setDefaultTimeout(PATIENCE);
+  const signOn = async (role, account) => {
+    await tab.context().clearCookies();
+    await tab.getByLabel("Role").fill(role);
+    await press("Use single sign-on", tab);
+    await tab.getByLabel("Account").fill(account);
+    await tab.keyboard.press("Enter");
+  };
+
+  await tab.goto(`${home}?code=a&state=b`);
+  await tab.getByText("not begun in this tab").waitFor();
+  await signOn("ann", "bob");
+  await tab.getByText('authentication failed for user "ann"').waitFor();
+
+  for (const [user, method] of Object.entries({ ann: "oauth", bob: "jwt" })) {
+    await signOn(user, user);
+    await tab.getByText(`${user} on`).waitFor();
+    assert.equal(tab.url(), home);
+
+    const { token } = await tab.evaluate(() => JSON.parse(sessionStorage.getItem("login")));
+    const headers = { origin: `http://${address(1)}`, authorization: `Bearer ${token}` };
+    const { body } = await post("query", headers, { user, sql: "SELECT system_user" }, 1);
+    assert.deepEqual(body.results[0].rows, [[`${method}:${user}`]]);
+    await press("Log out", tab);
+  }
+});
 
 test("the overview says what limits the cluster", () => see(/limits? the cluster/));
 

@@ -101,6 +101,7 @@ mod slt;
 mod snapshot_files;
 mod space;
 mod split_move;
+mod sso;
 mod start;
 mod storage_lifetime;
 mod storage_reads;
