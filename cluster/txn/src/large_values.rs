@@ -83,11 +83,6 @@ impl Txn {
         PreviousRow { value, is_committed: !is_spilled && !self.buffer.contains(key) }
     }
 
-    /// True if the buffer has something else under a key.
-    pub fn has_replaced(&self, key: &Key, row: &Bytes) -> bool {
-        self.buffer.get(key).is_some_and(|slot| slot.change.value() != Some(row))
-    }
-
     fn known_row(&self, key: &Key) -> Option<Option<Bytes>> {
         if let Some(slot) = self.buffer.get(key) {
             return Some(slot.change.value().cloned());

@@ -28,10 +28,6 @@ pub struct Externalized {
 }
 
 impl Externalized {
-    pub fn keeps_references(&self) -> bool {
-        !self.kept.is_empty()
-    }
-
     /// The row with references for unchanged values alone.
     pub fn with_new_values(&self, inline: &Bytes) -> SqlResult<Bytes> {
         with_references(inline, &self.kept)

@@ -5,7 +5,7 @@ use super::foreign::meets_other_row;
 use super::logged::{LoggedChange, identity_of, in_applicable_order};
 use super::row::belongs;
 use super::stored_row::{self, FoundRow};
-use super::triggers::{TriggerOp, already_modified, check_untouched};
+use super::triggers::already_modified;
 use super::{ENTRY_BYTES, check_size, has_triggers_before_rows, lock_all, spilling};
 use crate::errors::{ExecError, ExecResult};
 use crate::host::{TableUse, TriggerEvent};
@@ -24,7 +24,7 @@ use schema::layout::{self, IndexEntry};
 use schema::{RowEncoder, Table, stored_columns};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use txn::{PreviousRow, RowMove};
+use txn::RowMove;
 use types::Oid;
 use types::{Datum, SqlResult};
 
@@ -39,8 +39,6 @@ pub(super) struct Changes {
     gone: Vec<RemovedEntry>,
     new: Vec<NewEntry>,
     moves: Vec<RowMove>,
-    /// The versions whose references new ones have taken over.
-    replaced: Vec<(Key, Bytes)>,
     /// The unique entries among those that go, until they are locked.
     freed: Vec<Key>,
     /// Rows that lose a key, and may be locked only FOR NO KEY UPDATE.
@@ -148,14 +146,9 @@ impl Changes {
             return Ok(logged);
         };
 
-        if let Some(PreviousRow { value, is_committed }) =
-            previous.filter(|_| stored.keeps_references())
-        {
-            self.replaced.push((key.clone(), value.clone()));
-            // The decoder finds these chunks below the commit. Those of an own write may never become versions.
-            if *is_committed && logged.is_some() {
-                logged = Some(stored.with_new_values(&inline)?);
-            }
+        // The decoder finds kept chunks below the commit. Those of an own write may never become versions.
+        if logged.is_some() && previous.is_some_and(|own| own.is_committed) {
+            logged = Some(stored.with_new_values(&inline)?);
         }
 
         self.bytes += ENTRY_BYTES + key.len() + logged.as_ref().unwrap_or(&stored.row).len();
@@ -573,18 +566,12 @@ impl Changes {
             cx.txn.forward_rows(std::mem::take(&mut self.moves));
         }
 
-        // A write in between may have removed the chunks.
-        if std::mem::take(&mut self.replaced).iter().any(|(key, row)| cx.txn.has_replaced(key, row))
-        {
-            return Err(already_modified(TriggerEvent::Update).into());
-        }
-
         // Old keys go first, so that rows can take the keys that others have left.
         for (at, gone) in self.gone.drain(..).enumerate() {
             cx.state.env().go_on(at)?;
             match gone {
                 RemovedEntry::Row(key) => {
-                    check_untouched(&key, TriggerOp::DELETE, cx)?;
+                    check_unwritten(&key, TriggerEvent::Delete, cx)?;
                     cx.txn.delete(key);
                 }
                 RemovedEntry::Entry(key) => cx.txn.delete_unconditional(key),
@@ -595,7 +582,7 @@ impl Changes {
             cx.state.env().go_on(at)?;
             match new {
                 NewEntry::Put(key, value) => {
-                    check_untouched(&key, TriggerOp::UPDATE, cx)?;
+                    check_unwritten(&key, TriggerEvent::Update, cx)?;
                     cx.txn.put(key, value);
                 }
                 NewEntry::Insert(key, value) => {
@@ -610,6 +597,11 @@ impl Changes {
         }
         check_size(0, cx)
     }
+}
+
+/// Fails if a function or a WITH query has written the row since it was read: its entries and chunks are others by now.
+fn check_unwritten(key: &Key, event: TriggerEvent, cx: &Cx<'_>) -> ExecResult<()> {
+    if cx.txn.is_hidden(key) { Err(already_modified(event).into()) } else { Ok(()) }
 }
 
 /// True if the update has left the columns of the primary key alone, as far as that is seen at once.

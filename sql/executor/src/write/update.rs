@@ -86,7 +86,9 @@ impl UpdateOp {
             in_order: Vec::new(),
             changed: Vec::new(),
             has_triggers_after: has_triggers_after(&plan.target),
-            at_once: cx.state.plan.row_by_row || has_triggers_before_rows(&plan.target),
+            at_once: cx.state.plan.row_by_row
+                || cx.state.plan.writes_aside && !cx.state.plan.awaited.is_empty()
+                || has_triggers_before_rows(&plan.target),
             left: Left::default(),
         };
         let updated = work.update_all(node, found, cx).await;
@@ -134,7 +136,7 @@ struct Work<'p> {
     /// Old and new rows that constraints or triggers ask for.
     changed: Vec<RowChange>,
     has_triggers_after: bool,
-    /// Functions that triggers or the statement call for a row must see the changes to the rows before it.
+    /// Functions and WITH queries that run for a row must see the changes to the rows before it.
     at_once: bool,
     left: Left,
 }
@@ -189,6 +191,14 @@ impl Work<'_> {
                 triggers::check_untouched(&key, self.trigger_op, cx)?;
                 if (is_distinct || seen.insert(key.clone())) && !cx.txn.is_hidden(&key) {
                     self.assign(&batch, at, cx).await?;
+                    // A WITH query that SET reads may have just written the row.
+                    if cx.state.plan.writes_aside {
+                        spilling::recall(&key, cx).await?;
+                        if cx.txn.is_hidden(&key) && !cx.txn.is_changed_by_function(&key) {
+                            continue;
+                        }
+                    }
+
                     let previous = found.previous.get(&key);
                     if let Err(error) = self.update(key, previous, cx).await {
                         return Err(
