@@ -1,7 +1,7 @@
 //! What only ShardDB shows of large values. `out_of_line.slt` has their semantics.
 
 use crate::check::{error_of, export, ingest, problems, run, storage_of};
-use crate::common::{Cluster, value};
+use crate::common::{Cluster, eventually, value};
 use base::layout::{CHUNK_INDEX, PRIMARY_INDEX};
 use serde_json::json;
 use tokio_postgres::error::SqlState;
@@ -98,4 +98,26 @@ async fn slots_send_unchanged_values_and_those_that_never_commit() {
         FROM pg_logical_slot_get_binary_changes('s', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')
         WHERE right(encode(data, 'escape'), 300000) = repeat('a', 300000)";
     assert_eq!(value(&client, whole).await, "IUUUIU");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn chunks_follow_their_rows_after_a_split() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.restart_with(0, &[crate::placement::PLACES]);
+    let client = cluster.client(0).await;
+    run(&client, &format!("{TABLE}; INSERT INTO t VALUES (1), (9)")).await;
+    run(
+        &client,
+        "SELECT sharddb.set_setting('placement.window_ms', '1000'), sharddb.split_table('t', 5)",
+    )
+    .await;
+
+    let together = "SELECT array_agg(range_id) FILTER (WHERE end_key = '/t/1/5')
+        = array_agg(range_id) FILTER (WHERE end_key = '/t/65535/5') IS TRUE FROM sharddb.ranges";
+    eventually("the chunks are cut at the same key", async || {
+        run(&client, "UPDATE t SET body = repeat(random()::text, 2000)").await;
+        value(&client, together).await == "t"
+    })
+    .await;
+    assert!(problems(&client, "t").await.is_empty());
 }

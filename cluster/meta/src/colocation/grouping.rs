@@ -6,7 +6,7 @@ use base::colocation::{
     AffinitySet, ColumnRef, Group, IndexRef, LeadingColumn, Member, Membership, TableKeys,
     TableOption, system_span,
 };
-use base::layout::{PRIMARY_INDEX, index_span, table_span};
+use base::layout::{CHUNK_INDEX, PRIMARY_INDEX, index_span, table_span};
 use base::{Span, SpanSet};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -62,6 +62,14 @@ impl Grouping {
                     (table.storage, index),
                     IndexView { name: (table.oid, index), key, exemption },
                 );
+
+                // The keys of chunks begin like those of their rows.
+                if index == PRIMARY_INDEX
+                    && observations.contains_key(&Observation::LargeValues(table.oid))
+                {
+                    let chunks = IndexView { name: (table.oid, CHUNK_INDEX), key, exemption };
+                    grouping.indexes.insert((table.storage, CHUNK_INDEX), chunks);
+                }
             }
         }
 
@@ -205,7 +213,7 @@ impl Grouping {
                     .map(|set| set_names[&Some(set)]),
             }
         };
-        self.indexes.values().map(membership).collect()
+        self.indexes.values().filter(|index| index.name.1 != CHUNK_INDEX).map(membership).collect()
     }
 }
 
@@ -239,7 +247,7 @@ impl Columns {
         });
         let observed = observations.keys().filter_map(|observation| match observation {
             Observation::SameKey(one, other) => Some((*one, *other, "observed commits")),
-            Observation::Affinity(..) => None,
+            Observation::Affinity(..) | Observation::LargeValues(_) => None,
         });
 
         let included: BTreeSet<u32> = tables

@@ -4,7 +4,7 @@ use super::classes::Classes;
 use super::{Grouping, Observation, Observations};
 use base::Key;
 use base::colocation::{ColumnRef, CommitSample, IndexRef, LeadingColumn};
-use base::layout::{split_key, table_of};
+use base::layout::{CHUNK_INDEX, PRIMARY_INDEX, split_key, table_of};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Commits that are kept, and how many of them one round may replace.
@@ -55,6 +55,14 @@ struct Locality {
     crossing: u32,
 }
 
+/// The tables in which some commits have written chunks.
+pub(super) fn large_values(commits: &[&CommitSample], grouping: &Grouping) -> Vec<Observation> {
+    let keys = commits.iter().flat_map(|commit| &commit.written).filter_map(|key| split_key(key));
+    let chunks = keys.filter(|(_, index, _)| *index == CHUNK_INDEX);
+    let rows = chunks.filter_map(|(storage, ..)| grouping.indexes.get(&(storage, PRIMARY_INDEX)));
+    rows.map(|view| Observation::LargeValues(view.name.0)).collect()
+}
+
 impl History {
     /// Adds some of the commits of a round.
     pub(super) fn admit(&mut self, commits: &[&CommitSample], grouping: &Grouping) {
@@ -73,7 +81,9 @@ impl History {
             for (storage, number, columns) in
                 commit.written.iter().chain(&commit.checked).filter_map(|key| split_key(key))
             {
-                let Some(view) = grouping.indexes.get(&(storage, number)) else { continue };
+                // Chunks show nothing beyond their rows.
+                let view = grouping.indexes.get(&(storage, number));
+                let Some(view) = view.filter(|_| number != CHUNK_INDEX) else { continue };
                 let (index, key, is_lookup) = (view.name, view.key, is_lookup(storage));
                 let own = uses.entry(index).or_insert(IndexUse {
                     index,
@@ -167,7 +177,7 @@ impl History {
             Observation::Affinity(one, other) => {
                 !is_local(locality(one)) && !is_local(locality(other))
             }
-            Observation::SameKey(..) => true,
+            Observation::SameKey(..) | Observation::LargeValues(_) => true,
         });
 
         let mut pairs: BTreeMap<(IndexRef, IndexRef), u32> = BTreeMap::new();

@@ -111,6 +111,8 @@ impl Colocator {
         let commits: Vec<&CommitSample> =
             self.recent.range(read..).map(|(_, commit)| commit).collect();
         self.history.admit(&commits, &self.grouping);
+        let large = history::large_values(&commits, &self.grouping);
+        observations.extend(large.into_iter().map(|observation| (observation, day)));
 
         // Keys first: commits that they explain are no reason for an affinity.
         self.history.find_keys(&self.grouping, observations, day);

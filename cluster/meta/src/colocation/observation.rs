@@ -6,13 +6,15 @@ use std::collections::BTreeMap;
 
 const PREFIX: &str = ".colocation.";
 
-/// A fact about two columns or indexes, the lower one first.
+/// A fact about a table, or about two columns or indexes, the lower one first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Observation {
     /// A commit mostly has the same value in both.
     SameKey(ColumnRef, ColumnRef),
     /// They commit together without a common key.
     Affinity(IndexRef, IndexRef),
+    /// The table has chunks. Most never do, and need no spans for them.
+    LargeValues(u32),
 }
 
 /// Each with its day, counted from 1970.
@@ -24,6 +26,7 @@ impl Observation {
         match self {
             Observation::SameKey((a, b), (c, d)) => format!("{PREFIX}key.{a}.{b}.{c}.{d}"),
             Observation::Affinity((a, b), (c, d)) => format!("{PREFIX}affinity.{a}.{b}.{c}.{d}"),
+            Observation::LargeValues(table) => format!("{PREFIX}chunks.{table}"),
         }
     }
 
@@ -42,6 +45,7 @@ impl Observation {
         match self {
             Observation::SameKey((one, _), (other, _))
             | Observation::Affinity((one, _), (other, _)) => [one, other],
+            Observation::LargeValues(table) => [table; 2],
         }
     }
 
@@ -54,6 +58,7 @@ impl Observation {
             ("affinity", &[a, b, c, d]) => {
                 Some(Observation::Affinity((a, b.try_into().ok()?), (c, d.try_into().ok()?)))
             }
+            ("chunks", &[table]) => Some(Observation::LargeValues(table)),
             _ => None,
         }
     }
