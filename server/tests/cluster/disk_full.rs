@@ -81,7 +81,7 @@ async fn a_full_disk_refuses_growth_only_and_writes_go_on_when_there_is_space() 
     cluster.restart_with(0, &[("SHARDDB_RESERVE_BYTES", &reserve)]);
     let client = cluster.client(0).await;
     for sql in [
-        "CREATE TABLE t (id int8 PRIMARY KEY, pad text)",
+        "CREATE TABLE t (id int8 PRIMARY KEY, pad text STORAGE PLAIN)",
         "CREATE TABLE doomed (id int8 PRIMARY KEY)",
         "INSERT INTO doomed SELECT generate_series(1, 10)",
     ] {
@@ -157,7 +157,10 @@ async fn a_full_node_sheds_its_leaders_and_replicas_and_no_write_fails() {
     (0..3).for_each(|i| cluster.restart_with(i, &[PLACES]));
     let (client, port) = (cluster.client(1).await, cluster.nodes[0].http);
     value(&client, "SELECT sharddb.set_setting('placement.mode', 'repair')").await;
-    client.batch_execute("CREATE TABLE t (id int8 PRIMARY KEY, pad text)").await.expect("creates");
+    client
+        .batch_execute("CREATE TABLE t (id int8 PRIMARY KEY, pad text STORAGE PLAIN)")
+        .await
+        .expect("creates");
     let lead = "SELECT sharddb.transfer_leader(1, 1)";
     eventually("it leads", async || client.batch_execute(lead).await.is_ok()).await;
 

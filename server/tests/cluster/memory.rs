@@ -49,7 +49,7 @@ fn gathering(megabytes: u32, then: &str) -> String {
 async fn statements_beyond_the_budget_fail_and_their_session_goes_on() {
     let cluster = start(&[None]).await;
     let client = cluster.client(0).await;
-    run(&client, "CREATE TABLE big (a int, b text)").await;
+    run(&client, "CREATE TABLE big (a int, b text STORAGE EXTERNAL)").await;
     assert_eq!(metric(&cluster, 0, "budget_bytes"), BUDGET);
 
     let statements = [
@@ -97,7 +97,7 @@ async fn the_largest_taker_fails_even_if_it_waits() {
 async fn an_idle_session_that_is_the_largest_taker_is_ended() {
     let cluster = start(&[None]).await;
     let (idle, other) = (cluster.client(0).await, cluster.client(0).await);
-    run(&idle, "CREATE TABLE t (a int PRIMARY KEY, b text)").await;
+    run(&idle, "CREATE TABLE t (a int PRIMARY KEY, b text STORAGE EXTERNAL)").await;
 
     run(&idle, &format!("BEGIN; {NO_SPILLS}")).await;
     for part in 0..25 {

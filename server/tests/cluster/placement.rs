@@ -350,7 +350,7 @@ async fn ranges_split_merge_and_are_copied_across_raft_partitions() {
 
     // A node misses more than a log keeps.
     cluster.kill(2);
-    client.batch_execute("CREATE TABLE filler (body text)").await.expect("a table");
+    client.batch_execute("CREATE TABLE filler (body text STORAGE PLAIN)").await.expect("a table");
     for _ in 0..20 {
         client
             .batch_execute("INSERT INTO filler VALUES (repeat('x', 1000000))")

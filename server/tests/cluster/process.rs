@@ -67,7 +67,7 @@ impl Drop for Limited {
 
 /// Writes enough for the store to open new log and table files.
 async fn write_much(client: &Client) {
-    client.batch_execute("CREATE TABLE t (v text)").await.expect("creates");
+    client.batch_execute("CREATE TABLE t (v text STORAGE PLAIN)").await.expect("creates");
     let insert = "INSERT INTO t SELECT repeat(md5(i::text), 200) FROM generate_series(1, 500) i";
     for _ in 0..12 {
         client.batch_execute(insert).await.expect("inserts");

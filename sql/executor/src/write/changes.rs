@@ -140,8 +140,9 @@ impl Changes {
         let (inline, stored) =
             stored_row::encode(&mut self.encoder, (target, &key), row, previous, env)?;
         let mut logged = target.published_in.map(|_| inline.clone());
+        // Before compression: triggers, constraints and the log keep the values too.
+        self.bytes += ENTRY_BYTES + key.len() + inline.len();
         let Some(stored) = stored else {
-            self.bytes += ENTRY_BYTES + key.len() + inline.len();
             self.new.push(entry(key, inline));
             return Ok(logged);
         };
@@ -151,10 +152,9 @@ impl Changes {
             logged = Some(stored.with_new_values(&inline)?);
         }
 
-        self.bytes += ENTRY_BYTES + key.len() + logged.as_ref().unwrap_or(&stored.row).len();
         self.new.push(entry(key, stored.row));
         for (key, chunk) in stored.added {
-            self.bytes += ENTRY_BYTES + key.len() + chunk.len();
+            self.bytes += ENTRY_BYTES + key.len();
             self.new.push(NewEntry::Entry(key, chunk));
         }
         stored.removed.into_iter().for_each(|key| self.remove_chunk(key));
