@@ -6,7 +6,7 @@ use super::calendar::EPOCH_DAYS;
 use super::decode::parse_offset;
 use super::posix::PosixZone;
 use super::tzdata::NamedZone;
-use crate::{SqlError, SqlResult, TimeZone, sqlstate};
+use crate::{Settings, SqlError, SqlResult, TimeZone, sqlstate};
 use std::sync::Arc;
 
 /// Seconds between 1970 and 2000.
@@ -73,6 +73,16 @@ pub(crate) fn abbreviated_zone(name: &str) -> Option<TimeZone> {
             zone.abbreviation = abbreviations::all().map(|(own, _)| own).find(|own| *own == lower);
             Some(TimeZone::Named(zone))
         }
+    }
+}
+
+/// Since PostgreSQL 18 the abbreviations of the session's zone go first: in Shanghai, `CST` is not Chicago's time.
+pub(crate) fn session_abbreviation(name: &str, settings: &Settings) -> Option<TimeZone> {
+    match &settings.time_zone {
+        TimeZone::Named(zone) if settings.version.is_18() => {
+            zone.abbreviated(name).map(TimeZone::Named)
+        }
+        _ => None,
     }
 }
 

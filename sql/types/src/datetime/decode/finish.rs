@@ -51,14 +51,14 @@ impl Decoder<'_> {
         }
 
         // PostgreSQL refuses `15:36 America/New_York` here, but not with a date in front.
-        let needs_date = matches!(&self.zone, Some(TimeZone::Named(tz)) if !tz.has_one_offset());
+        let needs_date = matches!(&self.zone, Some(TimeZone::Named(tz)) if tz.abbreviation.is_none() && !tz.has_one_offset());
         if needs_date && !self.has(part::DATE) {
             return Err(Problem::Format);
         }
         // The offset of a place depends on the date.
         let day = match self.has(part::DATE) {
             true => days_of(Civil { year: self.year, month: self.month, day: self.day }),
-            false => 0,
+            false => self.settings.transaction_timestamp.div_euclid(86_400_000_000),
         };
 
         let local = day.saturating_mul(86_400_000_000).saturating_add(micros);

@@ -7,7 +7,7 @@ use crate::datetime::calendar::civil_of;
 use crate::datetime::tokens::{Field, Shape};
 use crate::datetime::tzdata::NamedZone;
 use crate::datetime::words::{DateWord, date_word};
-use crate::datetime::zone::{abbreviated_zone, posix_zone};
+use crate::datetime::zone::{abbreviated_zone, posix_zone, session_abbreviation};
 
 impl Decoder<'_> {
     /// True if a word with punctuation is the name of a zone, although no date has been read yet.
@@ -35,7 +35,10 @@ impl Decoder<'_> {
     ) -> Step {
         // A word of the calendar is no zone: `sat` is Saturday, whatever abbreviations there are.
         if (date_word(text).is_none() || matches!(text, "sat" | "z"))
-            && let Some(zone) = abbreviated_zone(text).filter(|_| text != "sat")
+            && let Some(zone) = session_abbreviation(text, self.settings)
+                .filter(|_| next.is_none_or(|next| next.text != "dst"))
+                .or_else(|| abbreviated_zone(text))
+                .filter(|_| text != "sat")
         {
             self.zone = Some(zone);
             return Ok(part::ZONE);
