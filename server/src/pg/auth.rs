@@ -15,9 +15,11 @@
 use super::client::Client;
 use super::hba::{Applicant, ClientCert, Method};
 use super::listener::PgServer;
+use super::oauth_bearer;
 use super::peer::Peer;
 use super::refusal::{INVALID_AUTHORIZATION, Refusal, fatal};
-use super::sso::{Authority, Identity, SsoLogin, oauth_bearer};
+use super::sso::{Authority, Identity};
+use super::sso_login::SsoLogin;
 use super::throttle::Turn;
 use catalog::Through;
 use sql::auth::md5;

@@ -1,16 +1,29 @@
 //! The rules file. The binary has no library, so the parser's files are compiled here again.
 
+#![expect(dead_code, reason = "only the rules are tested")]
+
 #[path = "../../src/pg/hba/fields.rs"]
 mod fields;
+#[path = "../../src/pg/hba/ident.rs"]
+mod ident;
 #[path = "../../src/pg/hba/network.rs"]
 mod network;
+#[path = "../../src/pg/hba/options.rs"]
+mod options;
 #[path = "../../src/pg/hba/parse.rs"]
 mod parse;
 #[path = "../../src/pg/peer.rs"]
-#[expect(dead_code, reason = "only the rules are tested")]
 mod peer;
 #[path = "../../src/pg/hba/rule.rs"]
 mod rule;
+#[path = "../../src/pg/sso/mod.rs"]
+#[expect(unused_imports, reason = "they are for logins")]
+mod sso;
+
+/// Where `sso` looks for it.
+mod hba {
+    pub(super) use super::options::Options;
+}
 
 use network::Network;
 

@@ -59,7 +59,7 @@ impl Directory {
     }
 
     /// Returns the name that the user has bound as.
-    pub(super) async fn authenticate(
+    pub(in crate::pg) async fn authenticate(
         &self,
         user: &str,
         password: &str,

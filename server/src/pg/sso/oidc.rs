@@ -28,9 +28,9 @@ pub(in crate::pg) struct RelyingParty {
 
 /// Whom a valid token is about.
 pub(in crate::pg) struct Subject {
-    pub(super) identity: Identity,
+    pub(in crate::pg) identity: Identity,
     /// The values of the rule's claim.
-    pub(super) names: Vec<String>,
+    pub(in crate::pg) names: Vec<String>,
 }
 
 /// Where the page sends its user, and what it keeps meanwhile.
@@ -72,14 +72,14 @@ impl RelyingParty {
     }
 
     /// Tells a client of OAUTHBEARER where it gets a token.
-    pub(super) fn challenge(&self) -> String {
+    pub(in crate::pg) fn challenge(&self) -> String {
         let discovery = self.provider.discovery.as_str();
         json!({ "status": "invalid_token", "openid-configuration": discovery, "scope": self.scope })
             .to_string()
     }
 
     /// Checks a token that a client shows.
-    pub(super) async fn verify(&self, token: &str) -> Result<Subject, SsoError> {
+    pub(in crate::pg) async fn verify(&self, token: &str) -> Result<Subject, SsoError> {
         let claims = self.claims(token, &self.audiences).await?;
         self.check_scope(claims.get("scope").unwrap_or(&claims["scp"]))?;
         self.subject(&claims, claims["exp"].as_f64().map(|seconds| seconds as u64))
@@ -193,7 +193,8 @@ impl RelyingParty {
         let url = self.provider.endpoint(&metadata.document, "token_endpoint")?;
         let mut request = self
             .provider
-            .client()?
+            .client()
+            .await?
             .post(url)
             .header(CONTENT_TYPE, "application/x-www-form-urlencoded");
         if let Some(secret) = &self.client_secret {

@@ -4,7 +4,6 @@
 
 use super::jwt::PublicKey;
 use super::{SsoError, TIMEOUT, install_tls_provider};
-use crate::time_slices::beside_tasks;
 use parking_lot::Mutex;
 use reqwest::{Client, RequestBuilder, StatusCode};
 use serde_json::Value;
@@ -137,7 +136,7 @@ impl Provider {
     }
 
     async fn get(&self, url: Url) -> Result<Value, SsoError> {
-        match send(self.client()?.get(url.clone())).await? {
+        match send(self.client().await?.get(url.clone())).await? {
             (StatusCode::OK, body) if body.is_object() => Ok(body),
             (status, _) => {
                 Err(SsoError::Unavailable(format!("{url} gives no document ({status})")))
@@ -154,7 +153,7 @@ impl Provider {
         .ok_or_else(|| SsoError::Unavailable(format!("the provider has no {name} with https")))
     }
 
-    pub(super) fn client(&self) -> Result<&Client, SsoError> {
+    pub(super) async fn client(&self) -> Result<&Client, SsoError> {
         if let Some(client) = self.client.get() {
             return Ok(client);
         }
@@ -167,7 +166,8 @@ impl Provider {
         let builder = if is_loopback(&self.discovery) { builder.no_proxy() } else { builder };
 
         // This reads the system's authorities.
-        let client = beside_tasks(|| builder.build()).map_err(SsoError::unavailable)?;
+        let built = tokio::task::spawn_blocking(|| builder.build()).await;
+        let client = built.map_err(SsoError::unavailable)?.map_err(SsoError::unavailable)?;
         Ok(self.client.get_or_init(|| client))
     }
 }

@@ -2,15 +2,16 @@
 //!
 //! A client without a valid token is told where to get one, acknowledges that, and is refused. Then it connects again.
 
-use super::{Identity, RelyingParty, SsoLogin};
-use crate::pg::auth::{answer, malformed};
-use crate::pg::client::Client;
-use crate::pg::refusal::Refusal;
+use super::auth::{answer, malformed};
+use super::client::Client;
+use super::refusal::Refusal;
+use super::sso::{Identity, RelyingParty};
+use super::sso_login::SsoLogin;
 use wire::SaslInitial;
 
 const MECHANISM: &str = "OAUTHBEARER";
 
-pub(in crate::pg) async fn exchange(
+pub(super) async fn exchange(
     client: &mut Client,
     login: &SsoLogin<'_>,
     party: &RelyingParty,
