@@ -17,7 +17,7 @@ use schema::descriptor::Oid;
 use schema::fence::{VERSION, is_in_the_way};
 use schema::layout::{FENCE_TABLE, counter_key};
 use schema::{CatalogSnapshot, Fence, FenceOwner, TableLock};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use txn::{Txn, TxnScan};
 
 /// Version of a list of fences.
@@ -132,25 +132,26 @@ pub fn ahead_of(catalog: &CatalogSnapshot, table: Oid, fence: Fence) -> Option<F
 /// Removes an owner's fences of a table with the transaction's commit; false when there are none any
 /// more.
 pub async fn release(txn: &mut Txn, table: Oid, owner: FenceOwner) -> Result<bool, CatalogError> {
-    release_all(txn, &[table], owner).await
+    release_all(txn, &[table], owner, &BTreeSet::new()).await
 }
 
-/// The same for tables that ascend; false when one of them has none.
+/// The same for tables that ascend; false when one of them has none, and is not `optional`.
 pub async fn release_all(
     txn: &mut Txn,
     tables: &[Oid],
     owner: FenceOwner,
+    optional: &BTreeSet<Oid>,
 ) -> Result<bool, CatalogError> {
     let keys: Vec<Key> = tables.iter().map(|table| counter_key(FENCE_TABLE, *table)).collect();
     let rows = txn.lock_all_past_snapshot(keys.clone()).await?;
 
     let mut had_all = true;
-    for (key, row) in keys.into_iter().zip(rows) {
+    for ((key, row), table) in keys.into_iter().zip(rows).zip(tables) {
         let before = of_row(row.as_deref())?;
         let after: Vec<Fence> =
             before.iter().filter(|fence| fence.owner != owner).copied().collect();
         match after.len() {
-            unchanged if unchanged == before.len() => had_all = false,
+            unchanged if unchanged == before.len() => had_all &= optional.contains(table),
             0 => txn.delete(key),
             _ => txn.put(key, encode(&after).into()),
         }

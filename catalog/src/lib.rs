@@ -42,7 +42,8 @@ mod wait_queue;
 
 pub use bootstrap::public_schema;
 pub use catalog::{
-    Catalog, CatalogBroadcast, Claim, DRAIN_TIMEOUT, Drain, Pin, with_present_privileges,
+    Catalog, CatalogBroadcast, Claim, DRAIN_TIMEOUT, Drain, FenceRequest, Pin, UnloggedFence,
+    with_present_privileges,
 };
 pub use counters::{BULK_VALUES, Counters, next_index_number};
 pub use error::CatalogError;

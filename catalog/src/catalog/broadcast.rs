@@ -15,6 +15,7 @@
 
 use super::Catalog;
 use super::drain::Drain;
+use super::unlogged::{FenceRequest, UnloggedFence};
 use crate::advisory::{Answer, Question};
 use crate::{CatalogError, changes};
 use base::meta_api::{CATALOG_VERSION, LEASE_DURATION, MetaRequest, NodeStatus};
@@ -40,6 +41,13 @@ pub trait CatalogBroadcast: Send + Sync {
 
     /// What [`Catalog::is_claimed`] answers on the owner's node; `None` if that is silent.
     fn is_claimed(&self, owner: FenceOwner, lock: Key) -> BoxFuture<'static, Option<bool>>;
+
+    /// What [`Catalog::answer_for_fences`] gives on another node; `None` if that is silent.
+    fn unlogged_fences(
+        &self,
+        node: NodeId,
+        request: FenceRequest,
+    ) -> BoxFuture<'static, Option<Vec<UnloggedFence>>>;
 
     /// What [`crate::advisory::answer`] gives on another node; `None` if that is silent.
     fn ask_for_advisory(
@@ -107,9 +115,7 @@ impl Catalog {
 
         // Every lease that begins from now on includes the change.
         let noted = self.clock.now();
-        let mut others = self.client.nodes().await?;
-        others
-            .retain(|node| node.descriptor.is_proxy && node.descriptor.node != self.client.node());
+        let others = self.other_proxies().await?;
 
         let mut calls = Vec::new();
         for node in &others {
@@ -119,6 +125,13 @@ impl Catalog {
             calls.extend(drains.iter().map(|drain| self.tell(node, at, Some(*drain), noted)));
         }
         try_join_all(calls).await.map(|_| ())
+    }
+
+    /// The other nodes that serve SQL, also the dead ones.
+    pub(super) async fn other_proxies(&self) -> KvResult<Vec<NodeStatus>> {
+        let mut nodes = self.client.nodes().await?;
+        nodes.retain(|node| node.descriptor.is_proxy && node.descriptor.node != self.client.node());
+        Ok(nodes)
     }
 
     /// Returns when another process has adopted a change, or can do nothing more without it.

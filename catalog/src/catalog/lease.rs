@@ -52,6 +52,9 @@ impl Catalog {
 
         // First the version: what is pinned in a new epoch must know the fences that were set in between.
         self.adopt(grant.catalog_version, None).await?;
+        if self.lease_epoch() != grant.epoch {
+            self.recover_unlogged().await?;
+        }
         self.client.learn_read_leases(grant.epoch).await?;
         let LeaseEpoch(Timestamp(epoch)) = grant.epoch;
         if self.lease.epoch.swap(epoch, Ordering::SeqCst) != epoch {

@@ -1,6 +1,7 @@
 //! Reads the catalog, or what has changed in it since the last time.
 
 use super::Catalog;
+use super::unlogged::KnownFences;
 use crate::changes::{self, News};
 use crate::{CatalogError, bootstrap, fence, statistics, store};
 use base::layout::FIRST_USER_OID;
@@ -21,6 +22,18 @@ pub(super) struct LoadedCatalog {
     pub(super) at: Timestamp,
     /// By table.
     pub(super) statistics: Map<Oid, Arc<Statistics>>,
+    pub(super) fences: KnownFences,
+}
+
+/// What a load reads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Extent {
+    /// The changes up to the given timestamp, which saves a draw.
+    Exact,
+    /// The changes up to now.
+    Latest,
+    /// Everything, whatever the log says.
+    Whole,
 }
 
 impl Catalog {
@@ -36,19 +49,23 @@ impl Catalog {
     pub async fn load_recent(&self, at: Timestamp) -> Result<(), CatalogError> {
         // A caller that has to queue up draws, so that its load serves those behind it.
         let is_alone = self.log.try_lock().is_some();
-        self.load_as_of(at, is_alone).await
+        self.load_as_of(at, if is_alone { Extent::Exact } else { Extent::Latest }).await
     }
 
     pub(super) fn load(&self, at_least: Timestamp) -> BoxFuture<'_, Result<(), CatalogError>> {
-        self.load_as_of(at_least, false)
+        self.load_as_of(at_least, Extent::Latest)
     }
 
-    /// `is_exact`: reads at this very timestamp, which saves a draw.
+    /// Also finds a late commit whose process has ended before it could mark the log.
+    pub async fn reload(&self) -> Result<(), CatalogError> {
+        self.load_as_of(Timestamp::MAX, Extent::Whole).await
+    }
+
     #[inline(never)]
     fn load_as_of(
         &self,
         at_least: Timestamp,
-        is_exact: bool,
+        extent: Extent,
     ) -> BoxFuture<'_, Result<(), CatalogError>> {
         Box::pin(async move {
             // One load at a time. After waiting here, the process may know the change already.
@@ -60,19 +77,20 @@ impl Catalog {
 
             // All reads are at one snapshot.
             let mut txn = self.client.begin(Isolation::RepeatableRead, true);
-            if is_exact {
+            if extent == Extent::Exact {
                 txn.set_snapshot(at_least);
             }
             let at = txn.snapshot().await?;
             let page = log.read(&mut txn, known.at).await?;
-            let next = match page.news() {
+            let fences = known.fences.clone();
+            let next = match page.news().filter(|_| extent != Extent::Whole) {
                 Some(news) => changed(known, news, &mut txn, at).await?,
                 None => None,
             };
             let next = match next {
                 Some(next) => next,
                 // Also the first load, and one so late that rows of the log are deleted already.
-                None => self.whole(&mut txn, at).await?,
+                None => self.whole(&mut txn, at, &fences).await?,
             };
             txn.rollback().await;
 
@@ -109,10 +127,16 @@ impl Catalog {
     }
 
     /// Reads everything.
-    async fn whole(&self, txn: &mut Txn, at: Timestamp) -> Result<LoadedCatalog, CatalogError> {
+    async fn whole(
+        &self,
+        txn: &mut Txn,
+        at: Timestamp,
+        known: &KnownFences,
+    ) -> Result<LoadedCatalog, CatalogError> {
         let objects = store::load(txn).await?;
-        let fences = fence::load(txn).await?.into_iter().collect();
-        let snapshot = Arc::new(with_builtin(objects, &self.builtin).with_fences(fences));
+        let fences = known.with_logged(fence::load(txn).await?.into_iter().collect());
+        let snapshot =
+            Arc::new(with_builtin(objects, &self.builtin).with_fences(fences.queues.clone()));
 
         // A column may have the row type of another table, so all objects have to be known first.
         snapshot.objects().for_each(|object| snapshot.define(object));
@@ -121,7 +145,7 @@ impl Catalog {
         for (table, found) in statistics::load(txn).await? {
             statistics.insert(table, Arc::new(found));
         }
-        Ok(LoadedCatalog { snapshot, at, statistics })
+        Ok(LoadedCatalog { snapshot, at, statistics, fences })
     }
 }
 
@@ -136,8 +160,13 @@ struct ChangedRows {
 
 impl ChangedRows {
     /// Reads all of them at once.
-    async fn read(txn: &mut Txn, news: &News) -> Result<ChangedRows, CatalogError> {
-        let fenced = news.fenced.range(FIRST_USER_OID..);
+    async fn read(
+        txn: &mut Txn,
+        news: &News,
+        known: &KnownFences,
+    ) -> Result<ChangedRows, CatalogError> {
+        let anchored = known.anchored_at(&news.fenced);
+        let fenced = news.fenced.range(FIRST_USER_OID..).chain(&anchored);
         let objects: BTreeSet<Oid> = news.objects.iter().chain(fenced).copied().collect();
         let mut keys: Vec<Key> = objects.iter().copied().map(store::descriptor_key).collect();
         keys.extend(news.fenced.iter().map(|table| counter_key(FENCE_TABLE, *table)));
@@ -174,22 +203,23 @@ async fn changed(
     txn: &mut Txn,
     at: Timestamp,
 ) -> Result<Option<LoadedCatalog>, CatalogError> {
-    let rows = ChangedRows::read(txn, news).await?;
+    let rows = ChangedRows::read(txn, news, &known.fences).await?;
     if !rows.is_complete(&known.snapshot, news) {
         return Ok(None);
     }
 
     let mut objects = rows.objects;
     objects.retain(|oid, _| news.objects.contains(oid));
-    let fences = match news.has_unnamed_fences {
+    let logged = match news.has_unnamed_fences {
         true => fence::load(txn).await?.into_iter().collect(),
-        false => changed_fences(known.snapshot.fences(), rows.fences),
+        false => changed_fences(&known.fences.logged, rows.fences),
     };
+    let fences = known.fences.with_logged(logged);
 
     // Without a change of objects or fences the snapshot stays, and with it all plans.
-    let snapshot = match objects.is_empty() && known.snapshot.fences() == &fences {
+    let snapshot = match objects.is_empty() && known.snapshot.fences() == &fences.queues {
         true => known.snapshot,
-        false => Arc::new(known.snapshot.next(&objects).with_fences(fences)),
+        false => Arc::new(known.snapshot.next(&objects).with_fences(fences.queues.clone())),
     };
     objects.values().flatten().for_each(|object| snapshot.define(object));
 
@@ -205,7 +235,7 @@ async fn changed(
     for (dropped, _) in objects.iter().filter(|(_, object)| object.is_none()) {
         statistics.remove(dropped);
     }
-    Ok(Some(LoadedCatalog { snapshot, at, statistics }))
+    Ok(Some(LoadedCatalog { snapshot, at, statistics, fences }))
 }
 
 /// The fences that stand now. Those of thousands of tables leave deleted rows behind, so only the rows that have

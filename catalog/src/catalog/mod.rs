@@ -20,12 +20,14 @@ mod lifetime;
 mod load;
 mod past;
 mod pin;
+mod unlogged;
 
 pub use broadcast::CatalogBroadcast;
 pub use claim::Claim;
 pub use drain::{DRAIN_TIMEOUT, Drain};
 pub use past::with_present_privileges;
 pub use pin::Pin;
+pub use unlogged::{FenceRequest, UnloggedFence};
 
 use crate::advisory;
 use crate::changes::Log;
@@ -63,6 +65,8 @@ pub struct Catalog {
     last_change: AtomicU64,
     lease: Lease,
     claims: Arc<Claims>,
+    /// Numbers the unlogged fences of this process.
+    fence_serial: AtomicU64,
     advisory: advisory::Tables,
     /// Changes of this process that are committed and could not be made known yet.
     unpublished: AtomicU64,
@@ -101,6 +105,7 @@ impl Catalog {
                 // Older than every commit, so that the first load reads everything.
                 at: Timestamp::ZERO,
                 statistics: Map::default(),
+                fences: unlogged::KnownFences::default(),
             }),
             changed_at: AtomicU64::new(0),
             is_standby: AtomicBool::new(false),
@@ -108,6 +113,7 @@ impl Catalog {
             last_change: AtomicU64::new(0),
             lease: Lease::default(),
             claims: Arc::default(),
+            fence_serial: AtomicU64::new(0),
             advisory: advisory::Tables::default(),
             unpublished: AtomicU64::new(0),
             pins: Striped::default(),

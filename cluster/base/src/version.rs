@@ -61,6 +61,8 @@ impl Version {
     pub const CENTROID_TREE: Version = Version(8);
     /// Expression indexes and some changes of type leave rows as they are.
     pub const DDL_WITHOUT_REWRITE: Version = Version(8);
+    /// Only the first fence of a transaction needs a commit.
+    pub const UNLOGGED_FENCES: Version = Version(8);
     /// Keys of `citext` and trigrams know all letters.
     pub const UNICODE_KEYS: Version = Version(8);
     /// Writers pin the partitions that they write to, so DDL on one leaves its ancestors unfenced.

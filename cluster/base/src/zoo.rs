@@ -28,6 +28,8 @@ pub enum Bug {
     UnknownOutcomeNotAwaited,
     /// DDL does not wait for the writers of its table.
     NoDrain,
+    /// A process with a new lease does not ask for unlogged fences.
+    UnloggedFencesLost,
     /// A statement reads storage that was abandoned since it was planned.
     StalePlanReads,
     /// A table counts as settled at a snapshot if it was so before the draw.

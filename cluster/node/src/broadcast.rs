@@ -6,7 +6,7 @@ use base::meta_api::LEASE_DURATION;
 use base::session_wait::SessionWait;
 use base::{BoxFuture, Key, KvError, KvResult, NodeId, Timestamp};
 use catalog::advisory::{Answer, Question};
-use catalog::{CatalogBroadcast, DRAIN_TIMEOUT, Drain, FenceOwner};
+use catalog::{CatalogBroadcast, DRAIN_TIMEOUT, Drain, FenceOwner, FenceRequest, UnloggedFence};
 use futures::future::join_all;
 use std::sync::Arc;
 use std::time::Duration;
@@ -68,6 +68,21 @@ impl CatalogBroadcast for Broadcast {
         Box::pin(async move {
             match call.await {
                 Ok(ControlResponse::IsClaimed(is_claimed)) => Some(is_claimed),
+                _ => None,
+            }
+        })
+    }
+
+    fn unlogged_fences(
+        &self,
+        node: NodeId,
+        request: FenceRequest,
+    ) -> BoxFuture<'static, Option<Vec<UnloggedFence>>> {
+        let request = ControlRequest::UnloggedFences(base::codec::Needs, request);
+        let call = self.host.call_control(node, &request, TIMEOUT);
+        Box::pin(async move {
+            match call.await {
+                Ok(ControlResponse::UnloggedFences(_, fences)) => Some(fences),
                 _ => None,
             }
         })

@@ -103,6 +103,7 @@ pub enum ControlRequest {
     /// Asks for the tables and values of range bounds.
     DescribeKeys(Needs<{ Version::INTEGRITY.0 }>, Vec<base::Key>),
     Recovery(Needs<{ Version::INTEGRITY.0 }>, crate::recovery::Request),
+    UnloggedFences(Needs<{ Version::UNLOGGED_FENCES.0 }>, catalog::FenceRequest),
 }
 
 impl ControlRequest {
@@ -166,6 +167,7 @@ pub enum ControlResponse {
     /// `None` for a key of no known table.
     DescribedKeys(Needs<{ Version::INTEGRITY.0 }>, Vec<Option<String>>),
     Recovery(Needs<{ Version::INTEGRITY.0 }>, crate::recovery::Response),
+    UnloggedFences(Needs<{ Version::UNLOGGED_FENCES.0 }>, Vec<catalog::UnloggedFence>),
 }
 
 /// One of the nodes with which a cluster began.

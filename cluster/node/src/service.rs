@@ -8,7 +8,7 @@ use base::api::{RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, Key, KvError, KvResult, NodeDescriptor, NodeId, RangeId};
 use catalog::advisory::{self, Question};
-use catalog::{DRAIN_TIMEOUT, Drain, FenceOwner, TableLock};
+use catalog::{DRAIN_TIMEOUT, Drain, FenceOwner, FenceRequest, TableLock};
 use futures::channel::oneshot;
 use std::sync::Arc;
 use std::time::Duration;
@@ -66,6 +66,7 @@ impl Node {
                 let owner = FenceOwner { node: self.client.node(), session, process_started };
                 self.is_claimed(owner, lock).await
             }
+            ControlRequest::UnloggedFences(_, request) => self.unlogged_fences(request).await,
             ControlRequest::Advisory(question) => self.advisory(question).await,
             ControlRequest::AgreeToReadLease { table, quiet_ms, is_binding, .. } => {
                 let quiet = Duration::from_millis(quiet_ms);
@@ -139,6 +140,15 @@ impl Node {
             // The node has given up the role proxy. It renews no lease, so the caller can revoke that.
             None => Err(KvError::Unavailable("this node serves no SQL".into())),
         }
+    }
+
+    async fn unlogged_fences(&self, request: FenceRequest) -> KvResult<ControlResponse> {
+        let Some(engine) = &self.engine else {
+            return Err(KvError::Unavailable("this node serves no SQL".into()));
+        };
+        let answer = engine.catalog().answer_for_fences(request).await;
+        let fences = answer.map_err(|error| KvError::Unavailable(error.to_string()))?;
+        Ok(ControlResponse::UnloggedFences(base::codec::Needs, fences))
     }
 
     async fn advisory(&self, question: Question) -> KvResult<ControlResponse> {

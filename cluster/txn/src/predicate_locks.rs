@@ -10,11 +10,9 @@
 //! other's lock, or that one has ended.** The commit checks that no lock was lost. A request that meets a conflict is
 //! withdrawn before it waits, so it takes no part in a cycle. Its repetitions take turns, or two could meet for ever.
 
-use crate::meta_client::mismatch;
 use crate::txn::Txn;
 use base::api::lock::{LockStrength, LockWait};
 use base::codec::to_message;
-use base::meta_api::{ACTIVE_VERSION, MetaRequest, MetaResponse};
 use base::zoo::Bug;
 use base::{BoxFuture, Key, KvResult, Span, Version};
 use bytes::Bytes;
@@ -144,16 +142,7 @@ impl Txn {
 
     /// Under an older cluster version all lock whole groups. But other nodes may have heard of the upgrade already.
     async fn may_meet_values(&self) -> KvResult<bool> {
-        if self.can_list_locks() {
-            return Ok(true);
-        }
-        let request = MetaRequest::GetSettings { prefix: ACTIVE_VERSION.into() };
-        let MetaResponse::Settings(marks) = self.core.meta.call(request).await? else {
-            return Err(mismatch("the cluster's version"));
-        };
-        let mut active =
-            marks.iter().filter_map(|(name, _)| name.strip_prefix(ACTIVE_VERSION)?.parse().ok());
-        Ok(active.any(|number| Version(number) >= Version::LISTED_LOCKS))
+        self.core.is_active_anywhere(Version::LISTED_LOCKS).await
     }
 }
 

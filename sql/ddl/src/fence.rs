@@ -109,6 +109,9 @@ impl Ddl<'_> {
             }
 
             self.tx.fences.claim(table, lock);
+            if self.fence_unlogged(&[table], lock).await? {
+                return Ok(());
+            }
             let taken = self.take_turn(table, lock).await?;
 
             // It does not have to wait for itself. The row of the fence has these locks now.
@@ -126,11 +129,32 @@ impl Ddl<'_> {
                 self.drain(table, lock).await?;
             }
 
-            self.tx.fences.set_taken(table, lock);
+            self.tx.fences.set_drained(table, lock);
             // Rows that others have committed meanwhile are to be seen.
             self.tx.txn.begin_statement(false);
             Ok(())
         })
+    }
+
+    /// Tries to take claimed fences of idle tables without a commit.
+    pub(super) async fn fence_unlogged(
+        &mut self,
+        tables: &[Oid],
+        lock: TableLock,
+    ) -> SqlResult<bool> {
+        self.fence_epoch()?;
+        let catalog = self.view().catalog.clone();
+        let is_ordinary = |oid: &Oid| {
+            catalog.table(*oid).is_some_and(|own| own.kind == catalog::TableKind::Ordinary)
+        };
+        if !tables.iter().all(is_ordinary) || !self.tx.fences.take_unlogged(tables, lock).await? {
+            return Ok(false);
+        }
+
+        // What others have committed meanwhile is to be seen.
+        self.catch_up().await?;
+        self.tx.txn.begin_statement(false);
+        Ok(true)
     }
 
     /// Takes a fence as soon as no other session keeps it out. Answers the time from which on the catalog shows it.
@@ -270,6 +294,18 @@ impl Ddl<'_> {
         let held: Vec<TableLock> = pinned.chain(self.tx.fences.locks_on(table)).collect();
         if !held.is_empty() {
             txn.require_lease(epoch);
+        }
+
+        // The row does not show unlogged fences. One that comes later is found after the drain.
+        let is_ahead = |other: &Fence| {
+            other.owner != fence.owner
+                && other.lock.conflicts(lock)
+                && !held.iter().any(|held| held.conflicts(other.lock))
+        };
+        if let Some(other) =
+            engine.catalog().unlogged_on(table).iter().map(|own| own.fence()).find(is_ahead)
+        {
+            return Ok(Err(other.owner));
         }
 
         let take = fence::take(&mut txn, table, fence, &held);

@@ -36,11 +36,14 @@ impl Ddl<'_> {
                     break;
                 }
                 batch.iter().for_each(|table| self.tx.fences.claim(*table, lock));
+                if self.fence_unlogged(batch, lock).await? {
+                    continue;
+                }
                 if !self.try_batch(batch.to_vec(), lock).await? {
                     return self.tx.fences.withdraw(batch).await;
                 }
 
-                batch.iter().for_each(|table| self.tx.fences.set_taken(*table, lock));
+                batch.iter().for_each(|table| self.tx.fences.set_drained(*table, lock));
                 // Rows that others have committed meanwhile are to be seen.
                 self.tx.txn.begin_statement(false);
             }

@@ -26,6 +26,7 @@ impl Ddl<'_> {
             return Err(SqlError::internal(format!("\"{}\" is loaded without a lock", table.name)));
         }
 
+        self.tx.fences.write_rows(&[table.oid]).await?;
         self.tx.has_garbage = true;
         self.tx.txn.set_empty(table_span(table.storage_id), false);
         let announced = garbage::announce(self.shared.engine.client(), &of(table, index)).await;

@@ -76,6 +76,7 @@ async fn list(
     finish_log(shared, transaction).await?;
 
     secure_reads(shared, transaction, true).await?;
+    transaction.fences.write_rows(&transaction.fences.tables()).await?;
     let (engine, fences) = (&shared.engine, transaction.fences.taken());
     let lease = engine.catalog().lease_epoch();
     require_lease(shared, transaction, false)?;

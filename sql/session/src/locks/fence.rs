@@ -4,11 +4,14 @@ use super::advisory::HeldLock;
 use crate::state::engine::Engine;
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
-use base::Timestamp;
+use crate::transaction::prepared;
 use base::meta_api::LeaseEpoch;
 use base::session_wait::SessionId;
 use base::zoo::Bug;
-use catalog::{CatalogChanges, Claim, Fence, FenceOwner, Oid, TableLock, changes, fence};
+use base::{Timestamp, Version};
+use catalog::{
+    CatalogChanges, Claim, Drain, Fence, FenceOwner, Oid, TableLock, UnloggedFence, changes, fence,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use txn::{Isolation, Txn};
@@ -22,11 +25,21 @@ pub struct Fences {
     held: BTreeMap<(Oid, TableLock), bool>,
     /// One for each table of `held`.
     claims: BTreeMap<Oid, Claim>,
+    /// The first table whose fence all nodes know and the commit removes.
+    anchor: Option<Oid>,
+    /// Those of `held` that depend on it, and need no row.
+    unlogged: Vec<UnloggedFence>,
 }
 
 impl Fences {
     pub(crate) fn new(shared: Arc<SessionState>) -> Fences {
-        Fences { shared, held: BTreeMap::new(), claims: BTreeMap::new() }
+        Fences {
+            shared,
+            held: BTreeMap::new(),
+            claims: BTreeMap::new(),
+            anchor: None,
+            unlogged: Vec::new(),
+        }
     }
 
     /// Notes a fence before it is taken, so that it is released whatever happens.
@@ -39,6 +52,65 @@ impl Fences {
     /// The fence stands, and keeps others out.
     pub fn set_taken(&mut self, table: Oid, lock: TableLock) {
         self.held.insert((table, lock), true);
+    }
+
+    /// The same after its row has been announced to all nodes.
+    pub fn set_drained(&mut self, table: Oid, lock: TableLock) {
+        self.set_taken(table, lock);
+        self.anchor = self.anchor.or(lock.is_alone().then_some(table));
+    }
+
+    /// Tries to take claimed fences without a commit. False if a table is in use, or the transaction has no anchor.
+    pub async fn take_unlogged(&mut self, tables: &[Oid], lock: TableLock) -> SqlResult<bool> {
+        let (engine, owner) = (&self.shared.engine, self.shared.fence_owner());
+        let is_possible =
+            lock.is_alone() && engine.client().active_version() >= Version::UNLOGGED_FENCES;
+        let Some(anchor) = self.anchor.filter(|_| is_possible) else { return Ok(false) };
+        let (catalog, first) = (engine.catalog(), self.unlogged.len());
+        let drains: Vec<Drain> = tables.iter().map(|table| Drain { table: *table, lock }).collect();
+        if drains.iter().any(|drain| catalog.is_in_use(*drain)) {
+            return Ok(false);
+        }
+
+        // Noted first, so that they are withdrawn if the statement is cancelled.
+        self.unlogged.extend(
+            tables.iter().map(|table| catalog.new_unlogged(*table, anchor, Fence { owner, lock })),
+        );
+        let offered = catalog.offer_unlogged(&self.unlogged[first..]).await;
+        let is_accepted =
+            offered.map_err(|error| errors::from_catalog(error, &catalog.current()))?;
+        if !is_accepted || prepared::holds_up(engine, &drains).await? {
+            catalog.withdraw_unlogged(&self.unlogged[first..]).await;
+            self.unlogged.truncate(first);
+            return Ok(false);
+        }
+        tables.iter().for_each(|table| self.set_taken(*table, lock));
+        Ok(true)
+    }
+
+    /// Gives the unlogged fences of some tables rows too, which the sweeper and prepared transactions need.
+    pub async fn write_rows(&self, tables: &[Oid]) -> SqlResult<()> {
+        let mut wanted = self.unlogged.clone();
+        wanted.retain(|own| {
+            tables.contains(&own.table) && self.has_taken(own.table, own.fence().lock)
+        });
+        wanted.sort_unstable();
+        if wanted.is_empty() {
+            return Ok(());
+        }
+
+        let (client, catalog) =
+            (self.shared.engine.client(), self.shared.engine.catalog().current());
+        let mut txn = client.begin(Isolation::ReadCommitted, false);
+        self.epoch().into_iter().for_each(|epoch| txn.require_lease(epoch));
+        for own in &wanted {
+            // It is granted, so it passes all that wait in the row.
+            let taken = fence::take(&mut txn, own.table, own.fence(), &[own.fence().lock]).await;
+            taken.map_err(|error| errors::from_catalog(error, &catalog))?;
+        }
+        let draw = client.now().await.map_err(|error| errors::from_kv(error, &catalog))?;
+        changes::note(&mut txn, &CatalogChanges::default(), tables, draw);
+        txn.commit().await.map(drop).map_err(|error| errors::from_kv(error, &catalog))
     }
 
     /// The epoch of the lease in which the first one was claimed.
@@ -93,7 +165,10 @@ impl Fences {
             return Ok((tables, None));
         }
 
-        let release = fence::release_all(txn, &tables, self.shared.fence_owner());
+        // The row of the anchor vouches for the unlogged ones.
+        let unlogged = self.unlogged.iter().filter(|own| own.table != own.anchor);
+        let optional: BTreeSet<Oid> = unlogged.map(|own| own.table).collect();
+        let release = fence::release_all(txn, &tables, self.shared.fence_owner(), &optional);
         let both = Box::pin(changes::draw_beside(self.shared.engine.client(), release)).await;
         let (released, draw) = both.map_err(|error| errors::from_kv(error, &catalog))?;
         match released.map_err(|error| errors::from_catalog(error, &catalog))? {
@@ -110,6 +185,8 @@ impl Fences {
         let removed: Vec<Oid> = self.tables().into_iter().filter(|t| self.has(*t)).collect();
         self.held.retain(|(table, _), is_taken| !*is_taken || !removed.contains(table));
         self.claims.retain(|table, _| !removed.contains(table));
+        self.anchor = None;
+        self.unlogged.clear();
     }
 
     /// Removes those that are left after the transaction's end.
@@ -134,6 +211,17 @@ impl Fences {
         // Without their claims they protect nothing, also if the release fails.
         self.claims.retain(|table, _| used.contains(table));
         self.held.iter_mut().for_each(|((table, _), is_taken)| *is_taken &= used.contains(table));
+
+        // Unlogged ones end with their anchor. A savepoint before that has undone their work too.
+        if self.anchor.take_if(|anchor| !used.contains(anchor)).is_some() {
+            self.held
+                .extend(self.unlogged.drain(..).map(|own| ((own.table, own.fence().lock), false)));
+        }
+        let unused: Vec<_> =
+            self.unlogged.extract_if(.., |own| !used.contains(&own.table)).collect();
+        if !unused.is_empty() {
+            Box::pin(self.shared.engine.catalog().withdraw_unlogged(&unused)).await;
+        }
 
         // Every COMMIT comes here, and few have fences: in a box, the others need not make room for it.
         let owner = self.shared.fence_owner();
@@ -207,6 +295,30 @@ pub(crate) async fn release(
         engine.catalog().publish(draw, at).await.map_err(to_sql_too)?;
     }
     Ok(())
+}
+
+/// For a waiter: removes another session's fences of a table if they are abandoned, and answers whether they were.
+pub(crate) async fn release_if_abandoned(
+    engine: &Arc<Engine>,
+    table: Oid,
+    owner: FenceOwner,
+) -> SqlResult<bool> {
+    // Before the question: one that comes later has a new claim.
+    let catalog = engine.catalog();
+    let mut unlogged = catalog.unlogged_on(table);
+    unlogged.retain(|own| own.fence().owner == owner);
+    if !fence::is_abandoned(catalog, table, owner).await {
+        return Ok(false);
+    }
+
+    // The lock on an anchor's row waits for its owner's commit, which has to be loaded before writers go on.
+    let tables: BTreeSet<Oid> = unlogged.iter().map(|own| own.anchor).chain([table]).collect();
+    release(engine, &Vec::from_iter(tables), owner).await?;
+    if catalog.unlogged_on(table).iter().any(|own| unlogged.contains(own)) {
+        catalog.reload().await.map_err(|error| errors::from_catalog(error, &catalog.current()))?;
+        catalog.forget_unlogged(&unlogged).await;
+    }
+    Ok(true)
 }
 
 /// Removes what an earlier life of this process has left, before a writer has to wait for it.

@@ -1,13 +1,13 @@
 //! Waits for the fences of other sessions, and who goes first in a cycle.
 
 use super::deadlock::{LOOK_AFTER, check_deadlock_again};
-use super::fence::release;
+use super::fence::release_if_abandoned;
 use crate::state::session_state::SessionState;
 use crate::transaction::info::AwaitedLock;
 use crate::transaction::{Transaction, prepared};
 use base::session_wait::SessionId;
 use base::{BoxFuture, MonoTime};
-use catalog::{Fence, FenceOwner, Oid, Pin, Poller, TableLock, fence};
+use catalog::{Fence, FenceOwner, Oid, Pin, Poller, TableLock};
 use futures::future::select;
 use std::sync::Arc;
 use std::time::Duration;
@@ -179,8 +179,8 @@ impl<'a> FenceWaiter<'a> {
                 let is_poller = self.is_poller(table, owner);
                 if is_poller && owner.is_prepared() {
                     Box::pin(prepared::release_if_ended(engine, table, owner)).await?;
-                } else if is_poller && fence::is_abandoned(engine.catalog(), table, owner).await {
-                    return release(engine, &[table], owner).await;
+                } else if is_poller && release_if_abandoned(engine, table, owner).await? {
+                    return Ok(());
                 }
                 check_deadlock_again(engine, self.shared.session_id, &mut self.cycles).await?;
             }

@@ -73,6 +73,38 @@ pub(super) async fn ddl_after_losing_its_fence(script: Script) -> Verdict {
     require(ddl.run("COMMIT").await.is_err(), "a unique index is committed over duplicates")
 }
 
+/// The writer's node has no lease while the second table is fenced, and is not told.
+pub(super) async fn unlogged_fence_during_a_pause(script: Script) -> Verdict {
+    let (mut ddl, mut writer) = (script.connect(2).await, script.connect(PROXY).await);
+    ddl.run("CREATE TABLE anchor (); CREATE TABLE t (v int)").await.expect("tables");
+    writer.run("SET sharddb.delegation = off").await.expect("a setting");
+
+    script.cluster.pause(NodeId(PROXY));
+    script.sleep(20_000).await;
+    ddl.run("BEGIN; LOCK anchor; CREATE UNIQUE INDEX ON t (v)").await.expect("an index");
+    script.cluster.resume(NodeId(PROXY));
+    script.sleep(3_000).await;
+
+    let commit = async {
+        script.sleep(3_000).await;
+        ddl.run("COMMIT").await.expect("the fences stand");
+    };
+    let (written, ()) = join(writer.run("INSERT INTO t VALUES (0), (0)"), commit).await;
+    require(written.is_err_and(|error| error.code.0 == "23505"), "a writer has passed a fence")
+}
+
+pub(super) async fn ddl_after_losing_its_anchor(script: Script) -> Verdict {
+    let (mut ddl, mut writer) = (script.connect(PROXY).await, script.connect(2).await);
+    writer.run("CREATE TABLE anchor (); CREATE TABLE t (v int)").await.expect("tables");
+    ddl.run("BEGIN; LOCK anchor; CREATE UNIQUE INDEX ON t (v)").await.expect("an index");
+
+    script.cluster.pause(NodeId(PROXY));
+    writer.run("INSERT INTO t VALUES (0), (0)").await.expect("the fence is broken");
+    script.cluster.resume(NodeId(PROXY));
+    script.sleep(3_000).await;
+    require(ddl.run("COMMIT").await.is_err(), "a unique index is committed over duplicates")
+}
+
 /// The fence on one table makes the query draw. Meanwhile the other one is rewritten.
 pub(super) async fn rewrite_during_a_draw(script: Script) -> Verdict {
     let (mut reader, mut writer) = (script.connect(PROXY).await, script.connect(2).await);

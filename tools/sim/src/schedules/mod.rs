@@ -141,6 +141,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         joins::abandoned_joins_end => None,
         leases::rewrite_during_a_draw => Some(Bug::SettledBeforeDraw),
         leases::rewrite_during_a_draw => Some(Bug::StalePlanReads),
+        leases::unlogged_fence_during_a_pause => Some(Bug::UnloggedFencesLost),
+        leases::ddl_after_losing_its_anchor => None,
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
     ]
     Mixed: [

@@ -7,6 +7,7 @@ use rand::Rng;
 use types::SqlResult;
 
 pub(super) const TABLES: &str = "
+    CREATE TABLE IF NOT EXISTS anchor ();
     CREATE TABLE IF NOT EXISTS item (id bigint PRIMARY KEY, v int NOT NULL, w int NOT NULL, u int);
     INSERT INTO item SELECT id, 0, 0, id FROM generate_series(1, 4) id ON CONFLICT DO NOTHING";
 
@@ -68,7 +69,13 @@ async fn change_table(connection: &mut Connection) -> SqlResult<()> {
     if world.chance(0.3) {
         return connection.run(statement).await;
     }
-    connection.run_all(&[connection.begin_at_any_level(), statement.into()]).await?;
+
+    // Behind another fence, that of the table is unlogged if no writer is there.
+    let mut block = vec![connection.begin_at_any_level(), statement.into()];
+    if world.chance(0.5) {
+        block.insert(1, "LOCK TABLE anchor".into());
+    }
+    connection.run_all(&block).await?;
     connection.think().await;
     two_phase::commit(connection).await
 }
