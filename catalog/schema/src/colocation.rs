@@ -75,11 +75,15 @@ pub fn leading_column(first: &IndexColumn, ty: SqlType) -> Option<LeadingColumn>
         oid::TIME | oid::TIMESTAMP | oid::TIMESTAMPTZ | oid::MONEY => (own, KeyForm::Fixed(8)),
         oid::UUID | oid::INTERVAL => (own, KeyForm::Fixed(16)),
 
-        oid::TEXT | oid::VARCHAR | oid::BPCHAR | oid::NAME | oid::CITEXT => match first.rules() {
-            Some(rules) => (first.order, KeyForm::Strings(1 + u8::from(rules.is_deterministic()))),
-            None if own == oid::CITEXT => (own, KeyForm::Strings(1)),
-            None => (oid::TEXT, KeyForm::Strings(1)),
-        },
+        oid::TEXT | oid::VARCHAR | oid::BPCHAR | oid::NAME | oid::CITEXT | oid::UNICODE_CITEXT => {
+            match first.rules() {
+                Some(rules) => {
+                    (first.order, KeyForm::Strings(1 + u8::from(rules.is_deterministic())))
+                }
+                None if oid::is_citext(own) => (own, KeyForm::Strings(1)),
+                None => (oid::TEXT, KeyForm::Strings(1)),
+            }
+        }
         oid::BYTEA | oid::INET | oid::CIDR | oid::MACADDR | oid::MACADDR8 | oid::LTREE => {
             (own, KeyForm::Strings(1))
         }

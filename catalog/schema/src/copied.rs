@@ -25,6 +25,7 @@ impl CatalogSnapshot {
     ) -> SqlResult<Descriptor> {
         if active < Version::INTEGRITY && has_newer_options(&object)
             || active < Version::BOUND_DEFINITIONS && object.has_bound_definitions()
+            || active < Version::UNICODE_KEYS && has_unicode_keys(&object)
         {
             return Err(SqlError::not_supported(format!(
                 "\"{}\" has options of a later release: run \"sharddb cluster upgrade\" before it is copied",
@@ -199,6 +200,16 @@ fn has_newer_options(object: &Descriptor) -> bool {
         Descriptor::EventTrigger(trigger) => trigger.event == DdlEvent::Login,
         Descriptor::Publication(publication) => publication.has_generated_columns,
         Descriptor::Subscription(subscription) => subscription.has_newer_options(),
+        _ => false,
+    }
+}
+
+fn has_unicode_keys(object: &Descriptor) -> bool {
+    match object {
+        Descriptor::Table(table) => table.indexes.iter().any(|index| index.has_unicode_trigrams),
+        Descriptor::Type(ty) => {
+            matches!(&ty.body, TypeBody::Coded(body) if body.code == oid::UNICODE_CITEXT)
+        }
         _ => false,
     }
 }

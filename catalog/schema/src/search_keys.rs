@@ -25,6 +25,9 @@ pub fn class(
     place: usize,
 ) -> SqlResult<(&'static dyn Class, SqlType)> {
     let ty = table.columns[position(table, index.columns[place].column)?].ty;
+    if index.has_unicode_trigrams && gin::is_of_trigrams(index.class(place)) {
+        return Ok((&gin::trigram::Trigrams::Unicode, ty));
+    }
     let of = if index.method.is_tree() || index.method == IndexMethod::Brin {
         gin::tree_class
     } else {

@@ -108,7 +108,7 @@ fn conditions(domain: &Arc<Domain>) -> SqlResult<Arc<Vec<Condition>>> {
 /// Without a catalog, a built-in operator could take the place of a user's. That is right for those of `citext`.
 fn needs_operators(text: &str, base: SqlType) -> bool {
     let is_operator = |binding: &Binding| matches!(binding, Binding::Operator { .. });
-    types::base_oid(base.oid) != types::oid::CITEXT
+    !types::oid::is_citext(types::base_oid(base.oid))
         && Bindings::of(text).is_some_and(|bindings| bindings.iter().any(is_operator))
 }
 

@@ -167,6 +167,8 @@ impl Ddl<'_> {
         let Some(code) = types::extension_code(&name) else {
             return Err(SqlError::internal(format!("no code for type {name}")));
         };
+        let is_unicode = code == types::oid::CITEXT && self.view.folds_all_letters();
+        let code = if is_unicode { types::oid::UNICODE_CITEXT } else { code };
         let body = TypeBody::Coded(CodedBody { code, ..CodedBody::default() });
         self.new_type(schema.oid, &name, body).await.map(|_| ())
     }

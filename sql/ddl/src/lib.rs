@@ -10,6 +10,7 @@ mod alter_column;
 mod attached;
 mod build;
 mod cast;
+mod citext;
 mod collation;
 mod column_indexes;
 mod column_source;

@@ -26,6 +26,16 @@ impl Ddl<'_> {
         // As in PostgreSQL, each of several tables has a transaction: writers wait only for their own table.
         let targets = self.reindexed(reindex)?;
         let commits = targets.len() > 1 && self.tx.can_end;
+        if let Some(citext) = self.view().outdated_citext()
+            && (matches!(reindex.of, ReindexOf::Database)
+                || targets.iter().any(|target| self.target_reads(*target, citext.oid)))
+        {
+            Box::pin(self.upgrade_citext(&citext, reindex.is_concurrent)).await?;
+            if commits {
+                next_transaction(self.shared, self.tx, true).await?;
+            }
+        }
+
         for &target in &targets {
             for attempt in 1.. {
                 let mut ddl = Ddl::new(self.shared, self.tx, self.sql);
@@ -58,6 +68,13 @@ impl Ddl<'_> {
                 .extend(indexes.filter(|oid| named.is_none_or(|named| named == *oid)));
         }
         Ok(())
+    }
+
+    fn target_reads(&self, (table, named): Target, ty: Oid) -> bool {
+        let Some(table) = self.view.catalog.table(table) else { return false };
+        let mut meant =
+            table.indexes.iter().filter(|index| named.is_none_or(|oid| oid == index.oid));
+        meant.any(|index| sql::resolve::case_folding::reads_type(table, index, ty))
     }
 
     async fn rebuild_target(

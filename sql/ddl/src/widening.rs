@@ -95,8 +95,8 @@ fn between(from: SqlType, to: SqlType) -> Conversion {
             Conversion::Widened
         }
         (oid::TEXT | oid::VARCHAR, oid::TEXT | oid::VARCHAR) if is_unlimited => Conversion::Widened,
-        (oid::TEXT | oid::VARCHAR, oid::BPCHAR | oid::CITEXT)
-        | (oid::CITEXT | oid::XML, oid::TEXT | oid::VARCHAR)
+        (oid::TEXT | oid::VARCHAR, oid::BPCHAR | oid::CITEXT | oid::UNICODE_CITEXT)
+        | (oid::CITEXT | oid::UNICODE_CITEXT | oid::XML, oid::TEXT | oid::VARCHAR)
         | (oid::BIT, oid::VARBIT)
         | (oid::CIDR, oid::INET)
             if is_unlimited =>
@@ -147,7 +147,9 @@ fn resolution(typmod: i32) -> (usize, i32) {
 /// True when an index of a relabelled column would have other keys, or entries for other rows.
 fn has_other_entries(table: &Table, column: &Column, to: SqlType) -> bool {
     // Keys of these types leave out what comparisons ignore.
-    let is_folded = |ty: SqlType| matches!(types::base_oid(ty.oid), oid::BPCHAR | oid::CITEXT);
+    let is_folded = |ty: SqlType| {
+        matches!(types::base_oid(ty.oid), oid::BPCHAR | oid::CITEXT | oid::UNICODE_CITEXT)
+    };
     let has_other_keys = is_folded(column.ty) || is_folded(to);
 
     let differs = |index: &Index| {

@@ -64,7 +64,7 @@ fn decode_plain(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
         oid::TEXT | oid::VARCHAR | oid::BPCHAR | oid::UNKNOWN | oid::CSTRING | oid::REFCURSOR => {
             Datum::Text(utf8(input)?.into())
         }
-        oid::CITEXT => Datum::Text(utf8(input)?.into()),
+        oid::CITEXT | oid::UNICODE_CITEXT => Datum::Text(utf8(input)?.into()),
         oid::NAME => Datum::Text(name(utf8(input)?)?.into()),
         // `json` keeps the text as it came, with its spaces and repeated keys.
         oid::JSON => {

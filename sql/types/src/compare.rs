@@ -54,6 +54,10 @@ pub fn cmp_as(type_oid: Oid, a: &Datum, b: &Datum) -> Ordering {
             let lower = |byte: u8| byte.to_ascii_lowercase();
             a.bytes().map(lower).cmp(b.bytes().map(lower))
         }
+        (oid::UNICODE_CITEXT, Datum::Text(a), Datum::Text(b)) => {
+            let lower = crate::collation::small_letter;
+            a.chars().map(lower).cmp(b.chars().map(lower))
+        }
         (oid::LTREE, Datum::Text(a), Datum::Text(b)) => {
             ltree::key_bytes(a).cmp(ltree::key_bytes(b))
         }
@@ -96,8 +100,10 @@ pub fn cmp_float(a: f64, b: f64) -> Ordering {
 
 /// Texts whose bytes tell nothing of their order: blanks or case do not count, or a locale or labels decide.
 pub fn is_folded(type_oid: Oid) -> bool {
-    matches!(crate::base_oid(type_oid), oid::BPCHAR | oid::CITEXT | oid::LTREE)
-        || Rules::of(type_oid).is_some()
+    matches!(
+        crate::base_oid(type_oid),
+        oid::BPCHAR | oid::CITEXT | oid::UNICODE_CITEXT | oid::LTREE
+    ) || Rules::of(type_oid).is_some()
 }
 
 fn cmp_lists(element: Oid, a: &[Datum], b: &[Datum]) -> Ordering {
@@ -165,6 +171,9 @@ pub fn hash_as<H: Hasher>(type_oid: Oid, value: &Datum, state: &mut H) {
     match (crate::base_oid(type_oid), value) {
         (oid::BPCHAR, Datum::Text(text)) => trim_pad(text).hash(state),
         (oid::CITEXT, Datum::Text(text)) => text.to_ascii_lowercase().hash(state),
+        (oid::UNICODE_CITEXT, Datum::Text(text)) => {
+            crate::collation::simple_lowercase(text).hash(state)
+        }
         (oid::VECTOR | oid::HALFVEC | oid::CUBE, _) => key_of(type_oid, value).hash(state),
         _ if Rules::of(type_oid).is_some() => key_of(type_oid, value).hash(state),
         _ => hash(value, state),

@@ -411,3 +411,10 @@ pub const ISMN: Oid = 13_746;
 pub const ISSN: Oid = 13_747;
 /// `upc` of the extension `isn`.
 pub const UPC: Oid = 13_748;
+/// `citext` that ignores the case of all letters; [`CITEXT`] knows those of ASCII.
+pub const UNICODE_CITEXT: Oid = 13_711;
+
+/// True for both codes of `citext`.
+pub fn is_citext(code: Oid) -> bool {
+    matches!(code, CITEXT | UNICODE_CITEXT)
+}

@@ -38,6 +38,7 @@ fn parse_plain(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Datum
         | oid::CSTRING
         | oid::PG_NODE_TREE
         | oid::CITEXT
+        | oid::UNICODE_CITEXT
         | oid::REFCURSOR => Datum::Text(input.into()),
         // A longer name is cut without an error, as identifiers are.
         oid::NAME => Datum::Text(string::truncate_name(input).into()),

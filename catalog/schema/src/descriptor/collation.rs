@@ -100,6 +100,14 @@ impl Locale {
         !matches!(self.ctype.as_deref(), None | Some("C" | "POSIX"))
     }
 
+    /// Whether its provider maps the case of letters beyond ASCII.
+    pub fn has_unicode_case(&self) -> bool {
+        match self.builtin.as_deref() {
+            Some(name) => BuiltinLocale::named(name) != Some(BuiltinLocale::Ascii),
+            None => self.icu.is_some() || self.has_unicode_letters(),
+        }
+    }
+
     pub fn rules(&self) -> Option<Rules> {
         Rules::of(self.order)
     }

@@ -64,6 +64,8 @@ pub struct Index {
     pub is_clustered: bool,
     /// REPLICA IDENTITY USING INDEX.
     pub is_replica_identity: bool,
+    /// Its trigrams have all letters, not only those of ASCII. Since [`base::Version::UNICODE_KEYS`].
+    pub has_unicode_trigrams: bool,
     pub unknown: UnknownFields,
 }
 record!(Index {
@@ -95,6 +97,7 @@ record!(Index {
     60: is_ordered_brin,
     80: is_clustered,
     81: is_replica_identity,
+    90: has_unicode_trigrams,
 });
 
 /// `USING …` of CREATE INDEX.
@@ -270,6 +273,10 @@ impl Index {
             || self.has_search_keys
             || self.is_ordered_brin)
             && self.state != IndexState::Failed
+    }
+
+    pub fn has_trigrams(&self) -> bool {
+        self.classes.iter().copied().any(types::gin::is_of_trigrams)
     }
 
     /// The operator class of a key column by its place; 0 for the type's default.

@@ -74,7 +74,7 @@ impl Printer<'_> {
     /// The same of an aggregate. Those of `citext` are in the schema of that type.
     pub(super) fn aggregate_schema(&mut self, function: &functions::Aggregate, args: &[Expr]) {
         match args {
-            [arg] if function.args == [oid::CITEXT] => {
+            [arg] if matches!(function.args, [oid::CITEXT | oid::UNICODE_CITEXT]) => {
                 let name = self.type_name(types::plain_type(arg.ty));
                 self.out.push_str(name.strip_suffix("citext").unwrap_or_default());
             }

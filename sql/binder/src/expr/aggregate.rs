@@ -174,7 +174,7 @@ impl Binder<'_> {
         let schema =
             name.schema.as_deref().filter(|_| matches!(name.name.as_str(), "min" | "max"))?;
         let ty = self.context.catalog.type_named(Some(schema), "citext")?;
-        (types::code_of(ty) == types::oid::CITEXT).then_some(ty)
+        (types::oid::is_citext(types::code_of(ty))).then_some(ty)
     }
 
     /// DISTINCT compares the arguments, so their types have to allow that.

@@ -54,7 +54,7 @@ impl Binder<'_> {
 
         if self.citext_of(&name).is_some() && self.host_functions_named(&name).is_empty() {
             let bound = self.aggregate(call, &name, false, scope)?;
-            if types::code_of(bound.ty.oid) == oid::CITEXT {
+            if oid::is_citext(types::code_of(bound.ty.oid)) {
                 return Ok(bound);
             }
         }

@@ -154,7 +154,7 @@ impl Binder<'_> {
     /// schema in it values are text, unless the operator is written with it.
     pub(super) fn comparable(&mut self, schema: Option<&str>, operand: Expr) -> SqlResult<Expr> {
         let ty = operand.ty.oid;
-        if types::code_of(ty) != oid::CITEXT || ty == oid::CITEXT {
+        if !oid::is_citext(types::code_of(ty)) || oid::is_citext(ty) {
             return Ok(operand);
         }
         match self.sees_operators_of(self.operator_qualifier(schema), ty) {
@@ -201,7 +201,7 @@ impl Binder<'_> {
 /// The pattern operators of `citext` are those of `text` that ignore case.
 pub(super) fn text_operator(symbol: &str, left: Oid) -> &str {
     match symbol {
-        _ if types::base_oid(left) != oid::CITEXT => symbol,
+        _ if !oid::is_citext(types::base_oid(left)) => symbol,
         "~" => "~*",
         "!~" => "!~*",
         "~~" => "~~*",

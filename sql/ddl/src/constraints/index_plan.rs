@@ -132,6 +132,7 @@ impl Ddl<'_> {
             ..Index::default()
         };
 
+        index.has_unicode_trigrams = index.has_trigrams() && self.view.has_unicode_keys();
         Box::pin(self.choose_columns(table, &mut index)).await?;
         self.choose_entries(table, &mut index);
         let columns = self.order_keys(table, &index)?;

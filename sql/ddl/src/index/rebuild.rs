@@ -79,10 +79,11 @@ impl Ddl<'_> {
     }
 
     /// Writes the rows and all indexes of a table to new storage.
-    async fn rewrite_keys(&mut self, table: Oid) -> SqlResult<()> {
+    pub(crate) async fn rewrite_keys(&mut self, table: Oid) -> SqlResult<()> {
         self.fence(table).await?;
         let old = self.lock_table(table).await?;
         let mut new = (*old).clone();
+        self.reorder_keys(&mut new)?;
         self.move_storage(&mut new).await?;
         let new = self.replace_table(&old, new).await?;
 
@@ -139,6 +140,7 @@ impl Ddl<'_> {
             })?;
         table.next_index = id + 1;
 
+        index.has_unicode_trigrams = index.has_trigrams() && self.view.has_unicode_keys();
         Box::pin(self.choose_columns(table, &mut index)).await?;
         index.columns = self.order_keys(table, &index)?;
         self.choose_entries(table, &mut index);

@@ -223,9 +223,12 @@ impl Resolver<'_> {
         }
 
         let (limit, rows) = demand(operands)?;
+        let (class, _) = class(self.table, index, place)?;
         Ok(match &operands[0] {
-            Datum::Text(text) => SIMILARITIES.get(self.round).map_or(Rows::All, |least| {
-                let rows = Box::new(self.entries(index, place, &trigram::alike(text, *least)));
+            text @ Datum::Text(_) => SIMILARITIES.get(self.round).map_or(Rows::All, |least| {
+                let alike =
+                    class.search(trigram::MEASURES[0], &[text.clone(), Datum::Float4(*least)], ty);
+                let rows = Box::new(self.entries(index, place, &alike));
                 Rows::Within { rows, reach: f64::from(1.0 - *least), limit }
             }),
             shape => {

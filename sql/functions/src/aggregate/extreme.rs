@@ -121,6 +121,7 @@ pub(super) const AGGREGATES: &[Aggregate] = &[
     splittable("min", &[BPCHAR], BPCHAR, start::<Extreme<false, BPCHAR>>),
     splittable("min", &[XID8], XID8, start::<Extreme<false, XID8>>),
     splittable("min", &[CITEXT], CITEXT, start::<Extreme<false, CITEXT>>),
+    splittable("min", &[UNICODE_CITEXT], UNICODE_CITEXT, start::<Extreme<false, UNICODE_CITEXT>>),
     max(&[INT2]),
     max(&[INT4]),
     max(&[INT8]),
@@ -146,4 +147,5 @@ pub(super) const AGGREGATES: &[Aggregate] = &[
     splittable("max", &[BPCHAR], BPCHAR, start::<Extreme<true, BPCHAR>>),
     splittable("max", &[XID8], XID8, start::<Extreme<true, XID8>>),
     splittable("max", &[CITEXT], CITEXT, start::<Extreme<true, CITEXT>>),
+    splittable("max", &[UNICODE_CITEXT], UNICODE_CITEXT, start::<Extreme<true, UNICODE_CITEXT>>),
 ];

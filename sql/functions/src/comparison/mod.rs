@@ -230,6 +230,7 @@ pub(super) const OPERATORS: &[&[Operator]] = &[
     &six!(XID8, XID8, Unsigned),
     &six!(BPCHAR, BPCHAR, Padded),
     &six!(CITEXT, CITEXT, Folded),
+    &six!(UNICODE_CITEXT, UNICODE_CITEXT, Typed<UNICODE_CITEXT>),
     &six!(LTREE, LTREE, Typed<LTREE>),
     &six!(VECTOR, VECTOR, Typed<VECTOR>),
     &six!(HALFVEC, HALFVEC, Typed<HALFVEC>),

@@ -42,6 +42,9 @@ pub fn hash_value(type_oid: Oid, value: &Datum, seed: u64) -> SqlResult<u64> {
         Datum::Text(text) if type_oid == CITEXT => {
             hash_bytes(text.to_ascii_lowercase().as_bytes(), seed)
         }
+        Datum::Text(text) if type_oid == ::types::oid::UNICODE_CITEXT => {
+            hash_bytes(::types::collation::simple_lowercase(text).as_bytes(), seed)
+        }
         Datum::Text(text) => hash_bytes(text.as_bytes(), seed),
         Datum::Bytea(value) => hash_stored(type_oid, value, seed),
         Datum::Jsonb(value) => hash_jsonb(value, seed),

@@ -221,6 +221,7 @@ fn is_hashed(op: &Operator) -> bool {
                 | oid::BPCHAR
                 | oid::BYTEA
                 | oid::CITEXT
+                | oid::UNICODE_CITEXT
                 | oid::DATE
                 | oid::FLOAT4
                 | oid::FLOAT8

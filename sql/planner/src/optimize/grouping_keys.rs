@@ -63,7 +63,7 @@ fn keeps_equal(symbol: &str, taken_as: Oid, key: Oid) -> bool {
     let is_same_type = types::base_oid(taken_as) == key;
     match key {
         _ if is_nondeterministic(key) => is_comparison && is_same_type,
-        oid::CITEXT => is_same_type,
+        oid::CITEXT | oid::UNICODE_CITEXT => is_same_type,
         // `*=` and its kin compare the bytes of rows.
         _ => !(types::is_row_type(key) && symbol.starts_with('*')),
     }
@@ -78,7 +78,7 @@ fn bare(mut expr: &Expr) -> &Expr {
     loop {
         let inner = match &expr.kind {
             ExprKind::Cast { arg, .. }
-                if types::base_oid(arg.ty.oid) == oid::CITEXT || expr.ty.oid == oid::RECORD =>
+                if oid::is_citext(types::base_oid(arg.ty.oid)) || expr.ty.oid == oid::RECORD =>
             {
                 arg
             }

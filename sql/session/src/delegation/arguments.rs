@@ -132,7 +132,7 @@ impl Argument {
             oid::INT2 => integer()?.try_into().ok().map(Datum::Int2),
             oid::INT4 => integer()?.try_into().ok().map(Datum::Int4),
             oid::INT8 => integer().map(Datum::Int8),
-            oid::TEXT | oid::VARCHAR | oid::BPCHAR | oid::CITEXT => {
+            oid::TEXT | oid::VARCHAR | oid::BPCHAR | oid::CITEXT | oid::UNICODE_CITEXT => {
                 Some(Datum::Text(text()?.into()))
             }
             plain @ (oid::UUID | oid::NUMERIC | oid::DATE | oid::BYTEA) => match format {

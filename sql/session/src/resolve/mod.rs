@@ -1,5 +1,6 @@
 //! The catalog as one statement sees it: names are resolved through the session's search path.
 
+pub mod case_folding;
 mod catalog_view;
 pub mod defined;
 mod object_names;

@@ -246,6 +246,7 @@ fn accepted(ty: SqlType) -> Vec<Oid> {
     match base {
         oid::VARCHAR => out.push(oid::TEXT),
         oid::CITEXT => out.push(oid::TEXT),
+        oid::UNICODE_CITEXT => out = vec![oid::CITEXT, oid::TEXT],
         oid::CIDR => out.push(oid::INET),
         _ if types::is_reg(base) => out.push(oid::OID),
         _ => {}

@@ -77,7 +77,10 @@ fn convert(
         }
         (Datum::Int4(v), oid::BOOL) => Datum::Bool(*v != 0),
         (Datum::Bool(v), oid::INT4) => Datum::Int4(i32::from(*v)),
-        (Datum::Bool(v), oid::TEXT | oid::VARCHAR | oid::BPCHAR | oid::CITEXT) => word_of(*v),
+        (
+            Datum::Bool(v),
+            oid::TEXT | oid::VARCHAR | oid::BPCHAR | oid::CITEXT | oid::UNICODE_CITEXT,
+        ) => word_of(*v),
         (Datum::Int4(v), oid::CHAR) => Datum::Char(signed_byte(*v)?),
         (Datum::Char(v), oid::INT4) => Datum::Int4(i32::from(*v as i8)),
         (Datum::Float4(v), _) if is_number(to.oid) => return from_float4(*v, to.oid),
@@ -154,5 +157,6 @@ pub(super) fn is_text(type_oid: u32) -> bool {
             | oid::UNKNOWN
             | oid::CSTRING
             | oid::CITEXT
+            | oid::UNICODE_CITEXT
     )
 }

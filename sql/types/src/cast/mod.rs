@@ -74,7 +74,7 @@ pub fn context(from: Oid, to: Oid) -> Option<CastContext> {
 /// considers only these.
 pub fn in_catalog(from: Oid, to: Oid) -> Option<CastContext> {
     // `citext` goes without saying where text is wanted.
-    if from == oid::CITEXT && matches!(to, oid::TEXT | oid::VARCHAR) {
+    if oid::is_citext(from) && matches!(to, oid::TEXT | oid::VARCHAR) {
         return Some(CastContext::Implicit);
     }
     let at = table::CASTS.binary_search_by_key(&(from, to), |row| (row.0, row.1)).ok()?;

@@ -15,7 +15,7 @@ pub(super) fn from_text(
     if is_text(to.oid) && is_text(from.oid) {
         return Ok(match (from.oid, to.oid) {
             // Padding has no meaning outside `char(n)`.
-            (oid::BPCHAR, oid::TEXT | oid::VARCHAR | oid::CITEXT) => {
+            (oid::BPCHAR, oid::TEXT | oid::VARCHAR | oid::CITEXT | oid::UNICODE_CITEXT) => {
                 Datum::Text(compare::trim_pad(body).into())
             }
             (oid::BPCHAR, oid::NAME) => {

@@ -5,6 +5,24 @@ use icu_casemap::CaseMapper;
 use icu_casemap::options::TitlecaseOptions;
 use icu_locale_core::LanguageIdentifier;
 
+/// Maps each letter by itself, in every language alike, as the C library does. Keys of `citext` store this.
+pub fn simple_lowercase(text: &str) -> String {
+    if text.is_ascii() {
+        text.to_ascii_lowercase()
+    } else {
+        text.chars().map(small_letter).collect()
+    }
+}
+
+pub(crate) fn small_letter(c: char) -> char {
+    if c.is_ascii() { c.to_ascii_lowercase() } else { CaseMapper::new().simple_lowercase(c) }
+}
+
+/// One letter for all that some locale takes for the same: `Σ`, `σ` and `ς`; `I`, `İ`, `ı` and `i`. Trigram keys store this.
+pub(crate) fn caseless_letter(c: char) -> char {
+    small_letter(CaseMapper::new().simple_uppercase(c))
+}
+
 impl Rules {
     /// True for the languages in which `I` is not the capital of `i`.
     pub fn has_dotless_i(self) -> bool {

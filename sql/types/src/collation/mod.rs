@@ -8,10 +8,13 @@ mod case;
 mod locale;
 
 pub use builtin::BuiltinLocale;
+pub use case::simple_lowercase;
+pub(crate) use case::{caseless_letter, small_letter};
 pub use locale::{LOCALES, is_byte_order};
 
 use crate::{Oid, SqlType, oid};
 use icu_collator::{Collator, CollatorBorrowed};
+use std::borrow::Cow;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::sync::{PoisonError, RwLock};
@@ -37,6 +40,7 @@ const MARK: u32 = 0xf000_0000;
 #[derive(Clone, Copy)]
 struct Bits(u32, u32);
 
+/// With `PADDED`, which no `citext` needs, it stands for all letters; alone for those of ASCII.
 const FOLDS_CASE: Bits = Bits(0, 1);
 const MAX_VARIABLE: Bits = Bits(1, 2);
 const NUMERIC: Bits = Bits(3, 1);
@@ -77,8 +81,8 @@ impl Rules {
     pub fn for_type(self, type_oid: Oid) -> Rules {
         let own = crate::base_oid(type_oid);
         let own = crate::element_of(own).map_or(own, crate::base_oid);
-        self.with(PADDED, u32::from(own == oid::BPCHAR))
-            .with(FOLDS_CASE, u32::from(own == oid::CITEXT))
+        self.with(PADDED, u32::from(matches!(own, oid::BPCHAR | oid::UNICODE_CITEXT)))
+            .with(FOLDS_CASE, u32::from(oid::is_citext(own)))
     }
 
     /// Whether two texts sort alike. Unlike keys, this reads them only up to their first difference.
@@ -88,12 +92,15 @@ impl Rules {
 
     /// Appends what stands for a text in keys: its sort key, and then the text if that tells equal ones apart.
     pub(crate) fn put_key(self, text: &str, out: &mut Vec<u8>) {
-        let text = if self.get(PADDED) == 1 { crate::compare::trim_pad(text) } else { text };
-        let folded = (self.get(FOLDS_CASE) == 1).then(|| text.to_ascii_lowercase());
-        let text = folded.as_deref().unwrap_or(text);
+        let text: Cow<'_, str> = match (self.get(FOLDS_CASE), self.get(PADDED)) {
+            (0, 0) => text.into(),
+            (0, _) => crate::compare::trim_pad(text).into(),
+            (_, 0) => text.to_ascii_lowercase().into(),
+            _ => simple_lowercase(text).into(),
+        };
 
         let mut key = Vec::with_capacity(text.len() * 2 + 8);
-        let Ok(()) = self.collator().write_sort_key_to(text, &mut key);
+        let Ok(()) = self.collator().write_sort_key_to(&text, &mut key);
         primitives::codec::put_bytes(out, &key);
         if self.is_deterministic() {
             primitives::codec::put_bytes(out, text.as_bytes());

@@ -62,6 +62,11 @@ pub trait Class: Sync {
 /// OID of the operator class `gist_trgm_ops`.
 const GIST_TRIGRAM_OPS: Oid = 13_602;
 
+/// True for the operator classes of `pg_trgm`.
+pub fn is_of_trigrams(class: Oid) -> bool {
+    matches!(class, TRIGRAM_OPS | GIST_TRIGRAM_OPS)
+}
+
 /// For values that no index finds.
 struct Opaque;
 
@@ -81,7 +86,7 @@ impl Class for Opaque {
 pub fn tree_class(own: Oid, column: SqlType) -> &'static dyn Class {
     let ty = crate::base_oid(column.oid);
     match ty {
-        _ if own == GIST_TRIGRAM_OPS => &trigram::Trigrams,
+        _ if own == GIST_TRIGRAM_OPS => &trigram::Trigrams::Ascii,
         _ if interval::is_network(ty)
             || crate::subtype_of(ty).or(crate::range_of(ty)).is_some() =>
         {
@@ -98,7 +103,7 @@ pub fn tree_class(own: Oid, column: SqlType) -> &'static dyn Class {
 pub fn class(class: Oid, column: SqlType) -> &'static dyn Class {
     let ty = crate::base_oid(column.oid);
     match (class, ty) {
-        (TRIGRAM_OPS, _) => &trigram::Trigrams,
+        (TRIGRAM_OPS, _) => &trigram::Trigrams::Ascii,
         (JSONB_PATH_OPS, _) => &jsonb_path::Paths,
         (_, oid::JSONB) => &jsonb::Documents,
         (_, oid::TSVECTOR) => &textsearch::Lexemes,

@@ -1,7 +1,7 @@
 //! The trigrams that a text must have to match a pattern.
 
 use super::Search;
-use super::trigram::{FOLDED, key};
+use super::trigram::{FOLDED, Trigrams, key};
 use std::iter::Peekable;
 use std::str::Chars;
 
@@ -17,7 +17,7 @@ enum Piece {
 }
 
 /// The search for texts that are LIKE a pattern.
-pub(super) fn like(pattern: &str, ignores_case: bool) -> Search {
+pub(super) fn like(pattern: &str, ignores_case: bool, indexed: Trigrams) -> Search {
     // LIKE compares the whole text, so a word can begin where the pattern begins.
     let mut pieces = vec![Piece::End];
     let mut chars = pattern.chars();
@@ -33,17 +33,17 @@ pub(super) fn like(pattern: &str, ignores_case: bool) -> Search {
         });
     }
     pieces.push(Piece::End);
-    wanted(&pieces)
+    wanted(&pieces, indexed)
 }
 
 /// The search for texts that match a regular expression. What is not understood here matches
 /// everything.
-pub(super) fn regular(pattern: &str, ignores_case: bool) -> Search {
+pub(super) fn regular(pattern: &str, ignores_case: bool, indexed: Trigrams) -> Search {
     // Directors give the whole expression another meaning.
     if pattern.starts_with("***") || pattern.starts_with("(?") {
         return Search::Everything;
     }
-    let mut reader = Regular { chars: pattern.chars().peekable(), ignores_case };
+    let mut reader = Regular { chars: pattern.chars().peekable(), ignores_case, indexed };
     match reader.alternatives(0) {
         Some(search) if reader.chars.next().is_none() => search,
         _ => Search::Everything,
@@ -51,14 +51,17 @@ pub(super) fn regular(pattern: &str, ignores_case: bool) -> Search {
 }
 
 fn literal_piece(c: char, ignores_case: bool) -> Piece {
-    match ignores_case && FOLDED.iter().any(|(letter, _)| *letter == c) {
+    // The small form of `İ` may end in a combining dot, and that of `I` may be `ı`.
+    let is_ambiguous =
+        matches!(c, 'ı' | '\u{300}'..='\u{307}') || FOLDED.iter().any(|(letter, _)| *letter == c);
+    match ignores_case && is_ambiguous {
         true => Piece::Gap,
         false => Piece::Char(c.to_ascii_lowercase()),
     }
 }
 
 /// The trigrams of the words in a pattern. Beside a gap a word may go on.
-fn wanted(pieces: &[Piece]) -> Search {
+fn wanted(pieces: &[Piece], indexed: Trigrams) -> Search {
     let mut keys = Vec::new();
     let mut word: Vec<char> = Vec::new();
     let mut is_start = false;
@@ -69,7 +72,7 @@ fn wanted(pieces: &[Piece]) -> Search {
 
     for piece in pieces {
         match piece {
-            Piece::Char(c) if c.is_ascii_alphanumeric() => {
+            Piece::Char(c) if indexed.is_letter(*c) => {
                 // Trigrams have two spaces in front of a word and one behind it.
                 if word.is_empty() && is_start {
                     word.extend([' ', ' ']);
@@ -101,6 +104,7 @@ const DEPTH_MAX: usize = 50;
 struct Regular<'a> {
     chars: Peekable<Chars<'a>>,
     ignores_case: bool,
+    indexed: Trigrams,
 }
 
 impl Regular<'_> {
@@ -139,7 +143,7 @@ impl Regular<'_> {
                 _ => self.atom(c, &mut pieces)?,
             }
         }
-        groups.push(wanted(&pieces));
+        groups.push(wanted(&pieces, self.indexed));
         Some(Search::all(groups))
     }
 

@@ -1,6 +1,7 @@
 //! `gin_trgm_ops` and what else goes by trigrams: groups of three characters of a text's words.
 
 use super::{Class, Search, is_string, pattern};
+use crate::collation::caseless_letter;
 use crate::{Datum, Oid, SqlType};
 use std::collections::BTreeSet;
 
@@ -51,7 +52,14 @@ pub(super) const FOLDED: [(char, char); 3] =
 pub const MEASURES: [&str; 3] =
     ["pg_trgm.similarity", "pg_trgm.word_similarity", "pg_trgm.strict_word_similarity"];
 
-pub(super) struct Trigrams;
+/// The trigrams that an index has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Trigrams {
+    /// Those of [`places`].
+    Ascii,
+    /// Also those of [`unicode_places`], without case.
+    Unicode,
+}
 
 impl Class for Trigrams {
     fn finds(&self, operator: &str, column: Oid, operand: Oid) -> bool {
@@ -68,6 +76,10 @@ impl Class for Trigrams {
         let Datum::Text(text) = value else { return };
         out.extend(places(text).iter().map(|place| key(place.trigram)));
 
+        if *self == Trigrams::Unicode && !text.is_ascii() {
+            return out.extend(unicode_places(text).iter().map(|place| key(place.trigram)));
+        }
+
         // Where case does not matter, a pattern finds these letters by those of ASCII.
         let is_folded = |c: char| FOLDED.iter().any(|(from, _)| *from == c);
         if !text.is_ascii() && text.chars().any(is_folded) {
@@ -82,44 +94,55 @@ impl Class for Trigrams {
     fn search(&self, operator: &str, operands: &[Datum], _ty: SqlType) -> Search {
         match (operator, operands) {
             ("=", [Datum::Text(text)]) => {
-                let keys = places(text).into_iter().map(|place| Search::Key(key(place.trigram)));
+                let places =
+                    if *self == Trigrams::Ascii { places(text) } else { unicode_places(text) };
+                let keys = places.into_iter().map(|place| Search::Key(key(place.trigram)));
                 Search::all(keys)
             }
-            ("~~" | "~~*", [Datum::Text(text)]) => pattern::like(text, operator == "~~*"),
-            ("~" | "~*", [Datum::Text(text)]) => pattern::regular(text, operator == "~*"),
-            (_, [Datum::Text(text), Datum::Float4(share)]) => alike(text, *share),
+            ("~~" | "~~*", [Datum::Text(text)]) => pattern::like(text, operator == "~~*", *self),
+            ("~" | "~*", [Datum::Text(text)]) => pattern::regular(text, operator == "~*", *self),
+            (_, [Datum::Text(text), Datum::Float4(share)]) => self.alike(text, *share),
             _ => Search::Everything,
         }
     }
 }
 
-/// Texts that share so many of the trigrams of this one. The measures divide by no less than their
-/// number.
-pub fn alike(text: &str, share: f32) -> Search {
-    let ascii = sharing(&places(text), share);
-    if text.is_ascii() {
-        ascii
-    } else {
-        Search::any([ascii, sharing(&unicode_places(text), share)])
+impl Trigrams {
+    /// Texts that share so many of the trigrams of this one, in any locale. The measures divide by no less than their number.
+    fn alike(self, text: &str, share: f32) -> Search {
+        let ascii = places(text);
+        if text.is_ascii() {
+            return self.sharing(&ascii, share);
+        }
+
+        // Without any trigram, a text is like no other.
+        let in_locale_c = (!ascii.is_empty()).then(|| self.sharing(&ascii, share));
+        Search::any(in_locale_c.into_iter().chain([self.sharing(&unicode_places(text), share)]))
+    }
+
+    /// A trigram of [`unicode_places`] that has only ASCII is also one of [`places`]. One without a key may be in every row.
+    fn sharing(self, places: &[Place], share: f32) -> Search {
+        let all: BTreeSet<Trigram> = places.iter().map(|place| place.trigram).collect();
+        let indexed =
+            all.iter().filter(|own| self == Trigrams::Unicode || own.iter().all(char::is_ascii));
+        let keys: BTreeSet<Vec<u8>> = indexed.map(|own| key(*own)).collect();
+
+        // The share was computed with few digits, so a hair less has to be enough.
+        let least =
+            (f64::from(share) * all.len() as f64 - 0.001).ceil() - (all.len() - keys.len()) as f64;
+        match least > 0.0 {
+            true => Search::keys(least as usize, keys.into_iter().collect()),
+            false => Search::Everything,
+        }
+    }
+
+    /// True for a character of a word.
+    pub(super) fn is_letter(self, c: char) -> bool {
+        c.is_ascii_alphanumeric() || self == Trigrams::Unicode && c.is_alphanumeric()
     }
 }
 
-/// A trigram of [`unicode_places`] that has only ASCII is also one of [`places`]. Any other may be in every row.
-fn sharing(places: &[Place], share: f32) -> Search {
-    let all: BTreeSet<Trigram> = places.iter().map(|place| place.trigram).collect();
-    let keys: Vec<Vec<u8>> =
-        all.iter().filter(|own| own.iter().all(char::is_ascii)).map(|own| key(*own)).collect();
-
-    // The share was computed with few digits, so a hair less has to be enough.
-    let least =
-        (f64::from(share) * all.len() as f64 - 0.001).ceil() - (all.len() - keys.len()) as f64;
-    match least > 0.0 {
-        true => Search::keys(least as usize, keys),
-        false => Search::Everything,
-    }
-}
-
-/// Trigrams are made of letters of ASCII and blanks.
 pub(super) fn key(trigram: Trigram) -> Vec<u8> {
-    trigram.iter().map(|c| *c as u8).collect()
+    String::from_iter(trigram.map(|c| if c.is_ascii() { c } else { caseless_letter(c) }))
+        .into_bytes()
 }

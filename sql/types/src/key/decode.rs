@@ -74,7 +74,7 @@ fn read_value(ty: SqlType, reader: &mut KeyReader<'_>, depth: u32) -> Result<Dat
         oid::NUMERIC => Datum::Numeric(Arc::new(numeric::read_key(reader)?)),
         // The key has no padding. The declared length restores it.
         oid::BPCHAR => Datum::Text(pad(read_str(reader)?, ty.typmod).into()),
-        oid::TEXT | oid::VARCHAR | oid::CITEXT | oid::NAME | oid::UNKNOWN => {
+        oid::TEXT | oid::VARCHAR | oid::CITEXT | oid::UNICODE_CITEXT | oid::NAME | oid::UNKNOWN => {
             Datum::Text(read_str(reader)?.into())
         }
         oid::BYTEA => Datum::Bytea(reader.bytes()?.into()),

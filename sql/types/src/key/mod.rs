@@ -45,6 +45,7 @@ pub fn is_lossy(type_oid: Oid) -> bool {
                 | oid::RECORD
                 | oid::BPCHAR
                 | oid::CITEXT
+                | oid::UNICODE_CITEXT
                 | oid::VECTOR
                 | oid::HALFVEC
                 | oid::CUBE
@@ -82,6 +83,9 @@ fn put_value(value: &Datum, type_oid: Oid, out: &mut Vec<u8>) {
         // Neither does case in `citext`.
         Datum::Text(value) if type_oid == oid::CITEXT => {
             put_bytes(out, value.to_ascii_lowercase().as_bytes());
+        }
+        Datum::Text(value) if type_oid == oid::UNICODE_CITEXT => {
+            put_bytes(out, collation::simple_lowercase(value).as_bytes());
         }
         Datum::Text(path) if type_oid == oid::LTREE => {
             put_bytes(out, &crate::extension::ltree::key_bytes(path).collect::<Vec<_>>());

@@ -158,6 +158,11 @@ impl Check {
             Arc::new(StatementContext::new(shared.clone(), catalog.clone(), path_names.clone()));
         self.report.begin(&self.view, table);
         self.table_replicas(table).await?;
+        for index in &table.indexes {
+            if let Some(reason) = self.view.outdated_rules(table, index) {
+                self.report.add(Problem::OutdatedIndex, Some(&index.name), || reason.to_owned());
+            }
+        }
 
         // What cannot be checked must not hide the problems of other tables.
         let checked = async {
