@@ -168,6 +168,11 @@ impl CatalogSnapshot {
 /// Older nodes would ignore these fields.
 fn check_version(table: &Table, active: Version) -> SqlResult<()> {
     let feature = match table {
+        _ if active < Version::DDL_WITHOUT_REWRITE
+            && table.stored_columns().any(|own| own.is_unstored || own.is_retagged) =>
+        {
+            "rows in the form of a later release"
+        }
         _ if active >= Version::INTEGRITY => return Ok(()),
         _ if table
             .columns

@@ -298,6 +298,8 @@ pub struct RowReader {
     /// Column ids, ascending, with their place in the row.
     wanted: Vec<(ColumnId, usize)>,
     missing: Vec<Datum>,
+    /// The places and types of the columns that may be stored as the other kind of timestamp.
+    retagged: Vec<(usize, SqlType)>,
 }
 
 impl RowReader {
@@ -312,14 +314,19 @@ impl RowReader {
             }
             missing.push(column.missing_value()?);
         }
-        Ok(RowReader { wanted, missing })
+        let retagged = table.columns.iter().enumerate().filter(|(_, own)| own.is_retagged);
+        Ok(RowReader {
+            wanted,
+            missing,
+            retagged: retagged.map(|(at, own)| (at, own.ty)).collect(),
+        })
     }
 
     /// For the entries of an index alone: the other columns are not read.
     pub fn for_entries(table: &Table, index: &Index) -> SqlResult<RowReader> {
         let mut reader = RowReader::new(table)?;
-        let needed = entry_columns(table, index);
-        reader.wanted.retain(|(id, _)| needed.binary_search(id).is_ok());
+        let needed = [entry_columns(table, index), table.key_sources(index)].concat();
+        reader.wanted.retain(|(id, _)| needed.contains(id));
         Ok(reader)
     }
 
@@ -339,6 +346,7 @@ impl RowReader {
     pub fn read_into(&self, value: &[u8], row: &mut Vec<Datum>) -> SqlResult<()> {
         row.clone_from(&self.missing);
         tuple::read_into(value, &self.wanted, row)?;
+        self.retagged.iter().for_each(|(at, ty)| tuple::retag(&mut row[*at], *ty));
         Ok(())
     }
 }

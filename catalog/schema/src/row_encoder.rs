@@ -46,7 +46,7 @@ impl RowEncoder {
         row: &[Datum],
         stamp: Option<&Datum>,
     ) -> SqlResult<Bytes> {
-        let columns = table.columns.iter().zip(row).filter(|(column, _)| !column.is_dropped);
+        let columns = table.columns.iter().zip(row).filter(|(column, _)| column.is_in_rows());
         let columns = columns.map(|(column, datum)| (column.id, datum));
         let columns = columns.chain(stamp.map(|stamp| (STAMP, stamp)));
         encode_value(&mut self.tuples, &mut self.blocks, columns, ROW_BYTES_MAX)

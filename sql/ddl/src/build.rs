@@ -39,6 +39,7 @@ impl Ddl<'_> {
         let least = self.shared.guc.lock().derived().spill_bytes.clamp(1, PARALLEL_BYTES_MIN);
         let (mut page, is_large) = self.read_first_rows(&mut fresh, &reader, table, least).await?;
         if is_large
+            && !table.has_unstored_key(&index)
             && self.fill_mode() == LoadMode::Apart
             && self.shared.engine.client().active_version() >= Version::INTEGRITY
             && let Some(reader) = &mut fresh

@@ -6,7 +6,7 @@ use super::columns::check_not_inside;
 use super::constraints::check_key_types;
 use super::related::{family_of, tables_needing};
 use super::rewrite::{CastColumn, Changed, ComputeColumn, RowChange};
-use super::widening::Conversion;
+use super::widening::{Conversion, indexes_with_other_entries};
 use super::{Ddl, typed};
 use binder::Stored;
 use catalog::{Column, Oid, Table};
@@ -21,6 +21,7 @@ use sql::depend::{
 use sql::resolve::operator_class::operator_class_name;
 use sql::resolve::statement_context::StatementContext;
 use sql::resolve::stored;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -426,7 +427,7 @@ impl Ddl<'_> {
 
         // How the values change, and whether everything that uses the columns agrees.
         let mut changes: Vec<(usize, Box<dyn RowChange>)> = Vec::new();
-        let mut converted = Vec::new();
+        let (mut converted, mut retags, mut rebuilt) = (Vec::new(), Vec::new(), BTreeSet::new());
         for new in types {
             let &NewType { position, ty: to, collation, .. } = new;
             let column = &old.columns[position];
@@ -444,7 +445,13 @@ impl Ddl<'_> {
                 .set_missing_value(&missing, self.shared.engine.client().active_version());
 
             // Where both types store the values in the same way, the rows stay as they are.
-            changes.extend(is_rewritten.then_some((position, change)));
+            if is_rewritten {
+                changes.push((position, change));
+            } else if conversion == Conversion::Retagged && !column.is_virtual {
+                table.columns[position].is_retagged = true;
+                retags.push((position, change));
+                rebuilt.extend(indexes_with_other_entries(&old, column, to));
+            }
             converted.extend((conversion != Conversion::Widened).then_some(column.id));
         }
 
@@ -483,7 +490,14 @@ impl Ddl<'_> {
         }
         let new = self.replace_table(&old, table).await?;
         if is_rewritten {
+            changes.extend(retags);
             self.rewrite(&old, &new, &mut ColumnChanges(changes)).await?;
+        } else if new.has_rows() {
+            for index in rebuilt {
+                if new.index_by_oid(index).is_some_and(|own| own.is_valid()) {
+                    Box::pin(self.rebuild_index(oid, index)).await?;
+                }
+            }
         }
 
         self.forget_statistics(oid, &converted);

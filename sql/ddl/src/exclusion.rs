@@ -167,8 +167,7 @@ impl Ddl<'_> {
     pub(super) async fn exclude_rows(&mut self, old: &Arc<Table>, table: Table) -> SqlResult<()> {
         let Some(index) = table.indexes.last().cloned() else { return Ok(()) };
 
-        // An index on an expression adds a hidden column, which every row needs before the index is
-        // built.
+        // An index on an expression adds a hidden column.
         if table.columns.len() > old.columns.len() {
             self.compute_columns(old, table).await?;
         } else {

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use txn::Isolation;
 use types::{Datum, Settings, SqlError, SqlResult};
 
-/// The writer for a table and those of its indexes that `is_filled` chooses. If one is partial, the catalog must show the
+/// The writer for a table and those of its indexes that `is_filled` chooses. If one has expressions, the catalog must show the
 /// table as it is given.
 pub(super) fn fill_writer(
     view: &StatementContext,
@@ -19,8 +19,9 @@ pub(super) fn fill_writer(
     origin: RowOrigin,
     is_filled: impl Fn(&Index) -> bool,
 ) -> SqlResult<FillWriter> {
-    // The plan of a write has the predicates of the indexes. DELETE needs no values for it.
-    let sql = match table.secondary_indexes().any(|own| own.predicate.is_some() && is_filled(own)) {
+    // The plan of a write has the expressions of the indexes. DELETE needs no values for it.
+    let has_expressions = |own: &Index| own.predicate.is_some() || table.has_unstored_key(own);
+    let sql = match table.secondary_indexes().any(|own| has_expressions(own) && is_filled(own)) {
         true => format!("DELETE FROM ONLY {}", view.display_name(table.oid)),
         false => "SELECT".to_owned(),
     };

@@ -75,6 +75,7 @@ impl Ddl<'_> {
     /// Gives the table new storage; the old goes away once the transaction is committed.
     pub(super) async fn move_storage(&mut self, table: &mut Table) -> SqlResult<()> {
         self.abandon(table, None);
+        table.columns.iter_mut().for_each(|column| column.is_retagged = false);
         table.storage_id = self.new_oid().await?;
         self.note_storage(table.storage_id);
         Ok(())

@@ -1,7 +1,7 @@
 //! Changes of a column's type that leave the rows as they are stored.
 //!
 //! A stored value has a tag for its kind and width, which shards read without the catalog. So `int` to
-//! `bigint` is not among them, and neither is `timestamp` to `timestamptz`.
+//! `bigint` is not among them. Only the tags of `timestamp` and `timestamptz` stand for each other.
 
 use super::Ddl;
 use super::column_type::NewType;
@@ -23,6 +23,8 @@ pub(super) enum Conversion {
     Widened,
     /// They stay, but may compare otherwise: `text` to `citext`.
     Relabelled,
+    /// They stay, and are read as the other kind of timestamp.
+    Retagged,
     /// They are computed and written anew.
     Rewritten,
 }
@@ -32,6 +34,14 @@ impl Ddl<'_> {
     pub(super) fn conversion(&mut self, table: &Table, new: &NewType<'_>) -> Conversion {
         let column = &table.columns[new.position];
         let (mut to, mut found, mut rest) = (new.ty, Conversion::Widened, new.using);
+
+        // Readers retag by the column's type, and do not look into a domain.
+        let may_retag = is_timestamp(new.ty)
+            && self.shared.settings().time_zone.is_utc()
+            && self.shared.engine.client().active_version() >= base::Version::DDL_WITHOUT_REWRITE;
+        if column.is_retagged && !is_timestamp(new.ty) {
+            return Conversion::Rewritten;
+        }
 
         // ORMs write `USING a::varchar(200)`, which is as harmless as its casts are.
         while let Some(expr) = rest {
@@ -48,7 +58,10 @@ impl Ddl<'_> {
         }
 
         match found.max(between(column.ty, to)) {
-            Conversion::Relabelled if has_other_entries(table, column, new.ty) => {
+            Conversion::Retagged if !may_retag => Conversion::Rewritten,
+            Conversion::Relabelled
+                if !indexes_with_other_entries(table, column, new.ty).is_empty() =>
+            {
                 Conversion::Rewritten
             }
             found => found,
@@ -82,6 +95,11 @@ fn between(from: SqlType, to: SqlType) -> Conversion {
         return Conversion::Rewritten;
     }
 
+    if is_timestamp(from) && is_timestamp(to) && from.oid != to.oid {
+        let keeps_digits = to.typmod < 0 || is_wider(to.oid, from.typmod, to.typmod);
+        return if keeps_digits { Conversion::Retagged } else { Conversion::Rewritten };
+    }
+
     // A domain is stored as what it is declared over.
     let code = |ty| {
         let plain = types::plain_type(ty);
@@ -105,6 +123,10 @@ fn between(from: SqlType, to: SqlType) -> Conversion {
         }
         _ => Conversion::Rewritten,
     }
+}
+
+fn is_timestamp(ty: SqlType) -> bool {
+    matches!(ty.oid, oid::TIMESTAMP | oid::TIMESTAMPTZ)
 }
 
 /// True for a domain that refuses some values of its base type.
@@ -144,8 +166,8 @@ fn resolution(typmod: i32) -> (usize, i32) {
     (smallest, if has_seconds { (typmod & 0xffff).min(SECOND_DIGITS_MAX) } else { 0 })
 }
 
-/// True when an index of a relabelled column would have other keys, or entries for other rows.
-fn has_other_entries(table: &Table, column: &Column, to: SqlType) -> bool {
+/// The indexes that may have other keys, or entries for other rows, although the values of a column stay.
+pub(super) fn indexes_with_other_entries(table: &Table, column: &Column, to: SqlType) -> Vec<Oid> {
     // Keys of these types leave out what comparisons ignore.
     let is_folded = |ty: SqlType| {
         matches!(types::base_oid(ty.oid), oid::BPCHAR | oid::CITEXT | oid::UNICODE_CITEXT)
@@ -157,5 +179,5 @@ fn has_other_entries(table: &Table, column: &Column, to: SqlType) -> bool {
         (index.has_column(column.id) && (has_other_keys || index.has_search_keys))
             || predicate.is_some_and(|text| columns_in(text, table).contains(&column.id))
     };
-    table.all_indexes().any(differs)
+    table.all_indexes().filter(|index| differs(index)).map(|index| index.oid).collect()
 }

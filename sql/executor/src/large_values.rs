@@ -137,7 +137,10 @@ pub(crate) async fn resolve_constrained(
 fn constrained(target: &WriteTarget) -> Vec<ColumnId> {
     let (table, mut positions) = (&target.table, std::collections::BTreeSet::new());
     target.predicates.iter().for_each(|(_, expr)| plan::batch::add_slots(expr, &mut positions));
-    let indexed = table.indexes.iter().flat_map(|index| stored_columns(table, index));
+    let indexed = table
+        .indexes
+        .iter()
+        .flat_map(|index| stored_columns(table, index).chain(table.key_sources(index)));
     let referencing = target.parents.iter().flat_map(|parent| parent.key.columns.iter().copied());
     positions.iter().map(|at| table.columns[*at].id).chain(indexed).chain(referencing).collect()
 }

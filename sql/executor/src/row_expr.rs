@@ -53,6 +53,12 @@ impl RowExpr {
             .cloned()
     }
 
+    /// The expression, over the slots of its scan; `None` for a plain column.
+    pub fn expr(&self) -> Option<&Expr> {
+        let Op::Project { exprs, .. } = &self.plan.root.op else { return None };
+        exprs.first()
+    }
+
     /// The value for a row, a datum for each of the table's columns. Functions of users run in the transaction.
     pub async fn value(&mut self, row: &[Datum], txn: &mut dyn TxnOwner) -> ExecResult<Datum> {
         let lost = || SqlError::internal("the plan of an expression has another shape");

@@ -19,14 +19,17 @@ pub(crate) struct RowDecoder {
     /// What slots hold before a row is read.
     missing: Vec<Datum>,
     slots: Vec<Datum>,
+    /// Those of the slots; empty if the values only become keys.
+    types: Vec<SqlType>,
     with_key: bool,
 }
 
 impl RowDecoder {
     /// For these columns; with the row's key as one more slot.
     pub(crate) fn new(columns: &[ScanColumn], with_key: bool) -> RowDecoder {
+        let types = columns.iter().map(|c| c.ty).collect();
         let columns = columns.iter().map(|c| (c.id, c.missing.clone()));
-        RowDecoder::for_ids(columns, with_key)
+        RowDecoder { types, ..RowDecoder::for_ids(columns, with_key) }
     }
 
     /// For columns given by id and default.
@@ -43,7 +46,7 @@ impl RowDecoder {
         if with_key {
             missing.push(Datum::Null);
         }
-        RowDecoder { wanted, slots: missing.clone(), missing, with_key }
+        RowDecoder { wanted, slots: missing.clone(), missing, types: Vec::new(), with_key }
     }
 
     /// Lets go of the values of the last row.
@@ -56,6 +59,7 @@ impl RowDecoder {
         // A row that is older than a column does not have it and takes its default.
         self.slots.clone_from_slice(&self.missing);
         tuple::read_into(value, &self.wanted, &mut self.slots)?;
+        self.slots.iter_mut().zip(&self.types).for_each(|(value, ty)| tuple::retag(value, *ty));
         if self.with_key
             && let Some(last) = self.slots.last_mut()
         {

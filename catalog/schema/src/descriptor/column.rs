@@ -44,6 +44,10 @@ pub struct Column {
     pub is_hidden: bool,
     /// A hidden column whose indexes all have the same predicate. It is computed only for rows that satisfy that.
     pub is_partial: bool,
+    /// A hidden column that only index entries hold. Who reads a row computes it. Since [`base::Version::DDL_WITHOUT_REWRITE`].
+    pub is_unstored: bool,
+    /// Rows may hold a `timestamp` for a `timestamptz`, or the reverse. Since the same version.
+    pub is_retagged: bool,
     /// Text of COMMENT ON.
     pub comment: Option<String>,
     /// It is there because the table's parents have it, for no reason of its own.
@@ -80,6 +84,8 @@ record!(Column {
     17: is_virtual,
     18: not_null,
     19: missing_encoded,
+    50: is_unstored,
+    51: is_retagged,
     40: is_inherited,
     30: acl,
     80: statistics_target,
@@ -119,6 +125,8 @@ impl Column {
             is_dropped: false,
             is_hidden: false,
             is_partial: false,
+            is_unstored: false,
+            is_retagged: false,
             comment: None,
             is_inherited: false,
             acl: None,
@@ -135,6 +143,11 @@ impl Column {
     pub fn storage_letter(&self) -> u8 {
         let own = || types::type_by_oid(self.ty.oid).map_or(b'x', |info| info.storage as u8);
         if self.storage == 0 { own() } else { self.storage }
+    }
+
+    /// True if a new row has a field for it.
+    pub fn is_in_rows(&self) -> bool {
+        !self.is_dropped && !self.is_unstored
     }
 
     /// Seen by `*` and by name.

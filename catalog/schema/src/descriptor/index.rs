@@ -360,6 +360,27 @@ impl Table {
         self.computed_columns().filter(|column| !self.is_unfilled(column))
     }
 
+    /// True if the keys of an index have to be computed from its rows.
+    pub fn has_unstored_key(&self, index: &Index) -> bool {
+        self.computed_columns().any(|own| own.is_unstored && index.has_column(own.id))
+    }
+
+    /// The columns of a row from which its key in an index follows.
+    pub fn key_sources(&self, index: &Index) -> Vec<ColumnId> {
+        let mut sources = Vec::new();
+        for column in index.columns.iter().filter_map(|key| self.column(key.column)) {
+            match column.generated.as_deref().filter(|_| column.is_unstored) {
+                Some(text) => {
+                    let numbers = grammar::referenced_columns(text);
+                    let read = self.visible_columns().filter(|own| numbers.contains(&own.attnum));
+                    sources.extend(read.map(|own| own.id));
+                }
+                None => sources.push(column.id),
+            }
+        }
+        sources
+    }
+
     /// The predicate of the rows for which a partial column is computed.
     pub fn predicate_of(&self, column: &Column) -> Option<&str> {
         let holder =

@@ -89,10 +89,10 @@ impl UniqueKeys {
             let (old, new) = (read(old)?, read(new)?);
             let mut moves = Vec::new();
             for index in unique {
-                // Any two values of an exclusion constraint may conflict, so all count as one key.
-                if index.is_exclusion() {
+                // Any two values of an exclusion constraint may conflict, so all count as one key. So do those that rows lack.
+                if index.is_exclusion() || table.has_unstored_key(index) {
                     let mut places =
-                        index.columns.iter().filter_map(|key| table.position(key.column));
+                        table.key_sources(index).into_iter().filter_map(|id| table.position(id));
                     if index.predicate.is_some()
                         || places.any(|at| !is_stored_alike(&old[at], &new[at]))
                     {

@@ -76,7 +76,7 @@ impl Ddl<'_> {
         let filled = async {
             let mut columns = Vec::new();
             for (place, column) in table.columns.iter().enumerate() {
-                if index.has_column(column.id) && table.is_unfilled(column) {
+                if index.has_column(column.id) && table.is_unfilled(column) && !column.is_unstored {
                     columns.push((place, self.view().computed_expression(table, column)?));
                 }
             }

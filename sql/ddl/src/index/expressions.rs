@@ -59,6 +59,10 @@ impl Ddl<'_> {
             .max_by_key(|column| (!column.is_partial, column.id));
         let Some(column) = best else { return Ok(None) };
 
+        if column.is_unstored {
+            return Ok(Some(column.id));
+        }
+
         let before = self.lend_to(table.owner);
         let is_stale = self.is_stale(table, column).await;
         self.take_back(&before);

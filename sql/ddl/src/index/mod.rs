@@ -7,6 +7,7 @@ pub(crate) mod job;
 pub(crate) mod job_worker;
 pub(crate) mod parallel;
 mod rebuild;
+mod unstored;
 mod vectors;
 
 use super::columns::is_system_column;
@@ -62,12 +63,8 @@ impl Ddl<'_> {
             return Box::pin(self.create_concurrently(create, found.oid)).await;
         }
 
-        // Rows that are written during the build would be missing in the index. An expression rewrites the table.
-        let is_plain = create
-            .columns
-            .iter()
-            .all(|key| key.collation.is_none() && matches!(key.expr, Expr::Identifier(_)));
-        let lock = if is_plain {
+        // Rows that are written during the build would be missing in the index. A stored expression rewrites the table.
+        let lock = if self.keeps_rows(&found, create) {
             catalog::TableLock::ShareRowExclusive
         } else {
             catalog::TableLock::Definition
@@ -166,7 +163,7 @@ impl Ddl<'_> {
         // Functions in the index's expressions act for the owner of the table, as in PostgreSQL.
         let before = self.lend_to(old.owner);
         let filled = async {
-            // The values of an expression get a column, which all rows need before the index is built.
+            // An expression has got a column.
             if table.columns.len() > old.columns.len() {
                 return self.compute_columns(old, table).await;
             }
@@ -301,12 +298,15 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// Writes every row of the table anew, with its new columns at the end, and all indexes.
+    /// Builds an index for which the table has got hidden columns. If rows have to store one, the table is rewritten.
     pub(super) async fn compute_columns(
         &mut self,
         old: &Arc<Table>,
         mut table: Table,
     ) -> SqlResult<()> {
+        if self.mark_unstored(old, &mut table) {
+            return Box::pin(self.build_on_unstored(old, table)).await;
+        }
         expressions::share_new_columns(old, &mut table);
 
         // pg_dump makes the indexes of a materialized view before its rows.

@@ -174,7 +174,7 @@ impl Ddl<'_> {
             return self.exclude_rows(old, table).await;
         }
 
-        // The values of an expression get a column, which all rows need before the index is built.
+        // An expression has got a column.
         if table.columns.len() > old.columns.len() {
             return self.compute_columns(old, table).await;
         }

@@ -255,6 +255,7 @@ impl Changes {
         row: &[Datum],
         env: &Env<'_>,
     ) -> SqlResult<()> {
+        let row = &*super::unstored::filled(target, row, env)?;
         self.counts_of(target)[2] += 1;
         let before = self.lengths();
         self.bytes += ENTRY_BYTES + key.len();
@@ -297,6 +298,7 @@ impl Changes {
         new: &[Datum],
         env: &Env<'_>,
     ) -> SqlResult<()> {
+        let old = &*super::unstored::filled(target, old, env)?;
         self.counts_of(target)[1] += 1;
         let before = self.lengths();
         let new_key = match keeps_key(&target.table, old, new) {

@@ -342,6 +342,7 @@ impl Arbitration<'_> {
             _ => return Ok(None),
         }
 
+        super::unstored::fill(self.plan.target, &mut old, cx).await?;
         if index != PRIMARY_INDEX {
             know_entries(self.plan.target, &old, cx).await?;
             self.find_keys(&old, cx)?;

@@ -31,7 +31,7 @@ pub struct FillWriter {
 }
 
 impl FillWriter {
-    /// If the table has partial indexes, `plan` is a DELETE from it, which has their predicates.
+    /// If the table has partial indexes or unstored keys, `plan` is a DELETE from it, which has their expressions.
     pub fn new(
         (table, is_filled): (&Table, &dyn Fn(&Index) -> bool),
         origin: RowOrigin,
@@ -43,10 +43,25 @@ impl FillWriter {
             index.state =
                 if is_filled(index) { IndexState::Public } else { IndexState::DeleteOnly };
         }
-        let known = match &plan.root.op {
-            Op::Delete(delete) => &delete.target.predicates[..],
-            _ => &[],
+        let (known, computed) = match &plan.root.op {
+            Op::Delete(delete) => (&delete.target.predicates[..], &delete.target.generated[..]),
+            _ => (&[][..], &[][..]),
         };
+
+        let mut generated = Vec::new();
+        for (at, column) in table.columns.iter().enumerate().filter(|(_, own)| own.is_unstored) {
+            if !table.is_partitioned()
+                && table.secondary_indexes().any(|own| own.is_valid() && own.has_column(column.id))
+            {
+                let found = computed.iter().find(|(own, _)| *own == at).cloned();
+                generated.push(
+                    found.ok_or_else(|| {
+                        SqlError::internal("an indexed expression is not planned")
+                    })?,
+                );
+            }
+        }
+
         let partial =
             table.secondary_indexes().filter(|own| own.is_valid() && own.predicate.is_some());
         let predicates = partial.map(|index| known.iter().find(|(id, _)| *id == index.id).cloned());
@@ -66,7 +81,7 @@ impl FillWriter {
             table: Arc::new(table),
             published_in,
             schema: String::new(),
-            generated: Vec::new(),
+            generated,
             checks: Vec::new(),
             memberships: Vec::new(),
             view_checks: Vec::new(),
@@ -89,7 +104,9 @@ impl FillWriter {
     /// Writes the entries of a row that stays where it is.
     pub async fn index(&mut self, row: &[Datum], txn: &mut dyn TxnOwner) -> ExecResult<()> {
         know_entries(&self.target, row, &mut Cx { txn, state: &mut self.state }).await?;
-        Ok(self.writer.changes.insert_entries(&self.target, row, &self.state.env())?)
+        let env = self.state.env();
+        let row = super::unstored::filled(&self.target, row, &env)?;
+        Ok(self.writer.changes.insert_entries(&self.target, &row, &env)?)
     }
 
     /// The latest rows, as entries of the primary index, and other entries. The caller has to store them.

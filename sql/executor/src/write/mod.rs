@@ -29,6 +29,7 @@ mod stored_row;
 mod target_rows;
 mod transition_rows;
 mod triggers;
+mod unstored;
 mod update;
 
 pub(crate) use changes::changes_key;

@@ -47,7 +47,7 @@ pub(super) async fn know_entries(
     if target.predicates.is_empty() || cx.state.plan.awaited.is_empty() {
         return Ok(());
     }
-    cx.evaluate(|env| predicates(target, row, env)).await
+    cx.evaluate(|env| predicates(target, &super::unstored::filled(target, row, env)?, env)).await
 }
 
 /// The same for a row that a complete one replaces. Its answers may have displaced those about the new row.

@@ -228,6 +228,7 @@ impl Work<'_> {
         old.extend(
             plan.old.iter().map(|slot| slot.map_or(Datum::Null, |slot| found[slot].clone())),
         );
+        super::unstored::fill(&plan.target, old, cx).await?;
         new.clone_from(old);
         cx.evaluate(|env| {
             for (position, expr) in &plan.assignments {

@@ -37,6 +37,7 @@ mod set_op;
 mod skip_scan;
 mod subquery;
 mod unread;
+mod unstored;
 mod with;
 mod write;
 

@@ -1,6 +1,7 @@
 //! In which order a physical plan gives its rows. A sort that it has done already is left out.
 
 use super::access_path::{ColumnOrder, IndexOrder, index_order};
+use super::unstored::emits_placeholders;
 use plan::expr::{Expr, ExprKind};
 use plan::logical::JoinKind;
 use plan::partition::Limits;
@@ -34,6 +35,9 @@ impl Walk {
         deep(|| match &mut node.op {
             Op::Empty => keys.len(),
             Op::Scan(scan) => self.scan(scan, keys),
+            Op::Project { input, .. } if matches!(&input.op, Op::Scan(scan) if emits_placeholders(scan)) => {
+                self.node(input, keys)
+            }
             Op::Project { input, exprs } => {
                 match below(keys, |slot| exprs[slot].uncast().as_slot()) {
                     plain if plain.is_empty() && self.is_pipeline && !keys.is_empty() => {

@@ -298,6 +298,8 @@ impl PhysicalPlanner<'_> {
         }
 
         // The scan gives what is needed above, and what the other conditions read.
+        let unstored = super::unstored::UnstoredColumns::of(&get, access.index, access.covering);
+        let residual = unstored.expand_all(residual);
         let right_needed = with_read(needed, &residual);
         let (right, right_columns, _) =
             self.build_scan(get, scan_parts, access, &right_needed, &left.columns)?;
@@ -311,7 +313,10 @@ impl PhysicalPlanner<'_> {
         // The right side is no node of its own, but EXPLAIN counts its rows apart.
         let right_id = self.new_node_id();
         let join = LookupJoin { kind, left, right, right_types, residual, right_id };
-        Ok(self.node(Op::LookupJoin(Box::new(join)), columns, rows))
+        let node = self.node(Op::LookupJoin(Box::new(join)), columns, rows);
+
+        // Above an outer join, only the columns of strict expressions are read.
+        self.compute_unstored(node, &unstored)
     }
 }
 

@@ -100,12 +100,20 @@ impl RecheckPlanner<'_, '_> {
         (target, key): (usize, ColId),
         needed: &NeededColumns,
     ) -> Option<LogicalPlan> {
-        let columns = self.planner.scan_columns(get, needed, needed).ok()?;
+        let unstored = super::unstored::UnstoredColumns::of(get, base::layout::PRIMARY_INDEX, true);
+        let (mut read, exprs) = (unstored.with_sources(needed), unstored.into_needed(needed));
+        read.retain(|column| exprs.iter().all(|(id, _)| id != column));
+        let columns = self.planner.scan_columns(get, &read, &read).ok()?;
         let (row, outer) = self.outer_row(columns.iter().map(|c| c.column).chain([key]).collect());
         self.tables.push(RecheckedTable { target, table: get.table.clone(), columns, outer });
 
         let is_here = ExprKind::IsNull(Box::new(Expr::column(key, self.planner.ty(key))), true);
-        Some(row.filter(Expr::new(is_here, SqlType::BOOL)))
+        let row = row.filter(Expr::new(is_here, SqlType::BOOL));
+        Some(if exprs.is_empty() {
+            row
+        } else {
+            LogicalPlan::Extend { input: Box::new(row), exprs }
+        })
     }
 
     fn projection(

@@ -6,6 +6,7 @@ use super::keys::Conditions;
 use super::restrictions::by_tid_range;
 use super::search::SearchConditions;
 use super::skip_scan::scan_paths;
+use super::unstored::UnstoredColumns;
 use super::{NeededColumns, PhysicalPlanner, bitmap, place, search, with_read};
 use crate::optimize::{may_go_first, selectivity, table_rows, whole_rows};
 use base::layout::PRIMARY_INDEX;
@@ -78,6 +79,7 @@ impl PhysicalPlanner<'_> {
         let search = search.map(|found| self.index_search(&get, &parts, found)).transpose()?;
         let partition = self.partition_tests(&get, &parts)?;
         let facts = Conditions::new(&get, &parts).facts();
+        let unstored = UnstoredColumns::of(&get, access.index, access.covering);
         let (scan, columns, rows) = self.build_scan(get, parts, access, needed, &[])?;
 
         // A reader may resume behind the last `ctid` that it has got.
@@ -85,7 +87,8 @@ impl PhysicalPlanner<'_> {
             && scan.emit.contains(&scan.columns.len())
             && scan.table.buckets(PRIMARY_INDEX) == 0;
         let scan = Scan { search: search.map(Box::new), partition, facts, ordered, ..scan };
-        Ok(self.node(Op::Scan(Box::new(scan)), columns, rows))
+        let node = self.node(Op::Scan(Box::new(scan)), columns, rows);
+        self.compute_unstored(node, &unstored)
     }
 
     /// Leaves the predicates of those partial indexes that have all rows for which these conditions hold.
@@ -122,7 +125,9 @@ impl PhysicalPlanner<'_> {
         // one now.
         let keep_condition = get.lock.is_some() && index != PRIMARY_INDEX;
         let kept = if keep_condition { &condition[..] } else { &[] };
-        let decode = read_by(rest.iter().chain(kept));
+        let unstored = UnstoredColumns::of(&get, index, covering);
+        let decode = unstored.with_sources(&read_by(rest.iter().chain(kept)));
+        let needed = &unstored.with_sources(needed);
 
         let columns = self.scan_columns(&get, needed, &decode)?;
         let mut layout: Vec<ColId> = columns.iter().map(|c| c.column).collect();
@@ -130,13 +135,13 @@ impl PhysicalPlanner<'_> {
         layout.extend(row_key);
 
         self.input_rows = entries;
-        let (pushed, local) = self.split_filter(rest, &layout, &get)?;
+        let (pushed, local) = self.split_filter(rest, &layout, &get, &unstored)?;
         let keys = self.lower_keys(found.spec, outer_layout)?;
         if let Some(skip) = &mut skip {
             skip.keys = self.lower_keys(std::mem::take(&mut skip.keys), outer_layout)?;
         }
         let condition = match keep_condition {
-            true => self.exprs(condition, &layout)?,
+            true => self.exprs(unstored.expand_all(condition), &layout)?,
             // Only shown: columns that are not decoded keep their names.
             false => condition,
         };
@@ -192,9 +197,10 @@ impl PhysicalPlanner<'_> {
         parts: Vec<Expr>,
         layout: &[ColId],
         get: &Get,
+        unstored: &UnstoredColumns,
     ) -> SqlResult<(Option<Expr>, Option<Expr>)> {
         let silent: Vec<bool> = parts.iter().map(|part| may_go_first(part, get)).collect();
-        let lowered = self.exprs(parts, layout)?;
+        let lowered = self.exprs(unstored.expand_all(parts), layout)?;
 
         // A condition that is checked here may keep rows from those behind it: of them, only what cannot fail may
         // go ahead.

@@ -1,6 +1,7 @@
 //! INSERT, UPDATE, DELETE and MERGE.
 
 use super::row_lock::lock_in_scan;
+use super::unstored::stored_of;
 use super::{NeededColumns, PhysicalPlanner, place, unread};
 use base::api::lock::{LockStrength, LockWait};
 use plan::expr::parts::read_by;
@@ -101,7 +102,7 @@ impl PhysicalPlanner<'_> {
 
         // The old row has the values of columns that stay, and its index entries are found by them.
         below.insert(row_key);
-        below.extend(&old);
+        below.extend(stored_of(&target.table, &old));
         assignments.iter().for_each(|(_, e)| e.free_columns(&mut below));
         let unread = unread::columns(&target, (&input, &old), &assignments, needed);
         let mut input = self.rel(input, &below)?;
@@ -155,7 +156,7 @@ impl PhysicalPlanner<'_> {
             || target.seen_by.is_some()
             || self.planner.catalog.published_in(&target.table).is_some()
         {
-            below.extend(&old);
+            below.extend(stored_of(&target.table, &old));
         }
         let unread = unread::columns(&target, (&input, &old), &[], needed);
         let mut input = self.rel(input, &below)?;
@@ -317,7 +318,7 @@ impl PhysicalPlanner<'_> {
         below.insert(row_key);
         below.extend(source_mark);
         below.extend(holders.iter().map(|holders| holders.table_oid));
-        below.extend(&old);
+        below.extend(stored_of(&target.table, &old));
 
         // Any of the clauses may fit a row, so the input has the columns of all.
         for when in &clauses {

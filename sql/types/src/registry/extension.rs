@@ -36,7 +36,8 @@ pub(super) fn find(oid: Oid) -> Option<&'static TypeInfo> {
 
 /// True for the code of an extension's types: no catalog shows it.
 pub fn is_extension_code(type_oid: Oid) -> bool {
-    (oid::CITEXT..=oid::UNICODE_CITEXT).contains(&type_oid) || crate::extension::isn::is_isn(type_oid)
+    (oid::CITEXT..=oid::UNICODE_CITEXT).contains(&type_oid)
+        || crate::extension::isn::is_isn(type_oid)
 }
 
 /// The code of a type that the script of an extension makes, by the type's name.

@@ -57,6 +57,24 @@ impl TimeZone {
         TimeZone::Fixed { seconds_east, abbreviation }
     }
 
+    /// True if its clocks have always shown UTC.
+    pub fn is_utc(&self) -> bool {
+        const NAMES: [&str; 10] = [
+            "UTC",
+            "UTC0",
+            "UCT",
+            "GMT",
+            "GMT0",
+            "GMT+0",
+            "GMT-0",
+            "Greenwich",
+            "Universal",
+            "Zulu",
+        ];
+        matches!(self, TimeZone::Fixed { seconds_east: 0, .. })
+            || NAMES.contains(&self.name().trim_start_matches("Etc/"))
+    }
+
     /// The name that SHOW returns.
     pub fn name(&self) -> String {
         match self {

@@ -55,7 +55,7 @@ macro_rules! plain {
             rows: impl Iterator<Item = &'r [u8]>,
             out: &mut Vec<$type>,
         ) -> Result<bool, CodecError> {
-            if self.place.tag != tag::$tag {
+            if !super::retag::reads_as(self.place.tag, tag::$tag) {
                 return Ok(false);
             }
             out.reserve(rows.size_hint().0);

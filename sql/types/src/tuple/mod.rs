@@ -22,6 +22,7 @@ mod payload;
 mod raw;
 mod read;
 mod renumber;
+mod retag;
 mod varint;
 
 pub use column::{Column, Shape};
@@ -32,6 +33,7 @@ pub use payload::{put_value, take_value};
 pub use raw::RawValue;
 pub use read::{Columns, fields, read_into};
 pub use renumber::renumber;
+pub use retag::retag;
 pub use varint::{put_sized, put_varint, take_sized, take_varint, unzigzag, zigzag};
 
 /// Forms of rows: how wide the places are at which variable payloads end.

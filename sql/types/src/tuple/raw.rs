@@ -83,6 +83,6 @@ impl<'a> RawValue<'a> {
 
     #[inline]
     fn fixed<const N: usize>(&self, tag: u8) -> Option<[u8; N]> {
-        if self.tag == tag { self.payload.try_into().ok() } else { None }
+        if super::retag::reads_as(self.tag, tag) { self.payload.try_into().ok() } else { None }
     }
 }

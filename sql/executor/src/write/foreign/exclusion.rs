@@ -209,7 +209,12 @@ impl QueueRun<'_> {
 
         for (key, row) in rows.into_iter().zip(found) {
             let Some(row) = row else { continue };
-            let row = reader.read(&row)?;
+            let mut row = reader.read(&row)?;
+            for (at, expr) in crate::write::unstored::columns(target) {
+                if index.has_column(target.table.columns[*at].id) {
+                    row[*at] = plan::eval::eval_row(expr, &row[..], &env)?;
+                }
+            }
             let values = values_of(&target.table, &columns, &row);
 
             // NULL conflicts with nothing.

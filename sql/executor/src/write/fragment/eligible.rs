@@ -2,6 +2,7 @@
 
 use super::RowProgram;
 use crate::host::TriggerEvent;
+use crate::write::unstored;
 use base::layout::PRIMARY_INDEX;
 use plan::Plan;
 use plan::batch::add_slots;
@@ -79,7 +80,7 @@ fn of_delete(delete: &DeleteNode) -> Option<RowProgram> {
         old: delete.old.clone(),
         is_update: false,
         assignments: Vec::new(),
-        generated: Vec::new(),
+        generated: unstored::columns(target).cloned().collect(),
         checks: Vec::new(),
         conditions: Vec::new(),
         predicates: predicates.collect(),
@@ -110,6 +111,13 @@ fn of_update(update: &UpdateNode) -> Option<RowProgram> {
             || changed.move_entries(index)
             || index.include.iter().any(|id| changed.contain(*id))
     });
+
+    // The entries of these indexes also have the expressions that stay.
+    let is_indexed =
+        |at: usize| table.indexes.iter().any(|own| own.has_column(table.columns[at].id));
+    let unchanged = unstored::columns(target).filter(|(at, _)| !changed.positions.contains(at));
+    generated.extend(unchanged.filter(|(at, _)| is_indexed(*at)).cloned());
+
     let predicates =
         target.predicates.iter().filter(|(id, _)| table.indexes.iter().any(|own| own.id == *id));
     let policies = target.policy_checks.iter().map(|check| &check.condition);

@@ -25,6 +25,8 @@ struct Comparison<'a> {
     table: &'a Table,
     index: &'a Index,
     predicate: Option<RowExpr>,
+    /// The expressions that rows do not store, by their positions.
+    unstored: Vec<(usize, RowExpr)>,
     /// For the values of entries.
     reader: RowReader,
     expected: Checksum,
@@ -63,7 +65,14 @@ impl Check {
         for index in table.secondary_indexes().filter(|index| index.is_valid()) {
             let predicate = self.predicate(table, index.predicate.as_deref())?;
             let reader = RowReader::for_entries(table, index)?;
+            let mut unstored = Vec::new();
+            for (at, column) in table.columns.iter().enumerate() {
+                if column.is_unstored && index.has_column(column.id) {
+                    unstored.push((at, self.view.computed_expression(table, column)?));
+                }
+            }
             comparisons.push(Comparison {
+                unstored,
                 table,
                 index,
                 predicate,
@@ -107,7 +116,11 @@ impl Check {
         self.pause().await?;
         let mut entries = Vec::new();
         if self.satisfies(&mut comparison.predicate, row).await? {
-            index_entries(comparison.table, comparison.index, row, |entry| entries.push(entry))?;
+            let mut whole = std::borrow::Cow::Borrowed(row);
+            for (at, expr) in &mut comparison.unstored {
+                whole.to_mut()[*at] = self.evaluate(expr, row).await?;
+            }
+            index_entries(comparison.table, comparison.index, &whole, |entry| entries.push(entry))?;
         }
         Ok(entries)
     }

@@ -26,7 +26,7 @@ impl Check {
     pub(super) fn row_check(&self, table: &Table) -> SqlResult<RowCheck> {
         let view = &self.view;
         let mut computed = Vec::new();
-        for column in table.filled_columns() {
+        for column in table.filled_columns().filter(|own| !own.is_unstored) {
             let expr = view.computed_expression(table, column)?;
             let predicate = self.predicate(table, table.predicate_of(column))?;
             computed.extend(table.position(column.id).map(|position| (position, expr, predicate)));
@@ -107,7 +107,7 @@ impl Check {
         Ok(matches!(self.evaluate(predicate, row).await?, Datum::Bool(true)))
     }
 
-    async fn evaluate(&mut self, expr: &mut RowExpr, row: &[Datum]) -> SqlResult<Datum> {
+    pub(super) async fn evaluate(&mut self, expr: &mut RowExpr, row: &[Datum]) -> SqlResult<Datum> {
         let value = expr.value(row, &mut *self.tx).await;
         value.map_err(|error| self.failed(error))
     }

@@ -1,0 +1,20 @@
+//! A column may change between `timestamp` and `timestamptz` while its rows stay. So the reader's type counts, not the tag.
+
+use super::payload::tag::{TIMESTAMP, TIMESTAMPTZ};
+use crate::{Datum, SqlType, oid};
+
+/// True if a payload with one tag may be read as one with another.
+#[inline]
+pub(super) fn reads_as(stored: u8, wanted: u8) -> bool {
+    stored == wanted
+        || matches!((stored, wanted), (TIMESTAMP, TIMESTAMPTZ) | (TIMESTAMPTZ, TIMESTAMP))
+}
+
+/// Makes a decoded value one of its column's type.
+pub fn retag(value: &mut Datum, ty: SqlType) {
+    match (&*value, ty.oid) {
+        (&Datum::Timestamp(micros), oid::TIMESTAMPTZ) => *value = Datum::Timestamptz(micros),
+        (&Datum::Timestamptz(micros), oid::TIMESTAMP) => *value = Datum::Timestamp(micros),
+        _ => {}
+    }
+}
