@@ -5,16 +5,17 @@ use crate::templates::{TEMPLATES, Template};
 use crate::{CatalogError, changes, store};
 use base::{KvError, Version};
 use schema::acl::{AclKind, EVERYBODY, right};
-use schema::descriptor::{AclItem, Database, Descriptor, Header, Oid, Role, Schema};
+use schema::descriptor::{AclItem, Database, Descriptor, Header, Locale, Oid, Role, Schema};
 use schema::{
     INFORMATION_SCHEMA, PG_CATALOG, PG_DATABASE_OWNER, PG_TOAST, POSTGRES_DATABASE, POSTGRES_ROLE,
     PUBLIC, SHARDDB,
 };
+use std::sync::Arc;
 use txn::{Isolation, TxnClient};
 
 /// Writes the first descriptors unless they are there. Several processes may try at once: names
 /// are unique, so one of them wins and the others see its work.
-pub(crate) async fn run(client: &TxnClient) -> Result<(), CatalogError> {
+pub(crate) async fn run(client: &TxnClient, locale: &Locale) -> Result<(), CatalogError> {
     loop {
         let mut txn = client.begin(Isolation::Serializable, false);
         if changes::is_set_up(&mut txn).await? {
@@ -23,7 +24,10 @@ pub(crate) async fn run(client: &TxnClient) -> Result<(), CatalogError> {
         }
 
         let mut changes = CatalogChanges::default();
-        for descriptor in first_objects(client.active_version()) {
+        for mut descriptor in first_objects(client.active_version()) {
+            if let Descriptor::Database(database) = &mut descriptor {
+                Arc::make_mut(database).locale.clone_from(locale);
+            }
             store::create(&mut txn, &mut changes, descriptor).await?;
         }
         changes::set_up(&mut txn);

@@ -124,9 +124,9 @@ impl Catalog {
         })
     }
 
-    /// Sets the catalog up if this cluster has none yet, and loads it.
-    pub async fn open(&self) -> Result<(), CatalogError> {
-        bootstrap::run(&self.client).await?;
+    /// Sets the catalog up if this cluster has none yet, with databases of this locale, and loads it.
+    pub async fn open(&self, locale: &schema::Locale) -> Result<(), CatalogError> {
+        bootstrap::run(&self.client, locale).await?;
         let now = self.client.now().await?;
         self.load(now).await
     }

@@ -214,6 +214,7 @@ impl Foundation {
     /// Gives the SQL engine its ways to files and to other servers.
     fn equip(&self, engine: &Arc<SqlEngine>, identity: &Identity) {
         engine.set_stores(Arc::new(NodeStores(identity.cluster)));
+        engine.first_locale.get_or_init(|| self.settings.first_locale().unwrap_or_default());
         let folder = self.settings.tsearch_dir.clone();
         engine.set_search_files(Box::new(move |name, most| {
             let mut bytes = Vec::new();

@@ -31,6 +31,8 @@ pub(crate) struct Settings {
     pub advertise_rpc: String,
     /// Nodes of one zone may fail together; empty: it shares its zone with no other.
     pub zone: String,
+    /// The locale of the databases that a new cluster begins with.
+    pub locale: String,
     /// As the leader of meta, it looks for ranges to repair, split and move this often; 0: never.
     pub placement_every_ms: u64,
     /// The roles of this process.
@@ -148,6 +150,20 @@ impl std::fmt::Debug for Secret {
 pub(crate) struct SettingsError(String);
 
 impl Settings {
+    /// What `locale` names: one of the C library, or one of ICU as its collation is called.
+    pub(crate) fn first_locale(&self) -> Result<catalog::Locale, SettingsError> {
+        let name = self.locale.as_str();
+        let found = match name {
+            "C" | "POSIX" => Some(catalog::Locale::default()),
+            _ if name.ends_with("-x-icu") => catalog::Collation::built_in_named(name).map(|own| {
+                let libc = Some("C.UTF-8".to_owned());
+                catalog::Locale { collate: libc.clone(), ctype: libc, ..own.locale.clone() }
+            }),
+            _ => catalog::Locale::of_libc(name, name).ok(),
+        };
+        found.ok_or_else(|| SettingsError(format!("locale: \"{name}\" is not known")))
+    }
+
     /// Reads all sources. `environment` holds the environment variables of the process.
     pub(crate) fn load(
         args: &StartArgs,
@@ -264,6 +280,7 @@ impl Settings {
             return Err(SettingsError(format!("failpoint: \"{}\" is not known", self.failpoint)));
         }
 
+        self.first_locale()?;
         if self.zone.len() > 63 || self.zone.contains(|c: char| c.is_whitespace() || c.is_control())
         {
             return Err(SettingsError("zone must be one word of at most 63 bytes".into()));
@@ -363,6 +380,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("http_listen", "127.0.0.1:8080"),
     ("advertise_rpc", ""),
     ("zone", ""),
+    ("locale", "C"),
     ("placement_every_ms", "1000"),
     ("roles", "meta,shard,proxy"),
     ("join", ""),
@@ -448,6 +466,7 @@ fn flags(args: &StartArgs) -> Vec<(&'static str, String)> {
         ("advertise_rpc", args.advertise_rpc.clone()),
         ("tls_dir", args.tls_dir.as_ref().map(|p| p.display().to_string())),
         ("zone", args.zone.clone()),
+        ("locale", args.locale.clone()),
         ("roles", roles),
         ("join", args.join.as_ref().map(|join| join.join(","))),
     ]

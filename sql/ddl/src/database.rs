@@ -35,7 +35,7 @@ impl Ddl<'_> {
         let template = self.template_of(options)?;
         let header = Header::new(self.new_oid().await?, 0, name).owned_by(owner);
         let is_bare = template.as_ref().is_none_or(|template| self.is_bare(template));
-        let locale = locale_of(options, template.as_deref().filter(|_| !is_bare))?;
+        let locale = locale_of(options, template.as_deref(), is_bare)?;
         self.check_provider(&locale)?;
         let built_in =
             template.as_ref().map(|template| template.built_in.clone()).unwrap_or_default();
@@ -224,7 +224,11 @@ fn option_of<'o>(options: &'o [DatabaseOption], name: &str) -> Option<&'o str> {
 }
 
 /// What is not said is as in the template. A copy keeps the order of its indexes, so it cannot have another locale.
-fn locale_of(options: &[DatabaseOption], template: Option<&Database>) -> SqlResult<Locale> {
+fn locale_of(
+    options: &[DatabaseOption],
+    template: Option<&Database>,
+    is_bare: bool,
+) -> SqlResult<Locale> {
     let (given, before) = (
         |name| option_of(options, name),
         template.map(|own| own.locale.clone()).unwrap_or_default(),
@@ -239,9 +243,7 @@ fn locale_of(options: &[DatabaseOption], template: Option<&Database>) -> SqlResu
 
     let invalid = |message: String| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message);
     let locale = with_provider(options, libc, &before)?;
-    if template.is_some()
-        && (locale.order, locale.case_rules()) != (before.order, before.case_rules())
-    {
+    if !is_bare && (locale.order, locale.case_rules()) != (before.order, before.case_rules()) {
         let shown = |locale: &Locale| {
             locale.name().cloned().or(locale.collate.clone()).unwrap_or_else(|| "C".to_owned())
         };

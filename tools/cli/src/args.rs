@@ -113,6 +113,9 @@ pub struct StartArgs {
     /// Nodes of one zone may fail together, so replicas are kept in different ones.
     #[arg(long, value_name = "NAME")]
     pub zone: Option<String>,
+    /// The locale of a new cluster's databases, such as en_US.UTF-8 [default: C].
+    #[arg(long, value_name = "NAME")]
+    pub locale: Option<String>,
     /// The roles of this process: meta, shard, proxy, or reader [default: meta,shard,proxy].
     #[arg(long, value_name = "ROLES", value_delimiter = ',')]
     pub roles: Option<Vec<Role>>,

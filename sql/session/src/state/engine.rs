@@ -81,6 +81,8 @@ pub struct Engine {
     pub(crate) ddl_log: DdlLog,
     pub delegation: Delegation,
     pub joins: Arc<executor::parallel::Worker>,
+    /// That of the first databases, if this process sets up the cluster.
+    pub first_locale: OnceLock<catalog::Locale>,
     pub sort_peers: OnceLock<Arc<dyn SortPeers>>,
     jobs: Arc<Runner>,
     pub(crate) stores: OnceLock<Arc<dyn Stores>>,
@@ -111,6 +113,7 @@ impl Engine {
             delegation: Delegation::default(),
             joins: env.joins,
             stores: OnceLock::new(),
+            first_locale: OnceLock::new(),
             sort_peers: OnceLock::new(),
             nodes: OnceLock::new(),
             ended_counters: Mutex::default(),
@@ -147,7 +150,7 @@ impl Engine {
     /// Sets the catalog up on the first start of a cluster, and loads it. What DDL of an earlier
     /// life of the process has left behind is cleared away.
     pub async fn open(self: &Arc<Self>) -> SqlResult<()> {
-        let opened = self.catalog.open().await;
+        let opened = self.catalog.open(self.first_locale.get_or_init(Default::default)).await;
         opened.map_err(|error| errors::from_catalog(error, &self.catalog.current()))?;
         fence::release_of_earlier_life(self).await?;
         advisory::release_of_earlier_life(self).await?;
