@@ -95,22 +95,6 @@ impl Ddl<'_> {
         self.replace(&old, new).await
     }
 
-    /// An UPDATE of one row of `pg_database`; the command tag.
-    pub(super) async fn update_database(
-        &mut self,
-        name: &str,
-        option: &DatabaseOption,
-    ) -> SqlResult<String> {
-        if !self.view().is_superuser {
-            return Err(sql::access::denied("table", "pg_database"));
-        }
-        let exists = self.view().catalog.database_named(name).is_some();
-        if exists {
-            self.alter_database(name, std::slice::from_ref(option)).await?;
-        }
-        Ok(format!("UPDATE {}", u8::from(exists)))
-    }
-
     /// ALTER DATABASE with options.
     pub(super) async fn alter_database(
         &mut self,

@@ -10,6 +10,7 @@ mod alter_column;
 mod attached;
 mod build;
 mod cast;
+mod catalog_write;
 mod citext;
 mod collation;
 mod column_indexes;

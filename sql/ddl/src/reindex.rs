@@ -103,6 +103,16 @@ impl Ddl<'_> {
                 Box::pin(self.rebuild_index(table.oid, index.oid)).await?;
             }
         }
+
+        // Last, since concurrent rebuilds need a transaction without changes.
+        for index in table.indexes.iter().filter(is_meant) {
+            if index.is_marked_invalid || index.is_marked_unready {
+                let clear = |own: &mut Index| {
+                    (own.is_marked_invalid, own.is_marked_unready) = (false, false)
+                };
+                Box::pin(self.mark_index(table.oid, index.oid, clear)).await?;
+            }
+        }
         Ok(())
     }
 

@@ -2,8 +2,9 @@
 
 use super::Ddl;
 use grammar::Utility;
-use grammar::ast::{Dml, Ident, ObjectName, Statement};
+use grammar::ast::{Ident, ObjectName, Statement};
 use sql::common::names::fold;
+use sql::prepare::catalog_write::CatalogWrite;
 use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
@@ -13,9 +14,7 @@ impl Ddl<'_> {
             Statement::Utility(utility) => self.utility(utility).await,
             // SELECT INTO is the older form of CREATE TABLE AS.
             Statement::Query(query) => self.select_into(query).await,
-            Statement::Dml(dml) if let Dml::Update(update) = &**dml => {
-                Box::pin(self.update_constraints(update)).await
-            }
+            _ if let Some(write) = CatalogWrite::of(statement) => self.write_catalog(&write).await,
             other => Err(SqlError::not_supported(format!("{} is not supported", other.tag()))),
         }
     }
@@ -27,9 +26,6 @@ impl Ddl<'_> {
             Utility::CreateTableAs(create) => return self.create_table_as(create).await,
             Utility::CreateView(create) if create.materialized => {
                 return self.create_materialized_view(create).await;
-            }
-            Utility::UpdateDatabase { name, option } => {
-                return self.update_database(name, option).await;
             }
 
             Utility::CreateTable(create) => self.create_table(create).await?,

@@ -66,6 +66,9 @@ pub struct Index {
     pub is_replica_identity: bool,
     /// Its trigrams have all letters, not only those of ASCII. Since [`base::Version::UNICODE_KEYS`].
     pub has_unicode_trigrams: bool,
+    /// An UPDATE of `pg_index` has cleared `indisvalid`, or `indisready`. The entries stay complete.
+    pub is_marked_invalid: bool,
+    pub is_marked_unready: bool,
     pub unknown: UnknownFields,
 }
 record!(Index {
@@ -98,6 +101,8 @@ record!(Index {
     80: is_clustered,
     81: is_replica_identity,
     90: has_unicode_trigrams,
+    91: is_marked_invalid,
+    92: is_marked_unready,
 });
 
 /// `USING …` of CREATE INDEX.
@@ -253,7 +258,9 @@ wire_enum!(IndexState { Public = 1, WriteOnly = 2, DeleteOnly = 3, Incomplete = 
 impl Index {
     /// May reads use it?
     pub fn is_readable(&self) -> bool {
+        // Constraints are checked through their indexes, whatever the mark says.
         self.state == IndexState::Public
+            && (!self.is_marked_invalid || self.is_key() || self.is_exclusion())
     }
 
     /// False while it is built or dropped concurrently, and after that has failed: nothing may rely on it.

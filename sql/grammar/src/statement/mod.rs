@@ -39,9 +39,6 @@ const READERS: &[Reader] = &[
 
 /// Reads any statement.
 pub(crate) fn read(parser: &mut Parser<'_>) -> Parsed<Statement> {
-    if let Some(update) = utility::database::catalog_update(parser) {
-        return Ok(Statement::Utility(Box::new(update)));
-    }
     if let Some(dml) = write::read(parser)? {
         return Ok(Statement::Dml(dml));
     }

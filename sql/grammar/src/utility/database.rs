@@ -1,7 +1,6 @@
 //! CREATE, ALTER and DROP DATABASE.
 
 use super::Utility;
-use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
@@ -30,32 +29,6 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         parser.parenthesized_list(|parser| parser.need("force"))?;
     }
     Ok(Some(Utility::DropDatabase { name, if_exists, force }))
-}
-
-/// `UPDATE pg_catalog.pg_database SET datistemplate = false WHERE datname = 'x'`, by which `pg_dump --clean` makes a
-/// template droppable.
-pub(crate) fn catalog_update(parser: &mut Parser<'_>) -> Option<Utility> {
-    let words = [
-        (0, "update"),
-        (1, "pg_catalog"),
-        (3, "pg_database"),
-        (4, "set"),
-        (8, "where"),
-        (9, "datname"),
-    ];
-    let fits = words.iter().all(|(at, word)| parser.is_ahead(*at, word))
-        && [2, 6, 10].map(|at| parser.ahead(at)) == [&Token::Period, &Token::Eq, &Token::Eq]
-        && parser.is_end_ahead(12);
-    if !fits {
-        return None;
-    }
-
-    let columns = [("datistemplate", "is_template"), ("datallowconn", "allow_connections")];
-    let (_, option) = columns.into_iter().find(|(column, _)| parser.is_ahead(5, column))?;
-    let value = ["true", "false"].into_iter().find(|value| parser.is_ahead(7, value))?;
-    let Token::SingleQuotedString(name) = parser.ahead(11).clone() else { return None };
-    parser.skip(12);
-    Some(Utility::UpdateDatabase { name, option: (option.to_owned(), Some(value.to_owned())) })
 }
 
 fn create(parser: &mut Parser<'_>) -> Parsed<Utility> {

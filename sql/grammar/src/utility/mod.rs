@@ -147,8 +147,6 @@ pub enum Utility {
     OwnLargeObject { oid: u32, owner: RoleName },
     /// ALTER DATABASE with options.
     AlterDatabase { name: ObjectName, options: Vec<DatabaseOption> },
-    /// An UPDATE of `pg_database` that means an ALTER DATABASE.
-    UpdateDatabase { name: String, option: DatabaseOption },
     /// REFRESH MATERIALIZED VIEW; `with_data`: not WITH NO DATA.
     Refresh { name: ObjectName, is_concurrent: bool, with_data: bool },
     /// REINDEX.

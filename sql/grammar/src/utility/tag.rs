@@ -12,7 +12,6 @@ impl Utility {
             Utility::Vacuum(_) => "ANALYZE",
             Utility::AlterSequence { .. } | Utility::RenameSequence { .. } => "ALTER SEQUENCE",
             Utility::CreateDatabase { .. } => "CREATE DATABASE",
-            Utility::UpdateDatabase { .. } => "UPDATE",
             Utility::RenameDatabase { .. } | Utility::AlterDatabase { .. } => "ALTER DATABASE",
             Utility::DropDatabase { .. } => "DROP DATABASE",
             Utility::Refresh { .. } => "REFRESH MATERIALIZED VIEW",

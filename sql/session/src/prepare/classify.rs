@@ -1,6 +1,6 @@
 //! Which part of the session answers a statement.
 
-use super::constraint_update::constraint_update;
+use super::catalog_write::CatalogWrite;
 use crate::copy::creates_table;
 use grammar::ast::Statement;
 
@@ -28,7 +28,7 @@ pub(crate) fn classify(statement: &Statement) -> Class {
         Statement::Session(_) => Class::Session,
         // SELECT INTO makes a table.
         Statement::Query(query) if creates_table(&query.body) => Class::Ddl,
-        Statement::Dml(_) if constraint_update(statement).is_some() => Class::Ddl,
+        Statement::Dml(_) if CatalogWrite::of(statement).is_some() => Class::Ddl,
         Statement::Query(_) | Statement::Dml(_) | Statement::Call(_) | Statement::Explain(_) => {
             Class::Plan
         }

@@ -2,8 +2,8 @@
 
 mod audited;
 mod cached_plan;
+pub mod catalog_write;
 pub mod classify;
-pub mod constraint_update;
 pub mod executed;
 mod foreign_key_tables;
 pub(crate) mod leaf_plan;

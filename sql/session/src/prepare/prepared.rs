@@ -1,8 +1,8 @@
 //! Prepared statements: a text, its syntax tree, and the plan made from it for the catalog of the
 //! moment.
 
+use super::catalog_write::CatalogWrite;
 use super::classify::{Class, classify};
-use super::constraint_update::{constraint_update, updated_rows};
 use super::executed::explains_execute;
 use super::options::Source;
 use super::planning::{CachedPlan, PlannedStatement, Purpose, plan_statement};
@@ -373,7 +373,7 @@ pub(crate) fn inner_query(statement: &Statement) -> Option<ast::Statement> {
             if statement.class == Class::Ddl
                 && missing_parameter(Some(other), &statement.sql, 0).is_some() =>
         {
-            binder::filling_query(other).or_else(|| constraint_update(other).map(updated_rows))
+            binder::filling_query(other).or_else(|| CatalogWrite::of(other)?.query().ok())
         }
         _ => None,
     }

@@ -63,7 +63,7 @@ fn draft(changes: &CatalogChanges, base: &Arc<CatalogSnapshot>, oid: Oid) -> Opt
         && !changes.has_created(ty.oid)
         && let Some(committed) = types::labels_of(ty.oid)
     {
-        labels.iter_mut().for_each(|label| label.is_pending = !is_usable(label, &committed));
+        labels.iter_mut().for_each(|label| label.is_pending |= !is_usable(label, &committed));
     }
     Some(definition)
 }

@@ -43,8 +43,11 @@ source! {
         indimmediate => yes(!found.index().is_deferrable),
         indisclustered => yes(found.index().is_clustered),
         indisreplident => yes(found.index().is_replica_identity),
-        indisvalid => yes(found.index().is_readable() && !found.index().lacks_partitions),
-        indisready => yes(found.index().takes_entries()),
+        indisvalid => {
+            let index = found.index();
+            yes(index.is_readable() && !index.lacks_partitions && !index.is_marked_invalid)
+        },
+        indisready => yes(found.index().takes_entries() && !found.index().is_marked_unready),
         indislive => yes(true),
         indkey => {
             let number = |id| found.table.column(id).map_or(0, |column| column.attnum);

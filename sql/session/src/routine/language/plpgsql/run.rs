@@ -213,10 +213,7 @@ pub(super) fn columns_of(planned: &CachedPlan) -> Option<Columns> {
 /// How many rows CREATE TABLE … AS, or an UPDATE of the catalog, has written.
 fn written_rows(parsed: &ParsedStatement, tag: &str) -> Option<u64> {
     let is_write = matches!(parsed.ast, Statement::Dml(_))
-        || matches!(
-            parsed.ast.utility(),
-            Some(Utility::CreateTableAs(_) | Utility::UpdateDatabase { .. })
-        );
+        || matches!(parsed.ast.utility(), Some(Utility::CreateTableAs(_)));
     count_in(tag).filter(|_| is_write)
 }
 
