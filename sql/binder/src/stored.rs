@@ -185,8 +185,11 @@ fn varies(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Host(function, _) => function.volatility != Volatility::Immutable,
         ExprKind::Call(Callee::Function(function), args) => {
-            // COLLATE is a call that must not be folded, but it gives its argument.
-            !std::ptr::eq(*function, &functions::COLLATED)
+            // COLLATE is a call that must not be folded, but it gives its argument. The constructors of a user's range type
+            // count as stable only because shards lack them.
+            ![&functions::COLLATED, &functions::RANGE, &functions::MULTIRANGE]
+                .into_iter()
+                .any(|own| std::ptr::eq(*function, own))
                 && !is_immutable_function(function, &types(args))
         }
         ExprKind::Call(Callee::Operator(op), args) => !is_immutable_operator(op, &types(args)),

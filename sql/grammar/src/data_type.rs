@@ -5,6 +5,7 @@ use crate::ast::{
 };
 use crate::expr::precedence::keyword_of;
 use crate::ignored::note;
+use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
@@ -66,6 +67,10 @@ fn element_type(parser: &mut Parser<'_>) -> Parsed<DataType> {
     use TypeKeyword as K;
     let start = parser.index();
 
+    // There is one character set.
+    if parser.is_any_ahead(1, &["char", "character"]) {
+        parser.take("national");
+    }
     let (modifiers, keyword) = match keyword_of(&parser.next_token().token) {
         Keyword::SMALLINT => (Vec::new(), K::SmallInt),
         Keyword::INT => (Vec::new(), K::Int),
@@ -87,8 +92,10 @@ fn element_type(parser: &mut Parser<'_>) -> Parsed<DataType> {
 
         Keyword::BIT if parser.take("varying") => (precision(parser)?, K::BitVarying),
         Keyword::BIT => (precision(parser)?, K::Bit),
-        Keyword::CHAR if parser.take("varying") => (length(parser)?, K::CharVarying),
-        Keyword::CHAR => (length(parser)?, K::Char),
+        Keyword::CHAR | Keyword::NCHAR if parser.take("varying") => {
+            (length(parser)?, K::CharVarying)
+        }
+        Keyword::CHAR | Keyword::NCHAR => (length(parser)?, K::Char),
         Keyword::CHARACTER if parser.take("varying") => (length(parser)?, K::CharacterVarying),
         Keyword::CHARACTER => (length(parser)?, K::Character),
         Keyword::VARCHAR | Keyword::NVARCHAR => (length(parser)?, K::Varchar),

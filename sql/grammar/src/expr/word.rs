@@ -57,6 +57,14 @@ fn constant_of_type(parser: &mut Parser<'_>, keyword: Keyword) -> Parsed<Option<
         return interval(parser).map(Some);
     }
 
+    if keyword == Keyword::NATIONAL
+        && parser.is_any_ahead(1, &["char", "character"])
+        && is_string(parser.ahead(2))
+    {
+        parser.advance_token();
+        return constant_of_type(parser, Keyword::CHAR);
+    }
+
     // In front of a constant these types have the length of the text; a column has the length 1.
     let own_length = match keyword {
         Keyword::BIT => Some("bit"),
