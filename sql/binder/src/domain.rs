@@ -43,6 +43,7 @@ pub fn check_domain_value(
 ) -> SqlResult<()> {
     let row = std::slice::from_ref(value);
     for (name, condition) in conditions(domain)?.iter() {
+        let violation = || violation(type_oid, name, settings);
         let holds = match condition {
             // It was bound without a database, and so without its locale.
             Meaning::Plain(_, text)
@@ -51,12 +52,12 @@ pub fn check_domain_value(
                     && types::type_by_oid(types::base_oid(domain.base.oid))
                         .is_some_and(|info| info.collation != 0) =>
             {
-                names.0.domain_condition(domain.base, text, value)?
+                names.0.domain_condition(domain.base, text, value, &violation)?
             }
             Meaning::Plain(condition, _) => eval_row(condition, row, &Env::bare(settings))?,
             // Only the session can look up what the text names.
             Meaning::Text(text) => match &settings.names {
-                Some(names) => names.0.domain_condition(domain.base, text, value)?,
+                Some(names) => names.0.domain_condition(domain.base, text, value, &violation)?,
                 None => {
                     let message =
                         "the condition of the domain calls a function that is not known here";
@@ -67,10 +68,17 @@ pub fn check_domain_value(
 
         // NULL passes, as in every CHECK.
         if matches!(holds, Datum::Bool(false)) {
-            return Err(violation(type_oid, name, settings));
+            return Err(violation());
         }
     }
     Ok(())
+}
+
+/// True for a domain whose conditions call a user-defined function.
+pub(crate) fn calls_functions(type_oid: Oid) -> bool {
+    types::domain_of(type_oid).is_some_and(|domain| {
+        domain.checks.iter().any(|(_, text)| !grammar::References::of(text).functions.is_empty())
+    })
 }
 
 /// The error for a value that does not satisfy the constraint of this name.

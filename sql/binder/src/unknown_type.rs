@@ -98,6 +98,20 @@ impl Binder<'_> {
             settings.to_mut().reads_stored_value = true;
         }
 
+        // Their conditions may read tables, so a cached plan must not keep the answer.
+        if !is_checked
+            && !is_stored
+            && !self.is_kept()
+            && !self.checks_immutability
+            && types::has_part(to.oid, &crate::domain::calls_functions)
+        {
+            return Ok(cast_expr(
+                Expr::constant(Datum::Text(text.into()), SqlType::TEXT),
+                to,
+                true,
+            ));
+        }
+
         let input = self.reshaped_literal(text, to.oid, false)?;
         let value = match types::text::parse(parsed_as, &input, &settings) {
             // What the catalog keeps may call a label of an enum by a former name.

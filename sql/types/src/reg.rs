@@ -41,7 +41,13 @@ impl ObjectNames for Numerals {
         Some(object.to_string())
     }
 
-    fn domain_condition(&self, _: SqlType, _: &str, _: &Datum) -> SqlResult<Datum> {
+    fn domain_condition(
+        &self,
+        _: SqlType,
+        _: &str,
+        _: &Datum,
+        _: &dyn Fn() -> SqlError,
+    ) -> SqlResult<Datum> {
         Err(SqlError::internal("output checks no domain"))
     }
 }

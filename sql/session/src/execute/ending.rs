@@ -168,6 +168,9 @@ pub(super) async fn run_deferred(
         let deferred = std::mem::take(&mut transaction.deferred);
         Box::pin(referential::check(shared, transaction, deferred)).await?;
     }
+    if shared.domain_checks.has_any() {
+        super::domain_condition::settle(shared, transaction).await?;
+    }
     Ok(())
 }
 

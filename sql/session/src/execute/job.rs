@@ -138,6 +138,9 @@ pub(crate) async fn work(
         }
         Job::Command { statement, params } => {
             let tag = Box::pin(command(shared, transaction, statement, params, sink)).await?;
+            if shared.domain_checks.has_any() {
+                super::domain_condition::settle(shared, transaction).await?;
+            }
             Ok(JobResult::Tag(CommandTag::Text(tag)))
         }
     }

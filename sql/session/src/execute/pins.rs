@@ -201,6 +201,10 @@ pub async fn pin_to_read(
     table: Oid,
     lock: TableLock,
 ) -> SqlResult<()> {
+    if let Some(wants_tables) = &mut transaction.wants_tables {
+        *wants_tables = true;
+        return Err(SqlError::not_supported("this transaction reads no tables"));
+    }
     let is_own = transaction.changes.has_created(table);
 
     // No other session can lock a table that this one has made or locked, and none can change the past.

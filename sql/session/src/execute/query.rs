@@ -60,6 +60,10 @@ pub(crate) async fn run_plan(
         run.execution.recycle(batch);
     }
 
+    if shared.domain_checks.has_any() {
+        super::domain_condition::settle(shared, transaction).await?;
+    }
+
     // Deferred constraints are checked at the end of the transaction.
     put_off(shared, transaction, run.execution.take_deferred())?;
 
@@ -184,6 +188,9 @@ pub(crate) async fn next_rows_unchecked(
         prepare_write(shared, transaction, &run.planned).await?;
     }
     let batch = next_batch(shared, transaction, run).await?;
+    if shared.domain_checks.has_any() {
+        super::domain_condition::settle(shared, transaction).await?;
+    }
 
     match batch {
         Some(batch) => {

@@ -97,6 +97,10 @@ impl Reading {
                 }
                 (None, Access::Transaction(view)) => resume(transaction, run, view, wanted).await?,
             };
+            let shared = &run.planned.view.shared;
+            if shared.domain_checks.has_any() {
+                super::domain_condition::settle(shared, transaction).await?;
+            }
             Ok(batch.map(|batch| run.hand_out(&batch)).unwrap_or_default())
         })
     }

@@ -14,8 +14,14 @@ impl types::ObjectNames for StatementContext {
         Some(binder::resolve_reg_constant(self, reg_type, name))
     }
 
-    fn domain_condition(&self, base: SqlType, condition: &str, value: &Datum) -> SqlResult<Datum> {
-        crate::execute::domain_condition::holds(self, base, condition, value)
+    fn domain_condition(
+        &self,
+        base: SqlType,
+        condition: &str,
+        value: &Datum,
+        violation: &dyn Fn() -> types::SqlError,
+    ) -> SqlResult<Datum> {
+        crate::execute::domain_condition::holds(self, base, condition, value, violation)
     }
 
     fn has_locale(&self) -> bool {

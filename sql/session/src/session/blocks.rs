@@ -301,6 +301,7 @@ impl Session {
     #[inline(never)]
     pub(super) fn statement_failed(&mut self) -> BoxFuture<'_, ()> {
         (self.gateway.observation, self.gateway.replay) = (None, None);
+        self.shared.domain_checks.discard(0);
         Box::pin(async move {
             match std::mem::take(&mut self.state) {
                 State::Idle => self.shared.roll_back_settings(),

@@ -4,6 +4,7 @@ pub(crate) mod acting_owner;
 pub(crate) mod cancel;
 pub(crate) mod changed_rows;
 pub mod ddl_runner;
+pub(crate) mod domain_checks;
 pub(crate) mod engine;
 pub mod errors;
 pub mod guc;

@@ -86,6 +86,7 @@ pub struct SessionState {
     pub has_commit_actions: AtomicBool,
     /// How many functions are running, one called by the other.
     pub(crate) code_depth: AtomicU32,
+    pub(crate) domain_checks: super::domain_checks::PendingChecks,
     /// Bytes of its temporary files.
     pub(crate) temp_bytes: Arc<AtomicU64>,
     /// Types as its transaction has changed them.
@@ -318,6 +319,7 @@ impl SessionState {
             trigger_depth: AtomicU32::new(0),
             has_commit_actions: AtomicBool::new(false),
             code_depth: AtomicU32::new(0),
+            domain_checks: Default::default(),
             temp_bytes: Arc::default(),
             drafts: Drafts::default(),
             past: Mutex::default(),

@@ -71,6 +71,8 @@ pub struct Transaction {
     pub new_storages: Vec<u32>,
     /// Tables whose fence it has.
     pub fences: Fences,
+    /// Set if it may only compute the condition of a domain: whether a function has asked for a table.
+    pub(crate) wants_tables: Option<bool>,
     /// What deferred constraints have to say at its end.
     pub deferred: Deferred,
     /// The lines from which COPY has its keys, until these are checked.
@@ -181,6 +183,7 @@ impl Transaction {
             text_aliases: None,
             new_storages: Vec::new(),
             fences: Fences::new(shared.clone()),
+            wants_tables: None,
             deferred: Deferred::default(),
             copied_keys: None,
             has_garbage: false,

@@ -13,6 +13,7 @@ impl Transaction {
             changes_version: 0,
             text_aliases: None,
             copied_keys: None,
+            wants_tables: None,
             has_garbage: false,
             is_in_stable_function: false,
             unstarted_at: None,

@@ -63,8 +63,14 @@ pub trait ObjectNames: Send + Sync {
         None
     }
     /// Whether a condition of a domain holds for a value of the base type: an SQL text that names
-    /// functions of users.
-    fn domain_condition(&self, base: SqlType, condition: &str, value: &Datum) -> SqlResult<Datum>;
+    /// functions of users. If these read tables the answer is NULL, and the statement may fail later with `violation`.
+    fn domain_condition(
+        &self,
+        base: SqlType,
+        condition: &str,
+        value: &Datum,
+        violation: &dyn Fn() -> crate::SqlError,
+    ) -> SqlResult<Datum>;
     /// The name of the schema that a type is in.
     fn type_schema(&self, _type_oid: Oid) -> Option<String> {
         None

@@ -12,10 +12,15 @@ use types::{SqlError, SqlResult};
 impl Interpreter<'_> {
     /// A block whose errors are handled: what it has done is undone first.
     pub(super) async fn guarded(&mut self, block: &Block, handlers: &Handlers) -> SqlResult<Flow> {
+        self.settle_domains().await?;
+
         // After an error, everything is undone that the block has done since here.
         let savepoint = Savepoint::set(self.shared, self.transaction, String::new(), 0);
         self.transaction.guards += 1;
-        let result = self.steps(&block.body).await;
+        let mut result = self.steps(&block.body).await;
+        if result.is_ok() {
+            result = self.settle_domains().await.and(result);
+        }
         self.transaction.guards -= 1;
 
         let error = match result {
@@ -40,6 +45,9 @@ impl Interpreter<'_> {
             return Err(error);
         };
 
+        self.shared
+            .domain_checks
+            .discard(self.shared.code_depth.load(std::sync::atomic::Ordering::Relaxed));
         before_effect(self.shared, self.transaction).await?;
         savepoint.restore(self.shared, self.transaction).await?;
         self.shared.sequences.lock().expire_prefetches();
@@ -58,6 +66,14 @@ impl Interpreter<'_> {
         let result = self.steps(&handler.body).await;
         self.handled.pop();
         result
+    }
+
+    /// A violation belongs to the block in which the value was made.
+    async fn settle_domains(&mut self) -> SqlResult<()> {
+        if self.shared.domain_checks.has_any() {
+            crate::execute::domain_condition::settle(self.shared, self.transaction).await?;
+        }
+        Ok(())
     }
 
     /// Whether the whole statement of the client is to run again, at a fresh snapshot.

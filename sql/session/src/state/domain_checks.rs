@@ -1,0 +1,50 @@
+//! Values whose domains read tables, until their statement can check them.
+
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use types::{Datum, Oid, SqlError, SqlType};
+
+/// The values of a session that wait.
+#[derive(Default)]
+pub(crate) struct PendingChecks {
+    /// Spares each statement the lock.
+    has_any: AtomicBool,
+    pub(crate) checks: Mutex<Vec<PendingCheck>>,
+}
+
+pub(crate) struct PendingCheck {
+    /// Functions that the statement calls leave it alone, since their handlers could swallow the error.
+    pub(crate) code_depth: u32,
+    pub(crate) role: Oid,
+    pub(crate) base: SqlType,
+    pub(crate) condition: String,
+    pub(crate) violation: SqlError,
+    /// By their encodings.
+    pub(crate) values: BTreeMap<Vec<u8>, Datum>,
+}
+
+impl PendingChecks {
+    #[inline]
+    pub(crate) fn has_any(&self) -> bool {
+        self.has_any.load(Ordering::Relaxed)
+    }
+
+    /// Removes those of this depth of calls, and of deeper ones.
+    pub(crate) fn take(&self, code_depth: u32) -> Vec<PendingCheck> {
+        let mut checks = self.checks.lock();
+        let taken = checks.extract_if(.., |own| own.code_depth >= code_depth).collect();
+        self.has_any.store(!checks.is_empty(), Ordering::Relaxed);
+        taken
+    }
+
+    /// After an error, which undoes what has got the values.
+    pub(crate) fn discard(&self, code_depth: u32) {
+        self.take(code_depth);
+    }
+
+    pub(crate) fn add(&self, checks: Vec<PendingCheck>) {
+        self.checks.lock().extend(checks);
+        self.has_any.store(true, Ordering::Relaxed);
+    }
+}
