@@ -53,6 +53,7 @@ mod join_work;
 mod kept_directory;
 mod large_transactions;
 mod ledger;
+mod letters;
 mod life;
 mod loads;
 mod local_reads;

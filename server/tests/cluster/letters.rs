@@ -1,0 +1,83 @@
+//! The locale of a new cluster, and the letters that `citext` and trigram indexes know before and after an upgrade.
+
+use crate::common::{Cluster, rows, value};
+use crate::past::{failure, run};
+use crate::upgrade::wait_for_version;
+use tokio_postgres::Client;
+
+const SETUP: &str = "
+    CREATE EXTENSION citext; CREATE EXTENSION pg_trgm;
+    CREATE TABLE towns (name citext PRIMARY KEY); INSERT INTO towns VALUES ('Évry'), ('Київ');
+    CREATE TABLE visits (town citext REFERENCES towns); CREATE INDEX ON visits (town); INSERT INTO visits VALUES ('Évry');
+    CREATE TABLE words AS SELECT translate(left(md5(g::text), 9), '0123456789abcdef', 'абВГΣςσİıiéÉaB -') w FROM generate_series(1, 2000) g;
+    CREATE TABLE unindexed AS TABLE words;
+    CREATE INDEX by_trigrams ON words USING gin (w gin_trgm_ops); ANALYZE words";
+
+const OUTDATED: &str = "SELECT object_name || ' ' || problem FROM sharddb.check() ORDER BY 1";
+const EVRY: &str = "SELECT count(*) FROM towns JOIN visits ON town = name WHERE name = 'évry'";
+
+/// Whether a Cyrillic search uses the index, which must not change any answer.
+async fn searches_by_index(client: &Client) -> bool {
+    let texts = ["абв", "ВГа", "σσσ", "aéb", "ıiİ", "éi ", "б-а", "aba"];
+    for test in ["ILIKE '%#%'", "LIKE '%#%'", "ILIKE '#%'", "~* '#$'", "% '#аб'", "%> '#'"] {
+        for test in texts.map(|text| test.replace('#', text)) {
+            let count = |table| format!("(SELECT count(*) FROM {table} WHERE w {test})");
+            let same = format!("SELECT {} = {}", count("words"), count("unindexed"));
+            assert_eq!(value(client, &same).await, "t", "{test}");
+        }
+    }
+    let plan = rows(client, "EXPLAIN SELECT * FROM words WHERE w ILIKE '%абвг%'").await;
+    plan.concat().concat().contains("by_trigrams")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_cluster_takes_its_locale() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.restart_with(0, &[("SHARDDB_LOCALE", "en_US.UTF-8")]);
+    run(&cluster.client(0).await, "CREATE DATABASE plain").await;
+    cluster.roll(0, &[]).await;
+
+    let client = cluster.client(0).await;
+    assert_eq!(
+        rows(&client, "SELECT DISTINCT datcollate FROM pg_database").await,
+        [["en_US.UTF-8"]]
+    );
+    let sorted = "SELECT string_agg(n, ' ' ORDER BY n) FROM unnest('{Zoe,apple,Émile}'::text[]) n";
+    assert_eq!(value(&client, sorted).await, "apple Émile Zoe");
+
+    run(&client, SETUP).await;
+    assert_eq!(value(&client, EVRY).await, "1");
+    assert_eq!(failure(&client, "INSERT INTO towns VALUES ('київ')").await, "23505");
+    assert!(searches_by_index(&client).await);
+    assert!(rows(&client, OUTDATED).await.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn older_indexes_keep_their_rules_until_reindex() {
+    for locale in ["C.UTF-8", "de-x-icu"] {
+        let mut cluster = Cluster::plan(&[None]);
+        cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "7"), ("SHARDDB_LOCALE", locale)]);
+        run(&cluster.client(0).await, SETUP).await;
+        cluster.roll(0, &[("SHARDDB_UPGRADE_AFTER_S", "1")]).await;
+        wait_for_version(&cluster, base::Version::LATEST.0).await;
+
+        let (client, other) = (cluster.client(0).await, cluster.client(0).await);
+        let named = ["by_trigrams", "towns_pkey", "visits_town_idx"]
+            .map(|index| [format!("{index} outdated_index")]);
+        assert_eq!(rows(&client, OUTDATED).await, named);
+        assert!(!searches_by_index(&client).await);
+
+        // Duplicates fail the change, and leave all as it was.
+        run(&client, "INSERT INTO towns VALUES ('київ')").await;
+        assert_eq!(failure(&client, "REINDEX TABLE visits").await, "23505");
+        assert_eq!(value(&other, EVRY).await, "0");
+        run(&client, "DELETE FROM towns WHERE name = 'київ'").await;
+
+        run(&client, "REINDEX TABLE visits").await;
+        run(&client, "REINDEX INDEX CONCURRENTLY by_trigrams").await;
+        assert_eq!(value(&other, EVRY).await, "1");
+        assert_eq!(failure(&other, "INSERT INTO towns VALUES ('київ')").await, "23505");
+        assert!(searches_by_index(&other).await);
+        assert!(rows(&other, OUTDATED).await.is_empty());
+    }
+}
