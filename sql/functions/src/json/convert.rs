@@ -59,7 +59,8 @@ pub(super) fn is_text(ty: SqlType) -> bool {
         return false;
     }
     let ty = types::base_oid(ty.oid);
-    matches!(ty, oid::MONEY | oid::PG_LSN | oid::XID8) || types::range_of(ty).is_some()
+    matches!(ty, oid::MONEY | oid::PG_LSN | oid::XID8 | oid::EAN13..=oid::UPC)
+        || types::range_of(ty).is_some()
 }
 
 /// Moments are written in ISO 8601 whatever the session's style.
