@@ -102,6 +102,7 @@ impl Binder<'_> {
         let ids =
             columns[..shown.len()].iter().map(|(column, _)| *column).chain([oid, key]).collect();
         let mut scan = Get { row_key: Some(key), ..self.table_scan(&table, &table.name, columns)? };
+        scan.parent_alias = Some(get.alias.clone());
         if table.is_partitioned() {
             self.leave_unexpanded(&mut scan, false)?;
         }

@@ -34,7 +34,7 @@ fn scan_options(get: &Get, options: &Arc<PlanOptions>, catalog: &dyn CatalogView
     };
     for (at, hint) in options.hints.iter().enumerate() {
         let HintKind::Scan { table, allowed, indexes, is_regexp } = &hint.kind else { continue };
-        if *table != get.alias {
+        if table != alias(get) {
             continue;
         }
         let is_meant = |name: &str| {
@@ -93,11 +93,15 @@ pub(crate) fn options_of<'a>(
     Some(&rels.into_iter().find_map(first_table)?.options.as_ref()?.statement)
 }
 
+fn alias(get: &Get) -> &str {
+    get.parent_alias.as_ref().unwrap_or(&get.alias)
+}
+
 pub(crate) fn aliases(rel: &LogicalPlan) -> Aliases {
     let mut out = Aliases::new();
     rel.visit(&mut |rel| {
         out.extend(match rel {
-            LogicalPlan::Get(get) => Some(get.alias.clone()),
+            LogicalPlan::Get(get) => Some(alias(get).to_owned()),
             LogicalPlan::Function(scan) => Some(scan.alias.clone()),
             LogicalPlan::CteRef { name, .. } => Some(name.clone()),
             _ => None,

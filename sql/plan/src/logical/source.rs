@@ -21,6 +21,8 @@ pub struct Get {
     pub table: Arc<Table>,
     /// Its name in the query.
     pub alias: String,
+    /// For a partition or a child: the name in the query of the table that stands for it.
+    pub parent_alias: Option<String>,
     /// Columns by position in the table's descriptor.
     pub columns: Vec<(ColId, usize)>,
     /// What is true of the rows in partial indexes, by the numbers of these.
@@ -82,6 +84,7 @@ impl Get {
             table,
             alias,
             columns,
+            parent_alias: None,
             predicates: Vec::new(),
             unproven: Vec::new(),
             proven: Vec::new(),
