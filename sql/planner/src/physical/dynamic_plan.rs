@@ -8,7 +8,7 @@ use super::restrictions::column_of;
 use super::set_op::union_all;
 use super::{NeededColumns, PhysicalPlanner};
 use base::codec::KeyReader;
-use plan::expr::{Expr, ExprKind, turned};
+use plan::expr::{ColId, Expr, ExprKind, turned};
 use plan::logical::{Get, LogicalPlan};
 use plan::physical::PhysicalPlan;
 use plan::volatility::is_pure;
@@ -49,21 +49,29 @@ impl PhysicalPlanner<'_> {
         Some((test, self.pipeline_within(UNDERESTIMATE, rel, rows, needed)?.0))
     }
 
-    /// Gives the rows of the first plan if a test holds, and else those of the second.
+    /// Lowers the [`choice`] between two limits.
     pub(super) fn dynamic_plan(
         &mut self,
         test: Expr,
-        [first, second]: [LogicalPlan; 2],
+        both: [LogicalPlan; 2],
         needed: &NeededColumns,
     ) -> SqlResult<PhysicalPlan> {
-        let (arg, columns) = (Box::new(test.clone()), first.columns());
-        let fails = Expr::new(ExprKind::IsBool { arg, value: true, negated: true }, SqlType::BOOL);
-
+        let columns = both[0].columns();
         self.is_in_dynamic_plan = true;
-        let both = self.rel(union_all(first.filter(test), second.filter(fails), &columns), needed);
+        let lowered = self.rel(choice(test, both, &columns), needed);
         self.is_in_dynamic_plan = false;
-        both
+        lowered
     }
+}
+
+/// The rows of the first plan if a test holds, and else those of the second.
+pub(super) fn choice(
+    test: Expr,
+    [first, second]: [LogicalPlan; 2],
+    columns: &[ColId],
+) -> LogicalPlan {
+    let fails = ExprKind::IsBool { arg: Box::new(test.clone()), value: true, negated: true };
+    union_all(first.filter(test), second.filter(Expr::new(fails, SqlType::BOOL)), columns)
 }
 
 /// The computed bounds among these conditions, with quantiles in the place of their columns.

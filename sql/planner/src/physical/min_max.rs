@@ -9,6 +9,7 @@
 //! It does not hold beside other aggregates or groups, nor over rows that differ each time they are read.
 
 use super::cost::columns_read;
+use super::dynamic_plan::choice;
 use super::restrictions::column_of;
 use super::set_op::union_all;
 use super::{NeededColumns, PhysicalPlanner};
@@ -40,25 +41,28 @@ impl PhysicalPlanner<'_> {
             calls.iter().map(|(_, call)| self.end_of(call).filter(|key| key.expr.reads_only(&own)));
         let keys: Vec<SortKey> = keys.collect::<Option<_>>().filter(|_| is_pure(input))?;
 
-        let (mut ends, mut cost) = (Vec::new(), 0.0);
-        for key in keys {
+        let sorts = keys.into_iter().map(|key| {
             let is_present =
                 Expr::new(ExprKind::IsNull(Box::new(key.expr.clone()), true), SqlType::BOOL);
             let input = Box::new(restrict(input.clone(), vec![is_present]));
-            let sorted = LogicalPlan::Sort { input, keys: vec![key] };
-            let (sorted, own) = match self.pipeline_for(&sorted, 1.0, needed) {
-                Some(found) => found,
-                None => self.dynamic_pipeline(&sorted, 1.0, needed).map(|_| (sorted, 0.0))?,
-            };
-            let limit = Some(Expr::constant(Datum::Int8(1), SqlType::INT8));
-            ends.push(LogicalPlan::Limit { input: Box::new(sorted), limit, offset: None, ties: 0 });
-            cost += own;
+            LogicalPlan::Sort { input, keys: vec![key] }
+        });
+        let (sorts, columns) = (Vec::from_iter(sorts), Vec::from_iter(needed.iter().copied()));
+
+        let found: Option<(Vec<LogicalPlan>, Vec<f64>)> =
+            sorts.iter().map(|sort| self.pipeline_for(sort, 1.0, needed)).collect();
+        if let Some((pipelines, costs)) = found
+            && costs.iter().sum::<f64>() < self.cost(input, &columns_read(input, needed))
+        {
+            return first_rows(pipelines, &columns);
         }
 
-        let columns: Vec<ColId> = needed.iter().copied().collect();
-        let both = |left, right| union_all(left, right, &columns);
-        let is_cheaper = cost < self.cost(input, &columns_read(input, needed));
-        ends.into_iter().reduce(both).filter(|_| is_cheaper)
+        // All sorts have the same bounds, and so the same test.
+        let (mut tests, pipelines): (Vec<Expr>, Vec<LogicalPlan>) = sorts
+            .iter()
+            .map(|sort| self.dynamic_pipeline(sort, 1.0, needed))
+            .collect::<Option<_>>()?;
+        Some(choice(tests.pop()?, [first_rows(pipelines, &columns)?, input.clone()], &columns))
     }
 
     /// The order in which the first row has the result of a call.
@@ -86,4 +90,13 @@ impl PhysicalPlanner<'_> {
             rules,
         })
     }
+}
+
+/// The first row of each plan.
+fn first_rows(plans: Vec<LogicalPlan>, columns: &[ColId]) -> Option<LogicalPlan> {
+    let firsts = plans.into_iter().map(|plan| {
+        let limit = Some(Expr::constant(Datum::Int8(1), SqlType::INT8));
+        LogicalPlan::Limit { input: Box::new(plan), limit, offset: None, ties: 0 }
+    });
+    firsts.reduce(|left, right| union_all(left, right, columns))
 }
