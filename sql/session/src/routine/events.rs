@@ -14,6 +14,9 @@ use crate::transaction::Transaction;
 use catalog::{
     CatalogSnapshot, DdlEvent, DependencyKind, Descriptor, EventTrigger, Object, Oid, Schema, Table,
 };
+use grammar::Utility;
+use grammar::ast::Statement;
+use grammar::utility::grant::{GrantKind, GrantTarget};
 use std::sync::Arc;
 use types::{Array, Datum, Record, RowType, SqlError, SqlResult, oid, sqlstate};
 
@@ -68,6 +71,7 @@ impl Watch {
         self,
         shared: &Arc<SessionState>,
         tx: &mut Transaction,
+        statement: &Statement,
         tag: &str,
     ) -> SqlResult<Vec<DdlObject>> {
         let Watch { triggers, before } = self;
@@ -81,9 +85,11 @@ impl Watch {
         changed.extend(std::mem::take(&mut tx.changed_apart));
         let named = tx.named_drops.take().unwrap_or_default();
         let dropped = dropped(&before, &after, &changed, &named);
+        let mut commands = commands(&before, &after, &changed, tag);
+        commands.extend(privilege_rows(statement));
         let happened = |event| EventTriggerState {
             event,
-            commands: commands(&before, &after, &changed, tag),
+            commands: commands.clone(),
             dropped: dropped.clone(),
         };
 
@@ -226,7 +232,7 @@ fn commands(
 ) -> Vec<Vec<Datum>> {
     // Privileges are told without the objects.
     if ["GRANT", "REVOKE", "ALTER DEFAULT PRIVILEGES"].contains(&tag) {
-        return vec![privileges_row(tag)];
+        return Vec::new();
     }
 
     if tag == REINDEX {
@@ -250,23 +256,76 @@ fn commands(
     let mut out = creations(after, &new, tag);
 
     // Of what was changed, the first one is what the command is about: the others follow from that.
-    if let (true, Some(object)) = (new.is_empty(), old.first()) {
+    if let (true, Some(object)) = (new.is_empty() || tag == "ALTER TABLE", old.first()) {
         let graph = Graph::new(&after.catalog);
-        let part = new_part(before, object).filter(|part| graph.owner(*part).is_some());
-        let whole = address_of(object);
-        let part = part.filter(|_| tag.starts_with("CREATE"));
-        out.extend(row_of(after, part.unwrap_or(whole), tag));
+        let part = match tag.starts_with("CREATE") {
+            true => new_part(before, object).filter(|part| graph.owner(*part).is_some()),
+            false => altered_part(before, object, tag),
+        };
+        out.extend(row_of(after, part.unwrap_or(address_of(object)), tag));
     }
     out
 }
 
+/// The column that was renamed or commented on, or the index that a command is about.
+fn altered_part(before: &StatementContext, object: &Descriptor, tag: &str) -> Option<Address> {
+    let (Descriptor::Table(new), old) = (object, before.catalog.table(object.oid())?) else {
+        return None;
+    };
+    let column = new.visible_columns().find(|own| {
+        old.column(own.id).is_some_and(|was| (&was.name, &was.comment) != (&own.name, &own.comment))
+    });
+    let index = new
+        .indexes
+        .iter()
+        .find(|own| matches!(tag, "ALTER INDEX" | "COMMENT") && !old.indexes.contains(own));
+    column
+        .map(|own| Address::column(new.oid, own.attnum))
+        .or(index.map(|own| Address::new(RELATION, own.oid)))
+}
+
 /// PostgreSQL tells the kind of the objects here, but not which ones they are.
-fn privileges_row(tag: &str) -> Vec<Datum> {
-    let kind = if tag.starts_with("ALTER") { "TABLES" } else { "TABLE" };
-    let nothing = || Datum::Null;
-    let row = vec![nothing(), nothing(), nothing(), text(tag), text(kind)];
-    let rest = [nothing(), nothing(), Datum::Bool(false), nothing()];
-    row.into_iter().chain(rest).collect()
+fn privilege_rows(statement: &Statement) -> Vec<Vec<Datum>> {
+    let commands = match statement.utility() {
+        Some(Utility::CreateSchema { elements, .. }) => elements.as_slice(),
+        other => other.map(std::slice::from_ref).unwrap_or_default(),
+    };
+    let row = |command: &Utility| {
+        let Utility::Grant(grant) = command else { return None };
+        let mut row = vec![Datum::Null; 3];
+        row.extend([text(grant.tag()), text(granted_kind(&grant.on)?)]);
+        row.extend([Datum::Null, Datum::Null, Datum::Bool(false), Datum::Null]);
+        Some(row)
+    };
+    commands.iter().filter_map(row).collect()
+}
+
+/// `None` for objects that belong to no database.
+fn granted_kind(target: &GrantTarget) -> Option<String> {
+    let (kind, plural) = match target {
+        GrantTarget::Objects(kind, _)
+        | GrantTarget::Functions(kind, _)
+        | GrantTarget::AllIn(kind, _) => (*kind, ""),
+        GrantTarget::LargeObjects(_) => (GrantKind::LargeObject, ""),
+        GrantTarget::Future { kind, .. } => (*kind, "S"),
+    };
+
+    let name = match kind {
+        GrantKind::Table => "TABLE",
+        GrantKind::Sequence => "SEQUENCE",
+        GrantKind::Schema => "SCHEMA",
+        GrantKind::Function => "FUNCTION",
+        GrantKind::Procedure => "PROCEDURE",
+        GrantKind::Routine => "ROUTINE",
+        GrantKind::Type => "TYPE",
+        GrantKind::Domain => "DOMAIN",
+        GrantKind::Language => "LANGUAGE",
+        GrantKind::ForeignDataWrapper => "FOREIGN DATA WRAPPER",
+        GrantKind::ForeignServer => "FOREIGN SERVER",
+        GrantKind::LargeObject => "LARGE OBJECT",
+        GrantKind::Database | GrantKind::Tablespace | GrantKind::Parameter => return None,
+    };
+    Some(format!("{name}{plural}"))
 }
 
 fn row_of(view: &StatementContext, address: Address, tag: &str) -> Option<Vec<Datum>> {
@@ -410,7 +469,7 @@ fn lost_parts(graph: &Graph, object: &Descriptor, after: &CatalogSnapshot) -> Ve
 fn lost_columns(old: &Table, new: &Table) -> Vec<Address> {
     // A dropped column keeps its place in the table, because stored rows may still have its value.
     let is_kept = |attnum| new.columns.iter().any(|c| c.attnum == attnum && !c.is_dropped);
-    let lost = old.columns.iter().filter(|column| !column.is_dropped && !is_kept(column.attnum));
+    let lost = old.columns.iter().filter(|column| column.is_visible() && !is_kept(column.attnum));
     lost.map(|column| Address::column(old.oid, column.attnum)).collect()
 }
 

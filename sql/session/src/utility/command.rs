@@ -105,7 +105,7 @@ impl Command<'_> {
 
             // Event triggers for the end of a command run only after its success.
             let objects = match watch {
-                Some(watch) => watch.finish(shared, tx, &tag).await?,
+                Some(watch) => watch.finish(shared, tx, self.0, &tag).await?,
                 None => Vec::new(),
             };
             if !is_block {
