@@ -95,7 +95,8 @@ async fn neither_delegation_nor_a_retry_repeats_a_line() {
         expected.push(format!("SESSION,{number},1,WRITE,MERGE,,,{merge},<none>{count}"));
     }
 
-    let retries = "SELECT sum(retries) >= 3 FROM sharddb.statements WHERE query LIKE 'MERGE%'";
+    let retries =
+        "SELECT max(retries) >= 3 FROM sharddb.statement_windows WHERE query LIKE 'MERGE%'";
     assert_eq!(value(&client, retries).await, "t");
     assert_eq!([0, 1, 2].map(|node| lines(&cluster, node)), [Vec::new(), expected, Vec::new()]);
 }
@@ -136,6 +137,13 @@ async fn a_role_cannot_escape_its_audit() {
         rows(&ann, statement).await;
         assert!(lines(&cluster, 0).len() > before, "{statement}");
     }
+
+    let tables = "CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int REFERENCES parent ON DELETE CASCADE);
+        GRANT DELETE ON child TO auditor; INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1)";
+    rows(&ann, tables).await;
+    rows(&ann, "DELETE FROM parent").await;
+    let last = lines(&cluster, 0).pop().expect("a line");
+    assert!(last.contains("WRITE,DELETE,TABLE,public.child,DELETE FROM parent"), "{last}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -37,8 +37,9 @@ pub(crate) fn log_command(shared: &SessionState, command: &Statement, objects: &
         entry.add(class, &tag, None);
     } else {
         for object in objects {
+            // CREATE SCHEMA may contain GRANT.
             entry.add(
-                class,
+                class_of(command, &object.command),
                 &object.command,
                 Some((&object.kind.to_uppercase(), &object.identity)),
             );

@@ -8,6 +8,7 @@ use crate::state::guc::AuditClass;
 use bytestring::ByteString;
 use catalog::acl::right;
 use catalog::{AclItem, CatalogSnapshot, Descriptor, Oid, PG_CATALOG, Through};
+use executor::{Action, Change};
 use plan::Access;
 
 /// What a plan was made of.
@@ -71,6 +72,20 @@ pub(crate) fn query_entry(
 
 pub(crate) fn log_copy_from(view: &StatementContext, needs: &RequiredPrivileges) {
     if let Some(entry) = query_entry(view, None, (AuditClass::Write, "COPY"), needs) {
+        entry.log(&view.shared);
+    }
+}
+
+/// The action of a foreign key writes without any privilege.
+pub(crate) fn log_referential_action(view: &StatementContext, cause: &Action<'_>) {
+    let access = Access {
+        relation: cause.child.oid,
+        privileges: if cause.change == Change::Delete { right::DELETE } else { right::UPDATE },
+        updated: cause.set.iter().filter_map(|id| cause.child.position(*id)).collect(),
+        ..Access::default()
+    };
+    let (command, needs) = (action(&access), RequiredPrivileges::new(vec![access], Vec::new()));
+    if let Some(entry) = query_entry(view, None, command, &needs) {
         entry.log(&view.shared);
     }
 }

@@ -239,6 +239,9 @@ impl Host for StatementContext {
     }
 
     fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>> {
+        if self.is_audited {
+            crate::audit::log_referential_action(self, action);
+        }
         referential::plan_action(self, action)
     }
 

@@ -281,6 +281,7 @@ impl Interpreter<'_> {
         // If this fails, the query is planned as it is written, and reports its errors then.
         let planned =
             plan_in_code(&view, &statement, &sql.query(), &in_sight, &self.settings).ok()?;
+        let planned = planned.with_origin(audit::Origin::Statement((&*sql.text).into()));
 
         let prepared = Prepared {
             planned: planned.statement().clone(),
