@@ -17,7 +17,7 @@ const TABLES: &str = "
 
 /// DDL that moves the rows of a table.
 const MOVES: [(&str, &str); 8] = [
-    ("t", "CREATE INDEX ON t (lower(w))"),
+    ("t", "CREATE INDEX ON t (to_tsvector('simple', w))"),
     ("t", "ALTER TABLE t ALTER v TYPE text"),
     ("t", "DROP TABLE t"),
     (
@@ -25,7 +25,7 @@ const MOVES: [(&str, &str); 8] = [
         "CREATE TABLE next AS TABLE t; ALTER TABLE t RENAME TO last; ALTER TABLE next RENAME TO t",
     ),
     ("heap", "ALTER TABLE heap ADD PRIMARY KEY (id)"),
-    ("whole", "ALTER TABLE whole ADD r float8; CREATE INDEX ON low (lower(w))"),
+    ("whole", "ALTER TABLE whole ADD r float8; CREATE INDEX ON low (to_tsvector('simple', w))"),
     ("whole", "ALTER TABLE whole DETACH PARTITION low"),
     ("whole", "DROP TABLE low"),
 ];
@@ -85,7 +85,7 @@ async fn serializable_does_not_commit_on_reads_of_abandoned_storage() {
     let begin =
         "BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO heap SELECT count(*) FROM t WHERE w = 'y'";
     for end in ["COMMIT", "PREPARE TRANSACTION 'p'"] {
-        for ddl in ["DROP INDEX t_w", "CREATE INDEX ON t (lower(w))"] {
+        for ddl in ["DROP INDEX t_w", "CREATE INDEX ON t (to_tsvector('simple', w))"] {
             run(&other, TABLES).await;
             run(&writer, begin).await;
             run(&other, ddl).await;
@@ -94,7 +94,8 @@ async fn serializable_does_not_commit_on_reads_of_abandoned_storage() {
     }
 
     // DDL that abandons nothing is no conflict, nor is DDL that is still under way.
-    for ddl in ["ALTER TABLE t ADD n int; CREATE INDEX ON t (v)", "BEGIN; DROP INDEX t_w"] {
+    for ddl in ["ALTER TABLE t ADD n int; CREATE INDEX ON t (v, lower(w))", "BEGIN; DROP INDEX t_w"]
+    {
         run(&writer, begin).await;
         run(&other, ddl).await;
         run(&writer, "COMMIT").await;
