@@ -4,7 +4,7 @@ use futures::FutureExt;
 use futures::channel::oneshot::{Receiver, Sender, channel};
 use futures::future::Shared;
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 /// Ready once its queue is woken. Dropping it leaves the queue.
 pub type Wakeup = Shared<Receiver<()>>;
@@ -33,23 +33,18 @@ impl WaitQueue {
 }
 
 /// Lets one session poll for all that wait for the same thing.
-pub struct Pollers<K>(Mutex<BTreeMap<K, WaitQueue>>);
+pub struct Pollers<K>(Mutex<BTreeSet<K>>);
 
 impl<K> Default for Pollers<K> {
     fn default() -> Pollers<K> {
-        Pollers(Mutex::new(BTreeMap::new()))
+        Pollers(Mutex::new(BTreeSet::new()))
     }
 }
 
 impl<K: Ord + Copy> Pollers<K> {
-    /// Makes the caller the poller. If another is, the error is ready once that one stops.
-    pub fn elect(&self, key: K) -> Result<Poller<'_, K>, Wakeup> {
-        let mut queues = self.0.lock();
-        if let Some(queue) = queues.get(&key) {
-            return Err(queue.wait());
-        }
-        queues.insert(key, WaitQueue::default());
-        Ok(Poller { all: self, key })
+    /// Makes the caller the poller, unless another is.
+    pub fn elect(&self, key: K) -> Option<Poller<'_, K>> {
+        if self.0.lock().insert(key) { Some(Poller { all: self, key }) } else { None }
     }
 }
 

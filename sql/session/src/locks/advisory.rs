@@ -10,10 +10,9 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::info::AwaitedLock;
 use base::meta_api::{LEASE_DURATION, LeaseEpoch};
-use base::session_wait::SessionId;
 use base::zoo::Bug;
+use catalog::CatalogError;
 use catalog::advisory::{self, AdvisoryKey, Attempt, Grant};
-use catalog::{CatalogError, Poller};
 use futures::future::{Either, select};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::pin::pin;
@@ -315,9 +314,8 @@ async fn take_when_free(shared: &Arc<SessionState>, request: Request) -> SqlResu
     // `pg_locks` shows the wait until this is dropped.
     let mut shown = None;
     let mut cycle_until = None;
-    let mut poller: Option<Poller<'_, (HeldLock, SessionId)>> = None;
+    let mut queued = None;
 
-    // Sessions do not stand in a queue: each looks again until the lock is free.
     loop {
         let attempt = advisory::take(engine.catalog(), owner, key, is_shared).await;
         let (holder, freed) = match attempt.map_err(|error| to_sql(engine, error)) {
@@ -331,11 +329,26 @@ async fn take_when_free(shared: &Arc<SessionState>, request: Request) -> SqlResu
             Err(error) => return Err(error),
         };
 
-        let awaited = ((key, is_shared), (holder.node, holder.session));
-        poller.take_if(|own| own.key != awaited);
         shown.get_or_insert_with(|| {
             shared.transaction.wait_for(AwaitedLock::Advisory { key, is_shared })
         });
+
+        // A session that has the lock in its other strength is what the queue waits for.
+        let is_holder = shared.transaction.advisory.lock().held.contains_key(&(key, !is_shared));
+        if queued.is_none() && !is_holder {
+            let (entry, turn) =
+                engine.fence_waits().advisory_queues.join((key, is_shared), shared.session_id);
+            queued = Some(entry);
+            if let Some(mut turn) = turn {
+                while let Either::Right(_) =
+                    select(&mut turn, engine.clock().sleep(LOOK_AFTER)).await
+                {
+                    check_deadlock(engine, shared.session_id).await?;
+                }
+                next_check = engine.clock().now() + LOOK_AFTER;
+                continue;
+            }
+        }
 
         // The holder waits for this session. That is a deadlock if it lasts: the holder may have been woken already.
         let _waiting = match engine.fence_waits().waiting(owner, holder) {
@@ -350,35 +363,15 @@ async fn take_when_free(shared: &Arc<SessionState>, request: Request) -> SqlResu
             }
         };
         cycle_until = None;
-
-        // Another node does not tell when it frees a lock. One session asks it, and wakes the others when the answer changes.
-        let mut wakeup = freed;
-        if wakeup.is_none() {
-            if poller.is_none() {
-                match engine.fence_waits().advisory_pollers.elect(awaited) {
-                    Ok(elected) => poller = Some(elected),
-                    Err(resigned) => wakeup = Some(resigned),
-                }
-            }
-            engine.clock().sleep(pause).await;
-            pause = (pause * 2).min(POLL_MAX);
+        if engine.clock().now() >= next_check {
+            next_check = engine.clock().now() + LOOK_AFTER;
+            check_deadlock(engine, shared.session_id).await?;
         }
 
-        loop {
-            if engine.clock().now() >= next_check {
-                next_check = engine.clock().now() + LOOK_AFTER;
-                check_deadlock(engine, shared.session_id).await?;
-            }
-            let Some(wakeup) = wakeup.as_mut() else { break };
-            let timer = engine.clock().sleep(next_check.since(engine.clock().now()));
-            if let Either::Left(_) = select(wakeup, timer).await {
-                break;
-            }
-
-            // Of several holders of a shared lock, a later one may be the one that waits for this session.
-            if holder.node == owner.node && !is_shared {
-                break;
-            }
+        match freed {
+            Some(freed) => drop(select(freed, engine.clock().sleep(LOOK_AFTER)).await),
+            None => engine.clock().sleep(pause).await,
         }
+        pause = (pause * 2).min(POLL_MAX);
     }
 }

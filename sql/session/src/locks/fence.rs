@@ -1,6 +1,6 @@
 //! The fences ([`catalog::fence`]) that a transaction holds, their release, and who waits for whose.
 
-use super::advisory::HeldLock;
+use super::advisory_queue::AdvisoryQueues;
 use crate::state::engine::Engine;
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
@@ -343,8 +343,7 @@ pub(crate) struct FenceWaits {
     by_session: parking_lot::Mutex<BTreeMap<u64, FenceOwner>>,
     /// Who checks that the owner of a table's fence is still there.
     pub(super) owner_pollers: catalog::Pollers<(Oid, SessionId)>,
-    /// Who asks another node whether its session still holds an advisory lock.
-    pub(super) advisory_pollers: catalog::Pollers<(HeldLock, SessionId)>,
+    pub(super) advisory_queues: AdvisoryQueues,
     pub(super) graph: super::deadlock::CachedGraph,
 }
 
@@ -370,6 +369,8 @@ impl FenceWaits {
 
     /// The session for whose fence or advisory lock a session waits.
     pub(crate) fn awaited_by(&self, session: u64) -> Option<FenceOwner> {
+        // All sessions of a queue wait for the same holder.
+        let session = self.advisory_queues.head_for(session).unwrap_or(session);
         self.by_session.lock().get(&session).copied()
     }
 

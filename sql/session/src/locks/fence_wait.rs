@@ -204,7 +204,7 @@ impl<'a> FenceWaiter<'a> {
         let shared: &'a Arc<SessionState> = self.shared;
         if self.poller.is_none() {
             let pollers = &shared.engine.fence_waits().owner_pollers;
-            self.poller = pollers.elect((table, (owner.node, owner.session))).ok();
+            self.poller = pollers.elect((table, (owner.node, owner.session)));
         }
         self.poller.is_some()
     }
