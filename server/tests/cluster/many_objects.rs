@@ -21,7 +21,8 @@ async fn ranges_of(client: &Client, index: &str) -> u32 {
 
 #[tokio::test]
 async fn an_index_is_aligned_once_it_has_rows() {
-    let cluster = Cluster::start(1).await;
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.nodes[0].spawn_with(&[crate::placement::PLACES]);
     let client = cluster.client(0).await;
     run(
         &client,
