@@ -97,14 +97,17 @@ impl SessionState {
 }
 
 pub(super) async fn reports(engine: &Engine, with_locks: bool) -> Vec<SessionReport> {
+    let sessions = engine.sessions_and_shadows();
+    if !with_locks {
+        return sessions.iter().map(|session| report(engine, session)).collect();
+    }
+
     let report = async |session: std::sync::Arc<SessionInfo>| {
         let mut report = report(engine, &session);
-        if with_locks {
-            report.locks = locks(engine, &session).await;
-        }
+        report.locks = locks(engine, &session).await;
         report
     };
-    futures::future::join_all(engine.sessions_and_shadows().into_iter().map(report)).await
+    futures::future::join_all(sessions.into_iter().map(report)).await
 }
 
 fn report(engine: &Engine, session: &SessionInfo) -> SessionReport {

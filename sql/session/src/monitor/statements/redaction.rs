@@ -6,6 +6,10 @@ use crate::monitor::fingerprint::{Kind, token};
 /// How many levels of quoted code are searched, as in `DO $$ … EXECUTE '…' … $$`.
 const DEPTH_MAX: usize = 3;
 
+/// What a secret follows.
+const KEYWORDS: [&str; 2] = ["password", "connection"];
+const FUNCTIONS: [&str; 4] = ["backup", "schedule_backup", "restore", "follow_backup"];
+
 /// The text, without its constants if one of them may be secret.
 pub(crate) fn redacted(sql: &str) -> String {
     if has_secret(sql) { Fingerprint::of(sql, true).text } else { sql.to_owned() }
@@ -14,7 +18,10 @@ pub(crate) fn redacted(sql: &str) -> String {
 /// True for a call of `sharddb.backup` or its kin, a URL with a key, `PASSWORD '…'` and `CONNECTION '…'`. The
 /// text may be cut or invalid.
 pub(crate) fn has_secret(sql: &str) -> bool {
-    sql.contains("secret_access_key=") || search(sql, DEPTH_MAX)
+    // Views ask for every session, and few texts are worth cutting into tokens.
+    let lower = sql.to_ascii_lowercase();
+    let is_suspect = KEYWORDS.iter().chain(&FUNCTIONS).any(|word| lower.contains(*word));
+    sql.contains("secret_access_key=") || (is_suspect && search(sql, DEPTH_MAX))
 }
 
 fn search(mut rest: &str, depth: usize) -> bool {
@@ -30,21 +37,14 @@ fn search(mut rest: &str, depth: usize) -> bool {
             Kind::Constant | Kind::Body => {
                 let inner = own.splitn(3, '$').nth(2).filter(|_| kind == Kind::Body);
                 let inner = inner.or_else(|| Some(own.split_once('\'')?.1));
-                is_any(before[2], &["password", "connection"])
+                is_any(before[2], &KEYWORDS)
                     || inner.is_some_and(|inner| depth > 0 && search(inner, depth - 1))
             }
             // The schema may come from the search path. A table may have the same name.
-            _ if own == "("
-                && is_any(
-                    before[2],
-                    &["backup", "schedule_backup", "restore", "follow_backup"],
-                ) =>
-            {
-                match before[1] {
-                    "." => is_any(before[0], &["sharddb"]),
-                    word => !is_any(word, &["into", "table", "copy", "references"]),
-                }
-            }
+            _ if own == "(" && is_any(before[2], &FUNCTIONS) => match before[1] {
+                "." => is_any(before[0], &["sharddb"]),
+                word => !is_any(word, &["into", "table", "copy", "references"]),
+            },
             _ => false,
         };
         if is_secret {
