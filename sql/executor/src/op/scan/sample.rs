@@ -10,11 +10,11 @@ use plan::physical::Scan;
 use txn::BlockSampler;
 use types::Datum;
 
-/// As stored, these are about as many rows as a page of PostgreSQL has.
-const BLOCK_BYTES: u64 = 4 << 10;
+/// As a page of PostgreSQL, but of compressed rows.
+const BLOCK_BYTES: u64 = 8 << 10;
 
 /// For a larger share, finding the blocks costs as much as reading all rows.
-const SHARE_MAX: f64 = 0.06;
+const SHARE_MAX: f64 = 0.12;
 
 pub(super) struct BlockScan {
     sampler: BlockSampler,
