@@ -59,6 +59,11 @@ impl<'a> BodyReader<'a> {
 
     /// A NUL-terminated string in valid UTF-8.
     pub(crate) fn text(&mut self) -> Result<&'a str, WireError> {
+        // The name of most portals.
+        if self.body.get(self.at) == Some(&0) {
+            self.at += 1;
+            return Ok("");
+        }
         let bytes = self.until_nul()?;
         std::str::from_utf8(bytes).map_err(|error| invalid_utf8(bytes, error))
     }

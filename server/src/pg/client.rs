@@ -290,11 +290,10 @@ async fn write(
     }
 
     while *gone < bytes.len() {
-        writer.writable().await?;
         match writer.try_write(&bytes[*gone..]) {
             Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
             Ok(more) => *gone += more,
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => writer.writable().await?,
             Err(error) => return Err(error),
         }
     }

@@ -133,6 +133,11 @@ fn tree_bytes(plan: &Plan) -> usize {
 }
 
 impl Execution {
+    /// True if [`Execution::next_batch`] has nothing left to do.
+    pub fn is_done(&self) -> bool {
+        self.phase == Phase::Done && self.result.is_none()
+    }
+
     /// Takes back a batch that its reader is done with.
     pub fn recycle(&mut self, batch: Batch) {
         self.state.pool.recycle(batch);
@@ -209,7 +214,7 @@ impl Execution {
     /// The next rows; `None` at the end. A write without RETURNING gives no rows: its work is done
     /// when this answers `None`.
     pub async fn next_batch(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<Option<Batch>> {
-        if self.phase == Phase::Done && self.result.is_none() {
+        if self.is_done() {
             return Ok(None);
         }
         if self.phase != Phase::Running || self.state.unchecked_calls == 0 {
@@ -269,6 +274,16 @@ impl Execution {
                     let batch =
                         if batch.rows > self.wanted { batch.slice(0, self.wanted) } else { batch };
                     self.wanted -= batch.rows;
+
+                    // Nothing follows the only row of a query without calls, so its operators are not asked again.
+                    if plan.awaited.is_empty()
+                        && cx.state.direction.is_none()
+                        && self.stopwatch.is_none()
+                        && plan.root.is_single_row()
+                    {
+                        debug_assert!(self.root.next(&plan.root, &mut cx).await?.is_none());
+                        self.phase = Phase::Done;
+                    }
                     return Ok(Some(batch));
                 }
                 None => {

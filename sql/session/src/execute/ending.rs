@@ -180,7 +180,7 @@ pub(crate) fn try_commit(shared: &SessionState, transaction: &mut Transaction) -
         && !shared.has_commit_actions.load(Ordering::Relaxed)
         && shared.pending.lock().is_empty()
         && shared.transaction.advisory.lock().is_empty()
-        && cursors::to_hold(shared).is_empty()
+        && !shared.portals.any(|portal| portal.wants_hold && !portal.is_held)
         && transaction.try_end_reading();
     if has_ended {
         shared.count_in_database(Counter::Commits);

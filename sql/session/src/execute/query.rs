@@ -58,6 +58,9 @@ pub(crate) async fn run_plan(
             run.rows_sent += batch.rows as u64;
         }
         run.execution.recycle(batch);
+        if run.execution.is_done() && run.ahead.is_empty() {
+            break;
+        }
     }
 
     if shared.domain_checks.has_any() {
@@ -135,9 +138,12 @@ fn put_off(
     transaction: &mut Transaction,
     deferred: Deferred,
 ) -> SqlResult<()> {
+    if deferred.is_empty() {
+        return Ok(());
+    }
+
     // A subscription defers all constraints.
-    if !deferred.is_empty()
-        && shared.identity().is_restricted
+    if shared.identity().is_restricted
         && (!shared.is_subscriber() || deferred.calls_code_in_replica())
     {
         let message = "cannot fire deferred trigger within security-restricted operation";

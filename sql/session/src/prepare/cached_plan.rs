@@ -116,6 +116,10 @@ pub(crate) struct HeldBatches {
 }
 
 impl HeldBatches {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.first.is_none()
+    }
+
     pub(crate) fn push_back(&mut self, batch: SqlResult<Batch>) {
         match self.first {
             None => self.first = Some(batch),

@@ -127,6 +127,10 @@ impl Session {
         types: &[SqlType],
         bind: &BindParams,
     ) -> SqlResult<Arc<[Datum]>> {
+        if types.is_empty() {
+            return Ok(Arc::default());
+        }
+
         // Arrays, domains and rows may hold the names of objects.
         let may_name = |ty: &SqlType| {
             ty.oid >= base::layout::FIRST_USER_OID
