@@ -23,6 +23,7 @@ mod regex_cache;
 mod regex_errors;
 mod regex_escape;
 mod regex_flags;
+mod regex_interpreter;
 mod regex_part;
 mod regex_translate;
 mod regex_tree;

@@ -7,9 +7,12 @@ use super::regex_errors::{
     unbalanced_brackets,
 };
 use super::regex_flags::Flags;
+use super::regex_interpreter::interpret;
 use super::regex_translate::translate;
 use fancy_regex::{CompileError, Error, ParseError};
 use regex::RegexBuilder;
+use std::cell::RefCell;
+use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;
 use types::cache::{Cache, LockedCache};
 use types::memory::{Meter, share};
@@ -21,6 +24,8 @@ const PATTERNS_MAX: usize = 64;
 const BUDGET_SHARE: usize = 8;
 /// Whether a longer text is ASCII may take longer to find out than whether it matches.
 const CHECKED_BYTES_MAX: usize = 4 << 10;
+/// A pattern is interpreted so many times before it is compiled.
+const INTERPRETED_USES: u8 = 4;
 /// Memory that one compiled pattern may take.
 const COMPILED_BYTES_MAX: usize = 10 << 20;
 /// Memory that one search may take. It grows with the size of the pattern and with the number of its groups.
@@ -28,11 +33,47 @@ const SEARCH_BYTES_MAX: usize = 512 << 20;
 
 thread_local! {
     static COMPILED: LockedCache<String, Vec<(Flags, Arc<Engine>)>> = Cache::new(share(BUDGET_SHARE), PATTERNS_MAX).locked();
+    /// The hashes of recent patterns that were not compiled, with the number of their uses.
+    static USES: RefCell<[(u64, u8); PATTERNS_MAX]> = const { RefCell::new([(0, 0); PATTERNS_MAX]) };
+}
+
+pub(super) fn has_match(pattern: &str, flags: Flags, text: &str) -> SqlResult<bool> {
+    let flags = for_text(flags, text);
+    match cached(pattern, flags) {
+        Some(regex) => regex.is_match(text),
+        None if is_rare(pattern)
+            && let Some(found) = interpret(pattern, flags, text) =>
+        {
+            Ok(found)
+        }
+        None => compile(pattern, flags, text)?.is_match(text),
+    }
+}
+
+/// Counts a use. Patterns that take turns with more others than the cache holds stay rare.
+fn is_rare(pattern: &str) -> bool {
+    let mut hasher = DefaultHasher::new();
+    hasher.write(pattern.as_bytes());
+    let hash = hasher.finish();
+
+    USES.with_borrow_mut(|recent| {
+        let at = recent.iter().position(|own| own.0 == hash).unwrap_or_else(|| {
+            recent.rotate_right(1);
+            recent[0] = (hash, 0);
+            0
+        });
+        recent[at].1 = recent[at].1.saturating_add(1);
+        recent[at].1 <= INTERPRETED_USES
+    })
+}
+
+fn for_text(flags: Flags, text: &str) -> Flags {
+    Flags { ascii: text.len() <= CHECKED_BYTES_MAX && text.is_ascii(), ..flags }
 }
 
 /// A pattern for searches in this text.
 pub(super) fn compile(pattern: &str, flags: Flags, text: &str) -> SqlResult<Arc<Engine>> {
-    let flags = Flags { ascii: text.len() <= CHECKED_BYTES_MAX && text.is_ascii(), ..flags };
+    let flags = for_text(flags, text);
     if let Some(regex) = cached(pattern, flags) {
         return Ok(regex);
     }

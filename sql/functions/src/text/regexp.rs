@@ -1,7 +1,7 @@
 //! `~` and the `regexp_*` functions.
 
 use super::engine::RegexMatch;
-use super::regex_cache::compile;
+use super::regex_cache::{compile, has_match};
 use super::regex_flags::Flags;
 use super::{Args, Context};
 use crate::errors::invalid_parameter;
@@ -26,12 +26,12 @@ pub(crate) fn like_regex(text: &str, pattern: &str, flags: &str) -> SqlResult<bo
         literal: has('q'),
         ..Flags::default()
     };
-    compile(pattern, flags, text)?.is_match(text)
+    has_match(pattern, flags, text)
 }
 
 fn is_match(args: Args<'_>, case_insensitive: bool) -> SqlResult<bool> {
     let flags = Flags { case_insensitive, ..Flags::default() };
-    compile(text_of(&args[1])?, flags, text_of(&args[0])?)?.is_match(text_of(&args[0])?)
+    has_match(text_of(&args[1])?, flags, text_of(&args[0])?)
 }
 
 /// `None` without a match; else the text of the first group, if that has taken part.
@@ -42,7 +42,7 @@ pub fn regex_first_group(text: &str, pattern: &str) -> SqlResult<Option<Option<S
 
 /// `text ~ pattern`.
 pub fn regex_matches(text: &str, pattern: &str) -> SqlResult<bool> {
-    compile(pattern, Flags::default(), text)?.is_match(text)
+    has_match(pattern, Flags::default(), text)
 }
 
 fn matches(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {

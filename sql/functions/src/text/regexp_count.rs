@@ -1,7 +1,7 @@
 //! `regexp_count`, `regexp_like`, `regexp_substr` and `regexp_instr`.
 
 use super::engine::RegexMatch;
-use super::regex_cache::compile;
+use super::regex_cache::{compile, has_match};
 use super::regex_flags::Flags;
 use super::regexp::{flags_without_global, group, parameter_problem, positive};
 use super::regexp_replace::byte_at;
@@ -22,9 +22,7 @@ fn count(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 /// `regexp_like(text, pattern [, flags])`.
 fn like(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let flags = flags_without_global(args, 2, "regexp_like")?;
-    compile(text_of(&args[1])?, flags, text_of(&args[0])?)?
-        .is_match(text_of(&args[0])?)
-        .map(Datum::Bool)
+    has_match(text_of(&args[1])?, flags, text_of(&args[0])?).map(Datum::Bool)
 }
 
 /// `regexp_substr(text, pattern [, start [, N [, flags [, subexpression]]]])`.
