@@ -194,7 +194,7 @@ impl Interpreter<'_> {
             true => (planned.start_limited(usize::MAX, params.into(), self.settings.clone())?, 1),
             false => (planned.start(params.into(), self.settings.clone())?, ROWS_AT_ONCE),
         };
-        run.may_read_ahead = self.is_fresh;
+        run.may_read_ahead = self.is_fresh && !may_stop;
         let mut waiting = VecDeque::new();
 
         while let Some(rows) = query::next_rows(self.shared, self.transaction, &mut run).await? {
