@@ -1,4 +1,4 @@
-//! Functions about parts of a PostgreSQL server that a cluster does not have: standbys, partitions,
+//! Functions about parts of a PostgreSQL server that a cluster does not have: partitions,
 //! triggers, collations with versions. They answer what PostgreSQL answers where there are none.
 
 use super::native::{plain_array, text as text_result, text_of};
@@ -24,12 +24,6 @@ fn no_number(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 fn no_numbers(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(plain_array(INT4, Vec::new()))
-}
-
-fn not_in_recovery(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let error =
-        SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, "recovery is not in progress");
-    Err(error.with_hint("Recovery control functions can only be executed during recovery."))
 }
 
 /// `pg_options_to_table(text[])`: `{a=1,b}` as rows of names and values.
@@ -179,7 +173,6 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::session("pg_current_wal_lsn", &[], PG_LSN),
     Function::session("pg_current_wal_insert_lsn", &[], PG_LSN),
     Function::session("pg_current_wal_flush_lsn", &[], PG_LSN),
-    Function::new("pg_is_wal_replay_paused", &[], BOOL, not_in_recovery).volatile(),
     // Transaction ids do not wrap around: nothing ages.
     Function::new("age", &[XID], INT4, none).stable(),
     Function::new("mxid_age", &[XID], INT4, none).stable(),

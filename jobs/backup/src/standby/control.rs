@@ -14,7 +14,7 @@ use jobs::{Job, JobError, JobResult, JobState, Order, rows};
 use std::sync::Arc;
 use std::time::Duration;
 use txn::{Txn, TxnClient};
-use types::sqlstate;
+use types::{SqlError, sqlstate};
 
 /// Pause between two looks at a standby that catches up.
 const POLL: Duration = Duration::from_millis(100);
@@ -27,7 +27,9 @@ pub struct Status {
 }
 
 fn no_standby() -> JobError {
-    not_ready("recovery is not in progress")
+    SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, "recovery is not in progress")
+        .with_hint("Recovery control functions can only be executed during recovery.")
+        .into()
 }
 
 /// Fails unless the cluster is a standby.

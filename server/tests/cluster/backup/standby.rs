@@ -71,6 +71,7 @@ async fn check_read_only(standby: &Client) {
         ("ANALYZE shop.log", "25006"),
         ("REINDEX TABLE shop.users", "25006"),
         ("BEGIN READ WRITE", "0A000"),
+        ("SET ROLE later; SELECT pg_promote()", "42501"),
         ("SELECT sharddb.restore('file:///none')", "25006"),
         ("SELECT sharddb.cancel_job(job_id) FROM sharddb.jobs", "42809"),
     ] {
@@ -110,7 +111,8 @@ async fn a_standby_follows_ddl_over_a_pruned_gap_and_hands_back() {
     succeeds(&["backup", "create", &place, "--full", "--url", &first.url(0)]);
     succeeds(&["backup", "prune", &place, "--keep-days", "0"]);
     assert_eq!(json_of(&["standby", "status", "--url", &second.url(0)]).1["state"], "paused");
-    assert_eq!(failure(&standby, "SELECT sharddb.promote()").await, "55000");
+    assert_eq!(value(&standby, "SELECT pg_is_wal_replay_paused()").await, "t");
+    assert_eq!(failure(&standby, "SELECT pg_promote()").await, "55000");
     run(&standby, "SELECT pg_wal_replay_resume()").await;
     ship(&primary, &standby, &place).await;
     second.logs(0, "a standby has a gap").await;

@@ -152,6 +152,7 @@ pub(super) fn session_function(function: &Function) -> HostFunction {
         oid: function.oid(),
         columns: columns.into_iter().map(|field| (field.name.to_string(), field.ty)).collect(),
         names: parameter_names(function),
+        defaults: function.proc.map_or_else(Vec::new, |proc| proc.defaults.clone()),
         variadic: function.variadic,
         strict: function.strict,
         volatility: function.volatility,
