@@ -74,7 +74,9 @@ async fn cron_jobs_run_as_their_owners_and_one_run_at_a_time() {
     let outcomes = "succeeded|VACUUM|succeeded|INSERT 0 1|failed|ERROR:  permission denied for table log\n|succeeded|2 rows|running|NULL";
     until(&client, first, outcomes).await;
     assert_eq!(rows(&client, "SELECT DISTINCT who FROM log").await, [["app"]]);
-    assert!(dump(&cluster.url(1)).iter().any(|line| line.starts_with("1\t1 second\tVACUUM log")));
+    let dumped = dump(&cluster.url(1));
+    assert!(!dumped.iter().any(|line| line.starts_with("CREATE SCHEMA")));
+    assert!(dumped.iter().any(|line| line.starts_with("1\t1 second\tVACUUM log")));
 
     run(&client, "SELECT cron.unschedule(5); ALTER ROLE app NOLOGIN").await;
     until(

@@ -120,7 +120,10 @@ impl Graph {
         // These are in no schema.
         if matches!(
             object,
-            Descriptor::Cast(_) | Descriptor::PublishedTable(_) | Descriptor::PublishedSchema(_)
+            Descriptor::Cast(_)
+                | Descriptor::Schema(_)
+                | Descriptor::PublishedTable(_)
+                | Descriptor::PublishedSchema(_)
         ) {
             return self.catalog.database_of(object) == Some(database);
         }

@@ -195,8 +195,10 @@ fn edges(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Edge> {
 /// True for objects of the session's database.
 fn is_own(view: &StatementContext, object: &Descriptor) -> bool {
     match object {
-        // Casts are in no schema.
-        Descriptor::Cast(cast) => cast.database == view.shared.database,
+        // These are in no schema.
+        Descriptor::Cast(_) | Descriptor::Schema(_) => {
+            view.catalog.database_of(object) == Some(view.shared.database)
+        }
         other => own::has(view, other),
     }
 }
