@@ -112,7 +112,7 @@ async fn rows_expire_with_triggers_and_foreign_keys_beside_locks_and_a_kill() {
     run(&client, SESSIONS).await;
     run(&client, "ALTER SYSTEM SET sharddb.row_expiry = off").await;
     run(&client, "ALTER TABLE sessions SET (expire_column = seen, expire_after = '1 day', expire_every = '1 s', expire_batch_rows = 64);
-        ALTER TABLE sessions RENAME seen TO \"Last seen\"").await;
+        ALTER TABLE sessions RENAME seen TO \"Last seen\"; ALTER TABLE sessions SET (expire_column = \"Last seen\")").await;
     run(&client, "SELECT sharddb.split_table('high', 200)").await;
     for change in [
         "DROP \"Last seen\"",

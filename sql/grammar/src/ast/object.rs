@@ -57,7 +57,7 @@ pub struct Truncate {
 #[derive(Clone, Debug, PartialEq)]
 pub struct StorageParameter {
     pub name: ObjectName,
-    /// Without quotes. A word is in lower case.
+    /// Without quotes. A word that had none is in lower case.
     pub value: Option<String>,
 }
 

@@ -11,7 +11,12 @@ pub(super) fn parameters(parser: &mut Parser<'_>) -> Parsed<Vec<StorageParameter
     parser.parenthesized_list(|parser| {
         let first = parser.label()?;
         let name = parser.rest_of_name(first)?;
-        let value = parser.consume_token(&Token::Eq).then(|| option_text(parser)).transpose()?;
+        let value = parser.consume_token(&Token::Eq).then(|| match parser.ahead(0) {
+            // It may name a column.
+            Token::Word(_) => Ok(parser.label()?.folded()),
+            _ => option_text(parser),
+        });
+        let value = value.transpose()?;
         Ok(StorageParameter { name, value })
     })
 }
